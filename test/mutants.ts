@@ -5,8 +5,8 @@
 import process from "node:process"
 import { Console, Effect } from "effect"
 import { markdownTable } from "markdown-table"
-import { picturesIn } from "../src/pictures/mod.ts"
-import { counted } from "../src/model/counted.ts"
+import { picturesIn } from "../src/testing/pictures/mod.ts"
+import { counted } from "../src/internal/counted.ts"
 import { type Bug, type Found, type Shortest, units } from "./catalogue/Bug.ts"
 import { catalogue } from "./catalogue/catalogue.ts"
 

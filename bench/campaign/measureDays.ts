@@ -4,8 +4,8 @@
  * @module
  */
 import { Clock, Effect, Path, type Scope } from "effect"
-import { Plan, type Subject, Team, Verdict } from "../../src/campaign/mod.ts"
-import type { ProcessFailed, Spawner } from "../../src/campaign/Process.ts"
+import { Plan, type Subject, Team, Verdict } from "../../src/testing/campaign/mod.ts"
+import type { ProcessFailed, Spawner } from "../../src/internal/process/Process.ts"
 import { workerName } from "../../src/cli/simulate.ts"
 
 /** The simulated days of a subject, and the time that they took. */

@@ -4,7 +4,7 @@
  * @module
  */
 import { Clock, Effect, Option, type Scope } from "effect"
-import { Simulation } from "../../src/simulation/mod.ts"
+import { Simulation } from "../../src/testing/simulation/mod.ts"
 import type { Cluster, Commit } from "../cluster/Cluster.ts"
 import { inMemory } from "../cluster/machines.ts"
 import type { Protocol } from "../cluster/protocols.ts"

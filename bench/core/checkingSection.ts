@@ -4,8 +4,15 @@
  * @module
  */
 import { Effect } from "effect"
-import { type Budget, type History, Linearizability, type Model, Models, Recorder } from "../../src/checking/mod.ts"
-import { etcdHistories, keyValueHistories } from "../../test/checking/recorded.ts"
+import {
+  type Budget,
+  type History,
+  Linearizability,
+  type Model,
+  Models,
+  Recorder,
+} from "../../src/testing/checking/mod.ts"
+import { etcdHistories, keyValueHistories } from "../../test/testing/checking/recorded.ts"
 import { measure } from "../harness/measure.ts"
 import { progress } from "../harness/Progress.ts"
 import type { Section } from "../harness/Report.ts"

@@ -8,7 +8,7 @@ import { Ready } from "../live/Load.ts"
 import type { LoadedCluster } from "../live/LoadedCluster.ts"
 import { temporaryDirectory } from "../harness/temporaryDirectory.ts"
 import { freePorts, hostname } from "../live/ports.ts"
-import { output, ProcessFailed, type Spawner, start } from "../../src/campaign/Process.ts"
+import { output, ProcessFailed, type Spawner, start } from "../../src/internal/process/Process.ts"
 
 const names = ["a", "b", "c"]
 

@@ -8,7 +8,7 @@ import type { Section } from "../harness/Report.ts"
 import { concurrencies } from "../live/Load.ts"
 import { measurePuts, type Puts } from "../live/measurePuts.ts"
 import { sectionsOf } from "../live/putTables.ts"
-import type { ProcessFailed, Spawner } from "../../src/campaign/Process.ts"
+import type { ProcessFailed, Spawner } from "../../src/internal/process/Process.ts"
 import { startSynod } from "../live/SynodCluster.ts"
 import { startEtcd } from "./EtcdCluster.ts"
 

@@ -4,14 +4,14 @@
  * @module
  */
 import { Duration, Effect, Layer, Option, Random, References, Stream } from "effect"
-import { lost, viewsOver } from "../../src/campaign/primary-backup/viewCluster.ts"
+import { lost, viewsOver } from "../../src/testing/campaign/primary-backup/viewCluster.ts"
 import { NodeId } from "../../src/model/NodeId.ts"
 import { Link } from "../../src/network/mod.ts"
 import { ReplicatedLog } from "../../src/protocols/mod.ts"
 import * as PrimaryBackup from "../../src/protocols/primary-backup/mod.ts"
 import { Replica, ReplicatedClient } from "../../src/replicated/mod.ts"
 import { ViewService } from "../../src/services/view/mod.ts"
-import { Cluster, Simulation } from "../../src/simulation/mod.ts"
+import { Cluster, Simulation } from "../../src/testing/simulation/mod.ts"
 import { membersOf } from "../cluster/Cluster.ts"
 
 /** What to measure. */

@@ -9,7 +9,7 @@ import { Link } from "../../src/network/mod.ts"
 import type { LogProtocol } from "../../src/protocols/log/LogProtocol.ts"
 import type { Refused } from "../../src/protocols/log/layer.ts"
 import { ReplicatedLog } from "../../src/protocols/mod.ts"
-import { Cluster, Simulation } from "../../src/simulation/mod.ts"
+import { Cluster, Simulation } from "../../src/testing/simulation/mod.ts"
 import { membersOf } from "../cluster/Cluster.ts"
 
 /** A leader crashes, or it hands over and stops. */

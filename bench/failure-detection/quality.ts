@@ -8,7 +8,7 @@ import { Clock, Effect, Option, Random, type Scope, Stream } from "effect"
 import { FailureDetector } from "../../src/protocols/mod.ts"
 import * as FailureDetection from "../../src/protocols/failure-detector/mod.ts"
 import type { NodeId } from "../../src/model/NodeId.ts"
-import { Cluster, Simulation } from "../../src/simulation/mod.ts"
+import { Cluster, Simulation } from "../../src/testing/simulation/mod.ts"
 import { membersOf } from "../cluster/Cluster.ts"
 import { type Candidate, everyMs, type Links } from "./candidates.ts"
 

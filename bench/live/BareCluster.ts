@@ -10,7 +10,7 @@ import { Ready } from "./Load.ts"
 import type { LoadedCluster } from "./LoadedCluster.ts"
 import { temporaryDirectory } from "../harness/temporaryDirectory.ts"
 import { freePorts, hostname } from "./ports.ts"
-import { type ProcessFailed, type Spawner, start } from "../../src/campaign/Process.ts"
+import { type ProcessFailed, type Spawner, start } from "../../src/internal/process/Process.ts"
 
 /** Starts the cluster. Its first node takes the orders. */
 export const startBare: (

@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect, type FileSystem, type PlatformError, type Scope } from "effect"
-import { variableOf } from "../../src/cli/load.ts"
+import { variableOf } from "../../src/serve/settings/load.ts"
 import type { NodeId } from "../../src/model/NodeId.ts"
 import { membersOf } from "../cluster/Cluster.ts"
 import { ChosenLogs, type ReplicatedLog } from "../cluster/protocols.ts"
@@ -12,7 +12,7 @@ import { Ready } from "./Load.ts"
 import type { LoadedCluster } from "./LoadedCluster.ts"
 import { temporaryDirectory } from "../harness/temporaryDirectory.ts"
 import { freePorts, hostname } from "./ports.ts"
-import { type Process, type ProcessFailed, type Spawner, start } from "../../src/campaign/Process.ts"
+import { type Process, type ProcessFailed, type Spawner, start } from "../../src/internal/process/Process.ts"
 
 /** The addresses of a new cluster, and a way to start its nodes. */
 export interface Place {

@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect } from "effect"
-import { output, type ProcessFailed, type Spawner } from "../../src/campaign/Process.ts"
+import { output, type ProcessFailed, type Spawner } from "../../src/internal/process/Process.ts"
 
 /** The processor time of a process since its start, and its present memory. */
 export interface Usage {

@@ -4,8 +4,8 @@
  * @module
  */
 import { Array, Effect, type FileSystem, Schema } from "effect"
-import type { Process, Spawner } from "../../src/campaign/Process.ts"
-import { start } from "../../src/campaign/Process.ts"
+import type { Process, Spawner } from "../../src/internal/process/Process.ts"
+import { start } from "../../src/internal/process/Process.ts"
 import * as WebSocketClient from "../../src/replicated/client/mod.ts"
 import type { Status } from "../../src/replicated/wire/messages.ts"
 import { KeyValue } from "../../src/services/keyvalue/mod.ts"

@@ -8,7 +8,7 @@ import { Effort } from "../harness/Effort.ts"
 import { progress } from "../harness/Progress.ts"
 import { concurrencies } from "./Load.ts"
 import { type LoadedCluster, measureRound, medianOf, order, type Round } from "./LoadedCluster.ts"
-import type { ProcessFailed, Spawner } from "../../src/campaign/Process.ts"
+import type { ProcessFailed, Spawner } from "../../src/internal/process/Process.ts"
 
 /** The duration of each load, for the warm-up and in every round. */
 export interface Rounds {

@@ -7,7 +7,7 @@ import { Effect, type FileSystem, type PlatformError } from "effect"
 import { ChosenLogs } from "../cluster/protocols.ts"
 import type { Section } from "../harness/Report.ts"
 import { measurePuts } from "./measurePuts.ts"
-import type { ProcessFailed, Spawner } from "../../src/campaign/Process.ts"
+import type { ProcessFailed, Spawner } from "../../src/internal/process/Process.ts"
 import { sectionsOf } from "./putTables.ts"
 import { startSynod } from "./SynodCluster.ts"
 

@@ -10,7 +10,7 @@ import { progress } from "../harness/Progress.ts"
 import type { Section } from "../harness/Report.ts"
 import { startBare } from "./BareCluster.ts"
 import { order } from "./LoadedCluster.ts"
-import type { ProcessFailed, Spawner } from "../../src/campaign/Process.ts"
+import type { ProcessFailed, Spawner } from "../../src/internal/process/Process.ts"
 
 /** The delay that is added to each round trip, in milliseconds. */
 const roundTripsMs = [0, 1, 10, 50]

@@ -8,7 +8,7 @@ import type { Effort } from "../harness/Effort.ts"
 import { progress } from "../harness/Progress.ts"
 import type { Section } from "../harness/Report.ts"
 import { measurePuts, type Rounds } from "./measurePuts.ts"
-import type { ProcessFailed, Spawner } from "../../src/campaign/Process.ts"
+import type { ProcessFailed, Spawner } from "../../src/internal/process/Process.ts"
 import { plotsOf } from "./putTables.ts"
 import { startSynod } from "./SynodCluster.ts"
 

@@ -4,7 +4,13 @@
  * @module
  */
 import { Effect } from "effect"
-import { type CommitProtocol, paxos, threePhase, twoPhase, twoPhaseOn } from "../../src/campaign/commit/protocols.ts"
+import {
+  type CommitProtocol,
+  paxos,
+  threePhase,
+  twoPhase,
+  twoPhaseOn,
+} from "../../src/testing/campaign/commit/protocols.ts"
 import { multiPaxos } from "../../src/protocols/multipaxos/mod.ts"
 import { type Cost, costOf } from "../atomic-commit/cost.ts"
 import type { Suite } from "../harness/Suite.ts"

@@ -4,8 +4,8 @@
  * @module
  */
 import { Effect } from "effect"
-import { election, keyValue, lockServer, ofProtocol, paxos } from "../../src/campaign/mod.ts"
-import { usual } from "../../src/cli/protocols.ts"
+import { election, keyValue, lockServer, ofProtocol, paxos } from "../../src/testing/campaign/mod.ts"
+import { usual } from "../../src/serve/protocols.ts"
 import { cores, type Days, measureDays } from "../campaign/measureDays.ts"
 import { ChosenLogs } from "../cluster/protocols.ts"
 import { Effort } from "../harness/Effort.ts"

@@ -4,7 +4,7 @@
  * @module
  */
 import { Duration, Effect } from "effect"
-import { output, ProcessFailed } from "../../src/campaign/Process.ts"
+import { output, ProcessFailed } from "../../src/internal/process/Process.ts"
 import { Effort } from "../harness/Effort.ts"
 import { platform } from "../harness/platform.ts"
 import { progress } from "../harness/Progress.ts"

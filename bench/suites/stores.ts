@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect } from "effect"
-import { start } from "../../src/campaign/Process.ts"
+import { start } from "../../src/internal/process/Process.ts"
 import { Effort } from "../harness/Effort.ts"
 import { platform } from "../harness/platform.ts"
 import { progress } from "../harness/Progress.ts"

@@ -5,7 +5,7 @@
  */
 import { Console, Effect, Schema } from "effect"
 import { type Counterexample, draw, Explore, type InvalidModel, type Model, Transcript } from "@synod/synod/explore"
-import { counted } from "../../src/model/counted.ts"
+import { counted } from "../../src/internal/counted.ts"
 import { offer } from "@synod/synod/pictures"
 import { words } from "../../src/trace/words.ts"
 

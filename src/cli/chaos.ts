@@ -4,12 +4,12 @@
  * @module
  */
 import { Console, Effect, FileSystem, Option, Random, Schema } from "effect"
-import { type Options as Chaos, run } from "../chaos/Chaos.ts"
-import { format } from "../chaos/report.ts"
-import { counted } from "../model/counted.ts"
-import type { TaggedErrorClass } from "../model/TaggedError.ts"
+import { type Options as Chaos, run } from "../testing/chaos/Chaos.ts"
+import { format } from "../testing/chaos/report.ts"
+import { counted } from "../internal/counted.ts"
+import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { Json, print } from "./output.ts"
-import * as Protocols from "./protocols.ts"
+import * as Protocols from "../serve/protocols.ts"
 import * as Self from "./self.ts"
 
 /** What to run, and for how long. */

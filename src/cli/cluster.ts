@@ -4,12 +4,12 @@
  * @module
  */
 import { Config, type Duration, Effect, type FileSystem, Layer, Option, type Redacted, Schema } from "effect"
-import type { TaggedErrorClass } from "../model/TaggedError.ts"
+import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import type { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import { withoutSecrets } from "../replicated/client/inClear.ts"
 import * as WebSocketClient from "../replicated/client/mod.ts"
-import { problemOf } from "./files.ts"
-import { readText } from "./text.ts"
+import { problemOf } from "../internal/files.ts"
+import { readText } from "../internal/text.ts"
 
 /** The addresses of a cluster, and how to connect to it. */
 export interface Reach {

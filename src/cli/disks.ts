@@ -5,9 +5,9 @@
  */
 import { Result, Schema } from "effect"
 import { NodeId } from "../model/NodeId.ts"
-import type { TaggedErrorClass } from "../model/TaggedError.ts"
+import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
-import type { Settings } from "./settings.ts"
+import type { Settings } from "../serve/settings/settings.ts"
 
 const DisksLostBase: TaggedErrorClass<DisksLost, "DisksLost", {
   readonly directory: Schema.String

@@ -4,8 +4,8 @@
  * @module
  */
 import { Effect, Schema, Stream } from "effect"
-import { counted } from "../model/counted.ts"
-import type { TaggedErrorClass } from "../model/TaggedError.ts"
+import { counted } from "../internal/counted.ts"
+import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import {
   type Entry,

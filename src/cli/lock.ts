@@ -6,10 +6,10 @@
 import { hostname } from "node:os"
 import process from "node:process"
 import { Duration, Effect, Option, Redacted, Schema } from "effect"
-import type { TaggedErrorClass } from "../model/TaggedError.ts"
+import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { type Holding, LockServer } from "../services/lock/mod.ts"
 import * as Guard from "./guard/run.ts"
-import { variableOf } from "./load.ts"
+import { variableOf } from "../serve/settings/load.ts"
 import { faultOf } from "./programs.ts"
 
 const CommandNotRunBase: TaggedErrorClass<CommandNotRun, "CommandNotRun", {

@@ -6,7 +6,7 @@
 import { Clock, Effect } from "effect"
 import { build } from "hdr-histogram-js"
 import { KeyValue } from "../services/keyvalue/mod.ts"
-import { monotonicMs } from "../time/monotonicMs.ts"
+import { monotonicMs } from "../internal/time/monotonicMs.ts"
 import { removeKeys } from "./kv.ts"
 import { print, printError } from "./output.ts"
 

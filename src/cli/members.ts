@@ -5,7 +5,7 @@
  */
 import { Effect, Stream } from "effect"
 import { markdownTable } from "markdown-table"
-import { counted } from "../model/counted.ts"
+import { counted } from "../internal/counted.ts"
 import { majority } from "../model/Quorum.ts"
 import type { Change, Health, Roster } from "../model/Reconfiguration.ts"
 import * as View from "../model/View.ts"

@@ -4,4 +4,4 @@
  * @module
  */
 export { main, type Options } from "./program.ts"
-export type { Services } from "./services.ts"
+export type { Services } from "../serve/services.ts"

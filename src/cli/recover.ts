@@ -5,7 +5,7 @@
  * @module
  */
 import { Console, Effect, Option, Stdio, Stream } from "effect"
-import { counted } from "../model/counted.ts"
+import { counted } from "../internal/counted.ts"
 import { create, NotRestored, prepare } from "./restore.ts"
 
 /** The survivor's directory, and the new cluster. */

@@ -6,16 +6,16 @@
  */
 import { createHash } from "node:crypto"
 import { Effect, FileSystem, Option, Schema } from "effect"
-import { counted } from "../model/counted.ts"
+import { counted } from "../internal/counted.ts"
 import * as Membership from "../model/Membership.ts"
 import type { NodeId } from "../model/NodeId.ts"
-import type { TaggedErrorClass } from "../model/TaggedError.ts"
+import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { restore as restored } from "../protocols/log/restore.ts"
-import * as ViewsDisk from "../protocols/views/diskLayer.ts"
+import * as ViewsDisk from "../protocols/reconfiguration/diskLayer.ts"
 import { Storage, type Write } from "../storage/mod.ts"
 import { type Backup, readBackup, SqliteDisk, SqliteStorage } from "../storage/sqlite/mod.ts"
 import { print } from "./output.ts"
-import * as Protocols from "./protocols.ts"
+import * as Protocols from "../serve/protocols.ts"
 
 /** What to restore, and where. */
 export interface Options {

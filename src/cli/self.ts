@@ -8,8 +8,8 @@ import { basename, dirname } from "node:path"
 import process from "node:process"
 import { pathToFileURL } from "node:url"
 import { Effect } from "effect"
-import * as Process from "../campaign/Process.ts"
-import { argumentsFor } from "../chaos/program.ts"
+import * as Process from "../internal/process/Process.ts"
+import { argumentsFor } from "../internal/process/program.ts"
 
 /** The path of the main module, which may be a link to it. */
 export const program = (): string => process.argv[1] ?? ""

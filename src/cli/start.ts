@@ -19,18 +19,18 @@ import {
   Stream,
 } from "effect"
 import { ChildProcess } from "effect/process"
-import { counted } from "../model/counted.ts"
+import { counted } from "../internal/counted.ts"
 import { NodeId } from "../model/NodeId.ts"
-import type { TaggedErrorClass } from "../model/TaggedError.ts"
+import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { filesOf } from "../storage/sqlite/files.ts"
 import { disksOf } from "./disks.ts"
-import { makeDataDirectory, NotWritten, problemOf, write } from "./files.ts"
-import type { Member } from "./Member.ts"
-import { variableOf } from "./load.ts"
+import { makeDataDirectory, NotWritten, problemOf, write } from "../internal/files.ts"
+import type { Member } from "../serve/settings/Member.ts"
+import { variableOf } from "../serve/settings/load.ts"
 import { printWords } from "./output.ts"
-import * as Protocols from "./protocols.ts"
+import * as Protocols from "../serve/protocols.ts"
 import * as Self from "./self.ts"
-import type { Settings } from "./settings.ts"
+import type { Settings } from "../serve/settings/settings.ts"
 
 /** The cluster to start. */
 export interface Options {

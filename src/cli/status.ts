@@ -5,7 +5,7 @@
  */
 import { Console, Effect, Result, Schema, Struct } from "effect"
 import { markdownTable } from "markdown-table"
-import type { TaggedErrorClass } from "../model/TaggedError.ts"
+import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import type { NodeStatus } from "../replicated/client/ReplicatedClientService.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import { print } from "./output.ts"

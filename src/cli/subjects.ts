@@ -19,9 +19,9 @@ import {
   type Subject,
   views,
   viewstamped,
-} from "../campaign/mod.ts"
-import * as Protocols from "./protocols.ts"
-import type { Services } from "./services.ts"
+} from "../testing/campaign/mod.ts"
+import * as Protocols from "../serve/protocols.ts"
+import type { Services } from "../serve/services.ts"
 
 /** The protocols besides the usual one, on which services are tested too: as in `key-value-raft`. */
 const others = Protocols.names.filter((name) => name !== Protocols.usual).map((name) => Protocols.byName[name])

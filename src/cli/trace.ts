@@ -4,10 +4,10 @@
  * @module
  */
 import { Console, Effect, Option, Path, Schema } from "effect"
-import type { TaggedErrorClass } from "../model/TaggedError.ts"
-import { problemOf, write } from "./files.ts"
+import type { TaggedErrorClass } from "../internal/TaggedError.ts"
+import { problemOf, write } from "../internal/files.ts"
 import { printWords } from "./output.ts"
-import { notUtf8, readText } from "./text.ts"
+import { notUtf8, readText } from "../internal/text.ts"
 import { html, Lines, merge, ShiViz, Trace } from "../trace/mod.ts"
 
 /** The input and the output. */

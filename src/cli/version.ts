@@ -4,7 +4,7 @@
  * @module
  */
 import { Context, Effect } from "effect"
-import type { Spawner } from "../campaign/Process.ts"
+import type { Spawner } from "../internal/process/Process.ts"
 import * as Self from "./self.ts"
 
 /** The version of this package, as in `deno.json`. */

@@ -5,7 +5,7 @@
  */
 import { Clock, Effect, Predicate, Schedule, type Scope } from "effect"
 import { ReplicatedClient } from "../replicated/mod.ts"
-import { monotonicMs } from "../time/monotonicMs.ts"
+import { monotonicMs } from "../internal/time/monotonicMs.ts"
 
 /** For `whenFull`: lets in a call that makes room, or that finishes work which has begun. */
 export const letIn = (): undefined => undefined

@@ -6,7 +6,7 @@
 import { Effect, Schema } from "effect"
 import type { NodeId } from "./NodeId.ts"
 import * as Quorum from "./Quorum.ts"
-import type { TaggedErrorClass } from "./TaggedError.ts"
+import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 
 /** The members of a group, and how many of them make a quorum. */
 export interface Configuration {

@@ -5,7 +5,7 @@
  * @module
  */
 import { Effect, Schema } from "effect"
-import type { TaggedErrorClass } from "./TaggedError.ts"
+import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 
 /** How many acceptors make a quorum in each phase. */
 export interface Quorums {

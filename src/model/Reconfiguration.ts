@@ -5,7 +5,7 @@
  */
 import { Schema } from "effect"
 import { NodeId } from "./NodeId.ts"
-import type { TaggedErrorClass } from "./TaggedError.ts"
+import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { type Contact, View } from "./View.ts"
 
 /** A change of the members or of the protocol. It names a goal, so it does no harm to ask for it twice. */

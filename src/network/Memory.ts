@@ -7,7 +7,7 @@
 import { Effect, Random } from "effect"
 import type { NodeId } from "../model/NodeId.ts"
 import { Recorder } from "../model/Trace.ts"
-import { Timers } from "../time/Timers.ts"
+import { Timers } from "../internal/time/Timers.ts"
 import { type Envelope, type NetworkService, NodeIdTaken } from "./contract.ts"
 import * as Link from "./Link.ts"
 

@@ -6,7 +6,7 @@
 import { type Effect, Schema, type Scope } from "effect"
 import type { Address } from "../model/Address.ts"
 import { NodeId } from "../model/NodeId.ts"
-import type { TaggedErrorClass } from "../model/TaggedError.ts"
+import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 
 /** A datagram. The message is in its Schema's JSON encoding, which the receiver decodes. */
 export interface Envelope {

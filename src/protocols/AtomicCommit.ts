@@ -4,7 +4,7 @@
  * @module
  */
 import { Context, Effect, Layer, Schema } from "effect"
-import type { TaggedErrorClass } from "../model/TaggedError.ts"
+import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import type { NodeFailed } from "../runtime/Node.ts"
 
 /** How a transaction ends. */

@@ -4,7 +4,7 @@
  * @module
  */
 import { Context, Effect, Schema } from "effect"
-import type { TaggedErrorClass } from "../model/TaggedError.ts"
+import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 
 const TimeoutBase: TaggedErrorClass<Timeout, "Timeout", { readonly instance: Schema.String }> = Schema
   .TaggedError<Timeout>()("Timeout", { instance: Schema.String })

@@ -5,7 +5,7 @@
  */
 import { Schema } from "effect"
 import { NodeId } from "../model/NodeId.ts"
-import type { TaggedErrorClass } from "../model/TaggedError.ts"
+import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import * as Message from "../role/Message.ts"
 import type { Role } from "../role/Role.ts"
 

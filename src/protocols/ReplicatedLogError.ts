@@ -5,7 +5,7 @@
  */
 import { Schema } from "effect"
 import { Slot } from "../model/Slot.ts"
-import type { TaggedErrorClass } from "../model/TaggedError.ts"
+import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 
 const ProposalTimeoutBase: TaggedErrorClass<ProposalTimeout, "ProposalTimeout", Record<never, never>> = Schema
   .TaggedError<ProposalTimeout>()("ProposalTimeout", {})

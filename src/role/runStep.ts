@@ -6,7 +6,7 @@
 import { Cause, Clock, Context, Effect, Exit, Formatter, Random } from "effect"
 import * as Address from "../model/Address.ts"
 import { isChangeInPlace } from "../model/storable/inPlace.ts"
-import { messageOf } from "../model/messageOf.ts"
+import { messageOf } from "../internal/messageOf.ts"
 import { Command } from "./Command.ts"
 import { complete, forbidden, sealed } from "./complete.ts"
 import { declined } from "./decline.ts"

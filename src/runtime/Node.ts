@@ -5,7 +5,7 @@
  */
 import { Deferred, Effect, Exit, Schema, Scope } from "effect"
 import { NodeId } from "../model/NodeId.ts"
-import type { TaggedErrorClass } from "../model/TaggedError.ts"
+import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { Recorder } from "../model/Trace.ts"
 import { Network, type NodeIdTaken } from "../network/Network.ts"
 import type * as Message from "../role/Message.ts"

@@ -7,7 +7,7 @@ import { Effect, Metric } from "effect"
 import * as Address from "../model/Address.ts"
 import type { NodeId } from "../model/NodeId.ts"
 import { Recorder } from "../model/Trace.ts"
-import * as ThrottledLog from "../time/ThrottledLog.ts"
+import * as ThrottledLog from "../internal/time/ThrottledLog.ts"
 import * as metrics from "./metrics.ts"
 
 /** Handles the messages that a node cannot deliver. */

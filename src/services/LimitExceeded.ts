@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect, Schema } from "effect"
-import type { TaggedErrorClass } from "../model/TaggedError.ts"
+import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import type { Fullness } from "../replicated/ReplicatedService.ts"
 
 const LimitExceededBase: TaggedErrorClass<LimitExceeded, "LimitExceeded", {

@@ -4,7 +4,7 @@
  * @module
  */
 import { type Effect, Schema } from "effect"
-import type { TaggedErrorClass } from "../model/TaggedError.ts"
+import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 
 /** A change to what is stored. Values are in their Schemas' JSON encoding. */
 export type Write =

@@ -4,10 +4,10 @@
  * @module
  */
 import { Effect, Schema } from "effect"
-import { counted } from "../model/counted.ts"
+import { counted } from "../internal/counted.ts"
 import { NodeId } from "../model/NodeId.ts"
-import type { TaggedErrorClass } from "../model/TaggedError.ts"
-import { messageOf } from "../model/messageOf.ts"
+import type { TaggedErrorClass } from "../internal/TaggedError.ts"
+import { messageOf } from "../internal/messageOf.ts"
 import { Event } from "./Event.ts"
 
 /** A fault in the nodes' surroundings. Without `from`, it lasts from the start; without `to`, until the end. */

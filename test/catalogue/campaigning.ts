@@ -1,10 +1,10 @@
 /** Bugs between nodes and their environment, for a campaign to find. */
 import { Console, Effect } from "effect"
-import type { Schedule } from "../../src/faults/mod.ts"
-import { Day, Finding, Plan, shrink, type Subject, Team, type Verdict } from "../../src/campaign/mod.ts"
-import { offer } from "../../src/pictures/mod.ts"
+import type { Schedule } from "../../src/testing/faults/mod.ts"
+import { Day, Finding, Plan, shrink, type Subject, Team, type Verdict } from "../../src/testing/campaign/mod.ts"
+import { offer } from "../../src/testing/pictures/mod.ts"
 import { Trace } from "../../src/trace/mod.ts"
-import { counted } from "../../src/model/counted.ts"
+import { counted } from "../../src/internal/counted.ts"
 import type { Bug, Found, Shortest } from "./Bug.ts"
 import type { Schedules } from "./schedules.ts"
 

@@ -1,5 +1,12 @@
 /** Bugs for a campaign to find: in disks, networks, clocks and logs, and in the messages of a protocol. */
-import { keyValue, multiPaxos, ofService, paxos, type ServiceOptions, type Tampering } from "../../src/campaign/mod.ts"
+import {
+  keyValue,
+  multiPaxos,
+  ofService,
+  paxos,
+  type ServiceOptions,
+  type Tampering,
+} from "../../src/testing/campaign/mod.ts"
 import { Counter } from "../replicated/services.ts"
 import { hasty, losing, losingCell, saying } from "../support/tampering.ts"
 import type { Bug } from "./Bug.ts"

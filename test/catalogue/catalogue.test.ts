@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { counted } from "../../src/model/counted.ts"
+import { counted } from "../../src/internal/counted.ts"
 import { units } from "./Bug.ts"
 import { catalogue } from "./catalogue.ts"
 

@@ -1,8 +1,8 @@
 /** Clients that do not keep to the rules of a session. */
 import { Effect, Schedule } from "effect"
-import type { MakeWorkload } from "../../src/campaign/mod.ts"
-import { modelOf } from "../../src/campaign/services/randomCalls.ts"
-import { Operations } from "../../src/campaign/services/Operations.ts"
+import type { MakeWorkload } from "../../src/testing/campaign/mod.ts"
+import { modelOf } from "../../src/testing/campaign/services/randomCalls.ts"
+import { Operations } from "../../src/testing/campaign/services/Operations.ts"
 import { compile } from "../../src/replicated/machine/Procedure.ts"
 import { Counter } from "../replicated/services.ts"
 

@@ -1,5 +1,5 @@
 /** Disks that do not store writes as they were given. */
-import type { Tampering } from "../../src/campaign/mod.ts"
+import type { Tampering } from "../../src/testing/campaign/mod.ts"
 import type { Write } from "../../src/storage/Storage.ts"
 
 const isAppend = ({ _tag }: Write): boolean => _tag === "ChangeLog"

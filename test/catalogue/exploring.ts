@@ -1,8 +1,8 @@
 /** Bugs in the roles of a protocol, for the explorer to find. */
 import { Effect } from "effect"
-import { Explore, type Model, Transcript } from "../../src/explore/mod.ts"
-import { printReport } from "../../src/pictures/mod.ts"
-import { counted } from "../../src/model/counted.ts"
+import { Explore, type Model, Transcript } from "../../src/testing/explore/mod.ts"
+import { printReport } from "../../src/testing/pictures/mod.ts"
+import { counted } from "../../src/internal/counted.ts"
 import type { Bug, Found } from "./Bug.ts"
 
 /** A bug in one of a protocol's worlds. */

@@ -2,7 +2,7 @@
  * Faults for bugs that random faults rarely reveal. Some of them exceed what a protocol claims to tolerate. Next to
  * these are the same faults within its limits.
  */
-import type { Fault, Schedule } from "../../src/faults/mod.ts"
+import type { Fault, Schedule } from "../../src/testing/faults/mod.ts"
 import { NodeId } from "../../src/model/NodeId.ts"
 
 /** The faults for the program with the bug, and for the one without it. */

@@ -5,7 +5,7 @@
 import process from "node:process"
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { describe, expect, it } from "vitest"
-import { collect } from "./collector.ts"
+import { collect } from "../serve/observability/collector.ts"
 import { boot, freePorts, isAlive, run, synod, temporaryDirectory } from "./program.ts"
 
 /** Limits a request, so that it fails with its name before the test times out. */

@@ -5,8 +5,8 @@ import process from "node:process"
 import { expect, it } from "vitest"
 import { Result, Schema } from "effect"
 import * as Yaml from "effect/encoding/Yaml"
-import { variableOf } from "../../src/cli/load.ts"
-import { settings } from "../../src/cli/settings.ts"
+import { variableOf } from "../../src/serve/settings/load.ts"
+import { settings } from "../../src/serve/settings/settings.ts"
 import { follow, freePorts, temporaryDirectory } from "./program.ts"
 
 /** A variable in the environment of a pod. */

@@ -2,15 +2,15 @@
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { Effect, FileSystem } from "effect"
 import { describe, expect, it } from "vitest"
-import * as Disk from "../../src/cli/disk.ts"
-import { load } from "../../src/cli/load.ts"
-import { Members } from "../../src/cli/membership/Members.ts"
+import * as Disk from "../../src/serve/disk.ts"
+import { load } from "../../src/serve/settings/load.ts"
+import { Members } from "../../src/serve/membership/Members.ts"
 import * as Membership from "../../src/model/Membership.ts"
 import { NodeId } from "../../src/model/NodeId.ts"
 import { Storage, type Write } from "../../src/storage/mod.ts"
 import { change, set } from "../storage/model.ts"
 import { addressesAt, freePorts, run, synod, temporaryDirectory } from "./program.ts"
-import { serveThree } from "./served.ts"
+import { serveThree } from "../serve/served.ts"
 
 /** Asks until it is done, as a leader may have to be elected first. */
 const ask = async (method: string, url: string, body: object): Promise<void> => {

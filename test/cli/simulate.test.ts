@@ -2,8 +2,8 @@
 import { readFileSync, rmSync } from "node:fs"
 import { Schema } from "effect"
 import { describe, expect, it } from "vitest"
-import { Coverage } from "../../src/campaign/mod.ts"
-import { Verdict } from "../../src/campaign/Verdict.ts"
+import { Coverage } from "../../src/testing/campaign/mod.ts"
+import { Verdict } from "../../src/testing/campaign/Verdict.ts"
 import { Trace } from "../../src/trace/mod.ts"
 import { execute, output, synod, temporaryDirectory } from "./program.ts"
 
@@ -49,7 +49,7 @@ describe("synod simulate", () => {
 
   it("finds a planted bug, shrinks its schedule, and prints the command that repeats it", async () => {
     const cwd = temporaryDirectory()
-    const planted = programOf("../campaign/planted.ts")
+    const planted = programOf("../testing/campaign/planted.ts")
     const hunt = ["simulate", "--protocol", "multi-paxos", "--seeds", "20", "--duration", "15 seconds", "--json"]
     const found = await output(planted, hunt, cwd)
     expect(found.code).toBe(1)
@@ -71,7 +71,11 @@ describe("synod simulate", () => {
 
   it("reports a failure even if its trace cannot be written", async () => {
     const hunt = ["simulate", "--protocol", "multi-paxos", "--seeds", "20", "--duration", "15 seconds"]
-    const { code, out } = await output(programOf("../campaign/planted.ts"), [...hunt, "--trace", "/nowhere/a.json"])
+    const { code, out } = await output(programOf("../testing/campaign/planted.ts"), [
+      ...hunt,
+      "--trace",
+      "/nowhere/a.json",
+    ])
     expect(code).toBe(1)
     expect(out).toMatch(/^Again: {3}(deno run|node) .*--seed/m)
     expect(out).toMatch(/^No trace: cannot write \/nowhere\/a\.json: there is no such file or directory/m)

@@ -9,7 +9,7 @@ import { expect, it } from "vitest"
 import { Record } from "effect"
 import { type Identity, makeAuthority, makeIdentity } from "../network/websocket/certificates.ts"
 import { temporaryDirectory } from "./program.ts"
-import { type Name, names, serveThree } from "./served.ts"
+import { type Name, names, serveThree } from "../serve/served.ts"
 
 /** The files that the nodes' settings name. Each certificate is for its node's name. */
 const filesIn = (directory: string) => {

@@ -1,13 +1,13 @@
 /** A simulated group of three nodes that runs the services of the stores. */
 import { Effect, Layer, Option, type Scope } from "effect"
-import { Situations } from "../../src/campaign/mod.ts"
-import { Clients, situations } from "../../src/campaign/services/clients.ts"
+import { Situations } from "../../src/testing/campaign/mod.ts"
+import { Clients, situations } from "../../src/testing/campaign/services/clients.ts"
 import { services } from "../../src/effect/mod.ts"
 import { NodeId } from "../../src/model/NodeId.ts"
 import { ReplicatedLog } from "../../src/protocols/mod.ts"
 import * as MultiPaxos from "../../src/protocols/multipaxos/mod.ts"
 import { Replica, type ReplicatedClient } from "../../src/replicated/mod.ts"
-import { Cluster } from "../../src/simulation/mod.ts"
+import { Cluster } from "../../src/testing/simulation/mod.ts"
 import { live } from "../support/seeds.ts"
 
 export interface Group {

@@ -8,8 +8,8 @@ import {
   Persistence,
   RateLimiter,
 } from "effect/persistence"
-import { oneOf } from "../../src/campaign/chance.ts"
-import { spawn } from "../../src/effect/days/Process.ts"
+import { oneOf } from "../../src/testing/campaign/chance.ts"
+import { spawn } from "../../src/effect/simulation/Process.ts"
 import * as Synod from "../../src/effect/mod.ts"
 import { blocks } from "../support/seeds.ts"
 import { inGroup, open } from "./group.ts"

@@ -1,7 +1,7 @@
 import { expect, it } from "@effect/vitest"
 import { Cause, Clock, Duration, Effect, Fiber, Layer, Option, Schedule, Schema } from "effect"
 import { PersistedQueue } from "effect/persistence"
-import { spawn } from "../../src/effect/days/Process.ts"
+import { spawn } from "../../src/effect/simulation/Process.ts"
 import { PersistedQueueStore } from "../../src/effect/mod.ts"
 import { inGroup } from "./group.ts"
 

@@ -1,7 +1,7 @@
 import { expect, it } from "@effect/vitest"
 import { Cause, Clock, Effect, Exit, Fiber, Layer, Option, Schema, type Scope } from "effect"
 import { Activity, DurableClock, DurableDeferred, Workflow, WorkflowEngine } from "effect/workflow"
-import { spawn } from "../../src/effect/days/Process.ts"
+import { spawn } from "../../src/effect/simulation/Process.ts"
 import * as Synod from "../../src/effect/mod.ts"
 import { inGroup, open } from "./group.ts"
 

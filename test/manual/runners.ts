@@ -8,7 +8,7 @@ export const runners: ReadonlyArray<readonly [line: RegExp, runner: string]> = [
   [/^(synod (serve|restore)|systemctl|cp|deno install|set -a;|curl --header) /, "test/manual/operating.test.ts"],
   [/^synod (members|protocol)\b/, "test/manual/members.test.ts"],
   [/^(deno task certificates|cat new\/authority\.pem) /, "test/cli/tls.test.ts"],
-  [/^OTEL_\w+=/, "test/cli/openTelemetry.test.ts"],
+  [/^OTEL_\w+=/, "test/serve/observability/openTelemetry.test.ts"],
   [/^kubectl /, "needs Kubernetes; test/cli/kubernetes.test.ts starts the pods of the manifest"],
   [/^npm i -g /, "changes the machine"],
   [/^(npx -y deno@[\d.]+|deno) task (test|ok)\b/, "is this very run"],

@@ -3,7 +3,7 @@ import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { expect, it } from "@effect/vitest"
 import { Effect, FileSystem } from "effect"
 import { globSync } from "node:fs"
-import { load } from "../../src/cli/load.ts"
+import { load } from "../../src/serve/settings/load.ts"
 import { blocksOf } from "./page.ts"
 
 const flags = { node: "a", members: "a=127.0.0.1:0:7200", secret: "x".repeat(32), directory: "/data" }

@@ -8,9 +8,9 @@ import {
   threePhase,
   twoPhase,
   twoPhaseOn,
-} from "../../src/campaign/commit/protocols.ts"
-import { workOf } from "../../src/campaign/commit/Resources.ts"
-import { ofCommit } from "../../src/campaign/commit/subject.ts"
+} from "../../src/testing/campaign/commit/protocols.ts"
+import { workOf } from "../../src/testing/campaign/commit/Resources.ts"
+import { ofCommit } from "../../src/testing/campaign/commit/subject.ts"
 import { Link, Network } from "../../src/network/mod.ts"
 import type { FaultTolerantOptions } from "../../src/protocols/commit/mod.ts"
 import { AtomicCommit, ReplicatedLog, Resource } from "../../src/protocols/mod.ts"

@@ -1,7 +1,7 @@
 /** Paxos on both transports. The conformance suite does the same for replicated logs. */
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { inMemory, overWebSockets } from "../../src/conformance/mod.ts"
+import { inMemory, overWebSockets } from "../../src/testing/conformance/mod.ts"
 import { run } from "../network/websocket/nodes.ts"
 import * as Paxos from "./paxos/cluster.ts"
 

@@ -1,13 +1,13 @@
 /** Roles that mutate their state. A node stores the result correctly; a simulation and the explorer report the role. */
 import { describe, expect, it } from "vitest"
 import { Effect, Exit, Layer, References, Schema, Scope } from "effect"
-import { Explore, Model } from "../../src/explore/mod.ts"
+import { Explore, Model } from "../../src/testing/explore/mod.ts"
 import * as Log from "../../src/model/Log.ts"
 import { NodeId } from "../../src/model/NodeId.ts"
 import { Network } from "../../src/network/mod.ts"
 import { Message, reply, Role } from "../../src/role/mod.ts"
 import { Node } from "../../src/runtime/mod.ts"
-import { Cluster, Simulation } from "../../src/simulation/mod.ts"
+import { Cluster, Simulation } from "../../src/testing/simulation/mod.ts"
 import { makeDisk, Storage } from "../../src/storage/mod.ts"
 import { onStage } from "./fixture.ts"
 

@@ -8,7 +8,7 @@ import type { Connection, ReplicaService } from "../../src/replicated/wire/Conne
 import type * as ReplicatedService from "../../src/replicated/ReplicatedService.ts"
 import { type Options as ClientOptions, ReplicatedClient } from "../../src/replicated/client/ReplicatedClient.ts"
 import { type Watch, Watches } from "../../src/replicated/replica/Watches.ts"
-import { Timers } from "../../src/time/Timers.ts"
+import { Timers } from "../../src/internal/time/Timers.ts"
 
 type Respond = (response: messages.Response) => void
 

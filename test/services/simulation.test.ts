@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { election, keyValue, lockServer, type Subject } from "../../src/campaign/mod.ts"
+import { election, keyValue, lockServer, type Subject } from "../../src/testing/campaign/mod.ts"
 import { complaintsOf } from "../support/days.ts"
 import { blocks, range } from "../support/seeds.ts"
 

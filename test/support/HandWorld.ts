@@ -4,7 +4,7 @@
  */
 import { Clock, Context, Duration, Effect, Logger, Metric, Random, Scheduler, type Scope } from "effect"
 import { Recorder, type TraceEvent } from "../../src/model/Trace.ts"
-import { Timers } from "../../src/time/Timers.ts"
+import { Timers } from "../../src/internal/time/Timers.ts"
 
 interface Timer {
   readonly atMs: number

@@ -1,2 +1,2 @@
 /** Seeded choices for randomized tests. */
-export { between, calm, oneOf } from "../../src/campaign/chance.ts"
+export { between, calm, oneOf } from "../../src/testing/campaign/chance.ts"

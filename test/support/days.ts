@@ -3,7 +3,7 @@
  * them.
  */
 import { Effect } from "effect"
-import { Day, Plan, type Subject, Verdict } from "../../src/campaign/mod.ts"
+import { Day, Plan, type Subject, Verdict } from "../../src/testing/campaign/mod.ts"
 
 /** How long faults strike on each day of a test, in virtual milliseconds. */
 const durationMs = 15_000

@@ -1,6 +1,6 @@
 /** Tests over many seeds, in blocks. Each run can be repeated by its seed. */
 import { Cause, Config, Effect, Option, References, type Scope } from "effect"
-import { Simulation } from "../../src/simulation/mod.ts"
+import { Simulation } from "../../src/testing/simulation/mod.ts"
 
 /** The seed to replay, if one is asked for. */
 const replayed = Effect.runSync(Config.option(Config.Int("SEED")))

@@ -1,7 +1,7 @@
 /** Runs a test's programs on a simulated network whose links are all alike. */
 import { Effect, Option, type Scope } from "effect"
 import { Link, type Links, type MemoryNetwork, Network } from "../../src/network/mod.ts"
-import { Simulation } from "../../src/simulation/mod.ts"
+import { Simulation } from "../../src/testing/simulation/mod.ts"
 
 /** The services that a simulated program can use. */
 export type World = Network | MemoryNetwork | Scope.Scope

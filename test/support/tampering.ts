@@ -1,6 +1,6 @@
 /** Faults that a test puts between nodes and their environment, to see whether a campaign notices them. */
 import { Effect } from "effect"
-import type { Tampering } from "../../src/campaign/mod.ts"
+import type { Tampering } from "../../src/testing/campaign/mod.ts"
 import type { Write } from "../../src/storage/mod.ts"
 
 /** A disk that loses some writes. */

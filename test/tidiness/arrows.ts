@@ -31,7 +31,7 @@ const refuse = (room: Room, path: string, specifier: string): { fault: string; c
   if (targetRoom !== undefined && (targetRoom === room || room.imports.includes(targetRoom.name))) return
   return {
     fault: `is in ${room.name} and imports ${target}, which is in ${targetRoom?.name ?? "no room"}`,
-    cure: `${room.name} may import ${room.imports.join(", ") || "no other room"} (${table}); move down what both need`,
+    cure: `${room.name} may import ${room.imports.join(", ")} (${table}); move down what both need`,
   }
 }
 

@@ -43,14 +43,17 @@ const arrowCases: ReadonlyArray<Case> = [
     `import type { Node } from "../runtime/Node.ts"`,
     "1: is in model and imports src/runtime/Node.ts, which is in runtime",
   ),
-  model(`export * from "../time/Timers.ts"`, "1: is in model and imports src/time/Timers.ts, which is in time"),
   model(
-    `type Timers = import("../time/Timers.ts").Timers`,
-    "1: is in model and imports src/time/Timers.ts, which is in time",
+    `export * from "../internal/time/Timers.ts"`,
+    "1: is in model and imports src/internal/time/Timers.ts, which is in internal/time",
   ),
   model(
-    `const timers = import("../time/Timers.ts")`,
-    "1: is in model and imports src/time/Timers.ts, which is in time",
+    `type Timers = import("../internal/time/Timers.ts").Timers`,
+    "1: is in model and imports src/internal/time/Timers.ts, which is in internal/time",
+  ),
+  model(
+    `const timers = import("../internal/time/Timers.ts")`,
+    "1: is in model and imports src/internal/time/Timers.ts, which is in internal/time",
   ),
   model(
     `import { run } from "../../test/run.ts"`,

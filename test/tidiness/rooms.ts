@@ -6,34 +6,33 @@ export interface Room {
   readonly pure: boolean
 }
 
-const contracts = ["role", "model", "network", "storage", "runtime", "time"]
+const contracts = ["role", "model", "network", "storage", "runtime", "internal/time"]
 const protocols = ["protocols", "detector role", "protocol interfaces", "protocol layers", ...contracts]
 
 const wings = ["wire", "machine", "replica", "client", "server"].map((wing) => `replicated/${wing}`)
-const replicated = ["replicated", ...wings]
+const services = ["services", "replicated", ...wings]
 
+const tools = (...names: ReadonlyArray<string>) => names.map((name) => `testing/${name}`)
+
+/** Every room may import the pure helpers. */
 const room = (
   name: string,
   imports: ReadonlyArray<string>,
   { files = new RegExp(`^src/${name}/`), pure = false }: { readonly files?: RegExp; readonly pure?: boolean } = {},
-): Room => ({ name, files, imports, pure })
+): Room => ({ name, files, imports: [...imports, "pure helpers"], pure })
 
 /** The arrows of the design, from the ground up. A file belongs to the first room whose `files` it matches. */
 export const rooms: ReadonlyArray<Room> = [
+  room("pure helpers", [], { files: /^src\/internal\/(rows\/|(counted|messageOf|TaggedError)\.ts$)/, pure: true }),
+  room("internal/time", []),
+  room("encodings", [], { files: /^src\/internal\/(sha256|structuredText)\.ts$/ }),
+  room("internal", []),
   room("model", [], { pure: true }),
-  room("time", []),
-  room("rows", [], { pure: true }),
   room("role", ["model"], { pure: true }),
-  room("checking", ["model", "rows"], { pure: true }),
-  room("faults", ["model"], { pure: true }),
   room("trace", ["model"], { pure: true }),
-  room("status line", [], { files: /^src\/explore\/terminal\.ts$/ }),
-  room("explore", ["status line", "trace", "role", "model", "rows"], { pure: true }),
-  room("pictures", ["explore", "trace"]),
-  room("network", ["model", "time"]),
+  room("network", ["model", "internal/time"]),
   room("storage", ["model"]),
-  room("runtime", ["role", "model", "network", "storage", "time"]),
-  room("simulation", ["faults", "trace", ...contracts]),
+  room("runtime", ["role", "model", "network", "storage", "internal/time"]),
   room("protocol layers", protocols, { files: /^src\/protocols\/(.+\/)?(layer|\w+Layer|LogProtocol|mod)\.ts$/ }),
   room("detector role", ["role", "model"], { files: /^src\/protocols\/DetectorRole\.ts$/, pure: true }),
   // Includes what every node does for the clients of a log.
@@ -42,32 +41,42 @@ export const rooms: ReadonlyArray<Room> = [
     pure: true,
   }),
   room("protocols", ["detector role", "role", "model"], { pure: true }),
-  room("worlds", ["explore", "protocols", "role", "model"], { pure: true }),
-  room("conformance", ["simulation", ...protocols]),
   room("replicated/wire", ["runtime", "role", "model"]),
-  room("replicated/machine", ["replicated/wire", "protocol interfaces", "runtime", "role", "model"], { pure: true }),
+  room("replicated/machine", ["replicated/wire", "protocol interfaces", "runtime", "role", "model", "encodings"], {
+    pure: true,
+  }),
   room("replicated/replica", ["replicated/machine", "replicated/wire", "protocol interfaces", ...contracts]),
   room("replicated/client", ["replicated/machine", "replicated/wire", ...contracts]),
   room("replicated/server", ["replicated/replica", "replicated/wire", ...contracts]),
   room("replicated", wings),
-  room("services", [...replicated, ...protocols]),
-  room("campaign", ["services", ...replicated, "simulation", "faults", "checking", "trace", ...protocols]),
-  room("chaos", ["services", ...replicated, "faults", "checking", "storage", "model", "time"]),
-  // The composition root. It chooses the layers, so it may import everything.
-  room("cli", [
-    "chaos",
-    "campaign",
-    "faults",
-    "services",
-    ...replicated,
-    "simulation",
-    "explore",
-    "trace",
-    "checking",
+  room("services", [...services, ...protocols]),
+  room("root entry", [...services, ...contracts], { files: /^src\/mod\.ts$/ }),
+  room("serve", [...services, ...protocols, "trace", "internal"]),
+  room("testing/checking", ["model"], { pure: true }),
+  room("testing/faults", ["model"], { pure: true }),
+  room("status line", [], { files: /^src\/testing\/explore\/terminal\.ts$/ }),
+  room("testing/explore", ["status line", "trace", "role", "model"], { pure: true }),
+  room("testing/pictures", ["testing/explore", "trace"]),
+  room("testing/worlds", ["testing/explore", "protocols", "role", "model"], { pure: true }),
+  room("testing/simulation", ["testing/faults", "trace", ...contracts]),
+  room("testing/conformance", ["testing/simulation", ...protocols]),
+  room("testing/cluster", ["serve", ...services, ...contracts]),
+  room("testing/campaign", [
+    ...tools("simulation", "faults", "checking"),
+    ...services,
     ...protocols,
+    "trace",
+    "internal",
   ]),
-  // It runs a node inside an application, so it stands on `cli`.
-  room("effect", ["cli", "campaign", "simulation", "services", ...replicated, ...protocols]),
+  room("testing/chaos", [...tools("faults", "checking"), ...services, "storage", "model", "internal/time", "internal"]),
+  room("testing", [
+    ...tools("checking", "faults", "explore", "pictures", "worlds", "simulation", "conformance", "cluster", "campaign"),
+    "trace",
+    "network",
+  ]),
+  // Programs and adapters. Neither imports the other.
+  room("cli", [...tools("chaos", "campaign", "faults"), "serve", ...services, ...protocols, "trace", "internal"]),
+  room("effect", [...tools("campaign", "simulation"), "cli", "serve", ...services, ...protocols]),
 ]
 
 export const roomOf = (path: string): Room | undefined => rooms.find((room) => room.files.test(path))

@@ -1,10 +1,10 @@
 /** Traces for tests: a cluster that exchanges heartbeats on a bad network, in virtual time. */
 import { Effect, Random } from "effect"
-import { Draw } from "../../src/faults/mod.ts"
+import { Draw } from "../../src/testing/faults/mod.ts"
 import { Link } from "../../src/network/mod.ts"
-import { Cluster, Nemesis, Simulation } from "../../src/simulation/mod.ts"
+import { Cluster, Nemesis, Simulation } from "../../src/testing/simulation/mod.ts"
 import type { Entry } from "../../src/trace/mod.ts"
-import { heartbeats, nodes } from "../simulation/heartbeat.ts"
+import { heartbeats, nodes } from "../testing/simulation/heartbeat.ts"
 
 const bad: Link.Link = { delay: Link.uniform(1, 20), loss: 0.1, duplication: 0.1, reordering: 0.3 }
 

@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect, Schedule } from "effect"
-import { output } from "../../../src/campaign/Process.ts"
+import { output } from "../../../src/internal/process/Process.ts"
 import { Effort } from "../../harness/Effort.ts"
 import type { Section } from "../../harness/Report.ts"
 import { type Place, place } from "../../live/SynodCluster.ts"

@@ -6,7 +6,7 @@
 import { Effect, type FileSystem, Logger } from "effect"
 import { CliError, Flag } from "effect/cli"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
-import { messageOf } from "../../model/messageOf.ts"
+import { messageOf } from "../../internal/messageOf.ts"
 import * as Cluster from "../cluster.ts"
 import { escape } from "../output.ts"
 import { runCommand } from "./ending.ts"

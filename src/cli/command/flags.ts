@@ -5,9 +5,9 @@
  */
 import { Config, Duration, Schema } from "effect"
 import { Flag } from "effect/cli"
-import { DurationInWords, durations } from "../duration.ts"
-import { variableOf } from "../load.ts"
-import * as Protocols from "../protocols.ts"
+import { DurationInWords, durations } from "../../serve/settings/duration.ts"
+import { variableOf } from "../../serve/settings/load.ts"
+import * as Protocols from "../../serve/protocols.ts"
 
 /** A flag with a text. `metavar` stands for the text in the help. */
 export const text = (name: string, metavar: string, what: string): Flag.Flag<string> =>

@@ -5,7 +5,7 @@
  */
 import { Duration, Effect, Option, Schema } from "effect"
 import { Command, Flag } from "effect/cli"
-import { Schedule } from "../../faults/Schedule.ts"
+import { Schedule } from "../../testing/faults/Schedule.ts"
 import { campaign, checkTogether, day, worker, workerName } from "../simulate.ts"
 import { exitWith, runCommand } from "./ending.ts"
 import { boolean, count, duration, text, withOtherwise } from "./flags.ts"

@@ -13,7 +13,7 @@ import { spawn } from "node:child_process"
 import { constants } from "node:os"
 import process from "node:process"
 import { isatty } from "node:tty"
-import { signal } from "../../chaos/signal.ts"
+import { signal } from "../../internal/process/signal.ts"
 import { variable } from "./garbled.ts"
 import { block, joinGroup, openTerminal, ownGroup, uptimeMs } from "./libc.ts"
 

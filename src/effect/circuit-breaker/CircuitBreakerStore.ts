@@ -5,7 +5,7 @@
  */
 import { Duration, Effect, Layer } from "effect"
 import { CircuitBreaker } from "effect/persistence"
-import { messageOf } from "../../model/messageOf.ts"
+import { messageOf } from "../../internal/messageOf.ts"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
 import { keepRenewing } from "../renewing.ts"
 import { leaseMsOf, toMs } from "../time.ts"

@@ -6,7 +6,7 @@
 import { Clock, Context, Effect, Layer } from "effect"
 import { ClusterError, RunnerStorage, ShardingConfig } from "effect/cluster"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
-import { monotonicMs } from "../../time/monotonicMs.ts"
+import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { leaseMsOf, toMs } from "../time.ts"
 import { FencingTokens } from "./FencingTokens.ts"
 import { RecentLocks } from "./RecentLocks.ts"

@@ -6,7 +6,7 @@
 import { Effect, Layer, Result } from "effect"
 import { Base64 } from "effect/encoding"
 import { KeyValueStore } from "effect/persistence"
-import { messageOf } from "../../model/messageOf.ts"
+import { messageOf } from "../../internal/messageOf.ts"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
 import { sweptRows } from "../Table.ts"
 import { type Value, Values } from "./service.ts"

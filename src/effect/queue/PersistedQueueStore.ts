@@ -5,7 +5,7 @@
  */
 import { Cause, type Duration, Effect, Exit, Layer, RcMap, Semaphore } from "effect"
 import { PersistedQueue } from "effect/persistence"
-import { messageOf } from "../../model/messageOf.ts"
+import { messageOf } from "../../internal/messageOf.ts"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
 import { insist, untilClosed } from "../calls.ts"
 import { keepRenewing } from "../renewing.ts"

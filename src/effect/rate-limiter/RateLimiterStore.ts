@@ -5,7 +5,7 @@
  */
 import { Duration, Effect, Layer } from "effect"
 import { RateLimiter } from "effect/persistence"
-import { messageOf } from "../../model/messageOf.ts"
+import { messageOf } from "../../internal/messageOf.ts"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
 import { foreverMs, toMs } from "../time.ts"
 import { RateLimits } from "./service.ts"

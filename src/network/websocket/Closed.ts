@@ -4,7 +4,7 @@
  * @module
  */
 import { Record, Schema } from "effect"
-import type { TaggedErrorClass } from "../../model/TaggedError.ts"
+import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 
 /**
  * The reasons for closing a connection, with their status codes (RFC 6455, section 7.4). Codes from 4000 belong to this

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import type { Timers } from "../../time/Timers.ts"
+import type { Timers } from "../../internal/time/Timers.ts"
 import type { Queue } from "./Queue.ts"
 import type { Settings } from "./settings.ts"
 

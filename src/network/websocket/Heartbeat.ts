@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Timers } from "../../time/Timers.ts"
+import type { Timers } from "../../internal/time/Timers.ts"
 
 /** The other side counts as gone after this many heartbeats without a sign of life. */
 const mostSilentBeats = 3

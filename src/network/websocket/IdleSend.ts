@@ -4,7 +4,7 @@
  * @module
  */
 import * as Address from "../../model/Address.ts"
-import type { Timers } from "../../time/Timers.ts"
+import type { Timers } from "../../internal/time/Timers.ts"
 import type { Envelope } from "../contract.ts"
 
 /**

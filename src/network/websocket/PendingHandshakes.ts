@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Timers } from "../../time/Timers.ts"
+import type { Timers } from "../../internal/time/Timers.ts"
 import { Closed } from "./Closed.ts"
 
 /** Closes a connection for a reason. */

@@ -8,8 +8,8 @@
  */
 import { Clock, Effect, Metric, Schedule, type Scope } from "effect"
 import { WebSocket } from "ws"
-import { monotonicMs } from "../../time/monotonicMs.ts"
-import { Timers } from "../../time/Timers.ts"
+import { monotonicMs } from "../../internal/time/monotonicMs.ts"
+import { Timers } from "../../internal/time/Timers.ts"
 import { Closed, isRefusal } from "./Closed.ts"
 import { Connection, socketOptions } from "./Connection.ts"
 import { type Failure, isPlain, problemOf } from "./tlsFailures.ts"

@@ -6,7 +6,7 @@
 import { Effect, type Scope } from "effect"
 import type { Socket } from "node:net"
 import type { Duplex } from "node:stream"
-import { Timers } from "../../time/Timers.ts"
+import { Timers } from "../../internal/time/Timers.ts"
 import { Closed } from "./Closed.ts"
 import type { Connection } from "./Connection.ts"
 import { type Close, PendingHandshakes } from "./PendingHandshakes.ts"

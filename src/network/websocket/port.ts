@@ -7,7 +7,7 @@ import { Effect, Schema, type Scope } from "effect"
 import { createServer, type Server } from "node:http"
 import { Socket } from "node:net"
 import type { Duplex } from "node:stream"
-import type { TaggedErrorClass } from "../../model/TaggedError.ts"
+import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 
 const ListenFailedBase: TaggedErrorClass<ListenFailed, "ListenFailed", {
   readonly whom: Schema.String

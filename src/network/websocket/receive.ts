@@ -5,8 +5,8 @@
  */
 import { type Clock, type Context, Effect } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
-import { monotonicMs } from "../../time/monotonicMs.ts"
-import type { Timers } from "../../time/Timers.ts"
+import { monotonicMs } from "../../internal/time/monotonicMs.ts"
+import type { Timers } from "../../internal/time/Timers.ts"
 import type { Envelope } from "../contract.ts"
 import { Closed } from "./Closed.ts"
 import type { Connection } from "./Connection.ts"

@@ -5,7 +5,7 @@
  */
 import { Duration, Effect, Redacted, Schema } from "effect"
 import { NodeId } from "../../model/NodeId.ts"
-import type { TaggedErrorClass } from "../../model/TaggedError.ts"
+import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import type { Admission } from "./Admission.ts"
 import { problemWithTls } from "./problemWithTls.ts"
 

@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect } from "effect"
-import * as ThrottledLog from "../../time/ThrottledLog.ts"
+import * as ThrottledLog from "../../internal/time/ThrottledLog.ts"
 import { printable } from "./printable.ts"
 
 /** The longest line, in characters. A line may quote what a stranger has sent. */

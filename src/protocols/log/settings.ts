@@ -5,7 +5,7 @@
  */
 import { Duration, Effect, Schema } from "effect"
 import type { Quorums } from "../../model/Quorum.ts"
-import type { TaggedErrorClass } from "../../model/TaggedError.ts"
+import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import type { ReplicaOptions } from "./ReplicaOptions.ts"
 
 /** Times and sizes that replicas keep to. Safety does not depend on them. */

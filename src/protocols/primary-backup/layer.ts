@@ -4,7 +4,7 @@
  * @module
  */
 import { Duration, Effect, Layer, Schema } from "effect"
-import type { TaggedErrorClass } from "../../model/TaggedError.ts"
+import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import type { Network } from "../../network/Network.ts"
 import type { Role } from "../../role/Role.ts"
 import type { Storage } from "../../storage/Storage.ts"

@@ -4,9 +4,9 @@
  * @module
  */
 import { Cause, Context, Effect, FiberHandle, Layer, Schema } from "effect"
-import { messageOf } from "../../model/messageOf.ts"
+import { messageOf } from "../../internal/messageOf.ts"
 import { type Envelope, Network } from "../../network/Network.ts"
-import * as ThrottledLog from "../../time/ThrottledLog.ts"
+import * as ThrottledLog from "../../internal/time/ThrottledLog.ts"
 import { NewView, Ping } from "./messages.ts"
 import { viewService } from "./Server.ts"
 import type { Policy } from "./succession.ts"

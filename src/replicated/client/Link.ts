@@ -4,7 +4,7 @@
  * @module
  */
 import type { NodeId } from "../../model/NodeId.ts"
-import type { Timers } from "../../time/Timers.ts"
+import type { Timers } from "../../internal/time/Timers.ts"
 import type { Request, Response } from "../wire/messages.ts"
 import type { TokenRefused } from "./errors.ts"
 import type { Inquiry } from "./Inquiry.ts"

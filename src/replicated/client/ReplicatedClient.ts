@@ -5,9 +5,9 @@
  */
 import { Clock, Context, Duration, Effect, Layer, PubSub, Random, type Scope, Stream, SubscriptionRef } from "effect"
 import { NodeId } from "../../model/NodeId.ts"
-import { Deadlines } from "../../time/Deadlines.ts"
-import { monotonicMs } from "../../time/monotonicMs.ts"
-import { Timers } from "../../time/Timers.ts"
+import { Deadlines } from "../../internal/time/Deadlines.ts"
+import { monotonicMs } from "../../internal/time/monotonicMs.ts"
+import { Timers } from "../../internal/time/Timers.ts"
 import type { ReplicaService } from "../wire/Connection.ts"
 import { Command } from "./Command.ts"
 import { Discovery, type TransportTo } from "./Discovery.ts"

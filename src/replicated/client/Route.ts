@@ -10,7 +10,7 @@ import type { Response } from "../wire/messages.ts"
 import type { TokenRefused } from "./errors.ts"
 import type { Inquiry } from "./Inquiry.ts"
 import type { Asker, Link } from "./Link.ts"
-import { Lookout } from "./Lookout.ts"
+import { Lookout } from "./LeaderWatch.ts"
 import { Pauses } from "./Pauses.ts"
 
 /** The reason given at a timeout when the client noticed no other problem. */

@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect } from "effect"
-import type { Timers } from "../../time/Timers.ts"
+import type { Timers } from "../../internal/time/Timers.ts"
 import { Close, KeepAlive, Open } from "../wire/messages.ts"
 import { type Answer, type Inquiry, Question } from "./Inquiry.ts"
 import type { Route } from "./Route.ts"

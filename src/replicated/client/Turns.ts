@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Deadlines } from "../../time/Deadlines.ts"
+import type { Deadlines } from "../../internal/time/Deadlines.ts"
 
 /** Something with a deadline. */
 export interface Limited {

@@ -4,7 +4,7 @@
  * @module
  */
 import { Schema } from "effect"
-import type { TaggedErrorClass } from "../../model/TaggedError.ts"
+import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { Position } from "../wire/Position.ts"
 
 const UnavailableBase: TaggedErrorClass<Unavailable, "Unavailable", { readonly problem: Schema.String }> = Schema

@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect, Result } from "effect"
-import type { Deadlines } from "../../time/Deadlines.ts"
+import type { Deadlines } from "../../internal/time/Deadlines.ts"
 import { AskStatus, type Response, type Status } from "../wire/messages.ts"
 import type { Discovery } from "./Discovery.ts"
 import { Unavailable } from "./errors.ts"

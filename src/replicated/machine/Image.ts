@@ -6,11 +6,11 @@
  * @module
  */
 import { Cause, Exit, Schema } from "effect"
-import type { TaggedErrorClass } from "../../model/TaggedError.ts"
-import { messageOf } from "../../model/messageOf.ts"
+import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
+import { messageOf } from "../../internal/messageOf.ts"
 import { maxPartLength } from "../../protocols/ReplicatedLog.ts"
 import * as Edge from "../../runtime/Edge.ts"
-import { sha256 as digest } from "../../runtime/sha256.ts"
+import { sha256 as digest } from "../../internal/sha256.ts"
 import { read } from "./JsonReader.ts"
 import { cut, piecesOf } from "./JsonWriter.ts"
 import { StateMachineImage } from "./StateMachine.ts"

@@ -9,7 +9,7 @@
 import { Cause, Equal, Exit, Schema } from "effect"
 import { isChangeInPlace } from "../../model/storable/inPlace.ts"
 import { NotStorable } from "../../model/storable/NotStorable.ts"
-import * as StructuredText from "../../runtime/structuredText.ts"
+import * as StructuredText from "../../internal/structuredText.ts"
 import type { Compiled } from "./Procedure.ts"
 import * as Rules from "./Rules.ts"
 

@@ -5,7 +5,7 @@
  * @module
  */
 import { Cause, Exit, Schema } from "effect"
-import type { TaggedErrorClass } from "../../model/TaggedError.ts"
+import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import type { Batch, Call, Entry } from "./Batch.ts"
 import { type OnChanges, type OnCopy, ServiceInstance, ServiceInstanceImage } from "./ServiceInstance.ts"
 import { Limits, standard } from "./Limits.ts"

@@ -5,7 +5,7 @@
  */
 import { Cause, Effect, Exit, type Schema } from "effect"
 import * as JsonLength from "../../model/JsonLength.ts"
-import { messageOf } from "../../model/messageOf.ts"
+import { messageOf } from "../../internal/messageOf.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { Close, type Entry, KeepAlive, Open } from "../machine/Batch.ts"
 import { isWithin } from "../wire/Depth.ts"
@@ -17,7 +17,7 @@ import type { Reads } from "./Reads.ts"
 import type { Fullness } from "../machine/Service.ts"
 import type { Connection } from "../wire/Connection.ts"
 import * as Members from "../wire/members.ts"
-import type { ViewDesk, ViewWaiter } from "./ViewDesk.ts"
+import type { ViewDesk, ViewWaiter } from "./ViewRequests.ts"
 import type { Watch, Watches } from "./Watches.ts"
 
 /** The parts of the replica that serve clients. */

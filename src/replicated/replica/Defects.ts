@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect, Metric } from "effect"
-import * as ThrottledLog from "../../time/ThrottledLog.ts"
+import * as ThrottledLog from "../../internal/time/ThrottledLog.ts"
 
 const counted = (where: string): Metric.Counter<number> =>
   Metric.counter("synod_service_defects_total", {

@@ -6,8 +6,8 @@
  */
 import { type Clock, Effect } from "effect"
 import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
-import { monotonicMs } from "../../time/monotonicMs.ts"
-import type { Timers } from "../../time/Timers.ts"
+import { monotonicMs } from "../../internal/time/monotonicMs.ts"
+import type { Timers } from "../../internal/time/Timers.ts"
 
 /** A read that waits until the state is up to date. */
 export interface Read {

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Timers } from "../../time/Timers.ts"
+import type { Timers } from "../../internal/time/Timers.ts"
 
 /** The most visits in one turn of the event loop. */
 const atOnce = 500

@@ -4,7 +4,7 @@
  * @module
  */
 import type { Clock } from "effect"
-import { monotonicMs } from "../../time/monotonicMs.ts"
+import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 
 /** How much faster than the monotonic clock the service's time runs while it is behind the wall clock. */
 const gain = 1 / 20

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import type { Timers } from "../../time/Timers.ts"
+import type { Timers } from "../../internal/time/Timers.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
 import type { ServiceClock } from "./ServiceClock.ts"
 

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Timers } from "../../time/Timers.ts"
+import type { Timers } from "../../internal/time/Timers.ts"
 import { Audience, type Watch } from "./Audience.ts"
 import type { ChangeHistory, Changes, Indexed } from "../machine/Changes.ts"
 import { Changed, ChangesCompacted, Unavailable, Watching } from "../wire/messages.ts"

@@ -6,7 +6,7 @@
  *
  * @module
  */
-import type { Timers } from "../../time/Timers.ts"
+import type { Timers } from "../../internal/time/Timers.ts"
 
 /** The longest time between beats. It is shorter for short deadlines, so that each takes several beats. */
 const mostBeatMs = 1000

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Timers } from "../../time/Timers.ts"
+import type { Timers } from "../../internal/time/Timers.ts"
 
 /** How many wrong tokens of an address are answered at once. Programs may take a while to learn a new token. */
 const mostAtOnce = 10

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Timers } from "../../time/Timers.ts"
+import type { Timers } from "../../internal/time/Timers.ts"
 import type { Flow, Job } from "./Flow.ts"
 import { RoundRobin } from "./RoundRobin.ts"
 

@@ -8,7 +8,7 @@
  *
  * @module
  */
-import type { Timers } from "../../time/Timers.ts"
+import type { Timers } from "../../internal/time/Timers.ts"
 import type { Flow, Job, Origin } from "./Flow.ts"
 import { LargeJobs, mostBusy } from "./LargeJobs.ts"
 

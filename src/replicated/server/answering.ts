@@ -5,7 +5,7 @@
  */
 import type { IncomingMessage, ServerResponse } from "node:http"
 import { tooLarge, type Verdict, verdictOn } from "./admission.ts"
-import type { Guest } from "./Crowd.ts"
+import type { Guest } from "./OpenSockets.ts"
 import type { Deadlines } from "./Deadlines.ts"
 import type { Flow, Job } from "./Flow.ts"
 import type { Guesses } from "./Guesses.ts"

@@ -5,7 +5,7 @@
  */
 import { Duration, Effect, type Redacted, Schema } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
-import type { TaggedErrorClass } from "../../model/TaggedError.ts"
+import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { problemWithTls } from "../../network/websocket/problemWithTls.ts"
 import { frameLength } from "../wire/frames.ts"
 import * as Token from "../wire/token.ts"

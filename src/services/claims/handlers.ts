@@ -4,7 +4,7 @@
  * @module
  */
 import { Clock, Schema } from "effect"
-import type { TaggedErrorClass } from "../../model/TaggedError.ts"
+import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import type { Deadlines, Outcome, Program } from "../../replicated/ReplicatedService.ts"
 import { freshId } from "../Leases.ts"
 import { check, type Limit, type LimitExceeded, nameLength, timeToLive } from "../LimitExceeded.ts"

@@ -4,7 +4,7 @@
  * @module
  */
 import { Schema } from "effect"
-import type { TaggedErrorClass } from "../../model/TaggedError.ts"
+import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 
 const KeyNotFoundBase: TaggedErrorClass<KeyNotFound, "KeyNotFound", { readonly key: Schema.String }> = Schema
   .TaggedError<KeyNotFound>()("KeyNotFound", { key: Schema.String })

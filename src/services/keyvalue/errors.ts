@@ -4,7 +4,7 @@
  * @module
  */
 import { Schema } from "effect"
-import type { TaggedErrorClass } from "../../model/TaggedError.ts"
+import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { Entry } from "./model.ts"
 
 const LeaseNotFoundBase: TaggedErrorClass<LeaseNotFound, "LeaseNotFound", { readonly lease: Schema.String }> = Schema

@@ -55,7 +55,7 @@ export const entriesOfRange: Limit = {
 
 /**
  * The limit for the whole store. It is the same on every replica, whatever its memory. A node with less room refuses
- * writes earlier (src/replicated/replica/Room.ts).
+ * writes earlier (src/replicated/replica/MemoryBudget.ts).
  */
 const lengthOfStore: Limit = {
   what: "the length of the whole store, in UTF-16 units,",

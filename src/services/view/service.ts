@@ -6,7 +6,7 @@
 import { Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
-import type { TaggedErrorClass } from "../../model/TaggedError.ts"
+import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { Ping } from "../../protocols/primary-backup/messages.ts"
 import * as Roster from "../../protocols/primary-backup/Roster.ts"
 import { maxMissedPings, nextView, type Policy } from "../../protocols/primary-backup/succession.ts"

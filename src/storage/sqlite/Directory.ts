@@ -5,7 +5,7 @@
  */
 import { mkdirSync, renameSync } from "node:fs"
 import type { DatabaseSync } from "node:sqlite"
-import { messageOf } from "../../model/messageOf.ts"
+import { messageOf } from "../../internal/messageOf.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { Checkpoints } from "./Checkpoints.ts"
 import { connect, inspect } from "./connect.ts"

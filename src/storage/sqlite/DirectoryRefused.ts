@@ -4,7 +4,7 @@
  * @module
  */
 import { Schema } from "effect"
-import type { TaggedErrorClass } from "../../model/TaggedError.ts"
+import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 
 /** Why the directory is refused. README.md says what to do about each reason. */
 export const Reason: Schema.Literals<

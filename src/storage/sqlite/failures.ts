@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { messageOf } from "../../model/messageOf.ts"
+import { messageOf } from "../../internal/messageOf.ts"
 import type { Files } from "./files.ts"
 import { readError, writeError } from "./probe.ts"
 

@@ -5,7 +5,7 @@
  * @module
  */
 import { fsyncSync, ftruncateSync, readSync, writeSync } from "node:fs"
-import { messageOf } from "../../model/messageOf.ts"
+import { messageOf } from "../../internal/messageOf.ts"
 import { type Files, remove, sizeOf, withFile } from "./files.ts"
 
 /** How many bytes to read at a time, and to write as a test: as many as a checkpoint writes. */

@@ -6,7 +6,7 @@ import type { NodeId } from "../../../src/model/NodeId.ts"
 import type { Envelope } from "../../../src/network/mod.ts"
 import type { Options } from "../../../src/network/websocket/mod.ts"
 import { conformance } from "../conformance.ts"
-import { Timers } from "../../../src/time/Timers.ts"
+import { Timers } from "../../../src/internal/time/Timers.ts"
 import { counted, datagram, id, meet, node, run, until } from "./nodes.ts"
 
 const HostTimers = Timers.defaultValue()

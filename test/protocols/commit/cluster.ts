@@ -1,12 +1,12 @@
 /** Simulated nodes of a commit protocol. `a`, `b` and `c` coordinate, and transactions are among `x`, `y` and `z`. */
 import { expect } from "@effect/vitest"
 import { Effect, Layer } from "effect"
-import type { CommitProtocol } from "../../../src/campaign/commit/protocols.ts"
-import { Resources, workOf } from "../../../src/campaign/commit/Resources.ts"
+import type { CommitProtocol } from "../../../src/testing/campaign/commit/protocols.ts"
+import { Resources, workOf } from "../../../src/testing/campaign/commit/Resources.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
 import { Link } from "../../../src/network/mod.ts"
 import { AtomicCommit, Resource, type ResourceService, type Work } from "../../../src/protocols/mod.ts"
-import { Cluster } from "../../../src/simulation/mod.ts"
+import { Cluster } from "../../../src/testing/simulation/mod.ts"
 
 export const [a, b, c] = [NodeId.make("a"), NodeId.make("b"), NodeId.make("c")]
 export const [x, y, z] = [NodeId.make("x"), NodeId.make("y"), NodeId.make("z")]

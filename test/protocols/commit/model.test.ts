@@ -1,7 +1,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { Explore, type Model, Transcript } from "../../../src/explore/mod.ts"
-import { paxos, threePhase, twoPhase } from "../../../src/worlds/commit.ts"
+import { Explore, type Model, Transcript } from "../../../src/testing/explore/mod.ts"
+import { paxos, threePhase, twoPhase } from "../../../src/testing/worlds/commit.ts"
 
 const explored = <H>(states: number, model: Model.Model<H>) =>
   it.effect(`explored to the end: ${model.name}`, () =>

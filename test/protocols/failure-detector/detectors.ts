@@ -4,7 +4,7 @@ import type { NodeId } from "../../../src/model/NodeId.ts"
 import * as FailureDetection from "../../../src/protocols/failure-detector/mod.ts"
 import { FailureDetector } from "../../../src/protocols/mod.ts"
 import type { Links } from "../../../src/network/mod.ts"
-import { Cluster } from "../../../src/simulation/mod.ts"
+import { Cluster } from "../../../src/testing/simulation/mod.ts"
 
 const { heartbeat, phiAccrual } = FailureDetection
 

@@ -1,9 +1,9 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { Explore, type Model } from "../../../src/explore/mod.ts"
+import { Explore, type Model } from "../../../src/testing/explore/mod.ts"
 import { type Alive, type AreYouAlive, makeDetector } from "../../../src/protocols/failure-detector/mod.ts"
 import type { Role } from "../../../src/role/mod.ts"
-import { doubt, silence } from "../../../src/worlds/failureDetector.ts"
+import { doubt, silence } from "../../../src/testing/worlds/failureDetector.ts"
 
 const explored = <H>(model: Model.Model<H>, states: number) =>
   it.effect(`Failure detectors, explored exhaustively: ${model.name}`, () =>

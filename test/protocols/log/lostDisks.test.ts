@@ -3,7 +3,7 @@
  * Objects Without Stable Storage", Michael, Ports, Sharma and Szekeres 2017).
  */
 import { expect, it } from "vitest"
-import { byName } from "../../../src/cli/protocols.ts"
+import { byName } from "../../../src/serve/protocols.ts"
 import type { Common, Replaceable, ReplicaOptions } from "../../../src/protocols/log/mod.ts"
 import type { Role } from "../../../src/role/mod.ts"
 import { among, Replicas, to } from "./Replicas.ts"

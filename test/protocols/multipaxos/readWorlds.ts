@@ -1,5 +1,5 @@
 /** The worlds in which the explorer checks reads of Multi-Paxos, and what must be possible in each. */
-import type { Readings, ReadWorld } from "../../../src/worlds/multiPaxosReads.ts"
+import type { Readings, ReadWorld } from "../../../src/testing/worlds/multiPaxosReads.ts"
 
 /** Whether a read returned this slot, if `decidedBefore` slots were decided when it began. */
 const told = (request: number, slot: number, decidedBefore: number) => ({ reads }: Readings) =>

@@ -2,8 +2,8 @@
 import { Log } from "../../../src/model/mod.ts"
 import type { Internal } from "../../../src/protocols/multipaxos/Action.ts"
 import type { ReplicaState } from "../../../src/protocols/multipaxos/state.ts"
-import { isHeartbeat, type Reach } from "../../../src/worlds/multiPaxos.ts"
-import type { SnapshotWorld } from "../../../src/worlds/multiPaxosSnapshots.ts"
+import { isHeartbeat, type Reach } from "../../../src/testing/worlds/multiPaxos.ts"
+import type { SnapshotWorld } from "../../../src/testing/worlds/multiPaxosSnapshots.ts"
 
 const never = () => false
 

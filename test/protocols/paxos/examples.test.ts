@@ -2,7 +2,7 @@ import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { weighted } from "../../../examples/flexible-paxos.ts"
 import { firstProposal, oneAcceptor, paxos } from "../../../examples/strawmen.ts"
-import { Explore } from "../../../src/explore/mod.ts"
+import { Explore } from "../../../src/testing/explore/mod.ts"
 
 it.effect("Strawman: a single acceptor blocks when its node crashes, three do not (PMS 2.2)", () =>
   Effect.gen(function* () {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Clock, Effect } from "effect"
-import { paxos } from "../../../src/campaign/mod.ts"
+import { paxos } from "../../../src/testing/campaign/mod.ts"
 import { Link } from "../../../src/network/mod.ts"
 import { complaintsOf } from "../../support/days.ts"
 import { blocks, range } from "../../support/seeds.ts"

@@ -1,7 +1,7 @@
 /** A simulated group that runs a replicated service. Its servers start when the test says so. */
 import { Clock, Effect, Layer, Random, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
-import * as ViewCluster from "../../../src/campaign/primary-backup/viewCluster.ts"
+import * as ViewCluster from "../../../src/testing/campaign/primary-backup/viewCluster.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
 import { Recorder } from "../../../src/model/Trace.ts"
 import { Link } from "../../../src/network/mod.ts"
@@ -10,7 +10,7 @@ import { StartView } from "../../../src/protocols/primary-backup/messages.ts"
 import * as PrimaryBackup from "../../../src/protocols/primary-backup/mod.ts"
 import { ReadOnly, Replica, ReplicatedService } from "../../../src/replicated/mod.ts"
 import { ViewService } from "../../../src/services/view/mod.ts"
-import { Cluster } from "../../../src/simulation/mod.ts"
+import { Cluster } from "../../../src/testing/simulation/mod.ts"
 
 export const [a, b, c] = [NodeId.make("a"), NodeId.make("b"), NodeId.make("c")]
 export const members = [a, b, c]

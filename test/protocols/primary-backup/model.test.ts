@@ -1,7 +1,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { Explore } from "../../../src/explore/mod.ts"
-import { failOver, type World } from "../../../src/worlds/primaryBackup.ts"
+import { Explore } from "../../../src/testing/explore/mod.ts"
+import { failOver, type World } from "../../../src/testing/worlds/primaryBackup.ts"
 import * as worlds from "./worlds.ts"
 
 const explored = (what: string, world: World, states: number) =>

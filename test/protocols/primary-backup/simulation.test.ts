@@ -1,6 +1,6 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { primaryBackup, primaryBackupPaxos } from "../../../src/campaign/mod.ts"
+import { primaryBackup, primaryBackupPaxos } from "../../../src/testing/campaign/mod.ts"
 import { complaintsOf } from "../../support/days.ts"
 import { blocks, range } from "../../support/seeds.ts"
 

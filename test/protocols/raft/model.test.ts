@@ -1,7 +1,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { Explore } from "../../../src/explore/mod.ts"
-import { takeover, type World } from "../../../src/worlds/raft.ts"
+import { Explore } from "../../../src/testing/explore/mod.ts"
+import { takeover, type World } from "../../../src/testing/worlds/raft.ts"
 import * as worlds from "./worlds.ts"
 
 const explored = (what: string, world: World, states: number) =>

@@ -1,17 +1,17 @@
 /**
  * Raft with one thing wrong: the explorer or a campaign has to find every one.
  */
-import { ofProtocol } from "../../../src/campaign/mod.ts"
-import { Model, Property } from "../../../src/explore/mod.ts"
+import { ofProtocol } from "../../../src/testing/campaign/mod.ts"
+import { Model, Property } from "../../../src/testing/explore/mod.ts"
 import { Log, Slot } from "../../../src/model/mod.ts"
 import { LogProtocol, PreVote, ReadAt } from "../../../src/protocols/log/mod.ts"
 import { extentOf } from "../../../src/protocols/log/ordered/mod.ts"
 import { makeReplica, raft, type RaftState } from "../../../src/protocols/raft/mod.ts"
 import { rulesOf } from "../../../src/protocols/raft/rules.ts"
 import { broadcastToPeers, Role, send } from "../../../src/role/mod.ts"
-import { isHeartbeat } from "../../../src/worlds/log.ts"
-import { readsOn, type ReadWorld } from "../../../src/worlds/multiPaxosReads.ts"
-import { stage, takeover, type World } from "../../../src/worlds/raft.ts"
+import { isHeartbeat } from "../../../src/testing/worlds/log.ts"
+import { readsOn, type ReadWorld } from "../../../src/testing/worlds/multiPaxosReads.ts"
+import { stage, takeover, type World } from "../../../src/testing/worlds/raft.ts"
 import type { Bug } from "../../catalogue/Bug.ts"
 import { campaigning } from "../../catalogue/campaigning.ts"
 import { exploring } from "../../catalogue/exploring.ts"

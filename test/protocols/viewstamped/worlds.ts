@@ -4,8 +4,8 @@
  */
 import { Log } from "../../../src/model/mod.ts"
 import type { ViewstampedState } from "../../../src/protocols/viewstamped/mod.ts"
-import type { Reach } from "../../../src/worlds/log.ts"
-import type { World } from "../../../src/worlds/viewstamped.ts"
+import type { Reach } from "../../../src/testing/worlds/log.ts"
+import type { World } from "../../../src/testing/worlds/viewstamped.ts"
 
 const decides = (slot: number, command: string): Reach<ViewstampedState> => (_, decisions) =>
   decisions[slot]?.some((decided) => String(decided) === command) ?? false

@@ -7,7 +7,7 @@ import * as messages from "../../../src/replicated/wire/messages.ts"
 import type { ReplicaService } from "../../../src/replicated/wire/Connection.ts"
 import { TokenRefused } from "../../../src/replicated/client/errors.ts"
 import type { Transport } from "../../../src/replicated/client/Transport.ts"
-import { Timers } from "../../../src/time/Timers.ts"
+import { Timers } from "../../../src/internal/time/Timers.ts"
 
 /** The one-way delay between a client and a node. */
 export const delayMs = 1

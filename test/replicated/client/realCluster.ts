@@ -7,8 +7,8 @@ import { ReplicatedLog } from "../../../src/protocols/mod.ts"
 import type { Request } from "../../../src/replicated/wire/messages.ts"
 import { Replica } from "../../../src/replicated/replica/Replica.ts"
 import type { Transport } from "../../../src/replicated/client/Transport.ts"
-import { Cluster } from "../../../src/simulation/mod.ts"
-import { Timers } from "../../../src/time/Timers.ts"
+import { Cluster } from "../../../src/testing/simulation/mod.ts"
+import { Timers } from "../../../src/internal/time/Timers.ts"
 import { Counter } from "./counter.ts"
 
 const names = ["a", "b", "c"].map((name) => NodeId.make(name))

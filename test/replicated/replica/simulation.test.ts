@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { ofService } from "../../../src/campaign/mod.ts"
+import { ofService } from "../../../src/testing/campaign/mod.ts"
 import { complaintsOf } from "../../support/days.ts"
 import { blocks, range } from "../../support/seeds.ts"
 import { Counter } from "../services.ts"

@@ -1,5 +1,5 @@
 /** A clock that tests advance by hand, and its timers. */
-import { EventHeap } from "../../../src/time/EventHeap.ts"
+import { EventHeap } from "../../../src/internal/time/EventHeap.ts"
 
 export class HandClock {
   #nowMs = 0

@@ -1,6 +1,6 @@
 /** How a node divides its work and memory among connections. */
 import { expect, it } from "vitest"
-import { EventHeap } from "../../../src/time/EventHeap.ts"
+import { EventHeap } from "../../../src/internal/time/EventHeap.ts"
 import type { Flow, Job } from "../../../src/replicated/server/Flow.ts"
 import { Scheduler } from "../../../src/replicated/server/Scheduler.ts"
 

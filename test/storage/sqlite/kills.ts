@@ -3,7 +3,7 @@
  *
  * Usage: `kills.ts [KILLS] [SEED]` (`deno task soak`).
  */
-import { argumentsFor } from "../../../src/chaos/program.ts"
+import { argumentsFor } from "../../../src/internal/process/program.ts"
 import { spawn } from "node:child_process"
 import { text } from "node:stream/consumers"
 import { mkdtempSync, rmSync } from "node:fs"

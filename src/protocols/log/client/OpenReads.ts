@@ -6,7 +6,7 @@
  */
 import { Effect } from "effect"
 import type { Slot } from "../../../model/Slot.ts"
-import type { Watch } from "../../../time/Deadlines.ts"
+import type { Watch } from "../../../internal/time/Deadlines.ts"
 import { Requests, type Resume } from "./Requests.ts"
 
 /** The settings and surroundings of open reads. */

@@ -4,7 +4,7 @@
  * @module
  */
 import type { Effect } from "effect"
-import { Deadlines, type Watch } from "../../../time/Deadlines.ts"
+import { Deadlines, type Watch } from "../../../internal/time/Deadlines.ts"
 
 /** Ends a request with its outcome. */
 export type Resume<A, E> = (outcome: Effect.Effect<A, E>) => void

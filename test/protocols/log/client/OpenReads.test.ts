@@ -2,7 +2,7 @@ import { Effect, Exit } from "effect"
 import { expect, it } from "vitest"
 import { Slot } from "../../../../src/model/Slot.ts"
 import { OpenReads } from "../../../../src/protocols/log/client/OpenReads.ts"
-import { Hand } from "../../../time/Hand.ts"
+import { Hand } from "../../../internal/time/Hand.ts"
 
 const timeoutMs = 1000
 const againMs = 100

@@ -1,7 +1,7 @@
 import { Effect, Exit } from "effect"
 import { expect, it } from "vitest"
 import { Requests } from "../../../../src/protocols/log/client/Requests.ts"
-import { Hand } from "../../../time/Hand.ts"
+import { Hand } from "../../../internal/time/Hand.ts"
 
 const opened = (watch: Hand) => {
   const ends: Array<string> = []

@@ -1,6 +1,6 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { Explore } from "../../../../src/explore/mod.ts"
+import { Explore } from "../../../../src/testing/explore/mod.ts"
 import { world } from "./world.ts"
 
 const explored = (what: string, commands: ReadonlyArray<string>, restarts: number, states: number) =>

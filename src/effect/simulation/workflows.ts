@@ -1,0 +1,84 @@
+/**
+ * Days of workflows: runners come and go, while the nodes of their group fail too.
+ *
+ * @module
+ */
+import { Effect, Layer, Schedule, Schema } from "effect"
+import { Activity, DurableClock, Workflow, WorkflowEngine } from "effect/workflow"
+import type { MakeWorkload, Subject } from "../../testing/campaign/mod.ts"
+import { Workflows } from "../workflow/service.ts"
+import { layer } from "../workflow/WorkflowEngine.ts"
+import { factsOf } from "./facts.ts"
+import { ofStore } from "./ofStore.ts"
+import { fates, spawn, strike } from "./Process.ts"
+
+const leaseMs = 1500
+
+const Errand = Workflow.make("Errand", {
+  payload: { id: Schema.String, hasChild: Schema.Boolean },
+  success: Schema.String,
+  idempotencyKey: ({ id }) => id,
+})
+
+/** `Errand.execute` computes its id by a promise, which a simulation cannot wait for. */
+const execute = (id: string, { discard = false, hasChild = true } = {}) =>
+  WorkflowEngine.WorkflowEngine.use(({ execute }) =>
+    execute(Errand, { executionId: id, payload: { id, hasChild }, discard })
+  )
+
+const repeated = "an activity that ran again"
+
+const workload: MakeWorkload = (stage) => {
+  const note = factsOf(stage)
+  const started: Array<string> = []
+  const attempts = new Map<string, number>()
+  let count = 0
+
+  /** An activity with another result each time that it runs. */
+  const stamp = (name: string) => {
+    const attempt = Effect.sync(() => {
+      if (attempts.has(name)) stage.situations.reached(repeated)
+      attempts.set(name, (attempts.get(name) ?? 0) + 1)
+      return `attempt ${attempts.get(name)}`
+    })
+    const activity = Activity.make({ name, success: Schema.String, execute: Effect.tap(attempt, Effect.sleep(200)) })
+    return Effect.map(activity, (result) => note(`the result of activity ${name}`, result))
+  }
+
+  const finish = (id: string, hasChild: boolean) =>
+    Effect.map(execute(id, { hasChild }), (result) => note(`the result of execution ${id}`, result))
+
+  const runner = Errand.toLayer(Effect.fnUntraced(function* ({ hasChild, id }) {
+    yield* stamp(`${id} first`)
+    // A short timer fires while its execution suspends.
+    yield* DurableClock.sleep({ name: "rest", duration: hasChild ? 300 : 10 })
+    if (hasChild) yield* finish(`${id} child`, false)
+    yield* stamp(`${id} last`)
+    return `run ${count++}`
+  })).pipe(Layer.provideMerge(layer({ lease: leaseMs })))
+
+  const start = Effect.gen(function* () {
+    const id = `e${count++}`
+    yield* execute(id, { discard: true })
+    started.push(id)
+    yield* Effect.forkChild(finish(id, true))
+  })
+
+  return {
+    act: Effect.fnUntraced(function* () {
+      const process = yield* spawn(runner)
+      yield* process.run(start)
+      yield* Effect.forkScoped(Effect.ignore(process.run(Effect.schedule(start, Schedule.spaced(700)))))
+      yield* strike(process, leaseMs, (fate) => stage.situations.reached(fate))
+    }),
+    look: Effect.fnUntraced(function* () {
+      const process = yield* spawn(runner)
+      yield* process.run(Effect.forEach(started, (id) => finish(id, true), { concurrency: "unbounded" }))
+    }),
+    verdict: () => [],
+  }
+}
+
+/** Checks that every execution ends, and that it and each of its activities have one result. `service` can plant a bug. */
+export const workflows = (service: typeof Workflows = Workflows): Subject =>
+  ofStore(service, { workload, situations: [...fates, repeated] })

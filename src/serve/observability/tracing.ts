@@ -1,0 +1,83 @@
+/**
+ * Appends everything that a node does to a file as it happens, for `synod trace`.
+ *
+ * @module
+ */
+import { closeSync, openSync, writeSync } from "node:fs"
+import { Clock, Effect, type FileSystem, Layer, Option } from "effect"
+import type { NodeId } from "../../model/NodeId.ts"
+import { Recorder } from "../../model/Trace.ts"
+import { Lines, Notes } from "../../trace/mod.ts"
+import { makeDataDirectory, problemOf } from "../../internal/files.ts"
+import { InvalidSetting } from "../settings/load.ts"
+import type { Settings } from "../settings/settings.ts"
+
+/** The most bytes that a node writes per run. A busy node reaches this in a few minutes. */
+const maxBytes = 256 * 1024 * 1024
+
+const open = (directory: string, file: string) => {
+  const refuse = (problem: string) =>
+    new InvalidSetting({ setting: "traceDirectory", problem: `${file} cannot be opened: ${problem}` })
+  return Effect.andThen(
+    Effect.mapError(
+      makeDataDirectory(directory, (name) => name.endsWith(".jsonl")),
+      (error) => refuse(problemOf(error)),
+    ),
+    Effect.acquireRelease(
+      Effect.try({
+        // The file contains the clients' data, like the disk.
+        try: () => openSync(file, "a", 0o600),
+        catch: (cause) => refuse(String(cause)),
+      }),
+      (opened) => Effect.sync(() => closeSync(opened)),
+    ),
+  )
+}
+
+/**
+ * Writes the events of each turn of the event loop at its end, so that hardly any are missing if the process is killed.
+ * If the disk fails or the file grows too long, tracing ends and the node goes on.
+ */
+const recorder = Effect.fnUntraced(function* (node: NodeId, directory: string) {
+  const clock = yield* Clock.Clock
+  const runFork = Effect.runForkWith(yield* Effect.context<never>())
+  const path = `${directory}/${node}.jsonl`
+  const file = yield* open(directory, path)
+  const encoder = new TextEncoder()
+  const notes = new Notes()
+  let waiting = Lines.headOf(node)
+  let room = maxBytes
+  let isOver = false
+  const end = (why: string) => {
+    isOver = true
+    waiting = ""
+    runFork(Effect.logWarning(`stopped the trace in ${path}: ${why}`))
+  }
+  const flush = () => {
+    const bytes = encoder.encode(waiting)
+    waiting = ""
+    room -= bytes.length
+    try {
+      for (let from = 0; from < bytes.length;) from += writeSync(file, bytes, from)
+      if (room <= 0) end(`it has reached its limit of ${maxBytes} bytes`)
+    } catch (cause) {
+      end(String(cause))
+    }
+  }
+  flush()
+  yield* Effect.addFinalizer(() => Effect.sync(flush))
+  const record: Recorder = (event) => {
+    if (isOver) return
+    if (waiting === "") setTimeout(flush)
+    const at = Number(clock.currentTimeNanosUnsafe() / 1000n) / 1000
+    for (const note of notes.take(at, event)) waiting += Lines.lineOf(note)
+  }
+  return record
+})
+
+/** Traces the node if the settings name a directory. */
+export const layer = ({ node, traceDirectory }: Settings): Layer.Layer<never, InvalidSetting, FileSystem.FileSystem> =>
+  Option.match(traceDirectory, {
+    onNone: () => Layer.empty,
+    onSome: (directory) => Layer.effect(Recorder, recorder(node, directory)),
+  })

@@ -1,0 +1,56 @@
+/**
+ * The HTTP routes of a node besides its services: its health and its metrics.
+ *
+ * @module
+ */
+import { type Context, Effect, Exit, Option } from "effect"
+import * as PrometheusMetrics from "effect/observability/PrometheusMetrics"
+import type { ReplicatedLogService } from "../protocols/ReplicatedLog.ts"
+import type { ReplicaService } from "../replicated/mod.ts"
+import { observe } from "./observability/gauges.ts"
+
+/** Answers a request. */
+export type Handler = (request: Request) => Promise<Response>
+
+/** A response with text. It states its length, because the server sends such a body much faster. */
+const text = (body: string, status = 200, type = "text/plain; charset=utf-8"): Response => {
+  const bytes = new TextEncoder().encode(body)
+  return new Response(bytes, { status, headers: { "content-type": type, "content-length": `${bytes.length}` } })
+}
+
+/** How long a node may take to show that it can serve. */
+const patience = "2 seconds"
+
+/**
+ * `/health`: 200 while the node runs. `/ready`: 200 if it can serve, because a leader and a quorum have just confirmed
+ * it; else 503. `/metrics`: the metrics in the format of Prometheus. All other requests go to `services`.
+ */
+export const routes = (
+  log: ReplicatedLogService,
+  replica: ReplicaService,
+  context: Context.Context<never>,
+  services: Handler,
+): Handler => {
+  const run = Effect.runPromiseWith(context)
+  const runExit = Effect.runPromiseExitWith(context)
+  const ready = Effect.timeout(log.readIndex, patience)
+  return async (request) => {
+    switch (new URL(request.url).pathname) {
+      case "/health":
+        return text("running\n")
+      case "/ready": {
+        const { leader, votes } = await run(log.status)
+        if (!votes && Option.isNone(leader)) {
+          return text("this node has no vote yet and knows no leader: synod status says why\n", 503)
+        }
+        const exit = await runExit(ready)
+        return Exit.isSuccess(exit) ? text("ready\n") : text("no leader is confirmed by a quorum\n", 503)
+      }
+      case "/metrics":
+        await run(observe(replica))
+        return text(PrometheusMetrics.formatUnsafe(context), 200, "text/plain; version=0.0.4; charset=utf-8")
+      default:
+        return services(request)
+    }
+  }
+}

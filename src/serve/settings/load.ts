@@ -1,0 +1,120 @@
+/**
+ * Reads settings from where they are given: flags, then environment variables, then a file.
+ *
+ * @module
+ */
+import { ConfigProvider, Effect, type FileSystem, Schema, Struct } from "effect"
+import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
+import { type InvalidFile, readSettings } from "./file.ts"
+import { type Settings, settings } from "./settings.ts"
+import { oddCharacterIn } from "../../internal/text.ts"
+
+const words = (name: string) => name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
+
+/** The setting's flag, such as `--election-timeout-min`. */
+export const flagOf = (name: string): string => words(name)
+
+/** The setting's environment variable, such as `SYNOD_ELECTION_TIMEOUT_MIN`. */
+export const variableOf = (name: string): string => `SYNOD_${words(name).replaceAll("-", "_").toUpperCase()}`
+
+const InvalidSettingBase: TaggedErrorClass<InvalidSetting, "InvalidSetting", {
+  readonly setting: Schema.String
+  readonly problem: Schema.String
+}> = Schema.TaggedError<InvalidSetting>()("InvalidSetting", { setting: Schema.String, problem: Schema.String })
+
+/** A setting is missing, or its value cannot be used. */
+export class InvalidSetting extends InvalidSettingBase {
+  override get message(): string {
+    const { problem, setting } = this
+    return `${problem} (setting "${setting}": --${flagOf(setting)}, ${
+      variableOf(setting)
+    }, or "${setting}" in the file)`
+  }
+}
+
+const names = Struct.keys(settings)
+
+/** Reads the settings in environment variables. */
+const fromEnvironment = Effect.fnUntraced(function* (environment: Sources["environment"]) {
+  const given: Array<readonly [name: string, value: string]> = []
+  for (const name of names) {
+    const variable = variableOf(name)
+    const value = environment[variable]
+    if (value !== undefined) given.push([name, value])
+    // In a file with a byte-order mark, the first variable has a different name. A token could be missing unnoticed.
+    const lookalike = Object.keys(environment).find((key) => key !== variable && key.replace(/\W/g, "") === variable)
+    const odd = oddCharacterIn(lookalike ?? "")
+    if (odd !== undefined) {
+      const problem =
+        `the environment has ${variable} with ${odd} in its name: remove that character from the file that sets it`
+      return yield* new InvalidSetting({ setting: name, problem })
+    }
+  }
+  return Object.fromEntries(given)
+})
+
+/** The sources of settings. */
+export interface Sources {
+  /** The given flags, by name of the setting. */
+  readonly flags: { readonly [name: string]: string }
+  readonly environment: { readonly [variable: string]: string | undefined }
+  /** A TOML file. */
+  readonly file?: string
+}
+
+/** Reads the settings. The error names the first one that is missing or wrong, with all ways to set it. */
+export const load: (
+  sources: Sources,
+) => Effect.Effect<Settings, InvalidSetting | InvalidFile, FileSystem.FileSystem> = Effect.fnUntraced(
+  function* ({ environment, file, flags }) {
+    const filed = file === undefined ? {} : yield* readSettings(file)
+    const given: { readonly [name: string]: unknown } = { ...filed, ...yield* fromEnvironment(environment), ...flags }
+    const provider = ConfigProvider.fromUnknown(given)
+    const invalid = (setting: string, problem: string) => new InvalidSetting({ setting, problem })
+    const isNeeded = (name: keyof Settings) =>
+      name === "members" ? given.join === undefined : settings[name].otherwise === ""
+    const missing = names.find((name) => given[name] === undefined && isNeeded(name))
+    if (missing !== undefined) {
+      const { what } = settings[missing]
+      return yield* invalid(missing, `"${missing}" is not set: ${what.charAt(0).toLowerCase()}${what.slice(1)}`)
+    }
+    // Effect treats an empty value as missing, so a node with an empty token would serve everybody.
+    const empty = names.find((name) => given[name] === "")
+    if (empty !== undefined) return yield* invalid(empty, `"${empty}" is empty: set it, or remove the line`)
+    const read = <Name extends keyof Settings>(name: Name): Effect.Effect<Settings[Name], InvalidSetting> =>
+      Effect.mapError(settings[name].config.parse(provider), ({ cause }) => {
+        const odd = oddCharacterIn(String(given[name]))
+        const hint = odd === undefined ? "" : `; it contains ${odd}: type it again without that character`
+        return invalid(name, cause.message.replace(/\n\s+at .*/s, "") + hint)
+      })
+    return yield* Effect.all({
+      node: read("node"),
+      members: read("members"),
+      join: read("join"),
+      secret: read("secret"),
+      cluster: read("cluster"),
+      directory: read("directory"),
+      disk: read("disk"),
+      protocol: read("protocol"),
+      listen: read("listen"),
+      heartbeat: read("heartbeat"),
+      electionTimeoutMin: read("electionTimeoutMin"),
+      electionTimeoutMax: read("electionTimeoutMax"),
+      lease: read("lease"),
+      leaseClockDrift: read("leaseClockDrift"),
+      snapshotBytes: read("snapshotBytes"),
+      peerCertificate: read("peerCertificate"),
+      peerKey: read("peerKey"),
+      peerAuthority: read("peerAuthority"),
+      peerCertificateName: read("peerCertificateName"),
+      clientCertificate: read("clientCertificate"),
+      clientKey: read("clientKey"),
+      clientAuthority: read("clientAuthority"),
+      tls: read("tls"),
+      token: read("token"),
+      allowOrigin: read("allowOrigin"),
+      log: read("log"),
+      traceDirectory: read("traceDirectory"),
+    })
+  },
+)

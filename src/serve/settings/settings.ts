@@ -1,0 +1,232 @@
+/**
+ * The settings of a node. Each has one description for its flag, its environment variable and its key in a file.
+ *
+ * @module
+ */
+import { Config, Duration, type Option, type Redacted, Schema } from "effect"
+import { NodeId } from "../../model/NodeId.ts"
+import { DurationInWords } from "./duration.ts"
+import { ClientPorts, type Member, Members } from "./Member.ts"
+import * as Protocols from "../protocols.ts"
+
+/** A setting. */
+export interface Setting<out A> {
+  /** The description in the help and the manual. */
+  readonly what: string
+  /** The placeholder for its value. */
+  readonly metavar: string
+  /** The default, in words; "" if the setting is required. */
+  readonly otherwise: string
+  readonly config: Config.Config<A>
+}
+
+/** The settings of a node. */
+export interface Settings {
+  readonly node: NodeId
+  readonly cluster: string
+  readonly members: ReadonlyArray<Member>
+  readonly join: ReadonlyArray<string>
+  readonly secret: Redacted.Redacted
+  readonly directory: string
+  readonly disk: "new" | "existing" | "replaced"
+  readonly protocol: Protocols.Name
+  readonly listen: string
+  readonly heartbeat: Duration.Duration
+  readonly electionTimeoutMin: Duration.Duration
+  readonly electionTimeoutMax: Duration.Duration
+  readonly lease: Option.Option<Duration.Duration>
+  readonly leaseClockDrift: number
+  readonly snapshotBytes: number
+  readonly peerCertificate: Option.Option<string>
+  readonly peerKey: Option.Option<string>
+  readonly peerAuthority: Option.Option<string>
+  readonly peerCertificateName: Option.Option<string>
+  readonly clientCertificate: Option.Option<string>
+  readonly clientKey: Option.Option<string>
+  readonly clientAuthority: Option.Option<string>
+  readonly tls: "required" | "optional"
+  readonly token: Option.Option<Redacted.Redacted>
+  readonly allowOrigin: Option.Option<string>
+  readonly log: "text" | "json"
+  readonly traceDirectory: Option.Option<string>
+}
+
+type Description<A> = readonly [what: string, metavar: string, config: Config.Config<A>]
+
+const required = <A>(...[what, metavar, config]: Description<A>): Setting<A> => ({
+  what,
+  metavar,
+  otherwise: "",
+  config,
+})
+
+const optional = <A>(otherwise: string, ...[what, metavar, config]: Description<A>): Setting<Option.Option<A>> => ({
+  what,
+  metavar,
+  otherwise,
+  config: Config.option(config),
+})
+
+const otherwise = <A>(value: A, inWords: string, ...[what, metavar, config]: Description<A>): Setting<A> => ({
+  what,
+  metavar,
+  otherwise: inWords,
+  config: Config.withDefault(config, value),
+})
+
+const pem = (name: string) => Config.NonEmptyString(name)
+
+/** Every setting, in the order in which they are shown. */
+export const settings: { readonly [Name in keyof Settings]: Setting<Settings[Name]> } = {
+  node: required("This node's name, one of the members", "NAME", Config.schema(NodeId, "node")),
+  members: required(
+    "Every node, including this one: NAME=HOST:PEER-PORT:CLIENT-PORT, separated by commas. Not needed with join",
+    "MEMBERS",
+    Config.withDefault(Config.schema(Members, "members"), []),
+  ),
+  join: otherwise(
+    [],
+    "none",
+    "Running nodes to ask for the members and this node's own ports: HOST:CLIENT-PORT, separated by commas. Creates the disk if needed",
+    "ADDRESSES",
+    Config.schema(ClientPorts, "join"),
+  ),
+  secret: required(
+    "The secret by which nodes recognise each other: the same on every node, and known to nobody else",
+    "SECRET",
+    Config.Redacted("secret"),
+  ),
+  cluster: otherwise(
+    "synod",
+    "synod",
+    "The cluster's name. Nodes refuse those of a cluster with another name",
+    "NAME",
+    Config.NonEmptyString("cluster"),
+  ),
+  directory: required(
+    "Where this node keeps its disk. Each node needs a directory of its own",
+    "PATH",
+    Config.NonEmptyString("directory"),
+  ),
+  disk: otherwise(
+    "existing",
+    "existing",
+    "new for a node that has never run, existing for one that restarts, replaced for one that lost its disk: it votes again once it has recovered from the others",
+    "KIND",
+    Config.Literals(["new", "existing", "replaced"], "disk"),
+  ),
+  protocol: otherwise(
+    Protocols.usual,
+    Protocols.usual,
+    "The protocol with which a new cluster starts: multi-paxos, raft or viewstamped. The same on every node. Change it later with synod protocol",
+    "NAME",
+    Config.Literals(Protocols.names, "protocol"),
+  ),
+  listen: otherwise(
+    "127.0.0.1",
+    "127.0.0.1",
+    "The address to listen on, for peers and clients",
+    "HOST",
+    Config.NonEmptyString("listen"),
+  ),
+  heartbeat: otherwise(
+    Duration.millis(100),
+    "100 millis",
+    "How often a leader sends a heartbeat to the others",
+    "DURATION",
+    Config.schema(DurationInWords, "heartbeat"),
+  ),
+  electionTimeoutMin: otherwise(
+    Duration.millis(500),
+    "500 millis",
+    "The shortest time that a follower waits for its leader before it stands for election: several heartbeats",
+    "DURATION",
+    Config.schema(DurationInWords, "electionTimeoutMin"),
+  ),
+  electionTimeoutMax: otherwise(
+    Duration.seconds(1),
+    "1 second",
+    "The longest time that a follower waits",
+    "DURATION",
+    Config.schema(DurationInWords, "electionTimeoutMax"),
+  ),
+  lease: optional(
+    "none: a majority confirms each read, and no clock is trusted",
+    "How long a leader that a majority has confirmed answers reads without asking again; at most electionTimeoutMin, and the same on every node",
+    "DURATION",
+    Config.schema(DurationInWords, "lease"),
+  ),
+  leaseClockDrift: otherwise(
+    0.01,
+    "0.01",
+    "With a lease, reads are correct only while the nodes' monotonic clocks differ in speed by at most this fraction",
+    "FRACTION",
+    Config.Finite("leaseClockDrift"),
+  ),
+  snapshotBytes: otherwise(
+    64 * 1024 * 1024,
+    "67108864",
+    "How many bytes of log to keep before a snapshot replaces them; more if the snapshot is larger",
+    "BYTES",
+    Config.schema(Schema.Int.check(Schema.isGreaterThan(0)), "snapshotBytes"),
+  ),
+  peerCertificate: optional(
+    "no TLS",
+    "This node's certificate for its peers, in PEM. Turns on TLS between nodes",
+    "FILE",
+    pem("peerCertificate"),
+  ),
+  peerKey: optional("no TLS", "The private key of that certificate, in PEM", "FILE", pem("peerKey")),
+  peerAuthority: optional(
+    "no TLS",
+    "The authorities that sign the peers' certificates, in PEM. Every peer must show a certificate",
+    "FILE",
+    pem("peerAuthority"),
+  ),
+  peerCertificateName: optional(
+    "any certificate of the authorities is accepted for any node",
+    "The name that each node's certificate must be for: {host} stands for its host among the members, {node} for its name",
+    "NAME",
+    Config.NonEmptyString("peerCertificateName"),
+  ),
+  clientCertificate: optional(
+    "no TLS",
+    "This node's certificate for clients, in PEM. Turns on TLS for them",
+    "FILE",
+    pem("clientCertificate"),
+  ),
+  clientKey: optional("no TLS", "The private key of that certificate, in PEM", "FILE", pem("clientKey")),
+  clientAuthority: optional(
+    "those that this machine trusts",
+    "The authorities that sign the nodes' certificates for clients, in PEM: nodes are clients of each other",
+    "FILE",
+    pem("clientAuthority"),
+  ),
+  tls: otherwise(
+    "required",
+    "required, where there are certificates",
+    "required; or optional, while a cluster turns TLS on or off node by node: then this node also talks without TLS",
+    "KIND",
+    Config.Literals(["required", "optional"], "tls"),
+  ),
+  token: optional("any client is served", "The token that clients must show", "TOKEN", Config.Redacted("token")),
+  allowOrigin: optional(
+    "none",
+    "The origins of web pages that may use this node from a browser, separated by commas",
+    "ORIGINS",
+    Config.NonEmptyString("allowOrigin"),
+  ),
+  log: otherwise(
+    "text",
+    "text",
+    "The format of log lines: text or json",
+    "FORMAT",
+    Config.Literals(["text", "json"], "log"),
+  ),
+  traceDirectory: optional(
+    "none",
+    "A directory for a trace of everything that this node does, for synod trace. Use it for a few minutes only",
+    "PATH",
+    Config.NonEmptyString("traceDirectory"),
+  ),
+}

@@ -1,0 +1,72 @@
+/**
+ * Reports a failed day: its violations, the smallest schedule that causes them, and the command that repeats it.
+ *
+ * @module
+ */
+import { Effect } from "effect"
+import { Schedule } from "../faults/mod.ts"
+import { fromEntries, Trace } from "../../trace/mod.ts"
+import { live } from "./Day.ts"
+import type { Plan } from "./Plan.ts"
+import type { ClientOperations } from "./Subject.ts"
+import * as Verdict from "./Verdict.ts"
+
+/** The largest number of violations to print, and of events to draw. */
+const [maxViolations, maxEvents] = [5, 5000]
+
+const indent = (text: string): string => text.replace(/^/gm, "  ")
+
+/** Formats the violations, each on lines of its own. */
+export const violations = ({ violations }: Verdict.Verdict): string => {
+  const all = [...new Set(violations.map(Verdict.format))]
+  const shown = all.slice(0, maxViolations)
+  const more = all.length - shown.length
+  return indent([...shown, ...(more > 0 ? [`and ${more} more`] : [])].join("\n"))
+}
+
+/** Formats the faults, one per line. */
+export const schedule = ({ schedule: { strikes } }: Verdict.Verdict): string =>
+  indent(strikes.length === 0 ? "no faults" : strikes.map(Schedule.format).join("\n"))
+
+/** Quotes a word for a shell, if necessary. */
+const quoted = (word: string): string => /^[\w./:=-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`
+
+/** Formats a command line for a shell. */
+export const shell = (words: ReadonlyArray<string>): string => words.map(quoted).join(" ")
+
+/** The command that repeats this day with these faults. `program` starts a program with the command line of `synod`. */
+export const command = (
+  program: ReadonlyArray<string>,
+  { kind, name }: Plan["subject"],
+  { schedule, seed }: Verdict.Verdict,
+  file: string,
+): string => {
+  const day = ["simulate", `--${kind}`, name, "--seed", String(seed), "--schedule", JSON.stringify(schedule)]
+  return shell([...program, ...day, "--trace", file])
+}
+
+/** When the day first went wrong. Wrong answers to clients show it earlier than the first violation. */
+const wentWrongMs = ({ operations, wrong }: ClientOperations, { violations: [first] }: Verdict.Verdict): number =>
+  wrong.length === 0
+    ? first?.atMs ?? Infinity
+    : Math.max(...operations.map(({ endedAt = 0, id }) => wrong.includes(id) ? endedAt : 0))
+
+/**
+ * Simulates a day and encodes its trace. The trace of a failed day ends with the failure, and holds the latest events.
+ */
+export const trace: (plan: Plan) => Effect.Effect<readonly [verdict: Verdict.Verdict, trace: string]> = Effect
+  .fnUntraced(function* (plan) {
+    const { told, trace, verdict } = yield* Effect.orDie(live(plan, { record: true }))
+    const title = `${verdict.subject}, seed ${verdict.seed}`
+    if (Verdict.isPassed(verdict)) {
+      return [verdict, Trace.encode(fromEntries(trace, { title, operations: told.operations }))]
+    }
+    const untilMs = wentWrongMs(told, verdict)
+    const entries = trace.filter(({ atMs }) => Math.floor(atMs) <= untilMs).slice(-maxEvents)
+    const fromMs = entries[0]?.atMs ?? 0
+    const isShown = ({ endedAt = Infinity, invokedAt }: Trace.Operation) => invokedAt <= untilMs && endedAt >= fromMs
+    const operations = told.operations.filter(isShown)
+    const text = verdict.violations.map(Verdict.format).join("\n")
+    const wrong = { title: `${title} went wrong`, text, operations: told.wrong }
+    return [verdict, Trace.encode(fromEntries(entries, { title, operations, verdict: wrong }))]
+  })

@@ -1,0 +1,80 @@
+/**
+ * A subject of a campaign: a protocol or a service, with its claims.
+ *
+ * @module
+ */
+import type { Effect, Scope } from "effect"
+import type * as Draw from "../faults/Draw.ts"
+import type { FaultClass } from "../faults/Fault.ts"
+import type { NodeId } from "../../model/NodeId.ts"
+import type { Target } from "../simulation/Nemesis.ts"
+import type { Trace } from "../../trace/mod.ts"
+import type { Situations } from "./Situations.ts"
+
+/** A protocol or a service, and the faults that it claims to tolerate. */
+export interface Subject {
+  /** Its name on the command line, in kebab case. */
+  readonly name: string
+  readonly kind: "protocol" | "service"
+  /** The classes of faults that it claims to tolerate. */
+  readonly bears: ReadonlyArray<FaultClass>
+  /** Situations that a campaign should reach. Each one completes the sentence "The campaign has seen …". */
+  readonly situations: ReadonlyArray<string>
+  /** Draws the sizes, settings and load of a day. */
+  readonly draw: Effect.Effect<Setup>
+}
+
+/** What happens to the minority of nodes when the majority recovers. */
+export type Minority = "recovers too" | "is down" | "is cut off"
+
+/** Everything about a day except its faults. */
+export interface Setup {
+  /** The drawn settings as plain data, for reports. */
+  readonly mix: object
+  readonly nodes: ReadonlyArray<NodeId>
+  /** Which of the tolerated faults these settings allow. */
+  readonly limits: Omit<Draw.Options, "nodes" | "durationMs" | "bears">
+  /** What happens to the minority after the last fault. Nodes that the quorums need do not stay away. */
+  readonly minority: Minority
+  /**
+   * The claimed liveness: every node of a connected majority completes a new operation within this time, in
+   * milliseconds.
+   */
+  readonly boundMs: number
+  /** After a restart of all nodes, every node has all acknowledged data within this time, in milliseconds. */
+  readonly restoreMs: number
+  /** Starts the cluster, its clients and its watchers. They end when the scope closes. */
+  readonly start: (stage: Stage) => Effect.Effect<Trial, unknown, Scope.Scope>
+}
+
+/** Receives what a trial observes. */
+export interface Stage {
+  readonly situations: Situations<string>
+  /** Reports a safety violation as soon as it is observed. */
+  readonly violated: (violation: string) => void
+}
+
+/** A running subject. */
+export interface Trial {
+  readonly cluster: Target<unknown>
+  /** Returns once a new operation has completed at this node. */
+  readonly insist: (node: NodeId) => Effect.Effect<void>
+  /** Stops the load. */
+  readonly rest: Effect.Effect<void>
+  /** Called after the restart of all nodes. Returns once each node has all acknowledged data. */
+  readonly settle: Effect.Effect<void>
+  /** Called at the end. Returns the violations in everything that clients observed. */
+  readonly verdict: Effect.Effect<ReadonlyArray<string>>
+  /** The operations of clients, if they can be drawn. */
+  readonly told?: () => ClientOperations
+}
+
+/** The operations of clients, for a picture. */
+export interface ClientOperations {
+  readonly operations: ReadonlyArray<Trace.Operation>
+  /** The ids of the operations that show the violation. */
+  readonly wrong: ReadonlyArray<number>
+}
+
+/** @deprecated Use `ClientOperations`. */
+export type Told = ClientOperations

@@ -1,0 +1,200 @@
+/**
+ * The clients and readers of a simulated log, and everything that they observe.
+ *
+ * @module
+ */
+import crc32 from "crc-32"
+import { Effect, Option, Random, type Schema, Stream } from "effect"
+import type { LogHistory } from "../../checking/mod.ts"
+import type { NodeId } from "../../../model/NodeId.ts"
+import * as Slot from "../../../model/Slot.ts"
+import {
+  type DecidedSlot,
+  type NodeFailed,
+  ReplicatedLog,
+  type ReplicatedLogService,
+} from "../../../protocols/ReplicatedLog.ts"
+import type { Cluster } from "../../simulation/mod.ts"
+import type { Stage } from "../Subject.ts"
+
+/** The situations that a campaign of any replicated log should reach. */
+export const situations = [
+  "a proposal with an unknown outcome",
+  "a proposal refused because there was no leader",
+  "a proposal refused because too many were waiting",
+  "a read index given",
+  "a reader that restarted from a snapshot",
+] as const
+
+/** How the clients and readers behave. */
+export interface Habits {
+  /** The average time between two requests of a client, in milliseconds. */
+  readonly thinkMs: number
+  /** The number of slots between two snapshots of a node. */
+  readonly compactEvery: number
+  /** The length of one part of a snapshot, in characters. */
+  readonly partLength: number
+}
+
+/** The state that readers compute from the log: the number of commands, and a digest of them. */
+interface Applied {
+  readonly count: number
+  readonly digest: number
+}
+
+/** The length of a snapshot grows with the log, up to this many characters. */
+const maxLength = 4000
+
+const imageOf = (applied: Applied, partLength: number): ReadonlyArray<string> => {
+  const image = JSON.stringify(applied).padEnd(Math.min(20 * applied.count, maxLength))
+  const count = Math.ceil(image.length / partLength)
+  return Array.from({ length: count }, (_, part) => image.slice(part * partLength, (part + 1) * partLength))
+}
+
+const outcomes: { readonly [Tag in string]?: (typeof situations)[number] } = {
+  NoLeader: "a proposal refused because there was no leader",
+  Overloaded: "a proposal refused because too many were waiting",
+  ProposalTimeout: "a proposal with an unknown outcome",
+  LeaderChanged: "a proposal with an unknown outcome",
+}
+
+/** Clients and readers of a log. They record what they do and receive. */
+export class LogClients implements LogHistory.LogHistory {
+  readonly proposed = new Set<string>()
+  readonly acknowledged: Array<LogHistory.Placed> = []
+  readonly refused = new Set<string>()
+  readonly readings: Array<LogHistory.Reading> = []
+  /** Every slot that any client or reader has received is below this one. */
+  #end = 0
+  /** For each number of commands: the last of them, as first received by any reader, and the digest of them all. */
+  readonly #log: Array<{ readonly last: LogHistory.Placed; readonly digest: number }> = []
+  readonly #latest = new Map<NodeId, LogHistory.Reading>()
+  readonly #on: Cluster.Cluster<ReplicatedLog, unknown>["on"]
+  readonly #habits: Habits
+  readonly #stage: Stage
+
+  constructor({ on }: Cluster.Cluster<ReplicatedLog, unknown>, habits: Habits, stage: Stage) {
+    this.#on = on
+    this.#habits = habits
+    this.#stage = stage
+  }
+
+  /** Proposes a new command at a node. Returns whether it was acknowledged. */
+  propose(node: NodeId): Effect.Effect<boolean> {
+    return Effect.suspend(() => {
+      const command = `${node}${this.proposed.size}`
+      this.proposed.add(command)
+      const proposal = this.#on(node)(Effect.flatMap(ReplicatedLog, ({ propose }) => propose(command)))
+      return Effect.match(proposal, {
+        onSuccess: (position) => {
+          this.#end = Math.max(this.#end, position.slot + 1)
+          return this.acknowledged.push({ ...position, command }) > 0
+        },
+        onFailure: ({ _tag }) => {
+          const outcome = outcomes[_tag]
+          if (outcome !== undefined) this.#stage.situations.reached(outcome)
+          if (_tag === "NoLeader" || _tag === "Overloaded") this.refused.add(command)
+          return false
+        },
+      })
+    })
+  }
+
+  /** Asks a node for a read index, which must cover every slot that was decided before. */
+  readIndex(node: NodeId): Effect.Effect<void> {
+    return Effect.suspend(() => {
+      const end = this.#end
+      const read = this.#on(node)(Effect.flatMap(ReplicatedLog, ({ readIndex }) => readIndex))
+      return Effect.match(read, {
+        onSuccess: (slot) => {
+          this.#stage.situations.reached("a read index given")
+          if (slot < end) {
+            this.#stage.violated(`a read at ${node} returned slot ${slot} after ${end} slots were decided`)
+          }
+        },
+        onFailure: () => {},
+      })
+    })
+  }
+
+  /** Proposes at a node until a command is acknowledged. */
+  insist(node: NodeId): Effect.Effect<void> {
+    return Effect.flatMap(
+      this.propose(node),
+      (isDone) => isDone ? Effect.void : Effect.andThen(Effect.sleep(1), this.insist(node)),
+    )
+  }
+
+  /** Proposes or reads at a node from time to time, over all its lives, without waiting for answers. */
+  client(node: NodeId): Effect.Effect<never> {
+    const think = Effect.flatMap(Random.nextBetween(0, 2 * this.#habits.thinkMs), Effect.sleep)
+    const ask = Effect.flatMap(Random.nextBoolean, (reads) => reads ? this.readIndex(node) : this.propose(node))
+    return Effect.forever(Effect.andThen(think, Effect.forkChild(ask)))
+  }
+
+  /**
+   * Reads the log at a node, starting from its snapshot if the beginning is gone. Starts again in each of the node's
+   * lives.
+   */
+  reader(node: NodeId): Effect.Effect<never> {
+    const life = this.#on(node)(Effect.flatMap(ReplicatedLog, (log) => this.#read(node, log)))
+    return Effect.forever(Effect.andThen(Effect.ignore(life), Effect.sleep(10)))
+  }
+
+  /**
+   * Whether the reader at this node has received, in the node's current life, all known commands and every acknowledged
+   * one.
+   */
+  hasReadAll(node: NodeId): boolean {
+    const received = this.#latest.get(node)?.told ?? []
+    const last = received.at(-1)?.slot ?? -1
+    return received.length === this.#log.length && this.acknowledged.every(({ slot }) => slot <= last)
+  }
+
+  #read(node: NodeId, log: ReplicatedLogService): Effect.Effect<void, NodeFailed> {
+    return Effect.gen({ self: this }, function* () {
+      const snapshot = Option.getOrUndefined(yield* log.snapshot)
+      const end = snapshot?.end ?? Slot.Slot.make(0)
+      const received = snapshot === undefined ? [] : this.#restore(node, JSON.parse(snapshot.parts.join("")))
+      const reading = { reader: `reader ${this.readings.length} at ${node}`, told: received }
+      this.readings.push(reading)
+      this.#latest.set(node, reading)
+      let compacted: number = end
+      const takeSlot = ({ commands, slot }: DecidedSlot<Schema.Json>): Effect.Effect<void, NodeFailed> => {
+        const end = Slot.advance(slot)
+        this.#end = Math.max(this.#end, end)
+        for (const [index, command] of commands.entries()) {
+          this.#receive(received, { slot, index, command: String(command) })
+        }
+        if (end - compacted < this.#habits.compactEvery) return Effect.void
+        compacted = end
+        const count = received.length
+        return log.compact({ end, parts: imageOf({ count, digest: this.#digest(count) }, this.#habits.partLength) })
+      }
+      const all = Stream.runForEach(log.decidedSlots(end), takeSlot)
+      const again = Effect.andThen(Effect.sleep(1), this.#read(node, log))
+      yield* Effect.catch(all, (error) => error._tag === "Compacted" ? again : Effect.fail(error))
+    })
+  }
+
+  #receive(received: Array<LogHistory.Placed>, placed: LogHistory.Placed): void {
+    const { command, index, slot } = placed
+    received.push(placed)
+    if (received.length <= this.#log.length) return
+    const digest = crc32.str(`${slot}.${index} ${command}`, this.#digest(received.length - 1))
+    this.#log.push({ last: placed, digest })
+  }
+
+  /** The commands that the reader behind this snapshot had received. */
+  #restore(node: NodeId, { count, digest }: Applied): Array<LogHistory.Placed> {
+    this.#stage.situations.reached("a reader that restarted from a snapshot")
+    if (count > this.#log.length || digest !== this.#digest(count)) {
+      this.#stage.violated(`the snapshot of ${node} does not match the ${count} commands that it stands for`)
+    }
+    return this.#log.slice(0, count).map(({ last }) => last)
+  }
+
+  #digest(count: number): number {
+    return count === 0 ? 0 : this.#log[count - 1]?.digest ?? 0
+  }
+}

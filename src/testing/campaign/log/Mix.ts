@@ -1,0 +1,80 @@
+/**
+ * The settings of a day of a replicated log. Each seed draws its own mix of sizes, settings and load.
+ *
+ * @module
+ */
+import { Effect, Random } from "effect"
+import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
+import type { Pace } from "../../../protocols/log/settings.ts"
+import { oneOf } from "../chance.ts"
+import { type Sizes, sizes } from "../sizes.ts"
+
+/** The longest time that a follower waits for its leader, as by default. */
+export const electionTimeoutMs = 1000
+
+/**
+ * How soon a majority makes progress, in milliseconds: ten election timeouts. Some node stands for election within the
+ * first. Two candidates at once, a proposal forwarded to a leader that is gone, or a handover to a node that is down
+ * cost one more timeout each, and rarely two.
+ */
+export const boundMs: number = 10 * electionTimeoutMs
+
+/** The settings of a day. Times are in milliseconds. */
+export interface Mix extends Sizes {
+  readonly pace: Omit<Required<Pace>, "heartbeat" | "electionTimeout">
+  readonly syncMs: number
+  /** The likelihood that sending a message crashes the role that sends it. */
+  readonly defects: number
+  /** The average time between two proposals of a client. */
+  readonly thinkMs: number
+  /** How many nodes may be down at once. */
+  readonly maxDown: number
+  /** How far the rate of a clock may differ from 1. */
+  readonly maxDrift: number
+  /** The length of a leader's lease, or `null` for no lease. */
+  readonly leaseMs: number | null
+  /** The failure detector that tells nodes whom to suspect, besides the election timeout. It suspects quickly. */
+  readonly detector: "none" | "heartbeat" | "phi-accrual"
+  /** Whether a node may lose its disk. */
+  readonly canLoseDisks: boolean
+}
+
+/** How many nodes may fail for good or lose their disks. Data on a single node would be lost with it. */
+export const canLose = ({ canLoseDisks, nodes, quorums }: Mix): number => {
+  const spare = nodes - Math.max(quorums.phase1, quorums.phase2)
+  return canLoseDisks ? Math.min(spare, 1) : spare
+}
+
+/** Draws the settings, with quorums that this protocol takes. Over good links, the nodes can handle the load. */
+export const drawFor = ({ leastToElect = () => 1 }: LogProtocol): Effect.Effect<Mix> =>
+  Effect.map(draw, (mix) => {
+    const phase1 = Math.max(mix.quorums.phase1, leastToElect(mix.nodes))
+    return { ...mix, quorums: { phase1, phase2: mix.nodes + 1 - phase1 } }
+  })
+
+const draw: Effect.Effect<Mix> = Effect.gen(function* () {
+  const { minority, nodes, quorums } = yield* sizes
+  return {
+    nodes,
+    quorums,
+    pace: {
+      window: yield* oneOf(1, 3, 64),
+      maxBatch: yield* oneOf(10, 1024),
+      maxPending: yield* oneOf(10, 100),
+      maxTransfer: yield* oneOf(10, 50, 1024),
+      maxMessageLength: yield* oneOf(400, 2 ** 21),
+      maxParts: yield* oneOf(3, 8),
+      keep: yield* oneOf(0, 0, 10),
+    },
+    syncMs: yield* oneOf(0, 0, 1, 10),
+    defects: yield* oneOf(0, 0, 0.0002),
+    thinkMs: yield* oneOf(100, 300, 1000),
+    minority,
+    maxDown: yield* oneOf(1, (nodes - 1) / 2, nodes),
+    maxDrift: yield* oneOf(0, 0.2),
+    detector: yield* oneOf<Mix["detector"]>("none", "none", "heartbeat", "phi-accrual"),
+    // If a single node can form a quorum, its promises and choices would be lost with its disk.
+    canLoseDisks: Math.min(quorums.phase1, quorums.phase2) > 1 && (yield* Random.nextBoolean),
+    leaseMs: yield* oneOf(null, electionTimeoutMs / 2),
+  }
+})

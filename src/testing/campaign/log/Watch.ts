@@ -1,0 +1,280 @@
+/**
+ * Checks the messages and disks of the replicas of a log against their protocol. It shares only the messages with the
+ * implementation.
+ *
+ * @module
+ */
+import { Equal, Schema } from "effect"
+import * as Ballot from "../../../model/Ballot.ts"
+import type { NodeId } from "../../../model/NodeId.ts"
+import type { TraceEvent } from "../../../model/Trace.ts"
+import type { Event } from "../../../protocols/log/Action.ts"
+import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
+import type { Internal as OfMultiPaxos } from "../../../protocols/multipaxos/Action.ts"
+import { multiPaxos } from "../../../protocols/multipaxos/layer.ts"
+import type { Internal as OfRaft } from "../../../protocols/raft/election.ts"
+import type { Internal as OfViewstamped } from "../../../protocols/viewstamped/viewChange.ts"
+import { Entry } from "../../../protocols/log/Entry.ts"
+import type { Snapshotted } from "../../../protocols/log/events.ts"
+import * as Image from "../../../protocols/log/Image.ts"
+import type { Contents } from "../../../storage/Storage.ts"
+import type { Stage } from "../Subject.ts"
+import type { Watcher } from "../watchedCluster.ts"
+
+/** The situations that a campaign of any protocol for a log should reach. */
+export const situations = [
+  "a new leader while slots are in flight",
+  "a slot proposed again in a higher ballot",
+  "a leader that steps down before another takes over",
+  "a leader that hands over",
+  "a snapshot installed by a replica that was behind",
+  "a vote lost with a disk and regained",
+] as const
+
+/** The messages between replicas. */
+type Internal = OfMultiPaxos | OfRaft | OfViewstamped
+
+/** What a node has claimed to others, over all its lives. */
+class Claims {
+  /** The lowest ballot that it may still accept. */
+  promised = Ballot.zero
+  /** The ballot in which it last accepted each slot. */
+  readonly accepted = new Map<number, Ballot.Ballot>()
+  /** The next slot that it will decide, in its current life. */
+  nextSlot = 0
+  /** The end of the latest snapshot that it has reported. */
+  snapshotEnd = 0
+  /** The ballot in which it leads, as far as it knows. */
+  leads: Ballot.Ballot | undefined
+  /** The last ballot that it handed over. */
+  handedOver = Ballot.zero
+}
+
+/**
+ * The messages that only a leader sends. It must not send them after a handover, when its peers no longer rely on it
+ * (handover.ts).
+ */
+const ofLeaders: ReadonlySet<Internal["_tag"]> = new Set([
+  "Accept",
+  "Append",
+  "Heartbeat",
+  "Confirm",
+  "Learn",
+  "Part",
+])
+
+const decodeBallot = Schema.decodeUnknownSync(Ballot.Ballot)
+const decodeImage = Schema.decodeUnknownSync(Image.Image)
+const decodeEntry = Schema.decodeUnknownSync(Entry)
+
+/** The leadership of a round that has one leader. */
+const ofRound = (round: number): Ballot.Ballot => ({ ...Ballot.zero, round })
+
+/** The leadership in which the sender of a message takes part. */
+const ballotOf = (message: Internal): Ballot.Ballot | undefined => {
+  if ("ballot" in message) return message.ballot
+  if ("promised" in message) return message.promised
+  if ("term" in message) return ofRound(message.term)
+  return "view" in message ? ofRound(message.view) : undefined
+}
+
+/**
+ * Checks the invariants of a protocol at every event:
+ *
+ * - promises and ballots never decrease, and the disk holds what a node has claimed;
+ * - a ballot has one leader, which is silent once it has handed over;
+ * - a slot has one decision, for ever, and nodes decide the slots in order;
+ * - snapshots of the same slots are equal.
+ */
+export class Watch implements Watcher {
+  readonly #stage: Stage
+  readonly #claims = new Map<NodeId, Claims>()
+  /** The leader of each ballot. */
+  readonly #leaders = new Map<string, NodeId>()
+  readonly #log: Array<ReadonlyArray<Schema.Json>> = []
+  /** The first snapshot that any node reported for each end. */
+  readonly #snapshots = new Map<number, { readonly node: NodeId; readonly text: string }>()
+  /** The ballot in which each slot was last proposed. */
+  readonly #proposed = new Map<number, Ballot.Ballot>()
+
+  /** The name of the role. A node may have other roles, such as a failure detector. */
+  readonly #replica: string
+  readonly #protocol: LogProtocol
+
+  constructor(stage: Stage, protocol: LogProtocol = multiPaxos) {
+    this.#stage = stage
+    this.#protocol = protocol
+    this.#replica = protocol.latest.slice(0, protocol.latest.indexOf("."))
+  }
+
+  /** A leadership without the name of its leader, unless leaders of the same round differ by their names. */
+  #rank(ballot: Ballot.Ballot): Ballot.Ballot {
+    return this.#protocol.name === multiPaxos.name ? ballot : ofRound(ballot.round)
+  }
+
+  observe(event: TraceEvent): void {
+    switch (event._tag) {
+      case "Started":
+        return this.#begins(event.node)
+      case "Restarted":
+        if (event.self.role === this.#replica) this.#begins(event.self.node)
+        return
+      case "Sent":
+        // Replicas send each other only these messages. Answers to clients go to endpoints.
+        if (event.from.role === this.#replica && event.to.role === this.#replica) {
+          this.#sent(event.from.node, event.message as Internal)
+        }
+        return
+      case "Emitted":
+        // A replica emits only these events.
+        if (event.self.role === this.#replica) this.#emitted(event.self.node, event.event as Event)
+    }
+  }
+
+  /** Checks that the disk holds everything that a node has claimed. A node with an empty disk starts without claims. */
+  loaded(node: NodeId, { cells, logs }: Contents, isFirst: boolean): void {
+    // When a later role starts, such as a failure detector, the replica may have claimed more since the disk was read.
+    if (!isFirst) return
+    if (cells.size === 0 && logs.size === 0) this.#claims.delete(node)
+    const claims = this.#claimsOf(node)
+    const cell = cells.get(this.#protocol.latest) ?? 0
+    const promised = typeof cell === "number" ? ofRound(cell) : decodeBallot(cell)
+    if (Ballot.isLessThan(promised, claims.promised)) {
+      this.#violated(
+        `${node} promised ${Ballot.format(claims.promised)}, but its disk has ${Ballot.format(promised)}`,
+      )
+    }
+    const log = logs.get(`${this.#replica}.log/`)
+    const snapshot = cells.get(`${this.#replica}.snapshot/`)
+    const { end } = snapshot === undefined ? Image.none : decodeImage(snapshot)
+    if (log !== undefined && log.firstIndex > end) {
+      this.#violated(`${node} has a log from slot ${log.firstIndex} on, but a snapshot only of the slots below ${end}`)
+    }
+    if (end < claims.snapshotEnd) {
+      this.#violated(
+        `${node} had a snapshot of the slots below ${claims.snapshotEnd}, but its disk has one of those below ${end}`,
+      )
+    }
+    for (const [slot, ballot] of claims.accepted) {
+      if (log !== undefined && slot < log.firstIndex) {
+        claims.accepted.delete(slot)
+        continue
+      }
+      const stored = log?.entries[slot - log.firstIndex]
+      if (stored === undefined || Ballot.isLessThan(decodeEntry(stored).ballot, ballot)) {
+        this.#violated(`${node} accepted slot ${slot} in ${Ballot.format(ballot)}, but its disk does not have it`)
+      }
+    }
+  }
+
+  #begins(node: NodeId): void {
+    const claims = this.#claimsOf(node)
+    claims.nextSlot = 0
+    claims.leads = undefined
+  }
+
+  #sent(node: NodeId, message: Internal): void {
+    const shown = ballotOf(message)
+    if (shown === undefined) return
+    const ballot = this.#rank(shown)
+    const claims = this.#claimsOf(node)
+    if (Ballot.isLessThan(ballot, claims.promised)) {
+      this.#violated(`${node} promised ${Ballot.format(claims.promised)}, but then sent ${JSON.stringify(message)}`)
+    }
+    claims.promised = Ballot.max(claims.promised, ballot)
+    if (message._tag === "Accepted") claims.accepted.set(message.slot, message.ballot)
+    if (message._tag === "Handover") {
+      if (!Ballot.equals(ballot, claims.handedOver)) this.#stage.situations.reached("a leader that hands over")
+      claims.handedOver = ballot
+    } else if (ofLeaders.has(message._tag) && Ballot.equals(ballot, claims.handedOver)) {
+      this.#violated(`${node} handed over ${Ballot.format(ballot)}, but then sent ${JSON.stringify(message)}`)
+    }
+    if (message._tag === "Accept") this.#proposes(message.slot, ballot)
+    if (message._tag === "Append") {
+      for (const offset of message.entries.keys()) this.#proposes(message.first + offset, ballot)
+    }
+  }
+
+  #proposes(slot: number, ballot: Ballot.Ballot): void {
+    const before = this.#proposed.get(slot)
+    this.#proposed.set(slot, ballot)
+    if (before !== undefined && Ballot.isLessThan(before, ballot)) {
+      this.#stage.situations.reached("a slot proposed again in a higher ballot")
+    }
+  }
+
+  #emitted(node: NodeId, event: Event): void {
+    switch (event._tag) {
+      case "Leading":
+        return this.#leads(node, event.ballot)
+      case "Leaderless":
+      case "Following": {
+        const claims = this.#claimsOf(node)
+        const isDeposed = claims.leads !== undefined && !Ballot.equals(this.#rank(claims.leads), claims.handedOver)
+        if (isDeposed && event._tag === "Leaderless") {
+          this.#stage.situations.reached("a leader that steps down before another takes over")
+        }
+        claims.leads = undefined
+        return
+      }
+      case "Decided":
+        return this.#decides(node, event.slot, event.commands)
+      case "Snapshotted":
+        return this.#snapshotted(node, event)
+      case "SnapshotRefused":
+        return this.#violated(`${node} received parts of different snapshots`)
+      case "VoteRegained":
+        return this.#stage.situations.reached("a vote lost with a disk and regained")
+    }
+  }
+
+  #snapshotted(node: NodeId, { end, first, parts }: Snapshotted): void {
+    const claims = this.#claimsOf(node)
+    if (first > claims.nextSlot && claims.nextSlot > 0) {
+      this.#stage.situations.reached("a snapshot installed by a replica that was behind")
+    }
+    claims.nextSlot = Math.max(claims.nextSlot, first)
+    claims.snapshotEnd = end
+    const text = parts.join("")
+    const known = this.#snapshots.get(end)
+    if (known === undefined) this.#snapshots.set(end, { node, text })
+    else if (known.text !== text) {
+      this.#violated(`applied state: ${known.node} and ${node} have different snapshots of the slots below ${end}`)
+    }
+  }
+
+  #leads(node: NodeId, led: Ballot.Ballot): void {
+    const ballot = Ballot.format(this.#rank(led))
+    const leader = this.#leaders.get(ballot) ?? node
+    const isFirst = this.#leaders.size === 0
+    if (!this.#leaders.has(ballot) && !isFirst && this.#proposed.size > this.#log.length) {
+      this.#stage.situations.reached("a new leader while slots are in flight")
+    }
+    this.#leaders.set(ballot, leader)
+    this.#claimsOf(node).leads = led
+    if (leader !== node) this.#violated(`both ${leader} and ${node} lead in ${ballot}`)
+  }
+
+  #decides(node: NodeId, slot: number, commands: ReadonlyArray<Schema.Json>): void {
+    const claims = this.#claimsOf(node)
+    if (slot !== claims.nextSlot) this.#violated(`${node} decides slot ${slot} instead of ${claims.nextSlot}`)
+    claims.nextSlot = slot + 1
+    const known = this.#log[slot]
+    if (known === undefined) this.#log[slot] = commands
+    else if (!Equal.equals(known, commands)) {
+      this.#violated(
+        `${node} decides ${JSON.stringify(commands)} for slot ${slot}, but others decided ${JSON.stringify(known)}`,
+      )
+    }
+  }
+
+  #claimsOf(node: NodeId): Claims {
+    const claims = this.#claims.get(node) ?? new Claims()
+    this.#claims.set(node, claims)
+    return claims
+  }
+
+  #violated(violation: string): void {
+    this.#stage.violated(violation)
+  }
+}

@@ -1,0 +1,71 @@
+/**
+ * The protocols for a replicated log as subjects of a campaign.
+ *
+ * @module
+ */
+import { Effect, Fiber } from "effect"
+import { LogHistory } from "../../checking/mod.ts"
+import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
+import * as MultiPaxos from "../../../protocols/multipaxos/layer.ts"
+import * as Raft from "../../../protocols/raft/layer.ts"
+import * as Viewstamped from "../../../protocols/viewstamped/layer.ts"
+import { oneOf } from "../chance.ts"
+import type { Subject } from "../Subject.ts"
+import type { Tampering } from "../Tampering.ts"
+import { names } from "../watchedCluster.ts"
+import { startCluster } from "./cluster.ts"
+import { boundMs, canLose, drawFor, electionTimeoutMs } from "./Mix.ts"
+import * as Operator from "./operator.ts"
+import { situations } from "./Watch.ts"
+import * as LogClients from "./LogClients.ts"
+
+const drawHabits = Effect.all({
+  compactEvery: oneOf(2, 5, 20, 1_000_000),
+  partLength: oneOf(200, 2000),
+  resignEveryMs: Operator.drawEveryMs,
+})
+
+/** Multi-Paxos as a subject. `tampering` can plant a bug. */
+export const multiPaxos = (tampering?: Tampering): Subject => ofProtocol(MultiPaxos.multiPaxos, tampering)
+
+/** Raft as a subject. `tampering` can plant a bug. */
+export const raft = (tampering?: Tampering): Subject => ofProtocol(Raft.raft, tampering)
+
+/** Viewstamped Replication as a subject. `tampering` can plant a bug. */
+export const viewstamped = (tampering?: Tampering): Subject => ofProtocol(Viewstamped.viewstamped, tampering)
+
+/** Any protocol that is built from the common parts of logs as a subject. `tampering` can plant a bug. */
+export const ofProtocol = (protocol: LogProtocol, tampering?: Tampering): Subject => ({
+  name: protocol.name,
+  kind: "protocol",
+  bears: ["crash", "omission", "timing"],
+  situations: [...situations, ...LogClients.situations],
+  draw: Effect.gen(function* () {
+    const drawn = yield* drawFor(protocol)
+    const { canLoseDisks, maxDown, maxDrift, minority, nodes } = drawn
+    const mix = { ...drawn, ...yield* drawHabits }
+    return {
+      mix,
+      nodes: names(nodes),
+      limits: { canLose: canLose(drawn), canLoseDisks, maxDown, maxDrift },
+      minority,
+      boundMs,
+      restoreMs: boundMs,
+      start: Effect.fnUntraced(function* (stage) {
+        const cluster = yield* startCluster(protocol, mix, (_, log) => log, stage, tampering)
+        const logClients = new LogClients.LogClients(cluster, mix, stage)
+        for (const node of cluster.nodes) yield* Effect.forkScoped(logClients.reader(node))
+        const clients = yield* Effect.forEach(cluster.nodes, (node) => Effect.forkScoped(logClients.client(node)))
+        const operators = yield* Operator.start(cluster, mix.resignEveryMs)
+        const isOver = () => cluster.nodes.every((node) => logClients.hasReadAll(node))
+        return {
+          cluster,
+          insist: (node) => logClients.insist(node),
+          rest: Fiber.interruptAll([...clients, ...operators]),
+          settle: Effect.asVoid(Effect.repeat(Effect.sleep(electionTimeoutMs / 10), { until: isOver })),
+          verdict: Effect.sync(() => LogHistory.violations(logClients)),
+        }
+      }),
+    }
+  }),
+})

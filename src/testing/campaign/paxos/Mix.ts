@@ -1,0 +1,62 @@
+/**
+ * The settings of a day of Paxos. Each seed draws its own mix of sizes and load.
+ *
+ * @module
+ */
+import { Effect } from "effect"
+import type { Patience } from "../../../protocols/paxos/mod.ts"
+import { oneOf } from "../chance.ts"
+import { type Sizes, sizes } from "../sizes.ts"
+
+/** How long a proposer waits for an answer before it retries, and a learner before it asks the others. */
+export const timeoutMs = 100
+
+/** How long a client waits for an answer. */
+export const clientTimeoutMs = 500
+
+/** The timeouts of the roles. */
+export const patience: Patience = { timeout: timeoutMs, backoff: 5, poll: timeoutMs }
+
+/**
+ * How soon a majority decides, in milliseconds: ten timeouts of a proposer. A proposer backs off for at most four. Then
+ * a rival may get ahead of it once more, and rarely twice.
+ */
+export const boundMs: number = 10 * timeoutMs
+
+/**
+ * How soon all instances of a day are learned again after a restart, in no particular order. A client that gets no
+ * answer repeats its request a few times.
+ */
+export const restoreMs: number = 20 * clientTimeoutMs
+
+/** The settings of a day. Times are in milliseconds. */
+export interface Mix extends Sizes {
+  /** Clients propose to this many instances at a time. After `turnMs` they move on to new ones. */
+  readonly instances: number
+  readonly turnMs: number
+  readonly syncMs: number
+  /** The likelihood that sending a message crashes the role that sends it. */
+  readonly defects: number
+  readonly thinkMs: number
+  /** How many nodes may be down at once. */
+  readonly maxDown: number
+  /** How far the rate of a clock may differ from 1. */
+  readonly maxDrift: number
+}
+
+/** Draws the settings. */
+export const draw: Effect.Effect<Mix> = Effect.gen(function* () {
+  const { minority, nodes, quorums } = yield* sizes
+  return {
+    nodes,
+    quorums,
+    instances: yield* oneOf(1, 3, 10),
+    turnMs: yield* oneOf(2000, 5000, 20_000),
+    syncMs: yield* oneOf(0, 0, 1, 10),
+    defects: yield* oneOf(0, 0, 0.001),
+    thinkMs: yield* oneOf(100, 300, 1000),
+    minority,
+    maxDown: yield* oneOf(1, (nodes - 1) / 2, nodes),
+    maxDrift: yield* oneOf(0, 0.5),
+  }
+})

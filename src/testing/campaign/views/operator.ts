@@ -1,0 +1,98 @@
+/**
+ * Changes a simulated cluster again and again, without regard to its faults. The operator is careless: it asks twice,
+ * asks for two changes at once, and walks away from some.
+ *
+ * @module
+ */
+import { Effect, Random } from "effect"
+import type { NodeId } from "../../../model/NodeId.ts"
+import type { Change } from "../../../model/Reconfiguration.ts"
+import * as View from "../../../model/View.ts"
+import { Views } from "../../../protocols/Views.ts"
+import type { Cluster } from "../../simulation/mod.ts"
+import { oneOf } from "../chance.ts"
+import type { Stage } from "../Subject.ts"
+import type { Watch } from "./Watch.ts"
+
+/** The situations that the operator should bring about. */
+export const situations = [
+  "a change that was asked for twice",
+  "two changes at once",
+  "a change that was left half done",
+  "a change that was refused",
+  "a name that was used again on an empty disk",
+] as const
+
+/** How the operator behaves. */
+export interface Habits {
+  /** The average time between two changes, in milliseconds. */
+  readonly changeEveryMs: number
+  /** The operator does not shrink the cluster below this size. */
+  readonly leastMembers: number
+  readonly protocols: ReadonlyArray<string>
+}
+
+const pick = <A>(all: ReadonlyArray<A>): Effect.Effect<A> => Effect.orDie(Random.choice(all))
+
+const shrinks = (change: Change, { members }: View.View): boolean =>
+  (change._tag === "Remove" || change._tag === "Replace") && View.find(members, change.node) !== undefined
+
+/** Runs until it is interrupted. */
+export const operate = (
+  cluster: Cluster.Cluster<Views, unknown>,
+  { changeEveryMs, leastMembers, protocols }: Habits,
+  watch: Watch,
+  { situations: { reached } }: Stage,
+): Effect.Effect<never> => {
+  const wiped = new Set<NodeId>()
+  const someMember = Effect.suspend(() => pick(View.namesOf(watch.latest.members)))
+  const draw = Effect.gen(function* () {
+    const [node, old, protocol] = [yield* pick(cluster.nodes), yield* someMember, yield* pick(protocols)]
+    return yield* View.find(watch.latest.members, node) === undefined
+      ? oneOf<Change>({ _tag: "Add", node, address: node }, { _tag: "Replace", old, node, address: node })
+      : oneOf<Change>({ _tag: "Remove", node }, { _tag: "Protocol", protocol })
+  })
+
+  /** Takes one step at any member. Returns whether the change is done. */
+  const advance = (change: Change) =>
+    Effect.flatMap(someMember, (node) =>
+      cluster.on(node)(Effect.gen(function* () {
+        const { advance, current } = yield* Views
+        const view = yield* current
+        if (shrinks(change, view) && view.members.length <= leastMembers) return false
+        return (yield* advance(change)).isDone
+      }))).pipe(
+        Effect.tapErrorTag("ChangeRefused", () => Effect.sync(() => reached("a change that was refused"))),
+        Effect.orElseSucceed(() => false),
+      )
+
+  /** Gives a removed node an empty disk, as if a new machine had taken its name. */
+  const recycle = Effect.fnUntraced(function* (node: NodeId) {
+    if (!(yield* cluster.up).includes(node) || View.lists(watch.latest, node)) return
+    wiped.add(node)
+    yield* cluster.loseDisk(node)
+    // A fault may crash the node while it starts.
+    yield* Effect.ignore(cluster.restart(node))
+  })
+
+  const carryOut = Effect.fnUntraced(function* (change: Change) {
+    const times = yield* oneOf(0, 10, 10)
+    const isDone = yield* Effect.repeat(Effect.delay(advance(change), 20), {
+      until: (isDone): boolean => isDone,
+      times,
+    })
+    if (change._tag === "Protocol") return
+    if (!isDone) {
+      if (View.find(watch.latest.learners, change.node) !== undefined) reached("a change that was left half done")
+    } else if (change._tag === "Remove") yield* Effect.when(recycle(change.node), Random.nextBoolean)
+    else if (wiped.delete(change.node)) reached("a name that was used again on an empty disk")
+  })
+
+  return Effect.forever(Effect.gen(function* () {
+    yield* Effect.sleep(yield* Random.nextBetween(0, 2 * changeEveryMs))
+    const one = yield* draw
+    const others = yield* oneOf<ReadonlyArray<Change>>([], [], [one], [yield* draw])
+    for (const other of others) reached(other === one ? "a change that was asked for twice" : "two changes at once")
+    yield* Effect.forEach([one, ...others], carryOut, { concurrency: "unbounded" })
+  }))
+}

@@ -1,0 +1,137 @@
+/**
+ * Injects the faults of a schedule into a live cluster.
+ *
+ * @module
+ */
+import { Clock, Effect, Fiber, type Scope } from "effect"
+import { Fault, type Schedule } from "../faults/mod.ts"
+import { beginnings } from "../faults/Schedule.ts"
+import type { NodeId } from "../../model/NodeId.ts"
+import { monotonicMs } from "../../internal/time/monotonicMs.ts"
+import type { End, LiveNode } from "./LiveNode.ts"
+import { type NotLive, refusal } from "./NotLive.ts"
+import type { RunReporter } from "./RunReporter.ts"
+import type { Link, Links } from "./links/Links.ts"
+
+/** The cluster that the faults strike. */
+export interface Target {
+  readonly nodes: ReadonlyMap<NodeId, LiveNode>
+  readonly links: Links
+  readonly reporter: RunReporter
+}
+
+/** Begins and ends faults. */
+export interface LiveNemesis {
+  /** Begins a fault, and returns an effect that ends it. Faults may overlap and end in any order. */
+  readonly strike: (fault: Fault.Fault) => Effect.Effect<End, NotLive>
+  /** Runs a schedule from now on. Returns once every fault that ends has ended. */
+  readonly run: (schedule: Schedule.Schedule) => Effect.Effect<void, NotLive>
+  /** Ends all active faults. */
+  readonly heal: Effect.Effect<void>
+}
+
+/** The node with this name. An unknown name is a mistake in the schedule. */
+const on = ({ nodes }: Target, name: NodeId): LiveNode => {
+  const node = nodes.get(name)
+  if (node === undefined) throw new Error(`a fault strikes ${name}, but the nodes are ${[...nodes.keys()].join(", ")}`)
+  return node
+}
+
+/** The links between nodes that share no group. */
+const apart = (links: ReadonlyArray<Link>, groups: ReadonlyArray<ReadonlyArray<NodeId>>): ReadonlyArray<Link> =>
+  links.filter(([from, to]) => !groups.some((group) => group.includes(from) && group.includes(to)))
+
+const begin = (target: Target, fault: Fault.Fault): Effect.Effect<End, NotLive> => {
+  const { links } = target
+  const hinder = (...hindered: Parameters<Links["hinder"]>): Effect.Effect<End> =>
+    Effect.sync(() => {
+      const end = links.hinder(...hindered)
+      return Effect.sync(end)
+    })
+  const cut = (some: ReadonlyArray<Link>) => hinder(some, { _tag: "Cut" })
+  switch (fault._tag) {
+    case "Crash":
+      return fault.disk === "kept" ? on(target, fault.node).down : on(target, fault.node).diskLost
+    case "Pause":
+      return on(target, fault.node).paused
+    case "FullDisk":
+      return on(target, fault.node).diskFull(false)
+    case "ReadOnlyDisk":
+      return on(target, fault.node).diskReadOnly
+    case "FailSync":
+      return on(target, fault.node).diskFull(true)
+    case "DamageRecord":
+      return on(target, fault.node).diskDamaged(fault.how)
+    case "LoseRecord":
+      return on(target, fault.node).diskDamaged("cut")
+    case "OmitSends":
+      return cut(links.all.filter(([from]) => from === fault.node))
+    case "OmitReceives":
+      return cut(links.all.filter(([, to]) => to === fault.node))
+    case "Disturb": {
+      const { directions, maxDelayMs: maxMs, minDelayMs: minMs } = fault
+      return hinder(directions === "all" ? links.all : directions, { _tag: "Delay", minMs, maxMs })
+    }
+    case "Clog":
+      return hinder([[fault.from, fault.to]], { _tag: "Clog" })
+    case "Cut":
+      return cut([[fault.from, fault.to]])
+    case "Partition":
+      return cut(apart(links.all, fault.groups))
+    default:
+      // `refusal` has already refused these.
+      return Effect.die(new Error(`a live cluster cannot have ${fault._tag}`))
+  }
+}
+
+/** Every beginning of a fault, and how long it lasts. */
+const timesOf = ({ strikes }: Schedule.Schedule) =>
+  strikes.flatMap((strike) =>
+    beginnings(strike).map((atMs) => ({ fault: strike.fault, atMs, forMs: strike.forMs ?? Infinity }))
+  )
+
+/** Makes a nemesis of this cluster. Its faults stay active until they are ended or healed. Use the cluster's scope. */
+export const make: (target: Target) => Effect.Effect<LiveNemesis, never, Scope.Scope> = Effect.fnUntraced(
+  function* (target) {
+    const clock = yield* Clock.Clock
+    const { reporter } = target
+    const active = new Set<End>()
+
+    const strike = Effect.fnUntraced(function* (fault: Fault.Fault) {
+      const refused = refusal(fault)
+      if (refused !== undefined) return yield* refused
+      reporter.happened(`! ${Fault.format(fault)}`)
+      const undo = yield* begin(target, fault)
+      const end: End = Effect.suspend(() => {
+        if (!active.delete(end)) return Effect.void
+        reporter.happened(`  ended: ${Fault.format(fault)}`)
+        return undo
+      })
+      active.add(end)
+      return end
+    })
+    return {
+      strike,
+      run: Effect.fnUntraced(function* (schedule) {
+        const times = timesOf(schedule)
+        const beganMs = monotonicMs(clock)
+        const until = (ms: number) => Effect.sleep(Math.max(0, beganMs + ms - monotonicMs(clock)))
+        const fibers = yield* Effect.forEach(
+          times,
+          ({ atMs, fault, forMs }) =>
+            Effect.forkChild(Effect.gen(function* () {
+              yield* until(atMs)
+              const end = yield* strike(fault)
+              if (forMs === Infinity) return
+              yield* until(atMs + forMs)
+              yield* end
+            })),
+        )
+        yield* Effect.forEach(fibers, Fiber.join, { discard: true })
+      }),
+      heal: Effect.suspend(() =>
+        Effect.forEach([...active], (end) => end, { concurrency: "unbounded", discard: true })
+      ),
+    }
+  },
+)

@@ -1,0 +1,88 @@
+/**
+ * Damages the disk of a node that is down.
+ *
+ * @module
+ */
+import { chmodSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs"
+import { filesOf, sizeOf } from "../../storage/sqlite/files.ts"
+
+/** The default page size of SQLite. */
+const pageBytes = 4096
+
+/** How many places are damaged. A single one might hit free space. */
+const flips = 16
+
+/** Returns a number from 0 (inclusive) to 1 (exclusive). */
+type Chance = () => number
+
+/** The larger of the database and its write-ahead log. */
+const largest = (directory: string): string => {
+  const { database, writeAheadLog } = filesOf(directory)
+  return (sizeOf(writeAheadLog) ?? 0) > (sizeOf(database) ?? 0) ? writeAheadLog : database
+}
+
+const isPrintable = (byte: number | undefined): boolean => byte !== undefined && byte >= 0x20 && byte < 0x7f
+
+/** Places in the middle of text. Records are stored as text. */
+const places = (bytes: Uint8Array): ReadonlyArray<number> => {
+  const found: Array<number> = []
+  for (let at = 8; at < bytes.length; at++) {
+    if ([-8, -4, 0, 4, 8].every((offset) => isPrintable(bytes[at + offset]))) found.push(at)
+  }
+  return found
+}
+
+const damages = {
+  /** Flips a bit in several records. */
+  corrupt: (bytes: Uint8Array, chance: Chance) => {
+    const where = places(bytes)
+    for (let flip = 0; flip < flips; flip++) {
+      const at = where[Math.floor(chance() * where.length)]
+      if (at !== undefined) bytes[at] = (bytes[at] ?? 0) ^ 1
+    }
+    return bytes
+  },
+  /** Overwrites several pages with others. */
+  misdirected: (bytes: Uint8Array, chance: Chance) => {
+    const pages = Math.floor(bytes.length / pageBytes)
+    const pick = () => 1 + Math.floor(chance() * (pages - 1))
+    for (let write = 0; write < flips; write++) {
+      const [from, to] = [pick(), pick()]
+      bytes.copyWithin(to * pageBytes, from * pageBytes, (from + 1) * pageBytes)
+    }
+    return bytes
+  },
+  /** Removes the second half, in the middle of a page. */
+  cut: (bytes: Uint8Array) => bytes.subarray(0, Math.floor(bytes.length / 2) + 1),
+} satisfies { readonly [how: string]: (bytes: Uint8Array, chance: Chance) => Uint8Array }
+
+/** A way to damage a disk. */
+export type Damage = keyof typeof damages
+
+/** Damages the records in a node's directory, even if the files are read-only. */
+export const damage = (directory: string, how: Damage, chance: Chance): void => {
+  const file = largest(directory)
+  const { mode } = statSync(file)
+  chmodSync(file, 0o600)
+  writeFileSync(file, damages[how](readFileSync(file), chance))
+  if (mode !== null) chmodSync(file, mode & 0o777)
+}
+
+/** Makes the directory and its files writable or read-only. Does nothing if the directory is gone. */
+export const setWritable = (directory: string, isWritable: boolean): void => {
+  if (sizeOf(directory) === undefined) return
+  if (isWritable) chmodSync(directory, 0o700)
+  for (const name of readdirSync(directory)) chmodSync(`${directory}/${name}`, isWritable ? 0o600 : 0o400)
+  if (!isWritable) chmodSync(directory, 0o500)
+}
+
+/** Whether the directory holds the disk of a node that has run. */
+export const isThere = (directory: string): boolean => sizeOf(filesOf(directory).database) !== undefined
+
+/** Removes the disk. With `keptAs`, moves its files to that path instead. */
+export const lose = (directory: string, keptAs?: string): void => {
+  // Nobody can empty a read-only directory.
+  setWritable(directory, true)
+  if (keptAs !== undefined) renameSync(directory, keptAs)
+  else rmSync(directory, { recursive: true })
+}

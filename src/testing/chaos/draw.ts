@@ -1,0 +1,132 @@
+/**
+ * Draws the faults of a live cluster. They are the kinds of a simulation that a live cluster can have, at a pace that
+ * leaves time for processes to start and leaders to be elected.
+ *
+ * @module
+ */
+import { Effect, Random } from "effect"
+import type { Fault, Schedule } from "../faults/mod.ts"
+import { Dice } from "../faults/Dice.ts"
+import { type Kind, kinds } from "../faults/Kinds.ts"
+import type { NodeId } from "../../model/NodeId.ts"
+import { isNeverLive } from "./NotLive.ts"
+
+/** The shortest and the longest duration of a fault. */
+const [shortestMs, longestMs] = [200, 6000]
+
+/** The range of the average time between two faults. Each storm draws its own. */
+const [leastMeanMs, mostMeanMs] = [400, 3000]
+
+/** Changes a fault so that a live cluster can have it. */
+const inPart = (fault: Fault.Fault): Fault.Fault => {
+  switch (fault._tag) {
+    case "Disturb":
+      return { ...fault, loss: 0, duplication: 0, reordering: 0 }
+    case "OmitSends":
+    case "OmitReceives":
+      return { ...fault, likelihood: 1 }
+    default:
+      return fault
+  }
+}
+
+const possible = kinds.filter(({ tag }) => !isNeverLive(tag))
+
+/** Chooses the kinds of faults of a storm: about two thirds of them, so that storms differ. */
+const mixOf = (dice: Dice): ReadonlyArray<Kind> => {
+  const mix = possible.filter(() => dice.isDrawn(2 / 3))
+  return mix.length > 0 ? mix : possible
+}
+
+const ofDisks: ReadonlySet<Fault.Fault["_tag"]> = new Set(["Crash", "DamageRecord", "LoseRecord", "ReadOnlyDisk"])
+
+/** Whether the fault changes the disk, or hides whether the node handles such a change. */
+const isOfDisk = ({ _tag }: Fault.Fault): boolean => ofDisks.has(_tag)
+
+/** The likelihood that `amnesia` begins instead of a single fault. */
+const amnesiaLikelihood = 0.1
+
+/**
+ * Faults that expose a node which forgets what it accepted. It knows a chosen value together with other nodes, then
+ * loses its disk. It returns while those others are down, and meets only nodes that have never heard of the value.
+ */
+const amnesia = (
+  dice: Dice,
+  atMs: number,
+  forgetful: NodeId,
+  nodes: ReadonlyArray<NodeId>,
+): ReadonlyArray<Schedule.Strike> => {
+  const others = dice.shuffled(nodes.filter((node) => node !== forgetful))
+  const knowing = others.slice(0, Math.floor(nodes.length / 2))
+  const ignorant = others.slice(knowing.length)
+  const partedMs = 2500
+  return [
+    { atMs, forMs: partedMs, fault: { _tag: "Partition", groups: [[forgetful, ...knowing], ignorant] } },
+    { atMs: atMs + partedMs - 100, forMs: 300, fault: { _tag: "Crash", node: forgetful, disk: "lost" } },
+    ...knowing.map((node): Schedule.Strike => ({
+      atMs: atMs + partedMs - 100,
+      forMs: 3000,
+      fault: { _tag: "Crash", node, disk: "kept" },
+    })),
+  ]
+}
+
+/** How long `amnesia` takes. */
+const amnesiaMs = 5500
+
+/** Draws the faults of one storm, with kinds and a pace of its own. All of them end within it. */
+const storm = (
+  dice: Dice,
+  nodes: ReadonlyArray<NodeId>,
+  faulty: ReadonlyArray<NodeId>,
+  durationMs: number,
+  leastApartMs: number,
+): ReadonlyArray<Schedule.Strike> => {
+  const mix = mixOf(dice)
+  const meanMs = Math.max(leastApartMs, dice.spread(leastMeanMs, mostMeanMs))
+  const strikes: Array<Schedule.Strike> = []
+  const diskIsBackMs = new Map<NodeId, number>()
+  for (let atMs = dice.below(meanMs); atMs < durationMs - shortestMs; atMs += 1 + dice.below(2 * meanMs)) {
+    const [forgetful] = faulty
+    const isFree = atMs + amnesiaMs < durationMs && diskIsBackMs.values().every((backMs) => backMs <= atMs)
+    if (forgetful !== undefined && isFree && dice.isDrawn(amnesiaLikelihood)) {
+      strikes.push(...amnesia(dice, atMs, forgetful, nodes))
+      for (const node of nodes) diskIsBackMs.set(node, atMs + amnesiaMs)
+      continue
+    }
+    const kind = mix[dice.below(mix.length)]
+    const hit = kind?.takes === "disk" ? faulty : nodes
+    const node = hit[dice.below(hit.length)]
+    if (kind === undefined || node === undefined) continue
+    const fault = inPart(kind.draw(dice, node, { nodes, maxDrift: 0 }))
+    const forMs = Math.min(dice.spread(shortestMs, longestMs), durationMs - atMs)
+    // With two faults of a disk at once, it would be unclear what the node must report.
+    if (isOfDisk(fault) && atMs < (diskIsBackMs.get(node) ?? 0)) continue
+    if (isOfDisk(fault)) diskIsBackMs.set(node, atMs + forMs)
+    strikes.push({ atMs, forMs, fault })
+  }
+  return strikes.sort((one, other) => one.atMs - other.atMs)
+}
+
+/** Dense faults can keep a cluster from ever electing a leader. Without a calm, a long run would then test nothing. */
+const [stormMs, calmMs] = [60_000, 10_000]
+
+/**
+ * Draws a schedule of this length. All nodes may be down at once, but only one of them ever loses its disk.
+ * Two nodes that lack their disks at the same time cannot recover (multipaxos/README.md, "A lost disk").
+ * On average, faults are at least `leastApartMs` apart.
+ */
+export const draw: (
+  nodes: ReadonlyArray<NodeId>,
+  durationMs: number,
+  leastApartMs?: number,
+) => Effect.Effect<Schedule.Schedule> = Effect.fnUntraced(function* (nodes, durationMs, leastApartMs = 0) {
+  const dice = new Dice(yield* Random.Random)
+  const faulty = dice.shuffled(nodes).slice(0, 1)
+  const strikes: Array<Schedule.Strike> = []
+  for (let fromMs = 0; fromMs < durationMs; fromMs += stormMs + calmMs) {
+    const drawn = storm(dice, nodes, faulty, Math.min(stormMs, durationMs - fromMs), leastApartMs)
+    strikes.push(...drawn.map((strike) => ({ ...strike, atMs: fromMs + strike.atMs })))
+  }
+  return { faulty, strikes }
+})

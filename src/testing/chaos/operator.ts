@@ -1,0 +1,106 @@
+/**
+ * Changes the members and the protocol of a live cluster while faults strike. It asks for some changes twice, asks for
+ * two at once, kills the leader between steps, and gives removed nodes an empty disk.
+ *
+ * @module
+ */
+import { Effect, Random, Schedule } from "effect"
+import type { NodeId } from "../../model/NodeId.ts"
+import type { Change } from "../../model/Reconfiguration.ts"
+import * as View from "../../model/View.ts"
+import { Members, type ReplicatedClient } from "../../replicated/mod.ts"
+import type { LiveNode } from "./LiveNode.ts"
+import type { RunReporter } from "./RunReporter.ts"
+
+/** How a cluster is changed. */
+export interface Options {
+  readonly everyMs: number
+  /** The protocols to choose from. */
+  readonly protocols: ReadonlyArray<string>
+}
+
+/** The nodes. All of them keep running, whether they are members or not. */
+export interface Cluster {
+  readonly nodes: ReadonlyMap<NodeId, LiveNode>
+  readonly contacts: ReadonlyArray<View.Contact>
+  readonly reporter: RunReporter
+}
+
+/** A change takes several steps, each with a majority. Under denser faults hardly any would finish. */
+export const faultsApartMs = 5000
+
+/** A smaller cluster would not survive the loss of a disk. */
+const leastMembers = 3
+
+const pick = <A>(all: ReadonlyArray<A>): Effect.Effect<A> => Effect.orDie(Random.choice(all))
+
+const oneIn = (count: number): Effect.Effect<boolean> => Effect.map(Random.next, (drawn) => drawn * count < 1)
+
+/** The changes of members that fit a view. Learners come first, so that no change is left open for long. */
+const changesOf = ({ learners, members }: View.View, contacts: Cluster["contacts"]): ReadonlyArray<Change> => {
+  if (learners.length > 0) return learners.map(({ address, node }) => ({ _tag: "Add", node, address }))
+  const outside = contacts.filter(({ node }) => View.find(members, node) === undefined)
+  return members.flatMap(({ node: old }): ReadonlyArray<Change> => [
+    ...outside.flatMap((contact) => [{ _tag: "Add", ...contact }, { _tag: "Replace", old, ...contact }] as const),
+    ...members.length > leastMembers ? [{ _tag: "Remove", node: old } as const] : [],
+  ])
+}
+
+/** Carries out one change or two at once, and calls `count` for each that is done. */
+const round = Effect.fnUntraced(
+  function* ({ contacts, nodes, reporter }: Cluster, { protocols }: Options, count: (tag: string) => void) {
+    const { leader, view } = yield* Members.list
+    const strike = (node: NodeId | null, fault: "down" | "diskLost", what: string) => {
+      const live = node === null ? undefined : nodes.get(node)
+      if (live === undefined) return Effect.void
+      reporter.happened(`${node} ${what}`)
+      return Effect.uninterruptible(Effect.flatten(live[fault]))
+    }
+    const step = Effect.fnUntraced(function* (change: Change) {
+      const kill = Effect.suspend(() => strike(leader, "down", "is killed during a step of the change"))
+      if (yield* oneIn(12)) yield* Effect.forkChild(Effect.delay(kill, yield* Random.nextBetween(0, 50)))
+      return yield* Members.advance(change)
+    })
+    const carryOut = Effect.fnUntraced(function* (change: Change) {
+      reporter.happened(`asking for: ${Object.values(change).join(" ")}`)
+      const { note, view } = yield* step(change).pipe(
+        // Faults may make the cluster unavailable, or a change unwise for the moment.
+        Effect.retry(Schedule.spaced("500 millis")),
+        Effect.repeat({ until: ({ isDone }) => isDone, schedule: Schedule.spaced("300 millis") }),
+      )
+      reporter.happened(`view ${view}: ${note}`)
+    })
+    const protocol: Change = {
+      _tag: "Protocol",
+      protocol: yield* pick(protocols.filter((name) => name !== view.protocol)),
+    }
+    const change = yield* pick([protocol, ...changesOf(view, contacts)])
+    const asked = [change, ...yield* pick([[], [change], [protocol]])]
+    yield* Effect.forEach(asked, carryOut, { concurrency: "unbounded" })
+    for (const { _tag } of new Set(asked)) count(_tag)
+    const gone = change._tag === "Remove" ? change.node : change._tag === "Replace" ? change.old : null
+    if (yield* oneIn(2)) yield* strike(gone, "diskLost", "gets an empty disk, as if a new machine had taken its name")
+  },
+)
+
+/** Starts a change at each interval, or as soon as the last one is done, until it is interrupted. */
+export const operate = (
+  cluster: Cluster,
+  options: Options,
+  count: (tag: string) => void,
+): Effect.Effect<unknown, never, ReplicatedClient> =>
+  round(cluster, options, count).pipe(
+    Effect.catch(({ message }) => Effect.sync(() => cluster.reporter.happened(`no change for now: ${message}`))),
+    Effect.repeat(Schedule.fixed(options.everyMs)),
+  )
+
+/** Takes one step towards a cluster of all nodes. Returns the obstacle, or nothing once all are members. */
+export const addAll = ({ contacts }: Cluster): Effect.Effect<ReadonlyArray<string>, never, ReplicatedClient> =>
+  Effect.gen(function* () {
+    const { view } = yield* Members.list
+    const next = view.learners[0] ?? contacts.find(({ node }) => !View.lists(view, node))
+    // A change without effect confirms that this view is the current one.
+    const change: Change = next === undefined ? { _tag: "Protocol", protocol: view.protocol } : { _tag: "Add", ...next }
+    const { isDone, note, view: current } = yield* Members.advance(change)
+    return next === undefined && isDone && current === view.number ? [] : [note]
+  }).pipe(Effect.catch(({ message }) => Effect.succeed([message])))

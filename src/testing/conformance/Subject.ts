@@ -1,0 +1,36 @@
+/**
+ * A replicated log under test, and what it claims.
+ *
+ * @module
+ */
+import type { Duration, Effect, Scope } from "effect"
+import type { NodeId } from "../../model/NodeId.ts"
+import type { Network } from "../../network/Network.ts"
+import type { Pace } from "../../protocols/log/settings.ts"
+import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
+import type { Storage } from "../../storage/Storage.ts"
+
+/** Something that a correct log may lack. */
+export type Ability = "fail-over" | "hand-over" | "recovery from a lost disk"
+
+/** The settings with which a test starts a node. */
+export interface Member {
+  readonly id: NodeId
+  readonly members: ReadonlyArray<NodeId>
+  /** Short timeouts and small messages. */
+  readonly pace: Pace
+  /** How long a proposal or a read may wait before it fails. */
+  readonly timeout: Duration.Input
+  /** Whether the node has lost a disk. */
+  readonly rejoin: boolean
+}
+
+/** A replicated log under test. Every `LogProtocol` is one. */
+export interface Subject {
+  /** Starts a node, which stops with the scope. It must return without waiting for other members. */
+  readonly make: (member: Member) => Effect.Effect<ReplicatedLogService, unknown, Network | Storage | Scope.Scope>
+  /** The tests of these abilities are left out. Default: none. */
+  readonly lacks?: ReadonlyArray<Ability>
+  /** Starts other nodes that the members need, such as a view service. Tests never stop them. Default: none. */
+  readonly setUp?: Effect.Effect<unknown, unknown, Network | Scope.Scope>
+}

@@ -1,0 +1,197 @@
+/**
+ * What the tests do. They see a log only through `ReplicatedLog`, and assume nothing about its speed or its empty slots.
+ *
+ * @module
+ */
+import assert from "node:assert/strict"
+import { Effect, Fiber, Option, type Schema, Stream } from "effect"
+import type { DecidedSlot, Snapshot } from "../../protocols/ReplicatedLog.ts"
+import { type Client, zero } from "./Client.ts"
+import { awaiting, type Cluster, leaderOf, type Node, retrying } from "./Cluster.ts"
+import type { Ability } from "./Subject.ts"
+
+/** A test of any log. */
+export interface Scenario {
+  readonly name: string
+  /** Default: 3. */
+  readonly nodes?: 3 | 5
+  readonly needs?: Ability
+  readonly run: (cluster: Cluster, client: Client) => Effect.fn.Return<void, unknown>
+}
+
+const until = (what: string, holds: Effect.Effect<boolean, unknown>) =>
+  retrying(what, Effect.filterOrFail(holds, (isSo) => isSo))
+
+const writeAtOnce = (client: Client, nodes: ReadonlyArray<Node>, count: number) =>
+  Effect.forEach([...nodes, ...nodes], (node) => client.write(node, count), { concurrency: "unbounded" })
+
+/** Replaces all acknowledged commands with a snapshot of several parts. */
+const compact = Effect.fnUntraced(function* (client: Client, nodes: ReadonlyArray<Node>) {
+  const snapshot: Snapshot = { end: client.end, parts: ["one", "two", "three", "four", "fünf"] }
+  yield* client.verify(nodes)
+  for (const { id, log } of nodes) yield* awaiting(`${id} to store a snapshot`, log.compact(snapshot))
+  return snapshot
+})
+
+/** Checks that an isolated node fails a proposal and a read. */
+const answersNothing = Effect.fnUntraced(function* (client: Client, { id, log }: Node) {
+  const attempts = [Effect.isSuccess(log.propose(client.command())), Effect.isSuccess(log.readIndex)]
+  const [wrote, read] = yield* awaiting(`${id} to time out`, Effect.all(attempts, { concurrency: "unbounded" }))
+  assert.ok(!wrote, `${id} acknowledged a command while it was cut off`)
+  assert.ok(!read, `${id} gave a read index while it was cut off`)
+})
+
+/** All tests. */
+export const scenarios: ReadonlyArray<Scenario> = [{
+  name: "agreement: five nodes decide the same commands while all of them propose",
+  nodes: 5,
+  *run({ nodes }, client) {
+    yield* writeAtOnce(client, nodes, 5)
+    yield* client.verify(nodes)
+  },
+}, {
+  name: "order: a command stands behind all that were acknowledged before it was proposed",
+  *run({ nodes }, client) {
+    for (const node of [...nodes, ...nodes]) yield* client.write(node)
+    yield* client.verify(nodes)
+  },
+}, {
+  name: "retries: clients that try again get through, although messages are lost and repeated",
+  *run({ faults, nodes }, client) {
+    faults.isUnreliable = true
+    yield* writeAtOnce(client, nodes, 3)
+    for (const node of nodes) yield* client.read(node)
+    yield* client.verify(nodes)
+  },
+}, {
+  name: "reads: a read index covers every acknowledged command, also at a node that has missed it",
+  *run({ faults, followers: [behind], leader, nodes }, client) {
+    faults.isolated = behind
+    yield* client.write(leader, 3)
+    faults.isolated = null
+    for (const node of [behind, ...nodes]) yield* client.read(node)
+  },
+}, {
+  name: "isolated leader: it acknowledges nothing, and the log goes on when it is back",
+  *run({ faults, leader, nodes }, client) {
+    yield* client.write(leader)
+    faults.isolated = leader
+    yield* answersNothing(client, leader)
+    faults.isolated = null
+    yield* client.write(leader)
+    yield* client.verify(nodes)
+  },
+}, {
+  name: "lost leader: the others report a new one, and keep every acknowledged command",
+  needs: "fail-over",
+  *run({ followers: [follower], leader, nodes }, client) {
+    const successors = Stream.filter(follower.log.leaderChanges, Option.exists((id) => id !== leader.id))
+    const reported = yield* Effect.forkChild(Effect.flatMap(Stream.runHead(successors), Effect.fromOption))
+    yield* client.write(leader, 5)
+    yield* leader.crash
+    yield* awaiting(`${follower.id} to report a new leader`, Fiber.join(reported))
+    yield* client.read(follower)
+    yield* client.write(follower, 5)
+    yield* leader.start
+    yield* client.verify(nodes)
+  },
+}, {
+  name: "deposed leader: it gives up what it held alone, and takes its successor's log",
+  needs: "fail-over",
+  *run({ faults, followers, leader, nodes }, client) {
+    yield* client.write(leader)
+    faults.isolated = leader
+    yield* answersNothing(client, leader)
+    yield* client.write(yield* leaderOf(followers), 3)
+    faults.isolated = null
+    yield* client.read(leader)
+    yield* client.verify(nodes)
+  },
+}, {
+  name: "hand-over: another node leads after the leader resigns, and no command is lost",
+  needs: "hand-over",
+  *run({ leader, nodes }, client) {
+    yield* client.write(leader)
+    const writing = yield* Effect.forkChild(writeAtOnce(client, nodes, 3))
+    const next = Effect.andThen(leader.log.resign, leaderOf(nodes))
+    yield* until(`${leader.id} to hand over`, Effect.map(next, (node) => node !== leader))
+    yield* Fiber.join(writing)
+    yield* client.verify(nodes)
+  },
+}, {
+  name: "catching up: the log goes on without a follower, which then gets what it has missed",
+  *run({ followers: [away], leader, nodes }, client) {
+    yield* away.crash
+    yield* client.write(leader, 30)
+    yield* away.start
+    yield* client.verify(nodes)
+  },
+}, {
+  name: "restarts: acknowledged commands survive a crash of all nodes",
+  *run({ leader, nodes }, client) {
+    yield* client.write(leader, 5)
+    for (const node of nodes) yield* node.crash
+    for (const node of nodes) yield* node.start
+    yield* client.read(leader)
+    yield* client.write(leader)
+    yield* client.verify(nodes)
+  },
+}, {
+  name: "snapshots: a snapshot is durable when compact returns",
+  *run({ leader, nodes }, client) {
+    yield* client.write(leader, 5)
+    yield* client.verify(nodes)
+    const snapshot = yield* compact(client, [leader])
+    yield* leader.crash
+    yield* leader.start
+    assert.deepEqual(Option.getOrNull(yield* leader.log.snapshot), snapshot, `${leader.id} lost its snapshot`)
+    yield* client.write(leader)
+    yield* client.verify(nodes, snapshot.end)
+  },
+}, {
+  name: "snapshots: a node that has missed compacted slots gets the snapshot, and goes on from its end",
+  *run({ faults, followers: [away, other], leader, nodes }, client) {
+    faults.isolated = away
+    yield* client.write(leader, 10)
+    const snapshot = yield* compact(client, [leader, other])
+    faults.isolated = null
+    yield* client.write(leader)
+    yield* client.verify(nodes, snapshot.end)
+    assert.deepEqual(Option.getOrNull(yield* away.log.snapshot), snapshot, `${away.id} lacks the snapshot`)
+    const refusal = yield* Effect.flip(Stream.runHead(away.log.decided(zero)))
+    assert.equal(refusal._tag, "Compacted")
+  },
+}, {
+  name: "watches: readers get past and new decisions, in order and once, while the leader restarts",
+  *run({ followers: [follower], leader }, client) {
+    yield* client.write(leader, 3)
+    const slots: Array<DecidedSlot<Schema.Json>> = []
+    const commands: Array<Schema.Json> = []
+    yield* Effect.forkChild(follower.log.follow(zero, (slot) => slots.push(slot) % 2 === 0))
+    yield* Effect.forkChild(
+      Stream.runForEach(follower.log.decided(zero), ({ command }) => Effect.sync(() => commands.push(command))),
+    )
+    yield* leader.crash
+    yield* leader.start
+    yield* client.write(leader, 3)
+    const decided = yield* client.slots(leader)
+    const all = decided.flatMap((slot) => slot.commands)
+    yield* until("the readers", Effect.sync(() => slots.length >= decided.length && commands.length >= all.length))
+    assert.deepEqual(slots.slice(0, decided.length), decided, "`follow` gave other slots than were decided")
+    assert.deepEqual(commands.slice(0, all.length), all, "`decided` gave other commands than were decided")
+  },
+}, {
+  name: "lost disk: a leader that comes back empty gets the log again, and then its copy counts",
+  needs: "recovery from a lost disk",
+  *run({ followers: [follower, other], leader }, client) {
+    yield* client.write(leader, 5)
+    yield* leader.crash
+    yield* leader.loseDisk
+    yield* leader.start
+    yield* client.write(leader)
+    yield* until(`${leader.id} to vote again`, Effect.map(leader.log.status, ({ votes }) => votes))
+    yield* other.crash
+    yield* client.write(leader)
+    yield* client.verify([leader, follower])
+  },
+}]

@@ -1,0 +1,127 @@
+/**
+ * What can happen at one site: requests, deliveries, losses, timers, actions and crashes.
+ *
+ * @module
+ */
+import * as Address from "../../model/Address.ts"
+import { spent } from "./Budgets.ts"
+import { crashable, type Slot } from "./Layout.ts"
+import { type Client, environment } from "./Model.ts"
+import { noLetter } from "./Sites.ts"
+import type { Tables } from "./Tables.ts"
+
+/** Something that can happen to a role. A duplicate is a delivery that leaves a copy in the network. */
+export interface Choice {
+  readonly kind: "request" | "delivery" | "duplicate" | "loss" | "timer" | "action" | "stop" | "restart"
+  readonly slot: number
+  /** The id of the letter, or the index of the timer, the action or the node. */
+  readonly subject: number
+  /** The letter that leaves the network, or `noLetter`. */
+  readonly consumes: number
+  /** The column of the budget that it uses. */
+  readonly column: number
+  /** Whether it never has to happen. */
+  readonly isOptional: boolean
+  /**
+   * Its rank among the choices of all sites: requests, then letters from old to new, timers and actions, and crashes.
+   * So a counterexample tells its steps in a natural order.
+   */
+  readonly rank: number
+}
+
+/** The rank of stops. Restarts follow. */
+export const crashRank = 2 ** 29
+
+const own = (
+  kind: "timer" | "action",
+  { index }: Slot,
+  subject: number,
+  column: number,
+  isOptional = false,
+): Choice => (
+  { kind, slot: index, subject, consumes: noLetter, column, isOptional, rank: crashRank - 1 }
+)
+
+/** The address that a client's requests come from. It differs between clients, and between the nodes that they ask. */
+const addressOf = ({ name, node }: Client): Address.Address => Address.make(environment, name, node)
+
+/** Lists the choices at a site that the budgets allow. */
+export class Choices<H> {
+  private readonly tables: Tables<H>
+  private readonly requests: ReadonlyArray<Choice>
+  /** By slot. The first slot of a node stands for the node. */
+  private readonly crashes: ReadonlyMap<number, ReadonlyArray<Choice>>
+  /** By letter. */
+  private readonly fates: Array<ReadonlyArray<Choice> | undefined> = []
+
+  constructor(tables: Tables<H>) {
+    const { columns, layout, parts } = this.tables = tables
+    this.crashes = Map.groupBy(
+      (["stop", "restart"] as const).flatMap((kind, i) =>
+        crashable(layout, layout.world.faults?.[`${kind}s`]).map((node) => ({
+          kind,
+          slot: layout.slotsOfNode[node]?.[0]?.index ?? 0,
+          subject: node,
+          consumes: noLetter,
+          column: columns[`${kind}s`],
+          isOptional: true,
+          rank: crashRank + i,
+        }))
+      ),
+      ({ slot }) => slot,
+    )
+    this.requests = (layout.world.clients ?? []).flatMap((client, i, { length }) => {
+      const to = layout.slotAt.get(client.node)?.get(client.role.name)
+      return to === undefined ? [] : {
+        kind: "request",
+        slot: to.index,
+        subject: parts.letter(addressOf(client), to, client.message, parts.codecsOf(client.role).receives),
+        consumes: noLetter,
+        column: columns.clients[i] ?? columns.unlimited,
+        isOptional: client.optional ?? false,
+        rank: i - length,
+      }
+    })
+  }
+
+  /** The requests to a site, and what can happen to its letters. */
+  messages({ index }: Slot, site: number, budgets: number): ReadonlyArray<Choice> {
+    const choices = this.requests.filter(({ slot }) => slot === index)
+    for (const letter of this.tables.sites.receivable(site)) {
+      choices.push(...this.fates[letter] ??= this.fatesOf(index, letter))
+    }
+    return this.affordable(choices, budgets)
+  }
+
+  /** Everything that can happen at a site, except for guarded actions. */
+  all(slot: Slot, site: number, budgets: number): ReadonlyArray<Choice> {
+    const { columns, layout, parts, sites } = this.tables
+    const local = parts.locals[sites.locals[site] ?? 0]
+    const messages = this.messages(slot, site, budgets)
+    if (local === undefined || local.down) return messages.filter(({ kind }) => kind === "loss")
+    const timers = local.timers.map((i) => own("timer", slot, i, columns.timers[slot.index]?.[i] ?? columns.unlimited))
+    const actions = slot.actions.filter((i) => !layout.world.actions?.[i]?.when).map((i) => this.action(slot, i))
+    return messages.concat(this.affordable(timers.concat(actions, this.crashes.get(slot.index) ?? []), budgets))
+  }
+
+  action(slot: Slot, index: number): Choice {
+    const { columns, layout } = this.tables
+    return own("action", slot, index, columns.unlimited, layout.world.actions?.[index]?.optional)
+  }
+
+  private fatesOf(slot: number, letter: number): ReadonlyArray<Choice> {
+    const { columns, layout, sites } = this.tables
+    const fate = (kind: Choice["kind"], consumes: number, column: number): Choice => (
+      { kind, slot, subject: letter, consumes, column, isOptional: kind !== "delivery", rank: sites.queue(letter) }
+    )
+    return layout.world.network === "set" ? [fate("delivery", noLetter, columns.unlimited)] : [
+      fate("delivery", letter, columns.unlimited),
+      fate("duplicate", noLetter, columns.duplication),
+      fate("loss", letter, columns.loss),
+    ]
+  }
+
+  private affordable(choices: ReadonlyArray<Choice>, budgets: number): ReadonlyArray<Choice> {
+    return choices.filter(({ column }) => this.tables.budgets.spend(budgets, column) !== spent)
+  }
+}

@@ -1,0 +1,77 @@
+/**
+ * The events of a transition: steps of roles, and faults.
+ *
+ * @module
+ */
+import type { Address } from "../../model/Address.ts"
+import type { NodeId } from "../../model/NodeId.ts"
+import type * as Message from "../../role/Message.ts"
+import type * as Role from "../../role/Role.ts"
+
+/** A message in the network. */
+export interface Envelope<M extends Message.Any = Message.Any> {
+  /** The sender: a role of the model, or a client. */
+  readonly from: Address
+  /** The receiver, whether the model has it or not. */
+  readonly to: Address
+  /** The decoded message. */
+  readonly message: M
+}
+
+/** A stimulus for a role of a model: any that a role can handle, or an action that the model defines. */
+export type Stimulus<Receives extends Message.Any = Message.Any> = Role.Stimulus<Receives> | {
+  readonly _tag: "Action"
+  readonly name: string
+}
+
+/** A role handled a stimulus. Its messages have left, and its durable state is synced. */
+export interface Handled<State extends object = object, Receives extends Message.Any = Message.Any> {
+  /** The kind of event. */
+  readonly _tag: "Handled"
+  /** The role that handled it. */
+  readonly self: Address
+  /** The sender of the message; for any other stimulus, the role itself. */
+  readonly from: Address
+  /** The stimulus. */
+  readonly stimulus: Stimulus<Receives>
+  /** Its state before. */
+  readonly before: State
+  /** Its state after. */
+  readonly after: State
+  /** The messages in the order in which they were sent, one for each receiver, including those outside the model. */
+  readonly sent: ReadonlyArray<Envelope>
+  /** The emitted events, in order. */
+  readonly emitted: ReadonlyArray<Message.Any>
+}
+
+/** A role handled a stimulus, but its node crashed before the sync. Only messages marked `beforeSync` have left. */
+export interface Torn {
+  /** The kind of event. */
+  readonly _tag: "Torn"
+  /** The role that handled it. */
+  readonly self: Address
+  /** As in `Handled`. */
+  readonly from: Address
+  /** The stimulus. */
+  readonly stimulus: Stimulus
+  /** Its state before. */
+  readonly before: object
+  /** The messages marked `beforeSync`. */
+  readonly sent: ReadonlyArray<Envelope>
+}
+
+/**
+ * One event. A transition consists of one event, or of several around a crash.
+ *
+ * In a batch, each message is handled (or torn) in an event of its own, followed by one for draining the mailbox; their
+ * messages leave after all of them. In any other step, draining the mailbox is part of the step.
+ */
+export type Event =
+  | Handled
+  | Torn
+  /** The node crashed and restarted with its durable state. A `Handled` start of each of its roles follows. */
+  | { readonly _tag: "Restarted"; readonly node: NodeId }
+  /** The node crashed and stays down. */
+  | { readonly _tag: "Stopped"; readonly node: NodeId }
+  /** The network lost a message. */
+  | { readonly _tag: "Lost"; readonly envelope: Envelope }

@@ -1,0 +1,150 @@
+/**
+ * Treats states that differ only by an exchange of equivalent nodes as one.
+ *
+ * The representative of a state is the least of its equivalent states under all permutations of the interchangeable
+ * nodes (Ip and Dill, "Better Verification Through Symmetry", 1996).
+ *
+ * @module
+ */
+import * as Address from "../../model/Address.ts"
+import { NodeId } from "../../model/NodeId.ts"
+import { at, withRoom } from "../../internal/rows/Ints.ts"
+import type { Slot } from "./Layout.ts"
+import { request } from "./validate.ts"
+import { permutations, rename, type Renaming } from "./Renaming.ts"
+import type { Tables } from "./Tables.ts"
+
+const unknown = -1
+
+/** A table whose values are computed on first use. */
+class Lazy {
+  private values = new Int32Array(64).fill(unknown)
+  private readonly make: (id: number) => number
+
+  constructor(make: (id: number) => number) {
+    this.make = make
+  }
+
+  readonly get = (id: number): number => {
+    const old = this.values.length
+    if (id >= old) {
+      this.values = withRoom(this.values, id + 1)
+      this.values.fill(unknown, old)
+    }
+    const known = at(this.values, id)
+    if (known !== unknown) return known
+    const value = this.make(id)
+    this.values[id] = value
+    return value
+  }
+}
+
+/** A permutation of the nodes, applied to the ids of a search. */
+export interface Permutation {
+  /** The nodes that it moves. */
+  readonly moved: ReadonlyArray<string>
+  /** For each slot, the slot whose role moves there. */
+  readonly sources: ReadonlyArray<number>
+  readonly local: (id: number) => number
+  readonly site: (id: number) => number
+  readonly history: (id: number) => number
+  readonly budgets: (id: number) => number
+}
+
+const permutationOf = <H>(tables: Tables<H>, renaming: Renaming): Permutation => {
+  const { budgets, columns, histories, layout, parts, sites } = tables
+  const address = ({ instance, node, role }: Address.Address) =>
+    Address.make(NodeId.make(renaming.get(node) ?? node), role, renaming.get(instance) ?? instance)
+  const slotOf = (slot: Slot): Slot => parts.target(address(slot.self)) ?? slot
+  const clients = layout.world.clients ?? []
+  const requests = clients.map((client) => request(client))
+  const from = columns.limits.map((_, column) => column)
+  clients.forEach((client, i) => {
+    const [source, target] = [columns.clients[i], columns.clients[requests.indexOf(request(client, renaming))]]
+    if (source !== undefined && target !== undefined) from[target] = source
+  })
+  const targets = layout.slots.map((slot) => slotOf(slot).index)
+  const local = new Lazy((id) => {
+    const local = parts.locals[id]
+    if (local === undefined) return id
+    const { decode, encode } = parts.codecsOf(local.slot.role).state
+    return parts.local(slotOf(local.slot), decode(rename(encode(local.state), renaming)), local.timers, local.down)
+  }).get
+  const letter = new Lazy((id) => {
+    const letter = parts.letters[id]
+    const to = letter && parts.target(address(letter.envelope.to))
+    if (letter === undefined || to === undefined) return id
+    const { codec, envelope } = letter
+    return parts.letter(
+      address(envelope.from),
+      to,
+      codec.decode(rename(codec.encode(envelope.message), renaming)),
+      codec,
+    )
+  }).get
+  return {
+    moved: Array.from(renaming).flatMap(([from, to]) => from === to ? [] : from),
+    sources: layout.slots.map(({ index }) => targets.indexOf(index)),
+    local,
+    site: new Lazy((id) => sites.of(local(sites.locals[id] ?? 0), sites.inbox(sites.letters(id).map(letter)))).get,
+    history: new Lazy((id) => {
+      const value = histories.values[id]
+      return value === undefined ? id : histories.value(rename(value, renaming))
+    }).get,
+    budgets: new Lazy((id) => budgets.permute(id, from)).get,
+  }
+}
+
+/** Finds the representatives of one search. */
+export class Symmetry<H> {
+  /** Every permutation that moves a node. */
+  readonly permutations: ReadonlyArray<Permutation>
+  private readonly tables: Tables<H>
+  private readonly least: Int32Array
+
+  constructor(tables: Tables<H>, sets: ReadonlyArray<ReadonlyArray<string>>) {
+    this.permutations = permutations(sets).slice(1).map((renaming) => permutationOf(tables, renaming))
+    this.tables = tables
+    this.least = new Int32Array(tables.width)
+  }
+
+  /** Changes a row to that of its representative. Returns how many equivalent states there are, itself included. */
+  canonicalise(row: Int32Array): number {
+    let ties = 1
+    this.least.set(row)
+    for (const by of this.permutations) {
+      const order = this.compare(by, row)
+      if (order === 0) ties++
+      if (order >= 0) continue
+      ties = 1
+      this.permute(by, row, this.least)
+    }
+    row.set(this.least)
+    return (this.permutations.length + 1) / ties
+  }
+
+  /** Writes the permuted row into `image`, and returns that. */
+  permute(by: Permutation, row: Int32Array, image: Int32Array): Int32Array {
+    const { budget, history } = this.tables
+    for (let slot = 0; slot < by.sources.length; slot++) image[slot] = by.site(at(row, by.sources[slot] ?? 0))
+    image[history] = by.history(at(row, history))
+    image[budget] = by.budgets(at(row, budget))
+    return image
+  }
+
+  /** Compares the permuted row with the least one so far. Inboxes come last, because permuting them makes new sites. */
+  private compare(by: Permutation, row: Int32Array): number {
+    const { least, tables: { budget, history, sites: { locals } } } = this
+    const { sources } = by
+    let order = 0
+    for (let slot = 0; slot < sources.length && order === 0; slot++) {
+      order = by.local(locals[at(row, sources[slot] ?? 0)] ?? 0) - (locals[at(least, slot)] ?? 0)
+    }
+    order ||= by.history(at(row, history)) - at(least, history)
+    order ||= by.budgets(at(row, budget)) - at(least, budget)
+    for (let slot = 0; slot < sources.length && order === 0; slot++) {
+      order = by.site(at(row, sources[slot] ?? 0)) - at(least, slot)
+    }
+    return order
+  }
+}

@@ -1,0 +1,127 @@
+/**
+ * Draws a random fault schedule for a run.
+ *
+ * Each seed draws its own mix: it turns whole kinds of faults on or off, and gives each kind that is on its own rate.
+ * Runs then differ more from each other, and find more bugs, than if every run had a little of everything ("Swarm
+ * testing", Groce and others, ISSTA 2012).
+ *
+ * @module
+ */
+import type { Random } from "effect"
+import type { NodeId } from "../../model/NodeId.ts"
+import { Dice } from "./Dice.ts"
+import { classOf, type FaultClass } from "./Fault.ts"
+import { type Kind, kinds } from "./Kinds.ts"
+import { beginnings, type Schedule, type Strike } from "./Schedule.ts"
+
+/** The nodes, the length of the run, and the faults that the subject claims to tolerate. */
+export interface Options {
+  readonly nodes: ReadonlyArray<NodeId>
+  /** Every strike begins within this time. A strike that ends also ends within it. */
+  readonly durationMs: number
+  /** The classes of faults that the subject tolerates. */
+  readonly bears: ReadonlyArray<FaultClass>
+  /**
+   * How many nodes may suffer faults that only a minority may have: faults that never end, lost or damaged disks, and
+   * lies.
+   */
+  readonly canLose: number
+  /** Whether a node can rejoin after losing its disk. */
+  readonly canLoseDisks: boolean
+  /** How many nodes may be down at once. */
+  readonly maxDown: number
+  /** How far a clock's rate may differ from 1. Must be below 1; 0 turns drift off. */
+  readonly maxDrift: number
+}
+
+/** Whether this kind of fault may occur in the run at all. */
+const isTolerated = ({ isLocal, tag, takes }: Kind, options: Options): boolean => {
+  const { bears, canLose, canLoseDisks, maxDown, maxDrift, nodes } = options
+  if (tag === "Drift" && maxDrift === 0) return false
+  if (!isLocal && nodes.length < 2) return false
+  switch (takes) {
+    case "nothing":
+      return bears.includes(classOf(tag))
+    case "node":
+      return maxDown > 0 && bears.includes(classOf(tag))
+    case "disk":
+      return maxDown > 0 && canLose > 0 && canLoseDisks
+    case "truth":
+      return canLose > 0 && bears.includes(classOf(tag))
+  }
+}
+
+/** A kind of fault that is on in this run, with its relative frequency and its longest duration. */
+interface Rated {
+  readonly kind: Kind
+  readonly weight: number
+  readonly longestMs: number
+}
+
+const shortestMs = 10
+
+/** Chooses the kinds that are on, and their rates. */
+const mixOf = (dice: Dice, options: Options): ReadonlyArray<Rated> => {
+  const longestMs = Math.max(shortestMs, options.durationMs / 3)
+  return kinds.filter((kind) => isTolerated(kind, options) && dice.isDrawn(1 / 2))
+    .map((kind) => ({ kind, weight: dice.spread(1, 10), longestMs: dice.spread(shortestMs, longestMs) }))
+}
+
+const byWeight = (dice: Dice, mix: ReadonlyArray<Rated>): Rated | undefined => {
+  let drawn = dice.below(mix.reduce((sum, { weight }) => sum + weight, 0))
+  return mix.find(({ weight }) => (drawn -= weight) < 0)
+}
+
+/** When a strike ends for good. */
+const endOf = (strike: Strike): number => Math.max(...beginnings(strike)) + (strike.forMs ?? Infinity)
+
+/**
+ * The largest number of nodes that would be down at once if this strike were added. A repeated strike counts as down
+ * from its first beginning to its last end.
+ */
+const downAtOnce = (down: ReadonlyArray<Strike>, strike: Strike): number => {
+  const during = [...down, strike].filter(({ atMs }) => atMs < endOf(strike))
+  const nodesAt = (ms: number) =>
+    new Set(
+      during.filter((other) => other.atMs <= ms && ms < endOf(other))
+        .flatMap(({ fault }) => "node" in fault ? [fault.node] : []),
+    )
+  const moments = [strike.atMs, ...during.map(({ atMs }) => atMs).filter((atMs) => atMs > strike.atMs)]
+  return Math.max(...moments.map((ms) => nodesAt(ms).size))
+}
+
+/** Draws a schedule; the same random source gives the same schedule. */
+export const schedule = (random: Random.Random, options: Options): Schedule => {
+  const { canLose, durationMs, maxDown, nodes } = options
+  const dice = new Dice(random)
+  const faulty = dice.shuffled(nodes).slice(0, canLose)
+  const mix = mixOf(dice, options)
+  const meanMs = dice.spread(durationMs / 200, durationMs / 10)
+  const hasEternal = dice.isDrawn(1 / 4)
+
+  const drawStrike = ({ kind, longestMs }: Rated, atMs: number): Strike | undefined => {
+    const hit = kind.takes === "disk" || kind.takes === "truth" ? faulty : nodes
+    const node = hit[dice.below(hit.length)]
+    if (node === undefined) return undefined
+    const fault = kind.draw(dice, node, options)
+    if (hasEternal && kind.isLocal && faulty.includes(node) && dice.isDrawn(1 / 20)) return { atMs, fault }
+    const forMs = Math.min(dice.spread(shortestMs, longestMs), durationMs - atMs)
+    if (!dice.isDrawn(1 / 5)) return { atMs, forMs, fault }
+    const everyMs = forMs + dice.spread(shortestMs, longestMs)
+    const times = Math.min(dice.spread(1, 10), Math.floor((durationMs - atMs - forMs) / everyMs))
+    return times === 0 ? { atMs, forMs, fault } : { atMs, forMs, again: { times, everyMs }, fault }
+  }
+
+  const strikes: Array<Strike> = []
+  const down: Array<Strike> = []
+  for (let atMs = dice.below(2 * meanMs); atMs < durationMs; atMs += 1 + dice.below(2 * meanMs)) {
+    const rated = byWeight(dice, mix)
+    const strike = rated === undefined ? undefined : drawStrike(rated, atMs)
+    if (rated === undefined || strike === undefined) continue
+    const takesNode = rated.kind.takes === "node" || rated.kind.takes === "disk"
+    if (takesNode && downAtOnce(down, strike) > maxDown) continue
+    if (takesNode) down.push(strike)
+    strikes.push(strike)
+  }
+  return { faulty, strikes }
+}

@@ -1,0 +1,206 @@
+/**
+ * The faults that a system can suffer: one vocabulary for simulated clusters, live clusters and their documentation.
+ *
+ * The classes are those of Cristian ("Understanding fault-tolerant distributed systems", CACM 1991): crash, omission,
+ * timing, response and arbitrary faults. Disk faults follow Rebello and others (USENIX ATC 2020) and Alagappan and
+ * others ("Protocol-aware recovery", FAST 2018). Partial partitions follow Alfatafta and others (OSDI 2020) and Ng and
+ * others ("Omni-Paxos", EuroSys 2023).
+ *
+ * @module
+ */
+import { Schema } from "effect"
+import { NodeId } from "../../model/NodeId.ts"
+
+const Likelihood = Schema.Finite.check(Schema.isBetween({ minimum: 0, maximum: 1 }))
+const Milliseconds = Schema.Finite.check(Schema.isGreaterThanOrEqualTo(0))
+
+/** A fault, present from its beginning to its end. A likelihood is from 0 to 1 and applies to each event. */
+export type Fault =
+  /** The node is down. When it restarts, it finds the data that it had synced, or an empty disk. */
+  | { readonly _tag: "Crash"; readonly node: NodeId; readonly disk: "kept" | "lost" }
+  /** Messages that the node sends are lost. */
+  | { readonly _tag: "OmitSends"; readonly node: NodeId; readonly likelihood: number }
+  /** Messages sent to the node are lost. */
+  | { readonly _tag: "OmitReceives"; readonly node: NodeId; readonly likelihood: number }
+  /** The node is paused. It then continues where it stopped. */
+  | { readonly _tag: "Pause"; readonly node: NodeId }
+  /** The node's clocks run at this rate: 2 is twice as fast as real time. */
+  | { readonly _tag: "Drift"; readonly node: NodeId; readonly rate: number }
+  /** The node's wall clock is this far ahead of real time, or behind it if negative. */
+  | { readonly _tag: "Jump"; readonly node: NodeId; readonly ms: number }
+  /** Each sync takes this much longer. */
+  | { readonly _tag: "SlowDisk"; readonly node: NodeId; readonly syncMs: number }
+  /** Every sync fails: the disk is full. */
+  | { readonly _tag: "FullDisk"; readonly node: NodeId }
+  /** Every sync fails: the disk is read-only. */
+  | { readonly _tag: "ReadOnlyDisk"; readonly node: NodeId }
+  /** The next sync fails. Its writes are either all durable or all lost, and no later sync writes them again. */
+  | { readonly _tag: "FailSync"; readonly node: NodeId }
+  /**
+   * The node crashes in the middle of its next sync. A disk must write each sync as one transaction, so the torn write
+   * at the end of its log is either complete or ignored.
+   */
+  | { readonly _tag: "TearWrite"; readonly node: NodeId }
+  /** A stored record is wrong: its bits have changed, or another record was written over it. */
+  | { readonly _tag: "DamageRecord"; readonly node: NodeId; readonly how: "corrupt" | "misdirected" }
+  /** A stored record can no longer be read. */
+  | { readonly _tag: "LoseRecord"; readonly node: NodeId }
+  /** Messages in these directions, or in all, are delayed by a random time, lost, duplicated or reordered. */
+  | {
+    readonly _tag: "Disturb"
+    readonly directions: ReadonlyArray<readonly [from: NodeId, to: NodeId]> | "all"
+    readonly minDelayMs: number
+    readonly maxDelayMs: number
+    readonly loss: number
+    readonly duplication: number
+    readonly reordering: number
+  }
+  /** Messages in this direction wait until the fault ends. */
+  | { readonly _tag: "Clog"; readonly from: NodeId; readonly to: NodeId }
+  /** Messages in this direction are lost. */
+  | { readonly _tag: "Cut"; readonly from: NodeId; readonly to: NodeId }
+  /** Nodes can reach each other only within a group. A node in two groups is a bridge between them. */
+  | { readonly _tag: "Partition"; readonly groups: ReadonlyArray<ReadonlyArray<NodeId>> }
+  /** The node reports wrong values: some of the messages that it sends have one value changed. */
+  | { readonly _tag: "Misreport"; readonly node: NodeId; readonly likelihood: number }
+  /** The node forgets: some of its writes never reach its disk, and it is not notified. */
+  | { readonly _tag: "SkipWrites"; readonly node: NodeId; readonly likelihood: number }
+  /** The node lies: it sends different values to different peers. */
+  | { readonly _tag: "Equivocate"; readonly node: NodeId; readonly likelihood: number }
+
+const node = { node: NodeId }
+const likely = { node: NodeId, likelihood: Likelihood }
+const direction = { from: NodeId, to: NodeId }
+
+/** The Schema of a fault. */
+export const Fault: Schema.Codec<Fault, unknown> = Schema.Union([
+  Schema.TaggedStruct("Crash", { ...node, disk: Schema.Literals(["kept", "lost"]) }),
+  Schema.TaggedStruct("OmitSends", likely),
+  Schema.TaggedStruct("OmitReceives", likely),
+  Schema.TaggedStruct("Pause", node),
+  Schema.TaggedStruct("Drift", { ...node, rate: Schema.Finite.check(Schema.isGreaterThan(0)) }),
+  Schema.TaggedStruct("Jump", { ...node, ms: Schema.Finite }),
+  Schema.TaggedStruct("SlowDisk", { ...node, syncMs: Milliseconds }),
+  Schema.TaggedStruct("FullDisk", node),
+  Schema.TaggedStruct("ReadOnlyDisk", node),
+  Schema.TaggedStruct("FailSync", node),
+  Schema.TaggedStruct("TearWrite", node),
+  Schema.TaggedStruct("DamageRecord", { ...node, how: Schema.Literals(["corrupt", "misdirected"]) }),
+  Schema.TaggedStruct("LoseRecord", node),
+  Schema.TaggedStruct("Disturb", {
+    directions: Schema.Union([Schema.Literal("all"), Schema.Array(Schema.Tuple([NodeId, NodeId]))]),
+    minDelayMs: Milliseconds,
+    maxDelayMs: Milliseconds,
+    loss: Likelihood,
+    duplication: Likelihood,
+    reordering: Likelihood,
+  }),
+  Schema.TaggedStruct("Clog", direction),
+  Schema.TaggedStruct("Cut", direction),
+  Schema.TaggedStruct("Partition", { groups: Schema.Array(Schema.Array(NodeId)) }),
+  Schema.TaggedStruct("Misreport", likely),
+  Schema.TaggedStruct("SkipWrites", likely),
+  Schema.TaggedStruct("Equivocate", likely),
+])
+
+/** The class of a fault, from mildest to worst. A protocol that tolerates one class tolerates those before it. */
+export type FaultClass = "crash" | "omission" | "timing" | "response" | "arbitrary"
+
+const classes: { readonly [Tag in Fault["_tag"]]: FaultClass } = {
+  Crash: "crash",
+  TearWrite: "crash",
+  FailSync: "crash",
+  FullDisk: "crash",
+  ReadOnlyDisk: "crash",
+  OmitSends: "omission",
+  OmitReceives: "omission",
+  Disturb: "omission",
+  Cut: "omission",
+  Partition: "omission",
+  Clog: "timing",
+  Pause: "timing",
+  Drift: "timing",
+  Jump: "timing",
+  SlowDisk: "timing",
+  DamageRecord: "response",
+  LoseRecord: "response",
+  Misreport: "response",
+  SkipWrites: "response",
+  Equivocate: "arbitrary",
+}
+
+/** The class of the faults with this tag. */
+export const classOf = (tag: Fault["_tag"]): FaultClass => classes[tag]
+
+/** The nodes that a fault affects, out of `all` nodes. */
+export const nodesOf = (fault: Fault, all: ReadonlyArray<NodeId>): ReadonlyArray<NodeId> => {
+  switch (fault._tag) {
+    case "Clog":
+    case "Cut":
+      return [fault.from, fault.to]
+    case "Disturb":
+      return fault.directions === "all" ? all : [...new Set(fault.directions.flat())]
+    case "Partition":
+      // A node that is in no group reaches nobody.
+      return all
+    default:
+      return [fault.node]
+  }
+}
+
+const percent = (likelihood: number): string => `${Math.round(likelihood * 100)}%`
+
+/** Describes a fault, for example `b is down, and its disk is lost`. */
+export const format = (fault: Fault): string => {
+  switch (fault._tag) {
+    case "Crash":
+      return `${fault.node} is down${fault.disk === "lost" ? ", and its disk is lost" : ""}`
+    case "OmitSends":
+      return `${percent(fault.likelihood)} of the messages from ${fault.node} are lost`
+    case "OmitReceives":
+      return `${percent(fault.likelihood)} of the messages to ${fault.node} are lost`
+    case "Pause":
+      return `${fault.node} is paused`
+    case "Drift":
+      return `the clocks of ${fault.node} run at ${fault.rate} times the normal rate`
+    case "Jump":
+      return `the wall clock of ${fault.node} is off by ${fault.ms} ms`
+    case "SlowDisk":
+      return `each sync of ${fault.node} takes ${fault.syncMs} ms longer`
+    case "FullDisk":
+      return `the disk of ${fault.node} is full`
+    case "ReadOnlyDisk":
+      return `the disk of ${fault.node} is read-only`
+    case "FailSync":
+      return `a sync of ${fault.node} fails`
+    case "TearWrite":
+      return `${fault.node} crashes in the middle of a sync`
+    case "DamageRecord":
+      return fault.how === "corrupt"
+        ? `a record on the disk of ${fault.node} is corrupt`
+        : `a write of ${fault.node} overwrites another record`
+    case "LoseRecord":
+      return `a record on the disk of ${fault.node} cannot be read`
+    case "Disturb": {
+      const where = fault.directions === "all"
+        ? "everywhere"
+        : fault.directions.map(([from, to]) => `${from} to ${to}`).join(", ")
+      return `${where}: ${fault.minDelayMs} to ${fault.maxDelayMs} ms delay, ${percent(fault.loss)} lost, ` +
+        `${percent(fault.duplication)} duplicated, ${percent(fault.reordering)} reordered`
+    }
+    case "Clog":
+      return `messages from ${fault.from} to ${fault.to} wait`
+    case "Cut":
+      return `messages from ${fault.from} to ${fault.to} are lost`
+    case "Partition":
+      return `nodes reach each other only within these groups: ${
+        fault.groups.map((group) => group.join(" ")).join(" | ")
+      }`
+    case "Misreport":
+      return `${percent(fault.likelihood)} of the messages from ${fault.node} have one value changed`
+    case "SkipWrites":
+      return `${percent(fault.likelihood)} of the writes of ${fault.node} never reach its disk`
+    case "Equivocate":
+      return `${fault.node} sends its peers different values, ${percent(fault.likelihood)} of the time`
+  }
+}

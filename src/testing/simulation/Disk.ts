@@ -1,0 +1,163 @@
+/**
+ * The disk of a simulated node. It can be slow, full or damaged, fail a sync, tear a write, and forget writes.
+ *
+ * @module
+ */
+import { Duration, Effect, type Random } from "effect"
+import { type BehavingDisk, diskThat, type Settled } from "../../storage/Memory.ts"
+import { StorageError, type StorageService, type Write } from "../../storage/Storage.ts"
+import { ActiveSet } from "./ActiveSet.ts"
+import { boundsOf, Damage, type Place, placesIn } from "./Records.ts"
+
+const failing = (operation: "load" | "sync", problem: string): Effect.Effect<never, StorageError> =>
+  Effect.fail(new StorageError({ operation, problem }))
+
+const sum = (amounts: ReadonlyArray<number>): number => amounts.reduce((total, ms) => total + ms, 0)
+
+/**
+ * A disk that outlives its node, with its current faults. A method that begins a fault returns a function that ends it.
+ */
+export class Disk {
+  readonly #random: Random.Random
+  readonly #wait: Effect.Effect<void>
+  readonly #slow = new ActiveSet<number>((amounts) => this.#slowMs = sum(amounts))
+  readonly #refusals = new ActiveSet<string>((all) => this.#refusal = all[0])
+  readonly #failures = new ActiveSet<true>()
+  readonly #tears = new ActiveSet<() => void>((all) => this.#torn = all[0])
+  readonly #skips = new ActiveSet<number>((all) => this.#skipped = Math.max(0, ...all))
+  #slowMs = 0
+  #refusal: string | undefined
+  #torn: (() => void) | undefined
+  #skipped = 0
+  #hasSkipped = false
+  #hasFailed = false
+  #isReplaced = false
+  #platter: BehavingDisk
+  #damage = new Damage()
+
+  constructor(syncTime: Duration.Input, random: Random.Random) {
+    const syncTimeMs = Duration.toMillis(syncTime)
+    this.#random = random
+    this.#wait = Effect.suspend(() => Effect.sleep(syncTimeMs + this.#slowMs))
+    this.#platter = this.#make()
+  }
+
+  /** Whether the disk has reported a failure to the running node. The node has stopped then. */
+  get hasFailed(): boolean {
+    return this.#hasFailed
+  }
+
+  /** Describes the damage, if there is any. A load fails with this message. */
+  get damage(): string | undefined {
+    return this.#damage.found
+  }
+
+  /** Whether the node has lost an earlier disk. */
+  get isReplaced(): boolean {
+    return this.#isReplaced
+  }
+
+  readonly storage: StorageService = {
+    load: Effect.suspend(() => {
+      const { damage } = this
+      return damage === undefined ? this.#platter.storage.load : this.#fail("load", damage)
+    }),
+    write: (writes) => this.#platter.storage.write(writes),
+    sync: Effect.suspend(() => this.#platter.storage.sync),
+  }
+
+  /** Loses all unsynced writes, as in a crash of the node. */
+  crash(): void {
+    this.#hasFailed = false
+    this.#platter.crash()
+  }
+
+  /** Replaces the disk with an empty one. */
+  replace(): void {
+    this.#platter = this.#make()
+    this.#damage = new Damage()
+    this.#isReplaced = true
+  }
+
+  /** Makes each sync take this much longer. */
+  slow(ms: number): () => void {
+    return this.#slow.begin(ms)
+  }
+
+  /** Makes every sync fail with this problem. */
+  refuseSyncs(problem: string): () => void {
+    return this.#refusals.begin(problem)
+  }
+
+  /** Makes the next sync fail. Its writes are durable or lost, and no later sync writes them again. */
+  failNextSync(): () => void {
+    return this.#failures.begin(true)
+  }
+
+  /** Calls `torn` in the middle of the next sync. `torn` crashes the node. */
+  tearNextSync(torn: () => void): () => void {
+    return this.#tears.begin(torn)
+  }
+
+  /** Skips each write with this likelihood, without reporting it. */
+  skipWrites(likelihood: number): () => void {
+    return this.#skips.begin(likelihood)
+  }
+
+  /** Damages a random record, if there is one. */
+  damageRecord(problem: string): void {
+    const places = placesIn(this.#platter.contents())
+    const place = places[this.#below(places.length)]
+    if (place !== undefined) this.#damage.note(place, problem)
+  }
+
+  /** Writes one random record over another: if there are two, neither is where it belongs. */
+  misdirectRecord(): void {
+    const places: Array<Place> = [...placesIn(this.#platter.contents())]
+    for (const problem of ["holds a record that belongs elsewhere", "is older than the rest"]) {
+      const [place] = places.splice(this.#below(places.length), 1)
+      if (place !== undefined) this.#damage.note(place, problem)
+    }
+  }
+
+  #make(): BehavingDisk {
+    return diskThat({ wait: this.#wait, settle: (writes) => this.#settle(writes) })
+  }
+
+  #settle(writes: ReadonlyArray<Write>): Settled {
+    if (this.#refusal !== undefined) return { durable: [], told: this.#fail("sync", this.#refusal) }
+    if (this.#failures.isAny) {
+      this.#failures.endAll()
+      return { durable: this.#maybe(writes), told: this.#fail("sync", "an input/output error") }
+    }
+    const torn = this.#torn
+    if (torn !== undefined) {
+      this.#tears.endAll()
+      torn()
+      return { durable: this.#maybe(writes), told: Effect.never }
+    }
+    return { durable: this.#placed(writes), told: Effect.void }
+  }
+
+  /** A sync is one transaction, so a failure or a crash keeps either all of its writes or none. */
+  #maybe(writes: ReadonlyArray<Write>): ReadonlyArray<Write> {
+    return this.#random.nextDoubleUnsafe() < 0.5 ? [] : this.#placed(writes)
+  }
+
+  /** The writes that are not skipped, adapted to the gaps that earlier skipped writes left. */
+  #placed(writes: ReadonlyArray<Write>): ReadonlyArray<Write> {
+    const kept = this.#skipped === 0 ? writes : writes.filter(() => this.#random.nextDoubleUnsafe() >= this.#skipped)
+    if (kept.length < writes.length) this.#hasSkipped = true
+    for (const write of kept) this.#damage.mend(write)
+    return this.#hasSkipped ? this.#damage.bridge(boundsOf(this.#platter.contents()), kept) : kept
+  }
+
+  #fail(operation: "load" | "sync", problem: string): Effect.Effect<never, StorageError> {
+    this.#hasFailed = true
+    return failing(operation, problem)
+  }
+
+  #below(bound: number): number {
+    return Math.floor(this.#random.nextDoubleUnsafe() * bound)
+  }
+}

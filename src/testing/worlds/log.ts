@@ -1,0 +1,280 @@
+/**
+ * Small worlds for any replicated log: two slots, three replicas, and every fault within the budgets.
+ *
+ * @module
+ */
+import { Schema } from "effect"
+import * as Model from "../explore/Model.ts"
+import { always, sometimes } from "../explore/Property.ts"
+import * as Address from "../../model/Address.ts"
+import * as Log from "../../model/Log.ts"
+import { majority, type Quorums } from "../../model/Quorum.ts"
+import { cancelTimer, setTimer } from "../../role/Command.ts"
+import { ignore, type Role, type Stimulus } from "../../role/Role.ts"
+import type { Situation } from "../../role/Step.ts"
+import { Decided } from "../../protocols/log/events.ts"
+import { agree, decidedIsHeld, type Decisions, record, valid } from "../../protocols/log/invariants.ts"
+import { PreVoted, Propose, Resign } from "../../protocols/log/messages.ts"
+import type { Common } from "../../protocols/log/Action.ts"
+import type { ReplicaOptions } from "../../protocols/log/ReplicaOptions.ts"
+import { type LogState, PreCandidate } from "../../protocols/log/state.ts"
+import type * as Message from "../../role/Message.ts"
+
+const isDecided = Schema.is(Decided.schema)
+
+/** Records everything that replicas decide. */
+export const decisions: Model.History<Decisions> = {
+  initial: [],
+  record: (history, event) =>
+    event._tag === "Handled" ? event.emitted.filter(isDecided).reduce(record, history) : history,
+}
+
+/** A condition that must be reachable, on the replicas and everything that they have decided. */
+export type Reach<State> = (replicas: ReadonlyArray<State>, decisions: Decisions) => boolean
+
+/** The state of a replica that can lose its disk. */
+export interface Replaceable extends LogState {
+  readonly whole: boolean
+}
+
+/** A protocol whose replicas can be explored. */
+export interface Subject<State extends Replaceable, Own extends Message.Any> {
+  readonly makeReplica: (options: ReplicaOptions) => Role<State, Common | Own>
+  /** Lets `a` stand once, then `b` once. Apart from the names of the nodes, this covers every order. */
+  readonly oneAfterTheOther: { readonly [node: string]: (state: State) => boolean }
+  /** What must hold in every state, besides agreement, validity and durability. */
+  readonly invariants: { readonly [what: string]: (replicas: ReadonlyArray<State>) => boolean }
+}
+
+/** A small world: the replicas `a`, `b` and `c`. */
+export interface World<State extends Replaceable, Own extends Message.Any> {
+  /**
+   * The commands that wait at each replica from the start, and again after a crash. Default: `x` at `a`, `y` at `b`.
+   */
+  readonly commands?: { readonly [node: string]: ReadonlyArray<string> }
+  /** The commands that clients send to each replica, each once and at any moment. Default: none. */
+  readonly requests?: { readonly [node: string]: ReadonlyArray<string> }
+  /** The node that is asked to resign, once and at any moment. Default: none. */
+  readonly resigns?: string
+  /** The most messages that a replica may find in its mailbox at once, and the most commands per slot. Default: 1. */
+  readonly batch?: number
+  /** Whether a node may stand for election in this state. Default: `a` once, then `b` once. */
+  readonly mayStand?: { readonly [node: string]: (state: State) => boolean }
+  /** How many elections there may be in total. With pre-votes: how many election timeouts. Default: 2. */
+  readonly elections?: number
+  /**
+   * Whether a replica asks for pre-votes before it stands. By default it stands at once, as if a quorum had just
+   * agreed. Pre-votes are only advice, so that can happen at any moment anyway, and a world without them is smaller.
+   */
+  readonly preVotes?: boolean
+  /** Default: one node may crash and restart, once. */
+  readonly faults?: Model.Faults
+  /** The node that may lose its disk, once, and then rejoin. Default: none. */
+  readonly wiped?: string
+  /** Whether the replicas found a new cluster: all of them, a wiped one too, start without a vote. Default: false. */
+  readonly founds?: boolean
+  /** Messages that never arrive. Client requests are never forwarded: the replica that receives one handles it. */
+  readonly isLost?: (message: Common | Own) => boolean
+  /** How many slots one message may carry. Default: 2, which is all of them. */
+  readonly maxTransfer?: number
+  /** Default: majorities. */
+  readonly quorums?: Quorums
+  /** Conditions that must be reachable besides a decision. Default: none. */
+  readonly reaches?: { readonly [what: string]: Reach<State> }
+  /** The replica to explore instead of the real one. */
+  readonly replica?: Subject<State, Own>["makeReplica"]
+}
+
+const client = Address.make(Model.environment, "Client")
+
+const withPending = <State extends Replaceable, Own extends Message.Any>(
+  replica: Role<State, Common | Own>,
+  commands: ReadonlyArray<string>,
+): Role<State, Common | Own> => ({
+  ...replica,
+  initial: (start) => ({
+    ...replica.initial(start),
+    pending: Log.fromIterable(commands.map((command, request) => Propose({ client, request, command }))),
+  }),
+})
+
+/** A replica that stands as soon as its election timer fires, as if all others had just agreed. */
+export const impatient = <State extends Replaceable, Own extends Message.Any>(
+  replica: Role<State, Common | Own>,
+): Role<State, Common | Own> => ({
+  ...replica,
+  handle(state, stimulus, situation) {
+    const stands = stimulus._tag === "Timer" && stimulus.name === "Election" && state.mode._tag !== "Rejoining"
+    if (!stands) return replica.handle(state, stimulus, situation)
+    const mode = PreCandidate({ nonce: 0, agreed: situation.members })
+    return replica.handle({ ...state, mode }, { _tag: "Message", message: PreVoted({ nonce: 0 }) }, situation)
+  },
+})
+
+/** A replica in a world that loses some messages and restricts who may stand for election. */
+const confined = <State extends Replaceable, Own extends Message.Any>(
+  replica: Role<State, Common | Own>,
+  mayStand: (state: State) => boolean,
+  isLost: (message: Common | Own) => boolean,
+): Role<State, Common | Own> => {
+  const happens = (state: State, stimulus: Stimulus<Common | Own>, { from }: Situation): boolean => {
+    if (stimulus._tag === "Message") {
+      return isAsked(stimulus.message) ? from.node === Model.environment : !isLost(stimulus.message)
+    }
+    return stimulus._tag !== "Timer" || stimulus.name !== "Election" || mayStand(state)
+  }
+  return {
+    ...replica,
+    handle: (state, stimulus, situation) =>
+      happens(state, stimulus, situation) ? replica.handle(state, stimulus, situation) : undefined,
+  }
+}
+
+/** The command that a client sends after the disk is lost, distinct from the one that it sent before. */
+const again = (command: string): string => `${command} again`
+
+/** A replica that may lose its disk. It then starts again as `afresh`, and knows that its disk was replaced. */
+const wipeable = <State extends Replaceable, Own extends Message.Any>(
+  replica: Role<State, Common | Own>,
+  afresh: Role<State, Common | Own>,
+): Role<State, Common | Own> => ({
+  ...replica,
+  timers: [...replica.timers, "Wipe"],
+  handle(state, stimulus, situation) {
+    const start = (state: State, situation: Situation) =>
+      replica.handle(state, { _tag: "Start" }, situation) ?? ignore(state)
+    if (stimulus._tag === "Start") {
+      return (function* () {
+        yield* setTimer("Wipe", 0)
+        return yield* start(state, situation)
+      })()
+    }
+    if (stimulus._tag === "Timer" && stimulus.name === "Wipe") {
+      return (function* () {
+        for (const timer of replica.timers) yield* cancelTimer(timer)
+        return yield* start({ ...afresh.initial(situation), whole: false }, situation)
+      })()
+    }
+    return replica.handle(state, stimulus, situation)
+  },
+})
+
+const isAsked = ({ _tag }: Message.Any): boolean => _tag === "Propose" || _tag === "ReadIndex"
+
+const never = () => false
+
+/**
+ * Heartbeats make a model large. Without them, followers learn the chosen commands with the next slot.
+ */
+export const isHeartbeat = (message: Message.Any): boolean => message._tag === "Heartbeat"
+
+/** A world that is set up: the role of its replicas, and a model without properties. */
+export interface Stage<State extends object, Own extends Message.Any> {
+  readonly role: Role<State, Common | Own>
+  readonly world: Omit<Model.World, "name">
+  /** All the commands that clients propose. */
+  readonly proposed: ReadonlyArray<string>
+  readonly quorums: Quorums
+}
+
+/** The settings of a replica in a small world. */
+export const small: ReplicaOptions = {
+  rejoin: false,
+  founds: false,
+  lease: null,
+  nonces: 1,
+  quorums: majority(3),
+  electionTimeout: { minMs: 1, maxMs: 1 },
+  silenceMs: 1,
+  heartbeatMs: 1,
+  window: 2,
+  maxBatch: 1,
+  maxPending: 2,
+  maxTransfer: 2,
+  maxMessageLength: 1_000,
+  maxParts: 1,
+  keep: 0,
+}
+
+/** Sets up the replicas, clients and faults of a world. */
+export const stage = <State extends Replaceable, Own extends Message.Any>(
+  subject: Subject<State, Own>,
+  {
+    batch = 1,
+    commands = { a: ["x"], b: ["y"] },
+    elections = 2,
+    founds = false,
+    faults = { restarts: 1 },
+    isLost = isHeartbeat,
+    maxTransfer = 2,
+    mayStand = subject.oneAfterTheOther,
+    preVotes = false,
+    quorums = majority(3),
+    replica = subject.makeReplica,
+    requests = {},
+    resigns,
+    wiped,
+  }: World<State, Own>,
+): Stage<State, Own> => {
+  const role = replica({ ...small, founds, quorums, maxBatch: batch, maxTransfer })
+  const at = (node: string) => {
+    const asked = commands[node] ?? []
+    const mayDo = confined(preVotes ? role : impatient(role), mayStand[node] ?? never, isLost)
+    const replica = withPending(mayDo, asked)
+    return node === wiped ? wipeable(replica, withPending(mayDo, asked.map(again))) : replica
+  }
+  const first = [...Object.values(commands), ...Object.values(requests)].flat()
+  const proposed = [...first, ...wiped === undefined ? [] : first.map(again)]
+  const clients = Object.entries(requests).flatMap(([node, asked]) =>
+    asked.map((command, i) => {
+      const message = Propose({ client, request: (commands[node] ?? []).length + i, command })
+      return Model.client(command, { node, role, message })
+    })
+  )
+  if (resigns !== undefined) clients.push(Model.client("resign", { node: resigns, role, message: Resign({}) }))
+  return {
+    role,
+    proposed,
+    quorums,
+    world: {
+      nodes: { a: [at("a")], b: [at("b")], c: [at("c")] },
+      network: wiped === undefined && !founds ? "set" : "multiset",
+      batch,
+      clients,
+      faults,
+      timers: { Election: elections, Heartbeat: 0, Rejoin: 0, ...(wiped === undefined ? {} : { Wipe: 1 }) },
+    },
+  }
+}
+
+/**
+ * Replicas that take over from each other, on a network that loses, duplicates and reorders messages. Checks that no
+ * two replicas decide different commands for a slot.
+ */
+export const takeover = <State extends Replaceable, Own extends Message.Any>(
+  subject: Subject<State, Own>,
+  name: string,
+  options: World<State, Own>,
+): Model.Model<Decisions> => {
+  const { proposed, quorums, role, world } = stage(subject, options)
+  return Model.make({
+    ...world,
+    name,
+    history: decisions,
+    properties: [
+      always("agreement: no two replicas decide different commands for a slot", ({ history }) => agree(history)),
+      always("validity: only proposed commands are decided", ({ history }) => valid(history, proposed)),
+      ...Object.entries(subject.invariants).map(([what, holds]) =>
+        always<Decisions>(what, (view) => holds(view.states(role)))
+      ),
+      always("a decided command is held by a quorum, except for a node that lost its disk", (view) => {
+        const replicas = view.states(role)
+        return decidedIsHeld(replicas, quorums.phase2 - replicas.filter(({ whole }) => !whole).length)
+      }),
+      sometimes("a command is decided", ({ history }) => history.flat(2).length > 0),
+      ...Object.entries(options.reaches ?? {}).map(([what, reached]) =>
+        sometimes<Decisions>(what, (view) => reached(view.states(role), view.history))
+      ),
+    ],
+  })
+}

@@ -1,0 +1,56 @@
+/**
+ * Small worlds for Multi-Paxos: two slots, three replicas, and every fault within the budgets.
+ *
+ * @module
+ */
+import type * as Model from "../explore/Model.ts"
+import type * as Ballot from "../../model/Ballot.ts"
+import { type Decisions, oneProposalABallot } from "../../protocols/log/invariants.ts"
+import type { Internal } from "../../protocols/multipaxos/Action.ts"
+import { makeReplica } from "../../protocols/multipaxos/Replica.ts"
+import type { ReplicaState } from "../../protocols/multipaxos/state.ts"
+import * as Log from "./log.ts"
+
+export { decisions, isHeartbeat } from "./log.ts"
+
+/** A condition that must be reachable, on the replicas and everything that they have decided. */
+export type Reach = Log.Reach<ReplicaState>
+
+/** A small world for Multi-Paxos: the replicas `a`, `b` and `c`. */
+export interface World extends Omit<Log.World<ReplicaState, Internal>, "mayStand"> {
+  /**
+   * Whether a node may stand for election, given the ballot that it has promised. Default: `a` before it has promised
+   * any ballot, and `b` once.
+   */
+  readonly mayStand?: { readonly [node: string]: (promised: Ballot.Ballot) => boolean }
+}
+
+/** A world that is set up: the role of its replicas, and a model without properties. */
+export type Stage = Log.Stage<ReplicaState, Internal>
+
+const subject: Log.Subject<ReplicaState, Internal> = {
+  makeReplica,
+  oneAfterTheOther: {
+    a: ({ promised }) => promised.round === 0,
+    b: ({ promised }) => promised.node !== "b",
+  },
+  invariants: { "a ballot proposes one thing per slot": oneProposalABallot },
+}
+
+const settle = ({ mayStand, ...world }: World): Log.World<ReplicaState, Internal> =>
+  mayStand === undefined ? world : {
+    ...world,
+    mayStand: Object.fromEntries(
+      Object.entries(mayStand).map(([node, may]) => [node, ({ promised }: ReplicaState) => may(promised)]),
+    ),
+  }
+
+/** Sets up the replicas, clients and faults of a world. */
+export const stage = (options: World): Stage => Log.stage(subject, settle(options))
+
+/**
+ * Replicas that take over from each other, on a network that loses, duplicates and reorders messages. Checks that no
+ * two replicas decide different commands for a slot.
+ */
+export const takeover = (name: string, options: World = {}): Model.Model<Decisions> =>
+  Log.takeover(subject, name, settle(options))

@@ -1,0 +1,36 @@
+/**
+ * Small worlds for Raft: two slots, three replicas, and every fault within the budgets.
+ *
+ * @module
+ */
+import type * as Model from "../explore/Model.ts"
+import { type Decisions, logsMatch } from "../../protocols/log/invariants.ts"
+import type { Internal } from "../../protocols/raft/election.ts"
+import { makeReplica } from "../../protocols/raft/Replica.ts"
+import type { RaftState } from "../../protocols/raft/state.ts"
+import * as Log from "./log.ts"
+
+/** A small world for Raft: the replicas `a`, `b` and `c`. */
+export type World = Log.World<RaftState, Internal>
+
+/** Election safety: at most one leader per term (Figure 3). */
+const oneLeaderPerTerm = (replicas: ReadonlyArray<RaftState>): boolean => {
+  const terms = replicas.filter(({ mode }) => mode._tag === "Leader").map(({ term }) => term)
+  return new Set(terms).size === terms.length
+}
+
+const subject: Log.Subject<RaftState, Internal> = {
+  makeReplica,
+  oneAfterTheOther: { a: ({ term }) => term === 0, b: ({ votedFor }) => votedFor !== "b" },
+  invariants: { "at most one leader is elected per term": oneLeaderPerTerm, "logs match": logsMatch },
+}
+
+/**
+ * Replicas that take over from each other, on a network that loses, duplicates and reorders messages. Checks the safety
+ * properties of Raft's Figure 3.
+ */
+export const takeover = (name: string, options: World = {}): Model.Model<Decisions> =>
+  Log.takeover(subject, name, options)
+
+/** A world of Raft that is set up, without properties. */
+export const stage = (options: World = {}): Log.Stage<RaftState, Internal> => Log.stage(subject, options)

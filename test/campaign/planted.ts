@@ -1,9 +1,0 @@
-/** A program that simulates a planted bug: disks that report a sync too early. */
-import { multiPaxos } from "../../src/campaign/mod.ts"
-import { main } from "../../src/cli/mod.ts"
-import { hasty } from "../support/tampering.ts"
-
-/** Multi-Paxos on disks that report a sync too early. */
-export const hastyMultiPaxos = multiPaxos(hasty)
-
-if (import.meta.main) main({ subjects: [hastyMultiPaxos] })

@@ -1,0 +1,46 @@
+import { expect, it } from "@effect/vitest"
+import { Effect } from "effect"
+import type { Subject } from "../../src/testing/campaign/mod.ts"
+import { Shards } from "../../src/effect/cluster/service.ts"
+import { shards } from "../../src/effect/simulation/shards.ts"
+import { workflows } from "../../src/effect/simulation/workflows.ts"
+import { subjects } from "../../src/effect/mod.ts"
+import { Workflows } from "../../src/effect/workflow/service.ts"
+import { complaintsOf } from "../support/days.ts"
+import { blocks, range } from "../support/seeds.ts"
+
+for (const subject of subjects) {
+  for (const seeds of blocks(1, 1)) {
+    it.effect(`${subject.name} keeps its promises while runners and nodes fail: ${range(seeds)}`, () =>
+      Effect.map(complaintsOf(subject, seeds), (complaints) => expect(complaints).toEqual([])))
+  }
+}
+
+/** The complaints of the first day that has any. */
+const firstComplaints = Effect.fnUntraced(function* (subject: Subject) {
+  for (let seed = 0; seed < 20; seed++) {
+    const complaints = yield* complaintsOf(subject, [seed])
+    if (complaints.length > 0) return complaints.join("\n")
+  }
+})
+
+it.effect("the days find locks that expire too early", () =>
+  Effect.gen(function* () {
+    const { handlers } = Shards
+    const Refresh: typeof handlers.Refresh = (state, asked, call) =>
+      handlers.Refresh(state, { ...asked, leaseMs: 1 }, call)
+    expect(yield* firstComplaints(shards({ ...Shards, handlers: { ...handlers, Refresh } }))).toContain(
+      "both hold shard",
+    )
+  }))
+
+it.effect("the days find a runner that goes on after it has lost its execution", () =>
+  Effect.gen(function* () {
+    const { handlers } = Workflows
+    const Record: typeof handlers.Record = function* (state, asked, call) {
+      return yield* Effect.orElseSucceed(Effect.gen(() => handlers.Record(state, asked, call)), () =>
+        [state, { earlier: null, interruption: "none" }] as const)
+    }
+    const subject = workflows({ ...Workflows, handlers: { ...handlers, Record } })
+    expect(yield* firstComplaints(subject)).toContain("the result of activity")
+  }))

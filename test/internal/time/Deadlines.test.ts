@@ -1,0 +1,49 @@
+import { expect, it } from "vitest"
+import { Deadlines } from "../../../src/internal/time/Deadlines.ts"
+import { Hand } from "./Hand.ts"
+
+it("each key expires at its time, and those that are due together expire together", () => {
+  const watch = new Hand()
+  const expired: Array<string> = []
+  const deadlines = new Deadlines<string>(100, watch, (keys) => expired.push(`${keys} at ${watch.nowMs()}`))
+  for (const key of ["a", "b", "c"]) deadlines.start(key)
+  watch.passTo(30)
+  deadlines.start("a")
+  deadlines.stop("c")
+  deadlines.start("d")
+  watch.passTo(1000)
+  expect(expired).toEqual(["b at 100", "a,d at 130"])
+  expect([watch.timers, watch.most]).toEqual([2, 1])
+})
+
+it("deadlines that are stopped together do not expire, and later ones do", () => {
+  const watch = new Hand()
+  const expired: Array<string> = []
+  const deadlines = new Deadlines<string>(100, watch, (keys) => expired.push(...keys))
+  for (const key of ["a", "b"]) deadlines.start(key)
+  expect(deadlines.stopAll()).toEqual(["a", "b"])
+  watch.passTo(50)
+  deadlines.start("c")
+  watch.passTo(1000)
+  expect(expired).toEqual(["c"])
+})
+
+it("a timer that fires slightly early by the clock is set again, by a whole millisecond", () => {
+  const delays: Array<number> = []
+  let ring = () => {}
+  let nowMs = 0
+  const ends: Array<string> = []
+  const after = (delayMs: number, callback: () => void) => {
+    delays.push(delayMs)
+    ring = callback
+    return () => {}
+  }
+  const deadlines = new Deadlines<string>(100, { after, nowMs: () => nowMs }, (keys) => ends.push(...keys))
+  deadlines.start("key")
+  nowMs = 100 - 1e-10
+  ring()
+  expect([delays, ends]).toEqual([[100, 1], []])
+  nowMs = 101
+  ring()
+  expect(ends).toEqual(["key"])
+})

@@ -1,0 +1,73 @@
+/** Cases that the watch of Multi-Paxos must report, and that never occur with correct replicas. */
+import { describe, expect, it } from "@effect/vitest"
+import { Situations } from "../../../src/testing/campaign/Situations.ts"
+import { situations, Watch } from "../../../src/testing/campaign/log/Watch.ts"
+import * as Address from "../../../src/model/Address.ts"
+import * as Ballot from "../../../src/model/Ballot.ts"
+import { NodeId } from "../../../src/model/NodeId.ts"
+import * as Slot from "../../../src/model/Slot.ts"
+import type { Internal } from "../../../src/protocols/multipaxos/Action.ts"
+import { Snapshotted } from "../../../src/protocols/log/events.ts"
+import { Handover, Heartbeat } from "../../../src/protocols/log/messages.ts"
+
+const [a, b] = [NodeId.make("a"), NodeId.make("b")]
+
+const watching = () => {
+  const violations: Array<string> = []
+  const stage = {
+    situations: new Situations<string>(situations),
+    violated: (what: string) => void violations.push(what),
+  }
+  return { violations, watch: new Watch(stage) }
+}
+
+/** The violations after a leader has sent these messages to a peer. */
+const violationsOf = (...said: ReadonlyArray<Internal>): ReadonlyArray<string> => {
+  const { violations, watch } = watching()
+  const [from, to] = [Address.make(a, "Replica"), Address.make(b, "Replica")]
+  for (const message of said) watch.observe({ _tag: "Sent", from, to, message })
+  return violations
+}
+
+const first = Ballot.above(Ballot.zero, a)
+const later = Ballot.above(first, a)
+const chosen = Slot.Slot.make(0)
+
+describe("The watch of Multi-Paxos: a leader that has handed over", () => {
+  it("may send nothing more as the leader of that ballot, because no lease relies on it any longer (handover.ts)", () => {
+    const violations = violationsOf(Handover({ ballot: first, to: b }), Heartbeat({ ballot: first, chosen }))
+    expect(violations).toEqual([expect.stringMatching(/^a handed over 1\.a, but then sent \{"_tag":"Heartbeat"/)])
+  })
+
+  it("may announce the handover to all others, and lead in a later ballot", () => {
+    const handover = Handover({ ballot: first, to: b })
+    expect(violationsOf(handover, handover, Heartbeat({ ballot: later, chosen }))).toEqual([])
+  })
+})
+
+describe("The watch of Multi-Paxos: a snapshot that a replica has reported", () => {
+  const end = Slot.Slot.make(153)
+  const cells = new Map<string, unknown>([["Replica.snapshot/", { end: 124, length: 2, checksum: 703850869 }]])
+  const contents = { cells, logs: new Map() }
+  const told = () => {
+    const { violations, watch } = watching()
+    watch.observe({
+      _tag: "Emitted",
+      self: Address.make(a, "Replica"),
+      event: Snapshotted({ end, first: end, parts: [] }),
+    })
+    return { violations, watch }
+  }
+
+  it("must be on its disk when its node starts", () => {
+    const { violations, watch } = told()
+    watch.loaded(a, contents, true)
+    expect(violations).toEqual(["a had a snapshot of the slots below 153, but its disk has one of those below 124"])
+  })
+
+  it("may be missing when a later role of the node has read the disk", () => {
+    const { violations, watch } = told()
+    watch.loaded(a, contents, false)
+    expect(violations).toEqual([])
+  })
+})

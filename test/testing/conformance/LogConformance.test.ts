@@ -1,0 +1,71 @@
+import { Effect, Stream } from "effect"
+import { describe, expect, it } from "vitest"
+import { sequencer } from "../../../examples/fixed-sequencer.ts"
+import { inMemory, LogConformance, type Subject } from "../../../src/testing/conformance/mod.ts"
+import type { ReplicatedLogService } from "../../../src/protocols/mod.ts"
+import { multiPaxos } from "../../../src/protocols/multipaxos/mod.ts"
+import { raft } from "../../../src/protocols/raft/mod.ts"
+import { viewstamped } from "../../../src/protocols/viewstamped/mod.ts"
+import { Storage } from "../../../src/storage/mod.ts"
+
+const subjects: ReadonlyArray<Subject & { readonly name: string }> = [
+  multiPaxos,
+  raft,
+  viewstamped,
+  { ...sequencer, lacks: ["fail-over", "hand-over", "recovery from a lost disk"] },
+]
+
+for (const subject of subjects) {
+  describe(subject.name, () => {
+    // Over WebSockets the tests mostly wait for timeouts.
+    for (const { name, run } of LogConformance.tests(subject)) it.concurrent(name, run)
+  })
+}
+
+const changed = (change: (log: ReplicatedLogService, id: string) => Partial<ReplicatedLogService>): Subject => ({
+  make: (member) => Effect.map(raft.make(member), (log) => ({ ...log, ...change(log, member.id) })),
+})
+
+const finds = (fault: string, test: string, subject: Subject, message: RegExp) =>
+  it(fault, async () => {
+    const found = LogConformance.tests(subject, [inMemory()]).find(({ name }) => name.startsWith(test))
+    await expect(found?.run()).rejects.toThrow(message)
+  })
+
+describe("The suite fails a log", () => {
+  finds(
+    "that claims a fail-over and has none",
+    "lost leader",
+    sequencer,
+    /waited a minute for b to report a new leader/,
+  )
+  finds("that claims a hand-over and has none", "hand-over", sequencer, /waited a minute for a to hand over/)
+  finds(
+    "whose nodes disagree",
+    "agreement",
+    changed((log, id) => ({
+      decidedSlots: (from) =>
+        Stream.map(log.decidedSlots(from), (slot) => id === "e" ? { ...slot, commands: [] } : slot),
+    })),
+    /two nodes decided different logs/,
+  )
+  finds(
+    "that reads without asking a quorum",
+    "reads",
+    changed((log) => ({ readIndex: Effect.map(log.status, ({ decided }) => decided) })),
+    /gave the read index 0 after slot 2 was acknowledged/,
+  )
+  finds("that drops its snapshots", "snapshots", changed(() => ({ compact: () => Effect.void })), /lost its snapshot/)
+  finds(
+    "that feeds its readers twice",
+    "watches",
+    changed((log) => ({ follow: (from, take) => log.follow(from, (slot) => take(slot) || take(slot)) })),
+    /`follow` gave other slots/,
+  )
+  finds(
+    "that never syncs",
+    "restarts",
+    { make: (member) => Effect.updateService(raft.make(member), Storage, (disk) => ({ ...disk, sync: Effect.void })) },
+    /gave the read index 0 after slot 4/,
+  )
+})
