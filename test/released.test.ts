@@ -1,4 +1,4 @@
-/** A program written for 33e6438, in a project that names the version of Effect of that time. */
+/** A program written for the first release, in a project that names the version of Effect of that time. */
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs"
 import { expect, it } from "vitest"
 import { output, temporaryDirectory } from "./cli/program.ts"

@@ -5,7 +5,7 @@
  */
 import { Effect } from "effect"
 import { election, keyValue, lockServer, ofProtocol, paxos } from "../../src/testing/campaign/mod.ts"
-import { usual } from "../../src/serve/protocols.ts"
+import { defaultName } from "../../src/serve/protocols.ts"
 import { cores, type Days, measureDays } from "../campaign/measureDays.ts"
 import { ChosenLogs } from "../cluster/protocols.ts"
 import { Effort } from "../harness/Effort.ts"
@@ -20,7 +20,7 @@ const counts = { full: 200, quick: 10 } as const satisfies Record<Effort, number
 /** The protocols, and the services on the first of the logs. */
 const chosenSubjects = Effect.map(ChosenLogs, (logs) => {
   const [{ protocol }] = logs
-  const on = protocol.name === usual ? {} : { protocol }
+  const on = protocol.name === defaultName ? {} : { protocol }
   return [paxos(), ...logs.map(({ protocol }) => ofProtocol(protocol)), keyValue(on), lockServer(on), election(on)]
 })
 

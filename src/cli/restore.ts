@@ -73,7 +73,7 @@ const stateOf: (backup: Backup, protocol: Options["protocol"]) => Effect.Effect<
         )
       }
       const { dropped, state } = restored(kept.state)
-      const to = Option.getOrElse(protocol, () => kept.protocol ?? Protocols.usual)
+      const to = Option.getOrElse(protocol, () => kept.protocol ?? Protocols.defaultName)
       return {
         protocol: to,
         writes: yield* Effect.orDie(disk.found({ ...kept, state }, to)),

@@ -23,8 +23,8 @@ import {
 import * as Protocols from "../serve/protocols.ts"
 import type { Services } from "../serve/services.ts"
 
-/** The protocols besides the usual one, on which services are tested too: as in `key-value-raft`. */
-const others = Protocols.names.filter((name) => name !== Protocols.usual).map((name) => Protocols.byName[name])
+/** The protocols besides the default one, on which services are tested too: as in `key-value-raft`. */
+const others = Protocols.names.filter((name) => name !== Protocols.defaultName).map((name) => Protocols.byName[name])
 
 /** The name of the subject that tests a service on a protocol. */
 export const nameOn = (service: string, protocol: string | undefined): string =>
@@ -49,10 +49,10 @@ const readyMade: ReadonlyArray<Subject> = [
 /** The subjects of a program: its own, then its services, then the ready-made ones. Each name appears once. */
 export const subjectsOf = (own: ReadonlyArray<Subject>, services: Services): ReadonlyArray<Subject> => {
   const ofServices = services.flatMap((service) => {
-    const usual = ofService(service)
+    const onDefault = ofService(service)
     // A service that has its own subject may not pass with random requests.
-    if (own.some(({ name }) => name === usual.name)) return []
-    return [usual, ...others.map((protocol) => ofService(service, { protocol }))]
+    if (own.some(({ name }) => name === onDefault.name)) return []
+    return [onDefault, ...others.map((protocol) => ofService(service, { protocol }))]
   })
   const all = [...own, ...ofServices, ...readyMade]
   return [...new Map(all.toReversed().map((subject) => [subject.name, subject])).values()].toReversed()

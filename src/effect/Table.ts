@@ -4,7 +4,7 @@
  * @module
  */
 import { Iterable, Option, Record, Schema, SchemaTransformation } from "effect"
-import { vouched } from "../model/storable/Storable.ts"
+import { unchecked } from "../model/storable/Storable.ts"
 import { SortedMap } from "../services/SortedMap.ts"
 
 /**
@@ -130,7 +130,7 @@ export interface Definition<Row, Index extends string> {
 }
 
 /**
- * Defines a table. Its JSON is an array of the rows. Its Schema is `vouched`, so give rows no check that the type checker
+ * Defines a table. Its JSON is an array of the rows. Its Schema is `unchecked`, so give rows no check that the type checker
  * cannot see.
  */
 export const define = <Row, Index extends string = never>(
@@ -146,5 +146,5 @@ export const define = <Row, Index extends string = never>(
         encode: (table) => Array.from(table.rows()),
       }),
     ),
-  ).annotate(vouched),
+  ).annotate(unchecked),
 })

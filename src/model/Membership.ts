@@ -12,7 +12,7 @@ import { View } from "./View.ts"
 
 /**
  * A member's disk. `id` is random. `number` puts the disks that a member has had in order: the first has 1, and one that takes the
- * place of a lost disk has the time at which it was made. 0 stands for the disk of a node of 33e6438, which does not name it.
+ * place of a lost disk has the time at which it was made. 0 stands for a disk of format 4, which has no identity.
  */
 export interface Disk {
   readonly number: number
@@ -156,7 +156,7 @@ const note = (membership: Membership, node: NodeId, disk: Disk): Membership => {
 /**
  * A disk takes the next number if the peer knows another one of this node. Two cases allow that: the operator says that the
  * disk was lost, or neither side has run yet. Once a member has accepted the disk, its number stays: otherwise two machines of
- * one name could outbid each other. Nodes of 33e6438 accept any disk, so they do not count.
+ * one name could outbid each other. Nodes with disk format 4 accept any disk, so they do not count.
  */
 const renumbered = ({ membership, past }: Self, { past: theirs, yours }: Introduction): Membership => {
   const isAccepted = membership.others.some(({ number }) => number > 0)
@@ -204,7 +204,7 @@ const newcomer = (veteran: NodeId, node: NodeId, known: Disk | null): string =>
       `another name. If ${node} lost its disk, start it on an empty directory with --disk replaced`
 
 /**
- * Judges a peer by its introduction, which is `undefined` if the peer runs 33e6438. Both sides judge, and they talk only if both
+ * Judges a peer by its introduction, which is `undefined` if the peer has disk format 4. Both sides judge, and they talk only if both
  * agree.
  */
 export const meet = (self: Self, peer: NodeId, told: Introduction | undefined): Meeting => {

@@ -11,7 +11,7 @@ export { InvalidReplica, type Options, type RunningReplica } from "./replica/mak
 export type { Failure } from "./replica/Applier.ts"
 export { InvalidImage } from "./machine/Image.ts"
 export type { Limits } from "./machine/Limits.ts"
-export { StrangeEntry } from "./machine/StateMachine.ts"
+export { StrangeEntry, UnsupportedEntry } from "./machine/StateMachine.ts"
 export * as messages from "./wire/messages.ts"
 export {
   type CallError,

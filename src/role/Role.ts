@@ -9,6 +9,7 @@
 import { Schema } from "effect"
 import type { Address } from "../model/Address.ts"
 import type { NodeId } from "../model/NodeId.ts"
+import { isUnchecked } from "./isUnchecked.ts"
 import * as Message from "./Message.ts"
 import type { AnyProgram, Program, Situation } from "./Step.ts"
 
@@ -48,6 +49,8 @@ export interface Role<State extends object = object, Receives extends Message.An
   /** Whether any handler wants to know that the mailbox is drained. */
   readonly handlesDrained: boolean
   /** See `Definition`. Default: false. */
+  readonly unchecked?: boolean
+  /** @deprecated Use `unchecked`. */
   readonly vouched?: boolean
   /** The state on the very first start. */
   initial(start: Start): State
@@ -114,6 +117,8 @@ export type Definition<
      * Promises that no handler mutates a state, and that the Schemas encode every durable field without loss. A node
      * then skips checking this, which takes a busy role a tenth of its time. The explorer still checks. Default: false.
      */
+    readonly unchecked?: boolean
+    /** @deprecated Use `unchecked`. */
     readonly vouched?: boolean
     readonly initial: (start: Start) => StateOf<F>
   }
@@ -250,7 +255,8 @@ export const make = <
     durable: definition.durable ?? [],
     lazy: definition.lazy ?? [],
     handlesDrained: [handlers, ...inMode.values()].some((table) => table.onDrained !== undefined),
-    vouched: definition.vouched ?? false,
+    unchecked: isUnchecked(definition),
+    vouched: isUnchecked(definition),
     initial: definition.initial,
     handle(state, stimulus, situation) {
       const table = inForce(state)

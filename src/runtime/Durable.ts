@@ -8,6 +8,7 @@ import { freeze, isSolid } from "../model/storable/freeze.ts"
 import * as Storable from "../model/storable/Storable.ts"
 import { NotStorable } from "../model/storable/NotStorable.ts"
 import * as Log from "../model/Log.ts"
+import { isUnchecked } from "../role/isUnchecked.ts"
 import type { Role } from "../role/Role.ts"
 import { type Contents, StorageError, type Write } from "../storage/Storage.ts"
 import * as Edge from "./Edge.ts"
@@ -69,8 +70,8 @@ const partOf = (role: Role, field: string, initial: unknown): Part => {
   if (written === undefined) {
     throw new Error(`${role.name} cannot store its "${field}" entry by entry: define the field with \`Log.schema\``)
   }
-  const { decode } = Edge.make(schema, { disableChecks: !role.vouched })
-  const encode: Encode = role.vouched ? Edge.make(written).encode : keeping(written)
+  const { decode } = Edge.make(schema, { disableChecks: !isUnchecked(role) })
+  const encode: Encode = isUnchecked(role) ? Edge.make(written).encode : keeping(written)
   return {
     field,
     isLog,
@@ -90,7 +91,7 @@ const partOf = (role: Role, field: string, initial: unknown): Part => {
 
 /**
  * Reads the durable fields from a role's definition. A field that starts as a log is stored as one. Unless the role is
- * `vouched`, its values are checked before they are written.
+ * `unchecked`, its values are checked before they are written.
  */
 export const make = (role: Role, initial: object): Durable => {
   const makePart = (field: string) => partOf(role, field, (initial as State)[field])
@@ -101,7 +102,7 @@ export const make = (role: Role, initial: object): Durable => {
   /** The stored JSON, by key, of values that can change without notice, such as byte arrays. */
   const unseen = new Map<string, string>()
   const watch = (key: string, part: unknown, encoded: () => unknown) => {
-    if (role.vouched || isSolid(freeze(part))) unseen.delete(key)
+    if (isUnchecked(role) || isSolid(freeze(part))) unseen.delete(key)
     else unseen.set(key, JSON.stringify(encoded()))
   }
   const hasChanged = (part: Part, instance: string, value: unknown): boolean => {

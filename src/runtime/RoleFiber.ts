@@ -8,6 +8,7 @@ import * as Address from "../model/Address.ts"
 import { ChangesInPlace } from "../model/ChangesInPlace.ts"
 import type { NodeId } from "../model/NodeId.ts"
 import { Recorder } from "../model/Trace.ts"
+import { isUnchecked } from "../role/isUnchecked.ts"
 import type * as Message from "../role/Message.ts"
 import type { Role, Stimulus } from "../role/Role.ts"
 import { type RoleDefect, runStep } from "../role/runStep.ts"
@@ -88,7 +89,7 @@ export const run: (
       Effect.logWarning(`${what}. The handler ran again on a copy, which is slower`, defect.cause),
     )
   }
-  const run: Run = role.vouched ? (...step) => runStep(role, ...step) : guarded(role, onCopy)
+  const run: Run = isUnchecked(role) ? (...step) => runStep(role, ...step) : guarded(role, onCopy)
   const instances = new Map<string, RoleInstance>()
   const addInstance = (id: string, recovered?: object): RoleInstance => {
     const roleTimers = new RoleTimers(timers, (timer, ring) => mailbox.ring(timer, ring, id))

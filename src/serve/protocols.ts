@@ -22,7 +22,10 @@ export type Name = keyof typeof byName
 export const names: ReadonlyArray<Name> = Struct.keys(byName)
 
 /** The protocol of a node that is not told another, and of every node before there was a choice. */
-export const usual: Name = "multi-paxos"
+export const defaultName: Name = "multi-paxos"
 
-/** The protocols that views may run. The usual one comes first, so that its disks and messages stay as they were. */
-export const all: Cluster["protocols"] = [byName[usual], ...names.flatMap((name) => name === usual ? [] : byName[name])]
+/** The protocols that views may run. The default one comes first, so that its disks and messages stay as they were. */
+export const all: Cluster["protocols"] = [
+  byName[defaultName],
+  ...names.flatMap((name) => name === defaultName ? [] : byName[name]),
+]

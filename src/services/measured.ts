@@ -4,14 +4,14 @@
  * @module
  */
 import { Predicate, Schema, SchemaTransformation } from "effect"
-import { vouched } from "../model/storable/Storable.ts"
+import { unchecked } from "../model/storable/Storable.ts"
 
 /** Contents with their approximate size in a snapshot, in UTF-16 units, if no character needs escaping. */
 type Measured<Contents> = Contents & { readonly length: number }
 
 /**
  * The Schema of contents with their length. The length is not in the JSON; it is computed when the contents are read.
- * The Schema is `vouched`, since the contents passed their own Schemas earlier and no handler mutates them.
+ * The Schema is `unchecked`, since the contents passed their own Schemas earlier and no handler mutates them.
  */
 export const schema = <Contents extends object>(
   contents: Schema.Codec<Contents, unknown>,
@@ -26,5 +26,5 @@ export const schema = <Contents extends object>(
         encode: (whole) => whole,
       }),
     ),
-  ).annotate(vouched)
+  ).annotate(unchecked)
 }

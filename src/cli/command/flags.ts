@@ -71,9 +71,9 @@ export const protocol: Flag.Flag<Protocols.Name> = Flag.Literals("protocol", Pro
   Flag.withDescription(
     withOtherwise(
       "The protocol by which the nodes agree: multi-paxos, raft or viewstamped [env: SYNOD_PROTOCOL]",
-      Protocols.usual,
+      Protocols.defaultName,
     ),
   ),
   Flag.withFallbackConfig(Config.Literals(Protocols.names, variableOf("protocol"))),
-  Flag.withDefault(Protocols.usual),
+  Flag.withDefault(Protocols.defaultName),
 )

@@ -13,7 +13,7 @@ const protocol: typeof multiPaxos = {
   layer: (options) => multiPaxos.layer({ ...options, pace: { ...options.pace, maxMessageLength: 2 ** 21 } }),
 }
 
-/** Like `ofService`, on a log that takes messages of the usual length. */
+/** Like `ofService`, on a log that takes messages of the default length. */
 export const ofStore = (service: ReplicatedService.Any, options: ServiceOptions): Subject => ({
   ...ofService(service, { ...options, protocol }),
   name: ofService(service, options).name,

@@ -147,7 +147,7 @@ class Compiler {
   }
 
   private make(ast: SchemaAST.AST): Keep {
-    if (isVouchedFor(ast)) return (now) => now
+    if (hasUncheckedMark(ast)) return (now) => now
     if (ast.encoding !== undefined) return this.transformed(ast)
     switch (ast._tag) {
       case "String":
@@ -200,7 +200,7 @@ class Compiler {
     const required = propertySignatures.filter(({ type }) => !SchemaAST.isOptional(type)).map(({ name }) => name)
     const other = index === undefined ? strange : this.keepOf(index.type)
     const keepOf = (name: string) => fields.get(name) ?? (isKey(name) ? other : strange)
-    const isBare = this.hasBareRecords && fields.size === 0 && index !== undefined
+    const dropsPrototype = this.hasBareRecords && fields.size === 0 && index !== undefined
     const check = checking(ast)
     return (now, before) => {
       if (!isObject(now) || !isOrdinary(now)) {
@@ -210,7 +210,7 @@ class Compiler {
       if (symbol !== undefined) throw new NotStorable(wouldBeLost, [symbol])
       const missing = required.find((name) => !(name in now))
       if (missing !== undefined) throw new NotStorable("is missing, but the Schema requires it", [missing])
-      const kept = isBare && isPlain(now) ? bare(now) : now
+      const kept = dropsPrototype && isPlain(now) ? bare(now) : now
       check(kept)
       keepProperties(kept, before, keepOf)
       return kept
@@ -259,18 +259,18 @@ class Compiler {
  * Marks a Schema that needs no check: its author promises that it stores every value without loss, and that nobody
  * mutates the values.
  */
-const vouching = "~synod/model/storable"
+const uncheckedMark = "~synod/model/storable"
 
-const isVouchedFor = (ast: SchemaAST.AST): boolean => SchemaAST.resolveAt(vouching)(ast) === true
+const hasUncheckedMark = (ast: SchemaAST.AST): boolean => SchemaAST.resolveAt(uncheckedMark)(ast) === true
 
-/** Whether a Schema is marked with `vouched`. */
-export const isVouched = ({ ast }: Schema.Constraint): boolean => isVouchedFor(ast)
+/** Whether a Schema is marked with `unchecked`. */
+export const isUnchecked = ({ ast }: Schema.Constraint): boolean => hasUncheckedMark(ast)
 
 /**
  * The annotation for a Schema that stores every value without loss, and whose values nobody mutates. They are not
  * checked.
  */
-export const vouched: { readonly [vouching]: true } = { [vouching]: true }
+export const unchecked: { readonly [uncheckedMark]: true } = { [uncheckedMark]: true }
 
 /**
  * Makes a function that checks and freezes a new value, given the previous one. It throws a `NotStorable` if the Schema

@@ -12,7 +12,7 @@ export interface Admission {
   /** Introduces this node to a peer. */
   readonly introduce: (peer: NodeId) => Effect.Effect<Introduction>
   /**
-   * Judges a peer by its introduction, which is `undefined` if the peer runs 33e6438. Fails with the reason if the two
+   * Judges a peer by its introduction, which is `undefined` if the peer has disk format 4. Fails with the reason if the two
    * must not talk. Otherwise returns whether the peer has a newer disk than before.
    */
   readonly meet: (peer: NodeId, told: Introduction | undefined) => Effect.Effect<boolean, string>

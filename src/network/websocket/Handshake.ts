@@ -178,7 +178,7 @@ export const accept: (
   yield* check(party, "connecting", { hello, challenge }, answer.proof)
   const { introduction, life } = answer
   const met = yield* Effect.result(party.admission?.meet(from, introduction) ?? Effect.succeed(false))
-  // A peer that runs 33e6438 sends no introduction, and would not read the reason.
+  // A peer that has disk format 4 sends no introduction, and would not read the reason.
   if (Result.isFailure(met) && introduction === undefined) return yield* refuseMember(met.failure)
   const welcome = Welcome.make({
     proof: prove(party.secret, "accepting", { hello, challenge }),

@@ -70,7 +70,7 @@ export const Incoming: Schema.Codec<Incoming, unknown> = Schema.Struct({
 })
 
 /** The snapshots of a replica. */
-export interface Album {
+export interface Snapshots {
   /** The latest snapshot. */
   readonly snapshot: Image
   /** A later snapshot that is still arriving. */
@@ -80,13 +80,20 @@ export interface Album {
 }
 
 /** The index after the last part of the latest snapshot. */
-export const endOf = ({ parts, snapshot }: Album): number => Log.firstIndex(parts) + snapshot.length
+export const endOf = ({ parts, snapshot }: Snapshots): number => Log.firstIndex(parts) + snapshot.length
 
 /** The parts [from, to) of the latest snapshot, counted from 0. */
-export const partsOf = (album: Album, from = 0, to: number = album.snapshot.length): ReadonlyArray<string> => {
-  const first = Log.firstIndex(album.parts)
-  return Log.slice(album.parts, first + from, Math.min(first + to, endOf(album)))
+export const partsOf = (
+  snapshots: Snapshots,
+  from = 0,
+  to: number = snapshots.snapshot.length,
+): ReadonlyArray<string> => {
+  const first = Log.firstIndex(snapshots.parts)
+  return Log.slice(snapshots.parts, first + from, Math.min(first + to, endOf(snapshots)))
 }
 
 /** How many parts of the incoming snapshot have arrived. */
-export const arrived = (album: Album): number => Log.endIndex(album.parts) - endOf(album)
+export const arrived = (snapshots: Snapshots): number => Log.endIndex(snapshots.parts) - endOf(snapshots)
+
+/** @deprecated Use `Snapshots`. */
+export type Album = Snapshots

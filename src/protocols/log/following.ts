@@ -9,7 +9,7 @@ import { cancelTimer, emit, setTimer } from "../../role/Command.ts"
 import type { Situation } from "../../role/Step.ts"
 import type { Action, Rules } from "./Action.ts"
 import { Following, Leaderless } from "./events.ts"
-import { disown, forward } from "./proposals.ts"
+import { forward, reportUnresolved } from "./proposals.ts"
 import { Follower, leaderOf, type LogState } from "./state.ts"
 
 /** Takes part in a leadership as a follower of `leader`, or of nobody yet. */
@@ -20,7 +20,7 @@ function* becomeFollower<State extends LogState>(
   rules: Rules<State>,
 ): Action<State> {
   if (state.mode._tag === "Leader") {
-    yield* disown(state)
+    yield* reportUnresolved(state)
     yield* cancelTimer("Heartbeat")
   }
   return yield* rules.become(rules.enter(state, ballot), Follower({ leader }))
@@ -33,7 +33,11 @@ export function* stepDown<State extends LogState>(state: State, ballot: Ballot, 
 }
 
 /** Steps down, and gives the node of `ballot` an election timeout to become the leader. */
-export function* giveWay<State extends LogState>(state: State, ballot: Ballot, rules: Rules<State>): Action<State> {
+export function* stepDownAndWait<State extends LogState>(
+  state: State,
+  ballot: Ballot,
+  rules: Rules<State>,
+): Action<State> {
   yield* setTimer("Election", rules.electionTimeout)
   return yield* stepDown(state, ballot, rules)
 }

@@ -11,25 +11,25 @@ import type { NodeId } from "../../model/NodeId.ts"
 import { broadcastToPeers, cancelTimer } from "../../role/Command.ts"
 import type { Situation } from "../../role/Step.ts"
 import type { Action, Rules } from "./Action.ts"
-import { giveWay } from "./following.ts"
+import { stepDownAndWait } from "./following.ts"
 import { Handover } from "./messages.ts"
 import { giveUp } from "./prevote.ts"
 import { leaderOf, type Leads, type LogState } from "./state.ts"
 
-/** Steps down, and tells all others that the first other member among `heirs` is to stand; without one, any member. */
+/** Steps down, and tells all others that the first other member among `successors` is to stand; without one, any member. */
 export function* resign<State extends LogState>(
   state: State & Leads,
-  heirs: ReadonlyArray<NodeId>,
+  successors: ReadonlyArray<NodeId>,
   situation: Situation,
   rules: Rules<State>,
 ): Action<State> {
   const { members, self } = situation
-  const to = [...heirs, ...members].find((member) => member !== self.node)
+  const to = [...successors, ...members].find((member) => member !== self.node)
   // The only member has nobody to hand over to.
   if (to === undefined) return state
   const ballot = rules.ballotOf(state, situation)
   yield* broadcastToPeers(self.role, Handover({ ballot, to }))
-  return yield* giveWay<State>(state, ballot, rules)
+  return yield* stepDownAndWait<State>(state, ballot, rules)
 }
 
 /**

@@ -34,7 +34,7 @@ export function* heartbeat<State extends LogState, Own>(
 }
 
 /** Whether no quorum has answered the leader for an election timeout. */
-export const isForsaken = ({ unanswered }: Lead, { electionTimeout, heartbeatMs }: ReplicaOptions): boolean =>
+export const hasLostQuorum = ({ unanswered }: Lead, { electionTimeout, heartbeatMs }: ReplicaOptions): boolean =>
   unanswered * heartbeatMs >= electionTimeout.maxMs
 
 /** Sends a heartbeat that all others answer, also for the reads that wait. */

@@ -64,7 +64,7 @@ export function* forward<State extends LogState>(state: State, leader: NodeId, {
 }
 
 /** Tells the clients of a leader that steps down that their commands in flight may be decided or not. */
-export function* disown({ mode: { inFlight = Log.empty() } }: LogState): Action<void> {
+export function* reportUnresolved({ mode: { inFlight = Log.empty() } }: LogState): Action<void> {
   for (const { askers } of inFlight) {
     for (const { client, requests } of askers) {
       yield* send(client, ProposalsUnresolved({ requests: requests.map(({ request }) => request) }))

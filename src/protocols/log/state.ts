@@ -10,7 +10,7 @@ import { NodeId } from "../../model/NodeId.ts"
 import { Slot } from "../../model/Slot.ts"
 import * as Message from "../../role/Message.ts"
 import { Entry } from "./Entry.ts"
-import { type Album, Image, Incoming, none } from "./Image.ts"
+import { Image, Incoming, none, type Snapshots } from "./Image.ts"
 import { Placed, Propose, ReadIndex } from "./messages.ts"
 
 /** The replica follows a leader, or waits for one. */
@@ -58,7 +58,7 @@ export const Round: Schema.Codec<Round, unknown> = Schema.Struct({
   askedMs: Schema.Finite,
 })
 
-/** What every leader knows about its lead. */
+/** The state that a leader keeps in every protocol. */
 export interface Lead {
   /** How many heartbeats the leader has sent since a quorum last answered one. */
   readonly unanswered: number
@@ -106,7 +106,7 @@ export interface Mode extends Message.Any {
 }
 
 /** What every replica knows, whatever its protocol. The log and all that it keeps of snapshots are durable. */
-export interface LogState extends Album {
+export interface LogState extends Snapshots {
   /** The entry of each slot, from a slot on that the snapshot reaches. */
   readonly log: Log.Log<Entry>
   /**

@@ -52,7 +52,7 @@ export const makeReplica = (options: ReplicaOptions): Role.Role<ReplicaState, In
     state: fields,
     durable: ["whole", "promised", ...Shared.durable],
     lazy: Shared.lazy,
-    vouched: true,
+    unchecked: true,
     initial: () => ({ promised: Ballot.zero, ...nothing, whole: true, mode: Follower({ leader: null }) }),
     *onStart(state, situation) {
       const isEmpty = Ballot.equals(state.promised, Ballot.zero)
@@ -106,7 +106,7 @@ export const makeReplica = (options: ReplicaOptions): Role.Role<ReplicaState, In
           ...shared.onOfLeader,
           Accepted: (state, message, situation) => Leadership.accepted(state, message, situation, rules),
           Nack: (state, message) => Election.refused(state, message, rules),
-          CatchUp: (state, message, situation) => Upkeep.teach(state, message, situation, rules),
+          CatchUp: (state, message, situation) => Upkeep.answerCatchUp(state, message, situation, rules),
           // The successor should know what was decided last.
           Resign: (state, _, situation) => resign(state, state.mode.quorum, situation, rules),
         },

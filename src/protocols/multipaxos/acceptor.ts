@@ -10,7 +10,7 @@ import { emit, reply, setTimer } from "../../role/Command.ts"
 import type { Situation } from "../../role/Step.ts"
 import * as Entry from "../log/Entry.ts"
 import { Decided } from "../log/events.ts"
-import { follow, giveWay, stepDown } from "../log/following.ts"
+import { follow, stepDown, stepDownAndWait } from "../log/following.ts"
 import { CatchUp } from "../log/messages.ts"
 import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
 import { received } from "../log/transfer.ts"
@@ -53,7 +53,7 @@ export function* prepare(state: ReplicaState, { ballot, first, nonce }: Message.
     if (told.hasMore) yield* setTimer("Election", rules.electionTimeout)
   }
   if (Ballot.equals(ballot, state.promised)) return state
-  return yield* isLate ? note(state, ballot, rules) : giveWay(state, ballot, rules)
+  return yield* isLate ? note(state, ballot, rules) : stepDownAndWait(state, ballot, rules)
 }
 
 /**
@@ -61,7 +61,7 @@ export function* prepare(state: ReplicaState, { ballot, first, nonce }: Message.
  * otherwise replicas that lag could keep all others from standing, again and again.
  */
 const note = (state: ReplicaState, ballot: Ballot.Ballot, rules: Rules): Action =>
-  state.mode._tag === "Leader" ? giveWay(state, ballot, rules) : stepDown(state, ballot, rules)
+  state.mode._tag === "Leader" ? stepDownAndWait(state, ballot, rules) : stepDown(state, ballot, rules)
 
 /** Phase 2b (PMS 2.2). The slots may come in any order. */
 export function* accept(

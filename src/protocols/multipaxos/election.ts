@@ -7,7 +7,7 @@ import * as Ballot from "../../model/Ballot.ts"
 import * as Slot from "../../model/Slot.ts"
 import { become, broadcastToPeers, randomInt, reply, setTimer } from "../../role/Command.ts"
 import type { Situation } from "../../role/Step.ts"
-import { giveWay } from "../log/following.ts"
+import { stepDownAndWait } from "../log/following.ts"
 import { include } from "../log/state.ts"
 import { putHighest } from "./accepted.ts"
 import type { Action, Rules } from "./Action.ts"
@@ -52,5 +52,7 @@ function* leadIfPromised(state: InMode<Candidate>, situation: Situation, rules: 
 
 /** Gives way to a higher ballot. The replica waits as long as a follower would before it stands again. */
 export function* refused(state: ReplicaState, nack: Nack, rules: Rules): Action {
-  return Ballot.isGreaterThan(nack.promised, state.promised) ? yield* giveWay(state, nack.promised, rules) : state
+  return Ballot.isGreaterThan(nack.promised, state.promised)
+    ? yield* stepDownAndWait(state, nack.promised, rules)
+    : state
 }

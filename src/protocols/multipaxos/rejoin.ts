@@ -14,7 +14,7 @@ import * as Slot from "../../model/Slot.ts"
 import { become, broadcastToPeers, cancelTimer, emit, randomInt, reply, setTimer } from "../../role/Command.ts"
 import type { Delay, Situation } from "../../role/Step.ts"
 import { Leaderless, VoteRegained } from "../log/events.ts"
-import { giveWay } from "../log/following.ts"
+import { stepDownAndWait } from "../log/following.ts"
 import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
 import { Follower, include } from "../log/state.ts"
 import { putHighest } from "./accepted.ts"
@@ -114,7 +114,9 @@ function* voteIfAllHaveAnswered(state: InMode<Rejoining>, { members }: Situation
   const reported = Log.slice(mode.reported, state.chosen, Log.endIndex(mode.reported))
   const log = putHighest(state.log, state.chosen, reported)
   const whole = yield* become({ ...state, log, whole: true }, Follower({ leader: mode.leader }))
-  return Ballot.isGreaterThan(mode.promised, state.promised) ? yield* giveWay(whole, mode.promised, rules) : whole
+  return Ballot.isGreaterThan(mode.promised, state.promised)
+    ? yield* stepDownAndWait(whole, mode.promised, rules)
+    : whole
 }
 
 /** The leader is silent. The replica cannot stand in its place. */

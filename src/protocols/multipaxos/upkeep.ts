@@ -1,5 +1,5 @@
 /**
- * How a leader helps followers that miss something: it repeats slots in flight, and teaches chosen ones.
+ * How a leader helps followers that miss something: it repeats slots in flight, and sends chosen ones.
  *
  * @module
  */
@@ -9,7 +9,7 @@ import * as Slot from "../../model/Slot.ts"
 import { reply, send } from "../../role/Command.ts"
 import type { Situation } from "../../role/Step.ts"
 import * as Entry from "../log/Entry.ts"
-import { giveWay } from "../log/following.ts"
+import { stepDownAndWait } from "../log/following.ts"
 import * as Heartbeat from "../log/heartbeat.ts"
 import type { CatchUp } from "../log/messages.ts"
 import { sendParts } from "../log/transfer.ts"
@@ -22,7 +22,7 @@ import type { InMode, Leader } from "./state.ts"
 export function* beat(state: InMode<Leader>, situation: Situation, rules: Rules): Action {
   const { chosen, log, mode: { inFlight, overdue }, promised: ballot } = state
   // This ballot is over. The next leader takes a higher one, even if it is this replica again.
-  if (Heartbeat.isForsaken(state.mode, rules)) return yield* giveWay(state, ballot, rules)
+  if (Heartbeat.hasLostQuorum(state.mode, rules)) return yield* stepDownAndWait(state, ballot, rules)
   const leading = yield* Heartbeat.beat(state, situation, rules)
   const { members, self } = situation
   for (let slot = chosen; slot < overdue; slot = Slot.advance(slot)) {
@@ -39,7 +39,7 @@ export function* beat(state: InMode<Leader>, situation: Situation, rules: Rules)
 }
 
 /** Tells a follower what was chosen, as much as one message holds, or sends the snapshot if the log begins later. */
-export function* teach(
+export function* answerCatchUp(
   state: InMode<Leader>,
   { first, received }: CatchUp,
   situation: Situation,

@@ -16,7 +16,7 @@ import * as Shared from "../log/handlers.ts"
 import { heartbeat } from "../log/heartbeat.ts"
 import { append } from "../log/ordered/appending.ts"
 import * as Ordered from "../log/ordered/handlers.ts"
-import { appended, beat, fillSlots, teach } from "../log/ordered/replicating.ts"
+import { answerCatchUp, appended, beat, fillSlots } from "../log/ordered/replicating.ts"
 import { noMatch } from "../log/ordered/state.ts"
 import { confirmed, serveReads } from "../log/reading.ts"
 import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
@@ -74,7 +74,7 @@ export const makeServer = (
     state: fields,
     durable: ["disk", "view", "start", "inStep", ...Shared.durable],
     lazy: Shared.lazy,
-    vouched: true,
+    unchecked: true,
     initial: () => ({
       disk: 0,
       view: none,
@@ -115,7 +115,7 @@ export const makeServer = (
         on: {
           Appended: (state, message, situation) => appended(state, message, ...withinView(state, situation, rules)),
           Confirmed: (state, message, situation) => confirmed(state, message, ...withinView(state, situation, rules)),
-          CatchUp: (state, message, situation) => teach(state, message, situation, rules),
+          CatchUp: (state, message, situation) => answerCatchUp(state, message, situation, rules),
           *Resign(state, _, situation) {
             if (state.view.backups.length === 0) return state
             return yield* ping(yield* standBy(state, situation, rules), situation)

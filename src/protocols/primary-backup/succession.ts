@@ -38,14 +38,14 @@ export const nextView = (view: View, ping: Ping, roster: Roster, wanted: number)
 
   // The primary goes on if it serves, or is about to. Otherwise the backup with the highest viewstamp takes over.
   // Without such a backup, the group waits until the primary is back.
-  const [heir] = [
+  const [successor] = [
     ...primary.filter((last) => last.serves || !isInStep(last)),
     ...backups.filter(isInStep).toSorted(highestFirst),
     ...primary,
   ]
-  if (heir === undefined || !isSame(heir.server, ping.server)) return undefined
+  if (successor === undefined || !isSame(successor.server, ping.server)) return undefined
 
-  const next = [...backups, ...idle, ...primary].filter((one) => one !== heir).slice(0, wanted)
+  const next = [...backups, ...idle, ...primary].filter((one) => one !== successor).slice(0, wanted)
   const isUnchanged = ping.serves && next.length === view.backups.length && next.every((one) => backups.includes(one))
   return isUnchanged
     ? undefined

@@ -40,7 +40,7 @@ export const makeReplica = (options: ReplicaOptions): Role.Role<RaftState, Elect
     state: fields,
     durable: ["term", "votedFor", "whole", ...Shared.durable],
     lazy: Shared.lazy,
-    vouched: true,
+    unchecked: true,
     initial: () => ({
       term: 0,
       votedFor: null,

@@ -7,7 +7,7 @@
 import { become, broadcastToPeers, randomInt, reply, setTimer } from "../../role/Command.ts"
 import type { Situation } from "../../role/Step.ts"
 import type { Action as LogAction, Common } from "../log/Action.ts"
-import { giveWay, stepDown } from "../log/following.ts"
+import { stepDown, stepDownAndWait } from "../log/following.ts"
 import type { Append, Appended } from "../log/ordered/messages.ts"
 import type { RejoinRules, Rejoins } from "../log/ordered/rejoin.ts"
 import { lead } from "../log/ordered/replicating.ts"
@@ -52,12 +52,12 @@ export function* vote(
   // A leader may hold a lease that depends on this replica.
   if (state.bound) return state
   const ballot = { round: term, node: from.node }
-  const isWorthy = isAtLeast({ round: lastTerm, end }, extentOf(state))
+  const isUpToDate = isAtLeast({ round: lastTerm, end }, extentOf(state))
   // Only a vote resets the election timer. But a leader has none, so it needs one now.
   const entered = term === state.term
     ? state
-    : yield* state.mode._tag === "Leader" ? giveWay(state, ballot, rules) : stepDown(state, ballot, rules)
-  if (!isWorthy || (entered.votedFor ?? from.node) !== from.node) return entered
+    : yield* state.mode._tag === "Leader" ? stepDownAndWait(state, ballot, rules) : stepDown(state, ballot, rules)
+  if (!isUpToDate || (entered.votedFor ?? from.node) !== from.node) return entered
   yield* setTimer("Election", rules.electionTimeout)
   yield* reply(Vote({ term, nonce }))
   return { ...entered, votedFor: from.node }
@@ -85,5 +85,5 @@ function* leadIfElected(
 
 /** Steps down for a later term. The replica learns the term, so it can stand in one above it. */
 export function* outdated(state: RaftState, { term }: Outdated, { from }: Situation, rules: Rules): Action {
-  return term > state.term ? yield* giveWay(state, { round: term, node: from.node }, rules) : state
+  return term > state.term ? yield* stepDownAndWait(state, { round: term, node: from.node }, rules) : state
 }

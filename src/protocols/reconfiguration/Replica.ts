@@ -6,6 +6,7 @@
  */
 import { Schema } from "effect"
 import * as Address from "../../model/Address.ts"
+import { isUnchecked } from "../../role/isUnchecked.ts"
 import { send } from "../../role/Command.ts"
 import * as Message from "../../role/Message.ts"
 import type { Fields, Role } from "../../role/Role.ts"
@@ -59,7 +60,7 @@ function* refuse(state: State, message: Message.Any, { from }: Situation): Actio
 
 /** Chooses the action for a message. */
 const receive = (state: State, message: Message.Any, situation: Situation, setup: Setup.Setup): Action | undefined => {
-  const { isBare, view } = setup.stageOf(state)
+  const { omitsViewNumber, view } = setup.stageOf(state)
   if (isInView(message)) {
     if (message.inView > view.number) return postpone(state, message, situation, setup)
     if (message.inView < view.number) return announce(state, [situation.from.node], situation)
@@ -75,7 +76,7 @@ const receive = (state: State, message: Message.Any, situation: Situation, setup
   if (Message.is(FetchedSlots, message)) return Copying.takeSlots(state, message, situation, setup)
   if (Message.is(Poll, message)) return report(state, message, situation, setup)
   // Any other message belongs to view 1.
-  return isBare ? deliver(state, message, situation, setup) : announce(state, [situation.from.node], situation)
+  return omitsViewNumber ? deliver(state, message, situation, setup) : announce(state, [situation.from.node], situation)
 }
 
 type Schemas = Pick<Role<State>, "receives" | "sends" | "emits" | "fields" | "state">
@@ -107,21 +108,21 @@ const schemasOf = (protocols: Setup.Cluster["protocols"], options: ReplicaOption
 export const makeReplica = (cluster: Setup.Cluster, options: ReplicaOptions): Role<State> => {
   const { protocols } = cluster
   const setup = Setup.make(cluster, options)
-  const { role: usual } = protocols[0].engineOf(options)
+  const { role: defaultRole } = protocols[0].engineOf(options)
   const roles = protocols.map(({ engineOf }) => engineOf(options).role)
   const ofAll = (list: "timers" | "durable" | "lazy") => new Set(roles.flatMap((role) => role[list]))
   const schemas = known.get(protocols) ?? schemasOf(protocols, options)
   known.set(protocols, schemas)
   return {
     ...schemas,
-    name: usual.name,
+    name: defaultRole.name,
     timers: [...ofAll("timers"), "Gossip", "Fetch"],
     durable: [...ofAll("durable"), ...durable],
     lazy: [...ofAll("lazy")],
     handlesDrained: true,
-    vouched: roles.every(({ vouched }) => vouched),
+    unchecked: roles.every(isUnchecked),
     initial: (start) =>
-      roles.reduce((all, role) => ({ ...role.initial(start), ...all }), { ...usual.initial(start), ...initial }),
+      roles.reduce((all, role) => ({ ...role.initial(start), ...all }), { ...defaultRole.initial(start), ...initial }),
     handle(state, stimulus, situation) {
       switch (stimulus._tag) {
         case "Start":

@@ -37,7 +37,7 @@ export interface Stage {
   readonly engine: Engine
   readonly members: ReadonlyArray<NodeId>
   /** Whether the replicas' messages travel without the number of the view. */
-  readonly isBare: boolean
+  readonly omitsViewNumber: boolean
 }
 
 /** The settings that every action gets. */
@@ -61,7 +61,7 @@ export const make = (cluster: Cluster, options: ReplicaOptions): Setup => {
       quorums: majority(members.length),
       founds: isFirst && options.founds,
     })
-    return { view, engine, members, isBare: isFirst && protocol === protocols[0] }
+    return { view, engine, members, omitsViewNumber: isFirst && protocol === protocols[0] }
   })
   return { ...options, ...cluster, stageOf: ({ current }) => stageOf(current ?? first) }
 }

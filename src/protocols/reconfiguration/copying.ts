@@ -16,7 +16,7 @@ import { tellOfSnapshot } from "../log/compacting.ts"
 import { fitting } from "../log/Entry.ts"
 import { SnapshotRefused } from "../log/events.ts"
 import * as Image from "../log/Image.ts"
-import { disown } from "../log/proposals.ts"
+import { reportUnresolved } from "../log/proposals.ts"
 import { announce } from "./gossip.ts"
 import { type Announce, Fetch, FetchedParts, FetchedSlots } from "./messages.ts"
 import type { Setup } from "./Setup.ts"
@@ -112,7 +112,7 @@ export function* takeSlots(state: State, fetched: FetchedSlots, situation: Situa
   const copy = { ...state.copy, log: Log.appendAll(state.copy.log, entries) }
   if (Log.endIndex(copy.log) < chosen) return yield* ask(state, copy, situation, setup)
   yield* cancelTimer("Fetch")
-  yield* disown(state)
+  yield* reportUnresolved(state)
   const installed = yield* install(state, copy)
   const next = isLater ? yield* enter(installed, view, situation, setup) : installed
   // A learner keeps asking while the log grows, so little is left to copy when it becomes a member.

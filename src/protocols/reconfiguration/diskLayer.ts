@@ -41,8 +41,8 @@ export const make: (protocols: Cluster["protocols"], node: NodeId) => Effect.Eff
   function* (protocols, node) {
     // The state on a disk depends on no other settings.
     const options = yield* Effect.orDie(settle(majority(1)))
-    const [usual] = protocols
-    const role = makeReplica({ protocols, first: View.first([], usual.name), address: "" }, options)
+    const [defaultProtocol] = protocols
+    const role = makeReplica({ protocols, first: View.first([], defaultProtocol.name), address: "" }, options)
     const self = Address.make(node, role.name)
     const situation: Situation = { self, from: self, members: [node] }
     const initial = role.initial(situation)
@@ -60,7 +60,7 @@ export const make: (protocols: Cluster["protocols"], node: NodeId) => Effect.Eff
         const restored = (yield* durable.restore(contents)).get("")
         const state: State = { ...initial, ...restored }
         // Programs without views ran the first protocol, and did not record that.
-        const protocol = state.current?.protocol ?? (state.firstProtocol || usual.name)
+        const protocol = state.current?.protocol ?? (state.firstProtocol || defaultProtocol.name)
         const ballot = (yield* engineOf(protocol)).ballotOf(state, situation)
         return { state, ballot, protocol: restored === undefined ? undefined : protocol }
       }),

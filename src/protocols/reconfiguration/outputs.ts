@@ -21,8 +21,8 @@ const ofClients = new Set<string>([Propose, Withdraw, ReadIndex, Compact, Resign
 /** Whether a message comes from a client or goes to one. Clients know no views, so any view may take it. */
 export const isOfClient = ({ _tag }: Message.Any): boolean => ofClients.has(_tag)
 
-const stamp = (message: Message.Any, { isBare, view }: Stage): Message.Any | InView =>
-  isBare || isOfClient(message)
+const stamp = (message: Message.Any, { omitsViewNumber, view }: Stage): Message.Any | InView =>
+  omitsViewNumber || isOfClient(message)
     ? message
     : { _tag: message._tag, inView: view.number, protocol: view.protocol, message }
 

@@ -149,8 +149,8 @@ export function* tell({ chosen, log }: State, from: number): Action<void> {
 /** The protocol of view 1 on a disk; `undefined` if the disk is empty. Programs without views did not record theirs. */
 const protocolOn = (state: State, situation: Situation, setup: Setup): string | undefined => {
   if (state.firstProtocol !== "") return state.firstProtocol
-  const [usual] = setup.protocols
-  return usual.engineOf(setup).ballotOf(state, situation).round > 0 ? usual.name : undefined
+  const [defaultProtocol] = setup.protocols
+  return defaultProtocol.engineOf(setup).ballotOf(state, situation).round > 0 ? defaultProtocol.name : undefined
 }
 
 /** Starts or restarts the node, in the view that its disk records. */

@@ -41,7 +41,7 @@ export const makeReplica = (options: ReplicaOptions): Role.Role<ViewstampedState
     state: fields,
     durable: ["view", "whole", ...Shared.durable],
     lazy: Shared.lazy,
-    vouched: true,
+    unchecked: true,
     initial: () => ({ view: 0, whole: true, ...nothing, ...noMatch, mode: Follower({ leader: null }) }),
     onStart: (state, situation) => Rejoining.start(state, situation, rules),
     on: {

@@ -16,7 +16,7 @@ import { become, broadcastToPeers, randomInt, reply, send, setTimer } from "../.
 import type { Situation } from "../../role/Step.ts"
 import type { Action as LogAction, Common } from "../log/Action.ts"
 import { fitting } from "../log/Entry.ts"
-import { giveWay } from "../log/following.ts"
+import { stepDownAndWait } from "../log/following.ts"
 import { put } from "../log/ordered/appending.ts"
 import type { Append, Appended } from "../log/ordered/messages.ts"
 import type { RejoinRules, Rejoins } from "../log/ordered/rejoin.ts"
@@ -44,7 +44,7 @@ export const primaryOf = (view: number, members: ReadonlyArray<NodeId>): NodeId 
 function* change(state: ViewstampedState, view: number, situation: Situation, rules: Rules): Action {
   const { members, self } = situation
   const isPrimary = primaryOf(view, members) === self.node
-  const follower = yield* giveWay(state, { round: view, node: self.node }, rules)
+  const follower = yield* stepDownAndWait(state, { round: view, node: self.node }, rules)
   const nonce = isPrimary ? yield* randomInt(rules.nonces) : null
   yield* broadcastToPeers(self.role, StartViewChange({ view, nonce }))
   const mode = Changing({ nonce, reports: [] })

@@ -13,7 +13,7 @@ import type { Asker, Link } from "./Link.ts"
  * report again the leader that it named last. Otherwise two nodes that name each other would send the client back and
  * forth.
  */
-export class Lookout implements Asker {
+export class LeaderWatch implements Asker {
   /** The node that did not answer as a leader. It is set during a search. */
   private left: Link | undefined
   /** The nodes with an open question, perhaps from an earlier search. */

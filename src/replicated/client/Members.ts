@@ -12,7 +12,7 @@ import { ReplicatedClient } from "./ReplicatedClient.ts"
 
 const { service } = Wire
 
-/** Nodes of 33e6438 take these queries for those of an unknown service. */
+/** Nodes without views take these queries for those of an unknown service. */
 const explain = (error: QueryError): QueryError =>
   error._tag === "Rejected" && error.problem.includes(`"${service}"`)
     ? new Rejected({

@@ -10,7 +10,7 @@ import type { Response } from "../wire/messages.ts"
 import type { TokenRefused } from "./errors.ts"
 import type { Inquiry } from "./Inquiry.ts"
 import type { Asker, Link } from "./Link.ts"
-import { Lookout } from "./LeaderWatch.ts"
+import { LeaderWatch } from "./LeaderWatch.ts"
 import { Pauses } from "./Pauses.ts"
 
 /** The reason given at a timeout when the client noticed no other problem. */
@@ -47,7 +47,7 @@ export class Route implements Asker {
   private readonly shut = new Set<Link>()
   private refusal: TokenRefused | undefined
   /** Only on a route to the leader. */
-  private readonly lookout: Lookout | undefined
+  private readonly leaderWatch: LeaderWatch | undefined
   /** A leader that a node has reported. The route has not moved there yet. */
   private told: NodeId | undefined
   /** The current node, if it has fallen silent and has not answered since. */
@@ -60,14 +60,14 @@ export class Route implements Asker {
     this.fork = fork
     this.links = links
     this.here = links[first]
-    this.lookout = to === "leader" ? new Lookout(links, (leader) => this.follow(leader)) : undefined
+    this.leaderWatch = to === "leader" ? new LeaderWatch(links, (leader) => this.follow(leader)) : undefined
     for (const link of links) this.listen(link)
   }
 
   /** Listens to one of the links. Call it for each that is added later. */
   listen(link: Link): void {
     link.tell(this)
-    if (this.lookout !== undefined) link.tell(this.lookout)
+    if (this.leaderWatch !== undefined) link.tell(this.leaderWatch)
   }
 
   /** Handles a new view. If the current node is not a member of it, the route moves to the likely leader at once. */
@@ -143,7 +143,7 @@ export class Route implements Asker {
   private recover(): void {
     this.problem = unexplained
     this.pauses.reset()
-    this.lookout?.end()
+    this.leaderWatch?.end()
     this.told = undefined
     this.unheard = undefined
   }
@@ -168,7 +168,7 @@ export class Route implements Asker {
   silent(link: Link): void {
     if (link !== this.here || this.pausing !== undefined) return
     const problem = `${link.address}: nothing is heard of it`
-    if (this.lookout === undefined) {
+    if (this.leaderWatch === undefined) {
       const asked = link.recall(this)
       this.leave(link, problem)
       for (const inquiry of asked) this.retry(inquiry)
@@ -176,7 +176,7 @@ export class Route implements Asker {
     }
     this.problem = problem
     this.unheard = link
-    this.lookout.look(link)
+    this.leaderWatch.look(link)
     this.connectAfter(link)
   }
 
@@ -217,7 +217,7 @@ export class Route implements Asker {
     this.told = undefined
     if (told !== undefined) return this.moveTo(told)
     this.pausing = this.fork(Effect.andThen(this.pauses.next, Effect.sync(() => this.move(this.at + 1))))
-    if (state === "leaderless") this.lookout?.look(link)
+    if (state === "leaderless") this.leaderWatch?.look(link)
   }
 
   /**

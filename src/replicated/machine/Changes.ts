@@ -17,7 +17,7 @@ export type Changes = ReadonlyArray<Schema.Json>
 
 /**
  * The part of a snapshot for the changes of a service: the index of the first call kept, the changes of each call from there
- * on, and their epochs. Snapshots written by 33e6438 have no epochs, and that version ignores them.
+ * on, and their epochs. Nodes that know only rules 0 neither write nor read the epochs.
  */
 export interface Image {
   readonly first: number

@@ -128,7 +128,7 @@ export const compile = (service: Any): Compiled => {
     procedures: new Map(Array.from(rpcs.requests, ([tag, rpc]) => [tag, procedureOf(service, rpc)])),
     state,
     keep: Storable.make(service.state, { bareRecords: true }),
-    release: Storable.isVouched(service.state) ? (kept) => kept : (kept) => Edge.copy(state, kept),
+    release: Storable.isUnchecked(service.state) ? (kept) => kept : (kept) => Edge.copy(state, kept),
     initial,
     change: edgeOf(changes, "the Schema of its changes", refuse),
     topics: service.topics as Compiled["topics"],

@@ -5,7 +5,7 @@
  * @module
  */
 
-/** The rules of release 33e6438. Its batches name none. */
+/** The rules of a batch that names none. */
 export const first = 0
 
 /**

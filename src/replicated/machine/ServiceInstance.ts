@@ -33,14 +33,15 @@ export const ServiceInstanceImage: Schema.Codec<ServiceInstanceImage, unknown> =
 })
 
 const isReading = "it is read-only, and returned another state or changes; return the state that it was given"
-const isIdle = "it changed nothing, and is still due; return a state that is next due later"
+const unchangedProblem = "it changed nothing, and is still due; return a state that is next due later"
 
 /**
  * How often a service may run at the same due time. That is far more often than calls can make something due at one
  * time.
  */
 const maxRuns = 65_536
-const isRestless = `it ran ${maxRuns} times, and is still due at the same time; return a state that is next due later`
+const endlessProblem =
+  `it ran ${maxRuns} times, and is still due at the same time; return a state that is next due later`
 
 const described = (defect: unknown): string => defect instanceof Error ? defect.message : Formatter.format(defect)
 
@@ -151,7 +152,7 @@ export class ServiceInstance {
       try {
         runs = this.due > latest ? 0 : runs + 1
         latest = Math.max(latest, this.due)
-        if (runs > maxRuns) throw new Error(isRestless)
+        if (runs > maxRuns) throw new Error(endlessProblem)
         const call = { index: this.history.next }
         const context = next()
         const { exit } = this.state.run(
@@ -160,7 +161,7 @@ export class ServiceInstance {
         )
         if (Exit.isFailure(exit)) throw Cause.squash(exit.cause)
         const [returned, changes = []] = exit.value
-        if (returned === this.state.value) throw new Error(isIdle)
+        if (returned === this.state.value) throw new Error(unchangedProblem)
         this.commit(this.state.keep(returned), changes, limits)
       } catch (defect) {
         this.due = undefined

@@ -77,8 +77,8 @@ export class State {
   /** In the form that handlers receive. */
   value: unknown
   /**
-   * Whether the state is kept. It is not under the first rules, nor while it is a state from that time that cannot be
-   * stored completely.
+   * Whether the value has passed the check that its Schema stores all of it. Rules 0 have no such check, and a value
+   * that they left behind may fail it.
    */
   private isKept = false
   private rules: number | undefined

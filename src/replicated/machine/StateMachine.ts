@@ -45,17 +45,24 @@ export const StateMachineImage: Schema.Codec<StateMachineImage, unknown> = Schem
   services: Schema.Array(ServiceInstanceImage),
 })
 
-const StrangeEntryBase: TaggedErrorClass<StrangeEntry, "StrangeEntry", { readonly problem: Schema.String }> = Schema
-  .TaggedError<StrangeEntry>()("StrangeEntry", { problem: Schema.String })
+const UnsupportedEntryBase: TaggedErrorClass<UnsupportedEntry, "StrangeEntry", { readonly problem: Schema.String }> =
+  Schema
+    .TaggedError<UnsupportedEntry>()("StrangeEntry", { problem: Schema.String })
 
 /**
  * The log requires something that this replica cannot do and others can. It must stop, or it would differ from them.
+ * Its tag is "StrangeEntry".
  */
-export class StrangeEntry extends StrangeEntryBase {
+export class UnsupportedEntry extends UnsupportedEntryBase {
   override get message(): string {
     return `${this.problem}; start this node with the same services, in the same versions, as the nodes that have led`
   }
 }
+
+/** @deprecated Use `UnsupportedEntry`. */
+export type StrangeEntry = UnsupportedEntry
+/** @deprecated Use `UnsupportedEntry`. */
+export const StrangeEntry: typeof UnsupportedEntry = UnsupportedEntry
 
 const done: Answer = { _tag: "Answered", exit: { _tag: "Success", value: null }, ageMs: 0 }
 const noSession: Answer = { _tag: "NoSession" }
@@ -128,7 +135,7 @@ export class StateMachine {
   }
 
   /**
-   * Applies a batch, and returns the answers to its entries; `undefined` if the batch is ignored. Throws a `StrangeEntry`
+   * Applies a batch, and returns the answers to its entries; `undefined` if the batch is ignored. Throws an `UnsupportedEntry`
    * if it cannot be applied; after that the machine must not be used.
    *
    * The log may place a batch of a deposed leader behind batches of its successor. The batch's time may then be ahead
@@ -140,7 +147,7 @@ export class StateMachine {
     const since = origin === this.origin ? this.since : this.batches
     if (seen < since) return undefined
     if (rules > Rules.latest) {
-      throw new StrangeEntry({ problem: `a batch follows rules ${rules}, which this version does not know` })
+      throw new UnsupportedEntry({ problem: `a batch follows rules ${rules}, which this version does not know` })
     }
     this.origin = origin
     this.since = since
@@ -182,7 +189,7 @@ export class StateMachine {
     const images = new Map(services.map((image) => [image.name, image]))
     const strange = services.find(({ name }) => !this.services.has(name))
     if (strange !== undefined) {
-      throw new StrangeEntry({
+      throw new UnsupportedEntry({
         problem: `the snapshot has a state of service "${strange.name}", which this node lacks`,
       })
     }
@@ -229,12 +236,12 @@ export class StateMachine {
 
   private run({ payload, procedure: name, request, service: serviceName }: Call, seed: number): Kept {
     const found = this.find(serviceName, name)
-    if (typeof found === "string") throw new StrangeEntry({ problem: found })
+    if (typeof found === "string") throw new UnsupportedEntry({ problem: found })
     const { procedure, service } = found
     const decode = () => {
       const decoded = procedure.payload.decode(payload)
       if (Exit.isSuccess(decoded)) return decoded.value
-      throw new StrangeEntry({
+      throw new UnsupportedEntry({
         problem: `a payload does not match the Schema of ${serviceName}.${name}: ${Cause.squash(decoded.cause)}`,
       })
     }

@@ -1,5 +1,5 @@
 /**
- * Follows the log. It applies decided batches to the state machine, and replaces applied parts of the log with
+ * Applies decided batches to the state machine, and replaces applied parts of the log with
  * snapshots.
  *
  * @module
@@ -17,17 +17,17 @@ import * as Edge from "../../runtime/Edge.ts"
 import { Batch } from "../machine/Batch.ts"
 import type { OnDefect } from "../machine/Procedure.ts"
 import * as Image from "../machine/Image.ts"
-import { type Answer, type StateMachine, StrangeEntry } from "../machine/StateMachine.ts"
-import type { Room } from "./MemoryBudget.ts"
+import { type Answer, type StateMachine, UnsupportedEntry } from "../machine/StateMachine.ts"
+import type { MemoryBudget } from "./MemoryBudget.ts"
 
 /** The reason why a replica cannot continue. */
-export type Failure = NodeFailed | ForeignCommand | StrangeEntry | Image.InvalidImage
+export type Failure = NodeFailed | ForeignCommand | UnsupportedEntry | Image.InvalidImage
 
-/** The parts that a follower works with. */
-export interface Surroundings {
+/** The parts that an applier works with. */
+export interface Dependencies {
   readonly log: ReplicatedLogService
   readonly machine: StateMachine
-  readonly room: Room
+  readonly budget: MemoryBudget
   /**
    * A snapshot is due after this many applied UTF-16 units, or after the length of the last snapshot if that is more.
    */
@@ -62,7 +62,7 @@ const replayedAtOnce = 32
 const edge = Edge.make(Batch)
 
 /** Applies the log to the state machine. */
-export class Follower {
+export class Applier {
   /** All slots below are applied. */
   end: Slot.Slot = Slot.Slot.make(0)
   /** The end of the latest snapshot, and its length in UTF-16 units; 0 without a snapshot. */
@@ -74,9 +74,9 @@ export class Follower {
   private replayEnd = 0
   private isCompacting = false
   private eagerness: number
-  private readonly with: Surroundings
+  private readonly with: Dependencies
 
-  constructor(surroundings: Surroundings) {
+  constructor(surroundings: Dependencies) {
     this.with = surroundings
     this.eagerness = surroundings.draw()
   }
@@ -95,7 +95,9 @@ export class Follower {
       Effect.catchTag("Compacted", ({ first }) => this.skipTo(first)),
       // Any other defect is a bug in the state machine.
       Effect.catchDefect((defect) =>
-        defect instanceof ForeignCommand || defect instanceof StrangeEntry ? Effect.fail(defect) : Effect.die(defect)
+        defect instanceof ForeignCommand || defect instanceof UnsupportedEntry
+          ? Effect.fail(defect)
+          : Effect.die(defect)
       ),
     )
     return Effect.flatMap(this.with.log.status, ({ decided }) => {
@@ -116,9 +118,9 @@ export class Follower {
   }
 
   private become({ end, parts }: Snapshot): void {
-    const { machine, onProgress, onRestored, room } = this.with
+    const { machine, onProgress, onRestored, budget } = this.with
     machine.restore(Image.decode(parts))
-    room.compacted(parts)
+    budget.compacted(parts)
     this.end = end
     this.noteSnapshot(end, parts)
     onRestored()
@@ -136,7 +138,7 @@ export class Follower {
   }
 
   private applyBatch(command: unknown, slot: Slot.Slot, index: number): void {
-    const { machine, onApplied, room } = this.with
+    const { machine, onApplied, budget } = this.with
     const batch = edge.decode(command)
     if (Exit.isFailure(batch)) {
       const problem = `it is not a batch of client requests: ${Cause.prettyErrors(batch.cause)[0]?.message}`
@@ -146,24 +148,24 @@ export class Follower {
     const { entries, length } = batch.value
     this.sinceSnapshot += length + entryLength * (1 + entries.length)
     this.sincePause += entries.length
-    room.applied(command, entries.filter(({ _tag }) => _tag === "Call").length)
+    budget.applied(command, entries.filter(({ _tag }) => _tag === "Call").length)
   }
 
   /** Makes a snapshot if the node is full but may have freed memory. */
   recount(): void {
-    if (this.with.room.isUncertain) this.compactIfDue()
+    if (this.with.budget.isUncertain) this.compactIfDue()
   }
 
   private compactIfDue(): void {
-    const { compactAfterLength, draw, fork, log, machine, onDefect, room } = this.with
+    const { compactAfterLength, draw, fork, log, machine, onDefect, budget } = this.with
     const dueLength = Math.max(compactAfterLength, this.snapshotLength) * (1 - this.eagerness / 2)
-    if (this.isCompacting || this.sinceSnapshot < dueLength && !room.isUncertain) return
+    if (this.isCompacting || this.sinceSnapshot < dueLength && !budget.isUncertain) return
     this.sinceSnapshot = 0
     this.eagerness = draw()
     try {
       const snapshot = { end: this.end, parts: Image.encode(machine.image) }
       this.isCompacting = true
-      room.compacted(snapshot.parts)
+      budget.compacted(snapshot.parts)
       fork(Effect.matchCause(log.compact(snapshot), {
         onSuccess: () => {
           this.isCompacting = false

@@ -17,17 +17,17 @@ import type { Reads } from "./Reads.ts"
 import type { Fullness } from "../machine/Service.ts"
 import type { Connection } from "../wire/Connection.ts"
 import * as Members from "../wire/members.ts"
-import type { ViewDesk, ViewWaiter } from "./ViewRequests.ts"
+import type { ViewRequests, ViewWaiter } from "./ViewRequests.ts"
 import type { Watch, Watches } from "./Watches.ts"
 
 /** The parts of the replica that serve clients. */
-export interface Surroundings {
+export interface Dependencies {
   readonly machine: StateMachine
   readonly proposer: Proposer
   readonly reads: Reads
   readonly watches: Watches
   readonly leaders: Leaders
-  readonly desk: ViewDesk
+  readonly viewRequests: ViewRequests
   readonly fork: (effect: Effect.Effect<void>) => void
   /** The longest payload, in UTF-16 units of JSON, roughly. */
   readonly maxPayloadLength: number
@@ -67,10 +67,10 @@ export class ClientConnection implements Connection {
   private readonly own = new Map<number, Watch>()
   private readonly waiters = new Set<Waiter>()
   private readonly viewWaiters = new Set<ViewWaiter>()
-  private readonly with: Surroundings
+  private readonly with: Dependencies
   private readonly respond: (response: messages.Response) => void
 
-  constructor(surroundings: Surroundings, respond: (response: messages.Response) => void) {
+  constructor(surroundings: Dependencies, respond: (response: messages.Response) => void) {
     this.with = surroundings
     this.respond = (response) => {
       if (!this.isClosed) respond(response)
@@ -93,7 +93,7 @@ export class ClientConnection implements Connection {
         return this.propose(id, Close({ session: request.session }))
       case "Query":
         if (request.service !== Members.service) return this.query(request)
-        return this.with.fork(Effect.map(this.with.desk.answer(request), this.respond))
+        return this.with.fork(Effect.map(this.with.viewRequests.answer(request), this.respond))
       case "Watch":
         return this.watch(request)
       case "Unwatch":
@@ -109,7 +109,7 @@ export class ClientConnection implements Connection {
     this.isClosed = true
     for (const id of this.own.keys()) this.unwatch(id)
     for (const waiter of this.waiters) this.with.leaders.forget(waiter)
-    for (const waiter of this.viewWaiters) this.with.desk.forget(waiter)
+    for (const waiter of this.viewWaiters) this.with.viewRequests.forget(waiter)
   }
 
   private propose(id: number, entry: Entry, length = 0): void {
@@ -223,7 +223,7 @@ export class ClientConnection implements Connection {
       },
     }
     this.viewWaiters.add(waiter)
-    this.with.desk.await(waiter)
+    this.with.viewRequests.await(waiter)
   }
 
   private refuse(id: number, problem: string): void {

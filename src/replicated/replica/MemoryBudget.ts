@@ -26,7 +26,7 @@ type Size = Pick<Fullness, "node" | "mostBytes">
  * The memory of a node, and of the other nodes as far as they have reported it. All replicas keep about the same data. So a leader
  * compares its own data with the smallest node, and need not wait for a node that is too busy to answer.
  */
-export class Room {
+export class MemoryBudget {
   private readonly self: Size
   private readonly nowMs: () => number
   private readonly sizes = new Map<NodeId, Size>()

@@ -5,9 +5,9 @@
  */
 import { Effect, Schedule } from "effect"
 import type { Fullness } from "../machine/Service.ts"
-import type { Room } from "./MemoryBudget.ts"
+import type { MemoryBudget } from "./MemoryBudget.ts"
 
-/** The sources of a watch. */
+/** The sources of the figures. */
 export interface Sources {
   /** Measures again how much this node keeps, if deletes may have freed memory. */
   readonly recount: () => void
@@ -15,13 +15,13 @@ export interface Sources {
   readonly others: Effect.Effect<ReadonlyArray<Fullness>>
 }
 
-/** Keeps a room up to date. Logs when a node becomes full, and when it has room again. Never ends. */
-export const watch = (room: Room, { others, recount }: Sources): Effect.Effect<void> => {
+/** Keeps a budget up to date. Logs when a node becomes full, and when it has room again. Never ends. */
+export const watch = (budget: MemoryBudget, { others, recount }: Sources): Effect.Effect<void> => {
   let wasFull = false
   const look = Effect.gen(function* () {
     recount()
-    room.hear(yield* others)
-    const { full } = room
+    budget.hear(yield* others)
+    const { full } = budget
     if (wasFull === (full !== undefined)) return
     wasFull = !wasFull
     yield* full === undefined ? Effect.logInfo("there is memory for more data again") : Effect.logWarning(

@@ -21,7 +21,7 @@ export type Outcome = Answer | Omit<NotLeader, "id"> | Omit<Unknown, "id">
 export type Resolve = (outcome: Outcome) => void
 
 /** The parts that a proposer works with. */
-export interface Surroundings {
+export interface Dependencies {
   readonly self: NodeId
   readonly log: ReplicatedLogService
   readonly machine: StateMachine
@@ -84,10 +84,10 @@ export class Proposer {
   private readonly proposed = new Map<number, ReadonlyArray<Request>>()
   private open = 0
   private isTicking = false
-  private readonly with: Surroundings
+  private readonly with: Dependencies
   private readonly flush: Effect.Effect<void>
 
-  constructor(surroundings: Surroundings) {
+  constructor(surroundings: Dependencies) {
     this.with = surroundings
     this.flush = Effect.flatMap(surroundings.log.leader, (leader) => this.flushTo(Option.getOrNull(leader)))
   }

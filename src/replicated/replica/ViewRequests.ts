@@ -17,7 +17,7 @@ export interface ViewWaiter {
 }
 
 /** The view of this node, and the clients that wait for a later one. */
-export class ViewDesk {
+export class ViewRequests {
   /** `undefined` if the log has no views. */
   view: View.View | undefined
   /** Why this node serves no clients; `undefined` while it is a member. */

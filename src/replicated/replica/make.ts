@@ -29,7 +29,7 @@ import { Timers } from "../../internal/time/Timers.ts"
 import { ClientConnection } from "./ClientConnection.ts"
 import { CommonRules } from "./CommonRules.ts"
 import * as Defects from "./Defects.ts"
-import { type Failure, Follower } from "./Applier.ts"
+import { Applier, type Failure } from "./Applier.ts"
 import type { InvalidImage } from "../machine/Image.ts"
 import * as Limits from "../machine/Limits.ts"
 import * as Rules from "../machine/Rules.ts"
@@ -39,13 +39,13 @@ import * as messages from "../wire/messages.ts"
 import { compile, type Compiled } from "../machine/Procedure.ts"
 import { Proposer } from "./Proposer.ts"
 import { Reads } from "./Reads.ts"
-import { Room } from "./MemoryBudget.ts"
-import * as RoomWatch from "./MemoryMonitor.ts"
+import { MemoryBudget } from "./MemoryBudget.ts"
+import * as MemoryMonitor from "./MemoryMonitor.ts"
 import { Leaders } from "./Leaders.ts"
 import type * as Service from "../machine/Service.ts"
 import { ServiceClock } from "./ServiceClock.ts"
 import { Ticker } from "./Ticker.ts"
-import { ViewDesk } from "./ViewRequests.ts"
+import { ViewRequests } from "./ViewRequests.ts"
 import { Watches } from "./Watches.ts"
 
 /** The options of a replica. */
@@ -122,15 +122,15 @@ const settle = (
 /** Follows the views of the log, if it has any. A node that is no longer a member sends its watches elsewhere. */
 const followViews = Effect.fnUntraced(function* (id: NodeId, watches: Watches) {
   const views = Option.getOrUndefined(yield* Effect.serviceOption(Views))
-  const desk = new ViewDesk(id, views)
-  if (views === undefined) return desk
-  desk.enter(yield* views.current)
+  const viewRequests = new ViewRequests(id, views)
+  if (views === undefined) return viewRequests
+  viewRequests.enter(yield* views.current)
   yield* Effect.forkScoped(Stream.runForEach(views.changes, (view) =>
     Effect.sync(() => {
-      desk.enter(view)
-      if (desk.absence !== undefined) watches.dismiss(desk.absence)
+      viewRequests.enter(view)
+      if (viewRequests.absence !== undefined) watches.dismiss(viewRequests.absence)
     })))
-  return desk
+  return viewRequests
 })
 
 /** Starts the replica of a node. */
@@ -185,13 +185,13 @@ export const make: (
       forkSoon,
     })
     const reads = new Reads(log, clock, timers, forkSoon)
-    const room = new Room(id, mostBytes, () => monotonicMs(clock))
+    const budget = new MemoryBudget(id, mostBytes, () => monotonicMs(clock))
     const ticker = new Ticker(machine, serviceClock, timers, () => proposer.tick())
     const observeTime = () => serviceClock.observe(machine.nowMs, machine.origin === origin ? "itself" : "another")
-    const follower = new Follower({
+    const applier = new Applier({
       log,
       machine,
-      room,
+      budget,
       compactAfterLength,
       draw: () => random.nextDoubleUnsafe(),
       fork,
@@ -201,7 +201,7 @@ export const make: (
         proposer.applied(batch, answers)
       },
       onProgress: () => {
-        reads.applied(follower.end)
+        reads.applied(applier.end)
         ticker.arm()
       },
       onRestored: () => {
@@ -210,7 +210,7 @@ export const make: (
         for (const [name, { history }] of machine.services) watches.replaced(name, history)
       },
     })
-    yield* follower.restore
+    yield* applier.restore
 
     let stopped: string | undefined
     const stop = (why: string) => {
@@ -241,7 +241,7 @@ export const make: (
       // Otherwise clients would wait in vain, although other nodes may serve them.
       idle = leader === null && !(yield* log.status).votes ? "it has no vote yet, and knows no leader" : undefined
     })
-    const work = Effect.all([follower.run, Stream.runForEach(log.leaderChanges, lead), Deferred.await(broken)], {
+    const work = Effect.all([applier.run, Stream.runForEach(log.leaderChanges, lead), Deferred.await(broken)], {
       concurrency: "unbounded",
       discard: true,
     })
@@ -249,11 +249,11 @@ export const make: (
       Effect.catchCause(work, (cause) => Cause.hasInterruptsOnly(cause) ? Effect.interrupt : fail(cause)),
     )
 
-    const desk = yield* followViews(id, watches)
+    const viewRequests = yield* followViews(id, watches)
 
     if (mostBytes < Infinity || options.others !== undefined) {
       const others = Effect.tap(options.others ?? Effect.succeed([]), (heard) => Effect.sync(() => rules.hear(heard)))
-      yield* Effect.forkScoped(RoomWatch.watch(room, { recount: () => follower.recount(), others }))
+      yield* Effect.forkScoped(MemoryMonitor.watch(budget, { recount: () => applier.recount(), others }))
     }
 
     const askStatus = (request: number, respond: (response: messages.Response) => void) =>
@@ -268,19 +268,19 @@ export const make: (
               reign,
               votes,
               first,
-              applied: follower.end,
+              applied: applier.end,
               decided,
-              snapshotEnd: follower.snapshotEnd,
+              snapshotEnd: applier.snapshotEnd,
               sessions: machine.sessions.size,
               timeMs: machine.nowMs,
-              snapshotLength: follower.snapshotLength,
+              snapshotLength: applier.snapshotLength,
               diskBytes: bytes,
-              keptBytes: room.own.keptBytes,
+              keptBytes: budget.own.keptBytes,
               mostBytes: mostBytes === Infinity ? 0 : mostBytes,
               version,
               rules: Rules.latest,
               warnings,
-              ...desk.view && { view: desk.view },
+              ...viewRequests.view && { view: viewRequests.view },
             })),
         ),
       )
@@ -290,14 +290,14 @@ export const make: (
       reads,
       watches,
       leaders,
-      desk,
+      viewRequests,
       fork,
       maxPayloadLength,
-      full: () => isLeader ? room.full : undefined,
+      full: () => isLeader ? budget.full : undefined,
       seed,
       askStatus,
       stopped: () => stopped,
-      idle: () => desk.absence ?? idle,
+      idle: () => viewRequests.absence ?? idle,
     }
     return {
       connect: (respond) => new ClientConnection(surroundings, respond),

@@ -6,7 +6,7 @@
 import type { Socket } from "node:net"
 
 /** A connection. */
-export interface Guest {
+export interface OpenSocket {
   readonly address: string
   readonly socket: Socket
   /** Whether no request is under way. Idle connections go first. */
@@ -17,8 +17,8 @@ export interface Guest {
  * A limited number of connections. When the limit is reached, each new connection replaces one of the address that has
  * the most, so that no address can keep all others out.
  */
-export class Crowd {
-  private readonly byAddress = new Map<string, Set<Guest>>()
+export class OpenSockets {
+  private readonly byAddress = new Map<string, Set<OpenSocket>>()
   private readonly most: number
   private size = 0
 
@@ -27,30 +27,30 @@ export class Crowd {
   }
 
   /** Admits a connection. Returns `undefined` if there is no room for it. */
-  enter(socket: Socket, address: string): Guest | undefined {
+  enter(socket: Socket, address: string): OpenSocket | undefined {
     if (this.size >= this.most) {
-      const guest = this.leastMissed(address)
-      if (guest === undefined) return undefined
-      this.leave(guest)
-      guest.socket.destroy()
+      const client = this.leastMissed(address)
+      if (client === undefined) return undefined
+      this.leave(client)
+      client.socket.destroy()
     }
-    const guest = { address, socket, isIdle: true }
+    const client = { address, socket, isIdle: true }
     const neighbours = this.byAddress.get(address)
-    if (neighbours === undefined) this.byAddress.set(address, new Set([guest]))
-    else neighbours.add(guest)
+    if (neighbours === undefined) this.byAddress.set(address, new Set([client]))
+    else neighbours.add(client)
     this.size++
-    return guest
+    return client
   }
 
   /** Removes a connection that has ended. */
-  leave(guest: Guest): void {
-    const neighbours = this.byAddress.get(guest.address)
-    if (neighbours?.delete(guest) !== true) return
-    if (neighbours.size === 0) this.byAddress.delete(guest.address)
+  leave(client: OpenSocket): void {
+    const neighbours = this.byAddress.get(client.address)
+    if (neighbours?.delete(client) !== true) return
+    if (neighbours.size === 0) this.byAddress.delete(client.address)
     this.size--
   }
 
-  *[Symbol.iterator](): Generator<Guest> {
+  *[Symbol.iterator](): Generator<OpenSocket> {
     for (const neighbours of this.byAddress.values()) yield* neighbours
   }
 
@@ -59,11 +59,11 @@ export class Crowd {
    * or else its latest one. If the newcomer's own address would then have the most, it can only replace an idle
    * connection of its own.
    */
-  private leastMissed(newcomer: string): Guest | undefined {
+  private leastMissed(newcomer: string): OpenSocket | undefined {
     const own = Array.from(this.byAddress.get(newcomer) ?? [])
-    let most: ReadonlySet<Guest> = new Set()
+    let most: ReadonlySet<OpenSocket> = new Set()
     for (const neighbours of this.byAddress.values()) if (neighbours.size > most.size) most = neighbours
-    const crowd = most.size > own.length + 1 ? Array.from(most) : own
-    return crowd.find(({ isIdle }) => isIdle) ?? (crowd === own ? undefined : crowd.at(-1))
+    const candidates = most.size > own.length + 1 ? Array.from(most) : own
+    return candidates.find(({ isIdle }) => isIdle) ?? (candidates === own ? undefined : candidates.at(-1))
   }
 }

@@ -16,7 +16,7 @@ import { listen } from "./listener.ts"
 import * as metrics from "./metrics.ts"
 import { riskOf } from "../wire/token.ts"
 import { Scheduler } from "./Scheduler.ts"
-import { serve, type Surroundings } from "./serve.ts"
+import { type Dependencies, serve } from "./serve.ts"
 import { type InvalidServer, type Options, settle } from "./settings.ts"
 
 /** A running server. */
@@ -37,7 +37,7 @@ export const make: (
     if (risk !== undefined) yield* Effect.logWarning(risk)
     const [clock, timers] = [yield* Clock.Clock, yield* Timers]
     const scheduler = new Scheduler(() => monotonicMs(clock), timers.after)
-    const around: Surroundings = {
+    const around: Dependencies = {
       settings,
       context,
       timers,

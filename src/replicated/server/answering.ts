@@ -5,7 +5,7 @@
  */
 import type { IncomingMessage, ServerResponse } from "node:http"
 import { tooLarge, type Verdict, verdictOn } from "./admission.ts"
-import type { Guest } from "./OpenSockets.ts"
+import type { OpenSocket } from "./OpenSockets.ts"
 import type { Deadlines } from "./Deadlines.ts"
 import type { Flow, Job } from "./Flow.ts"
 import type { Guesses } from "./Guesses.ts"
@@ -17,12 +17,12 @@ import type { Unread } from "./Unread.ts"
 import { type Body, bodyOf, cancel, lengthOf, requestOf, send, sendProblem } from "./web.ts"
 
 /** The common parts of all HTTP connections. */
-export interface Surroundings {
+export interface Dependencies {
   readonly settings: Settings
   readonly scheduler: Scheduler
-  readonly deadlines: Deadlines<Guest>
+  readonly deadlines: Deadlines<OpenSocket>
   readonly guesses: Guesses
-  readonly unread: Unread<Guest>
+  readonly unread: Unread<OpenSocket>
   /** Reports a refused request. */
   readonly refused: (why: Refusal, problem: string, from: string) => void
   /** Reports a route that threw. */
@@ -54,24 +54,24 @@ const noMemory: Verdict = {
 export const answer = (
   incoming: IncomingMessage,
   outgoing: ServerResponse,
-  guest: Guest,
+  client: OpenSocket,
   flow: Flow,
-  { deadlines, failed, guesses, refused, scheduler, settings, unread }: Surroundings,
+  { deadlines, failed, guesses, refused, scheduler, settings, unread }: Dependencies,
 ): void => {
   const { bodyBytes, handshakeMs, origins, routes } = settings
-  const { address, socket } = guest
+  const { address, socket } = client
   const expect = (ms: number, problem: string) =>
-    deadlines.set(guest, ms, () => {
+    deadlines.set(client, ms, () => {
       refused("TooSlow", problem, address)
       socket.destroy()
     })
   const noteUnread = (bytes: number) => {
     scheduler.setUnread(flow, bytes)
-    for (const slow of unread.note(guest, bytes)) {
+    for (const slow of unread.note(client, bytes)) {
       refused("Backlog", "it reads its answer too slowly, and other clients need the memory", slow.address)
       slow.socket.destroy()
     }
-    if (bytes === 0) deadlines.clear(guest)
+    if (bytes === 0) deadlines.clear(client)
     else expect(patienceMs, `it has read nothing of its answer for ${patienceMs} ms`)
   }
   outgoing.on("close", () => {
@@ -86,7 +86,7 @@ export const answer = (
     refused(why, problem, address)
     const say = () => {
       sendProblem(outgoing, status, problem)
-      if (!incoming.complete) deadlines.set(guest, lingerMs, () => socket.destroy())
+      if (!incoming.complete) deadlines.set(client, lingerMs, () => socket.destroy())
     }
     if (isGuess === true) guesses.wrong(address, say)
     else say()
@@ -104,7 +104,7 @@ export const answer = (
   const run = async (job: Job) => {
     if (hasBody(incoming) && !incoming.complete) {
       expect(handshakeMs, `the body of its request took over ${handshakeMs} ms`)
-      incoming.on("end", () => deadlines.clear(guest))
+      incoming.on("end", () => deadlines.clear(client))
     }
     const request = requestOf(incoming, outgoing, bounds)
     const responding = respond(request)

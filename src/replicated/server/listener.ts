@@ -14,9 +14,9 @@ import { closeTimeoutMs, WebSocketPort } from "../../network/websocket/WebSocket
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import { verdictOn, wantsWebSocket } from "./admission.ts"
-import { answer, type Surroundings } from "./answering.ts"
+import { answer, type Dependencies } from "./answering.ts"
 import { Conversation } from "./Conversation.ts"
-import { Crowd, type Guest } from "./OpenSockets.ts"
+import { type OpenSocket, OpenSockets } from "./OpenSockets.ts"
 import { Deadlines } from "./Deadlines.ts"
 import type { Flow } from "./Flow.ts"
 import { Guesses } from "./Guesses.ts"
@@ -27,7 +27,7 @@ import { Unread } from "./Unread.ts"
 import { sendProblem } from "./web.ts"
 
 /** Receives the events of the port. */
-export interface Door extends Pick<Surroundings, "refused"> {
+export interface Door extends Pick<Dependencies, "refused"> {
   readonly enter: (connection: Connection, flow: Flow) => void
   /** The port itself has failed, or a route threw. */
   readonly failed: (problem: string, cause?: unknown) => void
@@ -47,7 +47,7 @@ const refusedMs = 1000
 
 /** An HTTP connection with its jobs and its requests. */
 interface Talk {
-  readonly guest: Guest
+  readonly client: OpenSocket
   readonly flow: Flow
   readonly conversation: Conversation
 }
@@ -62,12 +62,12 @@ export const listen: (
     const { connections: most, frameBytes, handshakeMs, listen: { hostname, port }, tls } = settings
     const [clock, timers] = [yield* Clock.Clock, yield* Timers]
     const nowMs = () => monotonicMs(clock)
-    const deadlines = new Deadlines<Guest>(nowMs, timers.after, handshakeMs)
+    const deadlines = new Deadlines<OpenSocket>(nowMs, timers.after, handshakeMs)
     const guesses = new Guesses(nowMs, timers.after)
-    const around: Surroundings = { settings, scheduler, deadlines, guesses, unread: new Unread(), ...door }
-    const crowd = new Crowd(most)
+    const around: Dependencies = { settings, scheduler, deadlines, guesses, unread: new Unread(), ...door }
+    const sockets = new OpenSockets(most)
     /** By the address of the other end. With TLS, a request has another socket than its connection. */
-    const guests = new Map<string, Guest>()
+    const clients = new Map<string, OpenSocket>()
     const talks = new WeakMap<Duplex, Talk>()
     const refused = new Set<Socket>()
     const crowded =
@@ -75,7 +75,7 @@ export const listen: (
 
     const mayUpgrade = (incoming: IncomingMessage) =>
       // A refused WebSocket is answered like any other request. A WebSocket cannot start while an answer is under way.
-      wantsWebSocket(incoming) && guests.has(Port.nameOf(incoming.socket)) &&
+      wantsWebSocket(incoming) && clients.has(Port.nameOf(incoming.socket)) &&
       verdictOn(incoming, settings, guesses) === undefined &&
       (talks.get(incoming.socket)?.conversation.answers.length ?? 0) === 0
     const webSocketPort = new WebSocketPort({
@@ -100,8 +100,8 @@ export const listen: (
 
     server.on("connection", (socket) => {
       const address = Port.addressOf(socket)
-      const guest = crowd.enter(socket, address)
-      if (guest === undefined) {
+      const client = sockets.enter(socket, address)
+      if (client === undefined) {
         if (refused.size < mostRefused) {
           refused.add(socket)
           const cancel = timers.after(refusedMs, () => socket.destroy())
@@ -113,15 +113,15 @@ export const listen: (
         return door.refused("Crowd", crowded, address)
       }
       const name = Port.nameOf(socket)
-      guests.set(name, guest)
-      deadlines.set(guest, handshakeMs, () => {
+      clients.set(name, client)
+      deadlines.set(client, handshakeMs, () => {
         socket.destroy()
         door.refused("TooSlow", `it sent no request within ${handshakeMs} ms`, address)
       })
       socket.on("close", () => {
-        guests.delete(name)
-        crowd.leave(guest)
-        deadlines.clear(guest)
+        clients.delete(name)
+        sockets.leave(client)
+        deadlines.clear(client)
       })
     })
     server.on(
@@ -133,14 +133,14 @@ export const listen: (
     /** Starts the talk of a connection at its first request. Returns `undefined` if the client has already left. */
     const talkOn = (socket: Socket): Talk | undefined => {
       const known = talks.get(socket)
-      const guest = known === undefined ? guests.get(Port.nameOf(socket)) : undefined
-      if (guest === undefined) return known
-      const flow = scheduler.connect(guest.address)
+      const client = known === undefined ? clients.get(Port.nameOf(socket)) : undefined
+      if (client === undefined) return known
+      const flow = scheduler.connect(client.address)
       const conversation = new Conversation(socket, () => {
-        guest.isIdle = true
-        deadlines.set(guest, idleMs, () => socket.destroy())
+        client.isIdle = true
+        deadlines.set(client, idleMs, () => socket.destroy())
       })
-      const talk = { guest, flow, conversation }
+      const talk = { client, flow, conversation }
       talks.set(socket, talk)
       socket.on("close", () => scheduler.disconnect(flow))
       return talk
@@ -148,17 +148,17 @@ export const listen: (
     server.on("request", (incoming, outgoing) => {
       const talk = talkOn(incoming.socket)
       if (talk === undefined) return sendProblem(outgoing, 503, crowded)
-      const { conversation, flow, guest } = talk
-      guest.isIdle = false
-      deadlines.clear(guest)
-      conversation.add({ outgoing, answer: () => answer(incoming, outgoing, guest, flow, around) })
+      const { conversation, flow, client } = talk
+      client.isIdle = false
+      deadlines.clear(client)
+      conversation.add({ outgoing, answer: () => answer(incoming, outgoing, client, flow, around) })
     })
     server.on("upgrade", (request, socket: Socket, head) => {
       webSocketPort.accept(request, socket, head, (connection, webSocket) => {
-        const guest = guests.get(Port.nameOf(socket))
-        if (guest !== undefined) {
-          guest.isIdle = false
-          deadlines.clear(guest)
+        const client = clients.get(Port.nameOf(socket))
+        if (client !== undefined) {
+          client.isIdle = false
+          deadlines.clear(client)
         }
         const flow = scheduler.connect(Port.addressOf(socket))
         webSocket.on("close", () => scheduler.disconnect(flow))
@@ -169,7 +169,7 @@ export const listen: (
     const leave = () => {
       server.closeIdleConnections()
       timers.after(closeTimeoutMs, () => {
-        for (const { socket } of crowd) socket.destroy()
+        for (const { socket } of sockets) socket.destroy()
         for (const socket of refused) socket.destroy()
       })
     }

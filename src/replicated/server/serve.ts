@@ -19,7 +19,7 @@ import type { Scheduler } from "./Scheduler.ts"
 import type { Settings } from "./settings.ts"
 
 /** The common parts of all connections of a server. */
-export interface Surroundings {
+export interface Dependencies {
   readonly settings: Settings
   readonly context: Context.Context<never>
   readonly timers: Timers
@@ -52,7 +52,7 @@ const isLast = ({ _tag }: Response): boolean => _tag !== "Watching" && _tag !== 
 export const serve = (
   connection: Connection,
   flow: Flow,
-  { clock, context, count, replica, scheduler, settings, timers }: Surroundings,
+  { clock, context, count, replica, scheduler, settings, timers }: Dependencies,
 ): Effect.Effect<never, Closed> =>
   Effect.suspend(() => {
     const { frameBytes, framesPerSecond, inFlight, node, unsentBytes } = settings

@@ -12,7 +12,7 @@ import * as Message from "../../role/Message.ts"
 import { Topics } from "./Topics.ts"
 
 const Count: Schema.Natural = Schema.Natural
-/** Fields added since 33e6438. Older programs neither send nor read them. */
+/** Optional fields, which older programs neither send nor read. */
 const added = { count: Schema.optional(Count), flag: Schema.optional(Schema.Boolean), topics: Schema.optional(Topics) }
 
 /** Opens a session. */
@@ -87,7 +87,7 @@ export const Close: Message.Message<Close> = Message.make("Close", { id: Count, 
 
 /**
  * Asks for the changes of a service from an index on, or only for new ones (`null`). With `topics`, a node sends only
- * the changes about these topics; a node of 33e6438 sends all. `epoch` is the epoch of the last change before `from`.
+ * the changes about these topics; a node that knows only rules 0 sends all. `epoch` is the epoch of the last change before `from`.
  */
 export interface Watch {
   readonly _tag: "Watch"

@@ -54,7 +54,7 @@ const invalid = (problem: string) => new InvalidSetting({ setting: "members", pr
 /** Why a peer's version or protocol does not fit. Earlier versions do not name their protocol, as they know only one. */
 const misfit = ({ number, protocol }: View.View, peer: NodeId, told: Membership.Introduction | undefined) => {
   if (number > 1) return told === undefined ? `${peer} runs a version whose members are fixed: upgrade it` : undefined
-  const theirs = told?.protocol ?? Protocols.usual
+  const theirs = told?.protocol ?? Protocols.defaultName
   if (theirs === protocol || (told?.view ?? 1) > 1) return undefined
   return `${peer} runs ${theirs}, and this node ${protocol}: give all nodes the same "protocol"`
 }

@@ -116,8 +116,8 @@ export const settings: { readonly [Name in keyof Settings]: Setting<Settings[Nam
     Config.Literals(["new", "existing", "replaced"], "disk"),
   ),
   protocol: otherwise(
-    Protocols.usual,
-    Protocols.usual,
+    Protocols.defaultName,
+    Protocols.defaultName,
     "The protocol with which a new cluster starts: multi-paxos, raft or viewstamped. The same on every node. Change it later with synod protocol",
     "NAME",
     Config.Literals(Protocols.names, "protocol"),

@@ -2,7 +2,7 @@
  * Encodes the positions of a watch as event ids, which a browser sends back in `Last-Event-ID`.
  *
  * An id is a decimal number. Its integer part is the revision. The fraction holds the epoch, after enough zeros that a
- * program which parses the id as a number still gets the revision. Release 33e6438 parses it like that, and its nodes
+ * program which parses the id as a number still gets the revision. Nodes that know only rules 0 parse it like that, and
  * may continue such a stream while a cluster is upgraded.
  *
  * @module

@@ -35,7 +35,7 @@ const take = (path: string, readOnly: boolean, ...statements: ReadonlyArray<stri
 }
 
 /**
- * Whether a running node has locked the database itself. Every node does, but one of version 33e6438 has no `lock.db`:
+ * Whether a running node has locked the database itself. Every node does, but one with disk format 4 has no `lock.db`:
  * it locks the file `lock`, which Node's modules cannot see.
  */
 export const isDatabaseLocked = ({ database, writeAheadLog }: Files): boolean => {

@@ -134,9 +134,20 @@ const holdsState = ({ current, log }: State, decisions: Decisions): boolean =>
 
 /** Nodes that go from view to view. Checks that they agree on every slot and every view. */
 export const succession = (name: string, world: World): Model.Model<History> => {
-  const { faults = {}, founders, isLive = false, network = "ordered", protocols: [usual, ...others], stands } = world
-  const first = View.first(contactsOf(founders), usual.name)
-  const cluster: Cluster = { first, address: "", protocols: [withoutPreVotes(usual), ...others.map(withoutPreVotes)] }
+  const {
+    faults = {},
+    founders,
+    isLive = false,
+    network = "ordered",
+    protocols: [defaultProtocol, ...others],
+    stands,
+  } = world
+  const first = View.first(contactsOf(founders), defaultProtocol.name)
+  const cluster: Cluster = {
+    first,
+    address: "",
+    protocols: [withoutPreVotes(defaultProtocol), ...others.map(withoutPreVotes)],
+  }
   const [a, b, c] = [replicaOf("a", cluster, world), replicaOf("b", cluster, world), replicaOf("c", cluster, world)]
   const last = Math.max(...Object.values(world.commands).flat().map((one) => typeof one === "string" ? 1 : one.view))
   const lastStart = ({ views }: History) => views.find(({ number }) => number === last)?.start ?? Infinity

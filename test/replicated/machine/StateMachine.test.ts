@@ -3,7 +3,7 @@ import * as JsonLength from "../../../src/model/JsonLength.ts"
 import { Call, Configure, KeepAlive, Open } from "../../../src/replicated/machine/Batch.ts"
 import * as Image from "../../../src/replicated/machine/Image.ts"
 import { standard } from "../../../src/replicated/machine/Limits.ts"
-import { StrangeEntry } from "../../../src/replicated/machine/StateMachine.ts"
+import { UnsupportedEntry } from "../../../src/replicated/machine/StateMachine.ts"
 import { batch, Bench, exitOf, success } from "../Bench.ts"
 import { Counter, Leases, Misfit } from "../services.ts"
 
@@ -91,7 +91,7 @@ describe("StateMachine: calls", () => {
     for (const strange of [{ service: "Clock" }, { procedure: "Sub" }, { payload: { by: "x" } }]) {
       const bench = new Bench(Counter)
       const session = bench.open()
-      expect(() => bench.apply(Call({ ...call, session, ...strange }))).toThrow(StrangeEntry)
+      expect(() => bench.apply(Call({ ...call, session, ...strange }))).toThrow(UnsupportedEntry)
     }
   })
 })

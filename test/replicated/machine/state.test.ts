@@ -5,7 +5,7 @@ import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Image from "../../../src/replicated/machine/Image.ts"
 import { ReadOnly } from "../../../src/replicated/machine/ReadOnly.ts"
-import { StrangeEntry } from "../../../src/replicated/machine/StateMachine.ts"
+import { UnsupportedEntry } from "../../../src/replicated/machine/StateMachine.ts"
 import * as ReplicatedService from "../../../src/replicated/ReplicatedService.ts"
 import * as Rules from "../../../src/replicated/machine/Rules.ts"
 import { Bench, exitOf, success } from "../Bench.ts"
@@ -269,7 +269,7 @@ describe("an entry from the first release has the effect that it had then:", () 
   it("a batch with rules that this version does not know stops the replica", () => {
     const bench = new Bench(Account)
     bench.rules = Rules.latest + 1
-    expect(() => bench.open()).toThrow(StrangeEntry)
+    expect(() => bench.open()).toThrow(UnsupportedEntry)
   })
 })
 

@@ -4,7 +4,7 @@ import { Effect, Schema, SchemaTransformation } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { Call } from "../../../src/replicated/machine/Batch.ts"
-import { StrangeEntry } from "../../../src/replicated/machine/StateMachine.ts"
+import { UnsupportedEntry } from "../../../src/replicated/machine/StateMachine.ts"
 import * as ReplicatedService from "../../../src/replicated/ReplicatedService.ts"
 import { Bench, success } from "../Bench.ts"
 import { patronOn, world } from "../fixture.ts"
@@ -44,7 +44,7 @@ describe("StateMachine: an older version of a service", () => {
       const bench = new Bench(Old)
       const session = bench.open()
       const apply = () => bench.apply(Call({ ...call, session, procedure, payload }))
-      expect(apply).toThrow(StrangeEntry)
+      expect(apply).toThrow(UnsupportedEntry)
       expect(apply).toThrow(new RegExp(`payload does not match the Schema of Theatre.${procedure}.*${what}`, "s"))
     })
   }

@@ -5,7 +5,7 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import { Slot } from "../../../src/model/Slot.ts"
 import { Compacted, ForeignCommand, type ReplicatedLogService } from "../../../src/protocols/ReplicatedLog.ts"
 import { InvalidImage } from "../../../src/replicated/machine/Image.ts"
-import { StrangeEntry } from "../../../src/replicated/machine/StateMachine.ts"
+import { UnsupportedEntry } from "../../../src/replicated/machine/StateMachine.ts"
 import { InvalidReplica } from "../../../src/replicated/replica/make.ts"
 import * as ReplicatedService from "../../../src/replicated/ReplicatedService.ts"
 import { other, patronOn, replicaOn, world } from "../fixture.ts"
@@ -290,7 +290,7 @@ describe("A replica stops and gives its clients the reason", () => {
       const patron = yield* patronOn(log)
       yield* add(patron, yield* patron.open, 0, 1)
       const error = yield* Effect.flip(poor.failure)
-      expect(error).toBeInstanceOf(StrangeEntry)
+      expect(error).toBeInstanceOf(UnsupportedEntry)
       expect(error.message).toMatch(/no service "Counter"/)
     }))
 

@@ -1,30 +1,30 @@
 /** Which connections close when there are too many. */
 import { expect, it } from "vitest"
 import { Socket } from "node:net"
-import { Crowd } from "../../../src/replicated/server/OpenSockets.ts"
+import { OpenSockets } from "../../../src/replicated/server/OpenSockets.ts"
 
-/** A crowd with a limit, and a way to enter it. A `busy` connection sends a request at once. */
+/** Open sockets with a limit, and a way to add one. A `busy` connection sends a request at once. */
 const crowdOf = (most: number) => {
-  const crowd = new Crowd(most)
+  const sockets = new OpenSockets(most)
   const enter = (address: string, state: "busy" | "idle") => {
-    const guest = crowd.enter(new Socket(), address)
-    if (guest !== undefined) guest.isIdle = state === "idle"
-    return guest
+    const client = sockets.enter(new Socket(), address)
+    if (client !== undefined) client.isIdle = state === "idle"
+    return client
   }
-  return { crowd, enter }
+  return { sockets, enter }
 }
 
-it("Crowd: an address that holds all connections loses its oldest idle one to another address, and then its latest", () => {
-  const { crowd, enter } = crowdOf(4)
+it("OpenSockets: an address that holds all connections loses its oldest idle one to another address, and then its latest", () => {
+  const { sockets, enter } = crowdOf(4)
   const [busy, idle, , latest] = [enter("a", "busy"), enter("a", "idle"), enter("a", "busy"), enter("a", "busy")]
   expect(enter("b", "busy")).toBeDefined()
-  expect([busy, idle, latest].map((guest) => guest?.socket.destroyed)).toEqual([false, true, false])
+  expect([busy, idle, latest].map((client) => client?.socket.destroyed)).toEqual([false, true, false])
   expect(enter("c", "busy")).toBeDefined()
-  expect([busy, latest].map((guest) => guest?.socket.destroyed)).toEqual([false, true])
-  expect([...crowd].map(({ address }) => address).toSorted()).toEqual(["a", "a", "b", "c"])
+  expect([busy, latest].map((client) => client?.socket.destroyed)).toEqual([false, true])
+  expect([...sockets].map(({ address }) => address).toSorted()).toEqual(["a", "a", "b", "c"])
 })
 
-it("Crowd: an address that has its share can only replace an idle connection of its own", () => {
+it("OpenSockets: an address that has its share can only replace an idle connection of its own", () => {
   const { enter } = crowdOf(4)
   const [idle] = [enter("a", "idle"), enter("a", "busy"), enter("b", "busy"), enter("b", "busy")]
   expect(enter("b", "busy")).toBeUndefined()
@@ -34,11 +34,11 @@ it("Crowd: an address that has its share can only replace an idle connection of 
   expect(enter("a", "busy")).toBeUndefined()
 })
 
-it("Crowd: a closed connection makes room once, even if it leaves twice", () => {
-  const { crowd, enter } = crowdOf(1)
-  const guest = enter("a", "busy")
+it("OpenSockets: a closed connection makes room once, even if it leaves twice", () => {
+  const { sockets, enter } = crowdOf(1)
+  const client = enter("a", "busy")
   expect(enter("a", "busy")).toBeUndefined()
-  if (guest !== undefined) { for (let twice = 0; twice < 2; twice++) crowd.leave(guest) }
+  if (client !== undefined) { for (let twice = 0; twice < 2; twice++) sockets.leave(client) }
   expect(enter("a", "busy")).toBeDefined()
   expect(enter("a", "busy")).toBeUndefined()
 })

@@ -24,7 +24,7 @@ describe("a watch by HTTP", () => {
             { event: "changes", id: 2, changes: [{ _tag: "Put" }, { _tag: "Deleted", key: "a" }] },
             { event: "changes", id: 3, changes: [{ entry: { key: "c" } }] },
           ])
-        // Nodes of release 33e6438 sent plain revisions.
+        // Nodes of the first release sent plain revisions.
         for (const id of ["2", idOf(all[1])]) {
           expect(yield* eventsOf(handle, "GET /v1/watch?revision=1", 1, { "last-event-id": id })).toEqual([all[2]])
         }
@@ -122,7 +122,7 @@ it.effect("a stream of events sends a comment every 15 seconds, with the latest 
   }))
 
 describe("the id of an event", () => {
-  it("is the revision if it is read as a number, as nodes of 33e6438 do", () => {
+  it("is the revision if it is read as a number, as nodes of the first release do", () => {
     for (const index of [1, 2, 12, 999_999, 2 ** 31, 2 ** 52 + 1, Number.MAX_SAFE_INTEGER - 1]) {
       for (const epoch of [undefined, 0, 1, 2 ** 32 - 1]) {
         const id = EventId.of({ index, epoch })

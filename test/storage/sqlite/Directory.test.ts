@@ -49,7 +49,7 @@ describe("SqliteStorage: the owner of a directory", () => {
       expect((yield* contents(optionsFor(directory))).cells.size).toBe(0)
     }))
 
-  it.effect("refuses a directory while a node of version 33e6438 uses it, which locks other files", () =>
+  it.effect("refuses a directory while a node of the first release uses it, which locks other files", () =>
     Effect.gen(function* () {
       const directory = yield* temporaryDirectory
       using(optionsFor(directory, "new"), write(directory))
@@ -237,7 +237,7 @@ describe("SqliteStorage: the members of the cluster", () => {
 })
 
 describe("SqliteStorage: versions of the format", () => {
-  it.effect("opens a disk that 33e6438 wrote, with all of its contents", () =>
+  it.effect("opens a disk that the first release wrote, with all of its contents", () =>
     Effect.gen(function* () {
       const written = new URL("format-4", import.meta.url).pathname
       const directory = `${yield* temporaryDirectory}/a`

@@ -10,7 +10,7 @@ import type { Watch } from "../../../internal/time/Deadlines.ts"
 import { Requests, type Resume } from "./Requests.ts"
 
 /** The settings and surroundings of open reads. */
-export interface Surroundings<out E> {
+export interface Dependencies<out E> {
   readonly watch: Watch
   /** How long a read may wait. */
   readonly timeoutMs: number
@@ -27,13 +27,13 @@ export interface Surroundings<out E> {
 /** Open reads, numbered. An answer to one read also holds for all that started before it, so one more request serves them all. */
 export class OpenReads<in out E> {
   private readonly requests: Requests<Slot, E>
-  private readonly with: Surroundings<E>
+  private readonly with: Dependencies<E>
   private disarm: (() => void) | undefined
   /** The last number that was issued before the timer was set. */
   private lastBefore = 0
 
   /** Numbers the reads from `first` on. */
-  constructor(first: number, surroundings: Surroundings<E>) {
+  constructor(first: number, surroundings: Dependencies<E>) {
     this.with = surroundings
     this.requests = new Requests<Slot, E>(first, surroundings.timeoutMs, surroundings.watch, surroundings.unanswered)
   }

@@ -23,7 +23,7 @@ import { heartbeat } from "../heartbeat.ts"
 import type { Confirm, Handover, PreVote, Suspect } from "../messages.ts"
 import type { ReplicaOptions } from "../ReplicaOptions.ts"
 import { Follower, followsAny, include, type PreCandidate } from "../state.ts"
-import { Extent, extentOf, isAtLeast, type Leader, nothing, type OrderedRules, type OrderedState } from "./state.ts"
+import { emptyExtent, Extent, extentOf, isAtLeast, type Leader, type OrderedRules, type OrderedState } from "./state.ts"
 
 /** A member without a vote asks what it may have voted for, and how up-to-date the other logs are. */
 export interface Rejoin {
@@ -129,7 +129,7 @@ export function* start<State extends Replaceable, Own>(
   const started = yield* startLog(state, rules)
   if (votes) return started
   const nonce = yield* randomInt(rules.nonces)
-  const mode = Rejoining({ leader: null, nonce, answered: [], blank: [], latest: 0, extent: nothing })
+  const mode = Rejoining({ leader: null, nonce, answered: [], blank: [], latest: 0, extent: emptyExtent })
   return yield* ask({ ...yield* rules.become({ ...started, whole: false }, mode), mode }, situation, rules)
 }
 

@@ -14,7 +14,7 @@ import type { Action } from "../Action.ts"
 import { decide } from "../deciding.ts"
 import { fitting } from "../Entry.ts"
 import { Leading as Leads } from "../events.ts"
-import { giveWay } from "../following.ts"
+import { stepDownAndWait } from "../following.ts"
 import * as Heartbeats from "../heartbeat.ts"
 import { type CatchUp, Heartbeat } from "../messages.ts"
 import { askersOf, nextBatch } from "../proposals.ts"
@@ -150,7 +150,7 @@ export function* beat<State extends OrderedState>(
   const { chosen, mode: { ends, overdue } } = state
   const { members, self } = situation
   const ballot = rules.ballotOf(state, situation)
-  if (Heartbeats.isForsaken(state.mode, rules)) return yield* giveWay<State>(state, ballot, rules)
+  if (Heartbeats.hasLostQuorum(state.mode, rules)) return yield* stepDownAndWait<State>(state, ballot, rules)
   const leading = yield* Heartbeats.beat(state, situation, rules)
   for (const [index, member] of members.entries()) {
     // Members that lack what is chosen learn that from the heartbeat, and ask.
@@ -162,7 +162,7 @@ export function* beat<State extends OrderedState>(
 }
 
 /** Sends a follower the entries that it asks for, as many as one message holds, or the snapshot if the log begins later. */
-export function* teach<State extends OrderedState>(
+export function* answerCatchUp<State extends OrderedState>(
   state: Leading<State>,
   { first, received }: CatchUp,
   situation: Situation,
@@ -175,10 +175,16 @@ export function* teach<State extends OrderedState>(
   return state
 }
 
-/** The members, those that have appended most first: any of the first is a good successor. */
-export const heirs = <State extends OrderedState>(
+/** The members in the order in which they should take over: longest log first. */
+export const successors = <State extends OrderedState>(
   { mode: { ends } }: Leading<State>,
   { members }: Situation,
 ): ReadonlyArray<NodeId> =>
   members.map((member, index) => ({ member, end: ends[index] ?? 0 })).toSorted((a, b) => b.end - a.end)
     .map(({ member }) => member)
+
+/** @deprecated Use `answerCatchUp`. */
+export const teach: typeof answerCatchUp = answerCatchUp
+
+/** @deprecated Use `successors`. */
+export const heirs: typeof successors = successors

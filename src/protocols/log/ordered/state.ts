@@ -79,7 +79,7 @@ export interface Extent {
 export const Extent: Schema.Codec<Extent, unknown> = Schema.Struct({ round: Schema.Natural, end: Slot })
 
 /** The extent of an empty log. */
-export const nothing: Extent = { round: 0, end: Slot.make(0) }
+export const emptyExtent: Extent = { round: 0, end: Slot.make(0) }
 
 /** How up-to-date the log of this replica is. */
 export const extentOf = (state: LogState): Extent => {
@@ -90,3 +90,6 @@ export const extentOf = (state: LogState): Extent => {
 /** Whether a log is at least as up-to-date as another: its last entry is of a later round, or of the same and no earlier slot. */
 export const isAtLeast = (one: Extent, other: Extent): boolean =>
   one.round === other.round ? one.end >= other.end : one.round > other.round
+
+/** @deprecated Use `emptyExtent`. */
+export const nothing: Extent = emptyExtent
