@@ -57,8 +57,9 @@ export const lock = Effect.fnUntraced(function* ({ command, lease, name, token }
   const [program = ""] = command
   const problem = faultOf(program)
   if (problem !== undefined) return yield* new CommandNotRun({ program, problem: reasons[problem] })
+  const usesLibc = yield* Guard.hasLibc
   return yield* LockServer.withLock(name, { timeToLive: lease, owner: hostname() })((holding) => {
     setEnvironment(holding, token)
-    return Guard.run(command, Duration.toMillis(lease) * spare)
+    return Guard.run(command, Duration.toMillis(lease) * spare, usesLibc)
   })
 })

@@ -9,8 +9,6 @@ const program = new URL("guarded.ts", import.meta.url).pathname
 /** Long enough for a busy machine. */
 const patientMs = 60_000
 
-const guarded = (script: string, silenceMs = patientMs) => run([`${silenceMs}`, "sh", "-c", script], {}, program)
-
 /** The process id that a script has printed in a line such as "job 123". */
 const pidOf = async (running: Running, name: string) =>
   Number((await running.printed(new RegExp(`^${name} (\\d+)\\r?$`)))[1])
@@ -25,7 +23,10 @@ const stubborn = `trap "" TERM INT; sh -c 'echo job $$; while :; do sleep 1; don
 
 const stubbornOnes = async (running: Running) => [await pidOf(running, "self"), await pidOf(running, "job")] as const
 
-describe("the processes of a command", () => {
+describe.each(["with", "without"])("the processes of a command, %s the C library", (LIBC) => {
+  const guarded = (script: string, silenceMs = patientMs) =>
+    run([`${silenceMs}`, "sh", "-c", script], { LIBC }, program)
+
   it("ends with the command, and its exit code is returned", async () => {
     const running = guarded("sleep 600 & echo job $!; exit 7")
     const job = await pidOf(running, "job")

@@ -7,7 +7,7 @@ import * as NodeRuntime from "@effect/platform-node-shared/NodeRuntime"
 
 const [silenceMs, ...command] = process.argv.slice(2)
 stopAtHangup()
-run(command, Number(silenceMs)).pipe(
+run(command, Number(silenceMs), process.env.LIBC !== "without").pipe(
   Effect.map((code) => {
     process.exitCode = code
   }),

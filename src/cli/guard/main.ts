@@ -4,26 +4,14 @@
  * It runs the command in a new process group. It ends the whole group when the command has ended, when `synod lock`
  * disconnects or is killed, and when `synod lock` is silent for too long.
  *
- * Its arguments: for how many milliseconds `synod lock` may be silent, whether the command outlives its terminal
- * ("outlives" or ""), and the command.
- *
  * @module
  */
-import { spawn } from "node:child_process"
 import { constants } from "node:os"
 import process from "node:process"
 import { isatty } from "node:tty"
 import { signal } from "../../internal/process/signal.ts"
-import { variable } from "./garbled.ts"
+import { clear, mustEnd, outlivesTerminal, run } from "./guarding.ts"
 import { block, joinGroup, openTerminal, ownGroup, uptimeMs } from "./libc.ts"
-
-const [mostSilence = "", outlives = "", ...command] = process.argv.slice(2)
-
-/** The longest time between two checks whether the command may continue. */
-const mostPauseMs = 500
-
-/** How long the rest of the group may take to end after SIGTERM, and again after SIGKILL. */
-const patienceMs = 1000
 
 const group = process.pid
 /** The process group of `synod lock`. */
@@ -60,7 +48,7 @@ const passOn = (name: NodeJS.Signals) => {
 }
 
 const ignored = () => {}
-process.on("SIGHUP", outlives === "" ? passOn : ignored)
+process.on("SIGHUP", outlivesTerminal ? ignored : passOn)
 for (const name of ["SIGINT", "SIGQUIT"] as const) process.on(name, passOn)
 for (const name of ["SIGTSTP", "SIGTTIN", "SIGTTOU"] as const) process.on(name, goOn)
 
@@ -74,51 +62,11 @@ joinGroup(0)
 // If the output goes to a pipe, the next program there, such as `less`, needs the terminal first.
 if (isatty(0) && isatty(1)) takeTerminal()
 
-/** Returns when the command must end, because `synod lock` has disconnected, is gone, or was silent for too long. */
-const mustEnd = async (): Promise<void> => {
-  const over = Promise.withResolvers<void>()
-  let heardMs = uptimeMs()
-  const check = () => {
-    if (isWaiting) goOn()
-    if (uptimeMs() - heardMs <= Number(mostSilence)) return
-    console.error("synod lock was paused, or the machine slept, so the lock may be lost: ending its command")
-    over.resolve()
-  }
-  const checking = setInterval(check, Math.min(mostPauseMs, Number(mostSilence) / 10))
-  process.on("disconnect", over.resolve)
-  process.on("message", () => {
-    check()
-    heardMs = uptimeMs()
-  })
-  await over.promise
-  clearInterval(checking)
-}
-
-/** Ends the rest of the group. This process leaves the group first, so that it survives the others. */
-const clear = async (): Promise<void> => {
-  joinGroup(callers)
-  for (const name of ["SIGTERM", "SIGKILL"] as const) {
-    signal(-group, name)
-    const endMs = performance.now() + patienceMs
-    while (signal(-group, 0) && performance.now() < endMs) await new Promise((resolve) => setTimeout(resolve, 10))
-  }
-}
-
-/**
- * Runs the command, and returns its exit code. A shell sets the environment variables that the runtimes do not pass on.
- */
-const run = (): Promise<number> => {
-  const script = `eval "$${variable}"; unset ${variable}; ${outlives === "" ? "" : `trap "" HUP; `}exec "$@"`
-  const running = spawn("sh", ["-c", script, "sh", ...command], { stdio: "inherit" })
-  return new Promise((resolve, reject) => {
-    running.once("error", reject)
-    running.once("exit", (code, name) => resolve(code ?? 128 + (name === null ? 0 : constants.signals[name])))
-  })
-}
-
-const ended = run()
-await Promise.race([ended, mustEnd()])
-await clear()
+const { ended } = run({ detached: false })
+await Promise.race([ended, mustEnd(uptimeMs, () => isWaiting ? goOn() : undefined)])
+// This process leaves the group first, so that it survives the others.
+joinGroup(callers)
+await clear(group)
 // After `kill -9`, the shell has already taken the terminal back.
 if (terminal?.foreground() === group) terminal.give(callers)
 process.exit(await ended)
