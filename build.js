@@ -13,9 +13,14 @@ const compiler = createRequire(import.meta.url).resolve("typescript/bin/tsc")
 const { status } = spawnSync(process.execPath, [compiler, "--project", "tsconfig.build.json"], { stdio: "inherit" })
 if (status !== 0) process.exit(status ?? 1)
 
-// TypeScript 6.0.3 writes the names of the built files into JavaScript only. Deno needs them in declarations too.
+const rewrite = (file, pattern, replacement) =>
+  writeFileSync(file, readFileSync(file, "utf8").replace(pattern, replacement))
+
 for (const name of readdirSync("dist", { recursive: true, encoding: "utf8" })) {
-  if (!name.endsWith(".d.ts")) continue
-  const declarations = readFileSync(`dist/${name}`, "utf8")
-  writeFileSync(`dist/${name}`, declarations.replace(/((?:from|import)[ (]"\.{1,2}\/[^"]+)\.ts"/g, '$1.js"'))
+  // TypeScript 6.0.3 writes the names of the built files into JavaScript only. Deno needs them in declarations too.
+  if (name.endsWith(".d.ts")) rewrite(`dist/${name}`, /((?:from|import)[ (]"\.{1,2}\/[^"]+)\.ts"/g, '$1.js"')
+  // It renames lazy imports (src/internal/lazy.ts) at run time, which bundlers cannot follow.
+  if (name.endsWith(".js")) {
+    rewrite(`dist/${name}`, /__rewriteRelativeImportExtension\(("[^"]+)\.ts"(?:, true)?\)/g, '$1.js"')
+  }
 }

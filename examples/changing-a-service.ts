@@ -8,11 +8,9 @@
  */
 import { Console, Context, Effect, Exit, Layer, Schema, Scope } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { NodeId } from "@synod/synod/model"
-import { Network } from "@synod/synod/network"
-import * as MultiPaxos from "@synod/synod/protocols/multipaxos"
-import { Replica, ReplicatedClient, ReplicatedService } from "@synod/synod/replicated"
-import { makeDisk, type MemoryDisk, Storage } from "@synod/synod/storage"
+import { NodeId, ReplicatedClient, ReplicatedService } from "@synod/synod"
+import { MultiPaxos } from "@synod/synod/protocols"
+import { makeDisk, type MemoryDisk, Network, Replica, Storage } from "@synod/synod/serve"
 
 class Refused extends Schema.TaggedError<Refused>()("Refused", { why: Schema.String }) {}
 

@@ -5,11 +5,9 @@
  * @module
  */
 import { Console, Effect, Layer, Schema } from "effect"
-import { NodeId } from "@synod/synod/model"
-import { Network } from "@synod/synod/network"
-import { Consensus } from "@synod/synod/protocols"
-import * as Paxos from "@synod/synod/protocols/paxos"
-import { Storage } from "@synod/synod/storage"
+import { Consensus, Paxos } from "@synod/synod/protocols"
+import { NodeId } from "@synod/synod/role"
+import { Network, Storage } from "@synod/synod/serve"
 
 const Dish = Schema.Literals(["soup", "pasta", "salad"])
 type Dish = typeof Dish.Type

@@ -6,10 +6,8 @@
  * @module
  */
 import { Effect, Schema } from "effect"
-import { Explore, Model, Property } from "@synod/synod/explore"
-import { Address, NodeId } from "@synod/synod/model"
-import { printReport } from "@synod/synod/pictures"
-import { broadcast, Message, Role, send } from "@synod/synod/role"
+import { Address, broadcast, Message, NodeId, Role, send } from "@synod/synod/role"
+import { Explore, Model, printReport, Property } from "@synod/synod/testing"
 
 interface Prepared {
   readonly _tag: "Prepared"

@@ -5,10 +5,8 @@
  * @module
  */
 import { Effect, Schema } from "effect"
-import { Explore, isStepOf, Model } from "@synod/synod/explore"
-import { Address, NodeId } from "@synod/synod/model"
-import { printReport } from "@synod/synod/pictures"
-import { decline, Message, reply, Role, send } from "@synod/synod/role"
+import { Address, decline, Message, NodeId, reply, Role, send } from "@synod/synod/role"
+import { Explore, isStepOf, Model, printReport } from "@synod/synod/testing"
 
 const Acquire = Message.make<{ readonly _tag: "Acquire" }>("Acquire", {})
 const Granted = Message.make<{ readonly _tag: "Granted" }>("Granted", {})

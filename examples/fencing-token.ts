@@ -6,12 +6,9 @@
  * @module
  */
 import { Console, Context, Data, Deferred, Effect, Fiber, Layer } from "effect"
-import { NodeId } from "@synod/synod/model"
-import { Network } from "@synod/synod/network"
-import * as MultiPaxos from "@synod/synod/protocols/multipaxos"
-import { Replica, ReplicatedClient } from "@synod/synod/replicated"
-import { LockServer } from "@synod/synod/services/lock"
-import { Storage } from "@synod/synod/storage"
+import { LockServer, NodeId, ReplicatedClient } from "@synod/synod"
+import { MultiPaxos } from "@synod/synod/protocols"
+import { Network, Replica, Storage } from "@synod/synod/serve"
 
 class TokenTooOld extends Data.TaggedError("TokenTooOld")<{ readonly token: number; readonly seen: number }> {}
 

@@ -6,14 +6,9 @@
  * @module
  */
 import { Clock, Console, Context, Effect, Layer, Option, Queue, Schema, Semaphore } from "effect"
-import { Explore, Model, Property } from "@synod/synod/explore"
-import { NodeId } from "@synod/synod/model"
-import { Link, Network } from "@synod/synod/network"
-import { printReport } from "@synod/synod/pictures"
-import { between, broadcast, emit, Message, reply, Role, setTimer } from "@synod/synod/role"
-import { Node } from "@synod/synod/runtime"
-import { Cluster, Simulation } from "@synod/synod/simulation"
-import { Storage } from "@synod/synod/storage"
+import { between, broadcast, emit, Message, NodeId, reply, Role, setTimer } from "@synod/synod/role"
+import { Link, Network, Node, Storage } from "@synod/synod/serve"
+import { Cluster, Explore, Model, printReport, Property, Simulation } from "@synod/synod/testing"
 
 type Numbered<Tag> = { readonly _tag: Tag; readonly number: number }
 const Claim = Message.make<Numbered<"Claim">>("Claim", { number: Schema.Natural })

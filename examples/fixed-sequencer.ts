@@ -6,74 +6,71 @@
  * @module
  */
 import { Effect, Schema } from "effect"
-import { Explore, Model, Property } from "@synod/synod/explore"
-import { Address, Quorum } from "@synod/synod/model"
-import { printReport } from "@synod/synod/pictures"
-import * as Log from "@synod/synod/protocols/log"
-import * as Ordered from "@synod/synod/protocols/log/ordered"
-import { become, Message, Role } from "@synod/synod/role"
+import { LogParts, LogProtocol, OrderedLog } from "@synod/synod/protocols"
+import { Address, become, Message, Quorum, Role } from "@synod/synod/role"
+import { Explore, Model, printReport, Property } from "@synod/synod/testing"
 
-export interface State extends Ordered.OrderedState, Log.Replaceable {
+export interface State extends OrderedLog.OrderedState, LogParts.Replaceable {
   /** How often the sequencer has begun to lead. It tells current answers from those before a restart. */
   readonly round: number
-  readonly mode: Log.Follower | Log.PreCandidate | Ordered.Leader
+  readonly mode: LogParts.Follower | LogParts.PreCandidate | OrderedLog.Leader
 }
 
-export type Internal = Log.Common | Ordered.Append | Ordered.Appended
+export type Internal = LogParts.Common | OrderedLog.Append | OrderedLog.Appended
 
-const rulesOf = (options: Log.ReplicaOptions) => {
-  const rules: Ordered.OrderedRules<State, Ordered.Append> = {
+const rulesOf = (options: LogParts.ReplicaOptions) => {
+  const rules: OrderedLog.OrderedRules<State, OrderedLog.Append> = {
     ...options,
     // The sequencer needs no votes. In return it syncs each entry before it sends it, so its log is always the longest.
     quorums: { ...options.quorums, phase1: 1 },
     isOrdered: true,
     compare: (ballot, { round }) => ballot.round - round,
     ballotOf: ({ round }, { self }) => ({ round, node: self.node }),
-    enter: (state, { round }) => ({ ...state, ...Ordered.noMatch, round }),
+    enter: (state, { round }) => ({ ...state, ...OrderedLog.noMatch, round }),
     become,
     refuse: Role.ignore,
-    learn: (state, _, chosen) => Ordered.learn(state, chosen),
+    learn: (state, _, chosen) => OrderedLog.learn(state, chosen),
     question: ({ chosen }) => ({ first: chosen }),
     wouldVote: () => false,
     // This is the whole election: the first member leads.
     stand: (state, situation) =>
       situation.self.node === situation.members[0]
-        ? Ordered.lead({ ...state, round: state.round + 1 }, situation, rules)
+        ? OrderedLog.lead({ ...state, round: state.round + 1 }, situation, rules)
         : Role.ignore(state),
   }
   return rules
 }
 
-const received = [...Log.received, ...Ordered.received] as const
-const sent = [...received, ...Log.answers] as const
+const received = [...LogParts.received, ...OrderedLog.received] as const
+const sent = [...received, ...LogParts.answers] as const
 
-export const makeReplica = (options: Log.ReplicaOptions): Role.Role<State, Internal> => {
+export const makeReplica = (options: LogParts.ReplicaOptions): Role.Role<State, Internal> => {
   const rules = rulesOf(options)
-  const shared = Log.handlersOf(rules)
-  const ordered = Ordered.handlersOf(rules)
+  const shared = LogParts.handlersOf(rules)
+  const ordered = OrderedLog.handlersOf(rules)
   return Role.make("Sequencer", {
     receives: received,
     sends: sent,
-    emits: Log.emitted,
-    timers: Log.timers,
+    emits: LogParts.emitted,
+    timers: LogParts.timers,
     state: {
-      ...Log.commonFields,
-      ...Ordered.matchFields,
+      ...LogParts.commonFields,
+      ...OrderedLog.matchFields,
       round: Schema.Natural,
       whole: Schema.Boolean,
-      mode: Message.union([Log.Follower, Log.PreCandidate, Ordered.Leader]),
+      mode: Message.union([LogParts.Follower, LogParts.PreCandidate, OrderedLog.Leader]),
     },
-    durable: ["round", ...Log.durable],
-    lazy: Log.lazy,
+    durable: ["round", ...LogParts.durable],
+    lazy: LogParts.lazy,
     initial: () => ({
-      ...Log.nothing,
-      ...Ordered.noMatch,
+      ...LogParts.nothing,
+      ...OrderedLog.noMatch,
       round: 0,
       whole: true,
-      mode: Log.Follower({ leader: null }),
+      mode: LogParts.Follower({ leader: null }),
     }),
     *onStart(state, situation) {
-      return yield* rules.stand(yield* Log.start(state, rules), situation)
+      return yield* rules.stand(yield* LogParts.start(state, rules), situation)
     },
     on: { ...shared.on, ...ordered.on },
     onTimer: shared.onTimer,
@@ -88,7 +85,7 @@ export const makeReplica = (options: Log.ReplicaOptions): Role.Role<State, Inter
 }
 
 /** The protocol as a value. `sequencer.layer` runs a node of it under any service. */
-export const sequencer = Log.LogProtocol.make({
+export const sequencer = LogProtocol.make({
   name: "sequencer",
   latest: "Sequencer.round/",
   makeReplica,
@@ -98,8 +95,8 @@ export const sequencer = Log.LogProtocol.make({
 
 /** The sequencer is `a`. Followers may time out as often as they like, and one node may stop for good. */
 const explore = Effect.fnUntraced(function* (name: string, stops: string) {
-  const role = makeReplica({ ...yield* Log.settle(Quorum.majority(3)), nonces: 1 })
-  const message = Log.Propose({ client: Address.make(Model.environment, "Client"), request: 0, command: "x" })
+  const role = makeReplica({ ...yield* LogParts.settle(Quorum.majority(3)), nonces: 1 })
+  const message = LogParts.Propose({ client: Address.make(Model.environment, "Client"), request: 0, command: "x" })
   const report = yield* Explore.check(Model.make({
     name,
     nodes: Model.everywhere(["a", "b", "c"], role),
@@ -108,7 +105,7 @@ const explore = Effect.fnUntraced(function* (name: string, stops: string) {
     timers: { Heartbeat: 0 },
     clients: [Model.client("x", { node: "a", role, message })],
     properties: [
-      Property.always("logs match", ({ states }) => Log.logsMatch(states(role))),
+      Property.always("logs match", ({ states }) => LogParts.logsMatch(states(role))),
       Property.sometimes(
         `a node leads without ${stops}`,
         ({ down, states }) => down(stops) && states(role).some(({ mode }) => mode._tag === "Leader"),

@@ -6,11 +6,9 @@
  * @module
  */
 import { Effect, Schema } from "effect"
-import { Explore, Model } from "@synod/synod/explore"
-import { printReport } from "@synod/synod/pictures"
-import * as Paxos from "@synod/synod/protocols/paxos"
+import { Paxos } from "@synod/synod/protocols"
 import { broadcast, Role } from "@synod/synod/role"
-import { PaxosWorlds } from "@synod/synod/worlds"
+import { Explore, Model, PaxosWorlds, printReport } from "@synod/synod/testing"
 
 const votes = new Map([["a1", 1], ["a2", 1], ["a3", 2]])
 const haveVotes = (least: number) => (acceptors: ReadonlyArray<string>) =>

@@ -5,11 +5,10 @@
  * @module
  */
 import { Console, Effect, Fiber, Layer, Schema } from "effect"
-import { NodeId } from "@synod/synod/model"
-import { Link } from "@synod/synod/network"
-import { AtomicCommit, Resource } from "@synod/synod/protocols"
-import * as TwoPhaseCommit from "@synod/synod/protocols/two-phase-commit"
-import { Cluster, Simulation } from "@synod/synod/simulation"
+import { AtomicCommit, Resource, TwoPhaseCommit } from "@synod/synod/protocols"
+import { NodeId } from "@synod/synod/role"
+import { Link } from "@synod/synod/serve"
+import { Cluster, Simulation } from "@synod/synod/testing"
 
 /** Stands for a database: it outlives the crash of its node. */
 interface Store {

@@ -5,9 +5,7 @@
  * @module
  */
 import { Effect } from "effect"
-import { Explore } from "@synod/synod/explore"
-import { printReport } from "@synod/synod/pictures"
-import { PrimaryBackupWorlds } from "@synod/synod/worlds"
+import { Explore, PrimaryBackupWorlds, printReport } from "@synod/synod/testing"
 
 const { failOver, readsAlone } = PrimaryBackupWorlds
 

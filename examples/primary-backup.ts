@@ -5,12 +5,10 @@
  * @module
  */
 import { Console, Effect, Exit, Layer, References, Scope } from "effect"
-import { NodeId } from "@synod/synod/model"
-import { ReplicatedLog } from "@synod/synod/protocols"
-import * as PrimaryBackup from "@synod/synod/protocols/primary-backup"
-import { Replica, ReplicatedClient } from "@synod/synod/replicated"
-import { ViewService } from "@synod/synod/services/view"
-import { Cluster, Simulation } from "@synod/synod/simulation"
+import { NodeId, ReplicatedClient, ViewService } from "@synod/synod"
+import { PrimaryBackup, ReplicatedLog } from "@synod/synod/protocols"
+import { Replica } from "@synod/synod/serve"
+import { Cluster, Simulation } from "@synod/synod/testing"
 
 const [a, b, c] = [NodeId.NodeId.make("a"), NodeId.NodeId.make("b"), NodeId.NodeId.make("c")]
 

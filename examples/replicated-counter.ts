@@ -5,11 +5,9 @@
  * @module
  */
 import { Console, Effect, Exit, Layer, Option, Schema, Scope, Stream } from "effect"
-import { NodeId, Slot } from "@synod/synod/model"
-import { Network } from "@synod/synod/network"
-import * as MultiPaxos from "@synod/synod/protocols/multipaxos"
-import { ReplicatedLog } from "@synod/synod/protocols"
-import { makeDisk, type MemoryDisk, Storage } from "@synod/synod/storage"
+import { MultiPaxos, ReplicatedLog } from "@synod/synod/protocols"
+import { NodeId, Slot } from "@synod/synod/role"
+import { makeDisk, type MemoryDisk, Network, Storage } from "@synod/synod/serve"
 
 const Add = Schema.Struct({ by: Schema.Int })
 

@@ -6,11 +6,10 @@
  * @module
  */
 import { Console, Effect, Option, Schema } from "effect"
-import { NodeId } from "@synod/synod/model"
-import { Link } from "@synod/synod/network"
-import { Consensus } from "@synod/synod/protocols"
-import * as Paxos from "@synod/synod/protocols/paxos"
-import { Cluster, Simulation } from "@synod/synod/simulation"
+import { Consensus, Paxos } from "@synod/synod/protocols"
+import { NodeId } from "@synod/synod/role"
+import { Link } from "@synod/synod/serve"
+import { Cluster, Simulation } from "@synod/synod/testing"
 
 const [ada, barbara, grace] = [NodeId.NodeId.make("ada"), NodeId.NodeId.make("barbara"), NodeId.NodeId.make("grace")]
 const members = [ada, barbara, grace]

@@ -5,10 +5,8 @@
  * @module
  */
 import { Effect, Schema } from "effect"
-import { Explore, Model, Property } from "@synod/synod/explore"
-import { printReport } from "@synod/synod/pictures"
 import { broadcast, Message, Role } from "@synod/synod/role"
-import { PaxosWorlds } from "@synod/synod/worlds"
+import { Explore, Model, PaxosWorlds, printReport, Property } from "@synod/synod/testing"
 
 /** "The easiest way to choose a value is to have a single acceptor agent." */
 export const oneAcceptor = PaxosWorlds.progress("A single acceptor, which may stop", 1)

@@ -6,7 +6,7 @@
 import { Clock, Effect, Path, type Scope } from "effect"
 import { Plan, type Subject, Team, Verdict } from "../../src/testing/campaign/mod.ts"
 import type { ProcessFailed, Spawner } from "../../src/internal/process/Process.ts"
-import { workerName } from "../../src/cli/simulate.ts"
+import { workerName } from "../../src/cli/self.ts"
 
 /** The simulated days of a subject, and the time that they took. */
 export interface Days {

@@ -4,26 +4,33 @@
  *
  * @module
  */
-import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import * as NodeRuntime from "@effect/platform-node-shared/NodeRuntime"
 import { Effect, Layer, Logger, References, Schema } from "effect"
-import { load } from "../../src/serve/settings/load.ts"
-import * as Node from "../../src/serve/node.ts"
-import { Replica } from "../../src/replicated/mod.ts"
+import { Server, ServerDisk, ServerNetwork } from "../../src/serve/mod.ts"
 import { leaveAsyncContext } from "../../src/runtime/AsyncContext.ts"
 import * as delayed from "./delayed.ts"
 
+const networkOf = (delayMs: number) =>
+  Layer.effect(
+    ServerNetwork,
+    Effect.map(ServerNetwork, ({ portsOf }) =>
+      ServerNetwork.of({
+        portsOf: (settings) =>
+          Effect.map(
+            portsOf(settings),
+            (ports) => ({ ...ports, peers: Layer.provide(delayed.layer(delayMs), ports.peers) }),
+          ),
+      })),
+  ).pipe(Layer.provide(ServerNetwork.layerWebSocket))
+
 const main = Effect.gen(function* () {
   const delayMs = yield* Schema.decodeUnknownEffect(Schema.FiniteFromString)(Deno.args[0])
-  const settings = yield* load({ flags: {}, environment: Deno.env.toObject() })
-  const network = Layer.provide(delayed.layer(delayMs), yield* Node.networkOf(settings))
-  const failure = Effect.flatMap(Replica, ({ failure }) => failure)
-  return yield* Effect.provide(failure, Node.layerOn(network, settings, false))
+  const node = Server.layer({ settings: yield* Server.readSettings() })
+  return yield* Layer.launch(Layer.provide(node, [networkOf(delayMs), ServerDisk.layerSqlite]))
 })
 
 leaveAsyncContext()
 main.pipe(
-  Effect.provide(NodeFileSystem.layer),
   Effect.provideService(References.MinimumLogLevel, "Warn"),
   Effect.provideService(Logger.LogToStderr, true),
   NodeRuntime.runMain,

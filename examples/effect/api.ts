@@ -1,8 +1,8 @@
 /** An API that answers five requests per user and hour, whichever of its three processes is asked. */
 import { Config, Effect, Layer, ManagedRuntime } from "effect"
 import { RateLimiter } from "effect/persistence"
+import { leaveAsyncContext } from "@synod/synod"
 import * as Synod from "@synod/synod/effect"
-import { leaveAsyncContext } from "@synod/synod/runtime"
 
 leaveAsyncContext()
 

@@ -12,8 +12,8 @@ import {
   SocketRunner,
 } from "effect/cluster"
 import { Rpc, RpcSerialization } from "effect/rpc"
+import { leaveAsyncContext } from "@synod/synod"
 import * as Synod from "@synod/synod/effect"
-import { leaveAsyncContext } from "@synod/synod/runtime"
 
 leaveAsyncContext()
 

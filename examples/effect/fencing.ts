@@ -5,11 +5,11 @@
 import { Console, Effect, Fiber, Layer, Option, References, Schema } from "effect"
 import { ClusterSchema, Entity, RunnerAddress, RunnerHealth, Runners, Sharding, ShardingConfig } from "effect/cluster"
 import { Rpc } from "effect/rpc"
+import { NodeId, ReplicatedClient } from "@synod/synod"
+import { MultiPaxos } from "@synod/synod/protocols"
+import { Replica } from "@synod/synod/serve"
+import { Cluster, Simulation } from "@synod/synod/testing"
 import * as Synod from "@synod/synod/effect"
-import { NodeId } from "@synod/synod/model"
-import * as MultiPaxos from "@synod/synod/protocols/multipaxos"
-import { Replica, ReplicatedClient } from "@synod/synod/replicated"
-import { Cluster, Simulation } from "@synod/synod/simulation"
 
 let highest = 0
 

@@ -1,10 +1,8 @@
-/** The theatre inside a program of your own: three nodes and their client, all in this process. */
-import { Console, Context, Effect, Layer } from "effect"
-import { NodeId } from "@synod/synod/model"
-import { Network } from "@synod/synod/network"
-import * as MultiPaxos from "@synod/synod/protocols/multipaxos"
-import { Replica, ReplicatedClient } from "@synod/synod/replicated"
-import { Storage } from "@synod/synod/storage"
+/** The theatre inside a program of your own: one node of a cluster, and a client of that cluster. */
+import { mkdtempSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { Console, Effect, Layer } from "effect"
+import { Server, ServerDisk, ServerNetwork } from "@synod/synod/serve"
 import { Theatre } from "./theatre.ts"
 
 const visit = Effect.gen(function* () {
@@ -13,18 +11,14 @@ const visit = Effect.gen(function* () {
   yield* Console.log(yield* theatre.Seated())
 })
 
-const members = ["ada", "barbara", "grace"].map((id) => NodeId.NodeId.make(id))
-const start = (id: NodeId.NodeId) =>
-  Layer.build(
-    Replica.layer({ id, services: [Theatre] }).pipe(
-      Layer.provide(MultiPaxos.layer({ id, members })),
-      Layer.provide(Storage.layerMemory()),
-    ),
-  ).pipe(Effect.map((built) => [id, Context.get(built, Replica)] as const))
+const directory = mkdtempSync(`${tmpdir()}/theatre-`)
 
-const program = Effect.gen(function* () {
-  const replicas = Object.fromEntries(yield* Effect.forEach(members, start))
-  yield* Effect.provide(visit, ReplicatedClient.layerMemory(replicas))
-})
+// A cluster of one node, on any free ports.
+const settings = { node: "a", members: "a=127.0.0.1:0:0", secret: crypto.randomUUID(), directory, disk: "new" }
+const node = Server.layer({ services: [Theatre], settings }).pipe(
+  Layer.provide([ServerNetwork.layerWebSocket, ServerDisk.layerSqlite]),
+)
 
-await Effect.runPromise(Effect.scoped(Effect.provide(program, Network.layerMemory())))
+await Effect.runPromise(Effect.provide(visit, node))
+
+rmSync(directory, { recursive: true })

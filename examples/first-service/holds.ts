@@ -1,8 +1,8 @@
 /** Seats that are held for a guest until they are paid, for 15 minutes at most. */
 import { Clock, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
+import { ReplicatedService } from "@synod/synod"
 import { main } from "@synod/synod/cli"
-import { ReplicatedService } from "@synod/synod/replicated"
 
 class SeatTaken extends Schema.TaggedError<SeatTaken>()("SeatTaken", { by: Schema.String }) {}
 class NotHeld extends Schema.TaggedError<NotHeld>()("NotHeld", {}) {}

@@ -1,10 +1,8 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { Effect, Layer, Option } from "effect"
-import { NodeId } from "@synod/synod/model"
-import * as MultiPaxos from "@synod/synod/protocols/multipaxos"
-import { Replica, ReplicatedClient, type ReplicatedService } from "@synod/synod/replicated"
-import { Cluster, Simulation } from "@synod/synod/simulation"
+import { Effect, Option } from "effect"
+import type { ReplicatedClient } from "@synod/synod"
+import { Simulation, TestCluster } from "@synod/synod/testing"
 import { BoxOffice } from "./holds.ts"
 import { Theatre } from "./theatre.ts"
 
@@ -20,21 +18,11 @@ test("a guest does not get a taken seat", () => {
   assert.equal(Effect.runSync(Effect.flip(book({ "1A": "Edsger" }))).by, "Edsger")
 })
 
-const members = ["a", "b", "c"].map((id) => NodeId.NodeId.make(id))
-
-/** Runs a client of a service on three nodes, in virtual time. */
-const simulate = <A, E>(service: ReplicatedService.Any, visit: Effect.Effect<A, E, ReplicatedClient>) => {
-  const layer = (id: NodeId.NodeId) =>
-    Replica.layer({ id, services: [service] }).pipe(Layer.provide(MultiPaxos.layer({ id, members })))
-  const program = Effect.gen(function* () {
-    const cluster = yield* Cluster.make({ nodes: members, layer })
-    const replicas = yield* Effect.forEach(
-      members,
-      (id) => Effect.map(cluster.on(id)(Replica), (it) => [id, it] as const),
-    )
-    return yield* Effect.provide(visit, ReplicatedClient.layerMemory(Object.fromEntries(replicas)))
-  })
-  return Effect.runPromise(Effect.map(Simulation.run(program, { seed: 1 }), ({ value }) => Option.getOrThrow(value)))
+/** Runs a client of both services on three nodes, in virtual time. */
+const simulate = async <A, E>(visit: Effect.Effect<A, E, ReplicatedClient | TestCluster>) => {
+  const program = Effect.provide(visit, TestCluster.layer({ services: [Theatre, BoxOffice] }))
+  const { value } = await Effect.runPromise(Simulation.run(program, { seed: 1 }))
+  return Option.getOrThrow(value)
 }
 
 test("a held seat is free again after 15 minutes", async () => {
@@ -46,5 +34,16 @@ test("a held seat is free again after 15 minutes", async () => {
     yield* office.Hold({ seat: "1A", guest: "Tony" })
     return refused._tag
   })
-  assert.equal(await simulate(BoxOffice, visit), "SeatTaken")
+  assert.equal(await simulate(visit), "SeatTaken")
+})
+
+test("a booking survives a crash of every node", async () => {
+  const visit = Effect.gen(function* () {
+    const [theatre, cluster] = [yield* Theatre.client, yield* TestCluster]
+    yield* theatre.Book({ seat: "1A", guest: "Edsger" })
+    yield* Effect.forEach(cluster.nodes, cluster.crash)
+    yield* Effect.forEach(cluster.nodes, cluster.restart)
+    return (yield* theatre.Seated())["1A"]
+  })
+  assert.equal(await simulate(visit), "Edsger")
 })

@@ -1,7 +1,7 @@
 import { Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
+import { ReadOnly, ReplicatedService } from "@synod/synod"
 import { main } from "@synod/synod/cli"
-import { ReadOnly, ReplicatedService } from "@synod/synod/replicated"
 
 class SeatTaken extends Schema.TaggedError<SeatTaken>()("SeatTaken", { by: Schema.String }) {}
 

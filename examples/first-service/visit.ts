@@ -1,5 +1,5 @@
 import { Console, Effect } from "effect"
-import * as WebSocketClient from "@synod/synod/replicated/client"
+import { WebSocketClient } from "@synod/synod"
 import { Theatre } from "./theatre.ts"
 
 const book = Effect.fnUntraced(function* (guest: string, seat: string) {

@@ -10,12 +10,10 @@
  * @module
  */
 import { Clock, Console, Effect, Option, Random } from "effect"
-import { Explore, Model, Property } from "@synod/synod/explore"
-import { NodeId } from "@synod/synod/model"
-import { Link } from "@synod/synod/network"
-import { Consensus } from "@synod/synod/protocols"
-import * as Paxos from "@synod/synod/protocols/paxos"
-import { Cluster, Simulation } from "@synod/synod/simulation"
+import { Consensus, Paxos } from "@synod/synod/protocols"
+import { NodeId } from "@synod/synod/role"
+import { Link } from "@synod/synod/serve"
+import { Cluster, Explore, Model, Property, Simulation } from "@synod/synod/testing"
 import { inBrief, say, show } from "./tell.ts"
 
 const Proposer = Paxos.makeProposer({ phase1: 2, phase2: 2 }, Paxos.patience)

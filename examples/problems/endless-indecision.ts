@@ -13,9 +13,8 @@
  * @module
  */
 import { Effect, Schema } from "effect"
-import { Model, Property } from "@synod/synod/explore"
-import { Address, NodeId } from "@synod/synod/model"
-import { Message, reply, Role, send } from "@synod/synod/role"
+import { Address, Message, NodeId, reply, Role, send } from "@synod/synod/role"
+import { Model, Property } from "@synod/synod/testing"
 import { explore, say } from "./tell.ts"
 
 interface Put {

@@ -9,9 +9,8 @@
  * @module
  */
 import { Effect } from "effect"
-import type { Model } from "@synod/synod/explore"
-import { Acceptor } from "@synod/synod/protocols/paxos"
-import { PaxosWorlds } from "@synod/synod/worlds"
+import { Paxos } from "@synod/synod/protocols"
+import { type Model, PaxosWorlds } from "@synod/synod/testing"
 import { explore, say } from "./tell.ts"
 
 const faults: Model.Faults = { restarts: { times: 1, nodes: ["a1", "a2", "a3"] } }
@@ -21,7 +20,7 @@ export const remembers = PaxosWorlds.duel("An acceptor comes back with its disk"
 
 /** The same acceptor without a disk. */
 export const forgets = PaxosWorlds.duel("An acceptor comes back with an empty disk", {
-  acceptor: { ...Acceptor, durable: [] },
+  acceptor: { ...Paxos.Acceptor, durable: [] },
   faults,
 })
 

@@ -11,9 +11,8 @@
  * @module
  */
 import { Effect } from "effect"
-import { type Counterexample, type Model, Property } from "@synod/synod/explore"
-import { Invariants, makeProposer, Promise } from "@synod/synod/protocols/paxos"
-import { PaxosWorlds } from "@synod/synod/worlds"
+import { Paxos } from "@synod/synod/protocols"
+import { type Counterexample, type Model, PaxosWorlds, Property } from "@synod/synod/testing"
 import { explore, inBrief, say } from "./tell.ts"
 
 /** p1 wants x, p2 wants y; p1 may fail for good at any moment, in the middle of a step too. */
@@ -23,7 +22,7 @@ export const safe = PaxosWorlds.duel("A leader that fails at any moment", world)
 
 /** The values accepted so far, and the current leader: `p2` only if it began after p1 had failed. */
 interface Reign {
-  readonly accepted: Invariants.Acceptances
+  readonly accepted: Paxos.Invariants.Acceptances
   readonly leads: "p1" | "p2" | "both"
 }
 
@@ -50,7 +49,7 @@ const claim = (name: string, isRefuted: (haveAccepted: number, chosen: string) =
     Property.always(name, ({ history: { accepted, leads }, messages }) => {
       const hasSent = messages.some(({ from, message }) => from.node === "p1" && message._tag === "Accept")
       const haveAccepted = Object.values(accepted).filter((ballots) => "1.p1" in ballots).length
-      const [chosen] = Invariants.chosen(accepted, Invariants.atLeast(2))
+      const [chosen] = Paxos.Invariants.chosen(accepted, Paxos.Invariants.atLeast(2))
       return leads !== "p2" || !hasSent || haveAccepted > 1 || chosen === undefined ||
         !isRefuted(haveAccepted, String(chosen))
     }),
@@ -65,15 +64,15 @@ export const missed = claim(
 )
 
 /** A new leader that asks, and then proceeds as if no acceptor had accepted anything. */
-const heedless: typeof makeProposer = (...options) => {
-  const proposer = makeProposer(...options)
+const heedless: typeof Paxos.makeProposer = (...options) => {
+  const proposer = Paxos.makeProposer(...options)
   return {
     ...proposer,
     handle: (state, stimulus, situation) =>
       proposer.handle(
         state,
         stimulus._tag === "Message" && stimulus.message._tag === "Promise"
-          ? { ...stimulus, message: Promise({ ...stimulus.message, accepted: null }) }
+          ? { ...stimulus, message: Paxos.Promise({ ...stimulus.message, accepted: null }) }
           : stimulus,
         situation,
       ),

@@ -11,8 +11,8 @@
  * @module
  */
 import { Effect, Schema } from "effect"
-import { Model, Property } from "@synod/synod/explore"
 import { broadcast, Message, randomInt, reply, Role } from "@synod/synod/role"
+import { Model, Property } from "@synod/synod/testing"
 import { explore, say } from "./tell.ts"
 
 interface Read {

@@ -6,7 +6,7 @@
  * @module
  */
 import { Effect } from "effect"
-import { CommitWorlds } from "@synod/synod/worlds"
+import { CommitWorlds } from "@synod/synod/testing"
 import { explore, say } from "./tell.ts"
 
 const { paxos, threePhase, twoPhase } = CommitWorlds

@@ -10,9 +10,8 @@
  * @module
  */
 import { Effect, Schema } from "effect"
-import { Model, Property } from "@synod/synod/explore"
-import { Address, NodeId } from "@synod/synod/model"
-import { broadcast, broadcastToPeers, Message, reply, Role, send, setTimer } from "@synod/synod/role"
+import { Address, broadcast, broadcastToPeers, Message, NodeId, reply, Role, send, setTimer } from "@synod/synod/role"
+import { Model, Property } from "@synod/synod/testing"
 import { explore, say } from "./tell.ts"
 
 interface Lock {

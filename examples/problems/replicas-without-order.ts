@@ -9,8 +9,8 @@
  * @module
  */
 import { Effect, Schema } from "effect"
-import { Model, Property } from "@synod/synod/explore"
 import { broadcast, Message, Role } from "@synod/synod/role"
+import { Model, Property } from "@synod/synod/testing"
 import { explore, say } from "./tell.ts"
 
 interface Write {

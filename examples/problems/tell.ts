@@ -4,10 +4,16 @@
  * @module
  */
 import { Console, Effect, Schema } from "effect"
-import { type Counterexample, draw, Explore, type InvalidModel, type Model, Transcript } from "@synod/synod/explore"
-import { counted } from "../../src/internal/counted.ts"
-import { offer } from "@synod/synod/pictures"
-import { words } from "../../src/trace/words.ts"
+import {
+  type Counterexample,
+  draw,
+  Explore,
+  formatValue,
+  type InvalidModel,
+  type Model,
+  offerPicture,
+  Transcript,
+} from "@synod/synod/testing"
 
 /** Prints some lines and an empty one. */
 export const say = (...lines: ReadonlyArray<string>): Effect.Effect<void> => Console.log(`${lines.join("\n")}\n`)
@@ -34,11 +40,11 @@ const happeningInBrief = (happening: Happening): string => {
       const { from, node, stimulus } = happening
       if (!isStimulus(stimulus)) return `${node} starts`
       const cut = happening._tag === "Torn" ? ", and crashes meanwhile" : ""
-      if (stimulus._tag === "Message") return `${node} gets ${words(stimulus.message)} from ${nodeOf(from)}${cut}`
+      if (stimulus._tag === "Message") return `${node} gets ${formatValue(stimulus.message)} from ${nodeOf(from)}${cut}`
       return stimulus._tag === "Timer" ? `${node}: ${stimulus.name} fires${cut}` : `${node} does ${stimulus.name}${cut}`
     }
     case "Lost":
-      return `${words(happening.message)} from ${nodeOf(happening.from)} to ${nodeOf(happening.to)} is lost`
+      return `${formatValue(happening.message)} from ${nodeOf(happening.from)} to ${nodeOf(happening.to)} is lost`
     case "Restarted":
       return `${happening.node} crashes and starts again`
     case "Stopped":
@@ -54,7 +60,7 @@ export const inBrief = ({ transitions }: Counterexample): string =>
 
 /** Prints a run, and offers to draw it as a page. */
 export const show = (run: Counterexample, format = Transcript.format): Effect.Effect<void> =>
-  Effect.suspend(() => say(format(run), ...offer([draw(run)], Deno.args)))
+  Effect.suspend(() => say(format(run), ...offerPicture([draw(run)], Deno.args)))
 
 /** Explores every behaviour of the model and prints the result, which is the same each time. */
 export const explore = <H>(model: Model.Model<H>, format = Transcript.format): Effect.Effect<void, InvalidModel> =>
@@ -65,5 +71,5 @@ export const explore = <H>(model: Model.Model<H>, format = Transcript.format): E
       ? "every property holds in every behaviour"
       : `${verdict}: ${unreached.join(", ")}`
     const properties = model.properties.map(({ _tag, name }) => `  ${_tag.toLowerCase()}: ${name}`)
-    return say(`${model.name}: ${proved}, ${counted(fullStates, "state")} explored to the end`, ...properties)
+    return say(`${model.name}: ${proved}, ${fullStates.toLocaleString("en")} states explored to the end`, ...properties)
   })

@@ -10,8 +10,8 @@
  * @module
  */
 import { Console, Effect, Schema } from "effect"
-import { type Counterexample, Explore, Model, Property } from "@synod/synod/explore"
 import { broadcastToPeers, Message, Role } from "@synod/synod/role"
+import { type Counterexample, Explore, Model, Property } from "@synod/synod/testing"
 import { say, show } from "./tell.ts"
 
 interface Messenger {

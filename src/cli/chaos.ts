@@ -9,7 +9,7 @@ import { format } from "../testing/chaos/report.ts"
 import { counted } from "../internal/counted.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { Json, print } from "./output.ts"
-import * as Protocols from "../serve/protocols.ts"
+import * as Protocols from "../serve/settings/protocolNames.ts"
 import * as Self from "./self.ts"
 
 /** What to run, and for how long. */

@@ -15,7 +15,7 @@ import { simulateCommand, workerCommand } from "./command/simulate.ts"
 import { traceCommand } from "./command/trace.ts"
 import { formatter, refuse } from "./command/ending.ts"
 import { isUnclear, joinValues, markValue, pathOf } from "./command/words.ts"
-import { release } from "./version.ts"
+import { release } from "../serve/version.ts"
 
 /** The command line. */
 export const synod = Command.make("synod").pipe(

@@ -9,7 +9,7 @@ import { counted } from "../internal/counted.ts"
 import { majority } from "../model/Quorum.ts"
 import type { Change, Health, Roster } from "../model/Reconfiguration.ts"
 import * as View from "../model/View.ts"
-import { Members } from "../replicated/mod.ts"
+import * as Members from "../replicated/client/Members.ts"
 import { print } from "./output.ts"
 
 const roleOf = ({ leader, view }: Roster, { lag, node, votes }: Health): string => {

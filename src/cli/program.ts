@@ -12,14 +12,14 @@ import * as NodeStdio from "@effect/platform-node-shared/NodeStdio"
 import * as NodeTerminal from "@effect/platform-node-shared/NodeTerminal"
 import { Effect, Layer } from "effect"
 import type { Subject } from "../testing/campaign/mod.ts"
-import { leaveAsyncContext } from "../runtime/mod.ts"
+import { leaveAsyncContext } from "../runtime/AsyncContext.ts"
 import { problemWithArguments } from "./arguments.ts"
 import { run } from "./command.ts"
 import { refuse } from "./command/ending.ts"
 import { stopAtHangup } from "./hangup.ts"
 import { isInvoked } from "./invocation.ts"
-import { OwnServices, type Services } from "../serve/services.ts"
-import { Subjects, subjectsOf } from "./subjects.ts"
+import type { Services } from "../serve/services.ts"
+import { Extensions } from "./Extensions.ts"
 
 /** Files, paths, standard streams, terminal and processes, by Node's modules, which Deno has too. */
 const platform = Layer.provideMerge(
@@ -51,8 +51,8 @@ export interface Options {
  *
  * @example
  * ```ts
+ * import type { ReplicatedService } from "@synod/synod"
  * import { main } from "@synod/synod/cli"
- * import type { ReplicatedService } from "@synod/synod/replicated"
  *
  * declare const Theatre: ReplicatedService.Any
  *
@@ -67,8 +67,7 @@ export const main = ({ services = [], subjects = [] }: Options = {}): void => {
   const problem = problemWithArguments(process.argv.slice(2))
   const ran = problem === undefined ? run(process.argv.slice(2)) : refuse(problem)
   ran.pipe(
-    Effect.provideService(OwnServices, services),
-    Effect.provideService(Subjects, subjectsOf(subjects, services)),
+    Effect.provideService(Extensions, { services, subjects }),
     Effect.provide(platform),
     NodeRuntime.runMain,
   )

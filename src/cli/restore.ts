@@ -59,7 +59,7 @@ interface InitialState {
 const stateOf: (backup: Backup, protocol: Options["protocol"]) => Effect.Effect<InitialState, string> = Effect
   .fnUntraced(
     function* ({ contents, isReplaced, node }, protocol) {
-      const disk = yield* ViewsDisk.make(Protocols.all, node)
+      const disk = yield* ViewsDisk.make(Protocols.builtIn, node)
       const foreign = [...contents.cells.keys(), ...contents.logs.keys()].find((key) => !disk.keys.includes(key))
       if (foreign !== undefined) {
         return yield* Effect.fail(

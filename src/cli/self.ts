@@ -38,3 +38,6 @@ export const commit: Effect.Effect<string, never, Process.Spawner> = Effect.gen(
   const args = ["-C", dirname(program()), "describe", "--always", "--dirty", "--abbrev=10"]
   return (yield* Process.output({ command: "git", args })).trim()
 }).pipe(Effect.orElseSucceed(() => "unknown"))
+
+/** The name of the command that simulates the days of a campaign. */
+export const workerName = "simulate-days"

@@ -6,7 +6,7 @@
 import { availableParallelism } from "node:os"
 import { Effect, Option, Schema, Stdio } from "effect"
 import { Campaign, Coverage, Finding, Plan, shrink, Team, Verdict } from "../testing/campaign/mod.ts"
-import type { Schedule } from "../testing/faults/Schedule.ts"
+import { Schedule } from "../testing/faults/Schedule.ts"
 import { counted } from "../internal/counted.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { write } from "../internal/files.ts"
@@ -39,8 +39,8 @@ export interface DayOptions extends Options {
   readonly schedule: Option.Option<Schedule>
 }
 
-/** The name of the command that simulates the days of a campaign. */
-export const workerName = "simulate-days"
+/** Reads the value of `--schedule`. */
+export const decodeSchedule = Schema.decodeEffect(Schema.fromJsonString(Schedule))
 
 const ContradictionBase: TaggedErrorClass<Contradiction, "Contradiction", { readonly problem: Schema.String }> = Schema
   .TaggedError<Contradiction>()("Contradiction", { problem: Schema.String })
@@ -144,7 +144,7 @@ const report = Effect.fnUntraced(function* (failed: Verdict.Verdict, { durationM
 export const campaign = Effect.fnUntraced(function* (options: CampaignOptions) {
   const subjects = yield* chosen(options)
   const { args, command } = Self.command()
-  const team = yield* Team.processes(availableParallelism(), { command, args: [...args, workerName] })
+  const team = yield* Team.processes(availableParallelism(), { command, args: [...args, Self.workerName] })
   const lived = Campaign.run({ ...options, subjects }, team, showStanding)
   const { coverage, days, elapsedMs, failures, simulatedMs } = yield* Effect.ensuring(lived, Progress.show(""))
   // Report one failure per subject, because most others have the same cause.

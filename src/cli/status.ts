@@ -35,6 +35,7 @@ const head = [
   "sessions",
   "version",
   "view",
+  "formats",
 ]
 
 const mebibytes = (bytes: number): string => `${(bytes / 1024 / 1024).toFixed(1)} MiB`
@@ -43,7 +44,7 @@ const mebibytes = (bytes: number): string => `${(bytes / 1024 / 1024).toFixed(1)
 const rowOf = ({ address, status }: NodeStatus, decided: number): ReadonlyArray<string> => {
   if (Result.isFailure(status)) return ["no answer", address, status.failure.problem]
   const { applied, diskBytes, first, keptBytes, leader, mostBytes, node, reign, sessions } = status.success
-  const { snapshotEnd, snapshotLength, version, view, votes } = status.success
+  const { formats, rules, snapshotEnd, snapshotLength, version, view, votes } = status.success
   return [
     node,
     address,
@@ -59,6 +60,7 @@ const rowOf = ({ address, status }: NodeStatus, decided: number): ReadonlyArray<
     `${sessions}`,
     version === "" ? "unknown" : version,
     view === undefined ? "fixed" : `${view.number}, ${view.protocol}`,
+    `${formats === undefined ? "" : `disk ${formats.disk || "unknown"}, image ${formats.image}, `}rules ${rules}`,
   ]
 }
 

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Context } from "effect"
+import { Effect } from "effect"
 import {
   CommitProtocols,
   election,
@@ -21,7 +21,7 @@ import {
   viewstamped,
 } from "../testing/campaign/mod.ts"
 import * as Protocols from "../serve/protocols.ts"
-import type { Services } from "../serve/services.ts"
+import { Extensions } from "./Extensions.ts"
 
 /** The protocols besides the default one, on which services are tested too: as in `key-value-raft`. */
 const others = Protocols.names.filter((name) => name !== Protocols.defaultName).map((name) => Protocols.byName[name])
@@ -47,7 +47,7 @@ const readyMade: ReadonlyArray<Subject> = [
 ]
 
 /** The subjects of a program: its own, then its services, then the ready-made ones. Each name appears once. */
-export const subjectsOf = (own: ReadonlyArray<Subject>, services: Services): ReadonlyArray<Subject> => {
+const subjectsOf = ({ services, subjects: own }: Extensions): ReadonlyArray<Subject> => {
   const ofServices = services.flatMap((service) => {
     const onDefault = ofService(service)
     // A service that has its own subject may not pass with random requests.
@@ -59,6 +59,4 @@ export const subjectsOf = (own: ReadonlyArray<Subject>, services: Services): Rea
 }
 
 /** The subjects that this program can simulate. */
-export const Subjects: Context.Reference<ReadonlyArray<Subject>> = Context.Reference("@synod/synod/cli/Subjects", {
-  defaultValue: () => readyMade,
-})
+export const Subjects: Effect.Effect<ReadonlyArray<Subject>> = Effect.map(Extensions, subjectsOf)

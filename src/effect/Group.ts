@@ -4,17 +4,10 @@
  * @module
  */
 import process from "node:process"
-import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
-import { Context, Effect, Exit, Layer, Schema, Scope } from "effect"
-import { cautionsOf } from "../serve/settings/cautions.ts"
-import { load } from "../serve/settings/load.ts"
-import * as Node from "../serve/node.ts"
-import { run } from "../cli/serve.ts"
-import { OwnServices } from "../serve/services.ts"
-import { settings as known } from "../serve/settings/settings.ts"
-import { messageOf } from "../internal/messageOf.ts"
+import { Effect, Layer, Schema } from "effect"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { ReplicatedClient, type ReplicatedService } from "../replicated/mod.ts"
+import { Server, ServerDisk, ServerNetwork } from "../serve/mod.ts"
 import { services } from "./services.ts"
 
 export { layer as layerClient } from "../replicated/client/mod.ts"
@@ -42,35 +35,15 @@ export interface EmbeddedOptions {
   readonly onFailure?: (error: NodeFailed) => Effect.Effect<void>
 }
 
-const failed = (cause: unknown) => new NodeFailed({ problem: messageOf(cause) })
+const failed = ({ message }: Server.ServerFailed) => new NodeFailed({ problem: message })
 
-const settingsOf = Effect.fnUntraced(function* ({ settings: flags = {} }: EmbeddedOptions) {
-  const unknown = Object.keys(flags).find((name) => !Object.hasOwn(known, name))
-  if (unknown !== undefined) {
-    return yield* Effect.fail(new Error(`there is no setting "${unknown}": use ${Object.keys(known).join(", ")}`))
-  }
-  const settings = yield* load({ flags, environment: process.env })
-  const cautions = settings.join.length > 0 ? [] : cautionsOf(settings, yield* Node.selfOf(settings))
-  for (const caution of cautions) yield* Effect.logWarning(caution)
-  return settings
-})
-
-const embed = Effect.fnUntraced(function* (options: EmbeddedOptions) {
-  const { onFailure = () => Effect.sync(() => process.exit(1)), services: own = [] } = options
-  const settings = yield* settingsOf(options)
-  const scope = yield* Scope.fork(yield* Effect.scope)
-  const node = yield* Layer.buildWithScope(Node.layer(settings, false), scope).pipe(
-    Effect.provideService(OwnServices, [...services, ...own]),
-  )
-  const stop = (error: NodeFailed) =>
-    Effect.andThen(Effect.all([Effect.logFatal(error.message), Scope.close(scope, Exit.void)]), () => onFailure(error))
-  yield* run(settings).pipe(
-    Effect.provideContext(node),
-    Effect.catchDefect(Effect.fail),
-    Effect.catch((cause) => stop(failed(cause))),
-    Effect.forkScoped,
-  )
-  return Context.get(node, ReplicatedClient)
+const serverOf = Effect.fnUntraced(function* (options: EmbeddedOptions) {
+  const { onFailure = () => Effect.sync(() => process.exit(1)), services: own = [], settings } = options
+  return Server.layer({
+    settings: { ...yield* Server.readSettings(), ...settings },
+    services: [...services, ...own],
+    onFailure: (cause) => Effect.andThen(Effect.logFatal(failed(cause).message), () => onFailure(failed(cause))),
+  })
 })
 
 /**
@@ -78,4 +51,7 @@ const embed = Effect.fnUntraced(function* (options: EmbeddedOptions) {
  * commands of `synod` work on it.
  */
 export const layerEmbedded = (options: EmbeddedOptions = {}): Layer.Layer<ReplicatedClient, NodeFailed> =>
-  Layer.provide(Layer.effect(ReplicatedClient, Effect.mapError(embed(options), failed)), NodeFileSystem.layer)
+  Layer.unwrap(serverOf(options)).pipe(
+    Layer.provide([ServerNetwork.layerWebSocket, ServerDisk.layerSqlite]),
+    Layer.catchTag("ServerFailed", (cause) => Layer.effect(ReplicatedClient, failed(cause))),
+  )

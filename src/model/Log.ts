@@ -56,7 +56,7 @@ const holds = (log: Log<unknown>, index: number): boolean =>
  *
  * @example
  * ```ts
- * import { Log } from "@synod/synod/model"
+ * import { Log } from "@synod/synod/role"
  *
  * const log = Log.appendAll(Log.empty<string>(), ["a", "b", "c"])
  * const compacted = Log.dropBefore(log, 2)

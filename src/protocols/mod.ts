@@ -1,5 +1,5 @@
 /**
- * The interfaces of the protocols, for services and other programs that use them.
+ * The interfaces of the protocols, each protocol as a namespace, and the parts for a protocol of your own.
  *
  * @module
  */
@@ -8,3 +8,21 @@ export * from "./Consensus.ts"
 export * from "./FailureDetector.ts"
 export * from "./ReplicatedLog.ts"
 export * from "./Views.ts"
+
+// The protocols
+export * as Paxos from "./paxos/mod.ts"
+export * as MultiPaxos from "./multipaxos/mod.ts"
+export * as Raft from "./raft/mod.ts"
+export * as Viewstamped from "./viewstamped/mod.ts"
+export * as PrimaryBackup from "./primary-backup/mod.ts"
+export * as Reconfiguration from "./reconfiguration/mod.ts"
+export * as TwoPhaseCommit from "./two-phase-commit/mod.ts"
+export * as ThreePhaseCommit from "./three-phase-commit/mod.ts"
+export * as PaxosCommit from "./paxos-commit/mod.ts"
+export * as Detectors from "./failure-detector/mod.ts"
+
+// The parts that they share
+export * as LogProtocol from "./log/LogProtocol.ts"
+export * as LogParts from "./log/mod.ts"
+export * as OrderedLog from "./log/ordered/mod.ts"
+export * as CommitParts from "./commit/mod.ts"

@@ -29,7 +29,7 @@ export interface ReplicatedService<Rpcs extends Rpc.Any, State, Change = never>
  *
  * @example
  * ```ts
- * import { ReplicatedService } from "@synod/synod/replicated"
+ * import { ReplicatedService } from "@synod/synod"
  * import { Schema } from "effect"
  * import { Rpc, RpcGroup } from "effect/rpc"
  *

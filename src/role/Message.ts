@@ -35,8 +35,7 @@ export type Of<Kinds extends ReadonlyArray<Kind>> = Kinds[number]["schema"]["Typ
  *
  * @example
  * ```ts
- * import { Message } from "@synod/synod/role"
- * import { Ballot } from "@synod/synod/model"
+ * import { Ballot, Message } from "@synod/synod/role"
  *
  * interface Prepare {
  *   readonly _tag: "Prepare"

@@ -9,3 +9,6 @@ export * as Message from "./Message.ts"
 export * as Role from "./Role.ts"
 export * from "./runStep.ts"
 export * from "./Step.ts"
+
+// The nouns of the field
+export { Address, Ballot, Configuration, Log, NodeId, Quorum, Slot, View } from "../model/mod.ts"

@@ -37,12 +37,11 @@ export const nodesIn = (events: ReadonlyArray<Event>): ReadonlyArray<string> =>
  *
  * @example
  * ```ts
- * import { Simulation } from "@synod/synod/simulation"
- * import { fromEntries, html } from "@synod/synod/trace"
+ * import { Simulation, traceOf, tracePage } from "@synod/synod/testing"
  * import { Effect } from "effect"
  *
  * const run = Simulation.runExit(Effect.sleep("1 second"), { seed: 1, record: true })
- * const page = Effect.map(run, ({ trace }) => html(fromEntries(trace, { title: "One second" })))
+ * const page = Effect.map(run, ({ trace }) => tracePage(traceOf(trace, { title: "One second" })))
  * ```
  */
 export const fromEntries = (entries: ReadonlyArray<Entry>, { clock = "virtual", ...about }: About): Trace => {

@@ -8,7 +8,7 @@ import { expect, it } from "@effect/vitest"
 import { Effect, Layer, Stdio } from "effect"
 import { TestConsole } from "effect/testing"
 import { run } from "../../src/cli/command.ts"
-import { release } from "../../src/cli/version.ts"
+import { release } from "../../src/serve/version.ts"
 
 const surroundings = Layer.mergeAll(
   Layer.provideMerge(NodeChildProcessSpawner.layer, Layer.mergeAll(NodeFileSystem.layer, NodePath.layer)),

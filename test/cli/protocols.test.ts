@@ -2,7 +2,7 @@
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { Effect, FileSystem } from "effect"
 import { describe, expect, it } from "vitest"
-import * as Disk from "../../src/serve/disk.ts"
+import * as Disk from "../../src/serve/disk/sqlite.ts"
 import { load } from "../../src/serve/settings/load.ts"
 import { Members } from "../../src/serve/membership/Members.ts"
 import * as Membership from "../../src/model/Membership.ts"
@@ -11,6 +11,7 @@ import { Storage, type Write } from "../../src/storage/mod.ts"
 import { change, set } from "../storage/model.ts"
 import { addressesAt, freePorts, run, synod, temporaryDirectory } from "./program.ts"
 import { serveThree } from "../serve/served.ts"
+import { membersOf } from "../serve/fixture.ts"
 
 /** Asks until it is done, as a leader may have to be elected first. */
 const ask = async (method: string, url: string, body: object): Promise<void> => {
@@ -76,7 +77,7 @@ const started = <A>(
       const { sync, write } = yield* Storage
       write(writes)
       yield* sync
-      return yield* Effect.provide(Effect.flatMap(Members, use), Members.layer(settings))
+      return yield* Effect.provide(Effect.flatMap(Members, use), membersOf(settings))
     }).pipe(Effect.provide(Disk.layer(settings)))
   }).pipe(
     Effect.match({

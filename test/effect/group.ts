@@ -1,7 +1,8 @@
 /** A simulated group of three nodes that runs the services of the stores. */
 import { Effect, Layer, Option, type Scope } from "effect"
 import { Situations } from "../../src/testing/campaign/mod.ts"
-import { Clients, situations } from "../../src/testing/campaign/services/clients.ts"
+import { clientSituations as situations } from "../../src/testing/campaign/claims.ts"
+import { Clients } from "../../src/testing/campaign/services/clients.ts"
 import { services } from "../../src/effect/mod.ts"
 import { NodeId } from "../../src/model/NodeId.ts"
 import { ReplicatedLog } from "../../src/protocols/mod.ts"

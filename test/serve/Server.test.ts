@@ -3,9 +3,9 @@ import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { createServer, type Server } from "node:net"
 import { expect, it } from "@effect/vitest"
 import { Effect, FileSystem, Layer } from "effect"
-import * as Disk from "../../src/serve/disk.ts"
+import * as Disk from "../../src/serve/disk/sqlite.ts"
 import { load } from "../../src/serve/settings/load.ts"
-import * as Node from "../../src/serve/node.ts"
+import { deployed } from "./fixture.ts"
 
 /** The settings of a node on this machine, on any free ports. */
 const right = { node: "a", members: "a=127.0.0.1:0:0", secret: "x".repeat(32), disk: "new" }
@@ -66,8 +66,7 @@ it.effect.each<readonly [string, { readonly [name: string]: string }, string]>([
       const port = yield* taken
       const given = { ...right, directory, ...wrong }
       const flags = { ...given, members: given.members.replace("TAKEN", `${port}`) }
-      const settings = yield* load({ flags, environment: {} })
-      const { message } = yield* Effect.flip(Layer.build(Node.layer(settings, false)))
+      const { message } = yield* Effect.flip(Layer.build(deployed(flags)))
       expect(message).toContain(words)
       expect(yield* files.exists(directory)).toBe(false)
     }).pipe(Effect.provide(NodeFileSystem.layer)),
@@ -80,6 +79,6 @@ it.effect("If a node already runs on the disk, the error names that, and not the
     const flags = { ...right, directory: yield* makeTempDirectoryScoped(), members: `a=127.0.0.1:${port}:0` }
     const settings = yield* load({ flags, environment: {} })
     yield* Layer.build(Disk.layer(settings))
-    const { message } = yield* Effect.flip(Layer.build(Node.layer(settings, false)))
+    const { message } = yield* Effect.flip(Layer.build(deployed(flags)))
     expect(message).toContain("uses it; end that process, or give this node a directory of its own")
   }).pipe(Effect.provide(NodeFileSystem.layer)))

@@ -1,9 +1,7 @@
 /** A cluster within this process. Its nodes run as with `synod serve`, each with its own settings. */
-import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { Effect, Exit, Layer, References, Scope } from "effect"
 import { onTestFinished } from "vitest"
-import { load } from "../../src/serve/settings/load.ts"
-import * as Node from "../../src/serve/node.ts"
+import { deployed } from "./fixture.ts"
 import { freePorts } from "../cli/program.ts"
 
 /** The nodes. */
@@ -50,9 +48,8 @@ export const serveThree = async (
       const flags = Object.fromEntries(Object.entries({ ...common, ...all, disk }).filter(([, value]) => value !== ""))
       const scope = yield* Scope.make()
       running.set(name, scope)
-      yield* Layer.buildWithScope(Node.layer(yield* load({ flags, environment: {} }), false), scope)
+      yield* Layer.buildWithScope(deployed(flags), scope)
     }).pipe(
-      Effect.provide(NodeFileSystem.layer),
       Effect.provideService(References.MinimumLogLevel, "None"),
       Effect.runPromise,
     )

@@ -29,8 +29,11 @@ export const versions: Rule = {
   check: (tree) => {
     const { imports = {} }: { readonly imports?: Record<string, string> } = JSON.parse(read(tree, "deno.json"))
     const text = read(tree, "package.json")
-    const { dependencies, devDependencies, peerDependencies }: Record<string, Record<string, string>> = JSON.parse(text)
-    const named = Object.entries({ ...dependencies, ...devDependencies, ...peerDependencies })
+    const { dependencies, devDependencies, optionalDependencies, peerDependencies }: Record<
+      string,
+      Record<string, string>
+    > = JSON.parse(text)
+    const named = Object.entries({ ...dependencies, ...devDependencies, ...optionalDependencies, ...peerDependencies })
     return named.flatMap(([name, version]) => {
       const wanted = versionOf(imports[name] ?? "none")
       if (versionOf(version) === wanted) return []

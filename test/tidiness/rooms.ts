@@ -23,7 +23,7 @@ const room = (
 
 /** The arrows of the design, from the ground up. A file belongs to the first room whose `files` it matches. */
 export const rooms: ReadonlyArray<Room> = [
-  room("pure helpers", [], { files: /^src\/internal\/(rows\/|(counted|messageOf|TaggedError)\.ts$)/, pure: true }),
+  room("pure helpers", [], { files: /^src\/internal\/(rows\/|(counted|lazy|messageOf|TaggedError)\.ts$)/, pure: true }),
   room("internal/time", []),
   room("encodings", [], { files: /^src\/internal\/(sha256|structuredText)\.ts$/ }),
   room("internal", []),
@@ -60,9 +60,9 @@ export const rooms: ReadonlyArray<Room> = [
   room("testing/worlds", ["testing/explore", "protocols", "role", "model"], { pure: true }),
   room("testing/simulation", ["testing/faults", "trace", ...contracts]),
   room("testing/conformance", ["testing/simulation", ...protocols]),
-  room("testing/cluster", ["serve", ...services, ...contracts]),
+  room("testing/cluster", ["testing/simulation", "serve", ...services, ...protocols]),
   room("testing/campaign", [
-    ...tools("simulation", "faults", "checking"),
+    ...tools("simulation", "cluster", "faults", "checking"),
     ...services,
     ...protocols,
     "trace",
@@ -76,7 +76,7 @@ export const rooms: ReadonlyArray<Room> = [
   ]),
   // Programs and adapters. Neither imports the other.
   room("cli", [...tools("chaos", "campaign", "faults"), "serve", ...services, ...protocols, "trace", "internal"]),
-  room("effect", [...tools("campaign", "simulation"), "cli", "serve", ...services, ...protocols]),
+  room("effect", [...tools("campaign", "simulation"), "serve", ...services, ...protocols]),
 ]
 
 export const roomOf = (path: string): Room | undefined => rooms.find((room) => room.files.test(path))

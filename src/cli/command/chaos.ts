@@ -3,11 +3,12 @@
  *
  * @module
  */
+import { Effect } from "effect"
 import { Command, Flag } from "effect/cli"
-import { chaos } from "../chaos.ts"
 import { runCommand } from "./ending.ts"
 import { count, countOr, protocol, text, withOtherwise } from "./flags.ts"
 import { json, withJson } from "./json.ts"
+import * as Modules from "./modules.ts"
 
 export const chaosCommand = Command.make(
   "chaos",
@@ -43,7 +44,7 @@ export const chaosCommand = Command.make(
     },
     json,
   },
-  ({ options }) => runCommand(chaos(options)),
+  ({ options }) => runCommand(Effect.flatMap(Modules.chaos, ({ chaos }) => chaos(options))),
 ).pipe(
   withJson,
   Command.withDescription(

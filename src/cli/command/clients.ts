@@ -6,13 +6,11 @@
 import { Duration, Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { exceeding, timeToLive } from "../../services/LimitExceeded.ts"
-import { lock } from "../lock.ts"
-import { measure } from "../measure.ts"
-import { status } from "../status.ts"
 import { asClient, client } from "./asClient.ts"
 import { exitWith } from "./ending.ts"
 import { boolean, countOr, duration } from "./flags.ts"
 import { withJson } from "./json.ts"
+import * as Modules from "./modules.ts"
 
 const leases = `${timeToLive.least} millis to ${Duration.toDays(timeToLive.most)} days`
 
@@ -36,7 +34,10 @@ export const lockCommand = Command.make(
   },
   ({ command, lease, name, passesToken, ...at }) => {
     const token = passesToken ? at.reach.token : Option.none()
-    return asClient(at, Effect.map(lock({ name, lease, command, token }), exitWith))
+    return asClient(
+      at,
+      Effect.map(Effect.flatMap(Modules.lock, ({ lock }) => lock({ name, lease, command, token })), exitWith),
+    )
   },
 ).pipe(
   withJson,
@@ -59,7 +60,11 @@ export const lockCommand = Command.make(
   }]),
 )
 
-export const statusCommand = Command.make("status", client, (at) => asClient(at, status)).pipe(
+export const statusCommand = Command.make(
+  "status",
+  client,
+  (at) => asClient(at, Effect.flatMap(Modules.status, ({ status }) => status)),
+).pipe(
   withJson,
   Command.withDescription("Shows the status of every node: its leader, its log and its version"),
 )
@@ -74,7 +79,7 @@ export const benchCommand = Command.make(
       valueBytes: countOr(256, "value-bytes", "BYTES", "The length of each value"),
     },
   },
-  ({ load, ...at }) => asClient(at, measure(load)),
+  ({ load, ...at }) => asClient(at, Effect.flatMap(Modules.measure, ({ measure }) => measure(load))),
 ).pipe(
   withJson,
   Command.withDescription(

@@ -7,7 +7,7 @@ import { Config, Duration, Schema } from "effect"
 import { Flag } from "effect/cli"
 import { DurationInWords, durations } from "../../serve/settings/duration.ts"
 import { variableOf } from "../../serve/settings/load.ts"
-import * as Protocols from "../../serve/protocols.ts"
+import * as Protocols from "../../serve/settings/protocolNames.ts"
 
 /** A flag with a text. `metavar` stands for the text in the help. */
 export const text = (name: string, metavar: string, what: string): Flag.Flag<string> =>

@@ -3,17 +3,20 @@
  *
  * @module
  */
-import { Option, Schema } from "effect"
+import { Effect, Option, Schema } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { NodeId } from "../../model/NodeId.ts"
+import type { Change } from "../../model/Reconfiguration.ts"
 import { contactOf, Members } from "../../serve/settings/Member.ts"
-import { change, list } from "../members.ts"
-import * as Protocols from "../../serve/protocols.ts"
-import { recover } from "../recover.ts"
+import * as Protocols from "../../serve/settings/protocolNames.ts"
 import { asClient, client } from "./asClient.ts"
 import { runCommand } from "./ending.ts"
 import { boolean, text } from "./flags.ts"
 import { json, withJson } from "./json.ts"
+import * as Modules from "./modules.ts"
+
+const list = Effect.flatMap(Modules.members, ({ list }) => list)
+const change = (wanted: Change) => Effect.flatMap(Modules.members, ({ change }) => change(wanted))
 
 const shape = "NAME=HOST:PEER-PORT:CLIENT-PORT"
 
@@ -74,7 +77,7 @@ const recoverCommand = Command.make(
     },
     json,
   },
-  ({ options }) => runCommand(recover(options)),
+  ({ options }) => runCommand(Effect.flatMap(Modules.recover, ({ recover }) => recover(options))),
 ).pipe(
   withJson,
   Command.withDescription(

@@ -4,18 +4,16 @@
  * @module
  */
 import process from "node:process"
-import { Option, Schema } from "effect"
+import { Effect, Option, Schema } from "effect"
 import { Command, Flag } from "effect/cli"
 import { NodeId } from "../../model/NodeId.ts"
 import { flagOf } from "../../serve/settings/load.ts"
-import * as Protocols from "../../serve/protocols.ts"
-import { restore } from "../restore.ts"
-import { serve } from "../serve.ts"
+import * as Protocols from "../../serve/settings/protocolNames.ts"
 import { type Setting, settings } from "../../serve/settings/settings.ts"
-import { start } from "../start.ts"
 import { runCommand } from "./ending.ts"
 import { countOr, protocol, text, withOtherwise } from "./flags.ts"
 import { json, withJson } from "./json.ts"
+import * as Modules from "./modules.ts"
 
 export const serveCommand = Command.make(
   "serve",
@@ -31,13 +29,14 @@ export const serveCommand = Command.make(
     ),
   },
   ({ file, given }) =>
-    runCommand(serve({
-      flags: Object.fromEntries(
-        Object.entries(given).flatMap(([name, value]) => Option.isSome(value) ? [[name, value.value]] : []),
-      ),
-      environment: process.env,
-      ...Option.isSome(file) ? { file: file.value } : {},
-    })),
+    runCommand(Effect.flatMap(Modules.serve, ({ serve }) =>
+      serve({
+        flags: Object.fromEntries(
+          Object.entries(given).flatMap(([name, value]) => Option.isSome(value) ? [[name, value.value]] : []),
+        ),
+        environment: process.env,
+        ...Option.isSome(file) ? { file: file.value } : {},
+      }))),
 ).pipe(
   Command.withDescription(
     "Runs one node of a cluster. Each setting is a flag, an environment variable such as SYNOD_NODE, or a line in a file",
@@ -61,7 +60,7 @@ export const startCommand = Command.make(
     ),
     protocol,
   },
-  (options) => runCommand(start(options)),
+  (options) => runCommand(Effect.flatMap(Modules.start, ({ start }) => start(options))),
 ).pipe(
   Command.withDescription("Starts a cluster on this machine, with one process per node, and shows the nodes' output"),
 )
@@ -84,7 +83,7 @@ export const restoreCommand = Command.make(
     },
     json,
   },
-  ({ options }) => runCommand(restore(options)),
+  ({ options }) => runCommand(Effect.flatMap(Modules.restore, ({ restore }) => restore(options))),
 ).pipe(
   withJson,
   Command.withDescription(

@@ -3,13 +3,25 @@
  *
  * @module
  */
-import { Duration, Effect, Option, Schema } from "effect"
-import { Command, Flag } from "effect/cli"
-import { Schedule } from "../../testing/faults/Schedule.ts"
-import { campaign, checkTogether, day, worker, workerName } from "../simulate.ts"
+import { Duration, Effect, Option } from "effect"
+import { CliError, Command, Flag } from "effect/cli"
+import { workerName } from "../self.ts"
 import { exitWith, runCommand } from "./ending.ts"
 import { boolean, count, duration, text, withOtherwise } from "./flags.ts"
 import { json, withJson } from "./json.ts"
+import * as Modules from "./modules.ts"
+
+const parseSchedule = (value: string) =>
+  Effect.mapError(
+    Effect.flatMap(Modules.simulate, ({ decodeSchedule }) => decodeSchedule(value)),
+    ({ message }) =>
+      new CliError.InvalidValue({
+        option: "schedule",
+        value,
+        expected: `Schema validation failed: ${message}`,
+        kind: "flag",
+      }),
+  )
 
 export const simulateCommand = Command.make(
   "simulate",
@@ -39,7 +51,7 @@ export const simulateCommand = Command.make(
       Flag.optional,
     ),
     schedule: text("schedule", "JSON", "With --seed: use these faults instead of those that the seed draws").pipe(
-      Flag.withSchema(Schema.fromJsonString(Schedule)),
+      Flag.mapEffect(parseSchedule),
       Flag.optional,
     ),
     trace: text(
@@ -49,7 +61,8 @@ export const simulateCommand = Command.make(
     ).pipe(Flag.optional),
     json,
   },
-  ({ duration, json: _, minutes, protocol, schedule, seed, seeds, service, ...rest }) => {
+  Effect.fnUntraced(function* ({ duration, json: _, minutes, protocol, schedule, seed, seeds, service, ...rest }) {
+    const { campaign, checkTogether, day } = yield* Modules.simulate
     const ofCampaigns = {
       "--seeds": Option.isSome(seeds),
       "--from": rest.from !== 0,
@@ -62,13 +75,13 @@ export const simulateCommand = Command.make(
       seeds: Option.getOrElse(seeds, () => Option.isSome(minutes) ? Infinity : 100),
       withinMs: Option.match(minutes, { onNone: () => Infinity, onSome: (minutes) => minutes * 60_000 }),
     })
-    return runCommand(
+    yield* runCommand(
       checkTogether({ schedule, seed }, ofCampaigns).pipe(
         Effect.andThen(lived),
         Effect.map((isWell) => exitWith(isWell ? 0 : 1)),
       ),
     )
-  },
+  }),
 ).pipe(
   withJson,
   Command.withDescription(
@@ -76,4 +89,8 @@ export const simulateCommand = Command.make(
   ),
 )
 
-export const workerCommand = Command.make(workerName, {}, () => runCommand(worker)).pipe(Command.unlisted)
+export const workerCommand = Command.make(
+  workerName,
+  {},
+  () => runCommand(Effect.flatMap(Modules.simulate, ({ worker }) => worker)),
+).pipe(Command.unlisted)

@@ -3,10 +3,11 @@
  *
  * @module
  */
+import { Effect } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
-import { trace } from "../trace.ts"
 import { runCommand } from "./ending.ts"
 import { boolean, text } from "./flags.ts"
+import * as Modules from "./modules.ts"
 
 export const traceCommand = Command.make(
   "trace",
@@ -22,7 +23,7 @@ export const traceCommand = Command.make(
       ),
     shiviz: boolean("shiviz", "Write a log for ShiViz instead of a page. It is printed, unless --output is given"),
   },
-  (options) => runCommand(trace(options)),
+  (options) => runCommand(Effect.flatMap(Modules.trace, ({ trace }) => trace(options))),
 ).pipe(
   Command.withDescription(
     "Draws a trace as a web page with a space-time diagram. The page needs no other files",

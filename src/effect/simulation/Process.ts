@@ -8,6 +8,7 @@ import { oneOf } from "../../testing/campaign/chance.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { ReplicatedClient, Unavailable } from "../../replicated/mod.ts"
 import { Cluster } from "../../testing/simulation/mod.ts"
+import { type Fate, fates } from "./situations.ts"
 
 export interface Process<R> {
   /** Runs an effect in the process. Fails if the process dies first. */
@@ -54,10 +55,6 @@ export const spawn: <R>(
     cutOff: (duration) => Effect.acquireUseRelease(link.close, () => Effect.sleep(duration), () => link.open),
   }
 })
-
-/** What happens to a process. */
-export const fates = ["a runner that was killed", "a runner that stalled", "a runner that was cut off"] as const
-export type Fate = typeof fates[number]
 
 /** Lets a process live for up to a lease, and then strikes it for up to two. `onFate` hears of that first. */
 export const strike = Effect.fnUntraced(

@@ -11,7 +11,8 @@ import { fencingToken } from "../cluster/FencingTokens.ts"
 import { Shards } from "../cluster/service.ts"
 import { factsOf } from "./facts.ts"
 import { ofStore } from "./ofStore.ts"
-import { fates, spawn, strike } from "./Process.ts"
+import { spawn, strike } from "./Process.ts"
+import { moved, ofShards } from "./situations.ts"
 import { runner } from "./runner.ts"
 
 const leaseMs = 1500
@@ -29,8 +30,6 @@ const Witness = Entity.make("Witness", [
 ]).annotateRpcs(ClusterSchema.Persisted, true)
   .annotateRpcs(ClusterSchema.Uninterruptible, true)
   .annotate(ClusterSchema.ClientTracingEnabled, false)
-
-const moved = "an entity that moved to another runner"
 
 const workload: MakeWorkload = (stage) => {
   const note = factsOf(stage)
@@ -90,4 +89,4 @@ const workload: MakeWorkload = (stage) => {
  * `service` can plant a bug.
  */
 export const shards = (service: typeof Shards = Shards): Subject =>
-  ofStore(service, { workload, situations: [...fates, moved], maxDrift: 0.1 })
+  ofStore(service, { workload, situations: ofShards, maxDrift: 0.1 })

@@ -1,11 +1,23 @@
 /**
- * The stores as subjects of simulated days.
+ * The stores as subjects of simulated days. The simulator loads when the first day is drawn.
  *
  * @module
  */
+import { Effect } from "effect"
+import { lazy } from "../../internal/lazy.ts"
+import { serviceClaims } from "../../testing/campaign/claims.ts"
 import type { Subject } from "../../testing/campaign/mod.ts"
-import { shards } from "./shards.ts"
-import { workflows } from "./workflows.ts"
+import { ofShards, ofWorkflows } from "./situations.ts"
+
+const Shards = lazy<typeof import("./shards.ts")>(() => import("./shards.ts" satisfies string))
+const Workflows = lazy<typeof import("./workflows.ts")>(() => import("./workflows.ts" satisfies string))
 
 /** `effect-shards` and `effect-workflows`, for the command `simulate`. Pass them to `main`. */
-export const subjects: ReadonlyArray<Subject> = [shards(), workflows()]
+export const subjects: ReadonlyArray<Subject> = [
+  { name: "effect-shards", ...serviceClaims(ofShards), draw: Effect.flatMap(Shards, ({ shards }) => shards().draw) },
+  {
+    name: "effect-workflows",
+    ...serviceClaims(ofWorkflows),
+    draw: Effect.flatMap(Workflows, ({ workflows }) => workflows().draw),
+  },
+]

@@ -10,7 +10,8 @@ import { Workflows } from "../workflow/service.ts"
 import { layer } from "../workflow/WorkflowEngine.ts"
 import { factsOf } from "./facts.ts"
 import { ofStore } from "./ofStore.ts"
-import { fates, spawn, strike } from "./Process.ts"
+import { spawn, strike } from "./Process.ts"
+import { ofWorkflows, repeated } from "./situations.ts"
 
 const leaseMs = 1500
 
@@ -25,8 +26,6 @@ const execute = (id: string, { discard = false, hasChild = true } = {}) =>
   WorkflowEngine.WorkflowEngine.use(({ execute }) =>
     execute(Errand, { executionId: id, payload: { id, hasChild }, discard })
   )
-
-const repeated = "an activity that ran again"
 
 const workload: MakeWorkload = (stage) => {
   const note = factsOf(stage)
@@ -81,4 +80,4 @@ const workload: MakeWorkload = (stage) => {
 
 /** Checks that every execution ends, and that it and each of its activities have one result. `service` can plant a bug. */
 export const workflows = (service: typeof Workflows = Workflows): Subject =>
-  ofStore(service, { workload, situations: [...fates, repeated] })
+  ofStore(service, { workload, situations: ofWorkflows })

@@ -69,11 +69,9 @@ export const make: (
  *
  * @example
  * ```ts
- * import { NodeId } from "@synod/synod/model"
- * import { Network } from "@synod/synod/network"
- * import { Consensus } from "@synod/synod/protocols"
- * import * as Paxos from "@synod/synod/protocols/paxos"
- * import { Storage } from "@synod/synod/storage"
+ * import { Consensus, Paxos } from "@synod/synod/protocols"
+ * import { NodeId } from "@synod/synod/role"
+ * import { Network, Storage } from "@synod/synod/serve"
  * import { Effect, Layer } from "effect"
  *
  * const id = NodeId.NodeId.make("a")

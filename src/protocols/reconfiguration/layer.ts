@@ -79,14 +79,12 @@ export const make: (
  *
  * @example
  * ```ts
- * import { NodeId, View } from "@synod/synod/model"
- * import { multiPaxos } from "@synod/synod/protocols/multipaxos"
- * import { raft } from "@synod/synod/protocols/raft"
- * import { layer } from "@synod/synod/protocols/views"
+ * import { MultiPaxos, Raft, Reconfiguration } from "@synod/synod/protocols"
+ * import { NodeId, View } from "@synod/synod/role"
  *
  * const id = NodeId.NodeId.make("a")
  * const first = View.first([{ node: id, address: "rack-1" }], "multi-paxos")
- * const node = layer({ id, address: "rack-1", first, protocols: [multiPaxos, raft] })
+ * const node = Reconfiguration.layer({ id, address: "rack-1", first, protocols: [MultiPaxos.multiPaxos, Raft.raft] })
  * ```
  */
 export const layer = (options: Options): Layer.Layer<ReplicatedLog | Views, LogLayer.Refused, Network | Storage> =>

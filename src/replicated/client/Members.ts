@@ -54,8 +54,7 @@ export const progress = (change: Change): Stream.Stream<Progress, ChangeRefused 
  *
  * @example
  * ```ts
- * import { NodeId } from "@synod/synod/model"
- * import { Members } from "@synod/synod/replicated"
+ * import { Members, NodeId } from "@synod/synod"
  *
  * const grow = Members.change({ _tag: "Add", node: NodeId.NodeId.make("d"), address: "10.0.0.4:7100:7200" })
  * ```

@@ -9,7 +9,6 @@ import type { Readable } from "node:stream"
 import { WebSocket } from "ws"
 import * as Location from "../../model/Location.ts"
 import type { NodeId } from "../../model/NodeId.ts"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { Closed } from "../../network/websocket/Closed.ts"
 import { Connection, socketOptions } from "../../network/websocket/Connection.ts"
 import { withoutMask } from "../../network/websocket/dial.ts"
@@ -23,35 +22,10 @@ import * as Token from "../wire/token.ts"
 import type { TransportTo } from "./Discovery.ts"
 import { TokenRefused } from "./errors.ts"
 import * as InClear from "./inClear.ts"
-import { type Options as ClientOptions, ReplicatedClient } from "./ReplicatedClient.ts"
+import { ReplicatedClient } from "./ReplicatedClient.ts"
+import { InvalidUrls, type Options } from "./webSocketOptions.ts"
 import type { Listener, Transport } from "./Transport.ts"
 import { decodeResponses, decodeWelcome, Outbox, path } from "../wire/frames.ts"
-
-/** TLS settings of a client. */
-export interface Tls {
-  /** The authorities that sign the nodes' certificates, as PEM text. Default: those that the machine trusts. */
-  readonly authority?: string
-  /** The client's own certificate. Nodes may require one. */
-  readonly certificate?: string
-  readonly key?: Redacted.Redacted<string>
-  /**
-   * Whether to connect without TLS to a node that has none, even if its URL asks for TLS. The token then travels in
-   * clear text. Use this only while a cluster turns TLS on or off node by node. Default: false.
-   */
-  readonly optional?: boolean
-}
-
-/** Settings of a client for nodes in other processes. */
-export interface Options extends ClientOptions {
-  /**
-   * The nodes' addresses for clients, at least one: `ws://host:port`, or `wss:` with TLS. `http:` and `https:` mean the
-   * same.
-   */
-  readonly urls: ReadonlyArray<string>
-  /** The token of the nodes, if they require one. */
-  readonly token?: Redacted.Redacted<string>
-  readonly tls?: Tls
-}
 
 /** How long a node may take to accept a connection and send its welcome. */
 const welcomeMs = 3000
@@ -74,16 +48,6 @@ const cures = {
 }
 
 const isSecure = (url: string): boolean => /^(http|ws)s:/i.test(url)
-
-const InvalidUrlsBase: TaggedErrorClass<InvalidUrls, "InvalidUrls", { readonly problem: Schema.String }> = Schema
-  .TaggedError<InvalidUrls>()("InvalidUrls", { problem: Schema.String })
-
-/** The options of a client are invalid: no URL, a wrong one, or a token or certificate that cannot be used. */
-export class InvalidUrls extends InvalidUrlsBase {
-  override get message(): string {
-    return `the nodes of a client: ${this.problem}`
-  }
-}
 
 const problemWith = (urls: ReadonlyArray<string>): string | undefined => {
   if (urls.length === 0) return "no URL is given; give at least one"
@@ -280,17 +244,6 @@ export const atClientPort = (reach: (address: string) => Transport): TransportTo
 
 /**
  * A client of nodes in other processes. It follows changes of the members, by TLS if any of its URLs asks for that.
- *
- * @example
- * ```ts
- * import * as WebSocketClient from "@synod/synod/replicated/client"
- * import { KeyValue } from "@synod/synod/services/keyvalue"
- * import { Effect } from "effect"
- *
- * const urls = ["ws://localhost:7201", "ws://localhost:7202", "ws://localhost:7203"]
- * const put = Effect.flatMap(KeyValue.client, (store) => store.Put({ key: "colour", value: "green" }))
- * await Effect.runPromise(Effect.provide(put, WebSocketClient.layer({ urls })))
- * ```
  */
 export const layer = (options: Options): Layer.Layer<ReplicatedClient, InvalidUrls> =>
   Layer.unwrap(Effect.gen(function* () {

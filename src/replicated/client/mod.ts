@@ -3,5 +3,6 @@
  *
  * @module
  */
-export { InvalidUrls, layer, type Options, type Tls, transports } from "./WebSocketClient.ts"
+export { layer, transports } from "./WebSocketClient.ts"
+export { InvalidUrls, type Options, type Tls } from "./webSocketOptions.ts"
 export { path } from "../wire/frames.ts"

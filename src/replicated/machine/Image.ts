@@ -30,7 +30,7 @@ export const toInvalid = (error: unknown): InvalidImage =>
   error instanceof InvalidImage ? error : new InvalidImage({ problem: messageOf(error) })
 
 /** The version of the format. A change that older versions cannot read needs a new one. */
-const version = 4
+export const version = 4
 
 /** The version of the format that an image needs. Only version 4 can hold states that their Schemas refuse. */
 const versionOf = ({ services }: StateMachineImage): number =>

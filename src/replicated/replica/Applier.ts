@@ -76,9 +76,9 @@ export class Applier {
   private eagerness: number
   private readonly with: Dependencies
 
-  constructor(surroundings: Dependencies) {
-    this.with = surroundings
-    this.eagerness = surroundings.draw()
+  constructor(dependencies: Dependencies) {
+    this.with = dependencies
+    this.eagerness = dependencies.draw()
   }
 
   /** Starts from the log's snapshot, if that is ahead. */

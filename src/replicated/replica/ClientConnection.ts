@@ -70,8 +70,8 @@ export class ClientConnection implements Connection {
   private readonly with: Dependencies
   private readonly respond: (response: messages.Response) => void
 
-  constructor(surroundings: Dependencies, respond: (response: messages.Response) => void) {
-    this.with = surroundings
+  constructor(dependencies: Dependencies, respond: (response: messages.Response) => void) {
+    this.with = dependencies
     this.respond = (response) => {
       if (!this.isClosed) respond(response)
     }

@@ -87,9 +87,9 @@ export class Proposer {
   private readonly with: Dependencies
   private readonly flush: Effect.Effect<void>
 
-  constructor(surroundings: Dependencies) {
-    this.with = surroundings
-    this.flush = Effect.flatMap(surroundings.log.leader, (leader) => this.flushTo(Option.getOrNull(leader)))
+  constructor(dependencies: Dependencies) {
+    this.with = dependencies
+    this.flush = Effect.flatMap(dependencies.log.leader, (leader) => this.flushTo(Option.getOrNull(leader)))
   }
 
   /** Proposes an entry, or reports why it cannot. */

@@ -30,7 +30,7 @@ import { ClientConnection } from "./ClientConnection.ts"
 import { CommonRules } from "./CommonRules.ts"
 import * as Defects from "./Defects.ts"
 import { Applier, type Failure } from "./Applier.ts"
-import type { InvalidImage } from "../machine/Image.ts"
+import { type InvalidImage, version as imageFormat } from "../machine/Image.ts"
 import * as Limits from "../machine/Limits.ts"
 import * as Rules from "../machine/Rules.ts"
 import { StateMachine } from "../machine/StateMachine.ts"
@@ -75,6 +75,8 @@ export interface Options {
   readonly others?: Effect.Effect<ReadonlyArray<Service.Fullness & { readonly rules: number }>>
   /** The size of the disk's contents in bytes, for `Status`. Default: 0, which means unknown. */
   readonly diskBytes?: Effect.Effect<number>
+  /** The format of the disk, for `Status`. Default: 0, which means unknown. */
+  readonly diskFormat?: number
   /** The version of the node's program, for `Status`. Default: empty, which means unknown. */
   readonly version?: string
   /** Warnings for the node's operator, for `Status`. Default: none. */
@@ -111,6 +113,10 @@ const compileAll = ({ id, services }: Options): Result.Result<ReadonlyArray<Comp
   }
 }
 
+/** Checks the services and starts nothing. Call it before you create something that only a running node needs. */
+export const check = (options: Options): Effect.Effect<void, InvalidReplica> =>
+  Effect.asVoid(Effect.fromResult(compileAll(options)))
+
 const settle = (
   { id, limits }: Options,
 ): Result.Result<Limits.Limits, InvalidReplica> =>
@@ -139,7 +145,7 @@ export const make: (
 ) => Effect.Effect<RunningReplica, InvalidReplica | InvalidImage, ReplicatedLog | Scope.Scope> = Effect.fnUntraced(
   function* (options) {
     const { compactAfterLength = 4_194_304, diskBytes = Effect.succeed(0), id, maxPayloadLength = 1_048_576 } = options
-    const { mostBytes = Infinity, version = "", warnings = Effect.succeed([]) } = options
+    const { diskFormat = 0, mostBytes = Infinity, version = "", warnings = Effect.succeed([]) } = options
     const services = yield* Effect.fromResult(compileAll(options))
     const limits = yield* Effect.fromResult(settle(options))
     const log = yield* ReplicatedLog
@@ -279,12 +285,13 @@ export const make: (
               mostBytes: mostBytes === Infinity ? 0 : mostBytes,
               version,
               rules: Rules.latest,
+              formats: { disk: diskFormat, image: imageFormat },
               warnings,
               ...viewRequests.view && { view: viewRequests.view },
             })),
         ),
       )
-    const surroundings = {
+    const dependencies = {
       machine,
       proposer,
       reads,
@@ -300,7 +307,7 @@ export const make: (
       idle: () => viewRequests.absence ?? idle,
     }
     return {
-      connect: (respond) => new ClientConnection(surroundings, respond),
+      connect: (respond) => new ClientConnection(dependencies, respond),
       failure: Deferred.await(failure),
     }
   },

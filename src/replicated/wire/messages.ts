@@ -317,6 +317,8 @@ export interface Status {
   readonly version: string
   /** The latest rules for applying batches that the node knows. */
   readonly rules: number
+  /** The latest formats of disks and images that the node reads; 0 if unknown. Older nodes do not send them. */
+  readonly formats?: { readonly disk: number; readonly image: number } | undefined
   /** What the node's operator should know. */
   readonly warnings: ReadonlyArray<string>
   /** The view that the node is in. Absent if its members are fixed. */
@@ -341,6 +343,7 @@ export const Status: Message.Message<Status> = Message.make("Status", {
   mostBytes: zero,
   version: Schema.String.pipe(Schema.withDecodingDefaultKey(Effect.succeed(""))),
   rules: zero,
+  formats: Schema.optional(Schema.Struct({ disk: Count, image: Count })),
   warnings: Schema.Array(Schema.String).pipe(Schema.withDecodingDefaultKey(Effect.succeed([]))),
   view: Schema.optional(View),
 })

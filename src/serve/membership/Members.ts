@@ -19,7 +19,7 @@ import * as Protocols from "../protocols.ts"
 import type { Settings } from "../settings/settings.ts"
 import { AddressBook } from "./AddressBook.ts"
 import * as Founders from "./founders.ts"
-import { awaitInvitation, latestOf, lookUp } from "./lookUp.ts"
+import { awaitInvitation, latestOf, lookUp, type Reach } from "./lookUp.ts"
 
 /** The members, and how this node judges others that connect. */
 export interface MembersService {
@@ -37,10 +37,18 @@ export interface MembersService {
   readonly warnings: Effect.Effect<ReadonlyArray<string>>
 }
 
-const MembersBase: Context.ServiceClass<Members, "@synod/synod/cli/Members", MembersService> = Context.Service<
+/** What a node needs to find its members. */
+export interface Dependencies {
+  readonly protocols: Protocols.Protocols
+  readonly reach: Reach
+  /** Draws an id that no other disk has. */
+  readonly newDiskId: Effect.Effect<string>
+}
+
+const MembersBase: Context.ServiceClass<Members, "@synod/synod/serve/Members", MembersService> = Context.Service<
   Members,
   MembersService
->()("@synod/synod/cli/Members")
+>()("@synod/synod/serve/Members")
 
 /** How long a refusal stays among the warnings. A refused node connects again every few seconds. */
 const refusalMs = 30_000
@@ -60,47 +68,56 @@ const misfit = ({ number, protocol }: View.View, peer: NodeId, told: Membership.
 }
 
 /** Makes an effect that reads the view and the votes on a disk, without its logs. */
-const readerOf = (node: NodeId, disk: SqliteDiskService) =>
-  Effect.map(ViewsDisk.make(Protocols.all, node), ({ keys, read }) =>
+const readerOf = (node: NodeId, disk: SqliteDiskService, { protocols }: Dependencies) =>
+  Effect.map(ViewsDisk.make(protocols, node), ({ keys, read }) =>
     Effect.gen(function* () {
       const cells = yield* Effect.forEach(keys, (key) => Effect.map(disk.cell(key), (cell) => [key, cell] as const))
       return yield* read({ cells: new Map(cells.filter(([, cell]) => cell !== undefined)), logs: new Map() })
     }))
 
 /** The latest view that the node can learn of; `undefined` if the settings have to describe view 1. */
-const findView = Effect.fnUntraced(function* (settings: Settings, disk: SqliteDiskService, stored: ViewsDisk.Stored) {
-  const { join, members } = settings
-  const recorded = yield* disk.membership
-  const kept = latestOf(stored.state.current ?? undefined, recorded?.lookedUp)
-  const isLost = stored.ballot.round === 0 && (yield* disk.isReplaced)
-  const isEdited = recorded !== undefined && !Membership.isSame(recorded.members, members.map(({ id }) => id))
-  const asks = join.length > 0 || (kept === undefined && (isLost || isEdited))
-  const view = latestOf(asks ? (yield* lookUp(settings)).view : undefined, kept)
-  if (view !== undefined) return view.number > 1 || members.length === 0 ? view : undefined
-  return members.length === 0 || (isLost && join.length > 0) ? yield* awaitInvitation(settings) : undefined
-})
+const findView = Effect.fnUntraced(
+  function* (settings: Settings, disk: SqliteDiskService, stored: ViewsDisk.Stored, reach: Reach) {
+    const { join, members } = settings
+    const recorded = yield* disk.membership
+    const kept = latestOf(stored.state.current ?? undefined, recorded?.lookedUp)
+    const isLost = stored.ballot.round === 0 && (yield* disk.isReplaced)
+    const isEdited = recorded !== undefined && !Membership.isSame(recorded.members, members.map(({ id }) => id))
+    const asks = join.length > 0 || (kept === undefined && (isLost || isEdited))
+    const view = latestOf(asks ? (yield* lookUp(settings, reach)).view : undefined, kept)
+    if (view !== undefined) return view.number > 1 || members.length === 0 ? view : undefined
+    return members.length === 0 || (isLost && join.length > 0) ? yield* awaitInvitation(settings, reach) : undefined
+  },
+)
 
 /** Finds the founders, the addresses, and this node among them. */
-const resolve = Effect.fnUntraced(function* (settings: Settings, disk: SqliteDiskService, stored: ViewsDisk.Stored) {
-  const conflict = (yield* disk.membership)?.conflict
-  if (conflict !== undefined) return yield* invalid(conflict)
-  const view = yield* findView(settings, disk, stored)
-  const { membership, warnings } = view === undefined
-    ? yield* Founders.fromSettings(settings, disk, stored)
-    : yield* Founders.fromView(view, disk, stored)
-  const contacts = view?.members ?? settings.members.map(contactOf)
-  const founders = membership.members.map((node) => View.find(contacts, node) ?? { node, address: "" })
-  const first = View.first(founders, stored.protocol ?? view?.protocol ?? settings.protocol)
-  const book = new AddressBook(view ?? first, settings.members)
-  return { membership, warnings, first, book, self: book.find(settings.node) ?? (yield* invalid(removal)) }
-})
+const resolve = Effect.fnUntraced(
+  function* (
+    settings: Settings,
+    disk: SqliteDiskService,
+    stored: ViewsDisk.Stored,
+    { newDiskId, reach }: Dependencies,
+  ) {
+    const conflict = (yield* disk.membership)?.conflict
+    if (conflict !== undefined) return yield* invalid(conflict)
+    const view = yield* findView(settings, disk, stored, reach)
+    const { membership, warnings } = view === undefined
+      ? yield* Founders.fromSettings(settings, disk, stored, newDiskId)
+      : yield* Founders.fromView(view, disk, stored, newDiskId)
+    const contacts = view?.members ?? settings.members.map(contactOf)
+    const founders = membership.members.map((node) => View.find(contacts, node) ?? { node, address: "" })
+    const first = View.first(founders, stored.protocol ?? view?.protocol ?? settings.protocol)
+    const book = new AddressBook(view ?? first, settings.members)
+    return { membership, warnings, first, book, self: book.find(settings.node) ?? (yield* invalid(removal)) }
+  },
+)
 
-const make = Effect.fnUntraced(function* (settings: Settings) {
+const make = Effect.fnUntraced(function* (settings: Settings, dependencies: Dependencies) {
   const { node } = settings
   const disk = yield* SqliteDisk
   const clock = yield* Clock.Clock
-  const read = yield* readerOf(node, disk)
-  const { book, first, membership, self: own, warnings } = yield* resolve(settings, disk, yield* read)
+  const read = yield* readerOf(node, disk, dependencies)
+  const { book, first, membership, self: own, warnings } = yield* resolve(settings, disk, yield* read, dependencies)
   for (const warning of warnings) yield* Effect.logWarning(warning)
   const isReplaced = yield* disk.isReplaced
   const one = yield* Semaphore.make(1)
@@ -180,5 +197,6 @@ const make = Effect.fnUntraced(function* (settings: Settings) {
 /** The members of this node's cluster. */
 export class Members extends MembersBase {
   /** Reads them from the disk of the node that these settings describe. */
-  static readonly layer = (settings: Settings) => Layer.effect(Members, make(settings))
+  static readonly layer = (settings: Settings, dependencies: Dependencies) =>
+    Layer.effect(Members, make(settings, dependencies))
 }

@@ -8,7 +8,7 @@ import * as Location from "../../model/Location.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { type Change, ChangeRefused, type Roster } from "../../model/Reconfiguration.ts"
 import * as View from "../../model/View.ts"
-import { Views } from "../../protocols/mod.ts"
+import { Views } from "../../protocols/Views.ts"
 import { Members, removal } from "./Members.ts"
 
 const isUsable = (address: string): boolean => {

@@ -59,43 +59,49 @@ const checkMet = ({ others }: Membership.Membership, named: ReadonlyArray<NodeId
 }
 
 /** The record for a disk that has none yet. */
-const fresh = Effect.fnUntraced(function* (founders: ReadonlyArray<NodeId>, disk: SqliteDiskService) {
-  const number = (yield* disk.isReplaced) ? yield* Clock.currentTimeMillis : undefined
-  return Membership.make(founders, crypto.randomUUID(), number)
-})
+const fresh = Effect.fnUntraced(
+  function* (founders: ReadonlyArray<NodeId>, disk: SqliteDiskService, newId: Effect.Effect<string>) {
+    const number = (yield* disk.isReplaced) ? yield* Clock.currentTimeMillis : undefined
+    return Membership.make(founders, yield* newId, number)
+  },
+)
 
 /** Takes the founders from a view, and records them. */
-export const fromView = Effect.fnUntraced(function* (view: View, disk: SqliteDiskService, { ballot }: Stored) {
-  const recorded = (yield* disk.membership) ?? (yield* fresh(view.founders, disk))
-  if (ballot.round > 0 && !Membership.isSame(recorded.members, view.founders)) {
-    const problem =
-      "this node's disk belongs to another cluster than the nodes that it asked. To join them, start it on an empty directory"
-    return yield* new InvalidSetting({ setting: "directory", problem })
-  }
-  const membership: Membership.Membership = { ...Membership.among(recorded, view.founders), lookedUp: view }
-  yield* disk.keepMembership(membership)
-  return { membership, warnings: [] }
-})
-
-/** Decides who the members of view 1 are, and records it. Returns warnings about settings that the node ignores. */
-export const fromSettings = Effect.fnUntraced(function* (settings: Settings, disk: SqliteDiskService, stored: Stored) {
-  const named = settings.members.map(({ id }) => id)
-  const hasVoted = stored.ballot.round > 0
-  yield* checkProtocol(settings, stored)
-  const recorded = yield* disk.membership
-  if (recorded === undefined) {
-    if (hasVoted) yield* checkLeader(stored.ballot.node, named)
-    const membership = yield* fresh(named, disk)
+export const fromView = Effect.fnUntraced(
+  function* (view: View, disk: SqliteDiskService, { ballot }: Stored, newId: Effect.Effect<string>) {
+    const recorded = (yield* disk.membership) ?? (yield* fresh(view.founders, disk, newId))
+    if (ballot.round > 0 && !Membership.isSame(recorded.members, view.founders)) {
+      const problem =
+        "this node's disk belongs to another cluster than the nodes that it asked. To join them, start it on an empty directory"
+      return yield* new InvalidSetting({ setting: "directory", problem })
+    }
+    const membership: Membership.Membership = { ...Membership.among(recorded, view.founders), lookedUp: view }
     yield* disk.keepMembership(membership)
     return { membership, warnings: [] }
-  }
-  const hasRun = Membership.pastOf(recorded, hasVoted, false) === "run"
-  // A node that has run alone, or with others, cannot run with anybody else.
-  if (hasRun && (recorded.members.length === 1 || recorded.others.length > 0)) {
-    return { membership: recorded, warnings: yield* checkBound(recorded.members, named) }
-  }
-  yield* checkMet(recorded, named)
-  const membership = Membership.among(recorded, named)
-  if (!Membership.isSame(recorded.members, named)) yield* disk.keepMembership(membership)
-  return { membership, warnings: [] }
-})
+  },
+)
+
+/** Decides who the members of view 1 are, and records it. Returns warnings about settings that the node ignores. */
+export const fromSettings = Effect.fnUntraced(
+  function* (settings: Settings, disk: SqliteDiskService, stored: Stored, newId: Effect.Effect<string>) {
+    const named = settings.members.map(({ id }) => id)
+    const hasVoted = stored.ballot.round > 0
+    yield* checkProtocol(settings, stored)
+    const recorded = yield* disk.membership
+    if (recorded === undefined) {
+      if (hasVoted) yield* checkLeader(stored.ballot.node, named)
+      const membership = yield* fresh(named, disk, newId)
+      yield* disk.keepMembership(membership)
+      return { membership, warnings: [] }
+    }
+    const hasRun = Membership.pastOf(recorded, hasVoted, false) === "run"
+    // A node that has run alone, or with others, cannot run with anybody else.
+    if (hasRun && (recorded.members.length === 1 || recorded.others.length > 0)) {
+      return { membership: recorded, warnings: yield* checkBound(recorded.members, named) }
+    }
+    yield* checkMet(recorded, named)
+    const membership = Membership.among(recorded, named)
+    if (!Membership.isSame(recorded.members, named)) yield* disk.keepMembership(membership)
+    return { membership, warnings: [] }
+  },
+)

@@ -3,33 +3,24 @@
  *
  * @module
  */
-import { Effect, Option, Result } from "effect"
+import { Effect, Result } from "effect"
 import * as View from "../../model/View.ts"
-import * as WebSocketClient from "../../replicated/client/WebSocketClient.ts"
+import type { Transport } from "../../replicated/client/Transport.ts"
 import { ReplicatedClient } from "../../replicated/mod.ts"
-import * as Certificates from "../network/certificates.ts"
 import type { Settings } from "../settings/settings.ts"
 
-/** Makes a function that reaches another node's port for clients, given as `HOST:PORT`. */
-export const reachOf = Effect.fnUntraced(function* (settings: Settings) {
-  const { clientCertificate, tls, token } = settings
-  const authority = yield* Certificates.trusted(settings)
-  const transportOf = yield* WebSocketClient.connector({
-    ...Option.isSome(token) ? { token: token.value } : {},
-    tls: { ...Option.getOrElse(authority, () => ({})), optional: tls === "optional" },
-  })
-  return (address: string) => transportOf(`${Option.isSome(clientCertificate) ? "wss" : "ws"}://${address}`)
-})
+/** Reaches another node's port for clients, given as `HOST:PORT`. */
+export type Reach = (address: string) => Transport
 
 /** The latest of these views. */
 export const latestOf = (...views: ReadonlyArray<View.View | undefined>): View.View | undefined =>
   views.reduce((latest, view) => (view?.number ?? 0) > (latest?.number ?? 0) ? view : latest, undefined)
 
 /** Asks once, at the nodes that `join` and `members` name. Returns the latest view, and why some nodes did not answer. */
-export const lookUp = Effect.fnUntraced(function* (settings: Settings) {
+export const lookUp = Effect.fnUntraced(function* (settings: Settings, reach: Reach) {
   const { join, members, node } = settings
   const others = members.flatMap(({ clientPort, host, id }) => id === node ? [] : [`${host}:${clientPort}`])
-  const transports = [...new Set([...join, ...others])].map(yield* reachOf(settings))
+  const transports = [...new Set([...join, ...others])].map(reach)
   const client = ReplicatedClient.layer(transports, { timeout: "2 seconds", isFirstNearest: true })
   const nodes = yield* Effect.provide(Effect.flatMap(ReplicatedClient, ({ status }) => status), client)
   return {
@@ -39,11 +30,11 @@ export const lookUp = Effect.fnUntraced(function* (settings: Settings) {
 })
 
 /** Asks until a view lists this node, and logs what it is waiting for. */
-export const awaitInvitation = Effect.fnUntraced(function* (settings: Settings) {
+export const awaitInvitation = Effect.fnUntraced(function* (settings: Settings, reach: Reach) {
   const { node } = settings
   let said = ""
   while (true) {
-    const { problems, view } = yield* lookUp(settings)
+    const { problems, view } = yield* lookUp(settings, reach)
     if (view !== undefined && View.lists(view, node)) return view
     const why = view === undefined
       ? problems.join("; ") || "the nodes run a version whose members are fixed: upgrade them"

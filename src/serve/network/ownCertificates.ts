@@ -10,7 +10,7 @@ import { Clock, Effect, Schedule } from "effect"
 import { certificateIn, secured, type Tls } from "../../network/websocket/pem.ts"
 import { type Usage, usagesOf } from "../../network/websocket/usages.ts"
 import * as Certificates from "./certificates.ts"
-import { selfOf } from "../node.ts"
+import { selfOf } from "../settings/load.ts"
 import type { Settings } from "../settings/settings.ts"
 
 /** How long before its expiry a certificate causes a warning: 14 days. */

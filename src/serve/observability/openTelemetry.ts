@@ -80,3 +80,7 @@ export const openTelemetryOf = (environment: Environment): OpenTelemetry => {
   }
   return { variables, warnings }
 }
+
+/** Whether the variables say where to send traces. */
+export const isTraced = (variables: OpenTelemetry["variables"]): boolean =>
+  ["OTEL_EXPORTER_OTLP_ENDPOINT", "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"].some((name) => variables[name] !== undefined)

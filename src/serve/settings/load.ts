@@ -3,9 +3,10 @@
  *
  * @module
  */
-import { ConfigProvider, Effect, type FileSystem, Schema, Struct } from "effect"
+import { ConfigProvider, Effect, type FileSystem, Record, Redacted, Schema, Struct } from "effect"
 import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { type InvalidFile, readSettings } from "./file.ts"
+import type { Member } from "./Member.ts"
 import { type Settings, settings } from "./settings.ts"
 import { oddCharacterIn } from "../../internal/text.ts"
 
@@ -26,6 +27,7 @@ const InvalidSettingBase: TaggedErrorClass<InvalidSetting, "InvalidSetting", {
 export class InvalidSetting extends InvalidSettingBase {
   override get message(): string {
     const { problem, setting } = this
+    if (!Object.hasOwn(settings, setting)) return problem
     return `${problem} (setting "${setting}": --${flagOf(setting)}, ${
       variableOf(setting)
     }, or "${setting}" in the file)`
@@ -62,15 +64,37 @@ export interface Sources {
   readonly file?: string
 }
 
-/** Reads the settings. The error names the first one that is missing or wrong, with all ways to set it. */
-export const load: (
+/** Settings by name, before they are checked. */
+export interface Given {
+  readonly [name: string]: unknown
+}
+
+/** Collects the settings from their sources. */
+export const gather: (
   sources: Sources,
-) => Effect.Effect<Settings, InvalidSetting | InvalidFile, FileSystem.FileSystem> = Effect.fnUntraced(
+) => Effect.Effect<Given, InvalidSetting | InvalidFile, FileSystem.FileSystem> = Effect.fnUntraced(
   function* ({ environment, file, flags }) {
     const filed = file === undefined ? {} : yield* readSettings(file)
-    const given: { readonly [name: string]: unknown } = { ...filed, ...yield* fromEnvironment(environment), ...flags }
+    return { ...filed, ...yield* fromEnvironment(environment), ...flags }
+  },
+)
+
+const invalid = (setting: string, problem: string) => new InvalidSetting({ setting, problem })
+
+/** Checks the settings. The error names the first one that is missing or wrong, with all ways to set it. */
+export const parse: (values: Given) => Effect.Effect<Settings, InvalidSetting> = Effect.fnUntraced(
+  function* (values) {
+    const given = Record.map(values, (value) => Redacted.isRedacted(value) ? Redacted.value(value) : value)
     const provider = ConfigProvider.fromUnknown(given)
-    const invalid = (setting: string, problem: string) => new InvalidSetting({ setting, problem })
+    const unknown = Object.keys(given).find((name) => !Object.hasOwn(settings, name))
+    if (unknown !== undefined) {
+      return yield* invalid(unknown, `there is no setting "${unknown}": use ${names.join(", ")}`)
+    }
+    // Effect would read these as settings that are not given.
+    const composed = names.find((name) => typeof given[name] === "object" || typeof given[name] === "function")
+    if (composed !== undefined) {
+      return yield* invalid(composed, `"${composed}" must be one text or number, as in a settings file`)
+    }
     const isNeeded = (name: keyof Settings) =>
       name === "members" ? given.join === undefined : settings[name].otherwise === ""
     const missing = names.find((name) => given[name] === undefined && isNeeded(name))
@@ -118,3 +142,14 @@ export const load: (
     })
   },
 )
+
+/** Collects the settings and checks them. */
+export const load = (sources: Sources): Effect.Effect<Settings, InvalidSetting | InvalidFile, FileSystem.FileSystem> =>
+  Effect.flatMap(gather(sources), parse)
+
+/** The node of these settings, as one of their members. */
+export const selfOf = ({ members, node }: Settings): Effect.Effect<Member, InvalidSetting> => {
+  const self = members.find(({ id }) => id === node)
+  if (self !== undefined) return Effect.succeed(self)
+  return invalid("members", `node "${node}" is not among ${members.map(({ id }) => id).join(", ")}`)
+}

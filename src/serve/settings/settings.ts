@@ -7,7 +7,7 @@ import { Config, Duration, type Option, type Redacted, Schema } from "effect"
 import { NodeId } from "../../model/NodeId.ts"
 import { DurationInWords } from "./duration.ts"
 import { ClientPorts, type Member, Members } from "./Member.ts"
-import * as Protocols from "../protocols.ts"
+import * as Protocols from "./protocolNames.ts"
 
 /** A setting. */
 export interface Setting<out A> {
@@ -29,7 +29,7 @@ export interface Settings {
   readonly secret: Redacted.Redacted
   readonly directory: string
   readonly disk: "new" | "existing" | "replaced"
-  readonly protocol: Protocols.Name
+  readonly protocol: string
   readonly listen: string
   readonly heartbeat: Duration.Duration
   readonly electionTimeoutMin: Duration.Duration
@@ -120,7 +120,7 @@ export const settings: { readonly [Name in keyof Settings]: Setting<Settings[Nam
     Protocols.defaultName,
     "The protocol with which a new cluster starts: multi-paxos, raft or viewstamped. The same on every node. Change it later with synod protocol",
     "NAME",
-    Config.Literals(Protocols.names, "protocol"),
+    Config.NonEmptyString("protocol"),
   ),
   listen: otherwise(
     "127.0.0.1",

@@ -82,7 +82,7 @@ const observe: Election["observe"] = (election) =>
  *
  * @example
  * ```ts
- * import { Election } from "@synod/synod/services/election"
+ * import { Election } from "@synod/synod"
  * import { Effect } from "effect"
  *
  * const lead = Election.campaign("scheduler", "10.0.0.1:8080")(({ token }) => Effect.log(`master in term ${token}`))

@@ -35,7 +35,7 @@ const revisionOf = (changes: ReadonlyArray<Change>, { index }: ReplicatedService
  *
  * @example
  * ```ts
- * import { KeyValue } from "@synod/synod/services/keyvalue"
+ * import { KeyValue } from "@synod/synod"
  * import { Effect } from "effect"
  *
  * const order = Effect.gen(function* () {

@@ -69,7 +69,7 @@ const lock: LockServer["lock"] = Effect.fnUntraced(
  *
  * @example
  * ```ts
- * import { LockServer } from "@synod/synod/services/lock"
+ * import { LockServer } from "@synod/synod"
  * import { Effect } from "effect"
  *
  * const report = LockServer.withLock("report", { wait: "5 seconds" })(({ token }) =>

@@ -27,8 +27,7 @@ export interface ViewService extends ReplicatedService<Procedures, SortedMap<Gro
  *
  * @example
  * ```ts
- * import * as WebSocketClient from "@synod/synod/replicated/client"
- * import { ViewService } from "@synod/synod/services/view"
+ * import { ViewService, WebSocketClient } from "@synod/synod"
  * import { Layer } from "effect"
  *
  * const urls = ViewService.partitionOf("orders", [["ws://localhost:7201"], ["ws://localhost:7301"]])

@@ -23,10 +23,10 @@ export interface Test {
  * @example
  * ```ts
  * import { test } from "node:test"
- * import { LogConformance } from "@synod/synod/conformance"
- * import { raft } from "@synod/synod/protocols/raft"
+ * import { Raft } from "@synod/synod/protocols"
+ * import { LogConformance } from "@synod/synod/testing"
  *
- * for (const { name, run } of LogConformance.tests(raft)) test(name, run)
+ * for (const { name, run } of LogConformance.tests(Raft.raft)) test(name, run)
  * ```
  */
 export const tests = (

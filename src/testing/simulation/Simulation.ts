@@ -45,7 +45,7 @@ export const runExit: <A, E>(
  *
  * @example
  * ```ts
- * import { Simulation } from "@synod/synod/simulation"
+ * import { Simulation } from "@synod/synod/testing"
  * import { Effect, Random } from "effect"
  *
  * // The day passes at once, and the same seed draws the same number.

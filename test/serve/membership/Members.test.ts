@@ -1,7 +1,7 @@
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, FileSystem, Result } from "effect"
-import * as Disk from "../../../src/serve/disk.ts"
+import * as Disk from "../../../src/serve/disk/sqlite.ts"
 import { load } from "../../../src/serve/settings/load.ts"
 import { Members } from "../../../src/serve/membership/Members.ts"
 import * as Membership from "../../../src/model/Membership.ts"
@@ -9,6 +9,7 @@ import { NodeId } from "../../../src/model/NodeId.ts"
 import { Storage } from "../../../src/storage/mod.ts"
 import { SqliteDisk } from "../../../src/storage/sqlite/mod.ts"
 import { set } from "../../storage/model.ts"
+import { membersOf } from "../fixture.ts"
 
 const id = (name: string) => NodeId.make(name)
 
@@ -44,7 +45,7 @@ const live = Effect.fnUntraced(function* (directory: string, { follows, meets, m
     return { names: names.join(""), warnings: yield* warnings }
   })
   return yield* life.pipe(
-    Effect.provide(Members.layer(settings)),
+    Effect.provide(membersOf(settings)),
     Effect.provide(Disk.layer(settings)),
     Effect.mapError((error) => typeof error === "string" ? error : error.message),
     Effect.result,

@@ -2,8 +2,8 @@
 import { readdirSync, readFileSync } from "node:fs"
 import { describe, expect, it } from "vitest"
 import { Effect, Logger } from "effect"
-import { isTraced, telemetry } from "../../../src/serve/observability/logging.ts"
-import { openTelemetryOf } from "../../../src/serve/observability/openTelemetry.ts"
+import { telemetry } from "../../../src/serve/observability/telemetry.ts"
+import { isTraced, openTelemetryOf } from "../../../src/serve/observability/openTelemetry.ts"
 import { collect } from "./collector.ts"
 import { run, temporaryDirectory } from "../../cli/program.ts"
 

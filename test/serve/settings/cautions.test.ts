@@ -4,8 +4,7 @@ import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { expect, it } from "@effect/vitest"
 import { Effect, FileSystem, Option } from "effect"
 import { cautionsOf } from "../../../src/serve/settings/cautions.ts"
-import { load } from "../../../src/serve/settings/load.ts"
-import { selfOf } from "../../../src/serve/node.ts"
+import { load, selfOf } from "../../../src/serve/settings/load.ts"
 import { run, temporaryDirectory } from "../../cli/program.ts"
 
 const flags = { node: "a", members: "a=127.0.0.1:0:7200", secret: "x".repeat(32), directory: "/data" }

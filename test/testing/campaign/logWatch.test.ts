@@ -1,7 +1,8 @@
 /** Cases that the watch of Multi-Paxos must report, and that never occur with correct replicas. */
 import { describe, expect, it } from "@effect/vitest"
 import { Situations } from "../../../src/testing/campaign/Situations.ts"
-import { situations, Watch } from "../../../src/testing/campaign/log/Watch.ts"
+import { logSituations as situations } from "../../../src/testing/campaign/claims.ts"
+import { Watch } from "../../../src/testing/campaign/log/Watch.ts"
 import * as Address from "../../../src/model/Address.ts"
 import * as Ballot from "../../../src/model/Ballot.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"

@@ -33,9 +33,9 @@ export class OpenReads<in out E> {
   private lastBefore = 0
 
   /** Numbers the reads from `first` on. */
-  constructor(first: number, surroundings: Dependencies<E>) {
-    this.with = surroundings
-    this.requests = new Requests<Slot, E>(first, surroundings.timeoutMs, surroundings.watch, surroundings.unanswered)
+  constructor(first: number, dependencies: Dependencies<E>) {
+    this.with = dependencies
+    this.requests = new Requests<Slot, E>(first, dependencies.timeoutMs, dependencies.watch, dependencies.unanswered)
   }
 
   /** Starts a read. Call the returned function to give it up. */

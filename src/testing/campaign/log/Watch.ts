@@ -21,16 +21,6 @@ import type { Contents } from "../../../storage/Storage.ts"
 import type { Stage } from "../Subject.ts"
 import type { Watcher } from "../watchedCluster.ts"
 
-/** The situations that a campaign of any protocol for a log should reach. */
-export const situations = [
-  "a new leader while slots are in flight",
-  "a slot proposed again in a higher ballot",
-  "a leader that steps down before another takes over",
-  "a leader that hands over",
-  "a snapshot installed by a replica that was behind",
-  "a vote lost with a disk and regained",
-] as const
-
 /** The messages between replicas. */
 type Internal = OfMultiPaxos | OfRaft | OfViewstamped
 

@@ -16,7 +16,7 @@ import { names } from "../watchedCluster.ts"
 import { startCluster } from "./cluster.ts"
 import { boundMs, canLose, drawFor, electionTimeoutMs } from "./Mix.ts"
 import * as Operator from "./operator.ts"
-import { situations } from "./Watch.ts"
+import { logSituations as situations } from "../claims.ts"
 import * as LogClients from "./LogClients.ts"
 
 const drawHabits = Effect.all({

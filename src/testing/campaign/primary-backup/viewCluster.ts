@@ -13,7 +13,7 @@ import { Replica } from "../../../replicated/replica/Replica.ts"
 import { ViewService } from "../../../services/view/mod.ts"
 import { Cluster } from "../../simulation/mod.ts"
 import { Timers } from "../../../internal/time/Timers.ts"
-import { transport } from "../services/transport.ts"
+import { transport } from "../../cluster/transport.ts"
 
 /** The nodes of the view service. */
 export const nodes: ReadonlyArray<NodeId> = ["v1", "v2", "v3"].map((name) => NodeId.make(name))

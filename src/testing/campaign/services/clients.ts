@@ -12,13 +12,7 @@ import type { Replica } from "../../../replicated/replica/Replica.ts"
 import type { Cluster } from "../../simulation/mod.ts"
 import { Timers } from "../../../internal/time/Timers.ts"
 import type { Stage } from "../Subject.ts"
-import { transport } from "./transport.ts"
-
-/** The situations that a campaign of any service should reach on the client's side. */
-export const situations = [
-  "a call retried on another node",
-  "a client that lost its connection to a node",
-] as const
+import { transport } from "../../cluster/transport.ts"
 
 /** The timeout of a call. */
 export const timeoutMs = 5000

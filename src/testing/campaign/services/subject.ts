@@ -14,11 +14,11 @@ import { oneOf } from "../chance.ts"
 import { startCluster } from "../log/cluster.ts"
 import { boundMs, canLose, drawFor } from "../log/Mix.ts"
 import * as Operator from "../log/operator.ts"
-import { situations as ofTheLog } from "../log/Watch.ts"
+import { serviceClaims } from "../claims.ts"
 import type { Subject } from "../Subject.ts"
 import type { Tampering } from "../Tampering.ts"
 import { names } from "../watchedCluster.ts"
-import { Clients, situations as ofClients, timeoutMs } from "./clients.ts"
+import { Clients, timeoutMs } from "./clients.ts"
 import { randomCalls } from "./randomCalls.ts"
 import type { MakeWorkload } from "./Workload.ts"
 
@@ -66,9 +66,7 @@ export const ofService = (
     {},
 ): Subject => ({
   name: [kebab(service.name), ...protocol === undefined ? [] : [protocol.name]].join("-"),
-  kind: "service",
-  bears: ["crash", "omission", "timing"],
-  situations: [...ofTheLog, ...ofClients, ...situations],
+  ...serviceClaims(situations),
   draw: Effect.gen(function* () {
     const drawn = yield* drawFor(protocol ?? multiPaxos)
     const mix = { ...drawn, ...yield* drawHabits, maxDrift: Math.min(drawn.maxDrift, maxDrift ?? Infinity) }
@@ -95,18 +93,18 @@ export const ofService = (
           tampering,
         )
         const play = workload(stage)
-        const crowd = new Clients(cluster, stage)
+        const pool = new Clients(cluster, stage)
         let count = 0
         const nextName = () => `c${count++}`
         const insist = (act: (client: string) => ReturnType<typeof play.act>) =>
           Effect.suspend(() => {
             const name = nextName()
             const again = Effect.retry(Effect.scoped(act(name)), { schedule: spaced })
-            return Effect.asVoid(Effect.orDie(crowd.as(again)))
+            return Effect.asVoid(Effect.orDie(pool.as(again)))
           })
         const caller = Effect.suspend(() => {
           const name = nextName()
-          return crowd.as(Effect.forever(Effect.andThen(pause, Effect.ignore(Effect.scoped(play.act(name))))))
+          return pool.as(Effect.forever(Effect.andThen(pause, Effect.ignore(Effect.scoped(play.act(name))))))
         })
         const operators = yield* Operator.start(cluster, mix.resignEveryMs)
         const callers = yield* Effect.replicateEffect(Effect.forkScoped(caller), clients)

@@ -5,9 +5,9 @@
  */
 import { type Context, Effect, Exit, Option } from "effect"
 import * as PrometheusMetrics from "effect/observability/PrometheusMetrics"
-import type { ReplicatedLogService } from "../protocols/ReplicatedLog.ts"
-import type { ReplicaService } from "../replicated/mod.ts"
-import { observe } from "./observability/gauges.ts"
+import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
+import type { ReplicaService } from "../../replicated/mod.ts"
+import { observe } from "../observability/gauges.ts"
 
 /** Answers a request. */
 export type Handler = (request: Request) => Promise<Response>

@@ -6,7 +6,7 @@
  */
 import { Effect, FileSystem, Schema } from "effect"
 import { isUtf8 } from "node:buffer"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
+import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 
 const NotUtf8Base: TaggedErrorClass<NotUtf8, "NotUtf8", { readonly variable: Schema.String }> = Schema
   .TaggedError<NotUtf8>()("NotUtf8", { variable: Schema.String })

@@ -4,13 +4,13 @@
  * @module
  */
 import { Effect, type Fiber, Queue } from "effect"
-import type { NodeId } from "../../../model/NodeId.ts"
-import * as Heartbeat from "../../../network/websocket/Heartbeat.ts"
-import type { Transport } from "../../../replicated/client/Transport.ts"
-import type { Request } from "../../../replicated/wire/messages.ts"
-import { Replica } from "../../../replicated/replica/Replica.ts"
-import type { Cluster } from "../../simulation/mod.ts"
-import type { Timers } from "../../../internal/time/Timers.ts"
+import type { NodeId } from "../../model/NodeId.ts"
+import * as Heartbeat from "../../network/websocket/Heartbeat.ts"
+import type { Transport } from "../../replicated/client/Transport.ts"
+import type { Request } from "../../replicated/wire/messages.ts"
+import { Replica } from "../../replicated/replica/Replica.ts"
+import type { Cluster } from "../simulation/mod.ts"
+import type { Timers } from "../../internal/time/Timers.ts"
 
 /** A request, or a heartbeat that the node returns. */
 type Sent = Request | "ping"
@@ -26,7 +26,7 @@ export interface World {
 
 /** A transport to one node. */
 export const transport = (
-  { on }: Cluster.Cluster<Replica, unknown>,
+  { on }: Pick<Cluster.Cluster<Replica, unknown>, "on">,
   node: NodeId,
   { fork, timers }: World,
 ): Transport => ({

@@ -1,0 +1,19 @@
+/**
+ * What a program adds to the command line by the options of `main`.
+ *
+ * @module
+ */
+import { Context } from "effect"
+import type { Services } from "../serve/services.ts"
+import type { Subject } from "../testing/campaign/Subject.ts"
+
+/** A program's own services, and its own subjects for `simulate`. */
+export interface Extensions {
+  readonly services: Services
+  readonly subjects: ReadonlyArray<Subject>
+}
+
+/** Those of this program. Default: none. */
+export const Extensions: Context.Reference<Extensions> = Context.Reference("@synod/synod/cli/Extensions", {
+  defaultValue: (): Extensions => ({ services: [], subjects: [] }),
+})

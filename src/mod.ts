@@ -1,0 +1,48 @@
+/**
+ * Define replicated services, and call them. This entry imports nothing from Node, so a web page can bundle it.
+ *
+ * @module
+ */
+
+// Defining a service
+export * as ReplicatedService from "./replicated/ReplicatedService.ts"
+export { ReadOnly } from "./replicated/machine/ReadOnly.ts"
+
+// Calling services
+export { type Options as ClientOptions, ReplicatedClient } from "./replicated/client/ReplicatedClient.ts"
+export * as WebSocketClient from "./replicated/client/portable.ts"
+export type { Changes, Stale, StaleClient, TypedClient, WatchOptions } from "./replicated/client/TypedClient.ts"
+export type { Position } from "./replicated/wire/Position.ts"
+export type { Topics } from "./replicated/wire/Topics.ts"
+export {
+  type CallError,
+  ChangesCompacted,
+  OutcomeUnknown,
+  type QueryError,
+  Rejected,
+  SessionExpired,
+  TokenRefused,
+  Unavailable,
+  type WatchError,
+} from "./replicated/client/errors.ts"
+export { leaveAsyncContext } from "./runtime/AsyncContext.ts"
+
+// The cluster
+export * as Members from "./replicated/client/Members.ts"
+export * as NodeId from "./model/NodeId.ts"
+export { ChangeRefused } from "./model/Reconfiguration.ts"
+export type { NodeStatus } from "./replicated/client/ReplicatedClientService.ts"
+
+// Ready-made services
+export {
+  CompareFailed,
+  KeyValue,
+  KeyWrittenTwice,
+  LeaseNotFound,
+  watchKeys,
+  watchRevisions,
+} from "./services/keyvalue/mod.ts"
+export { type Holding, LeaseLost, LockBusy, type LockError, LockServer } from "./services/lock/mod.ts"
+export { Election, type ElectionError } from "./services/election/mod.ts"
+export { UnknownView, ViewService } from "./services/view/mod.ts"
+export { LimitExceeded } from "./services/LimitExceeded.ts"

@@ -1,0 +1,44 @@
+/**
+ * The options of a client over WebSockets.
+ *
+ * @module
+ */
+import { type Redacted, Schema } from "effect"
+import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
+import type { Options as ClientOptions } from "./ReplicatedClient.ts"
+
+/** TLS settings of a client. */
+export interface Tls {
+  /** The authorities that sign the nodes' certificates, as PEM text. Default: those that the machine trusts. */
+  readonly authority?: string
+  /** The client's own certificate. Nodes may require one. */
+  readonly certificate?: string
+  readonly key?: Redacted.Redacted<string>
+  /**
+   * Whether to connect without TLS to a node that has none, even if its URL asks for TLS. The token then travels in
+   * clear text. Use this only while a cluster turns TLS on or off node by node. Default: false.
+   */
+  readonly optional?: boolean
+}
+
+/** Settings of a client for nodes in other processes. */
+export interface Options extends ClientOptions {
+  /**
+   * The nodes' addresses for clients, at least one: `ws://host:port`, or `wss:` with TLS. `http:` and `https:` mean the
+   * same.
+   */
+  readonly urls: ReadonlyArray<string>
+  /** The token of the nodes, if they require one. */
+  readonly token?: Redacted.Redacted<string>
+  readonly tls?: Tls
+}
+
+const InvalidUrlsBase: TaggedErrorClass<InvalidUrls, "InvalidUrls", { readonly problem: Schema.String }> = Schema
+  .TaggedError<InvalidUrls>()("InvalidUrls", { problem: Schema.String })
+
+/** The options of a client are invalid: no URL, a wrong one, or a token or certificate that cannot be used. */
+export class InvalidUrls extends InvalidUrlsBase {
+  override get message(): string {
+    return `the nodes of a client: ${this.problem}`
+  }
+}

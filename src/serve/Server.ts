@@ -1,0 +1,122 @@
+/**
+ * A node of a cluster as one Layer. `synod serve` runs it, and so can your own program.
+ *
+ * @module
+ */
+import process from "node:process"
+import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
+import { Cause, Context, Effect, Exit, Layer, Schema, Scope } from "effect"
+import { messageOf } from "../internal/messageOf.ts"
+import type { TaggedErrorClass } from "../internal/TaggedError.ts"
+import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
+import { ReplicatedClient, type ReplicatedService } from "../replicated/mod.ts"
+import { check as checkServices } from "../replicated/replica/make.ts"
+import type { ServerDisk } from "./disk/ServerDisk.ts"
+import { Members } from "./membership/Members.ts"
+import type { ServerNetwork } from "./network/ServerNetwork.ts"
+import * as Node from "./node.ts"
+import { withFormat } from "./observability/logging.ts"
+import * as Protocols from "./protocols.ts"
+import { run } from "./running.ts"
+import { readyMade } from "./services.ts"
+import { cautionsOf } from "./settings/cautions.ts"
+import { checkEnvironment } from "./settings/environment.ts"
+import { gather, parse, selfOf } from "./settings/load.ts"
+import type { Member } from "./settings/Member.ts"
+
+const ServerFailedBase: TaggedErrorClass<ServerFailed, "ServerFailed", { readonly cause: Schema.Defect }> = Schema
+  .TaggedError<ServerFailed>()("ServerFailed", { cause: Schema.Defect() })
+
+/** The node could not start, or cannot go on. The message names the fault and the cure. */
+export class ServerFailed extends ServerFailedBase {
+  override get message(): string {
+    return messageOf(this.cause)
+  }
+}
+
+/**
+ * Settings by their names in a settings file, such as `{ node: "a", heartbeat: "50 millis" }`. A value is a text or a
+ * number, and may be `Redacted`. The node checks names and values before it starts.
+ */
+export interface Settings {
+  readonly [name: string]: unknown
+}
+
+/** What a node runs. */
+export interface Options {
+  /** The node's settings. It reads no others: use `readSettings` for the environment and for a file. */
+  readonly settings: Settings
+  /** Services besides the ready-made ones. They must be the same on every node. Default: none. */
+  readonly services?: ReadonlyArray<ReplicatedService.Any>
+  /**
+   * Protocols besides the built-in ones. They must be the same on every node. The setting `protocol` chooses among all
+   * of them. Default: none.
+   */
+  readonly protocols?: ReadonlyArray<LogProtocol>
+  /** Whether the node's log records its work in spans. Default: false. */
+  readonly spans?: boolean
+  /**
+   * Runs after the node has failed and stopped, for example because of its disk. Default: logs the error and ends the
+   * process with exit code 1, so that its supervisor restarts it.
+   */
+  readonly onFailure?: (error: ServerFailed) => Effect.Effect<void>
+}
+
+const failed = (cause: unknown) => new ServerFailed({ cause })
+
+const exit = ({ message }: ServerFailed) => Effect.andThen(Effect.logFatal(message), Effect.sync(() => process.exit(1)))
+
+const start = Effect.fnUntraced(
+  function* (options: Node.Options, onFailure: (error: ServerFailed) => Effect.Effect<void>) {
+    const { settings } = options
+    const warn = (self: Member) => Effect.forEach(cautionsOf(settings, self), (caution) => Effect.logWarning(caution))
+    const isJoining = settings.join.length > 0
+    if (!isJoining) yield* warn(yield* selfOf(settings))
+    const scope = yield* Scope.fork(yield* Effect.scope)
+    // Nodes in one program must not share any layer.
+    const node = yield* Layer.buildWithScope(Layer.fresh(Node.layer(options)), scope)
+    // A node that joins has only now learned its address.
+    if (isJoining) yield* warn(Context.get(node, Members).self)
+    yield* run(settings).pipe(
+      Effect.provideContext(node),
+      Effect.catchDefect((defect) => Effect.andThen(Effect.logError(Cause.die(defect)), Effect.fail(defect))),
+      Effect.catch((cause) => Effect.andThen(Scope.close(scope, Exit.void), () => onFailure(failed(cause)))),
+      Effect.forkScoped,
+    )
+    return Context.get(node, ReplicatedClient)
+  },
+)
+
+const make = Effect.fnUntraced(function* (options: Options) {
+  const { onFailure = exit, protocols: ownProtocols = [], services: ownServices = [], spans = false } = options
+  const settings = yield* parse(options.settings)
+  const protocols = yield* Protocols.including(ownProtocols)
+  const services = [...readyMade, ...ownServices]
+  yield* checkServices({ id: settings.node, services })
+  return yield* start({ settings, protocols, services, spans }, onFailure).pipe(withFormat(settings))
+}, Effect.mapError(failed))
+
+/**
+ * Runs a node until the scope closes, and provides a client of its cluster. A leader hands over before it stops.
+ *
+ * @example
+ * ```ts
+ * import { Server, ServerDisk, ServerNetwork } from "@synod/synod/serve"
+ * import { Effect, Layer } from "effect"
+ *
+ * const node = Layer.unwrap(Effect.map(Server.readSettings(), (settings) => Server.layer({ settings })))
+ * await Effect.runPromise(Layer.launch(Layer.provide(node, [ServerNetwork.layerWebSocket, ServerDisk.layerSqlite])))
+ * ```
+ */
+export const layer = (options: Options): Layer.Layer<ReplicatedClient, ServerFailed, ServerNetwork | ServerDisk> =>
+  Layer.effect(ReplicatedClient, make(options))
+
+/** Reads settings as `synod serve` does: from a TOML file if one is given, and from the variables `SYNOD_*`, which override it. */
+export const readSettings = (file?: string): Effect.Effect<Settings, ServerFailed> =>
+  Effect.andThen(
+    checkEnvironment,
+    gather({ flags: {}, environment: process.env, ...file === undefined ? {} : { file } }),
+  ).pipe(
+    Effect.mapError(failed),
+    Effect.provide(NodeFileSystem.layer),
+  )

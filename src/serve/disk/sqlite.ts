@@ -1,0 +1,49 @@
+/**
+ * The disk of a deployed node. Once the node has stopped, the disk can be copied.
+ *
+ * @module
+ */
+import { Effect, FileSystem, Layer } from "effect"
+import { Storage } from "../../storage/mod.ts"
+import { SqliteStorage } from "../../storage/sqlite/mod.ts"
+import { filesOf } from "../../storage/sqlite/files.ts"
+import { migrations } from "../../storage/sqlite/migrations.ts"
+import * as Tracing from "../observability/tracing.ts"
+import type { ServerDiskService } from "./contract.ts"
+import type { Settings } from "../settings/settings.ts"
+
+/**
+ * Syncs everything when the node stops, even what it could learn again from the others. So a copy of the disk is
+ * complete.
+ */
+const syncedAtTheEnd = Layer.effect(
+  Storage,
+  Effect.acquireRelease(
+    Storage,
+    ({ sync }) =>
+      Effect.catch(
+        sync,
+        ({ message }) =>
+          Effect.logWarning(`the last sync failed, so a copy of the disk would lack the latest decisions: ${message}`),
+      ),
+  ),
+)
+
+/** The disk that these settings name. */
+export const layer = ({ cluster, directory, disk, node }: Settings) =>
+  Layer.provideMerge(syncedAtTheEnd, SqliteStorage.layer({ directory, cluster, node, start: disk }))
+
+/** Keeps disks, and the traces that the settings ask for, in directories. */
+export const make: Effect.Effect<ServerDiskService, never, FileSystem.FileSystem> = Effect.map(
+  FileSystem.FileSystem,
+  (files) => ({
+    format: migrations.length,
+    exists: ({ directory }) => Effect.orElseSucceed(files.exists(filesOf(directory).database), () => false),
+    newId: Effect.sync(() => crypto.randomUUID()),
+    open: (settings) =>
+      layer(settings).pipe(
+        Layer.provideMerge(Tracing.layer(settings)),
+        Layer.provide(Layer.succeed(FileSystem.FileSystem, files)),
+      ),
+  }),
+)

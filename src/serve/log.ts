@@ -1,0 +1,57 @@
+/**
+ * A node's replicated log: its protocols, one view after the other.
+ *
+ * @module
+ */
+import { Effect, Layer, Option } from "effect"
+import * as Location from "../model/Location.ts"
+import type { NodeId } from "../model/NodeId.ts"
+import { majority } from "../model/Quorum.ts"
+import type { Options as LogOptions } from "../protocols/log/layer.ts"
+import * as Reconfiguration from "../protocols/reconfiguration/mod.ts"
+import { SqliteDisk } from "../storage/sqlite/SqliteDisk.ts"
+import * as CheckedViews from "./membership/checkedViews.ts"
+import { Members } from "./membership/Members.ts"
+import type { Protocols } from "./protocols.ts"
+import { InvalidSetting } from "./settings/load.ts"
+import type { Settings } from "./settings/settings.ts"
+
+/**
+ * The options of the node's log. With an empty disk, it has no vote until every other member has taken part. This holds
+ * in a new cluster, and after a disk was lost.
+ */
+const optionsOf = (settings: Settings, founders: ReadonlyArray<NodeId>, isReplaced: boolean): LogOptions => {
+  const { electionTimeoutMax, electionTimeoutMin, heartbeat, lease, leaseClockDrift, node } = settings
+  return {
+    id: node,
+    members: founders,
+    pace: { heartbeat, electionTimeout: [electionTimeoutMin, electionTimeoutMax] },
+    ...Option.isSome(lease) ? { lease: { duration: lease.value, maxClockDrift: leaseClockDrift } } : {},
+    rejoin: isReplaced,
+    founds: !isReplaced && founders.length > 1,
+  }
+}
+
+/** Checks the settings of the log. It skips the members if the node will take them from its disk or from its cluster. */
+export const check = Effect.fnUntraced(function* (settings: Settings, protocols: Protocols) {
+  const { disk, join, members, node } = settings
+  const protocol = protocols.find(({ name }) => name === settings.protocol)
+  if (protocol === undefined) {
+    const problem = `there is no protocol "${settings.protocol}": use ${protocols.map(({ name }) => name).join(", ")}`
+    return yield* new InvalidSetting({ setting: "protocol", problem })
+  }
+  if (disk === "existing" || join.length > 0) return yield* protocol.check(optionsOf(settings, [node], false))
+  const options = optionsOf(settings, members.map(({ id }) => id), disk === "replaced")
+  // A cluster that has changed may have an even number of members.
+  yield* protocol.check(disk === "new" ? options : { ...options, quorums: majority(members.length) })
+})
+
+/** The log and its views. */
+export const layer = (settings: Settings, protocols: Protocols, spans: boolean) =>
+  Layer.unwrap(Effect.gen(function* () {
+    const { isReplaced } = yield* SqliteDisk
+    const { first, self } = yield* Members
+    const options = optionsOf(settings, first.founders, yield* isReplaced)
+    const log = Reconfiguration.layer({ ...options, first, protocols, address: Location.format(self), spans })
+    return Layer.provideMerge(CheckedViews.layer, log)
+  }))

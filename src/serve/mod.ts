@@ -1,0 +1,21 @@
+/**
+ * Run a node inside your own program: the whole server, or a protocol on a network and a disk of your choice.
+ *
+ * @module
+ */
+
+// The node of `synod serve`
+export * as Server from "./Server.ts"
+export { ServerDisk } from "./disk/ServerDisk.ts"
+export { ServerNetwork } from "./network/ServerNetwork.ts"
+
+// The parts of a node
+export { Node, RestartPolicy } from "../runtime/mod.ts"
+export { Replica } from "../replicated/mod.ts"
+export { ReplicaServer } from "../replicated/server/mod.ts"
+
+// Networks and disks
+export { Link, MemoryNetwork, Network } from "../network/mod.ts"
+export { WebSocketNetwork } from "../network/websocket/mod.ts"
+export { makeDisk, type MemoryDisk, Storage, StorageError } from "../storage/mod.ts"
+export { SqliteDisk, SqliteStorage } from "../storage/sqlite/mod.ts"

@@ -1,0 +1,57 @@
+/**
+ * A node's port for clients: WebSockets for its services, and HTTP.
+ *
+ * @module
+ */
+import { Effect, Layer, Option } from "effect"
+import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
+import { Replica } from "../../replicated/mod.ts"
+import * as Server from "../../replicated/server/mod.ts"
+import * as Http from "../../services/http/mod.ts"
+import { Members } from "../membership/Members.ts"
+import type { Settings } from "../settings/settings.ts"
+import { Version } from "../version.ts"
+import * as Certificates from "./certificates.ts"
+import { roomForClients } from "./openFiles.ts"
+import * as OwnCertificates from "./ownCertificates.ts"
+import { routes } from "./routes.ts"
+
+/** The options of the node's port for clients, except for its address. */
+const optionsOf = Effect.fnUntraced(function* (settings: Settings) {
+  const { allowOrigin, listen, node, token } = settings
+  const tls = yield* Certificates.ofClients(settings)
+  const options: Server.Options = {
+    node,
+    listen: { hostname: listen, port: 0 },
+    origins: Option.match(allowOrigin, { onNone: () => [], onSome: (origins) => origins.split(",") }),
+    limits: { connections: yield* roomForClients(Server.mostConnections) },
+    ...Option.isSome(token) ? { token: token.value } : {},
+    ...tls === undefined ? {} : { tls: { ...tls, optional: settings.tls === "optional" } },
+  }
+  yield* Server.check(options)
+  return options
+})
+
+/** The HTTP routes of the node. */
+const makeRoutes = Effect.gen(function* () {
+  const replica = yield* Replica
+  const context = yield* Effect.context<never>()
+  const services = yield* Http.handler
+  // The first description of the API blocks the node for a tenth of a second. So make it now, while no client waits.
+  yield* Effect.promise(async () => (await services(new Request("http://localhost/docs"))).body?.cancel())
+  return routes(yield* ReplicatedLog, replica, context, services)
+})
+
+/** The port of the node that these settings describe. Checks them at once, before anything is created. */
+export const portOf = (settings: Settings) =>
+  Effect.map(optionsOf(settings), (options) =>
+    Layer.effectDiscard(Effect.gen(function* () {
+      const { book, self } = yield* Members
+      const names = [...settings.members, ...book.listed].map(({ host }) => host)
+      const listen = { hostname: settings.listen, port: self.clientPort }
+      const { url } = yield* Server.make({ ...options, listen, names, routes: yield* makeRoutes })
+      yield* Effect.logInfo(
+        `serves clients at ${url.replace(/^ws/, "http")}, peers at port ${self.peerPort}; version ${yield* Version}`,
+      )
+      yield* OwnCertificates.watch({ ...settings, members: [self] })
+    })))

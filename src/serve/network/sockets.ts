@@ -1,0 +1,43 @@
+/**
+ * The network of a deployed node: real ports, with TLS if the settings ask for it.
+ *
+ * @module
+ */
+import { Effect, FileSystem, Layer, Option } from "effect"
+import * as Port from "../../network/websocket/port.ts"
+import * as WebSocketClient from "../../replicated/client/WebSocketClient.ts"
+import type { Member } from "../settings/Member.ts"
+import type { Settings } from "../settings/settings.ts"
+import * as Certificates from "./certificates.ts"
+import { portOf } from "./clients.ts"
+import type { ServerNetworkService } from "./contract.ts"
+import { networkOf } from "./peers.ts"
+
+/** Makes a function that reaches another node's port for clients, given as `HOST:PORT`. */
+export const reachOf = Effect.fnUntraced(function* (settings: Settings) {
+  const { clientCertificate, tls, token } = settings
+  const authority = yield* Certificates.trusted(settings)
+  const transportOf = yield* WebSocketClient.connector({
+    ...Option.isSome(token) ? { token: token.value } : {},
+    tls: { ...Option.getOrElse(authority, () => ({})), optional: tls === "optional" },
+  })
+  return (address: string) => transportOf(`${Option.isSome(clientCertificate) ? "wss" : "ws"}://${address}`)
+})
+
+const checkFree = ({ listen: hostname }: Settings) => ({ clientPort, peerPort }: Member) =>
+  Effect.andThen(
+    Port.check({ whom: "peers", hostname, port: peerPort }),
+    Port.check({ whom: "clients", hostname, port: clientPort }),
+  )
+
+/** Makes the network. It reads certificates from files. */
+export const make: Effect.Effect<ServerNetworkService, never, FileSystem.FileSystem> = Effect.map(
+  FileSystem.FileSystem,
+  (files) => ({
+    portsOf: Effect.fnUntraced(function* (settings: Settings) {
+      const peers = yield* networkOf(settings)
+      const clients = Layer.provide(yield* portOf(settings), Layer.succeed(FileSystem.FileSystem, files))
+      return { peers, clients, reach: yield* reachOf(settings), checkFree: checkFree(settings) }
+    }, Effect.provideService(FileSystem.FileSystem, files)),
+  }),
+)

@@ -1,0 +1,63 @@
+/**
+ * Test services and protocols: in a test cluster, in simulated days of faults, and in the explorer.
+ *
+ * @module
+ */
+
+// Clusters in this process
+export { TestCluster, type TestClusterOptions, type TestClusterService, type TestNode } from "./cluster/TestCluster.ts"
+export { Cluster, Nemesis, Simulation } from "./simulation/mod.ts"
+export { NodeDown } from "./simulation/Incarnation.ts"
+export { Draw, Fault, Schedule as FaultSchedule } from "./faults/mod.ts"
+
+// Simulated days
+export {
+  Day,
+  election,
+  keyValue,
+  lockServer,
+  type MakeWorkload,
+  ofCommit,
+  ofProtocol,
+  ofService,
+  Operations,
+  Plan,
+  type Stage,
+  type Subject,
+  Verdict,
+  type Workload,
+} from "./campaign/mod.ts"
+export * as Checking from "./checking/mod.ts"
+
+// The explorer
+export {
+  type Counterexample,
+  draw,
+  emittedIn,
+  Explore,
+  InvalidModel,
+  isStepOf,
+  Model,
+  Property,
+  Report,
+  sentIn,
+  Transcript,
+} from "./explore/mod.ts"
+export { offer as offerPicture, printReport } from "./pictures/mod.ts"
+export {
+  CommitWorlds,
+  FailureDetectorWorlds,
+  MultiPaxosWorlds,
+  PaxosWorlds,
+  PrimaryBackupWorlds,
+  RaftWorlds,
+  ViewstampedWorlds,
+  ViewWorlds,
+} from "./worlds/mod.ts"
+
+// The tests that every replicated log must pass
+export { inMemory, LogConformance, overWebSockets } from "./conformance/mod.ts"
+
+// Traces
+export { fromEntries as traceOf, html as tracePage, Trace } from "../trace/mod.ts"
+export { words as formatValue } from "../trace/words.ts"
