@@ -29,8 +29,7 @@ const { child: { pid: group, stdio: [, , , gate] }, ended } = run({ detached: tr
 if (group !== undefined) {
   assert(gate instanceof Writable)
   // `synod lock` ends the group if this process is killed. So the command starts only once `synod lock` has repeated its number.
-  process.on("message", (message) => message === group && gate.end("
-"))
+  process.on("message", (message) => message === group && gate.end("\n"))
   // If the command or `synod lock` is gone, the race below notices that.
   gate.on("error", () => {})
   process.send?.(group, () => {})
