@@ -37,8 +37,8 @@ const makeRoutes = Effect.gen(function* () {
   const replica = yield* Replica
   const context = yield* Effect.context<never>()
   const services = yield* Http.handler
-  // The first description of the API blocks the node for a tenth of a second. So make it now, while no client waits.
-  yield* Effect.promise(async () => (await services(new Request("http://localhost/docs"))).body?.cancel())
+  // The first description of the API blocks the node for about 50 ms. So make it now, while no client waits.
+  yield* Effect.promise(async () => (await services(new Request("http://localhost/openapi.json"))).body?.cancel())
   return routes(yield* ReplicatedLog, replica, context, services)
 })
 

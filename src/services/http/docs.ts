@@ -3,8 +3,9 @@
  *
  * @module
  */
-import { Effect, Layer } from "effect"
+import { Context, Effect, type Layer } from "effect"
 import * as HttpRouter from "effect/http/HttpRouter"
+import * as HttpServerRequest from "effect/http/HttpServerRequest"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as HttpApiScalar from "effect/http-api/HttpApiScalar"
 import { api } from "./api.ts"
@@ -37,7 +38,7 @@ const headers = {
 /** How many bytes of the page are sent at a time. */
 const partBytes = 65_536
 
-/** The page has 3 MB. All readers share one copy, however slowly they read. */
+/** The page has 5 MB. All readers share one copy, however slowly they read. */
 const streamOf = (page: Uint8Array): ReadableStream<Uint8Array> => {
   let at = 0
   return new ReadableStream({
@@ -48,16 +49,6 @@ const streamOf = (page: Uint8Array): ReadableStream<Uint8Array> => {
     },
   })
 }
-
-const guarded = HttpRouter.middleware((answer) =>
-  Effect.map(
-    answer,
-    (response) =>
-      response.body._tag === "Uint8Array"
-        ? HttpServerResponse.raw(streamOf(response.body.body), { contentType: response.body.contentType, headers })
-        : response,
-  )
-).layer
 
 const scalar = {
   // Fonts and services from the page's vendor would reveal the node's address.
@@ -72,7 +63,27 @@ const scalar = {
   customFetch: `async (...request) => fetch(await (${prepare})(new Request(...request)))`,
 }
 
-export const layer: Layer.Layer<never, never, HttpRouter.HttpRouter> = HttpApiScalar.layer(api, {
-  path: "/docs",
-  scalar,
-}).pipe(Layer.provide(guarded))
+const path = "/docs"
+
+/** Effect offers the page only as a route, so this asks a router of its own for it. */
+const render = Effect.gen(function* () {
+  const answer = yield* HttpRouter.toHttpEffect(HttpApiScalar.layer(api, { path, scalar }))
+  // Loading the script and encoding the page both take a while. Let the node work between the two.
+  yield* Effect.yieldNow
+  const request = HttpServerRequest.fromWeb(new Request(`http://localhost${path}`))
+  const { body } = yield* Effect.provideService(answer, HttpServerRequest.HttpServerRequest, request)
+  return body._tag === "Uint8Array" ? body : yield* Effect.die(new Error(`the page has a body of kind ${body._tag}`))
+}).pipe(Effect.scoped, Effect.orDie)
+
+/** The page is made for its first reader, because its script takes 40 MiB of memory that most nodes never need. */
+export const layer: Layer.Layer<never, never, HttpRouter.HttpRouter> = HttpRouter.use(
+  Effect.fnUntraced(function* (router) {
+    const page = yield* Effect.cached(Effect.setContext(render, Context.empty()))
+    const answer = Effect.map(
+      // A reader who leaves must not leave an interruption in the cache.
+      Effect.uninterruptible(page),
+      ({ body, contentType }) => HttpServerResponse.raw(streamOf(body), { contentType, headers }),
+    )
+    yield* router.add("GET", path, answer)
+  }),
+)
