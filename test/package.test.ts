@@ -1,10 +1,10 @@
 /** The package, installed from its tarball outside the checkout, on Node and on Deno. */
-import { cpSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { cpSync, globSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { spawn } from "node:child_process"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import process from "node:process"
-import { afterAll, beforeAll, describe, expect, it, vi } from "vitest"
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest"
 import { addressesAt, execute, follow, freePorts } from "./cli/program.ts"
 
 // npm installs from a registry, and the compiler takes its time.
@@ -26,6 +26,7 @@ beforeAll(async () => {
     "--prefer-offline",
     ...tarball,
     "effect@4.2.1",
+    "esbuild@0.25.5",
     "node@24",
   ], { cwd: project, env })
   expect(installed, installed.err).toMatchObject({ code: 0 })
@@ -70,6 +71,15 @@ describe.each([
     expect(await run(synod, "lock", "nightly", ...nodes, "--", "printenv", "SYNOD_FENCING_TOKEN")).toMatchObject({
       code: 0,
       out: "1",
+      err: expect.not.stringContaining("ffi-rs"),
+    })
+    const native = `${project}/node_modules/ffi-rs`
+    renameSync(native, `${native}-gone`)
+    onTestFinished(() => renameSync(`${native}-gone`, native))
+    expect(await run(synod, "lock", "nightly", ...nodes, "--", "printenv", "SYNOD_FENCING_TOKEN")).toMatchObject({
+      code: 0,
+      out: "2",
+      err: expect.stringContaining("cannot use the optional package ffi-rs"),
     })
     expect(await cluster.stop()).toBe(130)
   })
@@ -85,4 +95,18 @@ it("its bench shows that Paxos commits in two round trips, and Multi-Paxos in on
   expect(code).toBe(0)
   expect(out).toMatch(/^\| Paxos +\| any node +\| +2 \|/m)
   expect(out).toMatch(/^\| Multi-Paxos +\| the leader +\| +1 \|/m)
+})
+
+it("a bundle of its root for a page needs nothing from Node, and a bundle for Node holds the whole program", async () => {
+  const bundle = (file: string, ...flags: ReadonlyArray<string>) =>
+    execute("esbuild", [file, "--bundle", "--format=esm", "--log-level=error", `--outfile=out/${file}.js`, ...flags], {
+      cwd: project,
+      env,
+    })
+  writeFileSync(`${project}/page.ts`, `export * from "@synod/synod"`)
+  // For a page, esbuild refuses every module of Node.
+  expect(await bundle("page.ts", "--platform=browser")).toMatchObject({ code: 0, err: "" })
+  expect(await bundle("theatre.ts", "--platform=node", "--external:ws")).toMatchObject({ code: 0, err: "" })
+  const served = await execute("node", ["out/theatre.ts.js", "serve"], { cwd: project, env })
+  expect(served.err).toContain(`"node" is not set`)
 })

@@ -7,23 +7,18 @@ import { spawn } from "node:child_process"
 import { constants } from "node:os"
 import process from "node:process"
 import { fileURLToPath } from "node:url"
-import { Console, Effect, Exit } from "effect"
-import { lazy } from "../../internal/lazy.ts"
+import { Console, Effect } from "effect"
 import { argumentsFor } from "../../internal/process/program.ts"
 import { signal, signalChild } from "../../internal/process/signal.ts"
 import { outlivesTerminal } from "../hangup.ts"
 import { garbled, variable } from "./garbled.ts"
 
-/** A guard's module. It is beside this one, in TypeScript or as built. */
-const moduleOf = (name: string): string =>
-  fileURLToPath(new URL(`./${name}${import.meta.url.slice(-3)}`, import.meta.url))
+/** A module beside this one, in TypeScript or as built. */
+const urlOf = (name: string): URL => new URL(`./${name}${import.meta.url.slice(-3)}`, import.meta.url)
 
 /** Whether the C library can be called. That needs the optional package `ffi-rs`, and a system whose constants we know. */
 export const hasLibc: Effect.Effect<boolean> = ["linux", "darwin"].includes(process.platform)
-  ? Effect.map(
-    Effect.exit(lazy<typeof import("./libc.ts")>(() => import("./libc.ts" satisfies string))),
-    Exit.isSuccess,
-  )
+  ? Effect.isSuccess(Effect.tryPromise(() => import(urlOf("libc").href)))
   : Effect.succeed(false)
 
 const withoutLibc =
@@ -38,7 +33,7 @@ const start = (command: ReadonlyArray<string>, silenceMs: number, usesLibc: bool
   // A listener keeps Ctrl-Z from stopping this process, which would lose the lock.
   process.on("SIGTSTP", () => {})
   const guard = spawn(process.execPath, [
-    ...argumentsFor(moduleOf(usesLibc ? "main" : "detachedMain")),
+    ...argumentsFor(fileURLToPath(urlOf(usesLibc ? "main" : "detachedMain"))),
     ...options,
     ...command,
   ], {
