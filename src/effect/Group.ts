@@ -4,7 +4,7 @@
  * @module
  */
 import process from "node:process"
-import { Effect, Layer, Schema } from "effect"
+import { Effect, Layer, Predicate, Record, Schema } from "effect"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { ReplicatedClient, type ReplicatedService } from "../replicated/mod.ts"
 import { Server, ServerDisk, ServerNetwork } from "../serve/mod.ts"
@@ -38,9 +38,9 @@ export interface EmbeddedOptions {
 const failed = ({ message }: Server.ServerFailed) => new NodeFailed({ problem: message })
 
 const serverOf = Effect.fnUntraced(function* (options: EmbeddedOptions) {
-  const { onFailure = () => Effect.sync(() => process.exit(1)), services: own = [], settings } = options
+  const { onFailure = () => Effect.sync(() => process.exit(1)), services: own = [], settings = {} } = options
   return Server.layer({
-    settings: { ...yield* Server.readSettings(), ...settings },
+    settings: { ...yield* Server.readSettings(), ...Record.filter(settings, Predicate.isNotUndefined) },
     services: [...services, ...own],
     onFailure: (cause) => Effect.andThen(Effect.logFatal(failed(cause).message), () => onFailure(failed(cause))),
   })

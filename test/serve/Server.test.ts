@@ -1,8 +1,12 @@
-/** A node with impossible settings creates nothing. */
+/** The node as a Layer. With impossible settings, it creates nothing. */
+import { readdirSync, readFileSync } from "node:fs"
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
-import { createServer, type Server } from "node:net"
+import { createServer, type Server as Listener } from "node:net"
 import { expect, it } from "@effect/vitest"
-import { Effect, FileSystem, Layer } from "effect"
+import { Deferred, Effect, FileSystem, Layer, Redacted, References } from "effect"
+import { Theatre } from "../../examples/first-service/theatre.ts"
+import { KeyValue, ReplicatedClient } from "../../src/mod.ts"
+import type { Server } from "../../src/serve/mod.ts"
 import * as Disk from "../../src/serve/disk/sqlite.ts"
 import { load } from "../../src/serve/settings/load.ts"
 import { deployed } from "./fixture.ts"
@@ -11,7 +15,7 @@ import { deployed } from "./fixture.ts"
 const right = { node: "a", members: "a=127.0.0.1:0:0", secret: "x".repeat(32), disk: "new" }
 
 const taken = Effect.acquireRelease(
-  Effect.callback<Server>((resume) => {
+  Effect.callback<Listener>((resume) => {
     const server = createServer().listen(0, "127.0.0.1", () => resume(Effect.succeed(server)))
   }),
   (server) => Effect.sync(() => server.close()),
@@ -82,3 +86,51 @@ it.effect("If a node already runs on the disk, the error names that, and not the
     const { message } = yield* Effect.flip(Layer.build(deployed(flags)))
     expect(message).toContain("uses it; end that process, or give this node a directory of its own")
   }).pipe(Effect.provide(NodeFileSystem.layer)))
+
+const newDirectory = Effect.flatMap(FileSystem.FileSystem, (files) => files.makeTempDirectoryScoped()).pipe(
+  Effect.provide(NodeFileSystem.layer),
+)
+
+it.effect.each<readonly [string, Server.Settings, Partial<Server.Options>, string]>([
+  ["a misspelled setting", { tokn: "x" }, {}, `there is no setting "tokn": use node, members, `],
+  ["a list in place of a text", { allowOrigin: ["https://a.example"] }, {}, `"allowOrigin" must be one text or number`],
+  ["a token that is undefined", { token: undefined }, {}, `"token" is undefined: set it, or leave it out`],
+  ["an unknown protocol", { protocol: "zab" }, {}, `there is no protocol "zab"`],
+  ["two services of one name", {}, { services: [KeyValue] }, `two services are named "KeyValue"`],
+])(
+  "A program that passes %s is refused before a disk is created",
+  ([, wrong, options, words]) =>
+    Effect.gen(function* () {
+      const directory = yield* newDirectory
+      const { message } = yield* Effect.flip(Layer.build(deployed({ ...right, directory, ...wrong }, options)))
+      expect(message).toContain(words)
+      expect(readdirSync(directory)).toEqual([])
+    }),
+)
+
+it.live("A node serves its program, reports its formats, and traces its work if asked to", () =>
+  Effect.gen(function* () {
+    const [directory, traceDirectory] = [yield* newDirectory, yield* newDirectory]
+    const settings = { ...right, directory, traceDirectory, secret: Redacted.make(right.secret), snapshotBytes: 1000 }
+    const use = Effect.gen(function* () {
+      yield* (yield* KeyValue.client).Put({ key: "colour", value: "green" })
+      return yield* (yield* ReplicatedClient).status
+    })
+    expect(yield* Effect.provide(use, deployed(settings))).toMatchObject([
+      { status: { success: { formats: { disk: 5, image: 4 }, rules: 1 } } },
+    ])
+    expect(readFileSync(`${traceDirectory}/a.jsonl`, "utf8")).toContain("green")
+  }).pipe(Effect.provideService(References.MinimumLogLevel, "None")))
+
+it.live("A node that cannot go on releases its disk, and then tells its program why", () =>
+  Effect.gen(function* () {
+    const settings = { ...right, directory: yield* newDirectory }
+    const book = (seat: string) => Effect.flatMap(Theatre.client, ({ Book }) => Book({ seat, guest: "Ada" }))
+    yield* Effect.provide(book("1A"), deployed(settings, { services: [Theatre] }))
+    const failure = yield* Deferred.make<Server.ServerFailed>()
+    const existing = { ...settings, disk: "existing" }
+    yield* Layer.build(deployed(existing, { onFailure: (error) => Effect.asVoid(Deferred.succeed(failure, error)) }))
+    expect((yield* Deferred.await(failure)).message).toContain("start this node with the same services")
+    const refused = yield* Effect.flip(Effect.provide(book("1A"), deployed(existing, { services: [Theatre] })))
+    expect(refused._tag).toBe("SeatTaken")
+  }).pipe(Effect.provideService(References.MinimumLogLevel, "None")))

@@ -197,6 +197,6 @@ const make = Effect.fnUntraced(function* (settings: Settings, dependencies: Depe
 /** The members of this node's cluster. */
 export class Members extends MembersBase {
   /** Reads them from the disk of the node that these settings describe. */
-  static readonly layer = (settings: Settings, dependencies: Dependencies) =>
+  static readonly layer = (settings: Settings, dependencies: Dependencies): Layer.Layer<Members, Error, SqliteDisk> =>
     Layer.effect(Members, make(settings, dependencies))
 }

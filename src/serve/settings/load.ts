@@ -105,6 +105,9 @@ export const parse: (values: Given) => Effect.Effect<Settings, InvalidSetting> =
     // Effect treats an empty value as missing, so a node with an empty token would serve everybody.
     const empty = names.find((name) => given[name] === "")
     if (empty !== undefined) return yield* invalid(empty, `"${empty}" is empty: set it, or remove the line`)
+    // So would one with `token: process.env.TOKEN`, if that variable is not set.
+    const unset = names.find((name) => Object.hasOwn(given, name) && given[name] === undefined)
+    if (unset !== undefined) return yield* invalid(unset, `"${unset}" is undefined: set it, or leave it out`)
     const read = <Name extends keyof Settings>(name: Name): Effect.Effect<Settings[Name], InvalidSetting> =>
       Effect.mapError(settings[name].config.parse(provider), ({ cause }) => {
         const odd = oddCharacterIn(String(given[name]))
