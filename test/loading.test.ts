@@ -1,0 +1,43 @@
+/** What programs load before they do anything. */
+import { readFileSync } from "node:fs"
+import { posix } from "node:path"
+import ts from "typescript"
+import { expect, it } from "vitest"
+import { importedBy, parse } from "./tidiness/syntax.ts"
+
+const isLoading = (node: ts.Node) =>
+  ts.isImportDeclaration(node) ? !node.importClause?.isTypeOnly : ts.isExportDeclaration(node) && !node.isTypeOnly
+
+/** The files and packages that these files import for their values, directly or not. */
+const loadedBy = (...roots: ReadonlyArray<string>) => {
+  const loaded = new Set(roots)
+  for (const path of loaded) {
+    if (!path.startsWith("src/")) continue
+    const { statements } = parse({ path, text: readFileSync(path, "utf8") })
+    for (const specifier of statements.filter(isLoading).flatMap((node) => importedBy(node) ?? [])) {
+      loaded.add(specifier.startsWith(".") ? posix.join(path, "..", specifier) : specifier)
+    }
+  }
+  return (pattern: RegExp) => [...loaded].filter((path) => pattern.test(path)).toSorted()
+}
+
+const server = /^src\/(storage|protocols|services\/http|replicated\/(replica|server))\//
+
+it("the root entry loads nothing from Node", () => {
+  expect(loadedBy("src/mod.ts")(/^(?!src\/|effect\b)/)).toEqual(["crc-32", "sorted-btree"])
+})
+
+it("synod kv loads no server and no test tool", () => {
+  const loaded = loadedBy("src/cli/main.ts", "src/cli/kv.ts")
+  expect([...loaded(server), ...loaded(/^src\/testing\//)]).toEqual([])
+})
+
+it("a node loads a server, but no test tool and no native package", () => {
+  const loaded = loadedBy("src/mod.ts", "src/cli/main.ts", "src/cli/serve.ts", "src/serve/mod.ts")
+  expect(loaded(server)).toContain("src/storage/sqlite/Directory.ts")
+  expect(loaded(/^src\/testing\/|ffi-rs/)).toEqual([])
+})
+
+it("Effect's stores load only the claims of their simulated days", () => {
+  expect(loadedBy("src/effect/mod.ts")(/^src\/(testing|cli)\//)).toEqual(["src/testing/campaign/claims.ts"])
+})
