@@ -11,9 +11,12 @@ class LongestFirst extends BaseSequencer {
   }
 }
 
-export default defineConfig({
+/** System tests take long, or need more than the clone: other programs, a registry, or Linux. */
+const system = "test/**/*.system.test.ts"
+
+export default defineConfig(({ mode }) => ({
   test: {
-    include: ["test/**/*.test.ts"],
+    ...mode === "system" ? { include: [system] } : { include: ["test/**/*.test.ts"], exclude: [system] },
     // `threads` is flaky under Deno; `forks` is not.
     pool: "forks",
     // One more than there are cores, since tests of real processes spend much of their time waiting.
@@ -28,4 +31,4 @@ export default defineConfig({
     testTimeout: 180_000,
     hookTimeout: 180_000,
   },
-})
+}))
