@@ -1,6 +1,10 @@
 /**
  * The format of messages after the handshake: frames of datagrams, as JSON.
  *
+ * For batches of commands, JSON is about as long as SchemaBinary and `@msgpack/msgpack`, and takes a quarter to a half
+ * of their time (`deno task bench sockets`). msgpackr 2.1.3 takes three quarters of JSON's time for one command, but
+ * 1.2 to 1.7 times as long for 16 and more (a half, and 0.9 to 1.2 times, with records that both ends must learn).
+ *
  * @module
  */
 import { Schema } from "effect"

@@ -93,7 +93,8 @@ export class Marker {
 
   /**
    * Makes the count survive a power failure before long. No acknowledgement depends on that, so nobody waits for it.
-   * After one `fsync` has failed, there is no other: `check` throws from then on.
+   * On the node's own thread, each 16th sync would take half as long again where three processes sync at once. After
+   * one `fsync` has failed, there is no other: `check` throws from then on.
    */
   private force(count: number): void {
     this.forced = count

@@ -13,7 +13,10 @@ import { remove } from "./files.ts"
  */
 export const pagesBetweenCheckpoints = 256
 
-/** Opens a database for writing, and creates it if there is none. */
+/**
+ * Opens a database for writing, and creates it if there is none. Pages keep SQLite's 4 KiB: with 8 KiB, a lone sync
+ * takes 7 % longer, though a sync of 100 KB takes a seventh less.
+ */
 export const connect = (path: string): DatabaseSync => {
   const db = new DatabaseSync(path)
   try {

@@ -70,7 +70,9 @@ const turn: Effect.Effect<void> = Effect.callback((resume) => queueMicrotask(() 
 
 /**
  * Opens the directory until the scope closes. A sync blocks the event loop, so it lets earlier messages leave first.
- * The leader's proposal then reaches its peers, and they sync it while the leader's own disk is busy.
+ * The leader's proposal then reaches its peers, and they sync it while the leader's own disk is busy. Waiting for the
+ * disk on another thread makes a lone client a quarter to two thirds slower, and gains nothing under load on two cores
+ * (`deno task bench disk`).
  */
 export const make = (options: Options): Effect.Effect<OpenDisk, DirectoryRefused, Scope.Scope> =>
   Effect.map(
