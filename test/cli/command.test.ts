@@ -1,28 +1,18 @@
 /** How the command line interprets its arguments, within this process. */
 import { readFileSync } from "node:fs"
-import * as NodeChildProcessSpawner from "@effect/platform-node-shared/NodeChildProcessSpawner"
-import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
-import * as NodePath from "@effect/platform-node-shared/NodePath"
-import * as NodeTerminal from "@effect/platform-node-shared/NodeTerminal"
 import { expect, it } from "@effect/vitest"
-import { Effect, Layer, Stdio } from "effect"
+import { Effect } from "effect"
 import { TestConsole } from "effect/testing"
 import { run } from "../../src/cli/command.ts"
 import { release } from "../../src/serve/version.ts"
-
-const surroundings = Layer.mergeAll(
-  Layer.provideMerge(NodeChildProcessSpawner.layer, Layer.mergeAll(NodeFileSystem.layer, NodePath.layer)),
-  NodeTerminal.layer,
-  Stdio.layerTest({}),
-  TestConsole.layer,
-)
+import { platform } from "./inProcess.ts"
 
 /** The errors that a failing command line prints. */
 const fault = (...args: ReadonlyArray<string>) =>
   Effect.gen(function* () {
     yield* Effect.flip(run(args))
     return (yield* TestConsole.errorLines).join("\n")
-  }).pipe(Effect.provide(surroundings))
+  }).pipe(Effect.provide(platform))
 
 it("the version is the one of deno.json", () => {
   expect(release).toBe(JSON.parse(readFileSync("deno.json", "utf8")).version)
@@ -92,7 +82,7 @@ it.effect.each([["kv", "get", "--help"], ["kv", "put", "--json", "-h"], ["start"
       yield* run(args)
       expect((yield* TestConsole.logLines).join("\n")).toContain("USAGE")
       expect(yield* TestConsole.errorLines).toEqual([])
-    }).pipe(Effect.provide(surroundings)),
+    }).pipe(Effect.provide(platform)),
 )
 
 it.effect.each(["-v", "--help", "-1x"])("a flag accepts %s as its value", (value) =>

@@ -1,11 +1,11 @@
 /** The program `synod` as its user runs it: a process with arguments, streams and an exit code. */
-import { mkdtempSync, readFileSync, rmSync } from "node:fs"
+import { mkdtempSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { type ChildProcessByStdio, spawn, type SpawnOptions } from "node:child_process"
 import { constants, tmpdir } from "node:os"
 import process from "node:process"
 import type { Readable, Writable } from "node:stream"
-import { onTestFailed, onTestFinished } from "vitest"
+import { afterAll, beforeAll, beforeEach, onTestFailed, onTestFinished } from "vitest"
 import { argumentsFor } from "../../src/internal/process/program.ts"
 import { signalChild } from "../../src/internal/process/signal.ts"
 
@@ -80,10 +80,14 @@ export const isAlive = async (pid: number): Promise<boolean> => {
   return /^[^Z]/.test(out.trim())
 }
 
-/** The ports in use. Linux lists them in hexadecimal, after each local address (proc(5)). */
-const portsInUse = (): ReadonlySet<number> => {
-  const lines = ["tcp", "tcp6"].flatMap((file) => readFileSync(`/proc/net/${file}`, "utf8").split("\n"))
-  return new Set(lines.map((line) => parseInt(/^ *\d+: \w+:(\w+)/.exec(line)?.[1] ?? "", 16)))
+const isFree = (port: number): boolean => {
+  try {
+    Deno.listen({ hostname: "127.0.0.1", port }).close()
+    return true
+  } catch (error) {
+    if (error instanceof Deno.errors.AddrInUse) return false
+    throw error
+  }
 }
 
 /** A worker's 1,000 ports make 50 blocks, which it uses in turn. */
@@ -94,12 +98,11 @@ let lastBlock = Math.floor(Math.random() * 50)
  * later, so each worker of Vitest draws from a range of its own.
  */
 export const freePorts = (): number => {
-  const taken = portsInUse()
   const first = 10_000 + Number(process.env["VITEST_POOL_ID"] ?? 0) % 22 * 1000
   while (true) {
     const block = lastBlock = (lastBlock + 1) % 50
     const port = first + Math.floor(block / 10) * 200 + block % 10 * 10
-    if (Array.from({ length: 10 }, (_, n) => port + n).every((at) => !taken.has(at) && !taken.has(at + 100))) {
+    if (Array.from({ length: 10 }, (_, n) => port + n).every((at) => isFree(at) && isFree(at + 100))) {
       return port
     }
   }
@@ -119,13 +122,26 @@ export interface Running {
 }
 
 /** Runs the program, or another like it, until it is stopped, or the test has finished. */
-export const run = (...command: Parameters<typeof commandOf>): Running => {
+export const run = (...command: Parameters<typeof commandOf>): Running => follow(start(...command))
+
+const start = (...command: Parameters<typeof commandOf>): Child => {
   const [program, args, options] = commandOf(...command)
-  return follow(spawn(program, args, { ...options, stdio: ["ignore", "pipe", "pipe"] }))
+  return spawn(program, args, { ...options, stdio: ["ignore", "pipe", "pipe"] })
 }
 
+type Child = ChildProcessByStdio<Writable | null, Readable, Readable>
+
 /** A process that was started with its output piped. It is stopped when the test has finished. */
-export const follow = (child: ChildProcessByStdio<Writable | null, Readable, Readable>): Running => {
+export const follow = (child: Child): Running => {
+  const running = watch(child)
+  printOnFailure(running)
+  onTestFinished(() => running.stop().then(() => {}))
+  return running
+}
+
+const printOnFailure = ({ lines }: Running): void => onTestFailed(() => console.log(lines.join("\n")))
+
+const watch = (child: Child): Running => {
   const lines: Array<string> = []
   const readers = new Set<() => void>()
   for (const stream of [child.stdout, child.stderr]) {
@@ -145,8 +161,6 @@ export const follow = (child: ChildProcessByStdio<Writable | null, Readable, Rea
     signalChild(child, signal)
     return ended
   }
-  onTestFailed(() => console.log(lines.join("\n")))
-  onTestFinished(() => stop().then(() => {}))
   const shown: Running["shown"] = (look) =>
     new Promise((resolve, reject) => {
       const reader = () => {
@@ -194,11 +208,29 @@ export const temporaryDirectory = (): string => {
   return directory
 }
 
-/** Starts a cluster of this program or another like it, with its disks in a new directory. */
-export const boot = (env?: { readonly [variable: string]: string }, program?: string): Booted => {
-  const directory = temporaryDirectory()
+type Environment = { readonly [variable: string]: string }
+
+const bootIn = (directory: string, follow: (child: Child) => Running, env?: Environment, program?: string): Booted => {
   const port = freePorts()
-  const running = run(["start", "--directory", directory, "--port", `${port}`], env, program)
+  const running = follow(start(["start", "--directory", directory, "--port", `${port}`], env, program))
   const up = () => running.shown(leaderOfAll)
   return { ...running, nodes: addressesAt(port), port, directory, up }
+}
+
+/** Starts a cluster of this program or another like it, with its disks in a new directory. */
+export const boot = (env?: Environment, program?: string): Booted => bootIn(temporaryDirectory(), follow, env, program)
+
+/** One cluster for all tests of a `describe`. They must leave it running, and use keys of their own. */
+export const sharedCluster = (env?: Environment): () => Booted => {
+  let cluster: Booted
+  beforeAll(async () => {
+    cluster = bootIn(mkdtempSync(join(tmpdir(), "synod-")), watch, env)
+    await cluster.up()
+  })
+  beforeEach(() => printOnFailure(cluster))
+  afterAll(async () => {
+    await cluster.stop()
+    rmSync(cluster.directory, { recursive: true })
+  })
+  return () => cluster
 }

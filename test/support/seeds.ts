@@ -16,7 +16,8 @@ export const range = (seeds: ReadonlyArray<number>): string =>
   seeds.length === 1 ? `${seeds[0]}` : `${seeds[0]} to ${seeds.at(-1)}`
 
 /** Names a run, and the command that repeats it. */
-export const replay = (file: string, seed: number): string => `seed ${seed}; again: SEED=${seed} deno task test ${file}`
+export const replay = (file: string, seed: number): string =>
+  `seed ${seed}; again: SEED=${seed} deno task ${file.endsWith(".system.test.ts") ? "test:system" : "test"} ${file}`
 
 /** Hides what nodes log when their roles crash. */
 const quietly = Effect.provideService(References.MinimumLogLevel, "None")

@@ -1,8 +1,7 @@
-/** Opens pages in a real browser, Debian's Chromium. It must be installed. */
+/** Opens pages in a real browser. */
 import { type Browser, chromium, type Page } from "playwright-core"
 import { afterAll, beforeAll, onTestFinished } from "vitest"
-
-const executablePath = "/usr/bin/chromium"
+import { browserPath } from "../support/programs.ts"
 
 const flags = [
   "--headless",
@@ -40,11 +39,7 @@ const pageOf = async (html: string): Promise<URL> => {
 export const useBrowser = (): (what: string | URL, look?: Look) => Promise<Opened> => {
   let browser: Browser
   beforeAll(async () => {
-    browser = await chromium.launch({ executablePath, args: flags }).catch((cause) => {
-      throw new Error(`these tests need ${executablePath}, which does not start: apt-get install chromium`, {
-        cause,
-      })
-    })
+    browser = await chromium.launch({ executablePath: browserPath(), args: flags })
   })
   afterAll(() => browser?.close())
   return async (what, { colorScheme = "light", height = 900, width = 1280 } = {}) => {

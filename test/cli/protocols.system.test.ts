@@ -9,7 +9,8 @@ import * as Membership from "../../src/model/Membership.ts"
 import { NodeId } from "../../src/model/NodeId.ts"
 import { Storage, type Write } from "../../src/storage/mod.ts"
 import { change, set } from "../storage/model.ts"
-import { addressesAt, freePorts, run, synod, temporaryDirectory } from "./program.ts"
+import { command } from "./inProcess.ts"
+import { addressesAt, freePorts, run, temporaryDirectory } from "./program.ts"
 import { serveThree } from "../serve/served.ts"
 import { membersOf } from "../serve/fixture.ts"
 
@@ -37,7 +38,7 @@ describe("a cluster that is deployed with another protocol than the usual", () =
       }
       const cluster = await serveThree(temporaryDirectory(), () => ({ protocol }), useAll)
       await cluster.restart(() => ({}))
-      const { code, out } = await synod("kv", "range", "--nodes", cluster.addresses.join())
+      const { code, out } = await command("kv", "range", "--nodes", cluster.addresses.join())
       expect(code).toBe(0)
       expect(out.split("\n")).toHaveLength(uses)
     },
@@ -49,7 +50,7 @@ describe("a cluster that is deployed with another protocol than the usual", () =
     const cluster = run([...start, "--protocol", "raft"])
     await cluster.printed(/leads, 1/)
     const put = ["kv", "put", "name", "Ada", "--timeout", "60 seconds", "--nodes", addressesAt(port)]
-    expect(await synod(...put)).toMatchObject({ code: 0, err: "" })
+    expect(await command(...put)).toMatchObject({ code: 0, err: "" })
     await cluster.stop()
     const other = run(start)
     await other.printed(/belongs to a cluster that runs raft, and this node was to run multi-paxos/)

@@ -5,6 +5,7 @@ import { describe, expect, it } from "vitest"
 import { Coverage } from "../../src/testing/campaign/mod.ts"
 import { Verdict } from "../../src/testing/campaign/Verdict.ts"
 import { Trace } from "../../src/trace/mod.ts"
+import { command } from "./inProcess.ts"
 import { execute, output, synod, temporaryDirectory } from "./program.ts"
 
 const programOf = (path: string) => new URL(path, import.meta.url).pathname
@@ -99,7 +100,7 @@ describe("synod simulate", () => {
       ["--protocol", "paxos", "--seed", "1", "--keep-going"],
     ]
     const told = await Promise.all(asked.map(async (flags) => {
-      const { code, err } = await synod("simulate", ...flags)
+      const { code, err } = await command("simulate", ...flags)
       return [code, err.replace(/\s+/g, " ")]
     }))
     const one =
@@ -114,7 +115,7 @@ describe("synod simulate", () => {
   })
 
   it("lists what can be simulated if the name is unknown", async () => {
-    const { code, err } = await synod("simulate", "--protocol", "key-value")
+    const { code, err } = await command("simulate", "--protocol", "key-value")
     expect(code).toBe(1)
     expect(err).toContain('there is no "key-value" to simulate; choose one of paxos, multi-paxos')
   })

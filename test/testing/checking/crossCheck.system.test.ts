@@ -19,7 +19,7 @@ import { type Before, hasOrder, inProgram, inRealTime, stale } from "./bruteForc
 import { atomicHistory, mutate } from "./chaos.ts"
 import { forEachSubject } from "./subjects.ts"
 
-const file = "test/testing/checking/crossCheck.test.ts"
+const file = "test/testing/checking/crossCheck.system.test.ts"
 
 /** How stale reads may be in these tests: about four events. */
 const byMs = 20

@@ -10,7 +10,11 @@ import { KeyValue } from "../../src/services/keyvalue/mod.ts"
 import type { Write } from "../../src/storage/mod.ts"
 import { applyAll, change, set } from "../storage/model.ts"
 import { copyFiles, optionsFor, syncEach, using } from "../storage/sqlite/fixture.ts"
+import { needs } from "../support/programs.ts"
+import { command } from "./inProcess.ts"
 import { addressesAt, freePorts, outputAsUser, run, type Running, synod, temporaryDirectory } from "./program.ts"
+
+needs("setpriv")
 
 const names = ["a", "b", "c"]
 
@@ -99,7 +103,7 @@ const Standings = Schema.fromJsonString(Schema.Array(Schema.Struct({ leader: Sch
 
 /** The current leader, according to the nodes that answer. */
 const leaderAmong = async (nodes: string) => {
-  const { out } = await synod("status", "--json", "--nodes", nodes)
+  const { out } = await command("status", "--json", "--nodes", nodes)
   return Schema.decodeUnknownSync(Standings)(out).flatMap(({ leader }) => leader ?? [])[0] ?? "none"
 }
 
@@ -138,17 +142,17 @@ describe("synod restore", () => {
 
     const after = await serveAll(next, "existing")
     const at = addressesAt(next.port)
-    const { out } = await synod("kv", "range", "--prefix", "number/", "--nodes", at)
+    const { out } = await command("kv", "range", "--prefix", "number/", "--nodes", at)
     const found = new Set(out.split("\n").map((line) => line.split("\t")[0]))
     expect(acknowledged.filter((key) => !found.has(key))).toEqual([])
-    expect(await synod("kv", "put", "name", "Ada", "--nodes", at)).toMatchObject({ code: 0 })
-    expect(await synod("kv", "get", "name", "--nodes", at)).toMatchObject({ code: 0, out: "Ada" })
+    expect(await command("kv", "put", "name", "Ada", "--nodes", at)).toMatchObject({ code: 0 })
+    expect(await command("kv", "get", "name", "--nodes", at)).toMatchObject({ code: 0, out: "Ada" })
 
     // The node of the old cluster comes back, at the name and address of a new one.
     await after.stop(name)
     const ghost = serve({ ...next, cluster: "old" }, name, "existing", copy)
     await ghost.printed(/belongs to another cluster/)
-    expect(await synod("kv", "get", "name", "--nodes", at)).toMatchObject({ code: 0, out: "Ada" })
+    expect(await command("kv", "get", "name", "--nodes", at)).toMatchObject({ code: 0, out: "Ada" })
     await ghost.stop()
     expect(ghost.lines.filter((line) => /leads|follows/.test(line))).toEqual([])
     const disguised = serve(next, name, "existing", copy)
@@ -158,7 +162,7 @@ describe("synod restore", () => {
     expect(await disguised.ended).toBe(1)
 
     // After an orderly stop nothing is dropped, not even the last acknowledged write.
-    expect(await synod("kv", "put", "last", "1", "--nodes", at)).toMatchObject({ code: 0 })
+    expect(await command("kv", "put", "last", "1", "--nodes", at)).toMatchObject({ code: 0 })
     const leader = await leaderAmong(at)
     await after.stopAll()
     const again = await restore(diskOf(next, leader), "third", "a", `${root}/third`, "--json")

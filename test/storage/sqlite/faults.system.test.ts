@@ -17,6 +17,9 @@ import { filesOf } from "../../../src/storage/sqlite/files.ts"
 import { Records } from "../../../src/storage/sqlite/Records.ts"
 import { applyAll, change, set } from "../model.ts"
 import { optionsFor, syncEach, temporaryDirectory, using } from "./fixture.ts"
+import { needs } from "../../support/programs.ts"
+
+needs("prlimit")
 
 const unreadable = "/proc/self/mem"
 const full = "/dev/full"

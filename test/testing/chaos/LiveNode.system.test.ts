@@ -8,6 +8,9 @@ import { sizeOf } from "../../../src/storage/sqlite/files.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
 import { temporaryDirectory } from "../../storage/sqlite/fixture.ts"
 import { until } from "./echo.ts"
+import { needs } from "../../support/programs.ts"
+
+needs("prlimit", "setpriv")
 
 /** A node that runs the fake program with these words, and everything that was reported. */
 const liveNode = Effect.fnUntraced(function* (fake: string) {

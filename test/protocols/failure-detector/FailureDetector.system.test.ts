@@ -10,7 +10,7 @@ import { blocks, live, range, replay } from "../../support/seeds.ts"
 import { names } from "../../../src/testing/campaign/watchedCluster.ts"
 import { cases, clusterOf, everyMs, suspectsOf, tickMs } from "./detectors.ts"
 
-const file = "test/protocols/failure-detector/FailureDetector.test.ts"
+const file = "test/protocols/failure-detector/FailureDetector.system.test.ts"
 const delayMs = 10
 const steady: Link.Link = { ...Link.perfect, delay: Link.constant(delayMs) }
 const stormy: Link.Link = { delay: Link.logNormal(100, 1), loss: 0.4, duplication: 0.1, reordering: 1 }

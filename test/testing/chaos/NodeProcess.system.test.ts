@@ -8,6 +8,9 @@ import { fileURLToPath } from "node:url"
 import { argumentsFor } from "../../../src/internal/process/program.ts"
 import { temporaryDirectory } from "../../storage/sqlite/fixture.ts"
 import { until } from "./echo.ts"
+import { needs } from "../../support/programs.ts"
+
+needs("prlimit", "setpriv")
 
 /** The state of a process, as a letter of proc(5); `undefined` if there is no such process. */
 const stateOf = (pid: number): string | undefined => {

@@ -12,7 +12,7 @@ import { blocks, range, replay } from "../../support/seeds.ts"
 import { applyAll, change, set } from "../model.ts"
 import { copyFiles, optionsFor, syncEach, using } from "./fixture.ts"
 
-const file = "test/storage/sqlite/damage.test.ts"
+const file = "test/storage/sqlite/damage.system.test.ts"
 
 /** The first index of the log. It moves now and then, so that most syncs only append. */
 const firstAt = (i: number): number => Math.max(0, i - i % 10 - 30)

@@ -9,7 +9,7 @@ import { blocks, range, replay } from "../../support/seeds.ts"
 import { applyAll, change, set } from "../model.ts"
 import { copyFiles, type Opened, opening, optionsFor, syncEach, temporaryDirectory, using } from "./fixture.ts"
 
-const file = "test/storage/sqlite/growth.test.ts"
+const file = "test/storage/sqlite/growth.system.test.ts"
 
 /** Appends entries to the log, and sets a cell to a number. */
 const added = (end: number, count = 1, ...more: ReadonlyArray<Write>): ReadonlyArray<Write> => [

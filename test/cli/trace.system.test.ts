@@ -3,6 +3,7 @@ import { readFileSync, statSync, writeFileSync } from "node:fs"
 import { describe, expect, it } from "vitest"
 import { Effect } from "effect"
 import { Lines, merge, Trace } from "../../src/trace/mod.ts"
+import { command } from "./inProcess.ts"
 import { boot, synod, temporaryDirectory } from "./program.ts"
 
 describe("synod trace", () => {
@@ -10,7 +11,7 @@ describe("synod trace", () => {
     const traces = temporaryDirectory()
     const cluster = boot({ SYNOD_TRACE_DIRECTORY: traces })
     await cluster.up()
-    expect(await synod("kv", "put", "name", "Ada", "--nodes", cluster.nodes)).toMatchObject({ code: 0 })
+    expect(await command("kv", "put", "name", "Ada", "--nodes", cluster.nodes)).toMatchObject({ code: 0 })
     await cluster.stop()
 
     const files = ["a", "b", "c"].map((node) => `${traces}/${node}.jsonl`)
@@ -60,7 +61,7 @@ describe("synod trace", () => {
         notes,
         other,
       ], [notes, notes]].map(async (files) => {
-        const { code, err } = await synod("trace", ...files)
+        const { code, err } = await command("trace", ...files)
         return [code, err.replaceAll(directory, "").replace(/\s+/g, " ")]
       }),
     )

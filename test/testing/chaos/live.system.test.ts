@@ -11,6 +11,9 @@ import { NodeId } from "../../../src/model/NodeId.ts"
 import * as WebSocketClient from "../../../src/replicated/client/mod.ts"
 import { ReplicatedClient } from "../../../src/replicated/mod.ts"
 import { isAlive, run as start } from "../../cli/program.ts"
+import { needs } from "../../support/programs.ts"
+
+needs("prlimit", "setpriv")
 
 // On an overloaded computer, a cluster may take up to 5 minutes each to start, to recover and to restart.
 vi.setConfig({ testTimeout: 1_200_000 })

@@ -1,16 +1,17 @@
 /** Nodes whose settings and disks name different members, and the documented ways to change a cluster. */
 import { readFileSync, rmSync, writeFileSync } from "node:fs"
 import { describe, expect, it } from "vitest"
-import { freePorts, run, type Running, synod, temporaryDirectory } from "./program.ts"
+import { command } from "./inProcess.ts"
+import { freePorts, run, type Running, temporaryDirectory } from "./program.ts"
 
 const page = readFileSync(new URL("../../docs/replacing-a-node.md", import.meta.url), "utf8")
 
 /** The arguments of a command on the page, with the given values for its flags. */
-const documented = (command: RegExp, values: { readonly [flag: string]: string }): ReadonlyArray<string> => {
+const documented = (pattern: RegExp, values: { readonly [flag: string]: string }): ReadonlyArray<string> => {
   const line = page.split("\n").map((line) => line.trim()).find((line) =>
-    line.startsWith("synod ") && command.test(line)
+    line.startsWith("synod ") && pattern.test(line)
   )
-  if (line === undefined) return expect.fail(`the page has no command that matches ${command}`)
+  if (line === undefined) return expect.fail(`the page has no command that matches ${pattern}`)
   const [, ...words] = line.split(" ")
   return words.map((word, index) => values[words[index - 1] ?? ""] ?? word)
 }
@@ -51,7 +52,7 @@ const put = async (address: string, key: string, value: string) => {
   expect(await response.json()).toEqual({ revision: expect.any(Number) })
 }
 
-const range = async (address: string) => (await synod("kv", "range", "--nodes", address)).out.split("\n")
+const range = async (address: string) => (await command("kv", "range", "--nodes", address)).out.split("\n")
 
 describe("An edit of members", () => {
   it("does not add nodes: the old one continues alone, the new ones wait, and their status says what to do", async () => {
@@ -75,7 +76,7 @@ describe("An edit of members", () => {
     expect(await range(addressOf("a"))).toEqual(["order\tpaid"])
     const ready = await fetch(`http://${addressOf("b")}/ready`)
     expect([ready.status, await ready.text()]).toEqual([503, expect.stringContaining("this node has no vote yet")])
-    const { err } = await synod("status", "--nodes", ["a", "b", "c"].map(addressOf).join())
+    const { err } = await command("status", "--nodes", ["a", "b", "c"].map(addressOf).join())
     const lines = err.split("\n").filter((line) => line.includes("follow docs/members.md"))
     expect(new Set(lines.map((line) => line.slice(0, 2)))).toEqual(new Set(["a:", "b:", "c:"]))
     expect(added.flatMap(({ lines }) => lines.filter((line) => /leads|follows/.test(line)))).toEqual([])

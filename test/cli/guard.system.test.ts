@@ -3,6 +3,9 @@ import process from "node:process"
 import { spawn } from "node:child_process"
 import { describe, expect, it } from "vitest"
 import { execute, follow, isAlive, run, type Running, running } from "./program.ts"
+import { needs } from "../support/programs.ts"
+
+needs("bash", "ps", "script")
 
 const program = new URL("guarded.ts", import.meta.url).pathname
 

@@ -78,7 +78,7 @@ describe.each([
     onTestFinished(() => renameSync(`${native}-gone`, native))
     expect(await run(synod, "lock", "nightly", ...nodes, "--", "printenv", "SYNOD_FENCING_TOKEN")).toMatchObject({
       code: 0,
-      out: "2",
+      out: "3",
       err: expect.stringContaining("cannot use the optional package ffi-rs"),
     })
     expect(await cluster.stop()).toBe(130)

@@ -6,6 +6,9 @@ import { Effect } from "effect"
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { makeDataDirectory, write } from "../../src/internal/files.ts"
 import { temporaryDirectory } from "../storage/sqlite/fixture.ts"
+import { needs } from "../support/programs.ts"
+
+needs("git")
 
 const modeOf = (path: string) => (statSync(path).mode ?? 0) & 0o777
 const isData = (name: string) => name === "secret"
