@@ -1,5 +1,5 @@
 /**
- * A client of replicated services on nodes in other processes. `README.md` in this folder explains its errors.
+ * A client of replicated services on nodes in other processes. docs/clients.md explains its errors.
  *
  * @module
  */
