@@ -6,11 +6,11 @@
 import { Schema } from "effect"
 import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 
-/** Why the directory is refused. README.md says what to do about each reason. */
+/** Why the directory is refused. docs/disks.md says what to do about each reason. */
 export const Reason: Schema.Literals<
   readonly ["InUse", "Empty", "NotEmpty", "NotOurs", "TooNew", "Damaged", "Unusable"]
 > = Schema.Literals(["InUse", "Empty", "NotEmpty", "NotOurs", "TooNew", "Damaged", "Unusable"])
-/** Why the directory is refused. README.md says what to do about each reason. */
+/** Why the directory is refused. docs/disks.md says what to do about each reason. */
 export type Reason = typeof Reason.Type
 
 const DirectoryRefusedBase: TaggedErrorClass<DirectoryRefused, "DirectoryRefused", {
