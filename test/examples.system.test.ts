@@ -17,6 +17,7 @@ const run = (example: string): Effect.Effect<string, Error> =>
 const tells: Readonly<Record<string, RegExp>> = {
   "changing-a-service.ts":
     /^Tony has 4A\nFrom now on a guest has one seat\nLeslie has 5A\nLeslie cannot have 5B: Leslie has a seat$/m,
+  "checking.ts": /not linearizable[^]*✗ fits into none of them/,
   "decide-a-value.ts": /^Grace learns that it is (soup|pasta|salad)$/m,
   "explore-two-phase-commit.ts": /"every outcome is the first" is violated after 9 steps/,
   "explorer.ts":
