@@ -7,6 +7,9 @@ import { runners } from "./manual/runners.ts"
 
 const read = (path: string): string => readFileSync(path, "utf8")
 
+/** Every match in a file. */
+const found = (path: string, pattern: RegExp) => Array.from(read(path).matchAll(pattern), ([text]) => ({ path, text }))
+
 /** Text without its blocks of code, in which a "#" begins a comment. */
 const prose = (page: string): string => page.replace(/^( *)```.*?^\1```$/gms, "")
 
@@ -17,8 +20,10 @@ const fragmentsOf = (path: string): ReadonlyArray<string> =>
     ([, heading = ""]) => heading.toLowerCase().replace(/[^\p{L}\p{N}\s_-]/gu, "").replace(/\s/g, "-"),
   )
 
+const pages = globSync(["*.md", "{docs,src,bench,examples,test}/**/*.md"])
+
 /** The links of every page to files of the project, each with the file that it leads to. */
-const links = globSync(["*.md", "{docs,src,bench,examples,test}/**/*.md"]).flatMap((page) =>
+const links = pages.flatMap((page) =>
   Array.from(prose(read(page)).matchAll(/\]\((?![a-z]+:)([^)#]*)(?:#([^)]+))?\)/g), ([, file = "", fragment]) => ({
     link: `${page}: ${file}${fragment === undefined ? "" : `#${fragment}`}`,
     target: file === "" ? page : join(page, "..", file),
@@ -56,10 +61,34 @@ it("the page of benchmarks names every suite", () => {
 /** Every example runs in a test of its own; the rest runs wherever Synod does. */
 const running = globSync(["examples/**/*.ts", "src/**/*.ts"]).map(read)
 
-it("the code in README and docs is part of a file that runs", () => {
-  const blocks = manual.flatMap((page) => blocksOf(page, "ts").map((code) => ({ page, code: code.trim() })))
+it("the code on every page is part of a file that runs", () => {
+  const blocks = pages.flatMap((page) => blocksOf(page, "ts").map((code) => ({ page, code: code.trim() })))
   expect(blocks.length).toBeGreaterThan(5)
   expect(blocks.filter(({ code }) => !running.some((file) => file.includes(code)))).toEqual([])
+})
+
+const entries = ["", "/cli", "/serve", "/role", "/protocols", "/testing", "/effect"].map((it) => `@synod/synod${it}`)
+
+it("pages, examples and docstrings name only the seven entries, and no example imports from src", () => {
+  const examples = globSync("examples/**/*.ts")
+  const imported = [...pages, ...examples].flatMap((path) => found(path, /(?<=(from|import\(?) ?")[^"]*\bsrc\/[^"]*/g))
+  // The keys of services begin with the package's name too, so in src only imports count.
+  const named = [
+    ...[...pages, ...examples].flatMap((path) => found(path, /@synod\/synod[\w/-]*/g)),
+    ...globSync("src/**/*.ts").flatMap((path) => found(path, /(?<=from ")@synod\/synod[\w/-]*/g)),
+  ]
+  expect([...imported, ...named.filter(({ text }) => !entries.includes(text))]).toEqual([])
+  expect(found("docs/installing.md", /(?<=^\| `)@synod[^`]+/gm).map(({ text }) => text)).toEqual(entries)
+})
+
+it("commit hashes stand in the table of formats, and nowhere else", () => {
+  const inTable = found("docs/upgrading.md", /(?<=^\|.*\| )[0-9a-f]{7}(?= \|$)/gm)
+  expect(inTable.length).toBeGreaterThan(1)
+  // Short or whole, with a letter and a digit. A hash of digits alone is known only from the table.
+  const hashes = ["(?!ed25519)(?=\\d*[a-f])(?=[a-f]*\\d)([0-9a-f]{7}|[0-9a-f]{40})", ...inTable.map(({ text }) => text)]
+  const hash = new RegExp(`\\b(${hashes.join("|")})\\b`, "g")
+  const files = [...pages.filter((page) => !page.startsWith("test/")), ...globSync("{src,examples}/**/*.ts")]
+  expect(files.flatMap((path) => found(path, hash))).toEqual(inTable)
 })
 
 const commands = manual.flatMap(commandsOf)

@@ -1,4 +1,4 @@
-/** docs/first-service.md, followed in a project of its own: by the package's name, under Deno's own compiler options. */
+/** docs/first-service.md and the pages after it, followed in a project of its own: by the package's name, under Deno's own compiler options. */
 import { copyFileSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { expect, it } from "vitest"
 import { boot, output, temporaryDirectory } from "../cli/program.ts"
@@ -7,13 +7,14 @@ import { blocksOf, commandsOf } from "./page.ts"
 const page = "docs/first-service.md"
 const files = "examples/first-service"
 
-/** A project with the page's `deno.json` and its files. */
+/** A project with the example's files, and the manual's `deno.json` that names a clone. */
 const project = (): string => {
   const directory = temporaryDirectory()
   for (const file of readdirSync(files).filter((name) => name.endsWith(".ts"))) {
     copyFileSync(`${files}/${file}`, `${directory}/${file}`)
   }
-  writeFileSync(`${directory}/deno.json`, (blocksOf(page, "json")[0] ?? "").replace("../synod", Deno.cwd()))
+  const config = blocksOf("docs/installing.md", "json").find((block) => block.includes("../synod")) ?? ""
+  writeFileSync(`${directory}/deno.json`, config.replace("../synod", Deno.cwd()))
   return directory
 }
 
@@ -38,10 +39,10 @@ it("everything that the package exports has types in a project of your own, and 
     err: expect.not.stringContaining("ERROR"),
   })
 
-  expect(commandsOf(page)).toContain("deno test -A service.test.ts")
+  expect(commandsOf("docs/testing.md")).toContain("deno test -A service.test.ts")
   expect(await deno(directory, "test", "-A", "--no-check", "service.test.ts")).toMatchObject({
     code: 0,
-    out: expect.stringMatching(/3 passed \| 0 failed/),
+    out: expect.stringMatching(/4 passed \| 0 failed/),
   })
 })
 
@@ -57,19 +58,36 @@ it("the service starts as a cluster, and a visitor sees what the page prints", a
   )
   const { code, out } = await output(`${directory}/visit.ts`, [])
   expect({ code, out: `${out}\n` }).toEqual({ code: 0, out: blocksOf(page, "")[0] })
+})
 
-  expect(await output(`${directory}/embedded.ts`, [])).toMatchObject({
+it("the service runs inside a program, which logs for its node", async () => {
+  const { code, out } = await output(`${project()}/embedded.ts`, [])
+  const printed = out.split("\n").filter((line) => !line.startsWith("["))
+  expect({ code, printed }).toEqual({ code: 0, printed: [`{ "1A": "Edsger" }`] })
+  expect(out).toMatch(/^\[.*\] INFO .*leads, /m)
+})
+
+it("a watch of the key-value store sees a put and a compare-and-swap", async () => {
+  expect(await output(`${project()}/keys.ts`, [])).toMatchObject({
     code: 0,
-    out: `{ "1A": "Edsger" }`,
+    out: expect.stringMatching(/"tomato".*revision: 1\n.*"leek".*revision: 2\n/s),
   })
 })
 
 it("the service is simulated without a word of its author's", async () => {
-  const command = commandsOf(page).find((line) => line.includes("simulate")) ?? ""
+  const command = commandsOf("docs/testing.md").find((line) => line.includes("simulate")) ?? ""
   const [, program = "", ...args] = /^deno run -A (\S+) (.*) --seeds 20$/.exec(command) ?? []
   const few = [...args.join(" ").split(" "), "--seeds", "3", "--duration", "10 seconds"]
   expect(await output(`${project()}/${program}`, few)).toMatchObject({
     code: 0,
     out: expect.stringMatching(/^3 days, .*: all passed$/m),
+  })
+})
+
+it("a workload is simulated, and reaches its situation", async () => {
+  const args = ["simulate", "--service", "box-office", "--seeds", "3", "--duration", "10 seconds"]
+  expect(await output(`${project()}/workload.ts`, args)).toMatchObject({
+    code: 0,
+    out: expect.stringMatching(/^ {2}a seat that was taken: \d+ times.*^3 days, [^\n]*: all passed$/ms),
   })
 })
