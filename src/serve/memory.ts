@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { constrainedMemory } from "node:process"
+import process from "node:process"
 import { getHeapStatistics } from "node:v8"
 import { Effect, RcMap, Result } from "effect"
 import type { Transport } from "../replicated/client/Transport.ts"
@@ -22,7 +22,11 @@ const heapPerByte = 5
 export const mostBytesIn = (heapBytes: number): number => Math.max(0, Math.floor((heapBytes - baseBytes) / heapPerByte))
 
 /** The most bytes of data for which this process has room: its heap has a limit, and so may its container. */
-export const mostBytes = (): number => mostBytesIn(Math.min(getHeapStatistics().heap_size_limit, constrainedMemory()))
+export const mostBytes = (): number => {
+  // A system that knows no limit reports 0.
+  const containerBytes = process.constrainedMemory() || Infinity
+  return mostBytesIn(Math.min(getHeapStatistics().heap_size_limit, containerBytes))
+}
 
 /** Makes an effect that asks the other nodes how full they are. It leaves out those that do not answer in time. */
 export const fullnessOf = Effect.fnUntraced(

@@ -1,4 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
+import process from "node:process"
+import { onTestFinished, vi } from "vitest"
 import { mostBytes, mostBytesIn } from "../../src/serve/memory.ts"
 
 const mebibyte = 2 ** 20
@@ -25,5 +27,16 @@ describe("The memory for data", () => {
   it("is known for this process", () => {
     expect(mostBytes()).toBeGreaterThan(0)
     expect(mostBytes()).toBeLessThan(Infinity)
+  })
+
+  it("follows the limit of a container, and the heap's on a system that reports no limit", () => {
+    const limit = vi.spyOn(process, "constrainedMemory")
+    onTestFinished(() => limit.mockRestore())
+    limit.mockReturnValue(Number.MAX_SAFE_INTEGER)
+    const unlimited = mostBytes()
+    limit.mockReturnValue(292 * mebibyte)
+    expect(mostBytes()).toBe(20 * mebibyte)
+    limit.mockReturnValue(0)
+    expect(mostBytes()).toBe(unlimited)
   })
 })
