@@ -27,6 +27,10 @@ it("the root entry loads nothing from Node", () => {
   expect(loadedBy("src/mod.ts")(/^(?!src\/|effect\b)/)).toEqual(["crc-32", "sorted-btree"])
 })
 
+it("no entry for tests or for nodes loads ws, which needs a permission", () => {
+  expect(loadedBy("src/testing/mod.ts", "src/serve/mod.ts", "src/protocols/mod.ts")(/^ws$/)).toEqual([])
+})
+
 it("synod kv loads no server and no test tool", () => {
   const loaded = loadedBy("src/cli/main.ts", "src/cli/kv.ts")
   expect([...loaded(server), ...loaded(/^src\/testing\//)]).toEqual([])

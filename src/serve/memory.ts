@@ -5,7 +5,7 @@
  */
 import process from "node:process"
 import { getHeapStatistics } from "node:v8"
-import { Effect, RcMap, Result } from "effect"
+import { Context, Effect, RcMap, Result } from "effect"
 import type { Transport } from "../replicated/client/Transport.ts"
 import { make as makeClient } from "../replicated/client/ReplicatedClient.ts"
 
@@ -27,6 +27,11 @@ export const mostBytes = (): number => {
   const containerBytes = process.constrainedMemory() || Infinity
   return mostBytesIn(Math.min(getHeapStatistics().heap_size_limit, containerBytes))
 }
+
+/** The most bytes of data that a node holds. Default: as many as this process has room for. */
+export const MostBytes: Context.Reference<number> = Context.Reference("@synod/synod/serve/MostBytes", {
+  defaultValue: mostBytes,
+})
 
 /** Makes an effect that asks the other nodes how full they are. It leaves out those that do not answer in time. */
 export const fullnessOf = Effect.fnUntraced(

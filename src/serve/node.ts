@@ -4,8 +4,8 @@
  * @module
  */
 import { Effect, Layer } from "effect"
+import { atClientPort } from "../replicated/client/Discovery.ts"
 import * as Transport from "../replicated/client/Transport.ts"
-import { atClientPort } from "../replicated/client/WebSocketClient.ts"
 import { Replica, ReplicatedClient } from "../replicated/mod.ts"
 import { SqliteDisk } from "../storage/sqlite/SqliteDisk.ts"
 import { ServerDisk } from "./disk/ServerDisk.ts"
@@ -13,7 +13,7 @@ import * as Log from "./log.ts"
 import { AddressBook } from "./membership/AddressBook.ts"
 import { awaitInvitation, type Reach } from "./membership/lookUp.ts"
 import { Members, type MembersService } from "./membership/Members.ts"
-import { fullnessOf, mostBytes } from "./memory.ts"
+import { fullnessOf, MostBytes } from "./memory.ts"
 import type { Ports } from "./network/contract.ts"
 import { ServerNetwork } from "./network/ServerNetwork.ts"
 import type { Protocols } from "./protocols.ts"
@@ -52,7 +52,7 @@ const replicaOf = ({ services, settings }: Options, reach: Reach) =>
       id: settings.node,
       services,
       compactAfterLength: settings.snapshotBytes,
-      mostBytes: mostBytes(),
+      mostBytes: yield* MostBytes,
       others: yield* fullnessOf(() => othersOf(members), reach),
       diskBytes: Effect.orElseSucceed(sizeBytes, () => 0),
       diskFormat: (yield* ServerDisk).format,

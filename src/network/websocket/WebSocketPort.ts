@@ -12,12 +12,13 @@ import type { Buffer } from "node:buffer"
 import * as http from "node:http"
 import * as https from "node:https"
 import type { Socket } from "node:net"
-import { type WebSocket, WebSocketServer } from "ws"
+import type { WebSocket, WebSocketServer } from "ws"
 import { allowPlaintext } from "./allowPlaintext.ts"
 import { Closed } from "./Closed.ts"
 import { Connection, socketOptions } from "./Connection.ts"
 import { secured, type Tls } from "./pem.ts"
 import * as Port from "./port.ts"
+import { ws } from "./ws.ts"
 
 /** How long this side waits for the other's close frame, and for its last bytes. */
 export const closeTimeoutMs = 500
@@ -53,13 +54,18 @@ export class WebSocketPort {
   private readonly connections = new Set<Connection>()
   private readonly scheme: "ws" | "wss"
 
-  constructor(options: Options) {
+  /** Makes a port that does not listen yet. */
+  static make(options: Options): Effect.Effect<WebSocketPort> {
+    return Effect.map(ws, ({ WebSocketServer }) => new WebSocketPort(options, WebSocketServer))
+  }
+
+  private constructor(options: Options, Server: typeof WebSocketServer) {
     this.scheme = options.tls === undefined ? "ws" : "wss"
     this.server = serverOf(options)
     const { frameBytes: maxPayload } = options
     // A constant, because the types of ws do not know `closeTimeout`.
     const own = { noServer: true, ...socketOptions, maxPayload, closeTimeout: closeTimeoutMs }
-    this.webSockets = new WebSocketServer(own)
+    this.webSockets = new Server(own)
     // A broken connection closes by itself. Without a listener, its error would end the process.
     this.server.on("connection", (socket) => socket.on("error", () => {}))
   }

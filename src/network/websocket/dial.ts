@@ -7,7 +7,6 @@
  * @module
  */
 import { Clock, Effect, Metric, Schedule, type Scope } from "effect"
-import { WebSocket } from "ws"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import { Closed, isRefusal } from "./Closed.ts"
@@ -21,6 +20,7 @@ import type { Peer } from "./Peer.ts"
 import { secured } from "./pem.ts"
 import * as Heartbeat from "./Heartbeat.ts"
 import type { Settings } from "./settings.ts"
+import { ws } from "./ws.ts"
 
 /** The longest message that a peer may send back on this connection. It sends only its part of the handshake. */
 const answerBytes = 4096
@@ -42,26 +42,27 @@ const cures = {
 /** Opens a WebSocket, until the scope closes. */
 const openAt = (url: string, { handshakeMs, tls }: Settings): Effect.Effect<Connection, Failure, Scope.Scope> =>
   Effect.acquireRelease(
-    Effect.callback<Connection, Failure>((resume) => {
-      const options = {
-        ...socketOptions,
-        generateMask: withoutMask,
-        maxPayload: answerBytes,
-        handshakeTimeout: handshakeMs,
-        closeTimeout: closeTimeoutMs,
-        ...tls === undefined ? {} : secured(tls),
-      }
-      const socket = new WebSocket(url, options)
-      const failed = (failure: Failure) => resume(Effect.fail(failure))
-      socket.once("error", failed)
-      socket.once("upgrade", ({ socket: stream }) => {
-        socket.once("open", () => {
-          socket.off("error", failed)
-          resume(Effect.succeed(new Connection(socket, stream, "connecting")))
+    Effect.flatMap(ws, ({ WebSocket }) =>
+      Effect.callback<Connection, Failure>((resume) => {
+        const options = {
+          ...socketOptions,
+          generateMask: withoutMask,
+          maxPayload: answerBytes,
+          handshakeTimeout: handshakeMs,
+          closeTimeout: closeTimeoutMs,
+          ...tls === undefined ? {} : secured(tls),
+        }
+        const socket = new WebSocket(url, options)
+        const failed = (failure: Failure) => resume(Effect.fail(failure))
+        socket.once("error", failed)
+        socket.once("upgrade", ({ socket: stream }) => {
+          socket.once("open", () => {
+            socket.off("error", failed)
+            resume(Effect.succeed(new Connection(socket, stream, "connecting")))
+          })
         })
-      })
-      return Effect.sync(() => socket.terminate())
-    }),
+        return Effect.sync(() => socket.terminate())
+      })),
     (connection) => Effect.sync(() => connection.close(leaving)),
     { interruptible: true },
   )

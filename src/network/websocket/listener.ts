@@ -37,7 +37,7 @@ export const listen: (
   .fnUntraced(function* (settings, handlers) {
     const { frameBytes, handshakeMs, listen: { hostname, port }, tls } = settings
     const pending = new PendingHandshakes(yield* Timers, settings.pendingHandshakes, handshakeMs)
-    const webSocketPort = new WebSocketPort({ frameBytes, tls, isMutual: tls?.mutual ?? true })
+    const webSocketPort = yield* WebSocketPort.make({ frameBytes, tls, isMutual: tls?.mutual ?? true })
     const { server, webSockets } = webSocketPort
     const dropSocket = (socket: Socket): Close => (closed) => {
       const from = Port.addressOf(socket)

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import * as Location from "../../model/Location.ts"
 import * as View from "../../model/View.ts"
 import { AskStatus, type Response } from "../wire/messages.ts"
 import { type Inquiry, Question } from "./Inquiry.ts"
@@ -12,6 +13,13 @@ import type { Transport } from "./Transport.ts"
 
 /** Makes the transport to a node that a view names; `undefined` if the client does not need or understand its address. */
 export type TransportTo = (contact: View.Contact) => Transport | undefined
+
+/** Reaches the nodes of a view at their ports for clients. `reach` takes `HOST:PORT`. */
+export const atClientPort = (reach: (address: string) => Transport): TransportTo => ({ address }) => {
+  const location = Location.parse(address)
+  const port = location && `${location.host}:${location.clientPort}`
+  return port !== undefined && URL.canParse(`ws://${port}`) ? reach(port) : undefined
+}
 
 /**
  * Asks each connected node to report its next view. A client uses only the nodes that it was given until the cluster

@@ -7,7 +7,6 @@ import { Effect, Layer, Option, Redacted, Schema } from "effect"
 import type { IncomingMessage } from "node:http"
 import type { Readable } from "node:stream"
 import { WebSocket } from "ws"
-import * as Location from "../../model/Location.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { Closed } from "../../network/websocket/Closed.ts"
 import { Connection, socketOptions } from "../../network/websocket/Connection.ts"
@@ -19,7 +18,7 @@ import * as Heartbeat from "../../network/websocket/Heartbeat.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import { Invalid, type Request } from "../wire/messages.ts"
 import * as Token from "../wire/token.ts"
-import type { TransportTo } from "./Discovery.ts"
+import { atClientPort } from "./Discovery.ts"
 import { TokenRefused } from "./errors.ts"
 import * as InClear from "./inClear.ts"
 import { ReplicatedClient } from "./ReplicatedClient.ts"
@@ -233,13 +232,6 @@ export const transports = (options: Options): Effect.Effect<ReadonlyArray<Transp
   const problem = problemWith(options.urls)
   if (problem !== undefined) return Effect.fail(new InvalidUrls({ problem }))
   return Effect.map(connector(options), (transportOf) => options.urls.map(transportOf))
-}
-
-/** Reaches the nodes of a view at their ports for clients. `reach` takes `HOST:PORT`. */
-export const atClientPort = (reach: (address: string) => Transport): TransportTo => ({ address }) => {
-  const location = Location.parse(address)
-  const port = location && `${location.host}:${location.clientPort}`
-  return port !== undefined && URL.canParse(`ws://${port}`) ? reach(port) : undefined
 }
 
 /**

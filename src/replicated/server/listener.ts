@@ -78,7 +78,7 @@ export const listen: (
       wantsWebSocket(incoming) && clients.has(Port.nameOf(incoming.socket)) &&
       verdictOn(incoming, settings, guesses) === undefined &&
       (talks.get(incoming.socket)?.conversation.answers.length ?? 0) === 0
-    const webSocketPort = new WebSocketPort({
+    const webSocketPort = yield* WebSocketPort.make({
       frameBytes,
       tls,
       isMutual: tls?.authority !== undefined,

@@ -4,8 +4,8 @@
  * @module
  */
 import { Effect, FileSystem, Layer, Option } from "effect"
+import { lazy } from "../../internal/lazy.ts"
 import * as Port from "../../network/websocket/port.ts"
-import * as WebSocketClient from "../../replicated/client/WebSocketClient.ts"
 import type { Member } from "../settings/Member.ts"
 import type { Settings } from "../settings/settings.ts"
 import * as Certificates from "./certificates.ts"
@@ -13,11 +13,16 @@ import { portOf } from "./clients.ts"
 import type { ServerNetworkService } from "./contract.ts"
 import { networkOf } from "./peers.ts"
 
+/** It imports ws, which must not load before a node starts (`network/websocket/ws.ts`). */
+const WebSocketClient = lazy<typeof import("../../replicated/client/WebSocketClient.ts")>(() =>
+  import("../../replicated/client/WebSocketClient.ts" satisfies string)
+)
+
 /** Makes a function that reaches another node's port for clients, given as `HOST:PORT`. */
 export const reachOf = Effect.fnUntraced(function* (settings: Settings) {
   const { clientCertificate, tls, token } = settings
   const authority = yield* Certificates.trusted(settings)
-  const transportOf = yield* WebSocketClient.connector({
+  const transportOf = yield* (yield* WebSocketClient).connector({
     ...Option.isSome(token) ? { token: token.value } : {},
     tls: { ...Option.getOrElse(authority, () => ({})), optional: tls === "optional" },
   })

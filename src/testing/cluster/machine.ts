@@ -7,7 +7,11 @@ import { Deferred, Effect, Layer } from "effect"
 import { Network } from "../../network/mod.ts"
 import { Replica, type RunningReplica } from "../../replicated/mod.ts"
 import type { Reach } from "../../serve/membership/lookUp.ts"
+import { MostBytes } from "../../serve/memory.ts"
 import { Server, type ServerDisk, ServerNetwork } from "../../serve/mod.ts"
+
+/** The room of a node with the default heap. It is fixed, so that a test does the same on every machine. */
+const mostBytes = 800 * 2 ** 20
 
 /** Runs a server, and provides its replica in place of a port for clients. */
 export const layer = (
@@ -21,6 +25,6 @@ export const layer = (
     const portsOf = () => Effect.succeed({ peers, clients, reach, checkFree: () => Effect.void })
     return Layer.effect(Replica, Deferred.await(served)).pipe(
       Layer.provide(Server.layer(options)),
-      Layer.provide(Layer.succeed(ServerNetwork, { portsOf })),
+      Layer.provide([Layer.succeed(ServerNetwork, { portsOf }), Layer.succeed(MostBytes, mostBytes)]),
     )
   }))
