@@ -5,6 +5,9 @@ import { expect, it } from "vitest"
 import { boot, follow } from "../cli/program.ts"
 import { commandsOf, sh } from "./page.ts"
 import { answers, commands } from "./readme.ts"
+import { needs } from "../support/programs.ts"
+
+needs("curl")
 
 it("a cluster starts, and answers the commands of the README and of the page on HTTP", async () => {
   const cluster = boot()

@@ -8,6 +8,9 @@ import { cpSync, mkdirSync, rmSync, writeFileSync } from "node:fs"
 import { expect, it } from "vitest"
 import { follow, freePorts, type Running, temporaryDirectory } from "../cli/program.ts"
 import { blocksOf, commandsOf, sh } from "./page.ts"
+import { needs } from "../support/programs.ts"
+
+needs("curl")
 
 const first = (page: string, language: string): string => blocksOf(`docs/${page}.md`, language)[0] ?? ""
 
