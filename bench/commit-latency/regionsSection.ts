@@ -51,8 +51,9 @@ export const regionsSection: Effect.Effect<Section, unknown> = Effect.gen(functi
     title: "Between regions",
     measured:
       `Simulated time of a commit, with one node per region and one command at a time. The leader is in ${leader}. ` +
-      "A commit takes one round trip from the leader to the nearest majority, and another one if a follower has to forward " +
-      "the command to the leader. Paxos takes two round trips from the proposer to its nearest majority.",
+      "Round trips are those that IBM Cloud publishes (`bench/data/regions.ts`). A commit takes one round trip from the " +
+      "leader to the nearest majority, and another one if a follower has to forward the command to the leader. Paxos takes " +
+      "two round trips from the proposer to its nearest majority.",
     table: {
       columns: [
         { title: "regions" },

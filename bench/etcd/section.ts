@@ -5,6 +5,7 @@
  */
 import { Effect, type FileSystem, type PlatformError } from "effect"
 import type { Section } from "../harness/Report.ts"
+import { versionOf } from "../harness/versionOf.ts"
 import { concurrencies } from "../live/Load.ts"
 import { measurePuts, type Puts } from "../live/measurePuts.ts"
 import { sectionsOf } from "../live/putTables.ts"
@@ -37,14 +38,15 @@ export const sections: Effect.Effect<
   Spawner | FileSystem.FileSystem
 > = Effect.scoped(Effect.gen(function* () {
   const etcd = yield* startEtcd
+  const version = yield* versionOf("etcd", "--version")
   const synod = yield* startSynod()
   const measured = yield* measurePuts({ etcd, Synod: synod })
   return [
     {
       title: "Synod's figures divided by etcd's",
       measured: load +
-        "The table shows ratios of the medians below. A higher ratio is better for puts per second, and worse for " +
-        "latencies.",
+        `The table divides Synod's medians by those of etcd ${version} with its Go client. A higher ratio is better for ` +
+        "puts per second, and worse for latencies.",
       table: {
         columns: [
           { title: "clients" },
@@ -54,11 +56,14 @@ export const sections: Effect.Effect<
         ],
         rows: concurrencies.map((clients) => ratios(measured, clients)),
       },
+      notes: [
+        "The system's scheduler affects these ratios. Under `chrt -r 1`, no process is preempted when another wakes, which " +
+        "can favour etcd.",
+      ],
     },
     ...sectionsOf(
       measured,
-      load +
-        "Each system has its own client, connected to the leader: Go's clientv3 for etcd, and the typed client for Synod. " +
+      "The same rounds. Each system has its own client, connected to the leader: Go's clientv3 for etcd, and the typed client for Synod. " +
         "The table shows medians over the rounds.",
     ),
   ]

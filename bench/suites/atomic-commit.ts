@@ -60,14 +60,15 @@ const figures = [
 export const atomicCommit: Suite = {
   name: "atomic-commit",
   title: "Atomic commitment",
-  description: "Message delays, messages and syncs per commit, beside those of Gray and Lamport",
+  description: "Message delays, messages and syncs of the commit protocols",
   run: Effect.map(Effect.all(candidates.flatMap((one) => [2, 3, 5].map((n) => rowOf(one, n)))), (rows) => ({
     sections: [{
       title: "One commit among N participants",
       measured:
         "Counted on running nodes in virtual time, from the call until the last participant receives the outcome. " +
         "The last two columns add what follows: recording the outcome, acknowledging it and forgetting it. F " +
-        "coordinators may fail. Each has its own node, except in three-phase commit, where the initiator coordinates.",
+        "coordinators may fail. Each has its own node, except in three-phase commit, where the initiator coordinates. " +
+        "The paper is that of Gray and Lamport.",
       table: { columns: [{ title: "protocol" }, ...figures.map((title) => ({ title, digits: 0 }))], rows },
       notes: [
         "The paper has 2 syncs in a row if all participants prepare at once, and 3 if the initiator prepares first, as here.",

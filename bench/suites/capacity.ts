@@ -39,7 +39,9 @@ const sectionOf = (found: ReadonlyArray<Filled>, heapMebibytes: number): Section
     ]),
   },
   plots: [],
-  notes: [],
+  notes: [
+    "The last snapshot can take a node beyond its room for data, because it also holds recent changes for watches.",
+  ],
 })
 
 /** How much data a node can hold. */

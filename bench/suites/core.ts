@@ -21,7 +21,7 @@ import type { Suite } from "../harness/Suite.ts"
 export const core: Suite = {
   name: "core",
   title: "Core",
-  description: "Cost of each part alone: roles, messages, replicas, the explorer, checkers, the simulation",
+  description: "Cost of each part alone, from a role's step to the simulation",
   run: Effect.map(
     Effect.all([
       stepSection,

@@ -31,13 +31,16 @@ const ways = {
     does: "killed",
     note:
       "A follower stands for election 500 to 1,000 ms after the last message from its leader, at random. The first of two " +
-      "wins, after 500 ms at the earliest and 667 ms on average.",
+      "wins, after 500 ms at the earliest and 667 ms on average. All protocols wait for this timeout, so a few samples cannot " +
+      "rank them.",
   },
   stop: {
     title: "The leader of a live cluster is stopped",
     how: "is stopped with SIGTERM",
     does: "stopped",
-    note: "The leader hands over before it stops, so no timeout has to pass.",
+    note:
+      "The leader hands over before it stops, so no timeout has to pass. Viewstamped Replication takes one more message delay " +
+      "if the successor that starts the view change is not the next primary.",
   },
 } as const satisfies Record<End, unknown>
 

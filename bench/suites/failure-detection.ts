@@ -11,7 +11,7 @@ import type { Suite } from "../harness/Suite.ts"
 /** Runs in virtual time, so the figures are the same on every machine. */
 export const failureDetection: Suite = {
   name: "failure-detection",
-  title: "Failure detection",
-  description: "Detection time against false suspicions, and the time without a leader",
+  title: "Failure detectors",
+  description: "Detection time, false suspicions, and time without a leader",
   run: Effect.map(Effect.all([qualitySection, availabilitySection]), (sections) => ({ sections })),
 }

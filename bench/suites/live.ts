@@ -14,7 +14,7 @@ import { slowWireSection } from "../live/slowWireSection.ts"
 export const live: Suite = {
   name: "live",
   title: "Live",
-  description: "Puts on a durable cluster of processes, also with delays between nodes",
+  description: "Puts on a durable cluster of processes, also over slow links",
   run: Effect.gen(function* () {
     return { sections: [...yield* putSections, yield* slowWireSection, yield* roundTripSection] }
   }).pipe(Effect.provide(platform)),

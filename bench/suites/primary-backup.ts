@@ -55,17 +55,20 @@ const section = Effect.fnUntraced(
         ],
         rows,
       },
-      notes: [
-        `Where "times" is below ${kills}, a primary died while it had no backup in step, and the group waited for it.`,
-      ],
     }
   },
 )
+
+const notes = [
+  "Against loss, raise the number of missed pings. Against jitter, raise the whole time: the interval times that number.",
+  'Where "times" is below the number of kills, a primary died while it had no backup in step, and the group waited for it. ' +
+  "The other figures leave those kills out.",
+]
 
 /** How soon a backup takes over, and how often it does so without need. */
 export const primaryBackup: Suite = {
   name: "primary-backup",
   title: "Primary and backup",
-  description: "Fail-over time and false take-overs, by ping interval and missed pings",
-  run: Effect.map(Effect.forEach(links, section), (sections) => ({ sections })),
+  description: "Fail-over time and false take-overs, by the settings of pings",
+  run: Effect.map(Effect.forEach(links, section), (sections) => ({ sections, notes })),
 }

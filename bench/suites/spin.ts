@@ -11,6 +11,7 @@ import { progress } from "../harness/Progress.ts"
 import type { SuiteReport } from "../harness/Report.ts"
 import type { Suite } from "../harness/Suite.ts"
 import { temporaryDirectory } from "../harness/temporaryDirectory.ts"
+import { versionOf } from "../harness/versionOf.ts"
 
 const states = 331_501
 
@@ -60,6 +61,7 @@ const measure = Effect.gen(function* () {
   if (yield* Effect.isFailure(shell(directory, "spin -V && gcc --version"))) {
     return { sections: [], notes: ["Skipped: SPIN or gcc is not installed. Run `apt-get install spin gcc`."] }
   }
+  const version = yield* versionOf("spin", "-V")
   const rounds = (yield* Effort) === "quick" ? 1 : 9
   yield* progress("compiling SPIN's checkers")
   const builds = yield* Effect.forEach(checkers, ({ build }) => shell(directory, build))
@@ -71,7 +73,7 @@ const measure = Effect.gen(function* () {
       measured:
         `Real time: medians of ${rounds} rounds, in which the checkers take turns, each in a new process. The ` +
         "search is timed by the checker itself. From source to verdict adds the start of the process, " +
-        "and for SPIN one compilation.",
+        `and for SPIN ${version} one compilation.`,
       table: {
         columns: [
           { title: "checker" },
@@ -85,6 +87,10 @@ const measure = Effect.gen(function* () {
           return [checker.name, states, median(own.map(({ perSecond }) => perSecond)), seconds]
         }),
       },
+      notes: [
+        "Each checker searches in one thread. Synod searches breadth first, and its time includes running the handlers and " +
+        "warming up.",
+      ],
     }],
   } satisfies SuiteReport
 })
@@ -93,6 +99,6 @@ const measure = Effect.gen(function* () {
 export const spin: Suite = {
   name: "spin",
   title: "The explorer and SPIN",
-  description: "The same states in Synod's explorer and in SPIN. Needs SPIN and gcc",
+  description: "The same states in the explorer and in SPIN. Needs SPIN and gcc",
   run: measure.pipe(Effect.scoped, Effect.provide(platform)),
 }

@@ -10,6 +10,7 @@ import { platform } from "../harness/platform.ts"
 import { progress } from "../harness/Progress.ts"
 import type { Section } from "../harness/Report.ts"
 import type { Suite } from "../harness/Suite.ts"
+import { versionOf } from "../harness/versionOf.ts"
 import { type Backend, Figures, Operation, type Order } from "../stores/orders.ts"
 import { startPostgres, startRedis, startSynod } from "../stores/servers.ts"
 
@@ -26,6 +27,7 @@ const run = Effect.gen(function* () {
     "Redis, synced": yield* callerOf("redis", yield* startRedis("--appendonly", "yes", "--appendfsync", "always")),
     "PostgreSQL": yield* callerOf("postgres", yield* startPostgres),
   }
+  const [redis, postgres] = [yield* versionOf("redis-server", "--version"), yield* versionOf("pg_config", "--version")]
   const measured = yield* Effect.forEach(
     Operation.literals,
     Effect.fnUntraced(function* (operation) {
@@ -41,9 +43,9 @@ const run = Effect.gen(function* () {
   const section = (title: string, figure: keyof Figures[number], digits: number): Section => ({
     title,
     measured:
-      "Synod has three nodes, and the others one server each. All run on this machine, and take turns under load. " +
-      `Each caller makes one operation at a time, for ${durationMs} ms after a warm-up. An empty cell means that Effect ` +
-      "has no such store.",
+      `Synod has three nodes. Redis ${redis} and PostgreSQL ${postgres} have one server each, and "synced" means ` +
+      `\`appendfsync always\`. They take turns under load. Each caller makes one operation at a time, for ${durationMs} ms ` +
+      "after a warm-up. A dash means that Effect has no such store.",
     table: {
       columns: [
         { title: "operation" },
@@ -55,13 +57,19 @@ const run = Effect.gen(function* () {
       ),
     },
   })
-  return { sections: [section("Operations per second", "perSecond", 0), section("p99 in milliseconds", "p99Ms", 1)] }
+  return {
+    sections: [section("Operations per second", "perSecond", 0), section("p99 in milliseconds", "p99Ms", 1)],
+    notes: [
+      "The two Redis servers do the same for a get, so their difference there shows the noise.",
+      "Synod's three nodes apply and sync each write on the cores and the disk that a single server has to itself.",
+    ],
+  }
 })
 
 /** Puts the same load on all backends in one run. */
 export const stores: Suite = {
   name: "stores",
   title: "Effect's stores",
-  description: "Effect's stores on Synod, Redis and PostgreSQL. Needs Redis and PostgreSQL",
+  description: "Effect's stores on Synod, beside Redis and PostgreSQL. Needs both",
   run: run.pipe(Effect.scoped, Effect.provide(platform)),
 }

@@ -49,7 +49,11 @@ export const views: Suite = {
         rows,
       },
       plots: [],
-      notes: ["No acknowledged write was lost; the suite fails otherwise."],
+      notes: [
+        "In virtual time, a change under the same leader takes at most three round trips. Live nodes also run cold code and " +
+        "sync. A new node syncs the copied log in one go, which delays the others because they share its disk here.",
+        "The suite fails if an acknowledged write is lost.",
+      ],
     }
     return { sections: [section] }
   }).pipe(Effect.provide(platform)),

@@ -78,4 +78,8 @@ export const workflowSection = Effect.map(Effect.forEach(leasesMs, rowOf), (rows
     ],
     rows,
   },
+  notes: [
+    "If a killed runner also led the group, its executions wait for an election and then for their lease. The worst wait " +
+    "depends on so few kills that one run cannot rank the leases.",
+  ],
 }))
