@@ -1,5 +1,5 @@
 /**
- * The bench: `deno task bench [suite]`. It chooses the suites and the platform.
+ * The bench: `deno task bench [suite]`. It chooses the platform.
  *
  * @module
  */
@@ -8,51 +8,8 @@ import { Effect } from "effect"
 import { leaveAsyncContext } from "../src/runtime/AsyncContext.ts"
 import { runCommand } from "./harness/command.ts"
 import { platform } from "./harness/platform.ts"
-import { atomicCommit } from "./suites/atomic-commit.ts"
-import { campaign } from "./suites/campaign.ts"
-import { capacity } from "./suites/capacity.ts"
-import { clients } from "./suites/clients.ts"
-import { commitLatency } from "./suites/commit-latency.ts"
-import { core } from "./suites/core.ts"
-import { disk } from "./suites/disk.ts"
-import { etcd } from "./suites/etcd.ts"
-import { failOverSuite } from "./suites/fail-over.ts"
-import { failureDetection } from "./suites/failure-detection.ts"
-import { live } from "./suites/live.ts"
-import { primaryBackup } from "./suites/primary-backup.ts"
-import { restart } from "./suites/restart.ts"
-import { sockets } from "./suites/sockets.ts"
-import { spin } from "./suites/spin.ts"
-import { storesChaos } from "./suites/stores-chaos.ts"
-import { stores } from "./suites/stores.ts"
-import { throughput } from "./suites/throughput.ts"
-import { views } from "./suites/views.ts"
+import { suites } from "./suites.ts"
 
 // Otherwise the fibers of writers keep memory for minutes, and its garbage collection shows as gaps that no node caused.
 leaveAsyncContext()
-runCommand([
-  commitLatency,
-  throughput,
-  core,
-  spin,
-  campaign,
-  disk,
-  live,
-  etcd,
-  failOverSuite,
-  views,
-  restart,
-  capacity,
-  failureDetection,
-  atomicCommit,
-  primaryBackup,
-  sockets,
-  clients,
-  stores,
-  storesChaos,
-])(
-  Deno.args,
-).pipe(
-  Effect.provide(platform),
-  NodeRuntime.runMain,
-)
+runCommand(suites)(Deno.args).pipe(Effect.provide(platform), NodeRuntime.runMain)

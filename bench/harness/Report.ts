@@ -101,6 +101,8 @@ export const BenchReport = Schema.Struct({
   formatVersion: Schema.Literal(formatVersion),
   startedAt: Schema.DateTimeUtcFromString,
   quick: Schema.Boolean,
+  /** The only protocol that was measured, if the run chose one. */
+  protocol: Schema.optionalKey(Schema.String),
   machine: Machine,
   suites: Schema.Array(SuiteResult),
 })

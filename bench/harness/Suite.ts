@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Cause, Clock, Effect, Schema } from "effect"
+import { type Array, Cause, Clock, Effect, Schema } from "effect"
 import { SuiteReport, type SuiteResult } from "./Report.ts"
 
 /** A measurement that ends in a report. */
@@ -16,6 +16,9 @@ export interface Suite {
   /** The measurement. If it fails or dies, the run reports that and goes on with the next suite. */
   readonly run: Effect.Effect<SuiteReport, unknown>
 }
+
+/** The suites of the command line. The first one is the default. */
+export type Suites = Array.NonEmptyReadonlyArray<Suite>
 
 /** Runs and times a suite. It fails if the report breaks its Schema, for example by a figure that is not finite. */
 export const runSuite: (suite: Suite) => Effect.Effect<SuiteResult> = Effect.fnUntraced(function* (suite) {

@@ -19,7 +19,8 @@ export const tableText = (table: Table): string =>
     { align: isNumeric(table).map((numeric) => numeric ? "r" : "l") },
   )
 
-const paragraphs = (...parts: ReadonlyArray<string>): string => parts.filter((part) => part !== "").join("\n\n")
+/** Joins the parts that are not empty, with blank lines between them. */
+export const paragraphs = (...parts: ReadonlyArray<string>): string => parts.filter((part) => part !== "").join("\n\n")
 
 const lineWidth = 110
 
@@ -32,9 +33,12 @@ const wrap = (text: string, indent = ""): string =>
       : [...lines.slice(0, -1), `${line} ${word}`]
   }, []).join("\n")
 
-const notesText = (notes: ReadonlyArray<string> = []): string => notes.map((note) => wrap(`- ${note}`, "  ")).join("\n")
+/** Notes as a list. */
+export const notesText = (notes: ReadonlyArray<string> = []): string =>
+  notes.map((note) => wrap(`- ${note}`, "  ")).join("\n")
 
-const sectionText = (section: Section): string =>
+/** A table under its heading and its explanation, and above its notes. */
+export const sectionText = (section: Section): string =>
   paragraphs(`### ${section.title}`, wrap(section.measured), tableText(section.table), notesText(section.notes))
 
 /** The results of a suite, or the reason for its failure. */

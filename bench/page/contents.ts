@@ -1,0 +1,96 @@
+/**
+ * Which parts of each suite's results the page of benchmarks shows.
+ *
+ * @module
+ */
+import type { Cell } from "../harness/Report.ts"
+
+/** A section of a suite's results, or a part of it. Columns are named as they are printed, with their unit. */
+export interface Excerpt {
+  readonly title: string
+  /** For some columns, the cells whose rows are shown. Default: all rows. */
+  readonly rows?: { readonly [column: string]: ReadonlyArray<Cell> }
+  /** The columns that are left out. Default: none. */
+  readonly without?: ReadonlyArray<string>
+  /** Whether the notes of the section are shown. Default: false. */
+  readonly hasNotes?: boolean
+}
+
+/** The excerpts of each suite, by its name. */
+export interface Contents {
+  readonly [suite: string]: ReadonlyArray<Excerpt>
+}
+
+const fewAndMany = { clients: [1, 256] }
+
+const gaps = ["shortest (ms)", "p99 (ms)"]
+
+const pings = { rows: { "ping interval (ms)": [100] }, without: [...gaps, "longest (ms)"] }
+
+/** The contents of `docs/benchmarks.md`. */
+export const contents: Contents = {
+  "commit-latency": [
+    { title: "Round trips and milliseconds" },
+    { title: "Between regions", rows: { regions: ["3 regions"] } },
+  ],
+  "throughput": [{ title: "Commands per second", without: ["16 clients", "64 clients", "ratio, 16", "ratio, 64"] }],
+  "core": [
+    {
+      title: "A replica",
+      rows: {
+        operation: [
+          "a put, 1 at once",
+          "a query, 1 at once",
+          "making an image, per megabyte",
+          "reading an image, per megabyte",
+        ],
+      },
+      without: ["minimum (ns)", "maximum (ns)", "ratio"],
+    },
+    { title: "Linearizability", rows: { operations: [4_177, 10_000] }, without: ["not linearizable"] },
+  ],
+  "spin": [{ title: "Paxos with two proposers and three acceptors", hasNotes: true }],
+  "campaign": [{ title: "Days of five nodes", without: ["days in ten minutes", "simulated seconds per second"] }],
+  "disk": [{ title: "Syncs", rows: { entries: [1, 100] }, without: ["p99.9 (µs)"] }],
+  "live": [
+    { title: "Puts", rows: fewAndMany },
+    { title: "The cost of these puts", rows: { ...fewAndMany, system: ["Multi-Paxos"] } },
+    { title: "Puts with delays between nodes", rows: fewAndMany, without: ["p50 (ms)", "p99 (ms)"] },
+  ],
+  "etcd": [
+    { title: "Synod's figures divided by etcd's", hasNotes: true },
+    { title: "Puts", rows: { system: ["Synod"] } },
+  ],
+  "fail-over": [
+    { title: "The leader of a live cluster is killed", without: gaps, hasNotes: true },
+    { title: "The leader of a live cluster is stopped", without: [...gaps, "acknowledged writes"] },
+  ],
+  "views": [{
+    title: "The longest time without an acknowledged write",
+    rows: { "round trip (ms)": [1, 50] },
+    hasNotes: true,
+  }],
+  "restart": [{ title: "Restart of a killed follower", rows: { "puts in total": [50_000, 100_000, 500_000] } }],
+  "capacity": [{ title: "Full nodes", hasNotes: true }],
+  "failure-detection": [{
+    title: "Detection time against false suspicions",
+    rows: { detector: ["timeout, push", "phi-accrual, push"], setting: ["450 ms", "φ = 8"] },
+    without: ["worst (ms)", "mean duration of these (ms)"],
+  }],
+  "atomic-commit": [{ title: "One commit among N participants", rows: { N: [3] }, without: ["syncs in a row"] }],
+  "primary-backup": [{ title: "Pings on a jittery link", ...pings }, { title: "Pings on a lossy link", ...pings }],
+  "sockets": [{
+    title: "Wire formats",
+    rows: {
+      "Accepts × commands": ["1 × 64"],
+      "format": ["JSON and Schema", "JSON alone", "MessagePack and Schema", "SchemaBinary"],
+    },
+    without: ["both, per command (µs)"],
+  }],
+  "clients": [{ title: "The overhead of a call", rows: { "in flight": [1, 256] }, without: ["p50 (µs)", "p99 (µs)"] }],
+  "stores": [{ title: "Operations per second", rows: { callers: [1, 256] } }],
+  "stores-chaos": [
+    { title: "Workflows while their runners are killed" },
+    { title: "Shards while their runners are stalled and killed" },
+  ],
+}

@@ -1,0 +1,40 @@
+/**
+ * The written part of the page of benchmarks.
+ *
+ * @module
+ */
+import { describe } from "../harness/Machine.ts"
+import type { Machine } from "../harness/Report.ts"
+import { tableText } from "../harness/terminal.ts"
+import { commandOf } from "./PageRefused.ts"
+import type { Completed } from "./Recording.ts"
+
+/** Everything before the first suite. */
+export const introduction = (machine: Machine, results: ReadonlyArray<Completed>): string =>
+  `<!-- Written by \`deno task bench page\` from bench/recorded and bench/page. Do not edit it here. -->
+
+# Benchmarks
+
+\`deno task bench\` measures commit latency. \`deno task bench <suite>\` runs another suite, and \`deno task bench all\` runs every one, which
+takes about an hour. \`--quick\` gives noisier figures sooner. \`--protocol raft\` measures throughput, campaigns and clusters of \`synod serve\`
+with that protocol only.
+
+${
+    tableText({
+      columns: [{ title: "suite" }, { title: "measures" }],
+      rows: results.map(({ description, name }) => [`\`${name}\``, description]),
+    })
+  }
+
+Each suite prints its tables, and writes them to \`bench/results\` as JSON and as an HTML page with plots. This page shows a selection of
+tables, rows and columns; [\`bench/recorded\`](../bench/recorded) has all of them. To renew a suite here, run
+\`${commandOf("SUITE")}\` and then \`deno task bench page bench/results/SUITE.json\`.
+
+**Did a change cost speed?** \`deno task bench against <commit>\` runs the working tree and that commit in turns, for up to three minutes. It prints
+their ratios for puts, processor time, memory and start-up, and says whether each differs by more than the noise. It needs git and Linux.
+
+**The machine.** Figures in virtual or simulated time are the same on every machine. All others were measured on this one:
+${describe(machine)}.
+
+**Noise.** Compare figures of one run with each other rather than with figures of another run. Raft and Viewstamped Replication run the same
+code under a steady leader, so the difference between their rates shows the noise.`

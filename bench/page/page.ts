@@ -1,0 +1,86 @@
+/**
+ * `deno task bench page FILE…`: records results, and writes the page of benchmarks from all that are recorded.
+ *
+ * @module
+ */
+import { Array as Arr, Effect, FileSystem, type PlatformError, Schema } from "effect"
+import { BenchReport, BenchReportJson } from "../harness/Report.ts"
+import type { Suites } from "../harness/Suite.ts"
+import { type Contents, contents } from "./contents.ts"
+import { markdown } from "./markdown.ts"
+import { PageRefused } from "./PageRefused.ts"
+import { lastOf, type Recording, recordingsOf, runOf } from "./Recording.ts"
+
+/** A page, and the directory of its results. */
+export interface Page {
+  readonly file: string
+  /** Has a file of JSON per suite. */
+  readonly recorded: string
+  /** The names of the suites, in the order of the page. */
+  readonly suites: Arr.NonEmptyReadonlyArray<string>
+  readonly contents: Contents
+}
+
+/** The project's page of these suites. Its paths start at the root of the clone. */
+export const pageOf = (suites: Suites): Page => ({
+  file: "docs/benchmarks.md",
+  recorded: "bench/recorded",
+  suites: Arr.map(suites, ({ name }) => name),
+  contents,
+})
+
+const read = Effect.fnUntraced(function* (file: string) {
+  const text = yield* Effect.mapError(
+    (yield* FileSystem.FileSystem).readFileString(file),
+    ({ cause, message }) =>
+      new PageRefused({
+        problem: `cannot read ${file} (${cause instanceof Error ? cause.message : message})`,
+        cure: "name a file that a suite has written under bench/results",
+      }),
+  )
+  const run = yield* Effect.mapError(Schema.decodeEffect(BenchReportJson)(text), ({ message }) =>
+    new PageRefused({
+      problem: `${file} does not hold results of the bench (${message.replace(/\s+/g, " ")})`,
+      cure: "name the file of a suite's --json",
+    }))
+  return { file, run }
+})
+
+const recordedFile = (page: Page, suite: string): string => `${page.recorded}/${suite}.json`
+
+/** The text of a page and its recordings, once the results in these files have replaced those of the same suites. */
+export const compose: (page: Page, given: ReadonlyArray<string>) => Effect.Effect<
+  { readonly text: string; readonly recordings: ReadonlyArray<Recording> },
+  PageRefused | PlatformError.PlatformError,
+  FileSystem.FileSystem
+> = Effect.fnUntraced(function* (page, given) {
+  const files = yield* FileSystem.FileSystem
+  const recordingsIn = (paths: ReadonlyArray<string>) =>
+    Effect.map(
+      Effect.forEach(paths, (file) => Effect.flatMap(read(file), (source) => recordingsOf(page.suites, source))),
+      Arr.flatten,
+    )
+  const fresh = yield* recordingsIn(given)
+  const others = page.suites.filter((suite) => !fresh.some(({ result }) => result.name === suite))
+  const kept = yield* recordingsIn(yield* Effect.filter(others.map((suite) => recordedFile(page, suite)), files.exists))
+  const { all, machine } = yield* lastOf(page.suites, [...kept, ...fresh])
+  return { text: yield* markdown(page.contents, machine, all.map(({ result }) => result)), recordings: all }
+})
+
+/** Records the results in these files, and writes the page. If it refuses any of them, it writes nothing. */
+export const writePage: (
+  page: Page,
+  given: ReadonlyArray<string>,
+) => Effect.Effect<void, PageRefused | PlatformError.PlatformError, FileSystem.FileSystem> = Effect.fnUntraced(
+  function* (page, given) {
+    const files = yield* FileSystem.FileSystem
+    const { recordings, text } = yield* compose(page, given)
+    yield* files.makeDirectory(page.recorded, { recursive: true })
+    for (const recording of recordings) {
+      const encoded = yield* Effect.orDie(Schema.encodeEffect(BenchReport)(runOf(recording)))
+      // `deno fmt` leaves this layout as it is.
+      yield* files.writeFileString(recordedFile(page, recording.result.name), `${JSON.stringify(encoded, null, 2)}\n`)
+    }
+    yield* files.writeFileString(page.file, text)
+  },
+)

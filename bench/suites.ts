@@ -1,0 +1,48 @@
+/**
+ * The list of suites.
+ *
+ * @module
+ */
+import type { Suites } from "./harness/Suite.ts"
+import { atomicCommit } from "./suites/atomic-commit.ts"
+import { campaign } from "./suites/campaign.ts"
+import { capacity } from "./suites/capacity.ts"
+import { clients } from "./suites/clients.ts"
+import { commitLatency } from "./suites/commit-latency.ts"
+import { core } from "./suites/core.ts"
+import { disk } from "./suites/disk.ts"
+import { etcd } from "./suites/etcd.ts"
+import { failOverSuite } from "./suites/fail-over.ts"
+import { failureDetection } from "./suites/failure-detection.ts"
+import { live } from "./suites/live.ts"
+import { primaryBackup } from "./suites/primary-backup.ts"
+import { restart } from "./suites/restart.ts"
+import { sockets } from "./suites/sockets.ts"
+import { spin } from "./suites/spin.ts"
+import { storesChaos } from "./suites/stores-chaos.ts"
+import { stores } from "./suites/stores.ts"
+import { throughput } from "./suites/throughput.ts"
+import { views } from "./suites/views.ts"
+
+/** Every suite, in the order of `deno task bench all` and of the page of benchmarks. */
+export const suites: Suites = [
+  commitLatency,
+  throughput,
+  core,
+  spin,
+  campaign,
+  disk,
+  live,
+  etcd,
+  failOverSuite,
+  views,
+  restart,
+  capacity,
+  failureDetection,
+  atomicCommit,
+  primaryBackup,
+  sockets,
+  clients,
+  stores,
+  storesChaos,
+]
