@@ -5,10 +5,10 @@
  */
 import { Effect } from "effect"
 import { Effort } from "../harness/Effort.ts"
+import { mean } from "../harness/mean.ts"
 import { progress } from "../harness/Progress.ts"
 import type { Plot, Section } from "../harness/Report.ts"
 import { type Candidate, candidates, everyMs, kinds, type Links, links } from "./candidates.ts"
-import { mean } from "./mean.ts"
 import { type Quality, qualityOf, type Sample } from "./quality.ts"
 
 const samples: Record<Effort, Sample> = {

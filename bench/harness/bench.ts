@@ -16,6 +16,8 @@ import { headText, suiteText } from "./terminal.ts"
 export interface BenchOptions {
   readonly suites: ReadonlyArray<Suite>
   readonly effort: Effort
+  /** The only protocol that the suites measure, if the run chose one. */
+  readonly protocol: string | undefined
   readonly jsonFile: string
   readonly htmlFile: string
 }
@@ -68,6 +70,7 @@ export const bench: (options: BenchOptions) => Effect.Effect<
     formatVersion,
     startedAt: yield* DateTime.now,
     quick: options.effort === "quick",
+    ...options.protocol === undefined ? {} : { protocol: options.protocol },
     machine: yield* machine,
     suites: [],
   }

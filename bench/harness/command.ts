@@ -3,17 +3,32 @@
  *
  * @module
  */
-import { type Array, Console, Effect, Option } from "effect"
+import { Console, Effect, Option, Schema, Struct } from "effect"
 import { Argument, CliError, Command, Flag } from "effect/cli"
+import { against } from "../against/suite.ts"
 import { ChosenLogs, logs } from "../cluster/protocols.ts"
+import { pageOf, writePage } from "../page/page.ts"
 import { bench } from "./bench.ts"
-import type { Suite } from "./Suite.ts"
+import type { Suite, Suites } from "./Suite.ts"
 
 /** The services that the command line needs from the platform. */
 export type Environment = Command.Environment
 
-/** The suites of the command line. The first one is the default. */
-export type Suites = Array.NonEmptyReadonlyArray<Suite>
+/** A command was given arguments or flags that it does not take. */
+export class Superfluous extends Schema.TaggedError<Superfluous>()("Superfluous", {
+  command: Schema.String,
+  given: Schema.Array(Schema.String),
+  cure: Schema.String,
+}) {
+  override get message(): string {
+    return `\`${this.command}\` does not take ${this.given.map((word) => `"${word}"`).join(", ")}: ${this.cure}`
+  }
+}
+
+const refuse = (command: string, given: ReadonlyArray<string>, cure: string): Effect.Effect<void, Superfluous> =>
+  given.length === 0 ? Effect.void : new Superfluous({ command, given, cure })
+
+const asUserError = Effect.mapError((cause: Error) => new CliError.UserError({ cause }))
 
 /** Runs every suite. */
 const everything = "all"
@@ -23,53 +38,108 @@ const listOf = (suites: ReadonlyArray<Suite>): string => {
   return suites.map(({ description, name }) => `  ${name.padEnd(width)}  ${description}`).join("\n")
 }
 
-const usage = `Run one with \`deno task bench SUITE\`, or everything with \`deno task bench ${everything}\`.`
+const usage = `Run one with \`deno task bench SUITE\`, or everything with \`deno task bench ${everything}\`.\n` +
+  "Compare the working tree with a commit by `deno task bench against COMMIT`."
 
-const command = (suites: Suites) =>
-  Command.make(
-    "bench",
-    {
-      suite: Argument.Literals("suite", [everything, ...suites.map(({ name }) => name)]).pipe(
-        Argument.withDescription(`The suite to run, or \`${everything}\`. Default: ${suites[0].name}`),
-        Argument.optional,
-      ),
-      json: Flag.String("json").pipe(
-        Flag.withMetavar("FILE"),
-        Flag.withDescription("Write the results as JSON to this file"),
-        Flag.withDefault("bench/results/latest.json"),
-      ),
-      html: Flag.String("html").pipe(
-        Flag.withMetavar("FILE"),
-        Flag.withDescription("Write the results as a web page to this file"),
-        Flag.withDefault("bench/results/latest.html"),
-      ),
-      protocol: Flag.Literals("protocol", logs.map(({ protocol }) => protocol.name)).pipe(
-        Flag.withMetavar("NAME"),
-        Flag.withDescription("Measure throughput, campaigns and clusters of `synod serve` with this protocol only"),
-        Flag.optional,
-      ),
-      quick: Flag.Boolean("quick").pipe(
-        Flag.withDescription("Measure for a few seconds only. The figures are noisier"),
-        Flag.withDefault(false),
-      ),
-    },
-    Effect.fnUntraced(function* ({ suite, json, html, protocol, quick }) {
+const latest = { json: "bench/results/latest.json", html: "bench/results/latest.html" }
+
+/** The flags of a measurement. They may stand before `against` as well as after it. */
+const flags = {
+  json: Flag.String("json").pipe(
+    Flag.withMetavar("FILE"),
+    Flag.withDescription(`Write the results as JSON to this file. Default: ${latest.json}`),
+    Flag.optional,
+  ),
+  html: Flag.String("html").pipe(
+    Flag.withMetavar("FILE"),
+    Flag.withDescription(`Write the results as a web page to this file. Default: ${latest.html}`),
+    Flag.optional,
+  ),
+  protocol: Flag.Literals("protocol", logs.map(({ protocol }) => protocol.name)).pipe(
+    Flag.withMetavar("NAME"),
+    Flag.withDescription("Measure throughput, campaigns and clusters of `synod serve` with this protocol only"),
+    Flag.optional,
+  ),
+  quick: Flag.Boolean("quick").pipe(
+    Flag.withDescription("Measure for a few seconds only. The figures are noisier"),
+    Flag.optional,
+  ),
+}
+
+type Flags = Command.Command.Config.Infer<typeof flags>
+
+/** Prepares suites and runs them, both with the protocol of the flags. */
+const measure = <E extends Error, R>(
+  { html, json, protocol, quick }: Flags,
+  prepare: Effect.Effect<ReadonlyArray<Suite>, E, R>,
+) => {
+  const log = logs.find((log) => Option.contains(protocol, log.protocol.name))
+  return Effect.flatMap(prepare, (suites) =>
+    bench({
+      suites,
+      effort: Option.contains(quick, true) ? "quick" : "full",
+      protocol: Option.getOrUndefined(protocol),
+      jsonFile: Option.getOrElse(json, () => latest.json),
+      htmlFile: Option.getOrElse(html, () => latest.html),
+    })).pipe(Effect.scoped, Effect.provideService(ChosenLogs, log === undefined ? logs : [log]))
+}
+
+const command = (suites: Suites) => {
+  const root = Command.make("bench", {
+    suite: Argument.Literals("suite", [everything, ...suites.map(({ name }) => name)]).pipe(
+      Argument.withDescription(`The suite to run, or \`${everything}\`. Default: ${suites[0].name}`),
+      Argument.optional,
+    ),
+    // It is parsed here too, so that its refusal can name the cure.
+    commit: Argument.String("commit").pipe(Argument.withDescription("Only after `against`"), Argument.optional),
+  }).pipe(
+    Command.withSharedFlags(flags),
+    Command.withHandler(Effect.fnUntraced(function* ({ commit, suite, ...given }) {
       const chosen = Option.getOrElse(suite, () => suites[0].name)
-      const log = logs.find((log) => Option.contains(protocol, log.protocol.name))
-      yield* bench({
-        suites: suites.filter(({ name }) => chosen === everything || chosen === name),
-        effort: quick ? "quick" : "full",
-        jsonFile: json,
-        htmlFile: html,
-      }).pipe(
-        Effect.provideService(ChosenLogs, log === undefined ? logs : [log]),
-        Effect.mapError((error) => new CliError.UserError({ cause: error })),
-      )
+      const cure = "name one suite at a time, or compare with a commit by `deno task bench against COMMIT`"
+      yield* refuse(chosen, Option.toArray(commit), cure)
+      yield* measure(given, Effect.succeed(suites.filter(({ name }) => chosen === everything || chosen === name)))
       if (Option.isNone(suite)) yield* Console.log(`\nThere are more suites:\n\n${listOf(suites.slice(1))}\n\n${usage}`)
-    }),
-  ).pipe(
+    }, asUserError)),
     Command.withDescription(`Measures Synod and prints tables.\n\nSuites:\n\n${listOf(suites)}`),
   )
+  const compare = Command.make(
+    "against",
+    {
+      commit: Argument.String("commit").pipe(
+        Argument.withDescription("A hash, a branch or a tag of this clone, or HEAD"),
+        Argument.withDefault(""),
+      ),
+    },
+    Effect.fnUntraced(function* ({ commit }) {
+      yield* measure(yield* root, Effect.map(against(".", commit), (suite) => [suite]))
+    }, asUserError),
+  ).pipe(
+    Command.withDescription("Compares the working tree with a commit, within three minutes. Needs git and Linux"),
+  )
+  const page = Command.make(
+    "page",
+    {
+      files: Argument.String("file").pipe(
+        Argument.withDescription("Results as JSON. They replace the recorded and any earlier results of their suites"),
+        Argument.variadic(),
+      ),
+    },
+    Effect.fnUntraced(function* ({ files }) {
+      const given = yield* root
+      const flagged = Struct.keys(flags).filter((name) => Option.isSome<unknown>(given[name])).map((name) =>
+        `--${name}`
+      )
+      yield* refuse("page", flagged, "it measures nothing, so name only files of results")
+      const written = pageOf(suites)
+      yield* writePage(written, files)
+      yield* Console.log(`Written to ${written.file} and ${written.recorded}`)
+    }, asUserError),
+  ).pipe(
+    Command.withDescription("Records results, and writes docs/benchmarks.md from all that are recorded"),
+  )
+  return Command.withSubcommands(root, [compare, page])
+}
 
 /** Runs the bench with the arguments of its command line. Bad input is answered with the fault and the usage. */
 export const runCommand = (suites: Suites) => Command.runWith(command(suites), { version: "0.1.0" })

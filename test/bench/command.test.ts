@@ -1,10 +1,11 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Console, Effect, FileSystem, Path, Schema } from "effect"
-import { runCommand, type Suites } from "../../bench/harness/command.ts"
+import { runCommand } from "../../bench/harness/command.ts"
 import { Effort } from "../../bench/harness/Effort.ts"
 import { platform } from "../../bench/harness/platform.ts"
 import { Progress } from "../../bench/harness/Progress.ts"
 import { BenchReportJson } from "../../bench/harness/Report.ts"
+import type { Suites } from "../../bench/harness/Suite.ts"
 import { section } from "./fixture.ts"
 
 const suites: Suites = [
@@ -73,6 +74,28 @@ describe("command", () => {
         const { failure, output } = yield* run(["latency"])
         expect(failure).toBeDefined()
         expect(output).toMatch(/Invalid value for argument <suite>: "latency"\. Expected:.*"throughput".*"broken"/)
+      }))
+
+    it.effect.each([
+      { args: ["against"], why: "no commit is given: name one, as in `deno task bench against HEAD`" },
+      { args: ["against", ""], why: "no commit is given" },
+      { args: ["against", "--", "--all"], why: '"--all" looks like a flag, not like a commit: name one' },
+      { args: ["against", "--all"], why: "Unrecognized flag: --all" },
+      { args: ["against", "HEAD", "main"], why: 'Unexpected positional argument: "main"' },
+      { args: ["throughput", "HEAD"], why: '`throughput` does not take "HEAD": name one suite at a time, or compare' },
+      { args: ["page"], why: '`page` does not take "--json", "--html": it measures nothing' },
+    ])("refuses $args before it measures or writes anything", ({ args, why }) =>
+      Effect.gen(function* () {
+        const { failure, folder, output } = yield* run(args)
+        expect(failure).toBeDefined()
+        expect(output).toContain(why)
+        expect(yield* (yield* FileSystem.FileSystem).readDirectory(folder)).toEqual([])
+      }))
+
+    it.effect("records that a run had only one protocol", () =>
+      Effect.gen(function* () {
+        expect((yield* readReport((yield* run(["--protocol", "raft"])).folder)).protocol).toBe("raft")
+        expect((yield* readReport((yield* run([])).folder)).protocol).toBeUndefined()
       }))
 
     it.effect("measures with full effort by default, and with less if the run is quick", () =>

@@ -1,0 +1,75 @@
+/**
+ * One round: a new cluster for each side, and every figure once.
+ *
+ * @module
+ */
+import { Effect, type FileSystem, type PlatformError } from "effect"
+import type { ProcessFailed, Spawner } from "../../src/internal/process/Process.ts"
+import { Effort } from "../harness/Effort.ts"
+import { mean } from "../harness/mean.ts"
+import type { Program } from "./Program.ts"
+import * as SideCluster from "./SideCluster.ts"
+import { inTurn, type Side, type Sides, together } from "./Sides.ts"
+
+/** The figures of one side in one round. */
+export interface Figures {
+  /** The load of one client. */
+  readonly alone: SideCluster.Load
+  /** The load of many clients. */
+  readonly busy: SideCluster.Load
+  readonly idleMiB: number
+  readonly serveMs: number
+  readonly getMs: number
+}
+
+/** The clients of the busy load. */
+export const manyClients = 256
+
+/** The seconds of each load, and the number of gets. `synod bench` takes whole seconds only. */
+const efforts = {
+  full: { warmUp: 2, busy: 2, alone: 1, gets: 2 },
+  quick: { warmUp: 0, busy: 1, alone: 1, gets: 1 },
+} as const satisfies Record<Effort, unknown>
+
+/** Runs something for each item, with the sides in turn, and returns the mean of each side. */
+const means = <Item, E, R>(
+  round: number,
+  items: ReadonlyArray<Item>,
+  run: (side: Side, item: Item) => Effect.Effect<number, E, R>,
+): Effect.Effect<Sides<number>, E, R> =>
+  Effect.map(
+    Effect.forEach(items, (item, index) => inTurn(round + index, (side) => run(side, item))),
+    (all) => ({ tree: mean(all.map(({ tree }) => tree)), commit: mean(all.map(({ commit }) => commit)) }),
+  )
+
+/**
+ * Measures both sides. Each round has new processes, because two processes of the same code differ for as long as they
+ * run. Within it the sides take turns at each figure, because the speed of a machine changes within seconds.
+ */
+export const measureRound: (programs: Sides<Program>, round: number) => Effect.Effect<
+  Sides<Figures>,
+  ProcessFailed | PlatformError.PlatformError,
+  Spawner | FileSystem.FileSystem
+> = Effect.fnUntraced(function* (programs, round) {
+  const effort = efforts[yield* Effort]
+  const ports = yield* SideCluster.portsOfSides
+  const clusters = yield* inTurn(round, (side) => SideCluster.make(programs[side], ports[side]))
+  const load = (clients: number, seconds: number) => inTurn(round, (side) => clusters[side].load(clients, seconds))
+
+  const serveMs = yield* means(round, SideCluster.members, (side, member) => clusters[side].serve(member))
+  yield* together((side) => clusters[side].put)
+  const getMs = yield* means(round, Array.from({ length: effort.gets }), (side) => clusters[side].get)
+  const idleMiB = yield* together((side) => clusters[side].memoryMiB)
+  if (effort.warmUp > 0) yield* load(manyClients, effort.warmUp)
+  const busy = yield* load(manyClients, effort.busy)
+  const alone = yield* load(1, effort.alone)
+
+  const figuresOf = (side: Side): Figures => ({
+    alone: alone[side],
+    busy: busy[side],
+    idleMiB: idleMiB[side],
+    serveMs: serveMs[side],
+    getMs: getMs[side],
+  })
+  return { tree: figuresOf("tree"), commit: figuresOf("commit") }
+}, Effect.scoped)
