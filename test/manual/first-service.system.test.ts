@@ -46,6 +46,12 @@ it("everything that the package exports has types in a project of your own, and 
   })
 })
 
+it("a client that imports only the root has types too, although nothing else brings those of ws", async () => {
+  const directory = project()
+  writeFileSync(`${directory}/client.ts`, `import "@synod/synod"\n`)
+  expect(await deno(directory, "check", "-q", "client.ts")).toMatchObject({ code: 0 })
+})
+
 it("the service starts as a cluster, and a visitor sees what the page prints", async () => {
   const directory = project()
   expect(commandsOf(page)).toEqual(expect.arrayContaining(["deno run -A theatre.ts start", "deno run -A visit.ts"]))

@@ -5,7 +5,9 @@
  * @module
  */
 import type { Effect } from "effect"
+// @ts-types="@types/ws"
+import type * as Ws from "ws"
 import { lazy } from "../../internal/lazy.ts"
 
 /** Loads the package. */
-export const ws: Effect.Effect<typeof import("ws")> = lazy(() => import("ws"))
+export const ws: Effect.Effect<typeof Ws> = lazy(() => import("ws"))

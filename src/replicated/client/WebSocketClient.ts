@@ -6,6 +6,7 @@
 import { Effect, Layer, Option, Redacted, Schema } from "effect"
 import type { IncomingMessage } from "node:http"
 import type { Readable } from "node:stream"
+// @ts-types="@types/ws"
 import { WebSocket } from "ws"
 import type { NodeId } from "../../model/NodeId.ts"
 import { Closed } from "../../network/websocket/Closed.ts"

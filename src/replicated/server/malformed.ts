@@ -5,6 +5,7 @@
  */
 import { type Buffer, isAscii } from "node:buffer"
 import * as http from "node:http"
+// @ts-types="@types/ws"
 import type { WebSocketServer } from "ws"
 import type { Duplex } from "node:stream"
 import { problemText, sendProblem } from "./web.ts"
