@@ -3,7 +3,8 @@
  *
  * @module
  */
-import { Cause, Context, Duration, Effect, Exit, Schema, Stream } from "effect"
+import { Cause, Context, Duration, Effect, Exit, Schema, SchemaIssue, Stream } from "effect"
+import { messageOf } from "../../internal/messageOf.ts"
 import type * as Rpc from "effect/rpc/Rpc"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Edge from "../../runtime/Edge.ts"
@@ -151,15 +152,29 @@ interface Compiled {
   readonly decode: (exit: messages.Exit) => Effect.Effect<unknown, unknown>
 }
 
+/** A Schema's `make` throws an error that has its details only in its cause. */
+const detailOf = (error: unknown): string =>
+  error instanceof Error && SchemaIssue.isIssue(error.cause)
+    ? SchemaIssue.makeFormatterDefault()(error.cause)
+    : messageOf(error)
+
 const compile = (service: string, rpc: Rpc.Any): Compiled => {
   // Every procedure of an RpcGroup has these properties.
   const { _tag: procedure, annotations, errorSchema, payloadSchema, successSchema } = rpc as Rpc.AnyWithProps
   const edge = (schema: Schema.Top) => Edge.make(schema as Schema.Codec<unknown, unknown>)
   const [payloads, successes, errors] = [edge(payloadSchema), edge(successSchema), edge(errorSchema)]
+  const encode = (payload: unknown) => {
+    try {
+      return payloads.encode(payloadSchema.make(payload))
+    } catch (cause) {
+      const problem = `${service}.${procedure} was called with a payload that does not match its Schema`
+      throw new Error(`${problem}: ${detailOf(cause)}`)
+    }
+  }
   return {
     name: procedure,
     isReadOnly: Context.get(annotations, ReadOnly),
-    prepare: (payload) => ({ service, procedure, payload: payloads.encode(payloadSchema.make(payload)) }),
+    prepare: (payload) => ({ service, procedure, payload: encode(payload) }),
     decode: (exit) => {
       switch (exit._tag) {
         case "Success":

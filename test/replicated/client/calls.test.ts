@@ -31,6 +31,7 @@ it.effect("Client: a payload that does not match its Schema is a defect, and is 
       const counter = yield* Counter.client
       const exit = yield* Effect.exit(counter.Increment({ by: 0.5 }))
       expect(Exit.hasDies(exit)).toBe(true)
+      expect(String(exit)).toMatch(/Counter\.Increment was called with a payload .*: Expected an integer\s+at \["by"\]/)
       expect(cluster.asked).toEqual([])
     })
   ))
