@@ -13,13 +13,13 @@ import { Explore, Model, printReport, Property } from "@synod/synod/testing"
 export interface State extends OrderedLog.OrderedState, LogParts.Replaceable {
   /** How often the sequencer has begun to lead. It tells current answers from those before a restart. */
   readonly round: number
-  readonly mode: LogParts.Follower | LogParts.PreCandidate | OrderedLog.Leader
+  readonly mode: LogParts.Follower | LogParts.PreCandidate | OrderedLog.Leader | OrderedLog.Rejoin.Rejoining
 }
 
-export type Internal = LogParts.Common | OrderedLog.Append | OrderedLog.Appended
+export type Internal = LogParts.Common | OrderedLog.Append | OrderedLog.Appended | OrderedLog.Rejoin.Rejoins
 
 const rulesOf = (options: LogParts.ReplicaOptions) => {
-  const rules: OrderedLog.OrderedRules<State, OrderedLog.Append> = {
+  const rules: OrderedLog.Rejoin.RejoinRules<State, OrderedLog.Append> = {
     ...options,
     // The sequencer needs no votes. In return it syncs each entry before it sends it, so its log is always the longest.
     quorums: { ...options.quorums, phase1: 1 },
@@ -27,7 +27,8 @@ const rulesOf = (options: LogParts.ReplicaOptions) => {
     compare: (ballot, { round }) => ballot.round - round,
     ballotOf: ({ round }, { self }) => ({ round, node: self.node }),
     enter: (state, { round }) => ({ ...state, ...OrderedLog.noMatch, round }),
-    become,
+    become: (state, mode) => become(state, OrderedLog.Rejoin.nextMode(state, mode)),
+    spendVote: (state) => state,
     refuse: Role.ignore,
     learn: (state, _, chosen) => OrderedLog.learn(state, chosen),
     question: ({ chosen }) => ({ first: chosen }),
@@ -41,26 +42,27 @@ const rulesOf = (options: LogParts.ReplicaOptions) => {
   return rules
 }
 
-const received = [...LogParts.received, ...OrderedLog.received] as const
+const received = [...LogParts.received, ...OrderedLog.received, ...OrderedLog.Rejoin.received] as const
 const sent = [...received, ...LogParts.answers] as const
 
 export const makeReplica = (options: LogParts.ReplicaOptions): Role.Role<State, Internal> => {
   const rules = rulesOf(options)
   const shared = LogParts.handlersOf(rules)
   const ordered = OrderedLog.handlersOf(rules)
+  const rejoining = OrderedLog.Rejoin.handlersOf(rules)
   return Role.make("Sequencer", {
     receives: received,
     sends: sent,
     emits: LogParts.emitted,
-    timers: LogParts.timers,
+    timers: [...LogParts.timers, "Rejoin"],
     state: {
       ...LogParts.commonFields,
       ...OrderedLog.matchFields,
       round: Schema.Natural,
       whole: Schema.Boolean,
-      mode: Message.union([LogParts.Follower, LogParts.PreCandidate, OrderedLog.Leader]),
+      mode: Message.union([LogParts.Follower, LogParts.PreCandidate, OrderedLog.Leader, OrderedLog.Rejoin.Rejoining]),
     },
-    durable: ["round", ...LogParts.durable],
+    durable: ["round", "whole", ...LogParts.durable],
     lazy: LogParts.lazy,
     initial: () => ({
       ...LogParts.nothing,
@@ -70,11 +72,14 @@ export const makeReplica = (options: LogParts.ReplicaOptions): Role.Role<State, 
       mode: LogParts.Follower({ leader: null }),
     }),
     *onStart(state, situation) {
-      return yield* rules.stand(yield* LogParts.start(state, rules), situation)
+      // On an empty disk, a deployed node has no vote until it has heard from all others.
+      const started = yield* OrderedLog.Rejoin.start(state, situation, rules)
+      return started.whole ? yield* rules.stand(started, situation) : started
     },
-    on: { ...shared.on, ...ordered.on },
-    onTimer: shared.onTimer,
+    on: { ...shared.on, ...ordered.on, ...rejoining.on },
+    onTimer: { ...shared.onTimer, Rejoin: Role.ignore },
     modes: {
+      Rejoining: { on: rejoining.onOfRejoining, onTimer: rejoining.onTimerOfRejoining },
       Leader: {
         on: { ...shared.onOfLeader, ...ordered.onOfLeader, Resign: Role.ignore },
         onTimer: { Heartbeat: ordered.beat },

@@ -11,6 +11,7 @@ import * as NodeRuntime from "@effect/platform-node-shared/NodeRuntime"
 import * as NodeStdio from "@effect/platform-node-shared/NodeStdio"
 import * as NodeTerminal from "@effect/platform-node-shared/NodeTerminal"
 import { Effect, Layer } from "effect"
+import { unknownOptionIn } from "../internal/options.ts"
 import type { Subject } from "../testing/campaign/mod.ts"
 import { leaveAsyncContext } from "../runtime/AsyncContext.ts"
 import { problemWithArguments } from "./arguments.ts"
@@ -59,8 +60,12 @@ export interface Options {
  * if (import.meta.main) main({ services: [Theatre] })
  * ```
  */
-export const main = ({ services = [], subjects = [] }: Options = {}): void => {
+export const main = (options: Options = {}): void => {
   if (!isInvoked()) return
+  const { services = [], subjects = [] } = options
+  // Only a warning, because programs that pass further fields have always run.
+  const unknown = unknownOptionIn(options, ["services", "subjects"])
+  if (unknown !== undefined) process.stderr.write(`main: ${unknown}\n`)
   // The fibers of a node live for as long as it does.
   leaveAsyncContext()
   stopAtHangup()

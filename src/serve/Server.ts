@@ -5,8 +5,9 @@
  */
 import process from "node:process"
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
-import { Cause, Context, Effect, Exit, Layer, Schema, Scope } from "effect"
+import { Cause, Context, Effect, Exit, Layer, Predicate, Schema, Scope } from "effect"
 import { messageOf } from "../internal/messageOf.ts"
+import { unknownOptionIn } from "../internal/options.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import { ReplicatedClient, type ReplicatedService } from "../replicated/mod.ts"
@@ -23,6 +24,7 @@ import { cautionsOf } from "./settings/cautions.ts"
 import { checkEnvironment } from "./settings/environment.ts"
 import { gather, parse, selfOf } from "./settings/load.ts"
 import type { Member } from "./settings/Member.ts"
+import type { Settings as Checked } from "./settings/settings.ts"
 
 const ServerFailedBase: TaggedErrorClass<ServerFailed, "ServerFailed", { readonly cause: Schema.Defect }> = Schema
   .TaggedError<ServerFailed>()("ServerFailed", { cause: Schema.Defect() })
@@ -38,9 +40,7 @@ export class ServerFailed extends ServerFailedBase {
  * Settings by their names in a settings file, such as `{ node: "a", heartbeat: "50 millis" }`. A value is a text or a
  * number, and may be `Redacted`. The node checks names and values before it starts.
  */
-export interface Settings {
-  readonly [name: string]: unknown
-}
+export type Settings = { readonly [name in keyof Checked]?: unknown }
 
 /** What a node runs. */
 export interface Options {
@@ -87,7 +87,17 @@ const start = Effect.fnUntraced(
   },
 )
 
+const problemWith = (options: Options): string | undefined => {
+  const unknown = unknownOptionIn(options, ["settings", "services", "protocols", "spans", "onFailure"])
+  if (unknown !== undefined) return unknown
+  if (!Predicate.isObject(options.settings)) return `the option "settings" must be an object, such as { node: "a", … }`
+  const single = (["services", "protocols"] as const).find((name) => !Array.isArray(options[name] ?? []))
+  return single === undefined ? undefined : `the option "${single}" must be an array, even for one`
+}
+
 const make = Effect.fnUntraced(function* (options: Options) {
+  const problem = problemWith(options)
+  if (problem !== undefined) return yield* Effect.fail(new Error(problem))
   const { onFailure = exit, protocols: ownProtocols = [], services: ownServices = [], spans = false } = options
   const settings = yield* parse(options.settings)
   const protocols = yield* Protocols.including(ownProtocols)

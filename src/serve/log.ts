@@ -7,7 +7,10 @@ import { Effect, Layer, Option } from "effect"
 import * as Location from "../model/Location.ts"
 import type { NodeId } from "../model/NodeId.ts"
 import { majority } from "../model/Quorum.ts"
+import { votesAtOnce } from "../protocols/log/emptyDisk.ts"
 import type { Options as LogOptions } from "../protocols/log/layer.ts"
+import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
+import { settle } from "../protocols/log/settings.ts"
 import * as Reconfiguration from "../protocols/reconfiguration/mod.ts"
 import { SqliteDisk } from "../storage/sqlite/SqliteDisk.ts"
 import * as CheckedViews from "./membership/checkedViews.ts"
@@ -32,6 +35,19 @@ const optionsOf = (settings: Settings, founders: ReadonlyArray<NodeId>, isReplac
   }
 }
 
+/**
+ * Refuses a protocol that votes on an empty disk before it has asked the other members. On a replaced disk it would
+ * break its promises. In a new cluster, the others would take it for a member of an older one.
+ */
+const checkEmptyDisk = Effect.fnUntraced(function* ({ engineOf, name }: LogProtocol, options: LogOptions) {
+  const { founds, id, members, pace, rejoin } = options
+  if (founds !== true && rejoin !== true) return
+  if (!votesAtOnce(engineOf(yield* settle(majority(members.length), pace, options)), members, id)) return
+  const problem = `"${name}" votes at once on an empty disk: let it wait for the other members, as OrderedLog.Rejoin ` +
+    "does (docs/log-protocol.md)"
+  return yield* new InvalidSetting({ setting: "protocol", problem })
+})
+
 /** Checks the settings of the log. It skips the members if the node will take them from its disk or from its cluster. */
 export const check = Effect.fnUntraced(function* (settings: Settings, protocols: Protocols) {
   const { disk, join, members, node } = settings
@@ -44,6 +60,7 @@ export const check = Effect.fnUntraced(function* (settings: Settings, protocols:
   const options = optionsOf(settings, members.map(({ id }) => id), disk === "replaced")
   // A cluster that has changed may have an even number of members.
   yield* protocol.check(disk === "new" ? options : { ...options, quorums: majority(members.length) })
+  yield* checkEmptyDisk(protocol, options)
 })
 
 /** The log and its views. */

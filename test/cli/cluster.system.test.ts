@@ -200,6 +200,4 @@ describe("synod start, if it cannot start", () => {
     await cluster.printed(/^c │ failed with code 1, and is not restarted/)
     expect(await command("kv", "put", "name", "Ada", "--nodes", cluster.nodes)).toMatchObject({ code: 0 })
   })
-
 })
-

@@ -25,3 +25,11 @@ it("the commands work if the main module only imports the one that calls main", 
   expect(await run("launcher", "--version")).toMatchObject({ code: 0, out: "synod v0.1.0" })
   expect(await run("launcher", "serve", "--help")).toMatchObject({ code: 0, out: expect.stringContaining("--members") })
 })
+
+it("main reports an option that it does not know, and goes on", async () => {
+  expect(await run("misspelled", "--version")).toEqual({
+    code: 0,
+    out: "synod v0.1.0",
+    err: `main: there is no option "service": use services, subjects`,
+  })
+})

@@ -92,10 +92,13 @@ const newDirectory = Effect.flatMap(FileSystem.FileSystem, (files) => files.make
 )
 
 it.effect.each<readonly [string, Server.Settings, Partial<Server.Options>, string]>([
-  ["a misspelled setting", { tokn: "x" }, {}, `there is no setting "tokn": use node, members, `],
+  ["a misspelled setting", JSON.parse(`{ "tokn": "x" }`), {}, `there is no setting "tokn": use node, members, `],
   ["a list in place of a text", { allowOrigin: ["https://a.example"] }, {}, `"allowOrigin" must be one text or number`],
   ["a token that is undefined", { token: undefined }, {}, `"token" is undefined: set it, or leave it out`],
   ["an unknown protocol", { protocol: "zab" }, {}, `there is no protocol "zab"`],
+  ["a misspelled option", {}, JSON.parse(`{ "service": [] }`), `there is no option "service": use settings, services`],
+  ["one service in place of a list", {}, JSON.parse(`{ "services": {} }`), `the option "services" must be an array`],
+  ["no settings", {}, JSON.parse(`{ "settings": null }`), `the option "settings" must be an object`],
   ["two services of one name", {}, { services: [KeyValue] }, `two services are named "KeyValue"`],
 ])(
   "A program that passes %s is refused before a disk is created",

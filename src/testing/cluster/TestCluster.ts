@@ -4,12 +4,13 @@
  * @module
  */
 import { Context, Deferred, Effect, Layer, References } from "effect"
+import { unknownOptionIn } from "../../internal/options.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import type { Membership } from "../../model/Membership.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { make as makeClient, ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { Replica } from "../../replicated/mod.ts"
-import type { Server } from "../../serve/mod.ts"
+import { Server } from "../../serve/mod.ts"
 import { defaultName } from "../../serve/protocols.ts"
 import { Cluster } from "../simulation/mod.ts"
 import * as Disk from "./disk.ts"
@@ -39,11 +40,19 @@ type Machines = Cluster.Cluster<Replica, Server.ServerFailed>
 const names: ReadonlyArray<TestNode> = ["a", "b", "c"]
 const nodes = names.map((name) => NodeId.make(name))
 
-/** Each node's host has the node's name. */
-const common = { members: nodes.map((node) => `${node}=${node}:1:2`).join(), secret: "unused", directory: "unused" }
+/** Each node's host has the node's name. A disk in memory takes `new` at every start. */
+const common = {
+  members: nodes.map((node) => `${node}=${node}:1:2`).join(),
+  secret: "unused",
+  directory: "unused",
+  disk: "new",
+}
 const nodeAt = (address: string): NodeId => NodeId.make(address.replace(/:\d+$/, ""))
 
-const make = Effect.fnUntraced(function* ({ protocol = defaultName, ...options }: TestClusterOptions) {
+const make = Effect.fnUntraced(function* (given: TestClusterOptions) {
+  const unknown = unknownOptionIn(given, ["services", "protocols", "protocol"])
+  if (unknown !== undefined) return yield* new Server.ServerFailed({ cause: new Error(unknown) })
+  const { protocol = defaultName, ...options } = given
   const world = { fork: Effect.runForkWith(yield* Effect.context<never>()), timers: yield* Timers }
   // Nodes connect to each other before all of them have started.
   const started = yield* Deferred.make<Machines>()

@@ -10,7 +10,7 @@
 import { RealWorld } from "./SimulationError.ts"
 
 const useClock = "read the time from Effect's Clock or DateTime.now"
-const useSleep = "wait with Effect.sleep, or set a timer with `Timers`"
+const useSleep = "wait with Effect.sleep"
 const useRandom = "use Effect's Random"
 const useEffect = "write it as an Effect; a simulated program cannot await anything outside its world"
 

@@ -138,7 +138,9 @@ const fuzz = (seed: number): Effect.Effect<void, unknown, Scope.Scope> =>
 const seed = Effect.runSync(Effect.map(Config.option(Config.Int("SEED")), Option.getOrElse(() => Date.now() % 2 ** 31)))
 
 it(
-  `a cluster keeps committing while it is sent ${total} bad frames, ${replay("test/network/websocket/fuzz.system.test.ts", seed)}`,
+  `a cluster keeps committing while it is sent ${total} bad frames, ${
+    replay("test/network/websocket/fuzz.system.test.ts", seed)
+  }`,
   async () => {
     const startedAt = Date.now()
     let warnings = 0
