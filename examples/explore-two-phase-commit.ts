@@ -5,6 +5,7 @@
  *
  * @module
  */
+import process from "node:process"
 import { Effect, Schema } from "effect"
 import { Address, broadcast, Message, NodeId, Role, send } from "@synod/synod/role"
 import { Explore, Model, printReport, Property } from "@synod/synod/testing"
@@ -128,7 +129,7 @@ if (import.meta.main) {
   await Effect.runPromise(
     Effect.forEach(
       [twoPhaseCommit, blocking, impatient],
-      (model) => Explore.check(model).pipe(Effect.flatMap((report) => printReport(report, Deno.args))),
+      (model) => Explore.check(model).pipe(Effect.flatMap((report) => printReport(report, process.argv.slice(2)))),
     ),
   )
 }

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import process from "node:process"
 import { Effect, Schema } from "effect"
 import { Address, decline, Message, NodeId, reply, Role, send } from "@synod/synod/role"
 import { Explore, isStepOf, Model, printReport } from "@synod/synod/testing"
@@ -93,8 +94,8 @@ const live = (messages: Model.Strength) =>
 const { constraint: _, ...runaway } = safe
 
 await Effect.runPromise(Effect.gen(function* () {
-  yield* printReport(yield* Explore.check(safe), Deno.args)
-  yield* printReport(yield* Explore.check(live("weak")), Deno.args)
-  yield* printReport(yield* Explore.check(live("strong")), Deno.args)
-  yield* printReport(yield* Explore.check(runaway, { maxBytes: 2 ** 20 }), Deno.args)
+  yield* printReport(yield* Explore.check(safe), process.argv.slice(2))
+  yield* printReport(yield* Explore.check(live("weak")), process.argv.slice(2))
+  yield* printReport(yield* Explore.check(live("strong")), process.argv.slice(2))
+  yield* printReport(yield* Explore.check(runaway, { maxBytes: 2 ** 20 }), process.argv.slice(2))
 }))

@@ -5,6 +5,7 @@
  *
  * @module
  */
+import process from "node:process"
 import { Clock, Console, Context, Effect, Layer, Option, Queue, Schema, Semaphore } from "effect"
 import { between, broadcast, emit, Message, NodeId, reply, Role, setTimer } from "@synod/synod/role"
 import { Link, Network, Node, Storage } from "@synod/synod/serve"
@@ -157,7 +158,7 @@ const program = Effect.gen(function* () {
 
 if (import.meta.main) {
   await Effect.runPromise(Effect.gen(function* () {
-    for (const model of worlds) yield* printReport(yield* Explore.check(model), Deno.args)
+    for (const model of worlds) yield* printReport(yield* Explore.check(model), process.argv.slice(2))
     for (const seed of [1, 2, 3]) {
       const { value } = yield* Simulation.run(badDay, { seed })
       yield* Console.log(`On bad day ${seed} they draw ${Option.getOrThrow(value).join(", ")}`)

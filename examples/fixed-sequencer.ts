@@ -5,6 +5,7 @@
  *
  * @module
  */
+import process from "node:process"
 import { Effect, Schema } from "effect"
 import { LogParts, LogProtocol, OrderedLog } from "@synod/synod/protocols"
 import { Address, become, Message, Quorum, Role } from "@synod/synod/role"
@@ -117,7 +118,7 @@ const explore = Effect.fnUntraced(function* (name: string, stops: string) {
       ),
     ],
   }))
-  yield* printReport(report, Deno.args)
+  yield* printReport(report, process.argv.slice(2))
 })
 
 if (import.meta.main) {

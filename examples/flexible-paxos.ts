@@ -5,6 +5,7 @@
  *
  * @module
  */
+import process from "node:process"
 import { Effect, Schema } from "effect"
 import { Paxos } from "@synod/synod/protocols"
 import { broadcast, Role } from "@synod/synod/role"
@@ -54,5 +55,7 @@ export const weighted = (phase2: number) =>
 
 if (import.meta.main) {
   const reports = Effect.forEach([3, 2], (phase2) => Explore.check(weighted(phase2)))
-  await Effect.runPromise(Effect.flatMap(reports, Effect.forEach((report) => printReport(report, Deno.args))))
+  await Effect.runPromise(
+    Effect.flatMap(reports, Effect.forEach((report) => printReport(report, process.argv.slice(2)))),
+  )
 }

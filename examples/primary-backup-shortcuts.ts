@@ -4,6 +4,7 @@
  *
  * @module
  */
+import process from "node:process"
 import { Effect } from "effect"
 import { Explore, PrimaryBackupWorlds, printReport } from "@synod/synod/testing"
 
@@ -16,5 +17,8 @@ const worlds = [
 ]
 
 await Effect.runPromise(
-  Effect.forEach(worlds, (world) => Effect.flatMap(Explore.check(world), (report) => printReport(report, Deno.args))),
+  Effect.forEach(
+    worlds,
+    (world) => Effect.flatMap(Explore.check(world), (report) => printReport(report, process.argv.slice(2))),
+  ),
 )

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import process from "node:process"
 import { Effect, Schema } from "effect"
 import { broadcast, Message, Role } from "@synod/synod/role"
 import { Explore, Model, PaxosWorlds, printReport, Property } from "@synod/synod/testing"
@@ -69,6 +70,6 @@ export const duel = PaxosWorlds.duel("Paxos: two proposers, and a node that rest
 
 if (import.meta.main) {
   const show = <H>(model: Model.Model<H>) =>
-    Effect.flatMap(Explore.check(model), (report) => printReport(report, Deno.args))
+    Effect.flatMap(Explore.check(model), (report) => printReport(report, process.argv.slice(2)))
   await Effect.runPromise(Effect.all([show(oneAcceptor), show(firstProposal), show(paxos), show(duel)]))
 }

@@ -1,4 +1,5 @@
 /** Handles an order. Kill this program at any step and run it again: it goes on from that step. */
+import process from "node:process"
 import { Config, Console, Effect, Layer, Schema } from "effect"
 import { Activity, DurableClock, Workflow } from "effect/workflow"
 import * as Synod from "@synod/synod/effect"
@@ -31,5 +32,5 @@ const Shop = Orders.pipe(
   Layer.provide(Synod.Group.layerClient({ urls })),
 )
 
-const [id = "1"] = Deno.args
+const [id = "1"] = process.argv.slice(2)
 await Effect.runPromise(Effect.provide(Effect.flatMap(Order.execute({ id }), Console.log), Shop))

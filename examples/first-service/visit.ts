@@ -17,5 +17,5 @@ const visit = Effect.gen(function* () {
   yield* Console.log(yield* (yield* Theatre.client).Seated())
 })
 
-const urls = ["ws://localhost:7201", "ws://localhost:7202", "ws://localhost:7203"]
+const urls = ["ws://localhost:7200", "ws://localhost:7201", "ws://localhost:7202"]
 await Effect.runPromise(Effect.provide(visit, WebSocketClient.layer({ urls })))

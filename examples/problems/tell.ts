@@ -3,6 +3,7 @@
  *
  * @module
  */
+import process from "node:process"
 import { Console, Effect, Schema } from "effect"
 import {
   type Counterexample,
@@ -60,7 +61,7 @@ export const inBrief = ({ transitions }: Counterexample): string =>
 
 /** Prints a run, and offers to draw it as a page. */
 export const show = (run: Counterexample, format = Transcript.format): Effect.Effect<void> =>
-  Effect.suspend(() => say(format(run), ...offerPicture([draw(run)], Deno.args)))
+  Effect.suspend(() => say(format(run), ...offerPicture([draw(run)], process.argv.slice(2))))
 
 /** Explores every behaviour of the model and prints the result, which is the same each time. */
 export const explore = <H>(model: Model.Model<H>, format = Transcript.format): Effect.Effect<void, InvalidModel> =>

@@ -58,10 +58,10 @@ it("the service starts as a cluster, and a visitor sees what the page prints", a
   const cluster = boot({}, `${directory}/theatre.ts`)
   await cluster.up()
   const visit = readFileSync(`${directory}/visit.ts`, "utf8")
-  writeFileSync(
-    `${directory}/visit.ts`,
-    visit.replaceAll(/:720(\d)/g, (_, node) => `:${cluster.port + 99 + Number(node)}`),
-  )
+  // By default, `start` takes the ports from 7100 on.
+  const moved = visit.replaceAll(/localhost:(\d+)/g, (_, port) => `127.0.0.1:${cluster.port + Number(port) - 7100}`)
+  expect(moved.match(/127\.0\.0\.1:\d+/g)?.join()).toBe(cluster.nodes)
+  writeFileSync(`${directory}/visit.ts`, moved)
   const { code, out } = await output(`${directory}/visit.ts`, [])
   expect({ code, out: `${out}\n` }).toEqual({ code: 0, out: blocksOf(page, "")[0] })
 })

@@ -28,7 +28,7 @@ const hasNodeModules = ({ process }: Host): boolean => process?.versions?.node !
  * import { KeyValue, WebSocketClient } from "@synod/synod"
  * import { Effect } from "effect"
  *
- * const urls = ["ws://localhost:7201", "ws://localhost:7202", "ws://localhost:7203"]
+ * const urls = ["ws://localhost:7200", "ws://localhost:7201", "ws://localhost:7202"]
  * const put = Effect.flatMap(KeyValue.client, (store) => store.Put({ key: "colour", value: "green" }))
  * await Effect.runPromise(Effect.provide(put, WebSocketClient.layer({ urls })))
  * ```
