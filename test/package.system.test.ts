@@ -5,7 +5,8 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import process from "node:process"
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest"
-import { addressesAt, execute, follow, freePorts } from "./cli/program.ts"
+import { addressesAt, execute, follow, freePorts, run, temporaryDirectory } from "./cli/program.ts"
+import { blocksOf } from "./manual/page.ts"
 
 // npm installs from a registry, and the compiler takes its time.
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 600_000 })
@@ -109,4 +110,25 @@ it("a bundle of its root for a page needs nothing from Node, and a bundle for No
   expect(await bundle("theatre.ts", "--platform=node", "--external:ws")).toMatchObject({ code: 0, err: "" })
   const served = await execute("node", ["out/theatre.ts.js", "serve"], { cwd: project, env })
   expect(served.err).toContain(`"node" is not set`)
+  for (const command of [["simulate"], ["lock", "nightly", "--nodes", "127.0.0.1:1", "--", "true"]]) {
+    const refused = await execute("node", ["out/theatre.ts.js", ...command], { cwd: project, env })
+    expect(refused).toMatchObject({ code: 1, err: expect.stringContaining("leave packages out of the bundle") })
+  }
 })
+
+it.each(["manual", "auto"])(
+  "unpacked beside a project of Deno's, with nodeModulesDir %s, it starts a cluster",
+  async (mode) => {
+    const cwd = temporaryDirectory()
+    const [config = ""] = blocksOf("docs/installing.md", "json")
+    writeFileSync(`${cwd}/deno.json`, config.replace('"manual"', `"${mode}"`))
+    cpSync("examples/first-service/theatre.ts", `${cwd}/theatre.ts`)
+    expect(await execute("tar", ["xzf", ...globSync(`${project}/*.tgz`)], { cwd })).toMatchObject({ code: 0 })
+    expect(await execute(process.execPath, ["install"], { cwd })).toMatchObject({ code: 0 })
+    const cluster = run(["start", "--port", `${freePorts()}`], {}, `${cwd}/theatre.ts`, cwd)
+    const ends = (lines: ReadonlyArray<string>) =>
+      lines.flatMap((line) => /serves clients|failed with/.exec(line) ?? [])
+    await cluster.shown((lines) => ends(lines).length === 3 || undefined)
+    expect(ends(cluster.lines)).toEqual(Array(3).fill("serves clients"))
+  },
+)

@@ -4,16 +4,24 @@
  *
  * @module
  */
+import { Effect } from "effect"
 import { lazy } from "../../internal/lazy.ts"
+import { refuseInBundle } from "../bundled.ts"
 
 export const chaos = lazy<typeof import("../chaos.ts")>(() => import("../chaos.ts" satisfies string))
-export const lock = lazy<typeof import("../lock.ts")>(() => import("../lock.ts" satisfies string))
+export const lock = Effect.andThen(
+  refuseInBundle("lock"),
+  lazy<typeof import("../lock.ts")>(() => import("../lock.ts" satisfies string)),
+)
 export const measure = lazy<typeof import("../measure.ts")>(() => import("../measure.ts" satisfies string))
 export const members = lazy<typeof import("../members.ts")>(() => import("../members.ts" satisfies string))
 export const recover = lazy<typeof import("../recover.ts")>(() => import("../recover.ts" satisfies string))
 export const restore = lazy<typeof import("../restore.ts")>(() => import("../restore.ts" satisfies string))
 export const serve = lazy<typeof import("../serve.ts")>(() => import("../serve.ts" satisfies string))
-export const simulate = lazy<typeof import("../simulate.ts")>(() => import("../simulate.ts" satisfies string))
+export const simulate = Effect.andThen(
+  refuseInBundle("simulate"),
+  lazy<typeof import("../simulate.ts")>(() => import("../simulate.ts" satisfies string)),
+)
 export const start = lazy<typeof import("../start.ts")>(() => import("../start.ts" satisfies string))
 export const status = lazy<typeof import("../status.ts")>(() => import("../status.ts" satisfies string))
 export const trace = lazy<typeof import("../trace.ts")>(() => import("../trace.ts" satisfies string))

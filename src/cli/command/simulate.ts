@@ -62,7 +62,7 @@ export const simulateCommand = Command.make(
     json,
   },
   Effect.fnUntraced(function* ({ duration, json: _, minutes, protocol, schedule, seed, seeds, service, ...rest }) {
-    const { campaign, checkTogether, day } = yield* Modules.simulate
+    const { campaign, checkTogether, day } = yield* runCommand(Modules.simulate)
     const ofCampaigns = {
       "--seeds": Option.isSome(seeds),
       "--from": rest.from !== 0,
