@@ -66,6 +66,12 @@ const measuring = Effect.fnUntraced(function* ({ kills, link, missedPings, pingI
     servers.on(node)(
       Effect.flatMap(ReplicatedLog, ({ leaderChanges, propose }) =>
         Effect.andThen(Stream.runHead(Stream.filter(leaderChanges, Option.contains(node))), propose(null))),
+    ).pipe(
+      // On a bad link, the new primary may be taken for dead too.
+      Effect.retry({
+        while: ({ _tag }) =>
+          _tag === "LeaderChanged",
+      }),
     )
   const failOversMs: Array<number> = []
   for (let kill = 0; kill < kills; kill++) {

@@ -13,3 +13,10 @@ it.effect("a fail-over takes the missed pings, give or take one, and only a bad 
     const lossy = yield* measure({ ...trial, link: { ...Link.perfect, loss: 0.3 }, kills: 0 })
     expect(lossy.falseTakeOvers).toBeGreaterThan(0)
   }))
+
+it.effect("a trial goes on if a backup that took over is deposed before its first commit", () =>
+  Effect.gen(function* () {
+    const link = { ...Link.perfect, delay: Link.logNormal(5, 1.5) }
+    const { failOversMs } = yield* measure({ link, pingInterval: 50, missedPings: 2, quiet: "5 minutes", kills: 30 })
+    expect(failOversMs.length).toBeGreaterThan(15)
+  }))
