@@ -60,7 +60,7 @@ export const rooms: ReadonlyArray<Room> = [
   room("testing/worlds", ["testing/explore", "protocols", "role", "model"], { pure: true }),
   room("testing/simulation", ["testing/faults", "trace", ...contracts]),
   room("testing/conformance", ["testing/simulation", ...protocols]),
-  room("testing/cluster", ["testing/simulation", "serve", ...services, ...protocols]),
+  room("testing/cluster", ["testing/simulation", "serve", ...services, ...protocols, "internal"]),
   room("testing/campaign", [
     ...tools("simulation", "cluster", "faults", "checking"),
     ...services,
