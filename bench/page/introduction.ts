@@ -16,7 +16,7 @@ export const introduction = (machine: Machine, results: ReadonlyArray<Completed>
 # Benchmarks
 
 \`deno task bench\` measures commit latency. \`deno task bench <suite>\` runs another suite, and \`deno task bench all\` runs every one, which
-takes about an hour. \`--quick\` gives noisier figures sooner. \`--protocol raft\` measures throughput, campaigns and clusters of \`synod serve\`
+takes over an hour. \`--quick\` gives noisier figures sooner. \`--protocol raft\` measures throughput, campaigns and clusters of \`synod serve\`
 with that protocol only.
 
 ${
