@@ -1,9 +1,10 @@
 import { availableParallelism } from "node:os"
-import { defineConfig } from "vitest/config"
+import { defineConfig, type TestProjectConfiguration } from "vitest/config"
 import { BaseSequencer, type TestSpecification } from "vitest/node"
 
 /** Short files that run for long. In a clean checkout Vitest goes by size, and would run them last, beside idle cores. */
-const isLong = ({ moduleId }: TestSpecification): boolean => /\/(model|catalogue|package)\.test\.ts$/.test(moduleId)
+const isLong = ({ moduleId }: TestSpecification): boolean =>
+  /\/(model|catalogue|package)(\.system)?\.test\.ts$/.test(moduleId)
 
 class LongestFirst extends BaseSequencer {
   override async sort(files: Array<TestSpecification>): Promise<Array<TestSpecification>> {
@@ -14,9 +15,30 @@ class LongestFirst extends BaseSequencer {
 /** System tests take long, or need more than the clone: other programs, a registry, or Linux. */
 const system = "test/**/*.system.test.ts"
 
+/** Files that need a process of their own. */
+const alone = [
+  // It patches the runtime for good.
+  "test/runtime/AsyncContext.test.ts",
+  // It counts the timers of the whole process.
+  "test/internal/time/Timers.test.ts",
+  // They get their tests from modules, which a process runs only once.
+  "test/protocols/*/common.test.ts",
+]
+
+/** The other quick tests share their workers, which halves their time: Effect is loaded and warmed up once. */
+const quick = [
+  {
+    extends: true,
+    test: { name: "shared", include: ["test/**/*.test.ts"], exclude: [system, ...alone], isolate: false },
+  },
+  { extends: true, test: { name: "alone", include: alone } },
+] satisfies Array<TestProjectConfiguration>
+
 export default defineConfig(({ mode }) => ({
   test: {
-    ...mode === "system" ? { include: [system] } : { include: ["test/**/*.test.ts"], exclude: [system] },
+    ...mode === "system" ? { include: [system] } : { projects: quick },
+    // Otherwise a Deno that a test starts may report downloads and locks among the output of its program.
+    env: { DENO_LOG: "error" },
     // `threads` is flaky under Deno; `forks` is not.
     pool: "forks",
     // One more than there are cores, since tests of real processes spend much of their time waiting.
