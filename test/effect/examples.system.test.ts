@@ -17,6 +17,8 @@ const embedded = (name: string) => {
       SYNOD_DISK: "new",
       SYNOD_NODE: node,
       SYNOD_DIRECTORY: `${directory}/${node}`,
+      // Deno says "Listening" at this level.
+      DENO_LOG: "info",
       HOST: "127.0.0.1",
       PORT: `${port}`,
     }

@@ -4,11 +4,11 @@ import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { createServer, type Server as Listener } from "node:net"
 import { expect, it } from "@effect/vitest"
 import { Deferred, Effect, FileSystem, Layer, Redacted, References } from "effect"
-import { Theatre } from "../../examples/first-service/theatre.ts"
 import { KeyValue, ReplicatedClient } from "../../src/mod.ts"
 import type { Server } from "../../src/serve/mod.ts"
 import * as Disk from "../../src/serve/disk/sqlite.ts"
 import { load } from "../../src/serve/settings/load.ts"
+import { Tally } from "../cli/tally.ts"
 import { deployed } from "./fixture.ts"
 
 /** The settings of a node on this machine, on any free ports. */
@@ -128,12 +128,11 @@ it.live("A node serves its program, reports its formats, and traces its work if 
 it.live("A node that cannot go on releases its disk, and then tells its program why", () =>
   Effect.gen(function* () {
     const settings = { ...right, directory: yield* newDirectory }
-    const book = (seat: string) => Effect.flatMap(Theatre.client, ({ Book }) => Book({ seat, guest: "Ada" }))
-    yield* Effect.provide(book("1A"), deployed(settings, { services: [Theatre] }))
+    const increment = Effect.flatMap(Tally.client, ({ Increment }) => Increment())
+    yield* Effect.provide(increment, deployed(settings, { services: [Tally] }))
     const failure = yield* Deferred.make<Server.ServerFailed>()
     const existing = { ...settings, disk: "existing" }
     yield* Layer.build(deployed(existing, { onFailure: (error) => Effect.asVoid(Deferred.succeed(failure, error)) }))
     expect((yield* Deferred.await(failure)).message).toContain("start this node with the same services")
-    const refused = yield* Effect.flip(Effect.provide(book("1A"), deployed(existing, { services: [Theatre] })))
-    expect(refused._tag).toBe("SeatTaken")
+    expect(yield* Effect.provide(increment, deployed(existing, { services: [Tally] }))).toBe(2)
   }).pipe(Effect.provideService(References.MinimumLogLevel, "None")))
