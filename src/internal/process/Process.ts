@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { type Cause, Effect, Queue, Schema, type Scope, Stream } from "effect"
+import { type Cause, Effect, Fiber, Queue, Schema, type Scope, Stream } from "effect"
 import { ChildProcess, type ChildProcessSpawner } from "effect/process"
 import type { TaggedErrorClass } from "../TaggedError.ts"
 
@@ -67,21 +67,27 @@ export const start: (
     const complaints: Array<string> = []
     const lines = (stream: typeof child.stdout) => Stream.splitLines(Stream.decodeText(stream))
     yield* Effect.forkScoped(Effect.ignore(Stream.runIntoQueue(Stream.orDie(lines(child.stdout)), heard)))
-    yield* Effect.forkScoped(Effect.ignore(Stream.runForEach(lines(child.stderr), (line) =>
-      Effect.sync(() => {
-        complaints.push(line)
-        if (complaints.length > keptLines) complaints.shift()
-      }))))
+    const reading = yield* Effect.forkScoped(
+      Effect.ignore(Stream.runForEach(lines(child.stderr), (line) =>
+        Effect.sync(() => {
+          complaints.push(line)
+          if (complaints.length > keptLines) complaints.shift()
+        }))),
+    )
     const problem = ({ message }: { readonly message: string }) => failed(message)
     return {
       pid: child.pid,
       say: (line) => Effect.asVoid(Queue.offer(said, `${JSON.stringify(line)}\n`)),
       hear: (schema) =>
         Effect.matchEffect(Queue.take(heard), {
-          onFailure: () => Effect.fail(failed(["it has ended", ...complaints].join("\n"))),
+          // The two pipes end in either order.
+          onFailure: () =>
+            Effect.flatMap(Fiber.await(reading), () => failed(["it has ended", ...complaints].join("\n"))),
           onSuccess: (line) =>
-            Effect.mapError(Schema.decodeEffect(Schema.fromJsonString(schema))(line), ({ message }) =>
-              failed(`unexpected line ${line}: ${message}`)),
+            Effect.mapError(
+              Schema.decodeEffect(Schema.fromJsonString(schema))(line),
+              ({ message }) => failed(`unexpected line ${line}: ${message}`),
+            ),
         }),
       ended: Effect.mapError(child.exitCode, problem),
       kill: Effect.mapError(child.kill({ killSignal: "SIGKILL" }), problem),
