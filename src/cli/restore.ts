@@ -95,12 +95,12 @@ const digest = (writes: ReadonlyArray<Write>): string =>
  * Creates the directory. Until all data is in it, it counts as that of a node that has lost its disk. So an
  * interruption never leaves a node that votes without its data.
  */
-const make = ({ cluster, directory, node }: Target, writes: ReadonlyArray<Write>) =>
+const make = ({ cluster, directory, node }: Target, writes: ReadonlyArray<Write>, source: Membership.Source) =>
   Effect.gen(function* () {
     const storage = yield* Storage
     const { keepMembership, markWhole } = yield* SqliteDisk
     storage.write(writes)
-    yield* keepMembership(Membership.restored(crypto.randomUUID()))
+    yield* keepMembership(Membership.restored(crypto.randomUUID(), source))
     yield* markWhole
   }).pipe(Effect.provide(SqliteStorage.layer({ directory, cluster, node, start: "replaced" })))
 
@@ -128,8 +128,8 @@ export const create = Effect.fnUntraced(
   function* (target: Target, { backup, initial }: { readonly backup: Backup; readonly initial: InitialState }) {
     const { cluster, directory, node } = target
     const { dropped, logEnd, protocol, snapshotEnd, writes } = initial
-    yield* make(target, writes)
     const contents = digest(writes)
+    yield* make(target, writes, { end: logEnd, contents })
     yield* print(
       {
         node,

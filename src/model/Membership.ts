@@ -21,6 +21,13 @@ export interface Disk {
 const disk = { number: Schema.Natural, id: Schema.String }
 export const Disk: Schema.Codec<Disk, unknown> = Schema.Struct(disk)
 
+/** What a disk held when it was made from a backup: the slots below `end`, with this checksum. */
+export interface Source {
+  readonly end: number
+  readonly contents: string
+}
+const Source: Schema.Codec<Source, unknown> = Schema.Struct({ end: Schema.Natural, contents: Schema.String })
+
 /** What a node's disk records. */
 export interface Membership {
   /** The members of view 1, in alphabetical order. Empty on a disk that was restored and has not run yet. */
@@ -30,6 +37,8 @@ export interface Membership {
   readonly others: ReadonlyArray<Disk & { readonly node: NodeId }>
   /** Whether the disk was made from a backup. */
   readonly isRestored: boolean
+  /** That backup. Disks of format 5 do not record it. */
+  readonly source?: Source
   /** Why the node must not run on this disk any more. */
   readonly conflict?: string
   /** The latest view that the node has looked up at others. It says where they are until the node has caught up. */
@@ -40,6 +49,7 @@ export const Membership: Schema.Codec<Membership, unknown> = Schema.Struct({
   disk: Disk,
   others: Schema.Array(Schema.Struct({ node: NodeId, ...disk })),
   isRestored: Schema.Boolean,
+  source: Schema.optionalKey(Source),
   conflict: Schema.optionalKey(Schema.String),
   lookedUp: Schema.optionalKey(View),
 })
@@ -109,7 +119,11 @@ export const among = (membership: Membership, members: Iterable<NodeId>): Member
 })
 
 /** The record on a disk that was made from a backup. The node takes its members from the settings when it first starts. */
-export const restored = (id: string): Membership => ({ ...make([], id), isRestored: true })
+export const restored = (id: string, source?: Source): Membership => ({
+  ...make([], id),
+  isRestored: true,
+  ...source && { source },
+})
 
 /** Whether a restored node still has to meet a member. Until then, other nodes may begin another group from the backup. */
 const awaitsMembers = ({ isRestored, members, others }: Membership): boolean =>
