@@ -10,7 +10,8 @@ import type { NodeId } from "./NodeId.ts"
 /** An event at a node or on the network. Messages and events are in their decoded form. */
 export type TraceEvent =
   | { readonly _tag: "Started"; readonly node: NodeId }
-  | { readonly _tag: "Stopped"; readonly node: NodeId }
+  /** If the node stopped because a role violated an invariant, `violation` says which. */
+  | { readonly _tag: "Stopped"; readonly node: NodeId; readonly violation?: string }
   | { readonly _tag: "Sent"; readonly from: Address; readonly to: Address; readonly message: unknown }
   /**
    * A message that was not delivered. If a network lost it, it is in its encoded form. It is `undefined` if no longer

@@ -5,6 +5,7 @@
  */
 export * from "./Command.ts"
 export { decline } from "./decline.ts"
+export * from "./invariant.ts"
 export * as Message from "./Message.ts"
 export * as Role from "./Role.ts"
 export * from "./runStep.ts"

@@ -140,11 +140,12 @@ export const make: (
     const scope = yield* Scope.fork(outer)
     yield* Scope.provide(network.attach(id, router.deliver), scope)
     recorder?.({ _tag: "Started", node: id })
+    let violation: string | undefined
     yield* Scope.addFinalizer(
       scope,
       Effect.sync(() => {
         router.close()
-        recorder?.({ _tag: "Stopped", node: id })
+        recorder?.({ _tag: "Stopped", node: id, ...violation === undefined ? {} : { violation } })
       }),
     )
     for (const [role, listener] of Object.entries(options.onEvent ?? {})) {
@@ -156,8 +157,10 @@ export const make: (
     }
     // A fiber of the node cannot close the node's scope: closing waits for all its fibers.
     const failure = yield* Deferred.make<never, NodeFailed>()
-    const stop = (error: NodeFailed) =>
-      Effect.andThen(Scope.close(scope, Exit.fail(error)), Deferred.fail(failure, error))
+    const stop = (error: NodeFailed) => {
+      violation = error.violation
+      return Effect.andThen(Scope.close(scope, Exit.fail(error)), Deferred.fail(failure, error))
+    }
     yield* Effect.forkIn(Effect.catch(Deferred.await(failed), stop), outer)
 
     return {

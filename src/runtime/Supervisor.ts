@@ -1,5 +1,5 @@
 /**
- * Restarts a role from its durable state after each crash, until it crashes too often.
+ * Restarts a role from its durable state after each crash, until it crashes too often or violates an invariant.
  *
  * @module
  */
@@ -9,7 +9,9 @@ import { NodeId } from "../model/NodeId.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { Recorder } from "../model/Trace.ts"
 import { messageOf } from "../internal/messageOf.ts"
+import { InvariantViolation } from "../role/invariant.ts"
 import type { Role } from "../role/Role.ts"
+import { RoleDefect } from "../role/runStep.ts"
 import type { StorageError, StorageService } from "../storage/Storage.ts"
 import type { Mailbox } from "./Mailbox.ts"
 import * as metrics from "./metrics.ts"
@@ -19,14 +21,35 @@ import * as RoleFiber from "./RoleFiber.ts"
 const NodeFailedBase: TaggedErrorClass<NodeFailed, "NodeFailed", {
   readonly node: typeof NodeId
   readonly problem: Schema.String
-}> = Schema.TaggedError<NodeFailed>()("NodeFailed", { node: NodeId, problem: Schema.String })
+  /** The invariant that a role violated, if that stopped the node. */
+  readonly violation: Schema.optionalKey<Schema.String>
+}> = Schema.TaggedError<NodeFailed>()("NodeFailed", {
+  node: NodeId,
+  problem: Schema.String,
+  violation: Schema.optionalKey(Schema.String),
+})
 
-/** A node stopped because its storage failed, or because a role crashed more often than its restart policy allows. */
+/**
+ * A node stopped because its storage failed, a role violated an invariant, or a role crashed more often than its restart
+ * policy allows.
+ */
 export class NodeFailed extends NodeFailedBase {
   override get message(): string {
     return `node "${this.node}" stopped: ${this.problem}`
   }
 }
+
+/** Names the violated invariant and the step, if that is the error. It leaves out the state, which holds users' data. */
+const violationOf = (error: unknown): string | undefined => {
+  if (!(error instanceof RoleDefect && error.cause instanceof InvariantViolation)) return undefined
+  const { problem, self, stimulus } = error
+  const step = stimulus._tag === "Message" ? ` on the message ${stimulus.message._tag}` : ""
+  return `${Address.format(self)} violated an invariant${step}: ${problem}`
+}
+
+const cure =
+  "This is a bug in the protocol, or a disk holds what its node never wrote. Nothing of that step was stored. " +
+  "Keep a copy of this node's disk for a bug report, and replace the node"
 
 /** Runs a role for as long as its restart policy allows. */
 export const supervise: (
@@ -47,6 +70,11 @@ export const supervise: (
     const error = Cause.squash(cause)
     const why = messageOf(error)
     if (Cause.hasFails(cause)) return yield* new NodeFailed({ node, problem: why })
+    const violation = violationOf(error)
+    if (violation !== undefined) {
+      // A restart would go on from the same disk, and could spread the damage.
+      return yield* new NodeFailed({ node, problem: `${violation}. ${cure}`, violation })
+    }
     if (!mayRestart(clock.currentTimeMillisUnsafe())) {
       return yield* new NodeFailed({ node, problem: `role ${role.name} crashed too often; the last error was: ${why}` })
     }

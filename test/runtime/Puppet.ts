@@ -9,6 +9,7 @@ import {
   broadcastToPeers,
   cancelTimer,
   emit,
+  invariant,
   Message,
   type Program,
   randomInt,
@@ -42,6 +43,7 @@ const Act = Schema.Union([
   }),
   Schema.TaggedStruct("CancelTimer", { name: Schema.Literals(["tick", "tock"]) }),
   Schema.TaggedStruct("Crash", {}),
+  Schema.TaggedStruct("AssertKept", { n: Schema.Int }),
 ])
 
 export type Act = typeof Act.Type
@@ -121,6 +123,9 @@ function* perform(state: State, act: Act): Program<State, Said, "tick" | "tock",
       return state
     case "Crash":
       throw new Error("told to crash")
+    case "AssertKept":
+      invariant(state.kept === act.n, () => `it keeps ${state.kept}, not ${act.n}`)
+      return state
   }
 }
 

@@ -120,6 +120,34 @@ describe("Node: a role that crashes", () => {
     ))
 })
 
+describe("Node: a role that asserts an invariant", () => {
+  const assertKept = (n: number): Puppet.Act => ({ _tag: "AssertKept", n })
+
+  it("goes on while it holds", () =>
+    onStage((stage) =>
+      Effect.gen(function* () {
+        yield* stage.start(puppet)
+        yield* stage.do("P", keep(1), assertKept(1), { _tag: "Tell" })
+        expect(tells(stage)).toEqual([told(0), told(1)])
+      })
+    ))
+
+  it("stops its node at the first violation, whatever the restart policy, and stores and sends nothing of the step", () =>
+    onStage((stage) =>
+      Effect.gen(function* () {
+        const node = yield* stage.startWith({ roles: [puppet], restarts: { max: Infinity, within: "1 second" } })
+        yield* stage.do("P", keep(1), say(1), assertKept(2))
+        const why = "P@a violated an invariant on the message Do: it keeps 1, not 2"
+        const { message } = yield* failureOf(stage, node)
+        expect(message).toContain(`node "a" stopped: ${why}. `)
+        expect(message).toContain("replace the node")
+        expect(stage.world.trace).toContainEqual({ _tag: "Stopped", node: stage.node, violation: why })
+        expect(stage.wire.attached.has(stage.node)).toBe(false)
+        expect([tells(stage), stage.wire.sent, stage.disk.writes]).toEqual([[told(0)], [], []])
+      })
+    ))
+})
+
 describe("Node: restart intensity (Erlang/OTP, supervisor)", () => {
   const crashes = (stage: Stage, count: number) =>
     Effect.forEach(Array(count).keys(), () => stage.do("P", crash), { discard: true })
