@@ -5,7 +5,7 @@
  */
 import { availableParallelism } from "node:os"
 import { Effect, Option, Schema, Stdio } from "effect"
-import { Campaign, Coverage, Finding, Plan, shrink, Team, Verdict } from "../testing/campaign/mod.ts"
+import { Campaign, Coverage, Finding, Plan, shrink, Team, Verdict, withNodeCount } from "../testing/campaign/mod.ts"
 import { Schedule } from "../testing/faults/Schedule.ts"
 import { counted } from "../internal/counted.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
@@ -23,6 +23,8 @@ export interface Options {
   /** The name of one protocol or service. Without either name, all are simulated. */
   readonly protocol: Option.Option<string>
   readonly service: Option.Option<string>
+  /** The number of nodes, instead of the one that each seed draws. */
+  readonly nodes: Option.Option<number>
   /** How long faults strike on each day, in virtual milliseconds. */
   readonly durationMs: number
   /** Where to write the trace of a day. */
@@ -66,7 +68,7 @@ export const checkTogether = (
     : new Contradiction({ problem: `--seed repeats a single day: remove ${idle.join(", ")}` })
 }
 
-const chosen = Effect.fnUntraced(function* ({ protocol, service, trace }: Options) {
+const chosen = Effect.fnUntraced(function* ({ nodes, protocol, service, trace }: Options) {
   const all = yield* Subjects
   const onProtocol = Option.map(service, (name) => nameOn(name, Option.getOrUndefined(protocol)))
   const named = Object.entries({ protocol, service: onProtocol }).flatMap(([kind, name]) =>
@@ -78,7 +80,7 @@ const chosen = Effect.fnUntraced(function* ({ protocol, service, trace }: Option
       "choose one with --protocol or --service"
     return yield* new Contradiction({ problem })
   }
-  return subjects
+  return Option.isNone(nodes) ? subjects : yield* Effect.forEach(subjects, (one) => withNodeCount(one, nodes.value))
 })
 
 /** Simulates a day again, and writes its trace. */
@@ -107,38 +109,41 @@ const showStanding = ({ days, elapsedMs, failures, simulatedMs }: Campaign.Stand
   )
 
 /** Shrinks the schedule of a failed day, writes its trace, and explains how to repeat it. */
-const report = Effect.fnUntraced(function* (failed: Verdict.Verdict, { durationMs, trace }: Options, team: Team.Team) {
-  const name = `${failed.subject}, seed ${failed.seed}`
-  const tell = (trials: number, strikes: number) =>
-    Progress.show(`${name}, failed; after ${counted(trials, "more day")}, ${counted(strikes, "fault")} left`)
-  const { trials, verdict } = yield* shrink(failed, durationMs, team, { told: tell, withinMs: searchMs })
-  yield* Progress.show("")
-  const subject = yield* Team.find(yield* Subjects, failed.subject)
-  const file = Option.getOrElse(trace, () => `${failed.subject}-${failed.seed}.trace.json`)
-  const plan = yield* Plan.plan(subject, verdict.seed, verdict)
-  // Report the failure even if its trace cannot be written.
-  const untold = yield* Effect.matchEffect(traced(file, plan), {
-    onSuccess: () => Effect.undefined,
-    onFailure: ({ message }) => Effect.succeed(message),
-  })
-  const commit = yield* Self.commit
-  const again = Finding.command(Self.typed(), subject, verdict, file)
-  const words = [
-    `${name}, commit ${commit}, failed:`,
-    Finding.violations(verdict),
-    `${verdict.schedule.strikes.length} of ${counted(failed.schedule.strikes.length, "fault")} are enough, as ${
-      counted(trials, "more day")
-    } showed:`,
-    Finding.schedule(verdict),
-    `settings: ${JSON.stringify(verdict.mix)}`,
-    `Again:   ${again}`,
-    untold === undefined ? `Picture: ${picture(file)}` : `No trace: ${untold}`,
-  ]
-  return {
-    words: words.join("\n"),
-    data: { commit, verdict, trials, again, ...untold === undefined ? { trace: file } : {} },
-  }
-})
+const report = Effect.fnUntraced(
+  function* (failed: Verdict.Verdict, options: Options & Pick<Campaign.Options, "subjects">, team: Team.Team) {
+    const { durationMs, subjects, trace } = options
+    const name = `${failed.subject}, seed ${failed.seed}`
+    const tell = (trials: number, strikes: number) =>
+      Progress.show(`${name}, failed; after ${counted(trials, "more day")}, ${counted(strikes, "fault")} left`)
+    const { trials, verdict } = yield* shrink(failed, durationMs, team, { told: tell, withinMs: searchMs })
+    yield* Progress.show("")
+    const subject = yield* Team.find(subjects, failed.subject)
+    const file = Option.getOrElse(trace, () => `${failed.subject}-${failed.seed}.trace.json`)
+    const plan = yield* Plan.plan(subject, verdict.seed, verdict)
+    // Report the failure even if its trace cannot be written.
+    const untold = yield* Effect.matchEffect(traced(file, plan), {
+      onSuccess: () => Effect.undefined,
+      onFailure: ({ message }) => Effect.succeed(message),
+    })
+    const commit = yield* Self.commit
+    const again = Finding.command(Self.typed(), subject, verdict, file)
+    const words = [
+      `${name}, commit ${commit}, failed:`,
+      Finding.violations(verdict),
+      `${verdict.schedule.strikes.length} of ${counted(failed.schedule.strikes.length, "fault")} are enough, as ${
+        counted(trials, "more day")
+      } showed:`,
+      Finding.schedule(verdict),
+      `settings: ${JSON.stringify(verdict.mix)}`,
+      `Again:   ${again}`,
+      untold === undefined ? `Picture: ${picture(file)}` : `No trace: ${untold}`,
+    ]
+    return {
+      words: words.join("\n"),
+      data: { commit, verdict, trials, again, ...untold === undefined ? { trace: file } : {} },
+    }
+  },
+)
 
 /** Simulates the days of a campaign on all cores, and returns whether all of them passed. */
 export const campaign = Effect.fnUntraced(function* (options: CampaignOptions) {
@@ -149,7 +154,7 @@ export const campaign = Effect.fnUntraced(function* (options: CampaignOptions) {
   const { coverage, days, elapsedMs, failures, simulatedMs } = yield* Effect.ensuring(lived, Progress.show(""))
   // Report one failure per subject, because most others have the same cause.
   const firsts = [...new Map(failures.toReversed().map((failed) => [failed.subject, failed])).values()]
-  const reports = yield* Effect.forEach(firsts, (failed) => report(failed, options, team))
+  const reports = yield* Effect.forEach(firsts, (failed) => report(failed, { ...options, subjects }, team))
   const seeds = failures.map(({ seed, subject }) => `${subject} ${seed}`).join(", ")
   yield* print(
     { days, simulatedMs, elapsedMs, coverage, failures, reports: reports.map(({ data }) => data) },

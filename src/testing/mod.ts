@@ -13,6 +13,7 @@ export { Draw, Fault, Schedule as FaultSchedule } from "./faults/mod.ts"
 // Simulated days
 export {
   Day,
+  drawNodeCount,
   election,
   keyValue,
   lockServer,
@@ -25,6 +26,7 @@ export {
   type Stage,
   type Subject,
   Verdict,
+  withNodeCount,
   type Workload,
 } from "./campaign/mod.ts"
 export * as Checking from "./checking/mod.ts"

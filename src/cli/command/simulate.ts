@@ -31,6 +31,7 @@ export const simulateCommand = Command.make(
     service: text("service", "NAME", "Only this service, such as key-value (default: every protocol and service)").pipe(
       Flag.optional,
     ),
+    nodes: count("nodes", "COUNT", "How many nodes each day has (default: the seed draws 1 to 5)").pipe(Flag.optional),
     seeds: count(
       "seeds",
       "COUNT",

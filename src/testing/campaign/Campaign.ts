@@ -39,7 +39,9 @@ export interface Standing {
 
 function* tasks({ durationMs, from, seeds, subjects }: Options): Generator<Task, undefined> {
   for (let seed = from; seed < from + seeds; seed++) {
-    for (const { name: subject } of subjects) yield { subject, seed, durationMs }
+    for (const { name: subject, nodeCount: nodes } of subjects) {
+      yield { subject, seed, durationMs, ...nodes === undefined ? {} : { nodes } }
+    }
   }
 }
 

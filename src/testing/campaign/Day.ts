@@ -7,6 +7,7 @@
 import { Cause, Clock, Effect, Exit, Option, Random, References, type Scope } from "effect"
 import { Schedule } from "../faults/mod.ts"
 import type { NodeId } from "../../model/NodeId.ts"
+import { majority } from "../../model/Quorum.ts"
 import { Nemesis, Simulation } from "../simulation/mod.ts"
 import type { Plan } from "./Plan.ts"
 import { Situations } from "./Situations.ts"
@@ -80,7 +81,8 @@ class Day implements Stage {
       // A node that lost its disk needs all other nodes before it can vote again. So it is the first to stay away, or
       // no node stays away.
       const order = (yield* Random.shuffle(nodes)).toSorted((a, b) => rank(a) - rank(b))
-      const away = order.splice(minority === "recovers too" ? nodes.length - doomed.length : (nodes.length + 1) / 2)
+      const healed = minority === "recovers too" ? nodes.length - doomed.length : majority(nodes.length).phase1
+      const away = order.splice(healed)
       yield* heal(order)
       if (minority === "is down") yield* Effect.forEach(away, crash, all)
       if (minority === "is cut off") yield* strike({ _tag: "Partition", groups: [order] })
@@ -124,7 +126,7 @@ export const live: (
   const { digest, elapsedMs, exit, trace } = yield* Simulation.runExit(quietly, {
     seed,
     record,
-    duration: durationMs + graceMs,
+    duration: Math.max(durationMs, Schedule.moments(schedule).at(-1)?.atMs ?? 0) + graceMs,
   })
   const violations = [...day?.violations ?? []]
   const defect = (what: string) => violations.push({ kind: "defect", what, atMs: elapsedMs })
@@ -133,6 +135,7 @@ export const live: (
   const verdict = {
     subject: subject.name,
     seed,
+    ...subject.nodeCount === undefined ? {} : { nodes: subject.nodeCount },
     mix: JSON.parse(JSON.stringify(setup.mix)),
     schedule,
     violations,

@@ -38,11 +38,12 @@ export const shell = (words: ReadonlyArray<string>): string => words.map(quoted)
 export const command = (
   program: ReadonlyArray<string>,
   { kind, name }: Plan["subject"],
-  { schedule, seed }: Verdict.Verdict,
+  { nodes, schedule, seed }: Verdict.Verdict,
   file: string,
 ): string => {
-  const day = ["simulate", `--${kind}`, name, "--seed", String(seed), "--schedule", JSON.stringify(schedule)]
-  return shell([...program, ...day, "--trace", file])
+  const subject = [`--${kind}`, name, ...nodes === undefined ? [] : ["--nodes", String(nodes)]]
+  const day = ["--seed", String(seed), "--schedule", JSON.stringify(schedule)]
+  return shell([...program, "simulate", ...subject, ...day, "--trace", file])
 }
 
 /** When the day first went wrong. Wrong answers to clients show it earlier than the first violation. */

@@ -22,6 +22,8 @@ export interface Subject {
   readonly situations: ReadonlyArray<string>
   /** Draws the sizes, settings and load of a day. */
   readonly draw: Effect.Effect<Setup>
+  /** The number of nodes on every day, if `withNodeCount` has fixed it. */
+  readonly nodeCount?: number
 }
 
 /** What happens to the minority of nodes when the majority recovers. */

@@ -7,6 +7,7 @@ import { Console, Effect, Queue, Schema, type Scope, Stream } from "effect"
 import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { Schedule } from "../faults/Schedule.ts"
 import { live } from "./Day.ts"
+import { withNodeCount, type WrongNodeCount } from "./nodeCount.ts"
 import { plan } from "./Plan.ts"
 import * as Process from "../../internal/process/Process.ts"
 import type { Subject } from "./Subject.ts"
@@ -20,6 +21,8 @@ export interface Task {
   readonly durationMs: number
   /** The faults, instead of those that the seed draws. */
   readonly schedule?: Schedule
+  /** The number of nodes, instead of the one that the seed draws. */
+  readonly nodes?: number
 }
 
 /** The Schema of a task. */
@@ -28,6 +31,7 @@ export const Task: Schema.Codec<Task, unknown> = Schema.Struct({
   seed: Schema.Int,
   durationMs: Schema.Finite,
   schedule: Schema.optionalKey(Schedule),
+  nodes: Schema.optionalKey(Schema.Int),
 })
 
 const NoSubjectBase: TaggedErrorClass<NoSubject, "NoSubject", {
@@ -51,7 +55,7 @@ export const find = (subjects: ReadonlyArray<Subject>, name: string): Effect.Eff
 }
 
 /** Why a day could not be simulated. */
-export type Failure = NoSubject | Process.ProcessFailed
+export type Failure = NoSubject | WrongNodeCount | Process.ProcessFailed
 
 /** Workers that simulate days. */
 export interface Team {
@@ -63,8 +67,10 @@ export interface Team {
 /** A team that consists of this process. */
 export const alone = (subjects: ReadonlyArray<Subject>): Team => ({
   size: 1,
-  live: Effect.fnUntraced(function* ({ subject, seed, ...options }) {
-    const { verdict } = yield* Effect.orDie(live(yield* plan(yield* find(subjects, subject), seed, options)))
+  live: Effect.fnUntraced(function* ({ nodes, seed, subject: name, ...options }) {
+    const found = yield* find(subjects, name)
+    const subject = nodes === undefined ? found : yield* withNodeCount(found, nodes)
+    const { verdict } = yield* Effect.orDie(live(yield* plan(subject, seed, options)))
     return verdict
   }),
 })

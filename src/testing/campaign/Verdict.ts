@@ -25,6 +25,8 @@ export const Violation: Schema.Codec<Violation, unknown> = Schema.Struct({
 export interface Verdict {
   readonly subject: string
   readonly seed: number
+  /** The number of nodes, if it was fixed. */
+  readonly nodes?: number
   /** The drawn settings, apart from the faults. */
   readonly mix: Schema.Json
   readonly schedule: Schedule
@@ -47,6 +49,7 @@ const counts = Schema.Record(Schema.String, Schema.Natural)
 export const Verdict: Schema.Codec<Verdict, unknown> = Schema.Struct({
   subject: Schema.String,
   seed: Schema.Int,
+  nodes: Schema.optionalKey(Schema.Int),
   mix: Schema.Json,
   schedule: Schedule,
   violations: Schema.Array(Violation),

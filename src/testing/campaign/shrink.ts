@@ -40,13 +40,14 @@ export const shrink: <E = never, R = never>(
   const { maxTrials = 400, told = () => Effect.void, withinMs = Infinity } = options
   const clock = yield* Clock.Clock
   const endsAtMs = monotonicMs(clock) + withinMs
-  const { schedule, seed, subject } = failed
+  const { nodes, schedule, seed, subject } = failed
+  const day = { subject, seed, durationMs, ...nodes === undefined ? {} : { nodes } }
   const search = Shrink.shrink(schedule)
   let verdict = failed
   let trials = 0
   for (let step = search.next(); step.done !== true && trials < maxTrials; trials++) {
     if (monotonicMs(clock) >= endsAtMs) break
-    const tried = yield* team.live({ subject, seed, durationMs, schedule: step.value })
+    const tried = yield* team.live({ ...day, schedule: step.value })
     const isSame = kindOf(tried) === kindOf(failed)
     if (isSame) verdict = tried
     yield* told(trials + 1, verdict.schedule.strikes.length)

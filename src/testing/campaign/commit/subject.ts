@@ -6,6 +6,7 @@
 import { Effect, Fiber, Layer } from "effect"
 import type { NodeId } from "../../../model/NodeId.ts"
 import { between, calm, oneOf } from "../chance.ts"
+import { drawNodeCount } from "../nodeCount.ts"
 import type { Minority, Stage, Subject } from "../Subject.ts"
 import type { Tampering } from "../Tampering.ts"
 import { names, watchedCluster, type Watcher } from "../watchedCluster.ts"
@@ -34,8 +35,8 @@ const watcherOf = ({ situations: { reached } }: Stage, resources: Resources): Wa
 })
 
 const drawMix = Effect.fnUntraced(function* ({ isFaultTolerant }: CommitProtocol) {
-  const nodes = yield* oneOf(3, 5)
-  const most = isFaultTolerant ? (nodes - 1) / 2 : 0
+  const nodes = yield* drawNodeCount([3, 5])
+  const most = isFaultTolerant ? Math.floor((nodes - 1) / 2) : 0
   const minority = isFaultTolerant ? yield* oneOf<Minority>("recovers too", "is down", "is cut off") : "recovers too"
   return {
     nodes,

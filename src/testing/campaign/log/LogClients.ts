@@ -15,6 +15,7 @@ import {
   type ReplicatedLogService,
 } from "../../../protocols/ReplicatedLog.ts"
 import type { Cluster } from "../../simulation/mod.ts"
+import { awaitBusy, type Rhythm } from "../quiet.ts"
 import type { Stage } from "../Subject.ts"
 
 /** The situations that a campaign of any replicated log should reach. */
@@ -30,6 +31,7 @@ export const situations = [
 export interface Habits {
   /** The average time between two requests of a client, in milliseconds. */
   readonly thinkMs: number
+  readonly rhythm: Rhythm
   /** The number of slots between two snapshots of a node. */
   readonly compactEvery: number
   /** The length of one part of a snapshot, in characters. */
@@ -127,7 +129,8 @@ export class LogClients implements LogHistory.LogHistory {
 
   /** Proposes or reads at a node from time to time, over all its lives, without waiting for answers. */
   client(node: NodeId): Effect.Effect<never> {
-    const think = Effect.flatMap(Random.nextBetween(0, 2 * this.#habits.thinkMs), Effect.sleep)
+    const { rhythm, thinkMs } = this.#habits
+    const think = Effect.andThen(awaitBusy(rhythm), Effect.flatMap(Random.nextBetween(0, 2 * thinkMs), Effect.sleep))
     const ask = Effect.flatMap(Random.nextBoolean, (reads) => reads ? this.readIndex(node) : this.propose(node))
     return Effect.forever(Effect.andThen(think, Effect.forkChild(ask)))
   }

@@ -7,7 +7,9 @@ import { Effect, Random } from "effect"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import type { Pace } from "../../../protocols/log/settings.ts"
 import { oneOf } from "../chance.ts"
-import { type Sizes, sizes } from "../sizes.ts"
+import { drawNodeCount } from "../nodeCount.ts"
+import { drawRhythm, type Rhythm } from "../quiet.ts"
+import { type Sizes, sizesOf } from "../sizes.ts"
 
 /** The longest time that a follower waits for its leader, as by default. */
 export const electionTimeoutMs = 1000
@@ -19,6 +21,9 @@ export const electionTimeoutMs = 1000
  */
 export const boundMs: number = 10 * electionTimeoutMs
 
+/** One to five nodes. Most bugs need three, and a miscounted quorum needs more. */
+export const usualNodeCounts = [1, 2, 3, 3, 3, 3, 4, 5, 5, 5] as const
+
 /** The settings of a day. Times are in milliseconds. */
 export interface Mix extends Sizes {
   readonly pace: Omit<Required<Pace>, "heartbeat" | "electionTimeout">
@@ -27,6 +32,7 @@ export interface Mix extends Sizes {
   readonly defects: number
   /** The average time between two proposals of a client. */
   readonly thinkMs: number
+  readonly rhythm: Rhythm
   /** How many nodes may be down at once. */
   readonly maxDown: number
   /** How far the rate of a clock may differ from 1. */
@@ -48,12 +54,12 @@ export const canLose = ({ canLoseDisks, nodes, quorums }: Mix): number => {
 /** Draws the settings, with quorums that this protocol takes. Over good links, the nodes can handle the load. */
 export const drawFor = ({ leastToElect = () => 1 }: LogProtocol): Effect.Effect<Mix> =>
   Effect.map(draw, (mix) => {
-    const phase1 = Math.max(mix.quorums.phase1, leastToElect(mix.nodes))
-    return { ...mix, quorums: { phase1, phase2: mix.nodes + 1 - phase1 } }
+    const phase1 = leastToElect(mix.nodes)
+    return phase1 <= mix.quorums.phase1 ? mix : { ...mix, quorums: { phase1, phase2: mix.nodes + 1 - phase1 } }
   })
 
 const draw: Effect.Effect<Mix> = Effect.gen(function* () {
-  const { minority, nodes, quorums } = yield* sizes
+  const { minority, nodes, quorums } = yield* sizesOf(yield* drawNodeCount(usualNodeCounts))
   return {
     nodes,
     quorums,
@@ -70,11 +76,12 @@ const draw: Effect.Effect<Mix> = Effect.gen(function* () {
     defects: yield* oneOf(0, 0, 0.0002),
     thinkMs: yield* oneOf(100, 300, 1000),
     minority,
-    maxDown: yield* oneOf(1, (nodes - 1) / 2, nodes),
+    maxDown: yield* oneOf(1, Math.floor(nodes / 2), nodes),
     maxDrift: yield* oneOf(0, 0.2),
     detector: yield* oneOf<Mix["detector"]>("none", "none", "heartbeat", "phi-accrual"),
     // If a single node can form a quorum, its promises and choices would be lost with its disk.
     canLoseDisks: Math.min(quorums.phase1, quorums.phase2) > 1 && (yield* Random.nextBoolean),
     leaseMs: yield* oneOf(null, electionTimeoutMs / 2),
+    rhythm: yield* drawRhythm,
   }
 })

@@ -6,7 +6,8 @@
 import { Effect } from "effect"
 import type { Patience } from "../../../protocols/paxos/mod.ts"
 import { oneOf } from "../chance.ts"
-import { type Sizes, sizes } from "../sizes.ts"
+import { drawNodeCount } from "../nodeCount.ts"
+import { type Sizes, sizesOf } from "../sizes.ts"
 
 /** How long a proposer waits for an answer before it retries, and a learner before it asks the others. */
 export const timeoutMs = 100
@@ -46,7 +47,7 @@ export interface Mix extends Sizes {
 
 /** Draws the settings. */
 export const draw: Effect.Effect<Mix> = Effect.gen(function* () {
-  const { minority, nodes, quorums } = yield* sizes
+  const { minority, nodes, quorums } = yield* sizesOf(yield* drawNodeCount([3, 5]))
   return {
     nodes,
     quorums,
@@ -56,7 +57,7 @@ export const draw: Effect.Effect<Mix> = Effect.gen(function* () {
     defects: yield* oneOf(0, 0, 0.001),
     thinkMs: yield* oneOf(100, 300, 1000),
     minority,
-    maxDown: yield* oneOf(1, (nodes - 1) / 2, nodes),
+    maxDown: yield* oneOf(1, Math.floor(nodes / 2), nodes),
     maxDrift: yield* oneOf(0, 0.5),
   }
 })

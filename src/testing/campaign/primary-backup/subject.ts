@@ -17,6 +17,7 @@ import { between, calm, oneOf } from "../chance.ts"
 import * as LogClients from "../log/LogClients.ts"
 import { boundMs, drawFor, electionTimeoutMs } from "../log/Mix.ts"
 import * as Operator from "../log/operator.ts"
+import { drawNodeCount } from "../nodeCount.ts"
 import type { Subject } from "../Subject.ts"
 import type { Tampering } from "../Tampering.ts"
 import { names, watchedCluster } from "../watchedCluster.ts"
@@ -24,8 +25,8 @@ import * as ViewCluster from "./viewCluster.ts"
 import { situations, watch } from "./Watch.ts"
 
 const drawMix = Effect.gen(function* () {
-  const { defects, maxDrift, pace, syncMs, thinkMs } = yield* drawFor(multiPaxos)
-  const servers = yield* between(2, 5)
+  const { defects, maxDrift, pace, rhythm, syncMs, thinkMs } = yield* drawFor(multiPaxos)
+  const servers = yield* drawNodeCount([2, 3, 4, 5], { nodes: 2, because: "a primary needs a backup" })
   const own = yield* Effect.all({
     backups: between(1, servers - 1),
     pingMs: oneOf(100, 250),
@@ -35,7 +36,7 @@ const drawMix = Effect.gen(function* () {
     partLength: oneOf(200, 2000),
     resignEveryMs: Operator.drawEveryMs,
   })
-  return { servers, ...own, defects, maxDrift, pace, syncMs, thinkMs }
+  return { servers, ...own, defects, maxDrift, pace, rhythm, syncMs, thinkMs }
 })
 
 type Nodes = Cluster.Cluster<never, unknown>

@@ -11,10 +11,11 @@ import { multiPaxos } from "../../../protocols/multipaxos/layer.ts"
 import { raft } from "../../../protocols/raft/layer.ts"
 import { layer } from "../../../protocols/reconfiguration/layer.ts"
 import { viewstamped } from "../../../protocols/viewstamped/layer.ts"
-import { calm, oneOf } from "../chance.ts"
+import { between, calm, oneOf } from "../chance.ts"
 import { lease, restarts } from "../log/cluster.ts"
 import * as LogClients from "../log/LogClients.ts"
 import { boundMs, drawFor, electionTimeoutMs } from "../log/Mix.ts"
+import { drawNodeCount } from "../nodeCount.ts"
 import type { Stage, Subject, Trial } from "../Subject.ts"
 import type { Tampering } from "../Tampering.ts"
 import { names, watchedCluster } from "../watchedCluster.ts"
@@ -22,19 +23,20 @@ import * as Operator from "./operator.ts"
 import { situations, Watch } from "./Watch.ts"
 
 const protocols = [multiPaxos, raft, viewstamped] as const
-const nodes = names(5)
 
 const drawMix = Effect.gen(function* () {
-  const { defects, leaseMs, maxDrift, pace, syncMs, thinkMs } = yield* drawFor(multiPaxos)
+  // Some nodes must be left to join, so views need more of them than a log does.
+  const nodes = yield* drawNodeCount([1, 2, 3, 4, 4, 5, 5, 5, 5, 5])
+  const { defects, leaseMs, maxDrift, pace, rhythm, syncMs, thinkMs } = yield* drawFor(multiPaxos)
   // Only a cluster of three or more survives the loss of a member.
-  const canLoseDisks = yield* Random.nextBoolean
+  const canLoseDisks = (yield* Random.nextBoolean) && nodes >= 3
   const leastMembers = canLoseDisks ? 3 : 1
   return {
-    ...{ defects, leaseMs, maxDrift, syncMs, thinkMs, canLoseDisks, leastMembers },
+    ...{ nodes, defects, leaseMs, maxDrift, rhythm, syncMs, thinkMs, canLoseDisks, leastMembers },
     pace: { ...pace, maxMessageLength: yield* oneOf(2000, 2 ** 21) },
-    founders: yield* oneOf(leastMembers, 3, 5),
+    founders: yield* between(leastMembers, nodes),
     protocol: (yield* oneOf(...protocols)).name,
-    maxDown: yield* oneOf(1, 2, 5),
+    maxDown: yield* oneOf(1, 2, nodes),
     changeEveryMs: yield* oneOf(500, 2000, 5000),
     compactEvery: yield* oneOf(5, 20, 1_000_000),
     partLength: yield* oneOf(200, 2000),
@@ -43,6 +45,7 @@ const drawMix = Effect.gen(function* () {
 
 const start = Effect.fnUntraced(function* (mix: Effect.Success<typeof drawMix>, stage: Stage, tampering?: Tampering) {
   const { defects, pace, syncMs: syncTime } = mix
+  const nodes = names(mix.nodes)
   const first = View.first(names(mix.founders).map((node) => ({ node, address: node })), mix.protocol)
   const options = { first, protocols, pace, ...lease(mix), timeout: electionTimeoutMs, restarts }
   const node = (id: NodeId, rejoin: boolean) => layer({ ...options, id, address: id, rejoin })
@@ -73,7 +76,7 @@ const start = Effect.fnUntraced(function* (mix: Effect.Success<typeof drawMix>, 
   } satisfies Trial
 })
 
-/** Views over Multi-Paxos, Raft and Viewstamped Replication, on five nodes. `tampering` can plant a bug. */
+/** Views over Multi-Paxos, Raft and Viewstamped Replication. `tampering` can plant a bug. */
 export const views = (tampering?: Tampering): Subject => ({
   name: "views",
   kind: "protocol",
@@ -81,14 +84,14 @@ export const views = (tampering?: Tampering): Subject => ({
   situations: [...situations, ...Operator.situations, ...LogClients.situations],
   draw: Effect.map(drawMix, (mix) => ({
     mix,
-    nodes,
+    nodes: names(mix.nodes),
     limits: {
       canLose: mix.canLoseDisks ? 1 : 0,
       canLoseDisks: mix.canLoseDisks,
       maxDown: mix.maxDown,
       maxDrift: mix.maxDrift,
     },
-    // A majority of the five nodes need not be a majority of the members.
+    // A majority of the nodes need not be a majority of the members.
     minority: "recovers too",
     boundMs,
     restoreMs: boundMs,
