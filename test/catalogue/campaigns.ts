@@ -92,7 +92,7 @@ export const campaigns: ReadonlyArray<Bug> = [
   }),
   ofMultiPaxos("a new leader that never hears what was accepted", saying("Promise", "entries", []), {
     source: "PMS 2.2, P2c",
-    seeds: 20,
+    seeds: 60,
     violation: /agreement|decides/,
   }),
   ofMultiPaxos("a read served by a deposed leader", unconfirmed, {

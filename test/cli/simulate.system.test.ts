@@ -52,10 +52,11 @@ describe("synod simulate", () => {
     const cwd = temporaryDirectory()
     const planted = programOf("../testing/campaign/planted.ts")
     const hunt = ["simulate", "--protocol", "multi-paxos", "--seeds", "20", "--duration", "15 seconds", "--json"]
-    const found = await output(planted, hunt, cwd)
+    const found = await output(planted, [...hunt, "--nodes", "3"], cwd)
     expect(found.code).toBe(1)
     const { failures: [failed], reports: [report] } = Report(JSON.parse(found.out))
     expect(report?.verdict.violations[0]?.kind).toBe("safety")
+    expect(report?.verdict.mix).toMatchObject({ nodes: 3 })
     expect(report?.verdict.schedule.strikes.length).toBeLessThan(failed?.schedule.strikes.length ?? 0)
 
     const file = `${cwd}/multi-paxos-${report?.verdict.seed}.trace.json`

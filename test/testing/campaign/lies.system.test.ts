@@ -1,6 +1,6 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { Day, multiPaxos, paxos, Plan, type Subject } from "../../../src/testing/campaign/mod.ts"
+import { Day, multiPaxos, paxos, Plan, type Subject, withNodeCount } from "../../../src/testing/campaign/mod.ts"
 import type { Fault, Schedule } from "../../../src/testing/faults/mod.ts"
 import type { NodeId } from "../../../src/model/NodeId.ts"
 
@@ -45,8 +45,9 @@ it.effect.each(
   ] as const,
 )(
   "The checks of %s detect %s at random, and nothing on the same days without: seeds 0 to 9",
-  ([, , subject, lie]) =>
+  ([, , protocol, lie]) =>
     Effect.gen(function* () {
+      const subject = yield* withNodeCount(protocol, 5)
       expect((yield* accused(subject, lie)).length).toBeGreaterThan(5)
       expect(yield* accused(subject)).toEqual([])
     }),
