@@ -5,7 +5,7 @@
  */
 import { Duration, Effect, type Random } from "effect"
 import { type BehavingDisk, diskThat, type Settled } from "../../storage/Memory.ts"
-import { StorageError, type StorageService, type Write } from "../../storage/Storage.ts"
+import { type Contents, StorageError, type StorageService, type Write } from "../../storage/Storage.ts"
 import { ActiveSet } from "./ActiveSet.ts"
 import { boundsOf, Damage, type Place, placesIn } from "./Records.ts"
 
@@ -13,6 +13,18 @@ const failing = (operation: "load" | "sync", problem: string): Effect.Effect<nev
   Effect.fail(new StorageError({ operation, problem }))
 
 const sum = (amounts: ReadonlyArray<number>): number => amounts.reduce((total, ms) => total + ms, 0)
+
+/** The writes that put these contents on an empty disk. */
+const writesOf = ({ cells, logs }: Contents): ReadonlyArray<Write> => [
+  ...Array.from(cells, ([cell, value]): Write => ({ _tag: "SetCell", cell, value })),
+  ...Array.from(logs, ([log, { entries, firstIndex }]): Write => ({
+    _tag: "ChangeLog",
+    log,
+    firstIndex,
+    endIndex: firstIndex + entries.length,
+    writes: entries.map((value, offset) => ({ index: firstIndex + offset, value })),
+  })),
+]
 
 /**
  * A disk that outlives its node, with its current faults. A method that begins a fault returns a function that ends it.
@@ -79,6 +91,17 @@ export class Disk {
     this.#isReplaced = true
   }
 
+  /** Copies everything that is synced, as a snapshot of the volume does. The node may be running. */
+  copy(): Contents {
+    return this.#platter.contents()
+  }
+
+  /** Puts a copy in place of all contents. The node must be down. */
+  putBack(copy: Contents): void {
+    this.#platter = this.#make(writesOf(copy))
+    this.#damage = new Damage()
+  }
+
   /** Makes each sync take this much longer. */
   slow(ms: number): () => void {
     return this.#slow.begin(ms)
@@ -120,8 +143,16 @@ export class Disk {
     }
   }
 
-  #make(): BehavingDisk {
-    return diskThat({ wait: this.#wait, settle: (writes) => this.#settle(writes) })
+  /** Makes a platter that holds these writes. No fault touches them. */
+  #make(initial: ReadonlyArray<Write> = []): BehavingDisk {
+    let isInstalled = false
+    const platter = diskThat({
+      wait: Effect.suspend(() => isInstalled ? this.#wait : Effect.void),
+      settle: (writes) => isInstalled ? this.#settle(writes) : { durable: initial, told: Effect.void },
+    })
+    if (initial.length > 0) Effect.runSync(platter.storage.sync)
+    isInstalled = true
+    return platter
   }
 
   #settle(writes: ReadonlyArray<Write>): Settled {

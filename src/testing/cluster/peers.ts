@@ -1,0 +1,176 @@
+/**
+ * The network of a simulated node. As over WebSockets, it finds its peers in its address book, and talks to one only
+ * after both have admitted each other. A connection ends with either process.
+ *
+ * @module
+ */
+import { Deferred, Effect, Fiber, FiberMap, FiberSet, Latch, Queue, Schedule, type Scope } from "effect"
+import type { NodeId } from "../../model/NodeId.ts"
+import { Recorder } from "../../model/Trace.ts"
+import type { Envelope, NetworkService } from "../../network/Network.ts"
+import type { Admission } from "../../network/websocket/Admission.ts"
+import { backoff } from "../../network/websocket/dial.ts"
+import type { AddressBook } from "../../serve/membership/AddressBook.ts"
+import { type Hello, PeerPort } from "./PeerPort.ts"
+
+/** The open ports of all machines. */
+export interface Switchboard {
+  /** The port that this host leads to; `undefined` if nothing listens there. */
+  readonly portAt: (host: string) => PeerPort | undefined
+  /** Lets others find a port until the scope closes. */
+  readonly listen: (port: PeerPort) => Effect.Effect<void, never, Scope.Scope>
+  readonly nextPacket: () => number
+}
+
+/** A node, and where it runs. */
+export interface Party {
+  readonly node: NodeId
+  readonly cluster: string
+  readonly machine: NodeId
+  readonly book: AddressBook
+  readonly admission: Admission
+  /** Hears that both sides have agreed to a connection from this node to another machine. */
+  readonly onConnected: (machine: NodeId) => void
+  /** Stops the node. */
+  readonly onDefect: (defect: unknown) => Effect.Effect<void>
+}
+
+/** The defaults of the network over WebSockets. */
+const [reconnectMs, handshakeMs, sweepMs] = [[50, 5000], 5000, 5000] as const
+
+/** The connections of one process. */
+class Peers {
+  /** The machine of each peer that this node may send to. */
+  readonly outgoing = new Map<NodeId, NodeId>()
+  /** The peer on each machine that this node has admitted. */
+  readonly incoming = new Map<NodeId, NodeId>()
+  /** Opens when a peer connects, which shows that it runs. */
+  readonly #seen = new Map<NodeId, Latch.Latch>()
+  readonly #party: Party
+  readonly #switchboard: Switchboard
+
+  constructor(party: Party, switchboard: Switchboard) {
+    this.#party = party
+    this.#switchboard = switchboard
+  }
+
+  readonly accept = Effect.fnUntraced({ self: this }, function* ({ cluster, from, introduction, machine, to }: Hello) {
+    const { admission, node } = this.#party
+    if (cluster !== this.#party.cluster) return yield* Effect.fail(`node "${node}" belongs to another cluster`)
+    if (to !== node) return yield* Effect.fail(`this is node "${node}", not "${to}"`)
+    const refusal = yield* Effect.match(admission.meet(from, introduction), {
+      onFailure: (problem) => ({ problem }),
+      onSuccess: () => {
+        this.incoming.set(machine, from)
+        this.#seen.get(from)?.openUnsafe()
+        return {}
+      },
+    })
+    return { introduction: yield* admission.introduce(from), ...refusal }
+  })
+
+  /** Connects to a peer again and again: soon at first, then less often, and at once when the peer connects. */
+  readonly dial = Effect.fnUntraced({ self: this }, function* (own: PeerPort, peer: NodeId, host: string) {
+    const seen = Latch.makeUnsafe()
+    this.#seen.set(peer, seen)
+    let pause = yield* Schedule.toStepWithSleep(backoff({ reconnectMs }))
+    while (true) {
+      seen.closeUnsafe()
+      const port = this.#switchboard.portAt(host)
+      if (port !== undefined && (yield* Effect.isSuccess(this.#shakeHands(own, peer, port)))) {
+        this.outgoing.set(peer, port.machine)
+        this.#party.onConnected(port.machine)
+        yield* Effect.ensuring(Effect.flip(Deferred.await(port.closed)), Effect.sync(() => this.outgoing.delete(peer)))
+        pause = yield* Schedule.toStepWithSleep(backoff({ reconnectMs }))
+      }
+      yield* Effect.raceFirst(Effect.ignore(pause(undefined)), seen.await)
+    }
+  })
+
+  #shakeHands(own: PeerPort, peer: NodeId, port: PeerPort) {
+    const { admission, cluster, machine, node } = this.#party
+    return Effect.gen(function* () {
+      const hello = { cluster, from: node, to: peer, machine, introduction: yield* admission.introduce(peer) }
+      yield* own.carry("Hello", port)
+      const { introduction, problem } = yield* port.accept(hello)
+      yield* port.carry("Welcome", own)
+      return { introduction, problem }
+    }).pipe(
+      Effect.raceFirst(Deferred.await(port.closed)),
+      Effect.timeout(handshakeMs),
+      Effect.tap(({ introduction }) => admission.meet(peer, introduction)),
+      Effect.filterOrFail(({ problem }) => problem === undefined),
+    )
+  }
+}
+
+/** Dials new peers and new addresses, and gives up guests that two sweeps in a row have not reached. */
+const follow = Effect.fnUntraced(function* (peers: Peers, port: PeerPort, { book, node, onDefect }: Party) {
+  const dialling = yield* FiberMap.make<NodeId>()
+  const changed = yield* Queue.sliding<void>(1)
+  book.onChange = () => void Queue.offerUnsafe(changed, undefined)
+  let hosts = new Map<NodeId, string>()
+  const reconnect = Effect.gen(function* () {
+    const before = hosts
+    hosts = new Map(book.peers.flatMap(({ host, id }) => id === node ? [] : [[id, host]]))
+    for (const [peer, host] of before) if (hosts.get(peer) !== host) yield* FiberMap.remove(dialling, peer)
+    for (const [peer, host] of hosts) {
+      if (before.get(peer) === host) continue
+      yield* FiberMap.run(dialling, peer, Effect.catchDefect(peers.dial(port, peer, host), onDefect))
+    }
+  })
+  let silent: ReadonlyArray<NodeId> = []
+  const sweep = Effect.sync(() => {
+    const now = [...hosts.keys()].filter((peer) => !peers.outgoing.has(peer))
+    for (const peer of now) if (silent.includes(peer)) book.dismiss(peer)
+    silent = now
+  })
+  yield* Effect.forkScoped(Effect.forever(Effect.andThen(reconnect, Queue.take(changed))))
+  yield* Effect.forkScoped(Effect.forever(Effect.delay(sweep, sweepMs)))
+})
+
+/** Makes a node's network on top of `wire`, the network between machines. */
+export const make: (
+  party: Party,
+  wire: NetworkService,
+  switchboard: Switchboard,
+) => Effect.Effect<NetworkService, never, Scope.Scope> = Effect.fnUntraced(function* (party, wire, switchboard) {
+  const { machine, node, onDefect } = party
+  const recorder = yield* Recorder
+  const peers = new Peers(party, switchboard)
+  const fork = yield* FiberSet.makeRuntime()
+  // It runs on this node, so a paused node does not answer.
+  const accept = (hello: Hello) =>
+    Effect.suspend(() =>
+      Fiber.await(fork(Effect.tapDefect(Effect.andThen(Effect.yieldNow, peers.accept(hello)), onDefect)))
+    )
+      .pipe(Effect.flatMap(Effect.catchCause((cause) => Effect.fail(String(cause)))))
+  const port = new PeerPort(machine, wire, switchboard.nextPacket, accept)
+  let deliver: ((envelope: Envelope) => void) | undefined
+  yield* Effect.orDie(wire.attach(machine, (envelope) => {
+    if (port.take(envelope)) return
+    const peer = peers.incoming.get(envelope.from.node)
+    if (peer === undefined) recorder?.({ _tag: "Lost", ...envelope, why: "not connected" })
+    else deliver?.(between(peer, node, envelope))
+  }))
+  yield* switchboard.listen(port)
+  yield* Effect.addFinalizer(() => Deferred.fail(port.closed, "the connection broke"))
+  yield* follow(peers, port, party)
+  return {
+    send: (envelope) => {
+      const to = peers.outgoing.get(envelope.to.node)
+      if (to === undefined) recorder?.({ _tag: "Lost", ...envelope, why: "not connected" })
+      else wire.send(between(machine, to, envelope))
+    },
+    attach: (_, given) =>
+      Effect.asVoid(
+        Effect.acquireRelease(Effect.sync(() => deliver = given), () => Effect.sync(() => deliver = undefined)),
+      ),
+  }
+})
+
+/** The same datagram between other ends. Most machines have the name of their node, so most datagrams stay as they are. */
+const between = (from: NodeId, to: NodeId, envelope: Envelope): Envelope =>
+  envelope.from.node === from && envelope.to.node === to
+    ? envelope
+    : { ...envelope, from: { ...envelope.from, node: from }, to: { ...envelope.to, node: to } }
