@@ -24,7 +24,7 @@ const loadedBy = (...roots: ReadonlyArray<string>) => {
 const server = /^src\/(storage|protocols|services\/http|replicated\/(replica|server))\//
 
 it("the root entry loads nothing from Node", () => {
-  expect(loadedBy("src/mod.ts")(/^(?!src\/|effect\b)/)).toEqual(["crc-32", "sorted-btree"])
+  expect(loadedBy("src/mod.ts")(/^(?!src\/|effect\b)/)).toEqual(["crc-32", "sorted-btree/extended/index.js"])
 })
 
 it("no entry for tests or for nodes loads ws, which needs a permission", () => {

@@ -36,6 +36,7 @@ const head = [
   "version",
   "view",
   "formats",
+  "cluster",
 ]
 
 const mebibytes = (bytes: number): string => `${(bytes / 1024 / 1024).toFixed(1)} MiB`
@@ -44,7 +45,7 @@ const mebibytes = (bytes: number): string => `${(bytes / 1024 / 1024).toFixed(1)
 const rowOf = ({ address, status }: NodeStatus, decided: number): ReadonlyArray<string> => {
   if (Result.isFailure(status)) return ["no answer", address, status.failure.problem]
   const { applied, diskBytes, first, keptBytes, leader, mostBytes, node, reign, sessions } = status.success
-  const { formats, rules, snapshotEnd, snapshotLength, version, view, votes } = status.success
+  const { cluster, formats, rules, snapshotEnd, snapshotLength, version, view, votes } = status.success
   return [
     node,
     address,
@@ -61,6 +62,7 @@ const rowOf = ({ address, status }: NodeStatus, decided: number): ReadonlyArray<
     version === "" ? "unknown" : version,
     view === undefined ? "fixed" : `${view.number}, ${view.protocol}`,
     `${formats === undefined ? "" : `disk ${formats.disk || "unknown"}, image ${formats.image}, `}rules ${rules}`,
+    cluster === undefined ? "unknown" : `${cluster.name}, ${cluster.id ?? "no id yet"}`,
   ]
 }
 

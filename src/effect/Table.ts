@@ -4,6 +4,8 @@
  * @module
  */
 import { Iterable, Option, Record, Schema, SchemaTransformation } from "effect"
+import type { ChangedRows } from "../model/digest/differences.ts"
+import * as Digest from "../model/digest/Digest.ts"
 import { unchecked } from "../model/storable/Storable.ts"
 import { SortedMap } from "../services/SortedMap.ts"
 
@@ -67,6 +69,12 @@ export class Table<Row, Index extends string> {
         return place === undefined ? [] : [[place + key, key] as const]
       })))
     return new Table(keys, SortedMap.from(keyed), indexes)
+  }
+
+  /** Finds the rows that differ between two tables. */
+  static readonly changed: ChangedRows = (now, before, visit) => {
+    const rowsOf = (table: unknown) => table instanceof Table ? table.#rows : undefined
+    SortedMap.changed(rowsOf(now), rowsOf(before), visit)
   }
 
   get size(): number {
@@ -140,7 +148,7 @@ export const define = <Row, Index extends string = never>(
   empty: Table.from(keys, []),
   schema: Schema.Array(row).pipe(
     Schema.decodeTo(
-      Schema.declare((input): input is Table<Row, Index> => input instanceof Table),
+      Schema.declare((input): input is Table<Row, Index> => input instanceof Table, Digest.rows(row, Table.changed)),
       SchemaTransformation.transform<Table<Row, Index>, ReadonlyArray<Row>>({
         decode: (rows) => Table.from(keys, rows),
         encode: (table) => Array.from(table.rows()),

@@ -1,13 +1,16 @@
 /**
  * Which cluster a node belongs to, as its disk records it, and what two nodes compare when they connect.
  *
- * A cluster is known by the names of its founders: members, machines and addresses may change. A member runs on one disk at a time.
- * The others remember which, so that a disk that was given up, or a second machine of the same name, cannot take part.
+ * A cluster is known by its id, and until it has one by the names of its founders: members, machines and addresses may change. A
+ * member runs on one disk at a time. The others remember which, and how far it had come. So a disk that was given up, an older copy,
+ * or a second machine of the same name cannot take part.
  *
  * @module
  */
 import { Schema } from "effect"
+import { Lineage } from "./Identity.ts"
 import { NodeId } from "./NodeId.ts"
+import * as Starts from "./Starts.ts"
 import { View } from "./View.ts"
 
 /**
@@ -33,11 +36,15 @@ export interface Membership {
   /** The members of view 1, in alphabetical order. Empty on a disk that was restored and has not run yet. */
   readonly members: ReadonlyArray<NodeId>
   readonly disk: Disk
-  /** The disks of the other members that this node has met. */
-  readonly others: ReadonlyArray<Disk & { readonly node: NodeId }>
+  /** The id of the cluster, once the node has learned it. */
+  readonly cluster?: Lineage
+  /** The node's latest starts on this disk. */
+  readonly starts?: Starts.Starts
+  /** The disks of the other members that this node has met. One with format 5 or less has no mark. */
+  readonly others: ReadonlyArray<Disk & { readonly node: NodeId; readonly mark?: Starts.Mark }>
   /** Whether the disk was made from a backup. */
   readonly isRestored: boolean
-  /** That backup. Disks of format 5 do not record it. */
+  /** The backup from which the cluster was restored. Disks of format 5 do not record it. */
   readonly source?: Source
   /** Why the node must not run on this disk any more. */
   readonly conflict?: string
@@ -47,7 +54,9 @@ export interface Membership {
 export const Membership: Schema.Codec<Membership, unknown> = Schema.Struct({
   members: Schema.Array(NodeId),
   disk: Disk,
-  others: Schema.Array(Schema.Struct({ node: NodeId, ...disk })),
+  cluster: Schema.optionalKey(Lineage),
+  starts: Schema.optionalKey(Starts.Starts),
+  others: Schema.Array(Schema.Struct({ node: NodeId, ...disk, mark: Schema.optionalKey(Starts.Mark) })),
   isRestored: Schema.Boolean,
   source: Schema.optionalKey(Source),
   conflict: Schema.optionalKey(Schema.String),
@@ -78,6 +87,12 @@ export interface Introduction {
   /** The latest view that the node knows, and its own address. Absent in earlier versions, which know only view 1. */
   readonly view?: number
   readonly address?: string
+  /** As its disk records them. Absent up to disk format 5. */
+  readonly cluster?: Lineage
+  readonly source?: Source
+  readonly starts?: Starts.Starts
+  /** How far the peer's disk had come, as far as this node knows. */
+  readonly yourMark?: Starts.Mark
 }
 export const Introduction: Schema.Codec<Introduction, unknown> = Schema.Struct({
   members: Schema.Array(NodeId),
@@ -87,6 +102,10 @@ export const Introduction: Schema.Codec<Introduction, unknown> = Schema.Struct({
   protocol: Schema.optionalKey(Schema.String),
   view: Schema.optionalKey(Schema.Natural),
   address: Schema.optionalKey(Schema.String),
+  cluster: Schema.optionalKey(Lineage),
+  source: Schema.optionalKey(Source),
+  starts: Schema.optionalKey(Starts.Starts),
+  yourMark: Schema.optionalKey(Starts.Mark),
 })
 
 /** The node that meets others. */
@@ -147,13 +166,75 @@ const diskOf = ({ others }: Membership, node: NodeId): Disk | null => {
   return known === undefined ? null : { number: known.number, id: known.id }
 }
 
+const markOf = ({ others }: Membership, node: NodeId): Starts.Mark | undefined =>
+  others.find((other) => other.node === node)?.mark
+
 /** Introduces this node to a peer. */
-export const introduce = ({ membership, past }: Self, peer: NodeId): Introduction => ({
-  members: membership.members,
-  disk: membership.disk,
-  past,
-  yours: diskOf(membership, peer),
-})
+export const introduce = ({ membership, past }: Self, peer: NodeId): Introduction => {
+  const { cluster, disk, members, source, starts } = membership
+  const yourMark = markOf(membership, peer)
+  return {
+    members,
+    disk,
+    past,
+    yours: diskOf(membership, peer),
+    ...cluster && { cluster },
+    ...source && { source },
+    ...starts && { starts },
+    ...yourMark && { yourMark },
+  }
+}
+
+/** Notes how far a member's disk has come, if it is the disk that this node knows. */
+export const noteMark = (membership: Membership, node: NodeId, diskId: string, mark: Starts.Mark): Membership => {
+  const known = membership.others.find((other) => other.node === node && other.id === diskId)
+  if (known === undefined || Starts.later(known.mark, mark) === known.mark) return membership
+  return { ...membership, others: membership.others.map((other) => other === known ? { ...known, mark } : other) }
+}
+
+/** Whether the peer has seen this node's disk further than it is. */
+const isBehind = ({ disk, starts }: Membership, { yourMark, yours }: Introduction): boolean =>
+  yours?.id === disk.id && yourMark !== undefined && starts !== undefined && !Starts.hasReached(starts, yourMark)
+
+/** Whether this node has seen the peer's disk further than it is. Within one start, the introduction may just be slow. */
+const isPeerBehind = (membership: Membership, peer: NodeId, { disk, starts }: Introduction): boolean => {
+  const mark = markOf(membership, peer)
+  if (mark === undefined || diskOf(membership, peer)?.id !== disk.id) return false
+  return starts === undefined || (Starts.latest(starts)[0] !== mark[0] && !Starts.hasReached(starts, mark))
+}
+
+const rolledBack = (node: NodeId, witness: NodeId): string =>
+  `${node} runs on an older copy of its disk: ${witness} has met it on a later one. It may have forgotten votes and ` +
+  `acknowledged writes. Move its directory away, and start ${node} on an empty one with --disk replaced`
+
+/** Why the peer cannot be a node of this cluster, whatever its disk. */
+const stranger = ({ membership, past }: Self, peer: NodeId, told: Introduction | undefined): string | undefined => {
+  const { cluster, source } = membership
+  if (cluster !== undefined && told?.starts === undefined) {
+    return `${peer} runs a version whose clusters have no id, and this cluster has one: upgrade ${peer}`
+  }
+  if (told === undefined) return undefined
+  if (cluster !== undefined && told.cluster !== undefined && cluster.id !== told.cluster.id) {
+    return `${peer} belongs to another cluster of the same name (id ${told.cluster.id}, not ${cluster.id}). Correct ` +
+      `its address. If it should be a member here, start it on an empty directory with --disk replaced`
+  }
+  const haveData = [past, told.past].every((past) => past === "run" || past === "restored")
+  if (source !== undefined && told.source !== undefined && source.contents !== told.source.contents) {
+    return `${peer} was restored from another backup than this node (contents ${told.source.contents}, not ` +
+      `${source.contents}). Restore all nodes from the same one`
+  }
+  if (haveData && told.starts !== undefined && (source === undefined) !== (told.source === undefined)) {
+    return `only one of this node and ${peer} stems from a backup. Restore all nodes from the same one`
+  }
+  return undefined
+}
+
+/** Takes from a peer that was admitted what this node does not know yet. */
+const learn = (membership: Membership, peer: NodeId, { cluster, disk, source, starts }: Introduction): Membership => {
+  const noted = starts === undefined ? membership : noteMark(membership, peer, disk.id, Starts.latest(starts))
+  const identified = noted.cluster === undefined && cluster !== undefined ? { ...noted, cluster } : noted
+  return identified.source === undefined && source !== undefined ? { ...identified, source } : identified
+}
 
 /** Whether `disk` may take the place of a known one: it is the same, or a later one. */
 const succeeds = (disk: Disk, known: Disk | null): boolean =>
@@ -181,15 +262,18 @@ const renumbered = ({ membership, past }: Self, { past: theirs, yours }: Introdu
 }
 
 /**
- * Why this node must not run, if a peer shows that: the peer's cluster has run with this node, on another disk and with other
- * members. Both clusters have one name, so clients would take the answers of either for those of the other.
+ * Why this node must not run, if a peer shows that. Either its disk went back in time. Or it has started a second cluster of the same
+ * name: the peer's cluster has run with this node, on another disk and with other members.
  */
 export const conflictWith = (
   { membership, node }: Self,
   peer: NodeId,
   told: Introduction | undefined,
 ): string | undefined => {
-  if (told === undefined || told.past !== "run") return undefined
+  if (told === undefined) return undefined
+  if (isBehind(membership, told) && !isPeerBehind(membership, peer, told)) return rolledBack(node, peer)
+  // A cluster of several nodes is as real as the peer's. The two only refuse each other.
+  if (told.past !== "run" || (membership.cluster !== undefined && membership.others.length > 0)) return undefined
   // Several founders wait for each other, so they cannot start the same cluster again. A single one can.
   const foundsAlone = membership.members.length === 1 && membership.disk.number === 1
   if (isSame(told.members, membership.members) && !(foundsAlone && told.yours?.number === 1)) return undefined
@@ -226,6 +310,8 @@ export const meet = (self: Self, peer: NodeId, told: Introduction | undefined): 
   const { members } = membership
   const known = diskOf(membership, peer)
   const refuse = (problem: string): Meeting => ({ membership, problem })
+  const strange = stranger(self, peer, told)
+  if (strange !== undefined) return refuse(strange)
   if (told === undefined) {
     return (known === null || known.number === 0) && members.includes(peer)
       ? { membership: note(membership, peer, { number: 0, id: "" }) }
@@ -237,6 +323,14 @@ export const meet = (self: Self, peer: NodeId, told: Introduction | undefined): 
         `Give all nodes the same "members"; to change those of a cluster, follow ${manual}`,
     )
   }
+  if (isPeerBehind(membership, peer, told) && isBehind(membership, told)) {
+    return refuse(
+      `${peer} and this node have each run on without the other, from copies of their disks. Keep the two clusters ` +
+        "apart. To make a cluster from a copy, use synod restore",
+    )
+  }
+  if (isPeerBehind(membership, peer, told)) return refuse(rolledBack(peer, node))
+  if (isBehind(membership, told)) return refuse(rolledBack(node, peer))
   if (isNewcomer(past, known, told.past, told.disk)) return refuse(newcomer(node, peer, known))
   if (isNewcomer(told.past, told.yours, past, membership.disk)) return refuse(newcomer(peer, node, told.yours))
   const numbered = renumbered(self, told)
@@ -253,7 +347,7 @@ export const meet = (self: Self, peer: NodeId, told: Introduction | undefined): 
         : `${peer} has another disk than before, and connects again with the next number`,
     )
   }
-  const noted = note(numbered, peer, told.disk)
+  const noted = learn(note(numbered, peer, told.disk), peer, told)
   if (awaitsMembers(noted)) {
     const missing = members.filter((member) => member !== node && diskOf(noted, member) === null)
     return {

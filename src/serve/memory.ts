@@ -5,9 +5,7 @@
  */
 import process from "node:process"
 import { getHeapStatistics } from "node:v8"
-import { Context, Effect, RcMap, Result } from "effect"
-import type { Transport } from "../replicated/client/Transport.ts"
-import { make as makeClient } from "../replicated/client/ReplicatedClient.ts"
+import { Context } from "effect"
 
 /** The memory that a node needs without any data: for its program, and for requests in progress. */
 const baseBytes = 192 * 2 ** 20
@@ -32,18 +30,3 @@ export const mostBytes = (): number => {
 export const MostBytes: Context.Reference<number> = Context.Reference("@synod/synod/serve/MostBytes", {
   defaultValue: mostBytes,
 })
-
-/** Makes an effect that asks the other nodes how full they are. It leaves out those that do not answer in time. */
-export const fullnessOf = Effect.fnUntraced(
-  function* (others: () => ReadonlyArray<string>, reach: (address: string) => Transport) {
-    const clients = yield* RcMap.make({
-      lookup: (address: string) => makeClient([reach(address)], { timeout: "2 seconds" }),
-      idleTimeToLive: "1 minute",
-    })
-    const ask = (address: string) => Effect.scoped(Effect.flatMap(RcMap.get(clients, address), ({ status }) => status))
-    return Effect.map(
-      Effect.suspend(() => Effect.forEach(others(), ask, { concurrency: "unbounded" })),
-      (nodes) => nodes.flat().flatMap(({ status }) => Result.isSuccess(status) ? [status.success] : []),
-    )
-  },
-)

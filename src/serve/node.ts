@@ -4,6 +4,7 @@
  * @module
  */
 import { Effect, Layer } from "effect"
+import { ReplicatedLog } from "../protocols/ReplicatedLog.ts"
 import { atClientPort } from "../replicated/client/Discovery.ts"
 import * as Transport from "../replicated/client/Transport.ts"
 import { Replica, ReplicatedClient } from "../replicated/mod.ts"
@@ -13,9 +14,12 @@ import * as Log from "./log.ts"
 import { AddressBook } from "./membership/AddressBook.ts"
 import { awaitInvitation, type Reach } from "./membership/lookUp.ts"
 import { Members, type MembersService } from "./membership/Members.ts"
-import { fullnessOf, MostBytes } from "./memory.ts"
+import { withinCluster } from "./membership/withinCluster.ts"
+import { MostBytes } from "./memory.ts"
 import type { Ports } from "./network/contract.ts"
 import { ServerNetwork } from "./network/ServerNetwork.ts"
+import { Parts } from "./Parts.ts"
+import * as PeerStatus from "./peerStatus.ts"
 import type { Protocols } from "./protocols.ts"
 import type { Services } from "./services.ts"
 import { selfOf } from "./settings/load.ts"
@@ -35,9 +39,11 @@ const othersOf = ({ book, self }: MembersService): ReadonlyArray<string> =>
   book.listed.flatMap(({ clientPort, host, id }) => id === self.id ? [] : [`${host}:${clientPort}`])
 
 /** The node's own client of the cluster. It reaches this node directly, and the others by the network. */
-const clientOf = ({ node }: Settings, reach: Reach) =>
+const clientOf = ({ node }: Settings, reachAny: Reach) =>
   Layer.unwrap(Effect.gen(function* () {
-    return ReplicatedClient.layer([Transport.memory(node, yield* Replica), ...othersOf(yield* Members).map(reach)], {
+    const members = yield* Members
+    const reach = withinCluster(reachAny, members.identity)
+    return ReplicatedClient.layer([Transport.memory(node, yield* Replica), ...othersOf(members).map(reach)], {
       isFirstNearest: true,
       transportTo: (contact) => contact.node === node ? undefined : atClientPort(reach)(contact),
     })
@@ -48,12 +54,15 @@ const replicaOf = ({ services, settings }: Options, reach: Reach) =>
   Layer.unwrap(Effect.gen(function* () {
     const { sizeBytes } = yield* SqliteDisk
     const members = yield* Members
-    return Replica.layer({
+    const { status } = yield* ReplicatedLog
+    const peers = yield* PeerStatus.make(() => othersOf(members), withinCluster(reach, members.identity))
+    return (yield* Parts).replica({
       id: settings.node,
       services,
       compactAfterLength: settings.snapshotBytes,
       mostBytes: yield* MostBytes,
-      others: yield* fullnessOf(() => othersOf(members), reach),
+      others: Effect.tap(peers, (peers) => Effect.flatMap(status, ({ decided }) => members.noteMarks(peers, decided))),
+      host: members.host,
       diskBytes: Effect.orElseSucceed(sizeBytes, () => 0),
       diskFormat: (yield* ServerDisk).format,
       version: yield* Version,
@@ -81,7 +90,8 @@ const diskOf = Effect.fnUntraced(function* (settings: Settings, { checkFree, rea
 /** Starts a node. All settings are checked before the disk is created, because a disk is new only once. */
 export const layer = (options: Options) =>
   Layer.unwrap(Effect.gen(function* () {
-    const { protocols, settings, spans } = options
+    const { settings, spans } = options
+    const protocols = (yield* Parts).protocols(options.protocols)
     const { newId: newDiskId } = yield* ServerDisk
     const ports = yield* (yield* ServerNetwork).portsOf(settings)
     const { clients, peers, reach } = ports

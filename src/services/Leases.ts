@@ -4,6 +4,8 @@
  * @module
  */
 import { Effect, Random, Schema, SchemaTransformation } from "effect"
+import type { ChangedRows } from "../model/digest/differences.ts"
+import { rows } from "../model/digest/Digest.ts"
 import { SortedMap } from "./SortedMap.ts"
 
 /** A lease and what depends on it. It ends at `expiresAtMs` unless it is kept alive before then. */
@@ -40,6 +42,12 @@ export class Leases<A> implements Iterable<Lease<A>> {
   static from<A = never>(leases: ReadonlyArray<Lease<A>>): Leases<A> {
     const by = (key: (lease: Lease<A>) => string) => SortedMap.from(leases.map((lease) => [key(lease), lease]))
     return new Leases(by(({ id }) => id), by(dueKey))
+  }
+
+  /** Finds the leases that differ between two versions. */
+  static readonly changed: ChangedRows = (now, before, visit) => {
+    const mapOf = (leases: unknown) => leases instanceof Leases ? leases.#byId : undefined
+    SortedMap.changed(mapOf(now), mapOf(before), visit)
   }
 
   /** The lease with this id, if there is one. */
@@ -91,7 +99,7 @@ export const schema = <A>(holds: Schema.Codec<A, unknown>): Schema.Codec<Leases<
   })
   return Schema.Array(lease).pipe(
     Schema.decodeTo(
-      Schema.declare((input): input is Leases<A> => input instanceof Leases),
+      Schema.declare((input): input is Leases<A> => input instanceof Leases, rows(lease, Leases.changed)),
       SchemaTransformation.transform<Leases<A>, ReadonlyArray<Lease<A>>>({
         decode: (leases) => Leases.from(leases),
         encode: (leases) => Array.from(leases),

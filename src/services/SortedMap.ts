@@ -5,23 +5,36 @@
  * @module
  */
 import { Schema, SchemaTransformation } from "effect"
-import { EmptyBTree, type ISortedMapF } from "sorted-btree"
+import { BTreeEx } from "sorted-btree/extended/index.js"
+import type { ChangedRows } from "../model/digest/differences.ts"
+import { rows } from "../model/digest/Digest.ts"
 
 /** A key and its value. */
 export type Pair<A> = readonly [key: string, value: A]
 
 /** An immutable map with sorted string keys. */
 export class SortedMap<A> implements Iterable<Pair<A>> {
-  readonly #tree: ISortedMapF<string, A>
+  readonly #tree: BTreeEx<string, A>
 
-  private constructor(tree: ISortedMapF<string, A>) {
+  private constructor(tree: BTreeEx<string, A>) {
     this.#tree = tree
   }
 
   /** Makes a map of these pairs. If a key occurs twice, the later pair wins. */
   static from<A = never>(pairs: Iterable<Pair<A>>): SortedMap<A> {
-    const empty: ISortedMapF<string, A> = EmptyBTree
-    return new SortedMap(empty.withPairs(Array.from(pairs, ([key, value]) => [key, value]), true))
+    return new SortedMap(new BTreeEx<string, A>(Array.from(pairs, ([key, value]) => [key, value])))
+  }
+
+  /** Finds the values that differ between two maps. It skips the nodes that their trees share. */
+  static readonly changed: ChangedRows = (now, before, visit) => {
+    if (now === before) return
+    const treeOf = (map: unknown): BTreeEx<string, unknown> => map instanceof SortedMap ? map.#tree : new BTreeEx()
+    treeOf(now).diffAgainst(
+      treeOf(before),
+      (key, value) => visit(key, value, undefined),
+      (key, value) => visit(key, undefined, value),
+      visit,
+    )
   }
 
   /** The number of keys. */
@@ -31,7 +44,7 @@ export class SortedMap<A> implements Iterable<Pair<A>> {
 
   /** The first pair, if there is any. */
   get first(): Pair<A> | undefined {
-    return this.#tree.nextHigherPair()
+    return this.#tree.nextHigherPair(undefined)
   }
 
   /** The value of a key, or `undefined` if the map does not have it. */
@@ -72,7 +85,7 @@ export const schema = <A>(
 ): Schema.Codec<SortedMap<A>, unknown> =>
   Schema.Array(value).pipe(
     Schema.decodeTo(
-      Schema.declare((input): input is SortedMap<A> => input instanceof SortedMap),
+      Schema.declare((input): input is SortedMap<A> => input instanceof SortedMap, rows(value, SortedMap.changed)),
       SchemaTransformation.transform<SortedMap<A>, ReadonlyArray<A>>({
         decode: (values) => SortedMap.from(values.map((value) => [keyOf(value), value])),
         encode: (map) => Array.from(map, ([, value]) => value),

@@ -4,6 +4,7 @@
  * @module
  */
 import { Predicate, Schema, SchemaTransformation } from "effect"
+import { rows } from "../model/digest/Digest.ts"
 import { unchecked } from "../model/storable/Storable.ts"
 
 /** Contents with their approximate size in a snapshot, in UTF-16 units, if no character needs escaping. */
@@ -20,7 +21,10 @@ export const schema = <Contents extends object>(
   const holds = Schema.is(contents)
   return contents.pipe(
     Schema.decodeTo(
-      Schema.declare((input): input is Measured<Contents> => Predicate.hasProperty(input, "length") && holds(input)),
+      Schema.declare(
+        (input): input is Measured<Contents> => Predicate.hasProperty(input, "length") && holds(input),
+        rows(contents, (now, before, visit) => visit("", now, before)),
+      ),
       SchemaTransformation.transform<Measured<Contents>, Contents>({
         decode: (read) => ({ ...read, length: lengthOf(read) }),
         encode: (whole) => whole,

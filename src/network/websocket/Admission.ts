@@ -16,4 +16,6 @@ export interface Admission {
    * must not talk. Otherwise returns whether the peer has a newer disk than before.
    */
   readonly meet: (peer: NodeId, told: Introduction | undefined) => Effect.Effect<boolean, string>
+  /** Learns that a peer runs, but that this node could not connect to it, for example because their secrets differ. */
+  readonly rejected?: ((peer: NodeId, problem: string) => void) | undefined
 }

@@ -64,12 +64,26 @@ export const refusals: ReadonlyArray<Refusal> = ends.filter(isRefusal)
 const ClosedBase: TaggedErrorClass<Closed, "Closed", {
   readonly end: Schema.Literals<ReadonlyArray<End>>
   readonly problem: Schema.String
+  readonly isMisfit: Schema.optionalKey<Schema.Boolean>
 }> = Schema.TaggedError<Closed>()("Closed", {
   end: Schema.Literals(ends),
   problem: Schema.String,
+  isMisfit: Schema.optionalKey(Schema.Boolean),
 })
 
-/** A connection has closed. `problem` names the fault, and is sent to the other side as the reason. */
+const misfits: ReadonlyArray<Why> = ["WrongVersion", "WrongCluster", "WrongNode", "UnknownNode", "WrongProof"]
+
+/** Whether a status code says that the settings or versions of two nodes do not fit together. */
+export const isMisfitCode = (code: number): boolean => misfits.some((why) => codes[why] === code)
+
+/** Whether either side closed the connection for that reason. Connecting again does not help then. */
+export const isMisfit = (closed: Closed): boolean =>
+  closed.isMisfit === true || misfits.some((why) => why === closed.end)
+
+/**
+ * A connection has closed. `problem` names the fault, and is sent to the other side as the reason. A connection that was
+ * `Lost` has `isMisfit` if the other side or TLS refused it.
+ */
 export class Closed extends ClosedBase {
   override get message(): string {
     return this.problem

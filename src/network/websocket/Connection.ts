@@ -10,7 +10,7 @@ import type { Writable } from "node:stream"
 import { TLSSocket } from "node:tls"
 // @ts-types="@types/ws"
 import type { WebSocket } from "ws"
-import { Closed, codes, type End, reasonOf } from "./Closed.ts"
+import { Closed, codes, type End, isMisfitCode, reasonOf } from "./Closed.ts"
 import type { Dialogue } from "./Handshake.ts"
 import { type Side, textFrame } from "./textFrame.ts"
 
@@ -106,7 +106,13 @@ export class Connection implements Dialogue {
       else this.finish(fault)
     })
     socket.on("close", (code, reason) => {
-      this.finish(new Closed({ end: "Lost", problem: closeReasonOf(code, reason.toString()) }))
+      this.finish(
+        new Closed({
+          end: "Lost",
+          problem: closeReasonOf(code, reason.toString()),
+          ...isMisfitCode(code) && { isMisfit: true },
+        }),
+      )
     })
   }
 

@@ -63,7 +63,7 @@ export const make: (
       received.get(peer)?.close(new Closed({ end: "Superseded", problem: `"${peer}" has connected again` }))
     const given = options.admission
     const admission: Admission | undefined = given && {
-      introduce: given.introduce,
+      ...given,
       // The machine with the former disk may still be connected to this node.
       meet: (peer, told) =>
         Effect.tap(given.meet(peer, told), (hasLaterDisk) => Effect.sync(() => hasLaterDisk && supersede(peer))),

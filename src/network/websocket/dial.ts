@@ -9,9 +9,9 @@
 import { Clock, Effect, Metric, Schedule, type Scope } from "effect"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
-import { Closed, isRefusal } from "./Closed.ts"
+import { Closed, isMisfit, isRefusal } from "./Closed.ts"
 import { Connection, socketOptions } from "./Connection.ts"
-import { type Failure, isPlain, problemOf } from "./tlsFailures.ts"
+import { type Failure, isOfTls, isPlain, problemOf } from "./tlsFailures.ts"
 import * as Handshake from "./Handshake.ts"
 import { identify } from "./identify.ts"
 import { closeTimeoutMs } from "./WebSocketPort.ts"
@@ -76,7 +76,9 @@ const open = (url: string, settings: Settings): Effect.Effect<Connection, Closed
       (failure) => tls?.optional === true && isPlain(failure),
       () => openAt(url.replace(/^wss:/, "ws:"), { ...settings, tls: undefined }),
     ),
-    Effect.mapError((failure) => new Closed({ end: "Lost", problem: problemOf(failure, caller) })),
+    Effect.mapError((failure) =>
+      new Closed({ end: "Lost", problem: problemOf(failure, caller), isMisfit: isOfTls(failure, caller) })
+    ),
   )
 }
 
@@ -144,6 +146,9 @@ export const dial: (
   const attempt = Effect.catch(connectOnce(peer, url, party, settings, opened), (closed) =>
     Effect.gen(function* () {
       if (isRefusal(closed.end)) yield* Metric.update(metrics.refused(closed.end), 1)
+      if (isMisfit(closed)) {
+        party.admission?.rejected?.(peer.node, `cannot connect to ${peer.node} at ${url}: ${closed.problem}`)
+      }
       // Log each reason once while the peer is away.
       if (closed.problem !== known) {
         yield* Effect.logWarning(`not connected to ${peer.node} at ${url}: ${closed.problem}`)
@@ -152,7 +157,9 @@ export const dial: (
       const lastedMs = (yield* now) - openedAtMs
       openedAtMs = Infinity
       // After a short connection the peer may refuse this node again, so wait before the next attempt.
-      if (lastedMs < mostMs) return yield* closed
+      if (lastedMs < mostMs) {
+        return yield* closed
+      }
     }))
   while (true) {
     const pause = yield* Schedule.toStepWithSleep(backoff(settings))

@@ -73,6 +73,10 @@ const reasonOf = (failure: Failure, { certificate, isSecure, toPlain, toTls }: C
   return usagesOf(certificateIn(certificate)).includes("clientAuth") ? silent : lacks("clientAuth")
 }
 
+/** Whether TLS is the likely reason why a connection failed to open. A node that dies meanwhile resets it too. */
+export const isOfTls = (failure: Failure, caller: Caller): boolean =>
+  (caller.isSecure || failure.code !== "ECONNRESET") && reasonOf(failure, caller) !== undefined
+
 /** Why a connection failed to open, for the connecting side. */
 export const problemOf = (failure: Failure, caller: Caller): string => {
   const reason = reasonOf(failure, caller)

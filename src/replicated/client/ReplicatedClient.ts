@@ -9,6 +9,7 @@ import { Deadlines } from "../../internal/time/Deadlines.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import type { ReplicaService } from "../wire/Connection.ts"
+import { ClusterGuard } from "./ClusterGuard.ts"
 import { Command } from "./Command.ts"
 import { Discovery, type TransportTo } from "./Discovery.ts"
 import { Unavailable } from "./errors.ts"
@@ -46,6 +47,11 @@ export interface Options {
    * does so by default. Any other client keeps to the nodes that it was given.
    */
   readonly transportTo?: TransportTo
+  /**
+   * The name or the id of the cluster, as `synod status` shows them. The client uses no node of another one. Default:
+   * it keeps to the cluster that it finds at first, or to one that was restored from it.
+   */
+  readonly cluster?: string
 }
 
 const isOver = new Unavailable({ problem: "the client is closed" })
@@ -56,11 +62,15 @@ export const make: (
   transports: ReadonlyArray<Transport>,
   options?: Options,
 ) => Effect.Effect<ReplicatedClientService, never, Scope.Scope> = Effect.fnUntraced(
-  function* (transports, { isFirstNearest = false, metrics = false, timeout = "10 seconds", transportTo } = {}) {
+  function* (
+    transports,
+    { cluster, isFirstNearest = false, metrics = false, timeout = "10 seconds", transportTo } = {},
+  ) {
     const clock = yield* Clock.Clock
     const { after } = yield* Timers
     const fork = Effect.runForkWith(yield* Effect.context<never>())
-    const links = transports.map((transport) => new Link(transport, after))
+    const guard = new ClusterGuard(cluster, after, () => links.map(({ address }) => address))
+    const links: Array<Link> = transports.map((transport) => new Link(guard.guarded(transport), after))
     const first = isFirstNearest ? 0 : yield* Random.nextIntBetween(0, links.length, { halfOpen: true })
     const [leader, any] = [new Route(fork, links, first, "leader"), new Route(fork, links, first, "any")]
     const routes = [leader, any]
@@ -73,7 +83,7 @@ export const make: (
     const outage = yield* SubscriptionRef.make<string | undefined>(undefined)
     const outages = new Outage(links, (problem) => fork(SubscriptionRef.set(outage, problem)))
     const discovery = transportTo && new Discovery(links, routes, transportTo, (transport) => {
-      const link = new Link(transport, after)
+      const link = new Link(guard.guarded(transport), after)
       for (const route of routes) route.listen(link)
       link.tell(outages)
       return link

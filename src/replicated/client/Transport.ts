@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { Identity } from "../../model/Identity.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import type { Request, Response } from "../wire/messages.ts"
 import type { ReplicaService } from "../wire/Connection.ts"
@@ -12,9 +13,9 @@ import type { TokenRefused } from "./errors.ts"
 export interface Listener {
   /**
    * The connection to the node is open. Requests arrive in the order in which they are sent. If one is lost, all later
-   * ones are lost too.
+   * ones are lost too. `cluster` is the node's cluster, if it names one.
    */
-  readonly opened: (node: NodeId, send: (request: Request) => void) => void
+  readonly opened: (node: NodeId, send: (request: Request) => void, cluster?: Identity) => void
   readonly responded: (response: Response) => void
   /** The node has sent nothing for a while, although it was pinged. Called again while that lasts. */
   readonly silent: () => void

@@ -109,7 +109,7 @@ export const connector: (
         if (typeof welcome === "string") return malformed(welcome)
         hurry()
         take = hear
-        opened(welcome.node, sender(outbox, welcome, responded))
+        opened(welcome.node, sender(outbox, welcome, responded), welcome.cluster)
       }
       // Each part of a frame counts as a sign of life. A long answer may take longer than several heartbeats, and would
       // take as long again at another node.

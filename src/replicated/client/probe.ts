@@ -14,9 +14,9 @@ import type { NodeStatus } from "./ReplicatedClientService.ts"
 import type { Limited } from "./Turns.ts"
 
 /** The status of a link's node. Fails as soon as the link turns out to be broken. */
-export const probe = (link: Link, deadlines: Deadlines<Limited>): Effect.Effect<Status, Unavailable> =>
+export const probe = (link: Link, deadlines: Deadlines<Limited>, isPeer = false): Effect.Effect<Status, Unavailable> =>
   Effect.callback((resume) => {
-    const question = new Question((id) => AskStatus({ id }), () => {})
+    const question = new Question((id) => AskStatus({ id, ...isPeer && { isPeer } }), () => {})
     const stop = () => {
       question.end()
       deadlines.stop(limited)

@@ -58,6 +58,12 @@ export const Configure: Message.Message<Configure> = Message.make("Configure", {
 /** An entry. The state machine applies each entry as a whole, and answers it. */
 export type Entry = Open | Call | KeepAlive | Close | Configure
 
+/** Proposes an id for the cluster. `source` is the checksum of the backup from which it was restored, if any. */
+export interface Founding {
+  readonly id: string
+  readonly source: string | null
+}
+
 /**
  * One command of the log. A batch without entries is a tick: it advances the service's time, and runs what is due. A
  * batch is ignored if its proposer had not applied all earlier batches of other replicas. An ignored batch has no effect at
@@ -75,6 +81,7 @@ export interface Batch {
   readonly seed: number
   /** The rules for applying the batch. Batches of the first release have none. */
   readonly rules?: number
+  readonly founding?: Founding
   /** The length of the entries' JSON in UTF-16 units, roughly. */
   readonly length: number
   readonly entries: ReadonlyArray<Entry>
@@ -86,6 +93,7 @@ export const Batch: Schema.Codec<Batch, unknown> = Schema.Struct({
   nowMs: Schema.Natural,
   seed: Schema.Int,
   rules: Schema.optionalKey(Schema.Natural),
+  founding: Schema.optionalKey(Schema.Struct({ id: Schema.String, source: Schema.NullOr(Schema.String) })),
   length: Schema.Natural,
   entries: Schema.Array(Message.union([Open, Call, KeepAlive, Close, Configure])),
 })

@@ -6,6 +6,8 @@
 import { Context, Schema } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import { isStreamSchema } from "effect/rpc/RpcSchema"
+import type { Difference } from "../../model/digest/differences.ts"
+import { differenceOf } from "../../model/digest/Digest.ts"
 import * as Storable from "../../model/storable/Storable.ts"
 import { isAnyJson } from "../../model/storable/names.ts"
 import { messageOf } from "../../internal/messageOf.ts"
@@ -15,6 +17,7 @@ import * as Exact from "./Exact.ts"
 import { partsOf } from "./parts.ts"
 import { ReadOnly } from "./ReadOnly.ts"
 import type { Any, Call, Deadlines, Fullness, Outcome, Program } from "./Service.ts"
+import { shapeOf } from "./shape.ts"
 import { isUnchecked } from "./Unchecked.ts"
 
 type Handle = (
@@ -33,6 +36,8 @@ export interface Procedure {
   readonly error: Edge.JsonEdge<unknown>
   readonly handle: Handle
   readonly whenFull: WhenFull | undefined
+  /** The Schema of `success`. */
+  readonly schema: Schema.Codec<unknown, unknown>
 }
 
 /** A compiled service. */
@@ -44,6 +49,10 @@ export interface Compiled {
   readonly keep: (now: unknown, before?: unknown) => unknown
   /** Turns a kept state back into an ordinary one. */
   readonly release: (state: unknown) => unknown
+  /** The digest of a kept state, minus that of another one. */
+  readonly difference: Difference
+  /** A digest of the Schemas of its state, its answers and its changes. */
+  readonly schemas: number
   readonly initial: unknown
   readonly change: Edge.JsonEdge<unknown>
   readonly topics: ((change: unknown) => ReadonlyArray<string>) | undefined
@@ -101,6 +110,7 @@ const procedureOf = (service: Any, rpc: Rpc.Any): Procedure => {
     error: edge(errorSchema, "its error"),
     handle,
     whenFull: whenFull[rpc._tag],
+    schema: successSchema as Schema.Codec<unknown, unknown>,
   }
 }
 
@@ -123,12 +133,16 @@ export const compile = (service: Any): Compiled => {
     const fault = messageOf(error)
     throw refuse(`its initial state does not match its Schema, or has no JSON: ${fault}; give it a valid one`)
   }
+  const procedures = new Map(Array.from(rpcs.requests, ([tag, rpc]) => [tag, procedureOf(service, rpc)]))
+  const answers = [...procedures.values()].flatMap(({ isReadOnly, schema }) => isReadOnly ? [] : [schema])
   return {
     name,
-    procedures: new Map(Array.from(rpcs.requests, ([tag, rpc]) => [tag, procedureOf(service, rpc)])),
+    procedures,
     state,
     keep: Storable.make(service.state, { bareRecords: true }),
     release: Storable.isUnchecked(service.state) ? (kept) => kept : (kept) => Edge.copy(state, kept),
+    difference: differenceOf(service.state),
+    schemas: shapeOf([service.state, changes, ...answers]),
     initial,
     change: edgeOf(changes, "the Schema of its changes", refuse),
     topics: service.topics as Compiled["topics"],

@@ -6,9 +6,11 @@
 import { Cause, Exit, Formatter, Option, Schema } from "effect"
 import { ChangeHistory, type Changes, Image as ChangesImage } from "./Changes.ts"
 import type { Limits } from "./Limits.ts"
+import type { ServiceDigest } from "../wire/Digests.ts"
 import type * as messages from "../wire/messages.ts"
 import type { EntryContext } from "./EntryContext.ts"
 import type { Compiled, OnDefect, Procedure } from "./Procedure.ts"
+import { ServiceDigests } from "./ServiceDigests.ts"
 import { imageFields, State, type StateImage } from "./State.ts"
 import * as Subjects from "./Subjects.ts"
 
@@ -58,6 +60,7 @@ export class ServiceInstance {
   /** When the service next runs without a call, in milliseconds since 1970. */
   due: number | undefined
   history: ChangeHistory
+  digests: ServiceDigests
   readonly service: Compiled
   private state: State
   private readonly onDefect: OnDefect
@@ -73,6 +76,7 @@ export class ServiceInstance {
     this.subjects = Subjects.make(service, onDefect)
     this.history = new ChangeHistory(this.subjects)
     this.state = new State(service)
+    this.digests = new ServiceDigests(service)
     this.schedule()
   }
 
@@ -89,9 +93,21 @@ export class ServiceInstance {
   restore(image: ServiceInstanceImage | undefined): void {
     this.history = new ChangeHistory(this.subjects, image?.changes)
     this.state = new State(this.service)
+    this.digests = new ServiceDigests(this.service)
     if (image === undefined) return this.schedule()
     this.state.restore(image)
     this.due = image.due ?? undefined
+  }
+
+  /** The present digests. That of a state which cannot be read to its end is unknown. */
+  digest(): ServiceDigest {
+    this.state.settle()
+    try {
+      return this.digests.of(this.state.kept)
+    } catch (defect) {
+      this.onDefect(`${this.service.name}, the digest of its state`, defect)
+      return this.digests.of(undefined)
+    }
   }
 
   /** Follows the rules of a batch from now on. */
@@ -104,7 +120,7 @@ export class ServiceInstance {
    * Runs a procedure on a decoded payload. `payloadAnew` decodes it again if the handler must run twice. A read-only
    * procedure changes nothing.
    *
-   * `seal` receives the exit before any change takes effect. If it throws for a success or a failure, that is a defect
+   * `sealExit` receives the exit before any change takes effect. If it throws for a success or a failure, that is a defect
    * of the service. It must not throw for a defect.
    */
   call<Sealed>(
@@ -114,9 +130,14 @@ export class ServiceInstance {
     payloadAnew: () => unknown,
     context: EntryContext,
     limits: Limits,
-    seal: (exit: messages.Exit) => Sealed,
+    sealExit: (exit: messages.Exit) => Sealed,
   ): Sealed {
     const { error: errors, handle, isReadOnly, success } = procedure
+    const isSampled = !isReadOnly && this.digests.samples(name)
+    const seal = !isSampled ? sealExit : (exit: messages.Exit) => {
+      this.digests.answered(exit)
+      return sealExit(exit)
+    }
     try {
       if (isReadOnly) this.state.settle()
       const call = { index: this.history.next }
@@ -133,7 +154,7 @@ export class ServiceInstance {
       if (isReadOnly && (returned !== given || changes.length > 0)) throw new Error(isReading)
       const state = isReadOnly ? this.state.value : this.state.keep(returned)
       const sealed = seal({ _tag: "Success", value: success.encode(result) })
-      this.commit(state, changes, limits)
+      this.commit(state, changes, limits, isSampled)
       return sealed
     } catch (defect) {
       this.onDefect(`${this.service.name}.${name}`, defect)
@@ -162,7 +183,7 @@ export class ServiceInstance {
         if (Exit.isFailure(exit)) throw Cause.squash(exit.cause)
         const [returned, changes = []] = exit.value
         if (returned === this.state.value) throw new Error(unchangedProblem)
-        this.commit(this.state.keep(returned), changes, limits)
+        this.commit(this.state.keep(returned), changes, limits, this.digests.samples(undefined))
       } catch (defect) {
         this.due = undefined
         this.onDefect(`${name}, what is due`, defect)
@@ -174,13 +195,14 @@ export class ServiceInstance {
    * Replaces the state with one that is already kept. Throws, and changes nothing, if a change does not match its
    * Schema.
    */
-  private commit(state: unknown, changes: ReadonlyArray<unknown>, limits: Limits): void {
+  private commit(state: unknown, changes: ReadonlyArray<unknown>, limits: Limits, isSampled: boolean): void {
     const encoded = changes.map((change) => this.service.change.encode(change))
     if (state !== this.state.value) {
       this.state.become(state)
       this.schedule()
     }
     if (encoded.length === 0) return
+    if (isSampled) this.digests.changed(encoded)
     const index = this.history.next
     this.history.append(encoded, limits, changes)
     this.onChanges(this.service.name, index, encoded)

@@ -98,6 +98,11 @@ export class State {
     throw new Error(`the state of service "${name}" neither matches its Schema nor is plain data`)
   }
 
+  /** The value, if it is frozen and its Schema stores all of it. */
+  get kept(): { readonly frozen: unknown } | undefined {
+    return this.isKept ? { frozen: this.value } : undefined
+  }
+
   /** Takes the state of a snapshot. Throws if it does not match the service's Schema. */
   restore({ raw, state }: StateImage): void {
     if (raw !== undefined) {

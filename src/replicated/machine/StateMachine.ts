@@ -7,6 +7,7 @@
 import { Cause, Exit, Schema } from "effect"
 import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import type { Batch, Call, Entry } from "./Batch.ts"
+import * as History from "./History.ts"
 import { type OnChanges, type OnCopy, ServiceInstance, ServiceInstanceImage } from "./ServiceInstance.ts"
 import { Limits, standard } from "./Limits.ts"
 import type { Answered, NoSession, Opened, Unavailable } from "../wire/messages.ts"
@@ -30,6 +31,7 @@ export interface StateMachineImage {
   readonly batches: number
   readonly origin: string
   readonly since: number
+  readonly history?: History.History
   readonly limits: Limits
   readonly sessions: ReadonlyArray<SessionImage>
   readonly services: ReadonlyArray<ServiceInstanceImage>
@@ -40,6 +42,7 @@ export const StateMachineImage: Schema.Codec<StateMachineImage, unknown> = Schem
   batches: Schema.Natural,
   origin: Schema.String,
   since: Schema.Natural,
+  history: Schema.optionalKey(History.History),
   limits: Limits,
   sessions: Schema.Array(SessionImage),
   services: Schema.Array(ServiceInstanceImage),
@@ -91,6 +94,8 @@ export class StateMachine {
   origin = ""
   /** The value of `batches` when another run had last proposed one. */
   private since = 0
+  /** `undefined` until the cluster has an id. */
+  history: History.History | undefined
   limits: Limits = standard
   sessions: Sessions = new Sessions()
   /** By name, and sorted by name. */
@@ -143,7 +148,8 @@ export class StateMachine {
    * proposer had not seen all batches that others had placed before it, just as a transaction fails validation if it
    * has read outdated data (Kung and Robinson, "On Optimistic Methods for Concurrency Control", 1981).
    */
-  apply({ entries, nowMs, origin, rules = Rules.first, seed, seen }: Batch): ReadonlyArray<Answer> | undefined {
+  apply(batch: Batch): ReadonlyArray<Answer> | undefined {
+    const { entries, nowMs, origin, rules = Rules.first, seed, seen } = batch
     const since = origin === this.origin ? this.since : this.batches
     if (seen < since) return undefined
     if (rules > Rules.latest) {
@@ -151,7 +157,7 @@ export class StateMachine {
     }
     this.origin = origin
     this.since = since
-    this.batches++
+    this.history = History.after(this.history, batch, this.batches++)
     this.nowMs = Math.max(this.nowMs, nowMs)
     this.sessions.expire(this.nowMs, this.limits)
     for (const service of this.services.values()) {
@@ -175,6 +181,7 @@ export class StateMachine {
       batches: this.batches,
       origin: this.origin,
       since: this.since,
+      ...this.history && { history: this.history },
       limits: this.limits,
       sessions: this.sessions.image,
       services: Array.from(this.services.values(), ({ image }) => image),
@@ -185,7 +192,7 @@ export class StateMachine {
    * Takes the contents of a snapshot. Services that the snapshot lacks start with their initial state. Throws if the
    * snapshot has other services, or states that do not match.
    */
-  restore({ batches, limits, nowMs, ordinal, origin, services, sessions, since }: StateMachineImage): void {
+  restore({ batches, history, limits, nowMs, ordinal, origin, services, sessions, since }: StateMachineImage): void {
     const images = new Map(services.map((image) => [image.name, image]))
     const strange = services.find(({ name }) => !this.services.has(name))
     if (strange !== undefined) {
@@ -198,6 +205,7 @@ export class StateMachine {
     this.batches = batches
     this.origin = origin
     this.since = since
+    this.history = history
     this.limits = limits
     this.sessions = new Sessions(sessions)
     for (const [name, service] of this.services) service.restore(images.get(name))

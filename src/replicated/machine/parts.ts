@@ -9,8 +9,11 @@ import { SchemaAST } from "effect"
 const maxParts = 4096
 
 /** The encoded parts of a Schema, each once, starting with the Schema itself. Stops after `maxParts`. */
-export function* partsOf(ast: SchemaAST.AST): Generator<SchemaAST.AST> {
-  const parts = new Set([SchemaAST.toEncoded(ast)])
+export const partsOf = (ast: SchemaAST.AST): Generator<SchemaAST.AST> => reachableFrom(SchemaAST.toEncoded(ast))
+
+/** The same for the decoded parts. */
+export function* reachableFrom(ast: SchemaAST.AST): Generator<SchemaAST.AST> {
+  const parts = new Set([ast])
   // This loop also reaches the parts that it adds.
   for (const part of parts) {
     yield part

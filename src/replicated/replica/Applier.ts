@@ -18,16 +18,20 @@ import { Batch } from "../machine/Batch.ts"
 import type { OnDefect } from "../machine/Procedure.ts"
 import * as Image from "../machine/Image.ts"
 import { type Answer, type StateMachine, UnsupportedEntry } from "../machine/StateMachine.ts"
+import type { Checkpoints } from "./Checkpoints.ts"
+import type { Diverged } from "./Diverged.ts"
 import type { MemoryBudget } from "./MemoryBudget.ts"
 
 /** The reason why a replica cannot continue. */
-export type Failure = NodeFailed | ForeignCommand | UnsupportedEntry | Image.InvalidImage
+export type Failure = NodeFailed | ForeignCommand | UnsupportedEntry | Image.InvalidImage | Diverged
 
 /** The parts that an applier works with. */
 export interface Dependencies {
   readonly log: ReplicatedLogService
   readonly machine: StateMachine
   readonly budget: MemoryBudget
+  /** `undefined` if the replica has no peers to compare itself with. */
+  readonly checkpoints: Checkpoints | undefined
   /**
    * A snapshot is due after this many applied UTF-16 units, or after the length of the last snapshot if that is more.
    */
@@ -118,18 +122,21 @@ export class Applier {
   }
 
   private become({ end, parts }: Snapshot): void {
-    const { machine, onProgress, onRestored, budget } = this.with
+    const { checkpoints, machine, onProgress, onRestored, budget } = this.with
     machine.restore(Image.decode(parts))
     budget.compacted(parts)
     this.end = end
+    checkpoints?.restored(end)
     this.noteSnapshot(end, parts)
     onRestored()
     onProgress()
   }
 
   private apply({ commands, slot }: DecidedSlot<unknown>): boolean {
+    const before = this.sincePause
     for (const [index, command] of commands.entries()) this.applyBatch(command, slot, index)
     this.end = Slot.advance(slot)
+    this.with.checkpoints?.applied(this.end, this.sincePause - before)
     this.compactIfDue()
     this.with.onProgress()
     if (++this.sincePause < (slot < this.replayEnd ? replayedAtOnce : entriesAtOnce)) return true

@@ -9,6 +9,7 @@ import { messageOf } from "../../internal/messageOf.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { Close, type Entry, KeepAlive, Open } from "../machine/Batch.ts"
 import { isWithin } from "../wire/Depth.ts"
+import type { Identification } from "./Identification.ts"
 import type { Leaders, Waiter } from "./Leaders.ts"
 import type { Located, StateMachine } from "../machine/StateMachine.ts"
 import * as messages from "../wire/messages.ts"
@@ -28,13 +29,14 @@ export interface Dependencies {
   readonly watches: Watches
   readonly leaders: Leaders
   readonly viewRequests: ViewRequests
+  readonly identification: Identification
   readonly fork: (effect: Effect.Effect<void>) => void
   /** The longest payload, in UTF-16 units of JSON, roughly. */
   readonly maxPayloadLength: number
   /** A node without memory for more data, if this node leads and knows of one. */
   readonly full: () => Fullness | undefined
   readonly seed: () => number
-  readonly askStatus: (id: number, respond: (response: messages.Response) => void) => void
+  readonly askStatus: (request: messages.AskStatus, respond: (response: messages.Response) => void) => void
   /** Why the replica has stopped; `undefined` while it runs. */
   readonly stopped: () => string | undefined
   /** Why the replica cannot serve clients now; `undefined` if it can. */
@@ -67,6 +69,7 @@ export class ClientConnection implements Connection {
   private readonly own = new Map<number, Watch>()
   private readonly waiters = new Set<Waiter>()
   private readonly viewWaiters = new Set<ViewWaiter>()
+  private stopAwaitingId: (() => void) | undefined
   private readonly with: Dependencies
   private readonly respond: (response: messages.Response) => void
 
@@ -110,6 +113,7 @@ export class ClientConnection implements Connection {
     for (const id of this.own.keys()) this.unwatch(id)
     for (const waiter of this.waiters) this.with.leaders.forget(waiter)
     for (const waiter of this.viewWaiters) this.with.viewRequests.forget(waiter)
+    this.stopAwaitingId?.()
   }
 
   private propose(id: number, entry: Entry, length = 0): void {
@@ -214,12 +218,20 @@ export class ClientConnection implements Connection {
     this.with.leaders.await(waiter)
   }
 
-  private askStatus({ afterView = 0, id }: messages.AskStatus): void {
+  private askStatus(request: messages.AskStatus): void {
+    const { afterView = 0, id, onceIdentified = false } = request
+    if (onceIdentified) {
+      if (this.stopAwaitingId !== undefined) {
+        return this.refuse(id, "a connection may wait for the cluster's id only once")
+      }
+      this.stopAwaitingId = this.with.identification.await(() => this.with.askStatus(request, this.respond))
+      return
+    }
     const waiter: ViewWaiter = {
       after: afterView,
       wake: () => {
         this.viewWaiters.delete(waiter)
-        this.with.askStatus(id, this.respond)
+        this.with.askStatus(request, this.respond)
       },
     }
     this.viewWaiters.add(waiter)

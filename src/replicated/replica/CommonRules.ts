@@ -24,8 +24,9 @@ export class CommonRules {
     return Math.min(Rules.latest, ...this.known.values())
   }
 
-  /** Notes which rules other replicas know. Those that do not answer keep their last ones. */
-  hear(others: ReadonlyArray<Known>): void {
+  /** Notes which rules other replicas know. Those that do not answer keep their last ones, while they are listed. */
+  hear(others: ReadonlyArray<Known>, isListed: (node: NodeId) => boolean): void {
     for (const { node, rules } of others) this.known.set(node, rules)
+    for (const node of this.known.keys()) if (!isListed(node)) this.known.delete(node)
   }
 }

@@ -61,9 +61,10 @@ export class MemoryBudget {
       this.nowMs() - this.countedMs >= restMs + this.snapshotBytes / bytesPerMs
   }
 
-  /** Notes how much memory other nodes have; 0 means unknown. Nodes that do not answer keep their last figure. */
-  hear(others: ReadonlyArray<Size>): void {
+  /** Notes how much memory other nodes have; 0 means unknown. Nodes that do not answer keep their last figure, while they are listed. */
+  hear(others: ReadonlyArray<Size>, isListed: (node: NodeId) => boolean = () => true): void {
     for (const { mostBytes, node } of others) if (mostBytes > 0) this.sizes.set(node, { mostBytes, node })
+    for (const node of this.sizes.keys()) if (!isListed(node)) this.sizes.delete(node)
     this.least = [...this.sizes.values()].reduce((a, b) => b.mostBytes < a.mostBytes ? b : a, this.self)
   }
 

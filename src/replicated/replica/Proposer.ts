@@ -12,6 +12,7 @@ import * as Limits from "../machine/Limits.ts"
 import type { Answer, StateMachine } from "../machine/StateMachine.ts"
 import type { NotLeader, Unknown } from "../wire/messages.ts"
 import type { CommonRules } from "./CommonRules.ts"
+import type { Identification } from "./Identification.ts"
 import type { ServiceClock } from "./ServiceClock.ts"
 
 /** The outcome of a request. */
@@ -28,6 +29,7 @@ export interface Dependencies {
   readonly clock: ServiceClock
   readonly limits: Limits.Limits
   readonly rules: CommonRules
+  readonly identification: Identification
   /** Identifies this run of the replica. */
   readonly origin: string
   /** Draws any safe integer. */
@@ -156,7 +158,7 @@ export class Proposer {
   }
 
   private propose(asked: ReadonlyArray<Request>): Effect.Effect<void> {
-    const { clock, limits, log, machine, origin, rules, seed } = this.with
+    const { clock, identification: { founding }, limits, log, machine, origin, rules, seed } = this.with
     const isConfigured = Limits.equals(machine.limits, limits)
     const configure: Request = { entry: Configure({ limits }), length: 0, resolve: ignore }
     const requests = isConfigured ? asked : [configure, ...asked]
@@ -169,6 +171,7 @@ export class Proposer {
       nowMs: clock.nowMs,
       seed: seed(),
       rules: rules.latest,
+      ...founding && { founding },
       length: requests.reduce((sum, { length }) => sum + length, 0),
       entries: requests.map(({ entry }) => entry),
     })

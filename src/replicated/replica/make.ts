@@ -26,8 +26,13 @@ import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import { Views } from "../../protocols/Views.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
+import { Checkpoints } from "./Checkpoints.ts"
 import { ClientConnection } from "./ClientConnection.ts"
 import { CommonRules } from "./CommonRules.ts"
+import { Comparison } from "./Comparison.ts"
+import { type Diverged, warningOf } from "./Diverged.ts"
+import type { Host } from "./Host.ts"
+import { Identification } from "./Identification.ts"
 import * as Defects from "./Defects.ts"
 import { Applier, type Failure } from "./Applier.ts"
 import { type InvalidImage, version as imageFormat } from "../machine/Image.ts"
@@ -40,7 +45,7 @@ import { compile, type Compiled } from "../machine/Procedure.ts"
 import { Proposer } from "./Proposer.ts"
 import { Reads } from "./Reads.ts"
 import { MemoryBudget } from "./MemoryBudget.ts"
-import * as MemoryMonitor from "./MemoryMonitor.ts"
+import * as PeerMonitor from "./PeerMonitor.ts"
 import { Leaders } from "./Leaders.ts"
 import type * as Service from "../machine/Service.ts"
 import { ServiceClock } from "./ServiceClock.ts"
@@ -69,10 +74,12 @@ export interface Options {
    */
   readonly mostBytes?: number
   /**
-   * What the other nodes have room for, and which rules they know. A leader refuses calls for which the smallest node has no
-   * room, and proposes by rules that all nodes know.
+   * What the other nodes have room for, which rules they know, and their digests. A leader refuses calls for which the
+   * smallest node has no room, and proposes by rules that all nodes know. A replica that differs from a majority stops.
    */
-  readonly others?: Effect.Effect<ReadonlyArray<Service.Fullness & { readonly rules: number }>>
+  readonly others?: Effect.Effect<ReadonlyArray<PeerMonitor.Peer>>
+  /** The deployed node that runs the replica. Without it, the cluster gets no id. */
+  readonly host?: Host
   /** The size of the disk's contents in bytes, for `Status`. Default: 0, which means unknown. */
   readonly diskBytes?: Effect.Effect<number>
   /** The format of the disk, for `Status`. Default: 0, which means unknown. */
@@ -145,7 +152,7 @@ export const make: (
 ) => Effect.Effect<RunningReplica, InvalidReplica | InvalidImage, ReplicatedLog | Scope.Scope> = Effect.fnUntraced(
   function* (options) {
     const { compactAfterLength = 4_194_304, diskBytes = Effect.succeed(0), id, maxPayloadLength = 1_048_576 } = options
-    const { diskFormat = 0, mostBytes = Infinity, version = "", warnings = Effect.succeed([]) } = options
+    const { diskFormat = 0, host, mostBytes = Infinity, version = "", warnings = Effect.succeed([]) } = options
     const services = yield* Effect.fromResult(compileAll(options))
     const limits = yield* Effect.fromResult(settle(options))
     const log = yield* ReplicatedLog
@@ -178,6 +185,10 @@ export const make: (
     const serviceClock = new ServiceClock(clock)
     const origin = Math.abs(seed()).toString(36)
     const rules = new CommonRules()
+    const identification = new Identification(host, machine)
+    const checkpoints = options.others && new Checkpoints(machine)
+    const digests = () => checkpoints && { run: origin, checkpoints: checkpoints.latest }
+    const comparison = new Comparison(id)
     const proposer = new Proposer({
       self: id,
       log,
@@ -185,6 +196,7 @@ export const make: (
       clock: serviceClock,
       limits,
       rules,
+      identification,
       origin,
       seed,
       fork,
@@ -198,12 +210,14 @@ export const make: (
       log,
       machine,
       budget,
+      checkpoints,
       compactAfterLength,
       draw: () => random.nextDoubleUnsafe(),
       fork,
       onDefect,
       onApplied: (batch, answers) => {
         if (answers !== undefined) observeTime()
+        if (batch.founding !== undefined) identification.observe()
         proposer.applied(batch, answers)
       },
       onProgress: () => {
@@ -212,6 +226,7 @@ export const make: (
       },
       onRestored: () => {
         observeTime()
+        identification.observe()
         proposer.forget()
         for (const [name, { history }] of machine.services) watches.replaced(name, history)
       },
@@ -219,12 +234,17 @@ export const make: (
     yield* applier.restore
 
     let stopped: string | undefined
+    /** Why the replica serves nobody, although it still reports its status. */
+    let retired: string | undefined
+    const stopServing = (why: string) => {
+      ticker.stop()
+      proposer.stop(why)
+      reads.stop(why)
+      watches.stop(why)
+    }
     const stop = (why: string) => {
       stopped ??= why
-      ticker.stop()
-      proposer.stop(stopped)
-      reads.stop(stopped)
-      watches.stop(stopped)
+      stopServing(stopped)
       leaders.stop(stopped)
     }
     yield* Effect.addFinalizer(() => Effect.sync(() => stop("this replica has stopped with its node")))
@@ -239,11 +259,14 @@ export const make: (
       })
     let isLeader = false
     let idle: string | undefined
+    const proposeId = () =>
+      isLeader && retired === undefined && identification.founding !== undefined && proposer.tick()
     const lead = Effect.fnUntraced(function* (known: Option.Option<NodeId>) {
       const leader = Option.getOrNull(known)
       isLeader = leader === id
       ticker.lead(isLeader)
       leaders.changed(leader)
+      proposeId()
       // Otherwise clients would wait in vain, although other nodes may serve them.
       idle = leader === null && !(yield* log.status).votes ? "it has no vote yet, and knows no leader" : undefined
     })
@@ -258,11 +281,37 @@ export const make: (
     const viewRequests = yield* followViews(id, watches)
 
     if (mostBytes < Infinity || options.others !== undefined) {
-      const others = Effect.tap(options.others ?? Effect.succeed([]), (heard) => Effect.sync(() => rules.hear(heard)))
-      yield* Effect.forkScoped(MemoryMonitor.watch(budget, { recount: () => applier.recount(), others }))
+      /** Stops serving at once, and fails after the peers have had time to see why. */
+      const retire = Effect.fnUntraced(function* (error: Diverged) {
+        stopServing(retired = error.message)
+        yield* Effect.logError(`stops serving: ${retired}`)
+        if (host !== undefined) yield* host.retire(retired)
+        yield* Effect.all([isLeader ? log.resign : Effect.void, Effect.sleep(2.5 * PeerMonitor.pauseMs)], {
+          concurrency: 2,
+        })
+        stop(retired)
+        yield* Deferred.fail(failure, error)
+      })
+      const monitor = PeerMonitor.watch({
+        self: id,
+        budget,
+        rules,
+        comparison,
+        prepare: () => {
+          applier.recount()
+          proposeId()
+        },
+        others: options.others ?? Effect.succeed([]),
+        view: () => viewRequests.view,
+        digests,
+      })
+      fork(Effect.catch(monitor, retire))
     }
 
-    const askStatus = (request: number, respond: (response: messages.Response) => void) =>
+    const askStatus = (
+      { id: request, isPeer = false }: messages.AskStatus,
+      respond: (response: messages.Response) => void,
+    ) =>
       fork(
         Effect.map(
           Effect.all([log.status, diskBytes, warnings]),
@@ -286,7 +335,10 @@ export const make: (
               version,
               rules: Rules.latest,
               formats: { disk: diskFormat, image: imageFormat },
-              warnings,
+              warnings: [...retired === undefined ? comparison.divergences.map(warningOf) : [retired], ...warnings],
+              ...host && { cluster: host.identity() },
+              ...checkpoints && { divergences: comparison.divergences },
+              ...isPeer && { digests: digests(), disk: host?.disk() },
               ...viewRequests.view && { view: viewRequests.view },
             })),
         ),
@@ -298,16 +350,18 @@ export const make: (
       watches,
       leaders,
       viewRequests,
+      identification,
       fork,
       maxPayloadLength,
       full: () => isLeader ? budget.full : undefined,
       seed,
       askStatus,
       stopped: () => stopped,
-      idle: () => viewRequests.absence ?? idle,
+      idle: () => retired ?? viewRequests.absence ?? idle,
     }
     return {
       connect: (respond) => new ClientConnection(dependencies, respond),
+      identity: host?.identity,
       failure: Deferred.await(failure),
     }
   },

@@ -127,7 +127,7 @@ export const serve = (
         requests.forEach(take)
       },
     })
-    connection.send(JSON.stringify({ node, frameBytes }))
+    connection.send(JSON.stringify({ node, frameBytes, cluster: replica.identity?.() }))
     const over = Effect.sync(() => {
       open.clear()
       watches.clear()

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { Identity } from "../../model/Identity.ts"
 import type { Request, Response } from "./messages.ts"
 
 /** A client's connection to a replica. */
@@ -20,4 +21,6 @@ export interface ReplicaService {
    * must not throw.
    */
   readonly connect: (respond: (response: Response) => void) => Connection
+  /** The cluster that the replica belongs to. Only that of a deployed node knows it. */
+  readonly identity?: (() => Identity) | undefined
 }

@@ -5,6 +5,7 @@
  * @module
  */
 import { Cause, Exit, Schema } from "effect"
+import { Identity } from "../../model/Identity.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import * as Message from "../../role/Message.ts"
 import * as Edge from "../../runtime/Edge.ts"
@@ -21,7 +22,9 @@ export const Welcome: Schema.Codec<{
   readonly node: NodeId
   /** The longest frame that the node accepts, in bytes. */
   readonly frameBytes: number
-}, unknown> = Schema.Struct({ node: NodeId, frameBytes: Schema.Natural })
+  /** The node's cluster, as in `Status`. */
+  readonly cluster?: Identity
+}, unknown> = Schema.Struct({ node: NodeId, frameBytes: Schema.Natural, cluster: Schema.optionalKey(Identity) })
 
 const requests = Edge.make(Schema.Array(Message.union([
   messages.Open,

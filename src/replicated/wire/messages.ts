@@ -6,9 +6,12 @@
  */
 import { Effect, Schema } from "effect"
 import { CheckedJson } from "../../model/CheckedJson.ts"
+import { Identity } from "../../model/Identity.ts"
 import { NodeId } from "../../model/NodeId.ts"
+import { Mark } from "../../model/Starts.ts"
 import { View } from "../../model/View.ts"
 import * as Message from "../../role/Message.ts"
+import { Digests, Divergence } from "./Digests.ts"
 import { Topics } from "./Topics.ts"
 
 const Count: Schema.Natural = Schema.Natural
@@ -123,13 +126,23 @@ export const AwaitLeader: Message.Message<AwaitLeader> = Message.make("AwaitLead
   other: Schema.NullOr(NodeId),
 })
 
-/** Asks for the status of the node. With `afterView`, a node with views answers once it is in a later one. */
+/**
+ * Asks for the status of the node. With `afterView`, a node with views answers once it is in a later one. With
+ * `onceIdentified`, it answers once it knows its cluster's id. With `isPeer`, it adds what nodes compare.
+ */
 export interface AskStatus {
   readonly _tag: "AskStatus"
   readonly id: number
   readonly afterView?: number | undefined
+  readonly onceIdentified?: boolean | undefined
+  readonly isPeer?: boolean | undefined
 }
-export const AskStatus: Message.Message<AskStatus> = Message.make("AskStatus", { id: Count, afterView: added.count })
+export const AskStatus: Message.Message<AskStatus> = Message.make("AskStatus", {
+  id: Count,
+  afterView: added.count,
+  onceIdentified: added.flag,
+  isPeer: added.flag,
+})
 
 /** A request of a client. */
 export type Request = Open | Call | Query | KeepAlive | Close | Watch | Unwatch | AwaitLeader | AskStatus
@@ -323,6 +336,13 @@ export interface Status {
   readonly warnings: ReadonlyArray<string>
   /** The view that the node is in. Absent if its members are fixed. */
   readonly view?: View | undefined
+  /** The node's cluster. Absent if it is not a deployed node, or has disk format 5 or less. */
+  readonly cluster?: Identity | undefined
+  /** The differences that the node has found between replicas. Absent if it does not compare them. */
+  readonly divergences?: ReadonlyArray<Divergence> | undefined
+  /** For peers only: what the node has computed, and how far its disk has come. */
+  readonly digests?: Digests | undefined
+  readonly disk?: { readonly id: string; readonly mark: Mark } | undefined
 }
 const zero = Count.pipe(Schema.withDecodingDefaultKey(Effect.succeed(0)))
 export const Status: Message.Message<Status> = Message.make("Status", {
@@ -346,6 +366,10 @@ export const Status: Message.Message<Status> = Message.make("Status", {
   formats: Schema.optional(Schema.Struct({ disk: Count, image: Count })),
   warnings: Schema.Array(Schema.String).pipe(Schema.withDecodingDefaultKey(Effect.succeed([]))),
   view: Schema.optional(View),
+  cluster: Schema.optional(Identity),
+  divergences: Schema.optional(Schema.Array(Divergence)),
+  digests: Schema.optional(Digests),
+  disk: Schema.optional(Schema.Struct({ id: Schema.String, mark: Mark })),
 })
 
 /** A response of a replica. */

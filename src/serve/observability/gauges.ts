@@ -30,6 +30,10 @@ const gauges: ReadonlyArray<readonly [Metric.Gauge<number>, (status: Status) => 
     gauge("synod_memory_most_bytes", "the most bytes of snapshots and log that the node has memory for"),
     ({ mostBytes }) => mostBytes,
   ],
+  [
+    gauge("synod_divergences", "pairs of replicas that this node has found to differ"),
+    ({ divergences = [] }) => divergences.length,
+  ],
   [gauge("synod_sessions", "open sessions of clients"), ({ sessions }) => sessions],
 ]
 

@@ -24,6 +24,8 @@ export const migrations: ReadonlyArray<string> = [
   "",
   // The record `meta` may now hold the members, which older programs would drop.
   "",
+  // It may now hold the cluster's id and the node's starts, too.
+  "",
 ]
 
 /** "Syno" in ASCII. It identifies the databases of Synod. */

@@ -59,14 +59,14 @@ export const transport = (
     })
     // Runs on the node, so a paused node reads nothing.
     const talk = Effect.gen(function* () {
-      const { connect } = yield* Replica
+      const { connect, identity } = yield* Replica
       const queue = yield* Queue.unbounded<Sent>()
       sent = queue
       const connection = yield* Effect.acquireRelease(
         Effect.sync(() => connect((response) => isOver ? undefined : responded(response))),
         ({ close }) => Effect.sync(close),
       )
-      if (!isOver) opened(node, send)
+      if (!isOver) opened(node, send, identity?.())
       while (true) {
         const next = yield* Queue.take(queue)
         if (next === "ping") heartbeat.heard()

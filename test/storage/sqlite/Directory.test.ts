@@ -246,7 +246,7 @@ describe("SqliteStorage: versions of the format", () => {
       expect(contents.cells.get("Replica.promised/")).toEqual({ round: 1, node: "b" })
       expect(Array.from(contents.logs.get("Replica.log/")?.entries ?? [])).toHaveLength(77)
       using({ directory, cluster: "compat", node: NodeId.make("a") }, ({ db, disk, records }) => {
-        expect(pragma(db, "user_version")).toBe(5)
+        expect(pragma(db, "user_version")).toBe(6)
         expect(Effect.runSync(disk.membership)).toBeUndefined()
         expect(records.load()).toEqual(contents)
       })
@@ -259,7 +259,7 @@ describe("SqliteStorage: versions of the format", () => {
       const error = yield* refusal(optionsFor(directory))
       expect(error.reason).toBe("TooNew")
       expect(error.message).toContain(
-        "its format is version 7, and this program knows versions up to 5; run the newer program",
+        "its format is version 7, and this program knows versions up to 6; run the newer program",
       )
     }))
 
@@ -271,7 +271,7 @@ describe("SqliteStorage: versions of the format", () => {
       const held = applyAll([set("directory", directory), change("log", 0, 2, { 0: "a", 1: "b" })])
       expect((yield* readBackup(directory)).contents).toEqual(held)
       using(optionsFor(directory), (opened) => {
-        expect(pragma(opened.db, "user_version")).toBe(5)
+        expect(pragma(opened.db, "user_version")).toBe(6)
         syncEach(opened, [[set("later", 1)]])
       })
       expect(yield* contents(optionsFor(directory))).toEqual({ ...held, cells: new Map([...held.cells, ["later", 1]]) })

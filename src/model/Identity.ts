@@ -1,0 +1,50 @@
+/**
+ * What tells a cluster from all others, even from one with the same name and members.
+ *
+ * A leader draws a random id, and the log decides on it. A cluster that is restored from a backup draws a new one.
+ *
+ * @module
+ */
+import { Schema } from "effect"
+
+/** The id of a cluster, and those of the clusters that it was restored from. */
+export interface Lineage {
+  readonly id: string
+  readonly ancestors: ReadonlyArray<string>
+}
+const ancestors = Schema.Array(Schema.String)
+export const Lineage: Schema.Codec<Lineage, unknown> = Schema.Struct({ id: Schema.String, ancestors })
+
+/** The cluster of a node, as the node knows it. */
+export interface Identity {
+  readonly name: string
+  /** `null` until the log has decided on an id, and the node has learned it. */
+  readonly id: string | null
+  readonly ancestors: ReadonlyArray<string>
+}
+export const Identity: Schema.Codec<Identity, unknown> = Schema.Struct({
+  name: Schema.String,
+  id: Schema.NullOr(Schema.String),
+  ancestors,
+})
+
+/** Names a cluster in a message. */
+export const describe = ({ id, name }: Identity): string => `cluster "${name}" (${id ?? "no id yet"})`
+
+/** Whether a cluster was restored from a backup of another one, directly or not. */
+export const descendsFrom = ({ ancestors }: Identity, { id }: Identity): boolean =>
+  id !== null && ancestors.includes(id)
+
+/**
+ * Why a node must not be taken for one of this cluster; `undefined` if nothing speaks against it. Nodes with disk
+ * format 5 or less report no identity.
+ */
+export const mismatch = (own: Identity, theirs: Identity | undefined): string | undefined => {
+  const isOther = theirs !== undefined &&
+    (theirs.name !== own.name || (theirs.id !== own.id && theirs.id !== null && own.id !== null))
+  if (isOther) return `it belongs to ${describe(theirs)}, not to ${describe(own)}`
+  if (own.id === null || own.id === theirs?.id) return undefined
+  return theirs === undefined
+    ? `it runs a version whose clusters have no id, so it is no node of ${describe(own)}`
+    : `it has not shown yet that it belongs to ${describe(own)}`
+}

@@ -1,0 +1,51 @@
+/**
+ * Detects a disk that was replaced by an older copy of itself.
+ *
+ * A disk counts generations: one more at each start of its node, and every few seconds while the node writes. Peers
+ * remember the latest mark that they have seen. An older copy never reached that mark. Counting on does not help it,
+ * since each start has a random name.
+ *
+ * @module
+ */
+import { Schema } from "effect"
+
+/** A start of a node, and a generation that its disk reached before the next start. */
+export type Mark = readonly [start: string, generation: number]
+export const Mark: Schema.Codec<Mark, unknown> = Schema.Tuple([Schema.String, Schema.Natural])
+
+/** The last mark of each of the latest starts, oldest first. */
+export type Starts = readonly [Mark, ...Array<Mark>]
+export const Starts: Schema.Codec<Starts, unknown> = Schema.NonEmptyArray(Mark)
+
+/** How many starts a disk remembers. Every sync writes them again. */
+export const kept = 12
+
+/** The present mark. */
+export const latest = ([first, ...later]: Starts): Mark => later.at(-1) ?? first
+
+/** Adds a start with this random name. */
+export const begin = (starts: Starts | undefined, name: string): Starts => {
+  if (starts === undefined) return [[name, 1]]
+  const [first, ...later] = starts
+  const next: Mark = [name, latest(starts)[1] + 1]
+  const [second, ...rest] = later
+  return starts.length < kept || second === undefined ? [first, ...later, next] : [second, ...rest, next]
+}
+
+/** Moves the present start to its next generation. */
+export const advance = (starts: Starts): Starts => {
+  const [name, generation] = latest(starts)
+  const next: Mark = [name, generation + 1]
+  const [first, ...later] = starts
+  return later.length === 0 ? [next] : [first, ...later.slice(0, -1), next]
+}
+
+/** Whether a disk with these starts has been at this mark. One that is too old to tell counts as reached. */
+export const hasReached = (starts: Starts, [name, generation]: Mark): boolean => {
+  const found = starts.find(([other]) => other === name)
+  return found === undefined ? starts.length === kept && generation < starts[0][1] : generation <= found[1]
+}
+
+/** The later of two marks of one disk. */
+export const later = (known: Mark | undefined, told: Mark): Mark =>
+  known === undefined || told[1] > known[1] ? told : known

@@ -1,0 +1,133 @@
+/**
+ * The digest of a value is a weighted sum over its parts, modulo 2^32. So the digest of a new version is that of the
+ * old one plus a difference, to which shared parts add nothing. It does not depend on how the value came about.
+ *
+ * @module
+ */
+import type { Kind } from "../storable/collections.ts"
+import { isObject, type Properties } from "../storable/containers.ts"
+import { mix, ofNumber, ofText, weight } from "./hash.ts"
+
+/** The digest of `now` minus that of `before`. The digest of `undefined` is 0. */
+export type Difference = (now: unknown, before: unknown) => number
+
+/** For values without parts. */
+export const ofLeaves = (hash: (value: unknown) => number): Difference => (now, before) =>
+  now === before ? 0 : (now === undefined ? 0 : hash(now)) - (before === undefined ? 0 : hash(before)) | 0
+
+/** A bigint counts as its digits, since both have the same JSON. */
+export const ofPrimitives: Difference = ofLeaves((value) =>
+  typeof value === "string"
+    ? ofText(value)
+    : typeof value === "number"
+    ? ofNumber(value)
+    : typeof value === "bigint"
+    ? ofText(`${value}`)
+    : ~ofText(String(value))
+)
+
+/** A container counts even if it is empty. */
+const presence = (now: unknown, before: unknown): number => Number(now !== undefined) - Number(before !== undefined)
+
+const nothing: Properties = Object.freeze(Object.create(null))
+
+const own = (properties: Properties, name: string): unknown =>
+  Object.hasOwn(properties, name) ? properties[name] : undefined
+
+/** For objects with these fields. `others` handles all other properties; without it they do not count. */
+export const ofObjects = (fields: ReadonlyMap<string, Difference>, others?: Difference): Difference => {
+  const weighted = Array.from(fields, ([name, difference]) => ({ name, difference, factor: weight(ofText(name)) }))
+  return (now, before) => {
+    if (now === before) return 0
+    const [next, last] = [isObject(now) ? now : nothing, isObject(before) ? before : nothing]
+    let sum = presence(now, before)
+    for (const { difference, factor, name } of weighted) {
+      sum = sum + Math.imul(factor, difference(next[name], last[name])) | 0
+    }
+    if (others === undefined) return sum
+    const add = (name: string, part: unknown, known: unknown) => {
+      if (part !== known && !fields.has(name)) sum = sum + Math.imul(weight(ofText(name)), others(part, known)) | 0
+    }
+    for (const name of Object.keys(next)) add(name, next[name], own(last, name))
+    for (const name of Object.keys(last)) if (!Object.hasOwn(next, name)) add(name, undefined, last[name])
+    return sum
+  }
+}
+
+const elementsOf = (value: unknown): ReadonlyArray<unknown> => Array.isArray(value) ? value : []
+
+/** For arrays. `at` returns the difference for an index of an array of this length. An element that moves has changed. */
+export const ofArrays = (at: (index: number, length: number) => Difference): Difference => (now, before) => {
+  if (now === before) return 0
+  const [next, last] = [elementsOf(now), elementsOf(before)]
+  let sum = 2 * (presence(now, before) + next.length - last.length)
+  for (let index = 0; index < next.length || index < last.length; index++) {
+    const [part, known] = [next[index], last[index]]
+    const [ofNext, ofLast] = [at(index, next.length), at(index, last.length)]
+    const difference = ofNext !== ofLast
+      ? ofNext(part, undefined) + ofLast(undefined, known)
+      : part === known
+      ? 0
+      : ofNext(part, known)
+    if (difference !== 0) sum = sum + Math.imul(weight(index), difference) | 0
+  }
+  return sum
+}
+
+/** For values of several kinds. `choose` returns the difference for the kind of a value. */
+export const ofEither = (choose: (value: unknown) => Difference): Difference => (now, before) => {
+  if (now === before) return 0
+  if (now === undefined || before === undefined) return choose(now === undefined ? before : now)(now, before)
+  const [ofNow, ofBefore] = [choose(now), choose(before)]
+  return ofNow === ofBefore ? ofNow(now, before) : ofNow(now, undefined) + ofBefore(undefined, before) | 0
+}
+
+/** For any JSON. The order of properties does not count. */
+export const ofJson: Difference = ofEither((value) =>
+  Array.isArray(value) ? jsonArrays : isObject(value) ? jsonObjects : ofPrimitives
+)
+const jsonArrays = ofArrays(() => ofJson)
+const jsonObjects = ofObjects(new Map(), ofJson)
+
+/** For sets. */
+export const ofSets = ({ news }: Kind, element: Difference): Difference => (now, before) => {
+  if (now === before) return 0
+  let sum = presence(now, before)
+  for (const { value } of news(now, before)) sum = sum + mix(element(value, undefined) + 1 | 0) | 0
+  for (const { value } of news(before, now)) sum = sum - mix(element(value, undefined) + 1 | 0) | 0
+  return sum
+}
+
+/** For maps. */
+export const ofMaps = ({ news }: Kind, key: Difference, value: Difference): Difference => (now, before) => {
+  if (now === before) return 0
+  let sum = presence(now, before)
+  for (const part of news(now, before)) {
+    sum = sum + Math.imul(weight(key(part.at, undefined)), part.isKey ? 1 : value(part.value, part.before)) | 0
+  }
+  // A key that is gone comes right before its value.
+  let isGone = false
+  for (const part of news(before, now)) {
+    const gone = part.isKey ? 1 : isGone ? value(part.value, undefined) : 0
+    sum = sum - Math.imul(weight(key(part.at, undefined)), gone) | 0
+    isGone = part.isKey
+  }
+  return sum
+}
+
+/** Calls `visit` for each key whose row differs between two versions of a collection. A version or a row may be missing. */
+export type ChangedRows = (
+  now: unknown,
+  before: unknown,
+  visit: (key: string, now: unknown, before: unknown) => void,
+) => void
+
+/** For collections that find their changed rows themselves. */
+export const ofRows = (changed: ChangedRows, row: Difference): Difference => (now, before) => {
+  if (now === before) return 0
+  let sum = presence(now, before)
+  changed(now, before, (key, next, last) => {
+    sum = sum + Math.imul(weight(ofText(key)), row(next, last)) | 0
+  })
+  return sum
+}

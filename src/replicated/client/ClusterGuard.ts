@@ -1,0 +1,102 @@
+/**
+ * Keeps a client to one cluster, whoever answers at its addresses.
+ *
+ * @module
+ */
+import type { Timers } from "../../internal/time/Timers.ts"
+import * as Identity from "../../model/Identity.ts"
+import { survey } from "./survey.ts"
+import type { Transport } from "./Transport.ts"
+import { type Judge, vetted } from "./vetted.ts"
+
+/** Whether two nodes may be of one cluster. */
+const mayBeSame = (one: Identity.Identity, other: Identity.Identity): boolean =>
+  one.name === other.name && (one.id === null || other.id === null || one.id === other.id)
+
+/**
+ * Chooses the client's cluster, and refuses the nodes of all others. Before it chooses, it looks at all addresses. It
+ * moves to a cluster that was restored from the chosen one only if no address answers for the chosen one any more.
+ */
+export class ClusterGuard {
+  private chosen: Identity.Identity | undefined
+  private readonly transports = new Map<string, Transport>()
+  private readonly wanted: string | undefined
+  private readonly after: Timers["after"]
+  private readonly addresses: () => ReadonlyArray<string>
+
+  /** `wanted` is the name or the id of the cluster, if the user gave one. `addresses` are those that the client uses now. */
+  constructor(wanted: string | undefined, after: Timers["after"], addresses: () => ReadonlyArray<string>) {
+    this.wanted = wanted
+    this.after = after
+    this.addresses = addresses
+  }
+
+  /** The same transport, for nodes of the client's cluster only. */
+  guarded(transport: Transport): Transport {
+    this.transports.set(transport.address, transport)
+    return vetted(transport, (cluster, verdict) => this.judge(transport.address, cluster, verdict))
+  }
+
+  private judge(address: string, ...[cluster, verdict]: Parameters<Judge>): ReturnType<Judge> {
+    if (cluster === undefined || !this.isWanted(cluster) || !this.isCandidate(cluster)) {
+      return verdict(this.problemWith(cluster))
+    }
+    const addresses = this.addresses()
+    const others = [...this.transports.values()].filter((other) =>
+      other.address !== address && addresses.includes(other.address)
+    )
+    // An id leaves no doubt.
+    return survey(cluster.id === this.wanted ? [] : others, this.after, (found) => {
+      const seen = new Map([[address, cluster] as const, ...found].filter(([, cluster]) => this.isWanted(cluster)))
+      verdict(this.isCandidate(cluster) ? this.choose(cluster, seen, addresses.length) : this.problemWith(cluster))
+    })
+  }
+
+  private isWanted({ id, name }: Identity.Identity): boolean {
+    return this.wanted === undefined || this.wanted === name || this.wanted === id
+  }
+
+  /** Whether the client could choose this cluster. */
+  private isCandidate(cluster: Identity.Identity): boolean {
+    const { chosen } = this
+    if (chosen === undefined) return true
+    return chosen.id === null
+      ? cluster.name === chosen.name && cluster.id !== null
+      : Identity.descendsFrom(cluster, chosen)
+  }
+
+  private problemWith(cluster: Identity.Identity | undefined): string | undefined {
+    const { chosen, wanted } = this
+    if (wanted !== undefined && (cluster === undefined || !this.isWanted(cluster))) {
+      return `it belongs to ${
+        cluster === undefined ? "a cluster without an id" : Identity.describe(cluster)
+      }, not to "${wanted}"`
+    }
+    return chosen && Identity.mismatch(chosen, cluster)
+  }
+
+  /** Chooses a cluster, unless the clusters that were seen at the other addresses speak against it. */
+  private choose(
+    cluster: Identity.Identity,
+    seen: ReadonlyMap<string, Identity.Identity>,
+    addresses: number,
+  ): string | undefined {
+    const { chosen } = this
+    const rivals = [...seen].filter(([, other]) => !mayBeSame(cluster, other))
+    if (chosen !== undefined && chosen.id !== null) {
+      if (rivals.some(([, { id }]) => id === chosen.id)) return Identity.mismatch(chosen, cluster)
+    } else if (rivals.length > 0) {
+      const isRelated = rivals.some(([, other]) =>
+        Identity.descendsFrom(cluster, other) || Identity.descendsFrom(other, cluster)
+      )
+      const count = [...seen.values()].filter(({ id }) => id !== null && id === cluster.id).length
+      if (isRelated || 2 * count <= addresses) {
+        const list = rivals.map(([address, other]) => `${address} to ${Identity.describe(other)}`).join(", ")
+        return `it belongs to ${Identity.describe(cluster)}, but ${list}: give the addresses of one cluster, or name ` +
+          `it (option "cluster"; synod: --cluster)`
+      }
+    }
+    this.chosen = cluster
+    return undefined
+  }
+}

@@ -1,0 +1,45 @@
+/**
+ * Whose log this is, and a digest of all its batches since that was decided.
+ *
+ * @module
+ */
+import { Schema } from "effect"
+import { chain, ofNumber } from "../../model/digest/hash.ts"
+import type { Batch } from "./Batch.ts"
+
+/** The history of a cluster that has an id. */
+export interface History {
+  readonly id: string
+  /** The checksum of the backup from which the cluster was restored, and the ids of the clusters before it. */
+  readonly source: string | null
+  readonly ancestors: ReadonlyArray<string>
+  /** How many batches came before the one that brought the id. */
+  readonly since: number
+  readonly digest: number
+}
+export const History: Schema.Codec<History, unknown> = Schema.Struct({
+  id: Schema.String,
+  source: Schema.NullOr(Schema.String),
+  ancestors: Schema.Array(Schema.String),
+  since: Schema.Natural,
+  digest: Schema.Int,
+})
+
+/** A client that has run through more restores than this does not follow the last one. */
+const mostAncestors = 4
+
+/**
+ * The history after a batch, before which `batches` were applied. The first id that is proposed counts, and the first
+ * one after each restore. The random seed of a batch stands for its contents.
+ */
+export const after = (
+  history: History | undefined,
+  { entries, founding, length, seed }: Batch,
+  batches: number,
+): History | undefined => {
+  if (founding !== undefined && founding.source !== history?.source) {
+    const ancestors = history === undefined ? [] : [...history.ancestors, history.id].slice(-mostAncestors)
+    return { id: founding.id, source: founding.source, ancestors, since: batches, digest: ofNumber(seed) }
+  }
+  return history && { ...history, digest: chain(chain(chain(history.digest, ofNumber(seed)), length), entries.length) }
+}

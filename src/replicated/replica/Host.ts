@@ -1,0 +1,24 @@
+/**
+ * What a replica needs from a deployed node.
+ *
+ * @module
+ */
+import type { Effect } from "effect"
+import type { Identity, Lineage } from "../../model/Identity.ts"
+import type { Founding } from "../machine/Batch.ts"
+import type { Status } from "../wire/messages.ts"
+
+/** The node that runs a replica, and keeps the record of its cluster. */
+export interface Host {
+  readonly identity: () => Identity
+  /** The checksum of the backup from which the cluster was restored; `null` if it was not. */
+  readonly source: () => Founding["source"]
+  /** The id to propose if the log has none; `undefined` until all members can keep one. */
+  readonly proposedId: () => string | undefined
+  /** Takes the id that the log has decided on. From then on, `identity` has one. */
+  readonly identified: (lineage: Lineage) => void
+  /** How far the node's disk has come. */
+  readonly disk: () => Status["disk"]
+  /** Keeps the node from ever running on its disk again, for this reason. */
+  readonly retire: (problem: string) => Effect.Effect<void>
+}

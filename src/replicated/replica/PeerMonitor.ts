@@ -1,0 +1,83 @@
+/**
+ * Asks the other nodes every two seconds how much memory they have, which rules they know, and what they have computed.
+ *
+ * @module
+ */
+import { Effect, Schedule } from "effect"
+import type { NodeId } from "../../model/NodeId.ts"
+import * as View from "../../model/View.ts"
+import type { Fullness } from "../machine/Service.ts"
+import type { Digests } from "../wire/Digests.ts"
+import type { CommonRules } from "./CommonRules.ts"
+import type { Comparison } from "./Comparison.ts"
+import { Diverged, warningOf } from "./Diverged.ts"
+import type { MemoryBudget } from "./MemoryBudget.ts"
+
+/** What another node reports. */
+export interface Peer extends Fullness {
+  readonly rules: number
+  readonly digests?: Digests | undefined
+}
+
+/** The parts that the monitor keeps up to date, and their sources. */
+export interface Dependencies {
+  readonly self: NodeId
+  readonly budget: MemoryBudget
+  readonly rules: CommonRules
+  readonly comparison: Comparison
+  /** Runs at the start of each round. */
+  readonly prepare: () => void
+  /** The other nodes, as far as they answer. */
+  readonly others: Effect.Effect<ReadonlyArray<Peer>>
+  /** The present view; `undefined` if the members are fixed. */
+  readonly view: () => View.View | undefined
+  readonly digests: () => Digests | undefined
+}
+
+/** The pause between two rounds. */
+export const pauseMs = 2000
+
+/** Makes an effect that logs when a node becomes full, and when it has room again. */
+const fullnessLog = (budget: MemoryBudget): Effect.Effect<void> => {
+  let wasFull = false
+  return Effect.suspend(() => {
+    const { full } = budget
+    if (wasFull === (full !== undefined)) return Effect.void
+    wasFull = !wasFull
+    return full === undefined ? Effect.logInfo("there is memory for more data again") : Effect.logWarning(
+      `node "${full.node}" has no memory for more data, so writes are refused: delete some, or give the node more memory`,
+    )
+  })
+}
+
+/** Without views, a replica does not know how many members there are. Then it only warns. */
+const compare = Effect.fnUntraced(function* (
+  { comparison, digests, self, view }: Dependencies,
+  peers: ReadonlyArray<Peer>,
+) {
+  const all = [...peers, { node: self, digests: digests() }]
+  const heard = new Map(all.flatMap(({ digests, node }) => digests === undefined ? [] : [[node, digests] as const]))
+  const present = view()
+  const listed = present === undefined ? [...heard.keys()] : View.namesOf(View.nodesOf(present))
+  const known = comparison.divergences
+  const outvoted = comparison.compare(heard, present === undefined ? [] : View.namesOf(present.members), listed)
+  if (outvoted !== undefined) return yield* new Diverged({ node: self, ...outvoted })
+  for (const found of comparison.divergences) if (!known.includes(found)) yield* Effect.logError(warningOf(found))
+})
+
+/** Runs until this replica turns out to differ from a majority. */
+export const watch = (dependencies: Dependencies): Effect.Effect<void, Diverged> => {
+  const { budget, others, prepare, rules, view } = dependencies
+  const logFullness = fullnessLog(budget)
+  const round = Effect.gen(function* () {
+    prepare()
+    const peers = yield* others
+    const present = view()
+    const isListed = (node: NodeId) => present === undefined || View.lists(present, node)
+    rules.hear(peers, isListed)
+    budget.hear(peers, isListed)
+    yield* logFullness
+    yield* compare(dependencies, peers)
+  })
+  return Effect.asVoid(Effect.repeat(round, Schedule.spaced(pauseMs)))
+}

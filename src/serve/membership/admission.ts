@@ -1,0 +1,86 @@
+/**
+ * How a deployed node introduces itself to its peers, and judges them.
+ *
+ * @module
+ */
+import { Effect } from "effect"
+import * as Location from "../../model/Location.ts"
+import * as Membership from "../../model/Membership.ts"
+import type { NodeId } from "../../model/NodeId.ts"
+import type { View } from "../../model/View.ts"
+import type { Admission } from "../../network/websocket/mod.ts"
+import type { StorageError } from "../../storage/contract.ts"
+import { defaultName } from "../protocols.ts"
+import type { Member } from "../settings/Member.ts"
+import type { AddressBook } from "./AddressBook.ts"
+import { DiskRetired, type MembershipRecord } from "./MembershipRecord.ts"
+import type { Refusals } from "./Refusals.ts"
+
+/** What the judgement rests on, and where it is noted. */
+export interface Dependencies {
+  readonly own: Member
+  readonly book: AddressBook
+  readonly record: MembershipRecord
+  readonly refusals: Refusals
+  readonly pastOf: (membership: Membership.Membership) => Effect.Effect<Membership.Past, StorageError>
+}
+
+/** Why a peer's version or protocol does not fit. Earlier versions do not name their protocol, as they know only one. */
+const misfit = ({ number, protocol }: View, peer: NodeId, told: Membership.Introduction | undefined) => {
+  if (number > 1) return told === undefined ? `${peer} runs a version whose members are fixed: upgrade it` : undefined
+  const theirs = told?.protocol ?? defaultName
+  if (theirs === protocol || (told?.view ?? 1) > 1) return undefined
+  return `${peer} runs ${theirs}, and this node ${protocol}: give all nodes the same "protocol"`
+}
+
+/** The outcome of an introduction. */
+type Verdict =
+  | { readonly _tag: "Admitted"; readonly hasLaterDisk: boolean }
+  | { readonly _tag: "Refused" | "Retired"; readonly problem: string }
+
+const judge = (
+  self: Membership.Self,
+  view: View,
+  peer: NodeId,
+  told: Membership.Introduction | undefined,
+): readonly [Membership.Membership, Verdict] => {
+  const stranger = misfit(view, peer, told)
+  if (stranger !== undefined) return [self.membership, { _tag: "Refused", problem: stranger }]
+  const conflict = self.membership.conflict ?? Membership.conflictWith(self, peer, told)
+  if (conflict !== undefined) return [{ ...self.membership, conflict }, { _tag: "Retired", problem: conflict }]
+  const { membership, problem } = Membership.meet(self, peer, told)
+  if (problem !== undefined) return [membership, { _tag: "Refused", problem }]
+  const [before, now] = [self.membership, membership].map(({ others }) => others.find(({ node }) => node === peer)?.id)
+  return [membership, { _tag: "Admitted", hasLaterDisk: before !== undefined && before !== now }]
+}
+
+export const make = ({ book, own, pastOf, record, refusals }: Dependencies): Admission => {
+  const selfOf = (membership: Membership.Membership) =>
+    Effect.map(pastOf(membership), (past): Membership.Self => ({ node: own.id, membership, past }))
+  return {
+    // A node whose disk fails stops by itself.
+    introduce: (peer) =>
+      Effect.orDie(Effect.map(Effect.suspend(() => selfOf(record.current())), (self) => ({
+        ...Membership.introduce(self, peer),
+        protocol: book.view.protocol,
+        view: book.view.number,
+        address: Location.format(book.find(own.id) ?? own),
+      }))),
+    meet: Effect.fnUntraced(function* (peer, told) {
+      const verdict = yield* Effect.mapError(
+        record.update((current) => Effect.map(selfOf(current), (self) => judge(self, book.view, peer, told))),
+        ({ message }) => message,
+      )
+      if (verdict._tag === "Admitted") {
+        refusals.forget(peer)
+        book.meet(peer, told?.view ?? 1, told?.address ?? "")
+        return verdict.hasLaterDisk
+      }
+      const { problem } = verdict
+      if (verdict._tag === "Retired") yield* record.fail(new DiskRetired({ problem }))
+      refusals.note(peer, problem)
+      return yield* Effect.fail(problem)
+    }),
+    rejected: (peer, problem) => refusals.note(peer, problem),
+  }
+}

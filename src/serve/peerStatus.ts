@@ -1,0 +1,45 @@
+/**
+ * Asks the other nodes for their status, at their ports for clients.
+ *
+ * @module
+ */
+import { Clock, Effect, type Scope } from "effect"
+import { Deadlines } from "../internal/time/Deadlines.ts"
+import { monotonicMs } from "../internal/time/monotonicMs.ts"
+import { Timers } from "../internal/time/Timers.ts"
+import { Link } from "../replicated/client/Link.ts"
+import { probe } from "../replicated/client/probe.ts"
+import { expireAll } from "../replicated/client/Turns.ts"
+import type { Status } from "../replicated/wire/messages.ts"
+import type { Reach } from "./membership/lookUp.ts"
+
+const timeoutMs = 2000
+
+/** Makes an effect that asks the nodes at the present addresses. It leaves out those that do not answer in time. */
+export const make: (
+  addresses: () => ReadonlyArray<string>,
+  reach: Reach,
+) => Effect.Effect<Effect.Effect<ReadonlyArray<Status>>, never, Scope.Scope> = Effect.fnUntraced(
+  function* (addresses, reach) {
+    const clock = yield* Clock.Clock
+    const { after } = yield* Timers
+    const deadlines = new Deadlines(timeoutMs, { after, nowMs: () => monotonicMs(clock) }, expireAll)
+    let links = new Map<string, Link>()
+    const keepOnly = (wanted: ReadonlyArray<string>) => {
+      for (const [address, link] of links) if (!wanted.includes(address)) link.close()
+      links = new Map(wanted.map((address) => [address, links.get(address) ?? new Link(reach(address), after)]))
+    }
+    yield* Effect.addFinalizer(() =>
+      Effect.sync(() => {
+        expireAll(deadlines.stopAll())
+        keepOnly([])
+      })
+    )
+    return Effect.suspend(() => {
+      keepOnly(addresses())
+      const ask = (link: Link) =>
+        Effect.match(probe(link, deadlines, true), { onFailure: () => [], onSuccess: (status) => [status] })
+      return Effect.map(Effect.forEach(links.values(), ask, { concurrency: "unbounded" }), (all) => all.flat())
+    })
+  },
+)
