@@ -131,7 +131,9 @@ export const makeReplica = (cluster: Setup.Cluster, options: ReplicaOptions): Ro
           return receive(state, stimulus.message, situation, setup)
         case "Timer":
           if (stimulus.name === "Gossip") return gossip(state, state.mode._tag === "Leader", situation, setup)
-          return stimulus.name === "Fetch" ? Copying.giveUpSource(state) : run(state, stimulus, situation, setup)
+          return stimulus.name === "Fetch"
+            ? Copying.timeOut(state, situation, setup)
+            : run(state, stimulus, situation, setup)
         case "Drained":
           return state.mode._tag === "Standby" ? undefined : run(state, stimulus, situation, setup)
       }

@@ -8,6 +8,7 @@ import { memoize } from "effect/Function"
 import type { NodeId } from "../../model/NodeId.ts"
 import { majority } from "../../model/Quorum.ts"
 import * as View from "../../model/View.ts"
+import { invariant } from "../../role/invariant.ts"
 import type { Engine } from "../log/Engine.ts"
 import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
 import type { State } from "./state.ts"
@@ -55,6 +56,8 @@ export const make = (cluster: Cluster, options: ReplicaOptions): Setup => {
       throw new Error(`view ${view.number} runs "${view.protocol}", which this program does not know: upgrade it`)
     }
     const members = View.namesOf(view.members)
+    // Such a node would count twice towards a quorum.
+    invariant(new Set(members).size === members.length, `view ${view.number} lists a member twice`)
     const isFirst = view.number === 1
     const engine = protocol.engineOf({
       ...options,

@@ -8,46 +8,74 @@
  * @module
  */
 import * as Log from "../../model/Log.ts"
+import type { NodeId } from "../../model/NodeId.ts"
 import * as Slot from "../../model/Slot.ts"
 import * as View from "../../model/View.ts"
 import { cancelTimer, emit, reply, setTimer } from "../../role/Command.ts"
+import { invariant } from "../../role/invariant.ts"
 import type { Situation } from "../../role/Step.ts"
 import { tellOfSnapshot } from "../log/compacting.ts"
 import { fitting } from "../log/Entry.ts"
 import { SnapshotRefused } from "../log/events.ts"
 import * as Image from "../log/Image.ts"
 import { reportUnresolved } from "../log/proposals.ts"
-import { announce } from "./gossip.ts"
+import { announce, sendTo } from "./gossip.ts"
 import { type Announce, Fetch, FetchedParts, FetchedSlots } from "./messages.ts"
 import type { Setup } from "./Setup.ts"
 import type { Action, CopiedSnapshot, Copy, State } from "./state.ts"
 import { enter, tell } from "./succession.ts"
 
 const isLearner = ({ current }: State, { self }: Situation): boolean =>
-  View.find(current?.learners ?? [], self.node) !== undefined
+  current !== null && View.find(current.learners, self.node) !== undefined
 
 const isComplete = ({ image, parts }: CopiedSnapshot): boolean => Log.length(parts) === image.length
 
-const nothingAfter = ({ chosen }: State): Copy => ({ source: null, snapshot: null, log: Log.empty(chosen) })
+/** The longest wait for an answer, in shortest election timeouts. */
+const maxBackoff = 32
 
-/** Asks the sender of the message for the next piece of the copy. */
-function* ask(state: State, copy: Copy, { from }: Situation, setup: Setup): Action {
-  const { log, snapshot } = copy
+/** Another source may have another snapshot, so a node that holds part of one keeps to its source up to this backoff. */
+const loyalBackoff = 8
+
+const nothingAfter = ({ chosen }: State): Copy => ({
+  source: null,
+  snapshot: null,
+  log: Log.empty(chosen),
+  backoff: 1,
+  isSlow: false,
+})
+
+/** Asks a node for the next piece of the copy. */
+function* ask(state: State, copy: Copy, source: NodeId, situation: Situation, setup: Setup): Action {
+  const { backoff, log, snapshot } = copy
   const received = snapshot && { image: snapshot.image, length: Log.length(snapshot.parts) }
-  yield* reply(Fetch({ first: Slot.Slot.make(Log.endIndex(log)), received }))
-  yield* setTimer("Fetch", setup.electionTimeout.minMs)
-  return { ...state, copy: { ...copy, source: from.node } }
+  yield* sendTo(source, Fetch({ first: Slot.Slot.make(Log.endIndex(log)), received }), situation)
+  yield* setTimer("Fetch", setup.electionTimeout.minMs * backoff)
+  return { ...state, copy: { ...copy, source } }
 }
+
+/** A piece has arrived, so its sender is asked for the next one. */
+const askOn = (state: State, copy: Copy, situation: Situation, setup: Setup): Action => {
+  const backoff = copy.isSlow ? copy.backoff : Math.max(1, 0.75 * copy.backoff)
+  return ask(state, { ...copy, backoff }, situation.from.node, situation, setup)
+}
+
+/** Drops a piece that the copy does not need. After a timeout, such a piece shows that the node asked again too early. */
+const dropPiece = (state: State, copy: Copy): State =>
+  copy.backoff === 1 ? state : { ...state, copy: { ...copy, isSlow: true } }
 
 /** Copies from the sender of the message, unless the node already waits for an answer. */
 export function* catchUp(state: State, situation: Situation, setup: Setup): Action {
   const copy = state.copy ?? nothingAfter(state)
-  return copy.source === null ? yield* ask(state, copy, situation, setup) : state
+  return copy.source === null ? yield* ask(state, copy, situation.from.node, situation, setup) : state
 }
 
-/** The source is silent. The copy goes on with the next node that is heard to be ahead. */
-export function* giveUpSource(state: State): Action {
-  return state.copy === null ? state : { ...state, copy: { ...state.copy, source: null } }
+/** The source is silent. The copy asks it again, or goes on with the next node that is heard to be ahead. */
+export function* timeOut(state: State, situation: Situation, setup: Setup): Action {
+  if (state.copy === null) return state
+  const { backoff, snapshot, source } = state.copy
+  const copy = { ...state.copy, source: null, backoff: Math.min(2 * backoff, maxBackoff) }
+  const isLoyal = source !== null && snapshot !== null && !isComplete(snapshot) && backoff < loyalBackoff
+  return isLoyal ? yield* ask(state, copy, source, situation, setup) : { ...state, copy }
 }
 
 /** Copies from a node that is ahead, and tells one that is behind. A node that knows it was removed copies no more. */
@@ -77,13 +105,14 @@ export function* serve(state: State, { first, received }: Fetch, setup: Setup): 
 export function* takeParts(state: State, fetched: FetchedParts, situation: Situation, setup: Setup): Action {
   const { copy } = state
   const { image, index, parts } = fetched
-  if (copy === null || image.end <= Log.endIndex(copy.log)) return state
+  if (copy === null) return state
+  if (image.end <= Log.endIndex(copy.log)) return dropPiece(state, copy)
   const held = copy.snapshot !== null && Image.equals(copy.snapshot.image, image)
     ? copy.snapshot
     : { image, parts: Log.empty<string>(), checksum: Image.none.checksum }
   // Late answers of other nodes must not start the copy again and again.
   const isLate = held !== copy.snapshot && copy.snapshot !== null && copy.source !== situation.from.node
-  if (isLate || index !== Log.length(held.parts)) return state
+  if (isLate || index !== Log.length(held.parts)) return dropPiece(state, copy)
   const checksum = parts.reduce(Image.extend, held.checksum)
   const snapshot = { image, parts: Log.appendAll(held.parts, parts), checksum }
   if (isComplete(snapshot) && checksum !== image.checksum) {
@@ -91,7 +120,7 @@ export function* takeParts(state: State, fetched: FetchedParts, situation: Situa
     return { ...state, copy: null }
   }
   const log = Log.empty(isComplete(snapshot) ? image.end : state.chosen)
-  return yield* ask(writeAhead(state, snapshot), { ...copy, snapshot, log }, situation, setup)
+  return yield* askOn(writeAhead(state, snapshot), { ...copy, snapshot, log }, situation, setup)
 }
 
 /**
@@ -108,15 +137,17 @@ export function* takeSlots(state: State, fetched: FetchedSlots, situation: Situa
   const { chosen, entries, first, view } = fetched
   const isLater = view.number > setup.stageOf(state).view.number
   const isWanted = isLater || (view.number === state.current?.number && isLearner(state, situation))
-  if (!isWanted || state.copy === null || first !== Log.endIndex(state.copy.log)) return state
+  if (!isWanted || state.copy === null) return state
+  if (first !== Log.endIndex(state.copy.log)) return dropPiece(state, state.copy)
   const copy = { ...state.copy, log: Log.appendAll(state.copy.log, entries) }
-  if (Log.endIndex(copy.log) < chosen) return yield* ask(state, copy, situation, setup)
+  if (Log.endIndex(copy.log) < chosen) return yield* askOn(state, copy, situation, setup)
   yield* cancelTimer("Fetch")
   yield* reportUnresolved(state)
   const installed = yield* install(state, copy)
   const next = isLater ? yield* enter(installed, view, situation, setup) : installed
   // A learner keeps asking while the log grows, so little is left to copy when it becomes a member.
-  return isLearner(next, situation) && entries.length > 0 ? yield* catchUp(next, situation, setup) : next
+  if (!isLearner(next, situation) || entries.length === 0) return next
+  return yield* askOn(next, { ...copy, snapshot: null, log: Log.empty(next.chosen) }, situation, setup)
 }
 
 /** Replaces everything from `chosen` on with the copy. */
@@ -125,6 +156,7 @@ function* install(old: State, { log, snapshot }: Copy): Action {
   const state = isAhead ? yield* tellOfSnapshot(withSnapshot(old, snapshot)) : old
   const chosen = Slot.Slot.make(Log.endIndex(log))
   const longer = Log.appendAll(Log.truncateFrom(state.log, state.chosen), Log.slice(log, state.chosen, chosen))
+  invariant(Log.endIndex(longer) === chosen, `a copy up to slot ${chosen} does not continue the log at ${state.chosen}`)
   const installed: State = { ...state, log: longer, chosen, copy: null }
   yield* tell(installed, state.chosen)
   return installed

@@ -5,6 +5,7 @@
  */
 import * as Log from "../../model/Log.ts"
 import type { Slot } from "../../model/Slot.ts"
+import { invariant } from "../../role/invariant.ts"
 import * as Message from "../../role/Message.ts"
 import type { Outcome } from "../../role/nested.ts"
 import type { Output } from "../../role/Step.ts"
@@ -27,9 +28,9 @@ const stamp = (message: Message.Any, { omitsViewNumber, view }: Stage): Message.
     : { _tag: message._tag, inView: view.number, protocol: view.protocol, message }
 
 /** Readers do not see seals, so the commands behind one in the same slot move up. */
-const renumber = (answer: ProposalsDecided, { log }: LogState): ProposalsDecided => {
+const renumber = (answer: ProposalsDecided, state: LogState): ProposalsDecided => {
   const { requests, slot } = answer
-  const commands = Log.get(log, slot)?.commands ?? []
+  const commands = Seal.commandsAt(state, slot)
   if (!commands.some(Seal.is)) return answer
   return ProposalsDecided({
     slot,
@@ -73,18 +74,19 @@ export const before = (end: Slot, outputs: ReadonlyArray<Output>): ReadonlyArray
   })
 
 /** The proposals that a leader has put into the void slots from `end` on, in order. */
-export const voided = (end: Slot, { outputs, state: { log, mode } }: Outcome<LogState>): ReadonlyArray<Propose> => {
+export const voided = (end: Slot, { outputs, state }: Outcome<LogState>): ReadonlyArray<Propose> => {
   const proposalsOf = (slot: number, { client, requests }: Asker): ReadonlyArray<Propose> =>
-    slot < end ? [] : requests.flatMap(({ index, request }) => {
-      const command = Log.get(log, slot)?.commands[index]
-      return command === undefined ? [] : [Propose({ client, request, command })]
+    slot < end ? [] : requests.map(({ index, request }) => {
+      const command = Seal.commandsAt(state, slot)[index]
+      invariant(command !== undefined, () => `slot ${slot} lacks the command of request ${request}`)
+      return Propose({ client, request, command })
     })
   const decided = outputs.flatMap((output) =>
     output._tag === "Send" && Message.is(ProposalsDecided, output.message)
       ? proposalsOf(output.message.slot, { client: output.to, requests: output.message.requests })
       : []
   )
-  const { inFlight = Log.empty() } = mode
+  const { inFlight = Log.empty() } = state.mode
   const undecided = Array.from(inFlight).flatMap(({ askers }, offset) =>
     askers.flatMap((asker) => proposalsOf(Log.firstIndex(inFlight) + offset, asker))
   )

@@ -10,6 +10,7 @@ import { Option, Predicate, Schema } from "effect"
 import * as Log from "../../model/Log.ts"
 import * as Slot from "../../model/Slot.ts"
 import * as View from "../../model/View.ts"
+import { violated } from "../../role/invariant.ts"
 import type { LogState } from "../log/state.ts"
 
 /** The key that marks a command as a seal. */
@@ -29,10 +30,14 @@ export const is = (command: Schema.Json): boolean => Predicate.hasProperty(comma
 export const hide = (commands: ReadonlyArray<Schema.Json>): ReadonlyArray<Schema.Json> =>
   commands.some(is) ? commands.filter((command) => !is(command)) : commands
 
+/** The commands of a slot that the log has to hold, seals included. */
+export const commandsAt = ({ log }: Pick<LogState, "log">, slot: number): ReadonlyArray<Schema.Json> =>
+  Log.get(log, slot)?.commands ?? violated(`the log has no entry at slot ${slot}`)
+
 /** The view that follows this one, if a decided slot from `from` on has sealed it. */
 export const successorOf = (view: View.View, { chosen, log }: LogState, from: number): View.View | undefined => {
   for (let slot = Math.max(from, view.start, Log.firstIndex(log)); slot < chosen; slot++) {
-    for (const command of Log.get(log, slot)?.commands ?? []) {
+    for (const command of commandsAt({ log }, slot)) {
       const next = is(command) ? Option.getOrUndefined(decode(command))?.[key] : undefined
       // A seal that lost a race may be decided in a later view. It has no effect there.
       if (next?.number === view.number + 1) return { ...next, start: Slot.Slot.make(slot + 1) }

@@ -38,6 +38,10 @@ export interface Copy {
   readonly snapshot: CopiedSnapshot | null
   /** The slots after the complete snapshot, or else after those that the node had. */
   readonly log: Log.Log<Entry>
+  /** The wait for an answer, in shortest election timeouts. Each timeout doubles it, and each answer shortens it. */
+  readonly backoff: number
+  /** Whether an answer has come twice. Then answers are slow rather than lost, and the wait stays long. */
+  readonly isSlow: boolean
 }
 
 /** The fields that a node keeps beside those of its replica. */
@@ -74,6 +78,8 @@ export const fieldsOf = (message: Schema.Codec<InView, unknown>): Fields => ({
     source: Schema.NullOr(NodeId),
     snapshot: Schema.NullOr(Schema.Struct({ image: Image, parts: Log.schema(Schema.String), checksum: Schema.Int })),
     log: Log.schema(Entry),
+    backoff: Schema.Finite,
+    isSlow: Schema.Boolean,
   })),
   early: Schema.Array(Schema.Struct({ from: Address, message })),
 })

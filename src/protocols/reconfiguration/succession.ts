@@ -11,6 +11,7 @@ import * as Log from "../../model/Log.ts"
 import * as Slot from "../../model/Slot.ts"
 import * as View from "../../model/View.ts"
 import { become, cancelTimer, emit, randomInt, send } from "../../role/Command.ts"
+import { invariant } from "../../role/invariant.ts"
 import * as Message from "../../role/Message.ts"
 import { nested, type Outcome, release } from "../../role/nested.ts"
 import type { Stimulus } from "../../role/Role.ts"
@@ -50,15 +51,16 @@ export function* deliver(state: State, message: Message.Any, situation: Situatio
  * Every view starts as if a leader had decided the seal in this ballot, and had then handed over to the candidate.
  * Where members lead in turns, the next round is the candidate's.
  */
-const firstBallot = ({ candidate, members }: View.View): Ballot.Ballot => ({
-  round: 2 * members.length + members.findIndex(({ node }) => node === candidate) - 1,
-  node: candidate ?? Ballot.zero.node,
-})
+const firstBallot = ({ candidate, members, number }: View.View): Ballot.Ballot => {
+  const turn = members.findIndex(({ node }) => node === candidate)
+  invariant(candidate !== null && turn !== -1, `the candidate of view ${number} is not one of its members`)
+  return { round: 2 * members.length + turn - 1, node: candidate }
+}
 
 /** Drops the void slots. The seal gets the same ballot on every node, because elections compare the last entries. */
 const sealed = (state: State, next: View.View): State => {
   const slot = next.start - 1
-  const seal = { ballot: firstBallot(next), commands: Log.get(state.log, slot)?.commands ?? [] }
+  const seal = { ballot: firstBallot(next), commands: Seal.commandsAt(state, slot) }
   return { ...state, chosen: next.start, log: Log.append(Log.truncateFrom(state.log, slot), seal) }
 }
 
@@ -99,6 +101,9 @@ export function* enter(old: State, view: View.View, situation: Situation, setup:
   const { chosen, log, parts, pending, snapshot } = old
   const { self } = situation
   const [left, { engine, members }] = [setup.stageOf(old), setup.stageOf({ current: view })]
+  invariant(view.number > left.view.number, `view ${view.number} does not follow view ${left.view.number}`)
+  invariant(chosen >= view.start, `view ${view.number} starts at slot ${view.start}, but slot ${chosen} is not decided`)
+  invariant(Log.endIndex(log) === chosen, `the log does not end at slot ${chosen} as view ${view.number} is entered`)
   for (const timer of [...left.engine.role.timers, "Fetch"]) yield* cancelTimer(timer)
   // A founder that never got its vote cannot know that this is its first disk.
   const disk = old.whole || old.disk !== 0 ? old.disk : yield* drawDisk(setup)
@@ -140,9 +145,9 @@ function* begin(state: State, situation: Situation, setup: Setup): Action {
 }
 
 /** Reports the decided slots from one on. */
-export function* tell({ chosen, log }: State, from: number): Action<void> {
-  for (let slot = Slot.Slot.make(from); slot < chosen; slot = Slot.advance(slot)) {
-    yield* emit(Decided({ slot, commands: Seal.hide(Log.get(log, slot)?.commands ?? []) }))
+export function* tell(state: State, from: number): Action<void> {
+  for (let slot = Slot.Slot.make(from); slot < state.chosen; slot = Slot.advance(slot)) {
+    yield* emit(Decided({ slot, commands: Seal.hide(Seal.commandsAt(state, slot)) }))
   }
 }
 
