@@ -1,11 +1,14 @@
 /**
  * Makes certificates for trying out TLS: an authority, and a certificate for each node, valid for a year.
  * `deno task certificates DIRECTORY HOST...` writes `authority.pem`, and `HOST.pem` and `HOST.key` for each host.
+ * It keeps the authority's key in `authority.key`, so a later run signs with the same authority.
  */
-import { mkdirSync, writeFileSync } from "node:fs"
+import { createPrivateKey, X509Certificate } from "node:crypto"
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import process from "node:process"
 import { isIP } from "node:net"
 import { generate, type SelfsignedOptions } from "selfsigned"
+import { messageOf } from "../../../src/internal/messageOf.ts"
 
 /** A certificate and its key, as PEM text. */
 export interface Identity {
@@ -80,10 +83,39 @@ export const makeIdentity = (
     making,
   )
 
+const codeOf = (error: unknown): unknown => error instanceof Error && "code" in error ? error.code : undefined
+
+const refuse = (problem: string, code = 1): never => {
+  console.error(problem)
+  return process.exit(code)
+}
+
+/** The authority of a directory. Running nodes may trust the one that is there, so this never replaces it. */
+const authorityIn = async (directory: string): Promise<Identity> => {
+  const [certificate, key] = [`${directory}/authority.pem`, `${directory}/authority.key`]
+  const made = await makeAuthority()
+  try {
+    writeFileSync(certificate, made.certificate, { flag: "wx" })
+    writeFileSync(key, made.key, { mode: 0o600 })
+    return made
+  } catch (error) {
+    if (codeOf(error) !== "EEXIST") throw error
+  }
+  try {
+    const found = { certificate: readFileSync(certificate, "utf8"), key: readFileSync(key, "utf8") }
+    if (new X509Certificate(found.certificate).checkPrivateKey(createPrivateKey(found.key))) return found
+    throw new Error("authority.key is the key of another authority")
+  } catch (error) {
+    return refuse(
+      `${certificate} exists, and cannot sign: ${messageOf(error)}. Put its key into authority.key, ` +
+        "or name another directory and change the authority (docs/tls.md)",
+    )
+  }
+}
+
 const write = async (directory: string, hosts: ReadonlyArray<string>): Promise<void> => {
   mkdirSync(directory, { recursive: true })
-  const authority = await makeAuthority()
-  writeFileSync(`${directory}/authority.pem`, authority.certificate)
+  const authority = await authorityIn(directory)
   for (const host of hosts) {
     const { certificate, key } = await makeIdentity(host, authority)
     writeFileSync(`${directory}/${host}.pem`, certificate)
@@ -97,12 +129,13 @@ if (import.meta.main) {
     console.error("say where to, and for which hosts: deno task certificates DIRECTORY HOST...")
     process.exit(2)
   }
+  const strange = hosts.find((host) => !/^[\w.:*-]+$/.test(host) || host.toLowerCase() === "authority")
+  if (strange !== undefined) refuse(`"${strange}" cannot name a certificate: give a DNS name or an IP address`, 2)
   try {
     await write(directory, hosts)
   } catch (error) {
-    if (!(error instanceof Error && "code" in error)) throw error
-    console.error(`cannot write certificates to ${directory}: ${error.message}; name another directory`)
-    process.exit(1)
+    if (codeOf(error) === undefined) throw error
+    refuse(`cannot write certificates to ${directory}: ${messageOf(error)}; name another directory`)
   }
-  console.log(`wrote authority.pem and certificates for ${hosts.join(", ")} to ${directory}`)
+  console.log(`wrote certificates for ${hosts.join(", ")} to ${directory}, signed by its authority.pem`)
 }
