@@ -23,7 +23,7 @@ import { counted } from "../internal/counted.ts"
 import { NodeId } from "../model/NodeId.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { filesOf } from "../storage/sqlite/files.ts"
-import { disksOf } from "./disks.ts"
+import { type DisksLost, disksOf } from "./disks.ts"
 import { makeDataDirectory, NotWritten, problemOf, write } from "../internal/files.ts"
 import type { Member } from "../serve/settings/Member.ts"
 import { variableOf } from "../serve/settings/load.ts"
@@ -51,6 +51,34 @@ export class ClusterEnded extends ClusterEndedBase {
   override get message(): string {
     return `all nodes (${this.nodes.join(", ")}) have failed: see their output above`
   }
+}
+
+const SmallerClusterBase: TaggedErrorClass<SmallerCluster, "SmallerCluster", {
+  readonly directory: Schema.String
+  readonly found: Schema.Int
+  readonly missing: Schema.$Array<typeof NodeId>
+}> = Schema.TaggedError<SmallerCluster>()("SmallerCluster", {
+  directory: Schema.String,
+  found: Schema.Int,
+  missing: Schema.Array(NodeId),
+})
+
+/** The directory holds just the disks of a cluster with fewer nodes. */
+export class SmallerCluster extends SmallerClusterBase {
+  override get message(): string {
+    const { directory, found, missing } = this
+    return `"${directory}" holds the disks of ${counted(found, "node")}, and none of ${missing.join(", ")}. ` +
+      `To grow that cluster, start it with --nodes ${found} and run synod members add (docs/members.md). ` +
+      "For a new cluster, name another --directory. If those disks were lost, put them back or restore a backup (docs/backup.md)"
+  }
+}
+
+/** Tells a larger `--nodes` from a loss of disks, as far as the directory shows it. */
+const explain = (lost: DisksLost, members: ReadonlyArray<Member>): DisksLost | SmallerCluster => {
+  const { directory, nodes: missing } = lost
+  const found = members.length - missing.length
+  const isSmaller = found % 2 === 1 && members.slice(found).every(({ id }) => missing.includes(id))
+  return isSmaller ? new SmallerCluster({ directory, found, missing }) : lost
 }
 
 /** The exit code of a process that ended in order after a signal. */
@@ -125,7 +153,9 @@ export const start = Effect.fnUntraced(function* (options: Options) {
   if (![...isThere.values()].includes(true)) yield* write(unfinished, "")
   const isBegun = Effect.map(files.exists(unfinished), (isUnfinished) => !isUnfinished)
   const protocol = Protocols.byName[options.protocol]
-  const disks = yield* Effect.fromResult(disksOf(directory, isThere, yield* isBegun, protocol))
+  const disks = yield* Effect.fromResult(disksOf(directory, isThere, yield* isBegun, protocol)).pipe(
+    Effect.mapError((lost) => explain(lost, members)),
+  )
   const finish = Effect.forEach(members, hasDisk).pipe(
     Effect.repeat({ until: (are) => !are.includes(false), schedule: Schedule.spaced("200 millis") }),
     Effect.andThen(files.remove(unfinished, { force: true })),
