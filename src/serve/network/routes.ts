@@ -23,7 +23,8 @@ const patience = "2 seconds"
 
 /**
  * `/health`: 200 while the node runs. `/ready`: 200 if it can serve, because a leader and a quorum have just confirmed
- * it; else 503. `/metrics`: the metrics in the format of Prometheus. All other requests go to `services`.
+ * it; else 503. `/ready?vote`: the same, but 503 while the node has no vote, so that an update waits for that too.
+ * `/metrics`: the metrics in the format of Prometheus. All other requests go to `services`.
  */
 export const routes = (
   log: ReplicatedLogService,
@@ -35,7 +36,8 @@ export const routes = (
   const runExit = Effect.runPromiseExitWith(context)
   const ready = Effect.timeout(log.readIndex, patience)
   return async (request) => {
-    switch (new URL(request.url).pathname) {
+    const { pathname, searchParams } = new URL(request.url)
+    switch (pathname) {
       case "/health":
         return text("running\n")
       case "/ready": {
@@ -43,6 +45,7 @@ export const routes = (
         if (!votes && Option.isNone(leader)) {
           return text("this node has no vote yet and knows no leader: synod status says why\n", 503)
         }
+        if (!votes && searchParams.has("vote")) return text("this node has no vote yet: synod status says why\n", 503)
         const exit = await runExit(ready)
         return Exit.isSuccess(exit) ? text("ready\n") : text("no leader is confirmed by a quorum\n", 503)
       }

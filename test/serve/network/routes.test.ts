@@ -1,0 +1,37 @@
+import { expect, it } from "@effect/vitest"
+import { Context, Effect, Layer, Option } from "effect"
+import { NodeId, Slot } from "../../../src/model/mod.ts"
+import { ReplicatedLog } from "../../../src/protocols/mod.ts"
+import { Replica } from "../../../src/replicated/mod.ts"
+import { routes } from "../../../src/serve/network/routes.ts"
+
+const slot = Slot.Slot.make(0)
+
+/** A node that follows a leader, and can read. */
+const follower = (votes: boolean) =>
+  Layer.merge(
+    Layer.mock(ReplicatedLog, {
+      readIndex: Effect.succeed(slot),
+      status: Effect.succeed({
+        votes,
+        leader: Option.some(NodeId.NodeId.make("a")),
+        reign: "",
+        first: slot,
+        decided: slot,
+        snapshotEnd: slot,
+      }),
+    }),
+    Layer.mock(Replica, { connect: () => expect.unreachable() }),
+  )
+
+it.effect.each(
+  [
+    ["/ready", "without", 200],
+    ["/ready?vote", "without", 503],
+    ["/ready?vote", "with", 200],
+  ] as const,
+)("%s at a node that serves %s a vote answers %i", ([path, vote, status]) =>
+  Effect.gen(function* () {
+    const answer = routes(yield* ReplicatedLog, yield* Replica, Context.empty(), () => expect.unreachable())
+    expect((yield* Effect.promise(() => answer(new Request(`http://localhost${path}`)))).status).toBe(status)
+  }).pipe(Effect.provide(follower(vote === "with"))))
