@@ -4,22 +4,31 @@
  * @module
  */
 import { Schema } from "effect"
+import { counted } from "../internal/counted.ts"
 import { NodeId } from "./NodeId.ts"
+import { majority } from "./Quorum.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
-import { type Contact, View } from "./View.ts"
+import { type Contact, find, namesOf, View } from "./View.ts"
+
+/** Where a change is to put a node. Such a change takes several steps. */
+export interface Placement extends Contact {
+  /** Set this once a `Progress` has said so. The change is then refused if a later one has taken its first step back. */
+  readonly isBegun?: boolean
+}
+const placement = { node: NodeId, address: Schema.String, isBegun: Schema.optionalKey(Schema.Boolean) }
 
 /** A change of the members or of the protocol. It names a goal, so it does no harm to ask for it twice. */
 export type Change =
-  | { readonly _tag: "Add"; readonly node: NodeId; readonly address: string }
+  | { readonly _tag: "Add" } & Placement
   | { readonly _tag: "Remove"; readonly node: NodeId }
-  | { readonly _tag: "Replace"; readonly old: NodeId; readonly node: NodeId; readonly address: string }
-  | { readonly _tag: "Move"; readonly node: NodeId; readonly address: string }
+  | { readonly _tag: "Replace"; readonly old: NodeId } & Placement
+  | { readonly _tag: "Move" } & Placement
   | { readonly _tag: "Protocol"; readonly protocol: string }
 export const Change: Schema.Codec<Change, unknown> = Schema.Union([
-  Schema.TaggedStruct("Add", { node: NodeId, address: Schema.String }),
+  Schema.TaggedStruct("Add", placement),
   Schema.TaggedStruct("Remove", { node: NodeId }),
-  Schema.TaggedStruct("Replace", { old: NodeId, node: NodeId, address: Schema.String }),
-  Schema.TaggedStruct("Move", { node: NodeId, address: Schema.String }),
+  Schema.TaggedStruct("Replace", { old: NodeId, ...placement }),
+  Schema.TaggedStruct("Move", placement),
   Schema.TaggedStruct("Protocol", { protocol: Schema.String }),
 ])
 
@@ -31,11 +40,14 @@ export interface Progress {
   readonly view: number
   /** The result, or the thing that the change waits for, in words. */
   readonly note: string
+  /** True if the view holds the first step of the change, and more are to come. */
+  readonly isBegun?: boolean
 }
 export const Progress: Schema.Codec<Progress, unknown> = Schema.Struct({
   isDone: Schema.Boolean,
   view: Schema.Natural,
   note: Schema.String,
+  isBegun: Schema.optionalKey(Schema.Boolean),
 })
 
 /** The health of a member or a learner. */
@@ -46,25 +58,48 @@ export interface Health extends Contact {
   readonly votes: boolean
   /** How many slots the node lacks; `null` if it is away. */
   readonly lag: number | null
+  /** Why the node is away, if it was refused or has refused the node that answers. */
+  readonly problem?: string
 }
 
 /** The current view, and the health of its nodes as one of them sees it. */
 export interface Roster {
   readonly view: View
   readonly leader: NodeId | null
+  /** The node that answers. Earlier versions do not say. */
+  readonly seenBy?: NodeId
   readonly nodes: ReadonlyArray<Health>
 }
 export const Roster: Schema.Codec<Roster, unknown> = Schema.Struct({
   view: View,
   leader: Schema.NullOr(NodeId),
+  seenBy: Schema.optionalKey(NodeId),
   nodes: Schema.Array(Schema.Struct({
     node: NodeId,
     address: Schema.String,
     state: Schema.Literals(["in sync", "catching up", "away", "not upgraded"]),
     votes: Schema.Boolean,
     lag: Schema.NullOr(Schema.Natural),
+    problem: Schema.optionalKey(Schema.String),
   })),
 })
+
+/** How the `problem` of an error begins if a change has found no majority. */
+export const noMajority = "no majority"
+
+/** Why the node that answers finds no majority of members that vote; `undefined` if it finds one, or may. */
+export const missingMajority = ({ nodes, seenBy, view: { members } }: Roster): string | undefined => {
+  const health = nodes.filter(({ node }) => find(members, node) !== undefined)
+  const lacking = health.filter(({ state, votes }) => !votes && state !== "not upgraded")
+  const needed = majority(members.length).phase2
+  if (members.length - lacking.length >= needed) return undefined
+  const away = namesOf(lacking.filter(({ state }) => state === "away"))
+  return [
+    `the cluster needs the votes of ${needed} of its ${counted(members.length, "member")}`,
+    ...away.length === 0 ? [] : [`${seenBy ?? "the node that answers"} does not reach ${away.join(", ")}`],
+    ...lacking.flatMap(({ node, state }) => state === "away" ? [] : [`${node} has no vote yet`]),
+  ].join(", and ")
+}
 
 const ChangeRefusedBase: TaggedErrorClass<ChangeRefused, "ChangeRefused", { readonly problem: Schema.String }> = Schema
   .TaggedError<ChangeRefused>()("ChangeRefused", { problem: Schema.String })

@@ -87,3 +87,7 @@ export const find = <A extends Contact>(contacts: ReadonlyArray<A>, name: NodeId
 
 /** Whether this node is a member or a learner of the view. */
 export const lists = (view: Proposal, node: NodeId): boolean => find(nodesOf(view), node) !== undefined
+
+/** Whether a node was moved away from this address, or removed while it had it. */
+export const hasLeft = ({ vacated }: Proposal, { address, node }: Contact): boolean =>
+  vacated.some((left) => left.node === node && left.address === address)

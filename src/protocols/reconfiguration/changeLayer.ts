@@ -6,15 +6,16 @@
  */
 import { Effect, Option, Random, type Scope, Stream } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
-import { type Change, ChangeRefused, type Progress } from "../../model/Reconfiguration.ts"
+import { type Change, ChangeRefused, type Progress, type Roster } from "../../model/Reconfiguration.ts"
 import * as View from "../../model/View.ts"
 import type { InvalidNode } from "../../runtime/Node.ts"
 import type { Running } from "../log/layer.ts"
 import { Signal } from "../Signal.ts"
 import type { ViewsService } from "../Views.ts"
 import { Poll, Report } from "./messages.ts"
-import { healthOf, plan, promote, type Survey } from "./plan.ts"
+import { isBegun, plan, promote } from "./plan.ts"
 import * as Seal from "./seal.ts"
+import { healthOf, type Survey, whereMembersRun } from "./survey.ts"
 
 type Followed = Pick<ViewsService, "current" | "changes">
 
@@ -74,8 +75,9 @@ export const make: (
     if (!isCurrent || (yield* views.current).number !== number) return progress("waiting for the next view to start")
     const step = plan(found, change, protocols)
     if (step._tag === "Refuse") return yield* new ChangeRefused({ problem: step.note })
+    if (step._tag === "Done") return progress(step.note, true)
     if (step._tag === "Seal") yield* propose(step.next)
-    return progress(step.note, step._tag === "Done")
+    return isBegun(found.view, change) ? { ...progress(step.note), isBegun: true } : progress(step.note)
   })
 
   // A node that makes a large snapshot may miss one survey, so a refusal has to hold twice.
@@ -90,10 +92,11 @@ export const make: (
   const someLearner = Stream.runHead(Stream.filter(views.changes, ({ learners }) => learners.length > 0))
   yield* Effect.forkScoped(Effect.forever(Effect.andThen(someLearner, Effect.delay(promoteOne, waitMs))))
 
-  const roster = Effect.map(survey, (found) => ({
+  const roster = Effect.map(survey, (found): Roster => ({
     view: found.view,
     leader: found.leader,
-    nodes: View.nodesOf(found.view).map((contact) => healthOf(found, contact)),
+    seenBy: node.id,
+    nodes: [...whereMembersRun(found), ...found.view.learners].map((contact) => healthOf(found, contact)),
   }))
   return { ...views, advance, roster }
 })

@@ -4,33 +4,23 @@
  * Safety does not depend on this file: the log may seal a view with any successor. It keeps the cluster available, by
  * proposing only views in which a majority is up and holds the state.
  *
+ * The view may hold the first half of an earlier change. A plan corrects that half where the new change contradicts it,
+ * or refuses. It never removes a member that the new change does not name.
+ *
  * @module
  */
 import { counted } from "../../internal/counted.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { majority } from "../../model/Quorum.ts"
 import type { Change, Health } from "../../model/Reconfiguration.ts"
-import type { Slot } from "../../model/Slot.ts"
 import * as View from "../../model/View.ts"
-import type { Report } from "./messages.ts"
-
-/** The state of a cluster, as one node has found it. */
-export interface Survey {
-  readonly view: View.View
-  readonly leader: NodeId | null
-  /** All slots below this one were decided when the node asked. */
-  readonly decided: Slot
-  /** The reports of the nodes that answered in time. */
-  readonly reports: ReadonlyMap<NodeId, Report>
-}
+import { meantBy } from "./misspelling.ts"
+import { healthOf, type Survey, whereMembersRun } from "./survey.ts"
 
 /** The next step of a change. */
 export type Plan =
   | { readonly _tag: "Done" | "Wait" | "Refuse"; readonly note: string }
   | { readonly _tag: "Seal"; readonly note: string; readonly next: View.Proposal }
-
-/** A node that is in sync lacks at most this many slots. Under load, some are always on their way. */
-const maxLag = 128
 
 /** The most members and learners of a view. */
 const maxNodes = 25
@@ -47,141 +37,239 @@ const list = (contacts: ReadonlyArray<View.Contact>): string => View.namesOf(con
 const without = <A extends View.Contact>(contacts: ReadonlyArray<A>, name: NodeId | null): ReadonlyArray<A> =>
   contacts.filter(({ node }) => node !== name)
 
-/** The health of a node, by its report. */
-export const healthOf = ({ decided, reports, view }: Survey, { address, node }: View.Contact): Health => {
-  const report = reports.get(node)
-  if (report === undefined) return { node, address, state: "away", votes: false, lag: null }
-  const lag = Math.max(0, decided - report.chosen)
-  const state = report.view >= view.number && lag <= maxLag ? "in sync" : "catching up"
-  return { node, address, state, votes: report.votes, lag }
+const isMember = ({ members }: View.Proposal, node: NodeId | null): boolean => View.find(members, node) !== undefined
+
+/** The members and learners, at the addresses where the next view will record them. */
+const nodesOf = (survey: Survey): ReadonlyArray<View.Contact> => [...whereMembersRun(survey), ...survey.view.learners]
+
+/** The members that run at another address than the view records. */
+const editedIn = (survey: Survey): ReadonlyArray<View.Member> =>
+  whereMembersRun(survey).filter(({ address, node }) => View.find(survey.view.members, node)?.address !== address)
+
+/** The view after this one. */
+const successor = (survey: Survey, goal: View.Proposal, candidate: NodeId): View.Proposal => {
+  const { reports, view } = survey
+  const isLeft = ({ address, node }: View.Contact) => View.find(View.nodesOf(goal), node)?.address !== address
+  // View 1 has the addresses from this node's settings. It may reach the others by a way that only it knows.
+  const held = view.number === 1 ? whereMembersRun(survey) : [...View.nodesOf(view), ...editedIn(survey)]
+  return {
+    ...goal,
+    number: view.number + 1,
+    members: goal.members.map((member) => ({ ...member, disk: reports.get(member.node)?.disk ?? member.disk })),
+    // A replacement ends with the member. Otherwise it would remove the next node of that name.
+    learners: goal.learners.map((one) => isMember(goal, one.replaces) ? one : { ...one, replaces: null }),
+    candidate,
+    vacated: [...view.vacated, ...held].filter(isLeft).slice(-maxVacated),
+  }
 }
 
-/** Proposes the view with these changes, if a majority of its members is in sync. */
-const seal = (survey: Survey, changes: Partial<View.Proposal>, note: string): Plan => {
-  const { leader, reports, view } = survey
-  const goal = { ...view, ...changes }
-  const health = goal.members.map((member) => healthOf(survey, member))
+/** Proposes the view with these changes, if a majority of its members is in sync. One that is `moving` counts as away. */
+const seal = (survey: Survey, changes: Partial<View.Proposal>, note: string, moving?: NodeId): Plan => {
+  const { leader, view } = survey
+  const reports = new Map([...survey.reports].filter(([node]) => node !== moving))
+  const goal = { ...view, members: whereMembersRun(survey), ...changes }
+  const health = goal.members.map((member) => healthOf({ ...survey, reports }, member))
   const inState = (state: Health["state"]) => health.filter((node) => node.state === state)
   const [ready, away] = [inState("in sync"), inState("away")]
   const needed = majority(health.length).phase2
+  const need = `a cluster of ${list(health)} needs ${counted(needed, "member")} to serve`
   if (health.length - away.length < needed) {
     return refuse(
-      `a cluster of ${list(health)} needs ${counted(needed, "member")} to serve, and ${list(away)} would be away. ` +
+      `${need}, and ${list(away)} would be away. ` +
         "First start, replace or remove the members that are away, or add another one",
     )
   }
   const candidate = View.find(ready, leader) ?? ready.find(({ votes }) => votes) ?? ready[0]
   if (candidate === undefined || ready.length < needed) {
-    return wait(`waiting for ${list(inState("catching up"))} to catch up`)
+    return wait(`waiting for ${list(inState("catching up"))} to catch up, because ${need}`)
   }
-  const isLeft = ({ address, node }: View.Contact) => View.find(View.nodesOf(goal), node)?.address !== address
-  const vacated = [...view.vacated, ...View.nodesOf(view)].filter(isLeft).slice(-maxVacated)
-  const members = goal.members.map((member) => ({ ...member, disk: reports.get(member.node)?.disk ?? member.disk }))
-  return { _tag: "Seal", note, next: { ...goal, number: view.number + 1, members, candidate: candidate.node, vacated } }
+  return { _tag: "Seal", note, next: successor(survey, goal, candidate.node) }
+}
+
+/** Records addresses that were edited in the settings, so that clients and new nodes find those members. */
+const recordAddresses = (survey: Survey): Plan | undefined => {
+  const [edited] = survey.view.number === 1 ? [] : editedIn(survey)
+  return edited && seal(survey, {}, `recording that ${edited.node} runs at ${edited.address}`)
+}
+
+/** Waits until a node runs at its address, and has caught up. */
+const awaitNode = (survey: Survey, contact: View.Contact): Plan | undefined => {
+  const { address, node } = contact
+  const report = survey.reports.get(node)
+  if (report === undefined) return wait(`waiting for ${node} to start at ${address}`)
+  if (View.hasLeft(survey.view, { node, address: report.address })) {
+    return wait(`waiting for ${node} to start at ${address}. It still runs at ${report.address}: restart it`)
+  }
+  if (healthOf(survey, contact).state === "in sync") return undefined
+  const howFar = report.copied === null
+    ? `${counted(Math.max(0, survey.decided - report.chosen), "slot")} to go`
+    : `${report.copied} % of the snapshot copied`
+  return wait(`${node} is catching up: ${howFar}`)
 }
 
 /** Makes a learner a member once it has caught up. */
 export const promote = (survey: Survey, learner: View.Learner): Plan => {
-  const { reports, view } = survey
   const { address, node, replaces } = learner
-  const { lag, state } = healthOf(survey, learner)
-  if (state === "away") return wait(`waiting for ${node} to start at ${address}`)
-  if (state === "catching up") {
-    const copied = reports.get(node)?.copied ?? null
-    const howFar = copied === null ? `${counted(lag ?? 0, "slot")} to go` : `${copied} % of the snapshot copied`
-    return wait(`${node} is catching up: ${howFar}`)
-  }
-  const members = [...without(view.members, replaces), { node, address, disk: 0 }]
-  return seal(survey, { members, learners: without(view.learners, node) }, `${node} has caught up`)
+  const members = [...without(whereMembersRun(survey), replaces), { node, address, disk: 0 }]
+  return awaitNode(survey, learner) ??
+    seal(survey, { members, learners: without(survey.view.learners, node) }, `${node} has caught up`)
 }
 
-const remove = (survey: Survey, node: NodeId): Plan => {
-  const { view } = survey
-  if (!View.lists(view, node)) return done(`${node} is not in the cluster; the members are ${list(view.members)}`)
-  const members = without(view.members, node)
-  if (members.length === 0) {
-    return refuse(`${node} is the last member, and holds the only copy of the data. Add another first`)
-  }
-  const learners = without(view.learners, node).map((one) => one.replaces === node ? { ...one, replaces: null } : one)
-  return seal(survey, { members, learners }, `removing ${node}`)
+/** Whether a node of this name was in the cluster, as far as the view remembers. */
+const wasListed = ({ founders, vacated }: View.View, node: NodeId): boolean =>
+  founders.includes(node) || View.find(vacated, node) !== undefined
+
+/** Refuses a name that the cluster has never had, and that resembles one of its nodes. */
+const misspelled = (view: View.View, name: NodeId): Plan | undefined => {
+  const meant = View.lists(view, name) || wasListed(view, name) ? [] : meantBy(name, View.nodesOf(view))
+  if (meant.length === 0) return undefined
+  return refuse(`the cluster has no node ${name}. Did you mean ${View.namesOf(meant).join(" or ")}?`)
 }
 
-const unknown = (view: View.View, node: NodeId): Plan =>
-  refuse(`${node} is not a member. Name one of ${list(view.members)}`)
+const unknown = (view: View.View, name: NodeId): Plan =>
+  misspelled(view, name) ?? refuse(`${name} is not a member. Name one of ${list(view.members)}`)
 
 const taken = (contacts: ReadonlyArray<View.Contact>, address: string): Plan | undefined => {
   const other = contacts.find((contact) => contact.address === address)
   return other && refuse(`${address} is the address of ${other.node}. Choose another one`)
 }
 
-const add = (survey: Survey, learner: View.Learner): Plan => {
-  const { view } = survey
-  const { address, node, replaces } = learner
-  const nodes = View.nodesOf(view)
-  const known = View.find(nodes, node)
-  if (known !== undefined && known.address !== address) {
-    return refuse(`the cluster already has a node ${node}, at ${known.address}. Move it, or choose another name`)
-  }
-  if (View.find(view.members, node) !== undefined) {
-    if (replaces !== null && View.lists(view, replaces)) return remove(survey, replaces)
-    return done(`${node} is a member; the members are ${list(view.members)}`)
-  }
-  const joining = View.find(view.learners, node)
-  if (joining !== undefined) return promote(survey, joining)
-  if (replaces !== null && View.find(view.members, replaces) === undefined) return unknown(view, replaces)
-  if (nodes.length >= maxNodes && replaces === null) {
-    return refuse(`a cluster has at most ${maxNodes} nodes. Remove one first`)
-  }
-  return taken(without(nodes, replaces), address) ??
-    seal(survey, { learners: [...view.learners, learner] }, `adding ${node} as a learner`)
+/** Refuses a change that counts on a member which a learner is about to replace. */
+const beingReplaced = ({ learners }: View.View, member: NodeId): Plan | undefined => {
+  const node = learners.find(({ replaces }) => replaces === member)?.node
+  return node && refuse(`${node} is joining to replace ${member}. First remove ${node}, or add it to keep both`)
 }
 
-const move = (survey: Survey, { address, node }: View.Contact): Plan => {
+const remove = (survey: Survey, node: NodeId): Plan => {
   const { view } = survey
-  const known = View.find(View.nodesOf(view), node)
-  if (known === undefined) return unknown(view, node)
-  const report = survey.reports.get(node)
-  if (known.address !== address) {
-    const moved = <A extends View.Contact>(one: A): A => one.node === node ? { ...one, address } : one
-    // The others stop talking to the old address, so the node counts as away until it runs at the new one.
-    const reports = new Map([...survey.reports].filter(([name]) => name !== node || report?.address === address))
-    const changes = { members: view.members.map(moved), learners: view.learners.map(moved) }
-    return taken(View.nodesOf(view), address) ?? seal({ ...survey, reports }, changes, `moving ${node} to ${address}`)
+  if (!View.lists(view, node)) {
+    return misspelled(view, node) ?? done(`${node} is not in the cluster; the members are ${list(view.members)}`)
   }
-  if (report === undefined) return wait(`waiting for ${node} to start at ${address}`)
-  if (healthOf(survey, known).state !== "in sync") return wait(`${node} is catching up`)
+  const members = without(whereMembersRun(survey), node)
+  if (members.length === 0) {
+    return refuse(`${node} is the last member, and holds the only copy of the data. Add another first`)
+  }
+  return seal(survey, { members, learners: without(view.learners, node) }, `removing ${node}`)
+}
+
+/** The node to add is a member already. An earlier change may have brought it in, in place of another member or of none. */
+const confirm = (survey: Survey, { address, node, replaces }: View.Learner, member: View.Member): Plan => {
+  const { view } = survey
+  if (address !== member.address && address !== View.find(view.members, node)?.address) {
+    return refuse(`the cluster already has a node ${node}, at ${member.address}. Move it, or choose another name`)
+  }
+  const members = `the members are ${list(view.members)}`
+  if (replaces !== null && View.lists(view, replaces)) {
+    return refuse(
+      `${node} is a member already, so it cannot replace ${replaces}; ${members}. ` +
+        `To do without ${replaces}, remove it`,
+    )
+  }
+  return (replaces === null ? undefined : misspelled(view, replaces)) ?? beingReplaced(view, node) ??
+    done(`${node} is a member; ${members}`)
+}
+
+/** Lists a learner. It takes the place of any learner that has its name, or that was to replace the same member. */
+const enlist = (survey: Survey, learner: View.Learner): Plan => {
+  const { view } = survey
+  const { address, node, replaces } = learner
+  if (replaces !== null && !isMember(view, replaces)) return unknown(view, replaces)
+  const rivals = without(view.learners, node).filter((other) => replaces !== null && other.replaces === replaces)
+  const others = without(view.learners, node).filter((other) => !rivals.includes(other))
+  if (view.members.length + others.length >= maxNodes && replaces === null) {
+    return refuse(`a cluster has at most ${maxNodes} nodes. Remove one first`)
+  }
+  const earlier = View.find(view.learners, node)
+  const note = [
+    earlier === undefined ? `adding ${node} as a learner` : `the learner ${node} is now to run at ${address}`,
+    ...earlier === undefined || earlier.replaces === replaces ? [] : [`and to replace ${replaces ?? "no member"}`],
+    ...rivals.length === 0 ? [] : [`in place of the learner ${list(rivals)}`],
+  ].join(", ")
+  return taken([...without(whereMembersRun(survey), replaces), ...others], address) ??
+    seal(survey, { learners: [...others, learner] }, note)
+}
+
+/** The learner of the view, if it joins as asked. The member that it was to replace may have been removed meanwhile. */
+const joining = (view: View.View, { address, node, replaces }: View.Learner): View.Learner | undefined => {
+  const isGone = replaces !== null && !View.lists(view, replaces) && wasListed(view, replaces)
+  const learner = View.find(view.learners, node)
+  const fits = learner?.replaces === replaces || (isGone && learner?.replaces === null)
+  return fits && learner.address === address ? learner : undefined
+}
+
+const add = (survey: Survey, asked: View.Learner): Plan => {
+  const member = View.find(whereMembersRun(survey), asked.node)
+  if (member !== undefined) return confirm(survey, asked, member)
+  const learner = joining(survey.view, asked)
+  return learner === undefined ? enlist(survey, asked) : recordAddresses(survey) ?? promote(survey, learner)
+}
+
+/** Gives a node an address at which it does not run yet. */
+const relocate = (survey: Survey, { address, node }: View.Contact): Plan => {
+  const { members, learners } = survey.view
+  const isThere = survey.reports.get(node)?.address === address
+  if (!isThere && isMember(survey.view, node) && majority(members.length).phase2 === members.length) {
+    return refuse(
+      `a cluster of ${list(members)} cannot serve while ${node} moves. Replace ${node} with a new node, ` +
+        "or stop it and change its address in the settings (docs/replacing-a-node.md)",
+    )
+  }
+  const moved = <A extends View.Contact>(one: A): A => one.node === node ? { ...one, address } : one
+  const changes = { members: whereMembersRun(survey).map(moved), learners: learners.map(moved) }
+  // The others stop talking to the old address, so the node counts as away until it runs at the new one.
+  const moving = isThere ? undefined : node
+  return taken(nodesOf(survey), address) ?? seal(survey, changes, `moving ${node} to ${address}`, moving)
+}
+
+const move = (survey: Survey, contact: View.Contact): Plan => {
+  const { view } = survey
+  const { address, node } = contact
+  const known = View.find(nodesOf(survey), node)
+  if (known === undefined) return unknown(view, node)
+  const step = beingReplaced(view, node) ?? (known.address === address ? undefined : relocate(survey, contact)) ??
+    recordAddresses(survey) ?? awaitNode(survey, known)
+  if (step !== undefined) return step
   // Nobody has voted in a new view, so a member that lost its disk need not wait for answers from all others there.
-  const lacksVote = !report.votes && View.find(view.members, node) !== undefined
+  const lacksVote = isMember(view, node) && !healthOf(survey, known).votes
   return lacksVote ? seal(survey, {}, `${node} has caught up`) : done(`${node} runs at ${address}`)
 }
 
-/** In view 1 each node takes the addresses from its own settings. The next view records where the nodes say they are. */
-const withOwnAddresses = (survey: Survey): Survey => {
-  const { reports, view } = survey
-  if (view.number > 1) return survey
-  const members = view.members.map((one) => ({ ...one, address: reports.get(one.node)?.address ?? one.address }))
-  return { ...survey, view: { ...view, members } }
+const changeProtocol = (survey: Survey, protocol: string, known: ReadonlyArray<string>): Plan => {
+  if (protocol === survey.view.protocol) return done(`the cluster runs ${protocol}`)
+  if (!known.includes(protocol)) return refuse(`there is no protocol "${protocol}". Choose from ${known.join(", ")}`)
+  return seal(survey, { protocol }, `changing from ${survey.view.protocol} to ${protocol}`)
 }
 
-/** The next step towards a change. `protocols` are the names of those that the nodes know. */
-export const plan = (found: Survey, change: Change, protocols: ReadonlyArray<string>): Plan => {
-  const survey = withOwnAddresses(found)
+const towards = (survey: Survey, change: Change, protocols: ReadonlyArray<string>): Plan => {
   switch (change._tag) {
     case "Add":
-      return add(survey, { ...change, replaces: null })
-    case "Replace":
-      return change.old === change.node ? move(survey, change) : add(survey, { ...change, replaces: change.old })
+      return add(survey, { node: change.node, address: change.address, replaces: null })
+    case "Replace": {
+      const { address, node, old } = change
+      return old === node ? move(survey, change) : add(survey, { node, address, replaces: old })
+    }
     case "Remove":
       return remove(survey, change.node)
     case "Move":
       return move(survey, change)
-    case "Protocol": {
-      const { protocol } = change
-      if (protocol === survey.view.protocol) return done(`the cluster runs ${protocol}`)
-      if (!protocols.includes(protocol)) {
-        return refuse(`there is no protocol "${protocol}". Choose from ${protocols.join(", ")}`)
-      }
-      return seal(survey, { protocol }, `changing from ${survey.view.protocol} to ${protocol}`)
-    }
+    case "Protocol":
+      return changeProtocol(survey, change.protocol, protocols)
   }
+}
+
+/** Whether the view holds the first step of a change that has several. Only another change can take that step back. */
+export const isBegun = (view: View.View, change: Change): boolean => {
+  if (change._tag === "Remove" || change._tag === "Protocol") return false
+  const { address, node } = change
+  const isMove = change._tag === "Move" || (change._tag === "Replace" && change.old === node)
+  if (isMove || isMember(view, node)) return View.find(View.nodesOf(view), node)?.address === address
+  return joining(view, { node, address, replaces: change._tag === "Replace" ? change.old : null }) !== undefined
+}
+
+/** The next step towards a change. `protocols` are the names of those that the nodes know. */
+export const plan = (survey: Survey, change: Change, protocols: ReadonlyArray<string>): Plan => {
+  const step = towards(survey, change, protocols)
+  // Without this, two running commands that contradict each other would correct each other for ever.
+  const isOverruled = "isBegun" in change && change.isBegun && !isBegun(survey.view, change) && step._tag !== "Done"
+  return isOverruled ? refuse("a later change has overruled it. Repeat it if you still want it") : step
 }

@@ -3,11 +3,18 @@
  *
  * @module
  */
-import { Effect, Schedule, type Schema, Stream } from "effect"
-import type { Change, ChangeRefused, Progress, Roster } from "../../model/Reconfiguration.ts"
+import { Effect, Queue, Result, Schedule, type Schema, Stream } from "effect"
+import {
+  type Change,
+  type ChangeRefused,
+  missingMajority,
+  noMajority,
+  type Progress,
+  type Roster,
+} from "../../model/Reconfiguration.ts"
 import type { Edge } from "../../runtime/Edge.ts"
 import * as Wire from "../wire/members.ts"
-import { type QueryError, Rejected } from "./errors.ts"
+import { type QueryError, Rejected, Unavailable } from "./errors.ts"
 import { ReplicatedClient } from "./ReplicatedClient.ts"
 
 const { service } = Wire
@@ -31,23 +38,72 @@ const ask = Effect.fnUntraced(function* <A>(procedure: Wire.Procedure, payload: 
   return exit._tag === "Success" ? yield* read(success, exit.value) : yield* (yield* read(Wire.refusal, exit.error))
 })
 
-/** The current view, and the health of its nodes. This needs no majority. */
-export const list: Effect.Effect<Roster, QueryError, ReplicatedClient> = Effect.catchTag(
-  ask("List", null, Wire.roster),
-  "ChangeRefused",
-  Effect.die,
+/** The roster of the node that the client happens to talk to. With `needsMajority`, of one that finds a majority. */
+const rosterOf = (payload: { readonly needsMajority: true } | null) =>
+  Effect.catchTag(ask("List", payload, Wire.roster), "ChangeRefused", Effect.die)
+
+/** Returns once it is clear that no other node of the client knows a leader. */
+const noOtherLeader = Effect.fnUntraced(function* ({ seenBy }: Roster) {
+  const nodes = yield* (yield* ReplicatedClient).status
+  const answers = nodes.flatMap(({ status }) => Result.isSuccess(status) ? [status.success] : [])
+  if (answers.some(({ leader, node }) => node !== seenBy && leader !== null)) return yield* Effect.never
+})
+
+/**
+ * The current view, and the health of its nodes. This needs no majority. But if any node that the client reaches finds
+ * one, the answer comes from such a node, and not from one that is cut off.
+ */
+export const list: Effect.Effect<Roster, QueryError, ReplicatedClient> = Effect.flatMap(
+  rosterOf(null),
+  (first) =>
+    missingMajority(first) === undefined ? Effect.succeed(first) : Effect.raceFirst(
+      Effect.catchTag(rosterOf({ needsMajority: true }), "Unavailable", () => Effect.succeed(first)),
+      Effect.as(noOtherLeader(first), first),
+    ),
 )
+
+/** A step takes less than this, unless it finds no majority. */
+const slowStep = "1 second"
+
+/** Takes one step. If that waits for a majority, it tells `onStall`, and names that cause if it fails. */
+const step = Effect.fnUntraced(function* (change: Change, onStall: (progress: Progress) => Effect.Effect<unknown>) {
+  let missing: string | undefined
+  const diagnose = Effect.flatMap(rosterOf(null), (roster) => {
+    missing = missingMajority(roster)
+    const note = `waiting for a majority: ${missing}`
+    return missing === undefined ? Effect.void : onStall({ isDone: false, view: roster.view.number, note })
+  })
+  // A failed diagnosis changes nothing: the step reports its own error.
+  yield* Effect.forkScoped(Effect.forever(Effect.delay(Effect.ignore(diagnose), slowStep)))
+  return yield* Effect.catchTag(
+    ask("Advance", Wire.change.encode(change), Wire.progress),
+    "Unavailable",
+    (error) => missing === undefined ? error : new Unavailable({ problem: `${noMajority}: ${missing}` }),
+  )
+}, Effect.scoped)
 
 /** Takes one step towards a change. After `Unavailable` the step may have been taken; it is safe to ask again. */
 export const advance = (change: Change): Effect.Effect<Progress, ChangeRefused | QueryError, ReplicatedClient> =>
-  Effect.suspend(() => ask("Advance", Wire.change.encode(change), Wire.progress))
+  step(change, () => Effect.void)
 
-/** Carries out a change, and reports each new stage. The stream ends when the change is done. */
+/**
+ * Carries out a change, and reports each new stage. The stream ends when the change is done. It fails with
+ * `ChangeRefused` if a later change overrules this one.
+ */
 export const progress = (change: Change): Stream.Stream<Progress, ChangeRefused | QueryError, ReplicatedClient> =>
-  Stream.fromEffectSchedule(advance(change), Schedule.spaced("200 millis")).pipe(
-    Stream.takeUntil(({ isDone }) => isDone),
-    Stream.changes,
-  )
+  Stream.callback<Progress, ChangeRefused | QueryError, ReplicatedClient>((stages) => {
+    let asked = change
+    const next = Effect.gen(function* () {
+      const stage = yield* step(asked, (stalled) => Queue.offer(stages, stalled))
+      if (stage.isBegun === true && "address" in change) asked = { ...change, isBegun: true }
+      yield* Queue.offer(stages, stage)
+      return stage
+    })
+    return Queue.into(
+      Effect.repeat(next, { until: ({ isDone }) => isDone, schedule: Schedule.spaced("200 millis") }),
+      stages,
+    )
+  }).pipe(Stream.changes)
 
 /**
  * Carries out a change, and returns when it is done. That includes the wait for a new node to start and catch up.

@@ -3,8 +3,9 @@
  *
  * @module
  */
-import { Effect, Exit } from "effect"
+import { Effect, Exit, Predicate } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
+import { missingMajority } from "../../model/Reconfiguration.ts"
 import * as View from "../../model/View.ts"
 import type { ViewsService } from "../../protocols/Views.ts"
 import * as Members from "../wire/members.ts"
@@ -55,7 +56,12 @@ export class ViewRequests {
     const answered = (exit: messages.Exit) => messages.Answered({ id, exit, ageMs: 0 })
     if (views === undefined) return invalid("the members of this cluster are fixed: run its log with views")
     if (procedure === "List") {
-      return Effect.map(views.roster, (roster) => answered({ _tag: "Success", value: Members.roster.encode(roster) }))
+      return Effect.map(views.roster, (roster) => {
+        // A client that gets `Unavailable` asks the next node.
+        const why = Predicate.hasProperty(payload, "needsMajority") ? missingMajority(roster) : undefined
+        if (why !== undefined) return messages.Unavailable({ id, why })
+        return answered({ _tag: "Success", value: Members.roster.encode(roster) })
+      })
     }
     const change = Members.change.decode(payload)
     if (procedure !== "Advance" || Exit.isFailure(change)) return invalid("this node knows no such change: upgrade it")
@@ -64,7 +70,7 @@ export class ViewRequests {
       onFailure: (error) =>
         error._tag === "ChangeRefused"
           ? answered({ _tag: "Failure", error: Members.refusal.encode(error) })
-          : messages.Unavailable({ id, why: "a change needs a majority of the members, and none answers" }),
+          : messages.Unavailable({ id, why: "a change needs a majority of the members, and this node finds none" }),
     })
   }
 }

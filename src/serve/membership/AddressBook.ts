@@ -6,7 +6,7 @@
 import * as Location from "../../model/Location.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import * as View from "../../model/View.ts"
-import type { Member } from "../settings/Member.ts"
+import { contactOf, type Member } from "../settings/Member.ts"
 
 /**
  * The addresses of the latest view that the node knows. An address in the settings overrides that of the view, unless
@@ -33,16 +33,20 @@ export class AddressBook {
 
   /** All nodes to stay connected to. */
   get peers(): ReadonlyArray<Member> {
-    return [...this.listed.filter(({ id }) => !this.guests.has(id)), ...this.guests.values()]
+    const { listed } = this
+    const isTakenOver = (guest: Member) =>
+      listed.some(({ host, id, peerPort }) => id !== guest.id && host === guest.host && peerPort === guest.peerPort)
+    const guests = [...this.guests.values()].filter((guest) => !isTakenOver(guest))
+    return [...listed.filter(({ id }) => !guests.some((guest) => guest.id === id)), ...guests]
   }
 
   /** The address of a node; its last one if it has left. */
   find(id: NodeId): Member | undefined {
     const { view } = this
-    const vacated = view.vacated.filter(({ node }) => node === id)
     const set = this.settings.find((member) => member.id === id)
-    if (set !== undefined && !vacated.some(({ address }) => address === Location.format(set))) return set
-    const location = Location.parse((View.find(View.nodesOf(view), id) ?? vacated.at(-1))?.address ?? "")
+    if (set !== undefined && !View.hasLeft(view, contactOf(set))) return set
+    const contact = View.find(View.nodesOf(view), id) ?? view.vacated.findLast(({ node }) => node === id)
+    const location = contact && Location.parse(contact.address)
     return location && { id, ...location }
   }
 
@@ -55,17 +59,24 @@ export class AddressBook {
     this.onChange()
   }
 
-  /** Notes the address that a peer gives for itself, unless this node knows better. */
+  /**
+   * Notes the address that a peer gives for itself, unless this node knows better. The settings may know a peer by
+   * another spelling of an address that it has left. They lose if the peer confirms the address of the view.
+   */
   meet(id: NodeId, view: number, address: string): void {
     const listed = View.find(View.nodesOf(this.view), id)
     const location = Location.parse(address)
-    const isNews = listed === undefined || (view > this.view.number && listed.address !== address)
-    if (!isNews || location === undefined) return
+    const hasMoved = View.find(this.view.vacated, id) !== undefined
+    const isNews = listed === undefined || (listed.address === address ? hasMoved : view > this.view.number)
+    if (location === undefined) return
+    const known = listed && this.find(id)
+    if (known !== undefined && Location.format(known) === address) return this.dismiss(id)
+    if (!isNews) return
     this.guests.set(id, { id, ...location })
     this.onChange()
   }
 
-  /** Forgets the address of a guest that cannot be reached. */
+  /** Forgets the address of a guest. */
   dismiss(id: NodeId): void {
     if (this.guests.delete(id)) this.onChange()
   }

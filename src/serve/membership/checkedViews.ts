@@ -8,6 +8,7 @@ import * as Location from "../../model/Location.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { type Change, ChangeRefused, type Roster } from "../../model/Reconfiguration.ts"
 import * as View from "../../model/View.ts"
+import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import { Views } from "../../protocols/Views.ts"
 import { Members, removal } from "./Members.ts"
 
@@ -19,13 +20,18 @@ const isUsable = (address: string): boolean => {
     [clientPort, peerPort].every((port) => port > 0 && URL.canParse(`ws://${host}:${port}`))
 }
 
-const problemWith = (change: Change, outdated: ReadonlyArray<NodeId>): string | undefined => {
-  if ("address" in change && !isUsable(change.address)) {
-    return `"${change.address}" is not an address. Write HOST:PEER-PORT:CLIENT-PORT, with two different ports`
-  }
-  const leaving = change._tag === "Remove" ? change.node : change._tag === "Replace" ? change.old : undefined
-  if (outdated.length === 0 || outdated.some((node) => node === leaving)) return undefined
-  return `the cluster has nodes of a version whose members are fixed. Upgrade or remove ${outdated.join(", ")} first`
+const checkAddress = (change: Change): Effect.Effect<void, ChangeRefused> =>
+  !("address" in change) || isUsable(change.address) ? Effect.void : new ChangeRefused({
+    problem: `"${change.address}" is not an address. Write HOST:PEER-PORT:CLIENT-PORT, with two different ports`,
+  })
+
+/** Any new view ends all nodes whose members are fixed. So the only change that may start one removes the last of them. */
+const checkUpgrade = (change: Change, outdated: ReadonlyArray<NodeId>): Effect.Effect<void, ChangeRefused> => {
+  if (outdated.every((node) => change._tag === "Remove" && change.node === node)) return Effect.void
+  const cure = outdated.length === 1
+    ? `Upgrade or remove ${outdated.join()} first`
+    : `Upgrade ${outdated.join(", ")} first; only the last of them can be removed instead`
+  return new ChangeRefused({ problem: `the cluster has nodes of a version whose members are fixed. ${cure}` })
 }
 
 const describe = ({ learners, members, number, protocol }: View.View): string =>
@@ -33,11 +39,15 @@ const describe = ({ learners, members, number, protocol }: View.View): string =>
   (learners.length === 0 ? "" : `; learners ${View.namesOf(learners).join(", ")}`)
 
 /** Adds the checks. It also logs each new view, and passes it on to the address book. */
-export const layer: Layer.Layer<Views, never, Views | Members> = Layer.effect(
+export const layer: Layer.Layer<Views, never, Views | Members | ReplicatedLog> = Layer.effect(
   Views,
   Effect.gen(function* () {
     const views = yield* Views
-    const { book, outdated, self } = yield* Members
+    const { readIndex } = yield* ReplicatedLog
+    const members = yield* Members
+    const { book, self } = members
+    // Later views admit no such node. A name that is used again must not inherit the version of its last node.
+    const outdated = Effect.suspend(() => book.view.number === 1 ? members.outdated : Effect.succeed([]))
     const enter = Effect.fnUntraced(function* (view: View.View) {
       book.enter(view)
       yield* Effect.logInfo(describe(view))
@@ -45,8 +55,11 @@ export const layer: Layer.Layer<Views, never, Views | Members> = Layer.effect(
     })
     yield* Effect.forkScoped(Stream.runForEach(Stream.filter(views.changes, ({ number }) => number > 1), enter))
     const advance = Effect.fnUntraced(function* (change: Change) {
-      const problem = problemWith(change, yield* outdated)
-      return problem === undefined ? yield* views.advance(change) : yield* new ChangeRefused({ problem })
+      yield* checkAddress(change)
+      // A node that is cut off may not know of an upgrade.
+      if ((yield* outdated).length > 0) yield* readIndex
+      yield* checkUpgrade(change, yield* outdated)
+      return yield* views.advance(change)
     })
     const roster = Effect.zipWith(views.roster, outdated, (roster, outdated): Roster => ({
       ...roster,

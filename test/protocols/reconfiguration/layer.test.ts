@@ -2,6 +2,7 @@ import { describe, expect, it } from "@effect/vitest"
 import { Clock, Effect, Fiber, Option, Predicate, Stream } from "effect"
 import { Slot } from "../../../src/model/mod.ts"
 import { Recorder } from "../../../src/model/Trace.ts"
+import { Link, MemoryNetwork } from "../../../src/network/mod.ts"
 import { restore } from "../../../src/protocols/log/restore.ts"
 import * as Disk from "../../../src/protocols/reconfiguration/diskLayer.ts"
 import { makeDisk } from "../../../src/storage/mod.ts"
@@ -166,6 +167,30 @@ describe("a change of view", () => {
       expect((yield* log.status).votes).toBe(false)
       yield* leader.change({ _tag: "Replace", old: id(one.name), ...contact(one.name) })
       expect((yield* log.status).votes).toBe(true)
+    })))
+
+  it.effect("replaces the member that the last command names, and ends the command that it corrects", () =>
+    simulate(Effect.gen(function* () {
+      const { leader, one, other, start } = yield* three()
+      const replace = ({ name }: Node) => ({ _tag: "Replace", old: id(name), ...contact("d") }) as const
+      yield* other.crash
+      const step = Effect.delay(leader.views.advance(replace(one)), 100)
+      yield* Effect.repeat(step, { until: ({ isBegun }) => isBegun === true })
+      const correction = yield* Effect.forkChild(one.change(replace(other)))
+      yield* Effect.sleep("3 seconds")
+      const { message } = yield* Effect.flip(leader.views.advance({ ...replace(one), isBegun: true }))
+      expect(message).toContain("overruled")
+      yield* Effect.andThen(start("d"), Fiber.join(correction))
+      expect(yield* one.members).toBe("abcd".replace(other.name, ""))
+    })))
+
+  it.effect("does not take the repeated report of one member for a majority", () =>
+    simulate(Effect.gen(function* () {
+      const { leader, one, other } = yield* three()
+      yield* other.crash
+      yield* (yield* MemoryNetwork).setLinks({ ...Link.perfect, delay: Link.constant(delayMs), duplication: 1 })
+      expect((yield* leader.views.roster).nodes.filter(({ votes }) => votes)).toHaveLength(2)
+      expect((yield* Effect.flip(leader.change(remove(one.name)))).message).toContain(`${other.name} would be away`)
     })))
 
   it.effect("is refused with the cure if it would lose the majority or the data, or makes no sense", () =>

@@ -29,3 +29,26 @@ it("a member's own word on its address counts only if it knows a later view", ()
   book.meet(c.id, 2, "four:1:2")
   expect(book.peers).toEqual([a, movedB, c])
 })
+
+it("a node that has left is no peer once another one has its address", () => {
+  const book = new AddressBook(first, [])
+  const heir = at("c", "one")
+  book.enter({ ...second, members: View.first([movedB, heir].map(contactOf), "raft").members })
+  expect(book.peers).toEqual([movedB, heir])
+})
+
+it("settings that know a moved node by another spelling of its old address lose to the node and the view", () => {
+  const alias = at("b", "two.example")
+  const book = new AddressBook(second, [alias])
+  book.meet(b.id, 2, "three:1:2")
+  expect(book.peers).toEqual([c, movedB])
+  book.meet(b.id, 2, "two.example:1:2")
+  expect(book.peers).toEqual([alias, c])
+})
+
+it("settings may reach a node that has never moved by another way than it says", () => {
+  const relay = at("c", "relay")
+  const book = new AddressBook(second, [relay])
+  book.meet(c.id, 2, "four:1:2")
+  expect(book.peers).toEqual([movedB, relay])
+})

@@ -5,12 +5,13 @@ import { summaryOf } from "../../../src/cli/members.ts"
 import { AddressBook } from "../../../src/serve/membership/AddressBook.ts"
 import * as CheckedViews from "../../../src/serve/membership/checkedViews.ts"
 import { Members } from "../../../src/serve/membership/Members.ts"
-import { NodeId, View } from "../../../src/model/mod.ts"
-import { Views } from "../../../src/protocols/mod.ts"
+import { NodeId, Slot, View } from "../../../src/model/mod.ts"
+import type { Change } from "../../../src/model/Reconfiguration.ts"
+import { NotConfirmed, ReplicatedLog, Views } from "../../../src/protocols/mod.ts"
 import * as Client from "../../../src/replicated/mod.ts"
 import { run } from "../../services/LocalReplica.ts"
 
-const [a, b] = [NodeId.NodeId.make("a"), NodeId.NodeId.make("b")]
+const [a, b, c] = [NodeId.NodeId.make("a"), NodeId.NodeId.make("b"), NodeId.NodeId.make("c")]
 const view = View.first([{ node: a, address: "h:1:2" }, { node: b, address: "h:3:4" }], "multi-paxos")
 const nodes = view.members.map((one) => ({
   ...one,
@@ -19,16 +20,56 @@ const nodes = view.members.map((one) => ({
   lag: 0,
 }))
 
-const halfUpgraded = Layer.provide(CheckedViews.layer, [
-  Layer.mock(Views, { changes: Stream.empty, roster: Effect.succeed({ view, leader: b, nodes }) }),
-  Layer.mock(Members, {
-    first: view,
-    self: { id: a, host: "h", peerPort: 1, clientPort: 2 },
-    book: new AddressBook(view, []),
-    admission: { introduce: () => Effect.never, meet: () => Effect.never },
-    outdated: Effect.succeed([b]),
-  }),
-])
+const taken = { isDone: false, view: 1, note: "a step was taken" }
+
+/** What a node knows of its cluster. */
+interface Knowledge {
+  readonly outdated?: ReadonlyArray<NodeId.NodeId>
+  readonly view?: number
+  readonly isCutOff?: boolean
+}
+
+const knowing = ({ isCutOff = false, outdated = [], view: number = 1 }: Knowledge) =>
+  Layer.provide(CheckedViews.layer, [
+    Layer.mock(Views, {
+      changes: Stream.empty,
+      roster: Effect.succeed({ view, leader: b, nodes }),
+      advance: () => Effect.succeed(taken),
+    }),
+    Layer.mock(ReplicatedLog, { readIndex: isCutOff ? new NotConfirmed() : Effect.succeed(Slot.Slot.make(0)) }),
+    Layer.mock(Members, {
+      first: view,
+      self: { id: a, host: "h", peerPort: 1, clientPort: 2 },
+      book: new AddressBook({ ...view, number }, []),
+      admission: { introduce: () => Effect.never, meet: () => Effect.never },
+      outdated: Effect.succeed(outdated),
+    }),
+  ])
+
+const halfUpgraded = knowing({ outdated: [b] })
+const [replaceB, removeB] = [{ _tag: "Replace", old: b, node: c, address: "h:5:6" }, {
+  _tag: "Remove",
+  node: b,
+}] as const
+
+it.effect.each<readonly [string, Change, Knowledge, string]>([
+  ["can be removed", removeB, { outdated: [b] }, taken.note],
+  ["cannot be replaced, which would end it at once", replaceB, { outdated: [b] }, "Upgrade or remove b first"],
+  ["cannot be removed if that would end another one", removeB, { outdated: [b, c] }, "Upgrade b, c first"],
+  ["does not hold up the next node of its name", replaceB, { outdated: [b], view: 3 }, taken.note],
+  [
+    "is no reason to refuse at a node that is cut off",
+    replaceB,
+    { outdated: [b], isCutOff: true },
+    "no leader confirmed",
+  ],
+])("a node of an older version %s", ([, change, knowledge, said]) =>
+  Effect.gen(function* () {
+    const step = (yield* Views).advance(change)
+    expect(yield* Effect.match(step, { onSuccess: ({ note }) => note, onFailure: ({ message }) => message })).toContain(
+      said,
+    )
+  }).pipe(Effect.provide(knowing(knowledge))))
 
 it.effect("a node of an older version is not reported as away, and changes wait for its upgrade", () =>
   Effect.gen(function* () {
