@@ -37,9 +37,16 @@ const stateless: Meddle = (replica) => ({
 })
 
 const unsynced: Meddle = (replica, node) =>
-  node === "a"
-    ? replica
-    : { ...replica, durable: replica.durable.filter((field) => field !== "log"), lazy: [...replica.lazy, "log"] }
+  node === "a" ? replica : {
+    ...replica,
+    durable: replica.durable.filter((field) => field !== "log"),
+    lazy: [...replica.lazy, "log"],
+    // The node's own assertion would stop it as it starts, before the explorer has looked at its state.
+    handle: (state, stimulus, situation) =>
+      state.current !== null && Log.endIndex(state.log) < state.current.start
+        ? undefined
+        : replica.handle(state, stimulus, situation),
+  }
 
 const hasty: Meddle = (replica) => ({
   ...replica,
