@@ -6,7 +6,7 @@
 import { Effect, Layer, Stream } from "effect"
 import * as Location from "../../model/Location.ts"
 import type { NodeId } from "../../model/NodeId.ts"
-import { type Change, ChangeRefused, type Roster } from "../../model/Reconfiguration.ts"
+import { type Change, ChangeRefused, type Health, type Roster } from "../../model/Reconfiguration.ts"
 import * as View from "../../model/View.ts"
 import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import { Views } from "../../protocols/Views.ts"
@@ -38,14 +38,14 @@ const describe = ({ learners, members, number, protocol }: View.View): string =>
   `view ${number}: ${protocol}, members ${View.namesOf(members).join(", ")}` +
   (learners.length === 0 ? "" : `; learners ${View.namesOf(learners).join(", ")}`)
 
-/** Adds the checks. It also logs each new view, and passes it on to the address book. */
+/** Adds the checks. It says why a node is refused, logs each new view, and passes it on to the address book. */
 export const layer: Layer.Layer<Views, never, Views | Members | ReplicatedLog> = Layer.effect(
   Views,
   Effect.gen(function* () {
     const views = yield* Views
     const { readIndex } = yield* ReplicatedLog
     const members = yield* Members
-    const { book, self } = members
+    const { book, refusalOf, self } = members
     // Later views admit no such node. A name that is used again must not inherit the version of its last node.
     const outdated = Effect.suspend(() => book.view.number === 1 ? members.outdated : Effect.succeed([]))
     const enter = Effect.fnUntraced(function* (view: View.View) {
@@ -59,12 +59,22 @@ export const layer: Layer.Layer<Views, never, Views | Members | ReplicatedLog> =
       // A node that is cut off may not know of an upgrade.
       if ((yield* outdated).length > 0) yield* readIndex
       yield* checkUpgrade(change, yield* outdated)
-      return yield* views.advance(change)
+      const progress = yield* views.advance(change)
+      if (progress.isBegun !== true || !("node" in change)) return progress
+      const refusal = yield* refusalOf(change.node)
+      return refusal === undefined
+        ? progress
+        : { ...progress, note: `waiting for ${change.node} to be admitted: ${refusal}` }
     })
-    const roster = Effect.zipWith(views.roster, outdated, (roster, outdated): Roster => ({
-      ...roster,
-      nodes: roster.nodes.map((one) => outdated.includes(one.node) ? { ...one, state: "not upgraded" } : one),
-    }))
+    const explained = Effect.fnUntraced(function* (health: Health): Effect.fn.Return<Health> {
+      if ((yield* outdated).includes(health.node)) return { ...health, state: "not upgraded" }
+      const problem = health.state === "away" ? yield* refusalOf(health.node) : undefined
+      return problem === undefined ? health : { ...health, problem }
+    })
+    const roster = Effect.flatMap(
+      views.roster,
+      (roster) => Effect.map(Effect.forEach(roster.nodes, explained), (nodes): Roster => ({ ...roster, nodes })),
+    )
     return { ...views, advance, roster }
   }),
 )

@@ -1,4 +1,4 @@
-/** `synod members` in a cluster that is half upgraded. */
+/** The checks and explanations that a deployed node adds to its views. */
 import { expect, it } from "@effect/vitest"
 import { Effect, Layer, Stream } from "effect"
 import { summaryOf } from "../../../src/cli/members.ts"
@@ -20,16 +20,18 @@ const nodes = view.members.map((one) => ({
   lag: 0,
 }))
 
-const taken = { isDone: false, view: 1, note: "a step was taken" }
+const unused = () => expect.unreachable()
+const taken = { isDone: false, view: 1, note: "a step was taken", isBegun: true }
 
 /** What a node knows of its cluster. */
 interface Knowledge {
   readonly outdated?: ReadonlyArray<NodeId.NodeId>
   readonly view?: number
   readonly isCutOff?: boolean
+  readonly refusal?: string
 }
 
-const knowing = ({ isCutOff = false, outdated = [], view: number = 1 }: Knowledge) =>
+const knowing = ({ isCutOff = false, outdated = [], refusal, view: number = 1 }: Knowledge) =>
   Layer.provide(CheckedViews.layer, [
     Layer.mock(Views, {
       changes: Stream.empty,
@@ -41,8 +43,11 @@ const knowing = ({ isCutOff = false, outdated = [], view: number = 1 }: Knowledg
       first: view,
       self: { id: a, host: "h", peerPort: 1, clientPort: 2 },
       book: new AddressBook({ ...view, number }, []),
+      identity: unused,
+      host: { identity: unused, source: unused, proposedId: unused, identified: unused, disk: unused, retire: unused },
       admission: { introduce: () => Effect.never, meet: () => Effect.never },
       outdated: Effect.succeed(outdated),
+      refusalOf: (peer) => Effect.succeed(peer === b ? refusal : undefined),
     }),
   ])
 
@@ -80,6 +85,16 @@ it.effect("a node of an older version is not reported as away, and changes wait 
     const { message } = yield* Effect.flip(views.advance({ _tag: "Protocol", protocol: "raft" }))
     expect(message).toContain("Upgrade or remove b first")
   }).pipe(Effect.provide(halfUpgraded)))
+
+it.effect("a change that waits for a refused node says why, and so does the list", () =>
+  Effect.gen(function* () {
+    const { advance, roster } = yield* Views
+    const noteOn = (node: NodeId.NodeId) =>
+      Effect.map(advance({ _tag: "Add", node, address: "h:5:6" }), ({ note }) => note)
+    expect(yield* noteOn(b)).toBe("waiting for b to be admitted: b has another secret")
+    expect(yield* noteOn(c)).toBe(taken.note)
+    expect((yield* roster).nodes.map(({ problem }) => problem)).toEqual([undefined, "b has another secret"])
+  }).pipe(Effect.provide(knowing({ refusal: "b has another secret" }))))
 
 it.effect.each(["h:1", "h:1:1", "h:0:2", "h:1:70000", "h/x:1:2"])(
   "%s is refused as an address",
