@@ -1,5 +1,5 @@
 /**
- * Slows down attempts to guess the token.
+ * Slows down attempts to guess a token.
  *
  * @module
  */
@@ -20,6 +20,9 @@ const memoryMs = 60_000
 /** The most addresses to remember. */
 const mostAddresses = 10_000
 
+/** The token of all clients, or that of the operator. */
+export type TokenKind = "token" | "operatorToken"
+
 interface Guesser {
   wrong: number
   waiting: number
@@ -31,7 +34,7 @@ export class Guesses {
   private readonly nowMs: () => number
   private readonly after: Timers["after"]
   private readonly guessers = new Map<string, Guesser>()
-  private readonly trusted = new Set<string>()
+  private readonly trusted = { token: new Set<string>(), operatorToken: new Set<string>() }
 
   constructor(nowMs: () => number, after: Timers["after"]) {
     this.nowMs = nowMs
@@ -40,17 +43,19 @@ export class Guesses {
 
   /**
    * Whether to check a token of this address. An address that has shown the right token is always checked, because
-   * honest clients may share it with others.
+   * honest clients may share it with others. That counts for each token by itself, so that clients cannot guess the
+   * operator's any faster than strangers can.
    */
-  isHeard(address: string): boolean {
-    return (this.guessers.get(address)?.waiting ?? 0) < mostWaiting || this.trusted.has(address)
+  isHeard(address: string, kind: TokenKind = "token"): boolean {
+    return (this.guessers.get(address)?.waiting ?? 0) < mostWaiting || this.trusted[kind].has(address)
   }
 
   /** Notes that the address has shown the right token. */
-  right(address: string): void {
-    if (this.trusted.has(address)) return
-    if (this.trusted.size >= mostAddresses) this.trusted.clear()
-    this.trusted.add(address)
+  right(address: string, kind: TokenKind = "token"): void {
+    const trusted = this.trusted[kind]
+    if (trusted.has(address)) return
+    if (trusted.size >= mostAddresses) trusted.clear()
+    trusted.add(address)
   }
 
   /** Notes that the address has shown a wrong token. Calls `answer` when the client may learn that. */

@@ -12,6 +12,7 @@ import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import { Replica } from "../replica/Replica.ts"
 import type { Flow } from "./Flow.ts"
+import { type Guard, guarded } from "./guarded.ts"
 import { listen } from "./listener.ts"
 import * as metrics from "./metrics.ts"
 import { riskOf } from "../wire/token.ts"
@@ -33,8 +34,10 @@ export const make: (
     const settings = yield* settle(options)
     const context = yield* Effect.context<never>()
     const warn = yield* ThrottledWarnings.make
-    const risk = settings.token && riskOf(settings.token)
-    if (risk !== undefined) yield* Effect.logWarning(risk)
+    const { operatorToken, token } = settings
+    for (const risk of [token && riskOf(token), operatorToken && riskOf(operatorToken, "operatorToken")]) {
+      if (risk !== undefined) yield* Effect.logWarning(risk)
+    }
     const [clock, timers] = [yield* Clock.Clock, yield* Timers]
     const scheduler = new Scheduler(() => monotonicMs(clock), timers.after)
     const around: Dependencies = {
@@ -56,15 +59,17 @@ export const make: (
       metrics.refused(why).updateUnsafe(1, context)
       warn(why, `refused a client at ${from}: ${problem}`)
     }
-    const enter = Effect.fnUntraced(function* (connection: Connection, flow: Flow) {
+    const enter = Effect.fnUntraced(function* (connection: Connection, flow: Flow, isOperator: Guard) {
       metrics.connected.modifyUnsafe(1, context)
-      const { end, problem } = yield* Effect.flip(serve(connection, flow, around))
+      const replica = guarded(around.replica, isOperator)
+      const { end, problem } = yield* Effect.flip(serve(connection, flow, { ...around, replica }))
       metrics.connected.modifyUnsafe(-1, context)
       if (isRefusal(end)) refused(end, problem, flow.origin.address)
     })
     const fork = yield* FiberSet.makeRuntime()
     const url = yield* listen(settings, scheduler, {
-      enter: (connection, flow) => fork(enter(connection, flow)),
+      enter: (connection, flow, isOperator) => fork(enter(connection, flow, isOperator)),
+      identity: () => around.replica.identity?.(),
       refused,
       failed: (problem, cause) =>
         fork(cause === undefined ? Effect.logError(problem) : Effect.logError(problem, Cause.die(cause))),

@@ -3,26 +3,25 @@
  *
  * @module
  */
-import type { Redacted } from "effect"
 import type { IncomingMessage } from "node:http"
 import { isIP } from "node:net"
-import * as Port from "../../network/websocket/port.ts"
+import type { Identity } from "../../model/Identity.ts"
 import { printable } from "../../network/websocket/printable.ts"
 import { path } from "../wire/frames.ts"
-import { isShownBy } from "../wire/token.ts"
+import { onCluster } from "./cluster.ts"
 import type { Guesses } from "./Guesses.ts"
-import type { Refusal } from "./metrics.ts"
 import { isPreflight, mayAsk } from "./pages.ts"
 import type { Settings } from "./settings.ts"
-import { schemeOf } from "./web.ts"
+import { credentialsOf, onClient, onOperator } from "./tokens.ts"
+import type { Verdict } from "./Verdict.ts"
+import { schemeOf, urlOf } from "./web.ts"
 
-/** The reason for refusing a request. */
-export interface Verdict {
-  readonly why: Refusal
-  readonly status: number
-  readonly problem: string
-  /** Whether the client showed a wrong token. */
-  readonly isGuess?: boolean
+/** What decides whether a request is accepted. */
+export interface Admission {
+  readonly settings: Settings
+  readonly guesses: Guesses
+  /** The node's cluster; `undefined` if its replica is not that of a deployed node. */
+  readonly identity: () => Identity | undefined
 }
 
 /**
@@ -40,22 +39,8 @@ export const tooLarge = (mostBytes: number): Verdict => ({
   problem: `a request has a body of at most ${mostBytes} bytes`,
 })
 
-const onToken = (
-  authorization: string,
-  token: Redacted.Redacted<string>,
-  address: string,
-  guesses: Guesses,
-): Verdict | undefined => {
-  if (!guesses.isHeard(address)) {
-    return { why: "Token", status: 429, problem: "this address shows too many wrong tokens: ask again in a second" }
-  }
-  if (isShownBy(authorization, token)) return void guesses.right(address)
-  const problem = "show the node's token, in the header Authorization: Bearer"
-  return { why: "Token", status: 401, problem, isGuess: authorization !== "" }
-}
-
 const onRequest = (incoming: IncomingMessage, settings: Settings, guesses: Guesses): Verdict | undefined => {
-  const { headers: { authorization = "", host, origin, ...headers }, httpVersion, url = "/" } = incoming
+  const { headers: { host, origin, ...headers }, httpVersion, url = "/" } = incoming
   const { bodyBytes, names, token } = settings
   if (host === undefined && httpVersion === "1.1") {
     return { why: "Malformed", status: 400, problem: "the request has no header Host" }
@@ -70,10 +55,11 @@ const onRequest = (incoming: IncomingMessage, settings: Settings, guesses: Guess
   if (Number(headers["content-length"] ?? 0) > bodyBytes) {
     return tooLarge(bodyBytes)
   }
-  if (isOpenToAll.has(url) || isPreflight(incoming)) return undefined
-  if (token !== undefined) {
-    return onToken(authorization, token, Port.addressOf(incoming.socket), guesses)
+  if (!url.startsWith("/") && !URL.canParse(urlOf(incoming))) {
+    return { why: "Malformed", status: 400, problem: "the target of the request is neither a path nor a URL" }
   }
+  if (isOpenToAll.has(url) || isPreflight(incoming)) return undefined
+  if (token !== undefined) return onClient(credentialsOf(incoming), settings, guesses)
   // A web page can make its own site's name resolve to this node (DNS rebinding), and its browser then treats the node
   // as part of that site. With a token or TLS that is harmless: the page does not know the token, and the browser
   // refuses the certificate. Otherwise only known names and IP addresses are accepted.
@@ -103,6 +89,22 @@ const onPath = (incoming: IncomingMessage): Verdict | undefined => {
     : { why: "Path", status: 404, problem: `this node accepts clients only at ${path}, not at ${printable(url)}` }
 }
 
+/** The path in one spelling. Routers take several for the same path, and none of them may get past a check. */
+const plainPathOf = (incoming: IncomingMessage): string | undefined =>
+  URL.parse(urlOf(incoming))?.pathname
+    .replace(/%([\da-f]{2})/gi, (_, code: string) => String.fromCharCode(parseInt(code, 16)))
+    .replace(/\/+/g, "/")
+    .toLowerCase()
+
+const onOperatorPath = (incoming: IncomingMessage, settings: Settings, guesses: Guesses): Verdict | undefined => {
+  if (settings.operatorToken === undefined || isPreflight(incoming)) return undefined
+  const asked = plainPathOf(incoming)
+  const isReserved = settings.operatorPaths.some((reserved) => asked?.startsWith(reserved))
+  return isReserved ? onOperator(credentialsOf(incoming), settings, guesses) : undefined
+}
+
 /** The reason for refusing a request; `undefined` if it is accepted. */
-export const verdictOn = (incoming: IncomingMessage, settings: Settings, guesses: Guesses): Verdict | undefined =>
-  onRequest(incoming, settings, guesses) ?? onPath(incoming)
+export const verdictOn = (incoming: IncomingMessage, { guesses, identity, settings }: Admission): Verdict | undefined =>
+  // The cluster comes first, because a client of another one also has another token.
+  onCluster(incoming, identity()) ?? onRequest(incoming, settings, guesses) ?? onPath(incoming) ??
+    onOperatorPath(incoming, settings, guesses)

@@ -4,24 +4,21 @@
  * @module
  */
 import type { IncomingMessage, ServerResponse } from "node:http"
-import { tooLarge, type Verdict, verdictOn } from "./admission.ts"
+import { type Admission, tooLarge, verdictOn } from "./admission.ts"
 import type { OpenSocket } from "./OpenSockets.ts"
 import type { Deadlines } from "./Deadlines.ts"
 import type { Flow, Job } from "./Flow.ts"
-import type { Guesses } from "./Guesses.ts"
 import type { Refusal } from "./metrics.ts"
 import { answerPreflight, isPreflight, share } from "./pages.ts"
 import type { Scheduler } from "./Scheduler.ts"
-import type { Settings } from "./settings.ts"
 import type { Unread } from "./Unread.ts"
+import type { Verdict } from "./Verdict.ts"
 import { type Body, bodyOf, cancel, lengthOf, requestOf, send, sendProblem } from "./web.ts"
 
 /** The common parts of all HTTP connections. */
-export interface Dependencies {
-  readonly settings: Settings
+export interface Dependencies extends Admission {
   readonly scheduler: Scheduler
   readonly deadlines: Deadlines<OpenSocket>
-  readonly guesses: Guesses
   readonly unread: Unread<OpenSocket>
   /** Reports a refused request. */
   readonly refused: (why: Refusal, problem: string, from: string) => void
@@ -56,7 +53,7 @@ export const answer = (
   outgoing: ServerResponse,
   client: OpenSocket,
   flow: Flow,
-  { deadlines, failed, guesses, refused, scheduler, settings, unread }: Dependencies,
+  { deadlines, failed, guesses, identity, refused, scheduler, settings, unread }: Dependencies,
 ): void => {
   const { bodyBytes, handshakeMs, origins, routes } = settings
   const { address, socket } = client
@@ -92,7 +89,7 @@ export const answer = (
     else say()
   }
   share(incoming, outgoing, origins)
-  const verdict = verdictOn(incoming, settings, guesses)
+  const verdict = verdictOn(incoming, { settings, guesses, identity })
   if (verdict !== undefined) return refuse(verdict)
   if (isPreflight(incoming)) return answerPreflight(incoming, outgoing)
 

@@ -15,20 +15,23 @@ import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import { verdictOn, wantsWebSocket } from "./admission.ts"
 import { answer, type Dependencies } from "./answering.ts"
+import * as Cluster from "./cluster.ts"
 import { Conversation } from "./Conversation.ts"
 import { type OpenSocket, OpenSockets } from "./OpenSockets.ts"
 import { Deadlines } from "./Deadlines.ts"
 import type { Flow } from "./Flow.ts"
+import type { Guard } from "./guarded.ts"
 import { Guesses } from "./Guesses.ts"
 import { answerByProblems } from "./malformed.ts"
 import type { Scheduler } from "./Scheduler.ts"
 import type { Settings } from "./settings.ts"
+import { type Credentials, credentialsOf, onOperator } from "./tokens.ts"
 import { Unread } from "./Unread.ts"
-import { sendProblem } from "./web.ts"
+import { sendProblem, setHeaders } from "./web.ts"
 
 /** Receives the events of the port. */
-export interface Door extends Pick<Dependencies, "refused"> {
-  readonly enter: (connection: Connection, flow: Flow) => void
+export interface Door extends Pick<Dependencies, "identity" | "refused"> {
+  readonly enter: (connection: Connection, flow: Flow, isOperator: Guard) => void
   /** The port itself has failed, or a route threw. */
   readonly failed: (problem: string, cause?: unknown) => void
 }
@@ -50,6 +53,17 @@ interface Talk {
   readonly client: OpenSocket
   readonly flow: Flow
   readonly conversation: Conversation
+}
+
+/** Checks the token of a WebSocket anew for each request, so that open connections do not allow more guesses. */
+const guardOf = (client: Credentials, { guesses, refused, settings }: Dependencies): Guard => (refuse) => {
+  const verdict = onOperator(client, settings, guesses)
+  if (verdict === undefined) return true
+  const { isGuess, problem, why } = verdict
+  refused(why, problem, client.address)
+  if (isGuess === true) guesses.wrong(client.address, () => refuse(problem))
+  else refuse(problem)
+  return false
 }
 
 /** Listens until the scope closes, and returns the URL. */
@@ -76,7 +90,7 @@ export const listen: (
     const mayUpgrade = (incoming: IncomingMessage) =>
       // A refused WebSocket is answered like any other request. A WebSocket cannot start while an answer is under way.
       wantsWebSocket(incoming) && clients.has(Port.nameOf(incoming.socket)) &&
-      verdictOn(incoming, settings, guesses) === undefined &&
+      verdictOn(incoming, around) === undefined &&
       (talks.get(incoming.socket)?.conversation.answers.length ?? 0) === 0
     const webSocketPort = yield* WebSocketPort.make({
       frameBytes,
@@ -96,7 +110,9 @@ export const listen: (
     // The node counts idle time itself, because Node would close a connection after the process was stopped for a
     // while.
     server.on("timeout", () => {})
-    answerByProblems(server, webSockets, (socket) => talks.get(socket)?.conversation.answers ?? [])
+    const commonHeaders = () => Cluster.headersOf(door.identity())
+    answerByProblems(server, webSockets, (socket) => talks.get(socket)?.conversation.answers ?? [], commonHeaders)
+    webSockets.on("headers", (lines) => lines.push(...Object.entries(commonHeaders()).map((pair) => pair.join(": "))))
 
     server.on("connection", (socket) => {
       const address = Port.addressOf(socket)
@@ -146,6 +162,7 @@ export const listen: (
       return talk
     }
     server.on("request", (incoming, outgoing) => {
+      setHeaders(outgoing, commonHeaders())
       const talk = talkOn(incoming.socket)
       if (talk === undefined) return sendProblem(outgoing, 503, crowded)
       const { conversation, flow, client } = talk
@@ -162,7 +179,7 @@ export const listen: (
         }
         const flow = scheduler.connect(Port.addressOf(socket))
         webSocket.on("close", () => scheduler.disconnect(flow))
-        door.enter(connection, flow)
+        door.enter(connection, flow, guardOf(credentialsOf(request), around))
       })
     })
 

@@ -4,6 +4,7 @@
  * @module
  */
 import type { IncomingMessage, ServerResponse } from "node:http"
+import { clusterHeader } from "./cluster.ts"
 import { schemeOf } from "./web.ts"
 
 /**
@@ -38,7 +39,7 @@ export const isPreflight = ({ headers, method }: IncomingMessage): boolean =>
 const maxAge = "600"
 
 /** Headers that pages may need, and that browsers would otherwise hide. */
-const exposed = "accept-encoding, retry-after, www-authenticate"
+const exposed = `accept-encoding, retry-after, ${clusterHeader}, www-authenticate`
 
 /** Lets a page of a permitted origin read the answer. */
 export const share = (

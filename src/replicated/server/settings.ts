@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Duration, Effect, type Redacted, Schema } from "effect"
+import { Duration, Effect, Redacted, Schema } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
 import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { problemWithTls } from "../../network/websocket/problemWithTls.ts"
@@ -61,6 +61,13 @@ export interface Options {
   /** The token that clients must send in the header `Authorization: Bearer`. Default: none. */
   readonly token?: Redacted.Redacted<string>
   /**
+   * The only token that may change members and protocol, and use `operatorPaths`. It also allows all that `token` does.
+   * Default: none, and every client may.
+   */
+  readonly operatorToken?: Redacted.Redacted<string>
+  /** The routes that need `operatorToken`, by the beginning of their paths in lower case. Default: none. */
+  readonly operatorPaths?: ReadonlyArray<string>
+  /**
    * Further host names of the node, besides IP addresses, `localhost` and the listening address. Without a token and
    * without TLS, the node refuses requests for any other name, because they may come from a web page of that name.
    * Default: none.
@@ -80,6 +87,8 @@ export interface Options {
 /** Options with every default filled in. */
 export interface Settings extends Pick<Options, "node" | "listen"> {
   readonly token: Redacted.Redacted<string> | undefined
+  readonly operatorToken: Redacted.Redacted<string> | undefined
+  readonly operatorPaths: ReadonlyArray<string>
   readonly names: ReadonlySet<string>
   readonly origins: ReadonlySet<string>
   readonly tls: Tls | undefined
@@ -110,10 +119,14 @@ const leastFrameBytes = 4 * frameLength
 const bytesBesideBody = 64 * 2 ** 10
 
 /** The errors in the settings, each with its cure. */
-function* problems({ frameBytes, handshakeMs, listen, origins, tls, token, ...rest }: Settings) {
+function* problems({ frameBytes, handshakeMs, listen, operatorToken, origins, tls, token, ...rest }: Settings) {
   if (!Schema.is(Schema.Port)(listen.port)) yield `port ${listen.port} does not exist; use one from 0 to 65535`
-  const tokenProblem = token && Token.problemWith(token)
+  const tokenProblem = (token && Token.problemWith(token)) ??
+    (operatorToken && Token.problemWith(operatorToken, "operatorToken"))
   if (tokenProblem !== undefined) yield tokenProblem
+  if (token && operatorToken && Redacted.value(token) === Redacted.value(operatorToken)) {
+    yield '"operatorToken" is the same as "token", so every client would be the operator; make another one'
+  }
   for (const origin of origins) {
     if (originOf(origin) === undefined) yield `"${origin}" is not an origin; write it like https://console.example`
   }
@@ -133,12 +146,15 @@ const nothing = () => Promise.resolve(new Response("not found\n", { status: 404 
 
 /** Fills in the defaults, and checks the settings. */
 export const settle: (options: Options) => Effect.Effect<Settings, InvalidServer> = Effect.fnUntraced(
-  function* ({ limits = {}, listen, names = [], node, origins = [], routes = nothing, tls, token }) {
+  function* ({ limits = {}, listen, names = [], node, origins = [], routes = nothing, tls, ...access }) {
+    const { operatorPaths = [], operatorToken, token } = access
     const { frameBytes = 2 ** 20 } = limits
     const settings: Settings = {
       node,
       listen,
       token: token && Token.trimmed(token),
+      operatorToken: operatorToken && Token.trimmed(operatorToken),
+      operatorPaths,
       names: new Set(["localhost", listen.hostname, ...names].map((name) => name.toLowerCase())),
       origins: new Set(origins.map((origin) => originOf(origin) ?? origin)),
       tls,

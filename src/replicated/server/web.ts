@@ -13,6 +13,16 @@ const hasNoBody = new Set(["GET", "HEAD"])
 export const schemeOf = ({ socket }: IncomingMessage): "http" | "https" =>
   socket instanceof TLSSocket ? "https" : "http"
 
+/** The URL of a request, as its routes get it. It may be invalid. */
+export const urlOf = (incoming: IncomingMessage): string => {
+  const { headers: { host }, url = "/" } = incoming
+  const scheme = schemeOf(incoming)
+  // The header may contain anything. A path inside it would not have passed admission.
+  const { origin } = URL.parse(`${scheme}://${host}`) ?? new URL(`${scheme}://localhost`)
+  // Relative to the origin, a path that starts with two slashes would name another host.
+  return url.startsWith("/") ? `${origin}${url}` : URL.parse(url, origin)?.href ?? url
+}
+
 /** The longest body, and a callback for a longer one. It is called once. */
 interface Bounds {
   readonly bodyBytes: number
@@ -46,16 +56,12 @@ export const requestOf = (
   outgoing: ServerResponse,
   bounds: Bounds,
 ): Request => {
-  const { headers, method = "GET", url = "/" } = incoming
-  const scheme = schemeOf(incoming)
+  const { headers, method = "GET" } = incoming
   const gone = new AbortController()
   outgoing.on("close", () => gone.abort())
   const texts = Object.entries(headers).flatMap(([name, value]): Array<[string, string]> =>
     value === undefined ? [] : [[name, Array.isArray(value) ? value.join(", ") : value]]
   )
-  // The header may contain anything. A path inside it would not have passed admission.
-  const { origin } = URL.parse(`${scheme}://${headers.host}`) ?? new URL(`${scheme}://localhost`)
-  // Relative to the origin, a path that starts with two slashes would name another host.
   const init = {
     method,
     headers: texts,
@@ -64,7 +70,7 @@ export const requestOf = (
     // Node wants to be told that the response may begin before the request has ended.
     duplex: "half",
   } as const
-  return new Request(url.startsWith("/") ? `${origin}${url}` : new URL(url, origin), init)
+  return new Request(urlOf(incoming), init)
 }
 
 /** The body of a response: complete, as a stream, or none. */
@@ -143,6 +149,14 @@ export const send = async (
   else await sendStream(body, outgoing, onUnread)
 }
 
+/** Headers by their names. */
+export type HeaderFields = Readonly<Record<string, string>>
+
+/** Adds headers to an answer that has not begun. */
+export const setHeaders = (outgoing: ServerResponse, headers: HeaderFields): void => {
+  for (const [name, value] of Object.entries(headers)) outgoing.setHeader(name, value)
+}
+
 /** A problem (RFC 9457) in the format of the API. The connection ends with it. */
 const problemOf = (status: number, detail: string) => {
   const body = JSON.stringify({ type: "about:blank", title: STATUS_CODES[status], status, detail })
@@ -150,7 +164,7 @@ const problemOf = (status: number, detail: string) => {
 }
 
 /** Further headers that answers with this status need (RFC 9110: 15.5.2, 15.5.22, 15.6.4; RFC 6585, 4). */
-const ofStatus: { readonly [status: number]: Readonly<Record<string, string>> } = {
+const ofStatus: { readonly [status: number]: HeaderFields } = {
   401: { "www-authenticate": "Bearer" },
   426: { connection: "upgrade, close", upgrade: "websocket" },
   429: { "retry-after": "1" },
@@ -176,7 +190,7 @@ export const sendProblem = (outgoing: ServerResponse, status: number, detail: st
 }
 
 /** The same answer as raw text, for a connection without a parsed request. */
-export const problemText = (status: number, detail: string, more: Readonly<Record<string, string>> = {}): string => {
+export const problemText = (status: number, detail: string, more: HeaderFields = {}): string => {
   const { body, headers } = problemOf(status, detail)
   const all = { ...headers, "content-length": `${Buffer.byteLength(body)}`, ...more }
   const lines = Object.entries(all).map(([name, value]) => `${name}: ${value}\r\n`)

@@ -15,16 +15,18 @@ export const trimmed = (token: Redacted.Redacted<string>): Redacted.Redacted<str
   Redacted.make(Redacted.value(token).trim())
 
 /** Explains why a trimmed token cannot be sent, and what to do; `undefined` if it can. */
-export const problemWith = (token: Redacted.Redacted<string>): string | undefined => {
+export const problemWith = (token: Redacted.Redacted<string>, name = "token"): string | undefined => {
   const text = Redacted.value(token)
-  if (text === "") return "the token is empty; give one, or none at all"
-  if (/\p{Cc}/u.test(text)) return "the token has a line break or another control character within; give it on one line"
+  if (text === "") return `the ${name} is empty; give one, or none at all`
+  if (/\p{Cc}/u.test(text)) {
+    return `the ${name} has a line break or another control character within; give it on one line`
+  }
 }
 
 /** Warns of a weak token, and says what to do; `undefined` if it is strong. */
-export const riskOf = (token: Redacted.Redacted<string>): string | undefined =>
+export const riskOf = (token: Redacted.Redacted<string>, name = "token"): string | undefined =>
   Redacted.value(token).length < safeLength
-    ? `the token has fewer than ${safeLength} characters and can be guessed: make one with "openssl rand -base64 32"`
+    ? `the ${name} has fewer than ${safeLength} characters and can be guessed: make one with "openssl rand -base64 32"`
     : undefined
 
 const latin1 = /^[\0-\xff]*$/

@@ -31,7 +31,7 @@ it.each([long, "clé", "密码", `${"😀".repeat(9)}`])("Token: the header made
 it("Token: drops the whitespace around it, refuses what no header can hold, and warns if it can be guessed", () => {
   const faults = ["secret\n", "\uFEFFsecret\r\n", " \n", "one\ntwo"].map((text) => trimmed(Redacted.make(text)))
   expect(faults.map(Redacted.value)).toEqual(["secret", "secret", "", "one\ntwo"])
-  expect(faults.map(problemWith)).toEqual([
+  expect(faults.map((fault) => problemWith(fault))).toEqual([
     undefined,
     undefined,
     "the token is empty; give one, or none at all",
