@@ -22,3 +22,15 @@ export const parse = (address: string): Location | undefined => {
 
 /** Writes an address. */
 export const format = ({ clientPort, host, peerPort }: Location): string => `${host}:${peerPort}:${clientPort}`
+
+/** A host without the brackets of an IPv6 address, as sockets and certificates take it. */
+export const bare = (host: string): string => host.replace(/^\[(.*)\]$/, "$1")
+
+/**
+ * The end of an error about an address with ports: where brackets belong, if it seems to be an IPv6 address, or else "".
+ * Without brackets, nothing tells its last groups from ports.
+ */
+export const hintOn = (address: string): string =>
+  /::|(:[^:]*){4}|[[\]]/.test(address)
+    ? ": put an IPv6 address in brackets, and its ports after them, as in [::1]:7200"
+    : ""

@@ -6,6 +6,7 @@
 import { Effect, Option, Redacted } from "effect"
 import type { Tls } from "../../network/websocket/pem.ts"
 import { faultOf } from "../../network/websocket/problemWithTls.ts"
+import { bare } from "../../model/Location.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { problemOf } from "../../internal/files.ts"
 import { InvalidSetting } from "../settings/load.ts"
@@ -28,9 +29,6 @@ const checked = <A extends Tls>(tls: A, settings: { readonly [Part in keyof Tls]
 
 const missing = (setting: string, because: string) =>
   new InvalidSetting({ setting, problem: `"${setting}" is not set, but "${because}" is, and TLS needs both` })
-
-/** A host in the form that certificates use. The members have IPv6 addresses in brackets. */
-export const bare = (host: string): string => host.replace(/^\[(.*)\]$/, "$1")
 
 /** The name that a node's certificate must be for; `undefined` if any will do. */
 export const nameOf = (

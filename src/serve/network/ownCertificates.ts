@@ -9,6 +9,7 @@ import { checkServerIdentity } from "node:tls"
 import { Clock, Effect, Schedule } from "effect"
 import { certificateIn, secured, type Tls } from "../../network/websocket/pem.ts"
 import { type Usage, usagesOf } from "../../network/websocket/usages.ts"
+import { bare } from "../../model/Location.ts"
 import * as Certificates from "./certificates.ts"
 import { selfOf } from "../settings/load.ts"
 import type { Settings } from "../settings/settings.ts"
@@ -71,7 +72,7 @@ export const watch = Effect.fnUntraced(function* (settings: Settings) {
   const peer = yield* Certificates.ofPeers(settings)
   const client = yield* Certificates.ofClients(settings)
   const { host, id } = yield* selfOf(settings)
-  const found: Own["names"][number] = [Certificates.bare(host), "where the members find this node"]
+  const found: Own["names"][number] = [bare(host), "where the members find this node"]
   const name = Certificates.nameOf(settings, { host, id })
   const names: Own["names"] = name === undefined ? [found] : [found, [name, "as peerCertificateName requires"]]
   const all = [

@@ -28,7 +28,7 @@ const parse = (text: string): Parts | undefined => {
 
 const problemWith = (members: string): string | undefined =>
   texts(members).filter((text) => parse(text) === undefined).map((text) =>
-    `"${text}" is not NAME=HOST:PEER-PORT:CLIENT-PORT`
+    `"${text}" is not NAME=HOST:PEER-PORT:CLIENT-PORT${Location.hintOn(text)}`
   )[0]
 
 const Port: Schema.Codec<number> = Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: 65_535 }))
@@ -47,10 +47,31 @@ export const Members: Schema.Codec<ReadonlyArray<Member>, string> = Schema.Strin
 
 const isClientPort = (text: string): boolean => /^[^/@]+:\d+$/.test(text) && URL.canParse(`ws://${text}`)
 
+const problemWithClientPorts = (list: string): string | undefined => {
+  const wrong = texts(list).find((text) => !isClientPort(text))
+  return wrong === undefined ? undefined : `"${list}" is not HOST:CLIENT-PORT${Location.hintOn(wrong)}`
+}
+
 /** The ports for clients of some nodes, separated by commas, such as `10.0.0.1:7201,10.0.0.2:7201`. */
 export const ClientPorts: Schema.Codec<ReadonlyArray<string>, string> = Schema.String
-  .check(Schema.makeFilter((list: string) => texts(list).every(isClientPort) || `"${list}" is not HOST:CLIENT-PORT`))
+  .check(Schema.makeFilter(problemWithClientPorts))
   .pipe(Schema.decodeTo(
     Schema.Array(Schema.String),
     SchemaTransformation.transform({ decode: texts, encode: (all: ReadonlyArray<string>) => all.join(",") }),
+  ))
+
+const hasPort = (host: string): boolean => /^(\[.*\]|[^:]*)(:\d+)+$/.test(host)
+
+const problemWithListenHost = (host: string): string | undefined => {
+  if (hasPort(host)) return `"${host}" has a port: give only the host, since the ports are those among the members`
+  if (/^\[[^[\]]+\]$|^[^[\]]+$/.test(host)) return undefined
+  return `"${host}" is not a host: put brackets around a whole IPv6 address, as in [::1], or leave them out`
+}
+
+/** A host to listen on. An IPv6 address may be in brackets, which are removed. */
+export const ListenHost: Schema.Codec<string, string> = Schema.String
+  .check(Schema.makeFilter(problemWithListenHost))
+  .pipe(Schema.decodeTo(
+    Schema.String,
+    SchemaTransformation.transform({ decode: Location.bare, encode: (host: string) => host }),
   ))

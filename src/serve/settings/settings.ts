@@ -6,7 +6,7 @@
 import { Config, Duration, type Option, type Redacted, Schema } from "effect"
 import { NodeId } from "../../model/NodeId.ts"
 import { DurationInWords } from "./duration.ts"
-import { ClientPorts, type Member, Members } from "./Member.ts"
+import { ClientPorts, ListenHost, type Member, Members } from "./Member.ts"
 import * as Protocols from "./protocolNames.ts"
 
 /** A setting. */
@@ -127,7 +127,7 @@ export const settings: { readonly [Name in keyof Settings]: Setting<Settings[Nam
     "127.0.0.1",
     "The address to listen on, for peers and clients",
     "HOST",
-    Config.NonEmptyString("listen"),
+    Config.schema(ListenHost, "listen"),
   ),
   heartbeat: otherwise(
     Duration.millis(100),
