@@ -5,12 +5,13 @@
  */
 import { Console, Effect } from "effect"
 import { CliError, CliOutput, Command } from "effect/cli"
+import { backupCommand, restoreCommand } from "./command/backups.ts"
 import { chaosCommand } from "./command/chaos.ts"
 import { benchCommand, lockCommand, statusCommand } from "./command/clients.ts"
 import { switches } from "./command/flags.ts"
 import { kvCommand } from "./command/kv.ts"
 import { membersCommand, protocolCommand } from "./command/members.ts"
-import { restoreCommand, serveCommand, startCommand } from "./command/nodes.ts"
+import { serveCommand, startCommand } from "./command/nodes.ts"
 import { simulateCommand, workerCommand } from "./command/simulate.ts"
 import { traceCommand } from "./command/trace.ts"
 import { formatter, refuse } from "./command/ending.ts"
@@ -21,7 +22,10 @@ import { release } from "../serve/version.ts"
 export const synod = Command.make("synod").pipe(
   Command.withDescription("Runs, tests and uses a cluster of replicated services"),
   Command.withSubcommands([
-    { group: "Nodes", commands: [startCommand, serveCommand, membersCommand, protocolCommand, restoreCommand] },
+    {
+      group: "Nodes",
+      commands: [startCommand, serveCommand, membersCommand, protocolCommand, backupCommand, restoreCommand],
+    },
     { group: "Tests", commands: [simulateCommand, chaosCommand, workerCommand, traceCommand] },
     { group: "Clients", commands: [kvCommand, lockCommand, statusCommand, benchCommand] },
   ]),

@@ -1,32 +1,34 @@
 /**
- * Creates the directory of a node for a new cluster, from a copy of a node's directory of an old one. docs/backup.md
- * says when to do this, and what is lost.
+ * Creates the directory of a node for a new cluster, from a backup of an old one: a file of `synod backup`, or a copy
+ * of a node's directory. docs/backup.md says when to do this, and what is lost.
  *
  * @module
  */
 import { createHash } from "node:crypto"
 import { Effect, FileSystem, Option, Schema } from "effect"
 import { counted } from "../internal/counted.ts"
+import { problemOf } from "../internal/files.ts"
 import * as Membership from "../model/Membership.ts"
 import type { NodeId } from "../model/NodeId.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
-import { restore as restored } from "../protocols/log/restore.ts"
+import { keeping, type Kept, restore as restored } from "../protocols/log/restore.ts"
 import * as ViewsDisk from "../protocols/reconfiguration/diskLayer.ts"
+import * as BackupFile from "../serve/backup/Reader.ts"
 import { Storage, type Write } from "../storage/mod.ts"
-import { type Backup, readBackup, SqliteDisk, SqliteStorage } from "../storage/sqlite/mod.ts"
+import { readBackup, SqliteDisk, SqliteStorage } from "../storage/sqlite/mod.ts"
 import { print } from "./output.ts"
 import * as Protocols from "../serve/protocols.ts"
 
 /** What to restore, and where. */
 export interface Options {
-  /** The copied directory. It is not changed. */
+  /** The file, or the copied directory. It is not changed. */
   readonly from: string
   /** The name of the new cluster. No cluster may have had it before. */
   readonly cluster: string
   readonly node: NodeId
   /** An empty directory, or one that does not exist yet. */
   readonly directory: string
-  /** The protocol of the new cluster. Default: that of the copy. */
+  /** The protocol of the new cluster. Default: that of the backup. */
   readonly protocol: Option.Option<Protocols.Name>
 }
 
@@ -35,7 +37,7 @@ const NotRestoredBase: TaggedErrorClass<NotRestored, "NotRestored", {
   readonly problem: Schema.String
 }> = Schema.TaggedError<NotRestored>()("NotRestored", { from: Schema.String, problem: Schema.String })
 
-/** The copy cannot be restored, or not to this directory. */
+/** The backup cannot be restored, or not to this directory. */
 export class NotRestored extends NotRestoredBase {
   override get message(): string {
     return `cannot restore from "${this.from}": ${this.problem}`
@@ -55,41 +57,84 @@ interface InitialState {
   readonly dropped: number
 }
 
-/** Turns a backup into the state of a new cluster. Fails with the problem if that is not safe. */
-const stateOf: (backup: Backup, protocol: Options["protocol"]) => Effect.Effect<InitialState, string> = Effect
-  .fnUntraced(
-    function* ({ contents, isReplaced, node }, protocol) {
-      const disk = yield* ViewsDisk.make(Protocols.builtIn, node)
-      const foreign = [...contents.cells.keys(), ...contents.logs.keys()].find((key) => !disk.keys.includes(key))
-      if (foreign !== undefined) {
-        return yield* Effect.fail(
-          `it contains "${foreign}", which does not belong to a replica; use the program that wrote it`,
-        )
-      }
-      const kept = yield* Effect.mapError(disk.read(contents), ({ message }) => message)
-      if (!kept.state.whole || (isReplaced && kept.ballot.round === 0)) {
-        return yield* Effect.fail(
-          "its node had lost its disk and had not recovered yet, so data may be missing; use a copy from another node",
-        )
-      }
-      const { dropped, state } = restored(kept.state)
-      const to = Option.getOrElse(protocol, () => kept.protocol ?? Protocols.defaultName)
-      return {
-        protocol: to,
-        writes: yield* Effect.orDie(disk.found({ ...kept, state }, to)),
-        snapshotEnd: state.snapshot.end,
-        logEnd: state.chosen,
-        dropped,
-      }
-    },
+/** A backup of either kind. */
+interface Backup {
+  readonly cluster: string
+  readonly node: NodeId
+  readonly protocol: string
+  /** When it was made. A copied directory does not say. */
+  readonly time?: string
+  readonly kept: Kept
+}
+
+/** Reads a file of `synod backup`. Fails with the problem. */
+const readFile: (file: string) => Effect.Effect<Backup, string, FileSystem.FileSystem> = Effect.fnUntraced(
+  function* (file) {
+    const { stream } = yield* FileSystem.FileSystem
+    const { decided, header: { cluster, node, protocol, time } } = yield* Effect.mapError(
+      BackupFile.read(stream(file)),
+      (error) => error._tag === "InvalidBackup" ? error.message : problemOf(error),
+    )
+    return { cluster: cluster.name, node, protocol, time, kept: keeping(decided, node) }
+  },
+)
+
+/** Reads the copy of a node's directory. Fails with the problem if it is not safe to restore. */
+const readCopy: (directory: string) => Effect.Effect<Backup, string> = Effect.fnUntraced(function* (directory) {
+  const { cluster, contents, isReplaced, node } = yield* Effect.mapError(
+    readBackup(directory),
+    ({ problem }) => problem,
   )
+  const disk = yield* ViewsDisk.make(Protocols.builtIn, node)
+  const foreign = [...contents.cells.keys(), ...contents.logs.keys()].find((key) => !disk.keys.includes(key))
+  if (foreign !== undefined) {
+    return yield* Effect.fail(
+      `it contains "${foreign}", which does not belong to a replica; use the program that wrote it`,
+    )
+  }
+  const kept = yield* Effect.mapError(disk.read(contents), ({ message }) => message)
+  if (!kept.state.whole || (isReplaced && kept.ballot.round === 0)) {
+    return yield* Effect.fail(
+      "its node had lost its disk and had not recovered yet, so data may be missing; use a copy from another node",
+    )
+  }
+  return { cluster, node, protocol: kept.protocol ?? Protocols.defaultName, kept }
+})
+
+/** Turns a backup into the state of a new cluster. Fails with the problem. */
+const stateOf: (backup: Backup, asked: Options["protocol"]) => Effect.Effect<InitialState, string> = Effect.fnUntraced(
+  function* ({ kept, node, protocol: old }, asked) {
+    const protocol = Option.getOrElse(asked, () => old)
+    if (!Protocols.builtIn.some(({ name }) => name === protocol)) {
+      return yield* Effect.fail(
+        `its cluster ran ${JSON.stringify(protocol)}, which this program does not know; choose another with --protocol`,
+      )
+    }
+    const disk = yield* ViewsDisk.make(Protocols.builtIn, node)
+    const { dropped, state } = restored(kept.state)
+    return {
+      protocol,
+      writes: yield* Effect.orDie(disk.found({ ...kept, state }, protocol)),
+      snapshotEnd: state.snapshot.end,
+      logEnd: state.chosen,
+      dropped,
+    }
+  },
+)
 
 /** The disk to create. */
 type Target = Pick<Options, "cluster" | "directory" | "node">
 
 /** A short checksum of the restored contents. */
-const digest = (writes: ReadonlyArray<Write>): string =>
-  createHash("sha256").update(JSON.stringify(writes)).digest("hex").slice(0, 16)
+const digest = (writes: ReadonlyArray<Write>): string => {
+  // Entry by entry, because all of them may not fit into one string.
+  const pieces = writes.flatMap<unknown>((write) =>
+    write._tag === "SetCell" ? [write] : [{ ...write, writes: [] }, ...write.writes]
+  )
+  const hash = createHash("sha256")
+  for (const piece of pieces) hash.update(JSON.stringify(piece))
+  return hash.digest("hex").slice(0, 16)
+}
 
 /**
  * Creates the directory. Until all data is in it, it counts as that of a node that has lost its disk. So an
@@ -104,7 +149,7 @@ const make = ({ cluster, directory, node }: Target, writes: ReadonlyArray<Write>
     yield* markWhole
   }).pipe(Effect.provide(SqliteStorage.layer({ directory, cluster, node, start: "replaced" })))
 
-/** Checks the options and reads the copy. Changes nothing. */
+/** Checks the options and reads the backup. Changes nothing. */
 export const prepare = Effect.fnUntraced(function* (options: Omit<Options, "node">) {
   const { cluster, directory, from, protocol: asked } = options
   const files = yield* FileSystem.FileSystem
@@ -114,7 +159,8 @@ export const prepare = Effect.fnUntraced(function* (options: Omit<Options, "node
       `the directory "${directory}" is not empty; choose an empty one, or one that does not exist yet`,
     )
   }
-  const backup = yield* Effect.mapError(readBackup(from), ({ problem }) => notRestored(problem))
+  const { type } = yield* Effect.mapError(files.stat(from), (error) => notRestored(problemOf(error)))
+  const backup = yield* Effect.mapError(type === "Directory" ? readCopy(from) : readFile(from), notRestored)
   if (backup.cluster === cluster) {
     return yield* notRestored(
       `it belongs to cluster "${cluster}" itself, and other nodes of that cluster may still exist; choose another name`,
@@ -135,7 +181,7 @@ export const create = Effect.fnUntraced(
         node,
         cluster,
         directory,
-        of: { node: backup.node, cluster: backup.cluster },
+        of: { node: backup.node, cluster: backup.cluster, time: backup.time },
         protocol,
         snapshotEnd,
         logEnd,
@@ -144,6 +190,7 @@ export const create = Effect.fnUntraced(
       },
       [
         `${directory} is the disk of node ${node} of cluster ${cluster}, restored from node ${backup.node} of cluster ${backup.cluster}:`,
+        ...backup.time === undefined ? [] : [`  backed up at ${backup.time}`],
         `  protocol: ${protocol}`,
         `  ${snapshotEnd === 0 ? "no snapshot" : `a snapshot of the slots below ${snapshotEnd}`}`,
         `  the log of the slots below ${logEnd}`,
@@ -154,5 +201,5 @@ export const create = Effect.fnUntraced(
   },
 )
 
-/** Restores a copy. */
+/** Restores a backup. */
 export const restore = (options: Options) => Effect.flatMap(prepare(options), (prepared) => create(options, prepared))

@@ -165,7 +165,7 @@ describe("synod, as a client of a cluster", () => {
 })
 
 describe("synod, with nodes that require a token", () => {
-  const cluster = sharedCluster({ SYNOD_TOKEN: "sesame" })
+  const cluster = sharedCluster({ SYNOD_TOKEN: "sesame", SYNOD_OPERATOR_TOKEN: "simsim" })
 
   it("reports a missing or wrong token at once, and how to give it", async () => {
     const get = (...args: ReadonlyArray<string>) =>
@@ -182,10 +182,22 @@ describe("synod, with nodes that require a token", () => {
     expect(await get("--token", "sesame")).toMatchObject({ code: 0, out: "revision 1" })
   })
 
+  it("shows the operator's token from the environment, unless a flag gives a token", async () => {
+    const env = { SYNOD_TOKEN: "sesame", SYNOD_OPERATOR_TOKEN: "wrong", SYNOD_NODES: cluster().nodes }
+    const refused = run(["members"], env)
+    await refused.printed(/does not take the operator's token/)
+    expect([await refused.ended, await run(["members", "--token", "sesame"], env).ended]).toEqual([1, 0])
+  })
+
   it("gives the command of a lock no secret, and the token only on request", async () => {
-    const secrets = { SYNOD_TOKEN: "sesame", SYNOD_SECRET: "of the nodes", SYNOD_NODES: cluster().nodes }
+    const secrets = {
+      SYNOD_TOKEN: "sesame",
+      SYNOD_OPERATOR_TOKEN: "simsim",
+      SYNOD_SECRET: "of the nodes",
+      SYNOD_NODES: cluster().nodes,
+    }
     const found = async (...flags: ReadonlyArray<string>) => {
-      const command = ["sh", "-c", "echo token ${SYNOD_TOKEN-none}, secret ${SYNOD_SECRET-none}"]
+      const command = ["sh", "-c", "echo token ${SYNOD_TOKEN-none}, secret ${SYNOD_SECRET-none}$SYNOD_OPERATOR_TOKEN"]
       const running = run(["lock", ...flags, "backup", "--", ...command], secrets)
       expect(await running.ended).toBe(0)
       return running.lines

@@ -90,3 +90,12 @@ describe("synod", () => {
     expect(err).toContain(`the nodes of a client: "localhost" has no port; write HOST:PORT`)
   })
 })
+
+it.each(["::1:7200", "http://fd00::1:7200"])("a client says where the brackets belong in %s", async (address) => {
+  expect(await command("status", "--nodes", `[::1]:7200,${address}`)).toMatchObject({
+    code: 1,
+    err: expect.stringContaining(
+      `"${address}" in --nodes (SYNOD_NODES) is not HOST:PORT: put an IPv6 address in brackets`,
+    ),
+  })
+})

@@ -5,7 +5,10 @@ export const runners: ReadonlyArray<readonly [line: RegExp, runner: string]> = [
   [/^deno run examples\//, "test/examples.system.test.ts"],
   [/^deno task synod /, "test/manual/readme.test.ts"],
   [/^((npx -y deno@[\d.]+|deno) task start$|curl .*localhost:7201)/, "test/manual/http.system.test.ts"],
-  [/^(synod (serve|restore)|systemctl|cp|deno install|set -a;|curl --header) /, "test/manual/operating.system.test.ts"],
+  [
+    /^(synod (serve|backup|restore)|systemctl|deno install|set -a;|curl --header) /,
+    "test/manual/operating.system.test.ts",
+  ],
   [/^synod (members|protocol)\b/, "test/manual/members.system.test.ts"],
   [/^(deno task certificates|cat new\/authority\.pem) /, "test/cli/tls.system.test.ts"],
   [/^OTEL_\w+=/, "test/serve/observability/openTelemetry.test.ts"],

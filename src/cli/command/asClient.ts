@@ -3,10 +3,14 @@
  *
  * @module
  */
-import { Effect, type FileSystem, Logger } from "effect"
+import { Config, Effect, type FileSystem, Logger, Option, type Redacted } from "effect"
 import { CliError, Flag } from "effect/cli"
+import * as Location from "../../model/Location.ts"
+import { TokenRefused } from "../../replicated/client/errors.ts"
+import { withoutSecrets } from "../../replicated/client/inClear.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { messageOf } from "../../internal/messageOf.ts"
+import { variableOf } from "../../serve/settings/load.ts"
 import * as Cluster from "../cluster.ts"
 import { escape } from "../output.ts"
 import { runCommand } from "./ending.ts"
@@ -24,7 +28,6 @@ export const client = {
     token: Flag.Redacted("token").pipe(
       Flag.withMetavar("TOKEN"),
       Flag.withDescription("The nodes' token, if they require one [env: SYNOD_TOKEN]"),
-      Flag.withFallbackConfig(Cluster.token),
       Flag.optional,
     ),
     authority: text(
@@ -34,22 +37,74 @@ export const client = {
     ).pipe(Flag.withFallbackConfig(Cluster.authority), Flag.optional),
     timeout: duration("timeout", "How long to wait for an answer", "10 seconds"),
   },
+  operatorToken: Flag.Redacted("operator-token").pipe(
+    Flag.withMetavar("TOKEN"),
+    Flag.withDescription(
+      "The nodes' operatorToken, to back up or to change members and protocol. It replaces --token [env: SYNOD_OPERATOR_TOKEN]",
+    ),
+    Flag.optional,
+  ),
   json,
 }
+
+type Token = Option.Option<Redacted.Redacted>
 
 /** The values of those flags. */
 export interface Client {
   readonly reach: Cluster.Reach
+  readonly operatorToken: Token
 }
+
+/** Any text is a token, so reading one cannot fail. */
+const inEnvironment = (token: Config.Config<Redacted.Redacted>): Effect.Effect<Token> =>
+  Effect.orDie(Config.option(token))
+
+/** The clients' token, which is never the operator's variable or flag. */
+export const clientToken = ({ reach: { token } }: Client): Effect.Effect<Token> =>
+  Option.isSome(token) ? Effect.succeed(token) : inEnvironment(Cluster.token)
+
+/** The operator's token. Either flag overrides both variables. */
+const operatorTokenOf = ({ operatorToken, reach }: Client): Effect.Effect<Token> =>
+  Option.isSome(operatorToken) || Option.isSome(reach.token)
+    ? Effect.succeed(operatorToken)
+    : inEnvironment(Config.Redacted(variableOf("operatorToken")))
+
+/** How to reach the cluster: with the operator's token if there is one, and else with the clients'. */
+export const reachOf = Effect.fnUntraced(function* (given: Client) {
+  const operatorToken = yield* operatorTokenOf(given)
+  const token = Option.isSome(operatorToken) ? operatorToken : yield* clientToken(given)
+  return { ...given.reach, token } satisfies Cluster.Reach
+})
+
+/** Refuses an address that is invalid for lack of brackets. The client explains all other faults. */
+const checkBrackets = ({ nodes }: Cluster.Reach): Effect.Effect<void, Error> => {
+  const wrong = nodes.split(",").map((address) => withoutSecrets(address.trim())).find((address) =>
+    Location.hintOn(address) !== "" && !URL.canParse(address.includes("://") ? address : `http://${address}`)
+  )
+  return wrong === undefined
+    ? Effect.void
+    : Effect.fail(new Error(`"${wrong}" in --nodes (SYNOD_NODES) is not HOST:PORT${Location.hintOn(wrong)}`))
+}
+
+const explain = (cause: unknown, operatorToken: Token): string =>
+  cause instanceof TokenRefused && Option.isSome(operatorToken)
+    ? `${cause.address} does not take the operator's token that it was shown: give that of the nodes' setting ` +
+      '"operatorToken" (SYNOD_OPERATOR_TOKEN or --operator-token), or none'
+    : messageOf(cause)
 
 /** Runs a command as a client of the cluster. */
 export const asClient = <A, E, R>(
-  { reach }: Client,
+  given: Client,
   effect: Effect.Effect<A, E, R | ReplicatedClient>,
 ): Effect.Effect<A, CliError.UserError, FileSystem.FileSystem | Exclude<R, ReplicatedClient>> =>
-  Effect.mapError(
-    // Only the answer goes to standard output.
-    Effect.provideService(runCommand(Effect.provide(effect, Cluster.layer(reach))), Logger.LogToStderr, true),
-    // The message may contain a key or a server's answer, but must stay on one line.
-    ({ cause }) => new CliError.UserError({ cause, userMessage: escape(messageOf(cause)) }),
-  )
+  Effect.gen(function* () {
+    const [reach, operatorToken] = [yield* reachOf(given), yield* operatorTokenOf(given)]
+    return yield* runCommand(Effect.andThen(checkBrackets(reach), Effect.provide(effect, Cluster.layer(reach)))).pipe(
+      // Only the answer goes to standard output.
+      Effect.provideService(Logger.LogToStderr, true),
+      // The message may contain a key or a server's answer, but must stay on one line.
+      Effect.mapError(({ cause }) =>
+        new CliError.UserError({ cause, userMessage: escape(explain(cause, operatorToken)) })
+      ),
+    )
+  })

@@ -6,7 +6,7 @@
 import { Duration, Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { exceeding, timeToLive } from "../../services/LimitExceeded.ts"
-import { asClient, client } from "./asClient.ts"
+import { asClient, client, clientToken } from "./asClient.ts"
 import { exitWith } from "./ending.ts"
 import { boolean, countOr, duration } from "./flags.ts"
 import { withJson } from "./json.ts"
@@ -25,28 +25,30 @@ export const lockCommand = Command.make(
     name: Argument.String("name").pipe(Argument.withDescription("The name of the lock")),
     passesToken: boolean(
       "pass-token",
-      "Give the command the nodes' token, as SYNOD_TOKEN, so that it can use the cluster",
+      "Give the command the nodes' token, as SYNOD_TOKEN, so that it can use the cluster. It never gets the operator's",
     ),
     command: Argument.String("command").pipe(
       Argument.withDescription("The command and its arguments, after --"),
       Argument.variadic({ min: 1 }),
     ),
   },
-  ({ command, lease, name, passesToken, ...at }) => {
-    const token = passesToken ? at.reach.token : Option.none()
-    return asClient(
+  ({ command, lease, name, passesToken, ...at }) =>
+    asClient(
       at,
-      Effect.map(Effect.flatMap(Modules.lock, ({ lock }) => lock({ name, lease, command, token })), exitWith),
-    )
-  },
+      Effect.gen(function* () {
+        const { lock } = yield* Modules.lock
+        const token = passesToken ? yield* clientToken(at) : Option.none()
+        exitWith(yield* lock({ name, lease, command, token }))
+      }),
+    ),
 ).pipe(
   withJson,
   Command.withShortDescription("Runs a command while holding a lock"),
   Command.withDescription(
     [
       "Runs a command while holding a lock, and returns its exit code.",
-      "The command finds the lock's fencing token in SYNOD_FENCING_TOKEN. It does not get the secrets SYNOD_TOKEN and " +
-      "SYNOD_SECRET. If it uses the cluster itself, pass it the token with --pass-token.",
+      "The command finds the lock's fencing token in SYNOD_FENCING_TOKEN. It does not get the secrets SYNOD_TOKEN, " +
+      "SYNOD_OPERATOR_TOKEN and SYNOD_SECRET. If it uses the cluster itself, pass it the token with --pass-token.",
       "When the command ends, when the lock is lost, and when synod lock is stopped or killed, everything in the command's " +
       "process group is ended: by SIGTERM, and one second later by SIGKILL.",
       "Some processes cannot be ended: one that has left the group (a daemon, a job of an interactive shell), and one of another " +

@@ -1,18 +1,15 @@
 /**
- * `synod serve`, `start` and `restore`: nodes and their disks.
+ * `synod serve` and `start`: nodes.
  *
  * @module
  */
 import process from "node:process"
-import { Effect, Option, Schema } from "effect"
+import { Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
-import { NodeId } from "../../model/NodeId.ts"
 import { flagOf } from "../../serve/settings/load.ts"
-import * as Protocols from "../../serve/settings/protocolNames.ts"
 import { type Setting, settings } from "../../serve/settings/settings.ts"
 import { runCommand } from "./ending.ts"
 import { countOr, protocol, text, withOtherwise } from "./flags.ts"
-import { json, withJson } from "./json.ts"
 import * as Modules from "./modules.ts"
 
 export const serveCommand = Command.make(
@@ -63,30 +60,4 @@ export const startCommand = Command.make(
   (options) => runCommand(Effect.flatMap(Modules.start, ({ start }) => start(options))),
 ).pipe(
   Command.withDescription("Starts a cluster on this machine, with one process per node, and shows the nodes' output"),
-)
-
-export const restoreCommand = Command.make(
-  "restore",
-  {
-    options: {
-      from: text("from", "PATH", "A copy of the directory of a stopped node. It is not changed"),
-      cluster: text("cluster", "NAME", "The name of the new cluster. No cluster may have had it before").pipe(
-        Flag.withSchema(Schema.NonEmptyString),
-      ),
-      node: text("node", "NAME", "The name of a node of the new cluster").pipe(Flag.withSchema(NodeId)),
-      directory: text("directory", "PATH", "The directory for that node's disk. It must be empty, or not exist yet"),
-      protocol: Flag.Literals("protocol", Protocols.names).pipe(
-        Flag.withMetavar("NAME"),
-        Flag.withDescription("The protocol of the new cluster (default: that of the copy)"),
-        Flag.optional,
-      ),
-    },
-    json,
-  },
-  ({ options }) => runCommand(Effect.flatMap(Modules.restore, ({ restore }) => restore(options))),
-).pipe(
-  withJson,
-  Command.withDescription(
-    "Creates the disk of a node of a new cluster from a copy of an old disk. Use the same copy for every node (docs/backup.md)",
-  ),
 )

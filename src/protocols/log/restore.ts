@@ -1,5 +1,5 @@
 /**
- * Makes the first state of a new cluster from the disk of one replica of an old cluster.
+ * Makes the first state of a new cluster from the disk of one replica of an old cluster, or from its decided slots.
  *
  * All of them begin with the same state: the snapshot, the log as far as that replica knew it to be decided, and what it had
  * voted. A run of the protocol can lead there: all replicas took part in the same leadership, all accepted these
@@ -16,12 +16,14 @@
  *
  * @module
  */
+import type { Schema } from "effect"
 import type { Ballot } from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
+import type { NodeId } from "../../model/NodeId.ts"
 import * as Slot from "../../model/Slot.ts"
 import type { Rules } from "./Action.ts"
 import * as Image from "./Image.ts"
-import type { LogState } from "./state.ts"
+import { Follower, type LogState, nothing } from "./state.ts"
 
 /** The state of a replica that can lose its disk. */
 export interface Replaceable extends LogState {
@@ -34,6 +36,27 @@ export interface Kept {
   readonly state: Replaceable
   /** The latest leadership in which the replica takes part. */
   readonly ballot: Ballot
+}
+
+/** What a log has decided: a snapshot, which has no parts if it covers no slots, and the commands of each slot after it. */
+export interface Decided {
+  readonly snapshot: { readonly end: Slot.Slot; readonly parts: ReadonlyArray<string> }
+  readonly slots: ReadonlyArray<ReadonlyArray<Schema.Json>>
+}
+
+/** The state of a replica that has learned all this from `leader`, in the first leadership of a cluster. */
+export const keeping = ({ slots, snapshot: { end, parts } }: Decided, leader: NodeId): Kept => {
+  const ballot: Ballot = { round: 1, node: leader }
+  const state: Replaceable = {
+    ...nothing,
+    mode: Follower({ leader: null }),
+    whole: true,
+    snapshot: Image.of(end, parts),
+    parts: Log.fromIterable(parts),
+    log: Log.fromIterable(slots.map((commands) => ({ ballot, commands })), end),
+    chosen: Slot.advance(end, slots.length),
+  }
+  return { state, ballot }
 }
 
 /** The first state of every replica of the new cluster. */

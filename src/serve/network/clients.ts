@@ -8,6 +8,8 @@ import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import { Replica } from "../../replicated/mod.ts"
 import * as Server from "../../replicated/server/mod.ts"
 import * as Http from "../../services/http/mod.ts"
+import { path as backupPath } from "../backup/format.ts"
+import * as Backup from "../backup/route.ts"
 import { Members } from "../membership/Members.ts"
 import type { Settings } from "../settings/settings.ts"
 import { Version } from "../version.ts"
@@ -18,7 +20,7 @@ import { routes } from "./routes.ts"
 
 /** The options of the node's port for clients, except for its address. */
 const optionsOf = Effect.fnUntraced(function* (settings: Settings) {
-  const { allowOrigin, listen, node, token } = settings
+  const { allowOrigin, listen, node, operatorToken, token } = settings
   const tls = yield* Certificates.ofClients(settings)
   const options: Server.Options = {
     node,
@@ -26,6 +28,8 @@ const optionsOf = Effect.fnUntraced(function* (settings: Settings) {
     origins: Option.match(allowOrigin, { onNone: () => [], onSome: (origins) => origins.split(",") }),
     limits: { connections: yield* roomForClients(Server.mostConnections) },
     ...Option.isSome(token) ? { token: token.value } : {},
+    ...Option.isSome(operatorToken) ? { operatorToken: operatorToken.value } : {},
+    operatorPaths: [backupPath, "/v1/members/"],
     ...tls === undefined ? {} : { tls: { ...tls, optional: settings.tls === "optional" } },
   }
   yield* Server.check(options)
@@ -33,13 +37,20 @@ const optionsOf = Effect.fnUntraced(function* (settings: Settings) {
 })
 
 /** The HTTP routes of the node. */
-const makeRoutes = Effect.gen(function* () {
+const makeRoutes = Effect.fnUntraced(function* ({ node }: Settings) {
   const replica = yield* Replica
   const context = yield* Effect.context<never>()
   const services = yield* Http.handler
   // The first description of the API blocks the node for about 50 ms. So make it now, while no client waits.
   yield* Effect.promise(async () => (await services(new Request("http://localhost/openapi.json"))).body?.cancel())
-  return routes(yield* ReplicatedLog, replica, context, services)
+  const [log, members, program] = [yield* ReplicatedLog, yield* Members, yield* Version]
+  const origin = Effect.sync(() => ({
+    cluster: members.identity(),
+    node,
+    protocol: members.book.view.protocol,
+    program,
+  }))
+  return routes(log, replica, context, yield* Backup.route(log, origin, services))
 })
 
 /** The port of the node that these settings describe. Checks them at once, before anything is created. */
@@ -49,7 +60,7 @@ export const portOf = (settings: Settings) =>
       const { book, self } = yield* Members
       const names = [...settings.members, ...book.listed].map(({ host }) => host)
       const listen = { hostname: settings.listen, port: self.clientPort }
-      const { url } = yield* Server.make({ ...options, listen, names, routes: yield* makeRoutes })
+      const { url } = yield* Server.make({ ...options, listen, names, routes: yield* makeRoutes(settings) })
       yield* Effect.logInfo(
         `serves clients at ${url.replace(/^ws/, "http")}, peers at port ${self.peerPort}; version ${yield* Version}`,
       )

@@ -6,6 +6,7 @@
 import { Effect, FileSystem, Layer, Option } from "effect"
 import { lazy } from "../../internal/lazy.ts"
 import * as Port from "../../network/websocket/port.ts"
+import type { Transport } from "../../replicated/client/Transport.ts"
 import type { Member } from "../settings/Member.ts"
 import type { Settings } from "../settings/settings.ts"
 import * as Certificates from "./certificates.ts"
@@ -18,15 +19,45 @@ const WebSocketClient = lazy<typeof import("../../replicated/client/WebSocketCli
   import("../../replicated/client/WebSocketClient.ts" satisfies string)
 )
 
-/** Makes a function that reaches another node's port for clients, given as `HOST:PORT`. */
+/** Connects by the first transport, or by the second if the node refuses the token of the first. */
+const orIfRefused = (first: Transport, second: Transport): Transport => ({
+  address: first.address,
+  connect: (listener) => {
+    let isRefused = false
+    let close = first.connect({
+      ...listener,
+      lost: (problem) => {
+        // A WebSocket that was refused reports its end as well.
+        if (isRefused) return
+        if (typeof problem === "string") return listener.lost(problem)
+        isRefused = true
+        close = second.connect(listener)
+      },
+    })
+    return () => close()
+  },
+})
+
+/**
+ * Makes a function that reaches another node's port for clients, given as `HOST:PORT`.
+ *
+ * It shows the operator's token, so that a node can pass on the changes that its own port has admitted. While that token
+ * is introduced or replaced node by node, some nodes take only the clients' token.
+ */
 export const reachOf = Effect.fnUntraced(function* (settings: Settings) {
-  const { clientCertificate, tls, token } = settings
+  const { clientCertificate, operatorToken, tls, token } = settings
   const authority = yield* Certificates.trusted(settings)
-  const transportOf = yield* (yield* WebSocketClient).connector({
-    ...Option.isSome(token) ? { token: token.value } : {},
-    tls: { ...Option.getOrElse(authority, () => ({})), optional: tls === "optional" },
-  })
-  return (address: string) => transportOf(`${Option.isSome(clientCertificate) ? "wss" : "ws"}://${address}`)
+  const { connector } = yield* WebSocketClient
+  const showing = (shown: Settings["token"]) =>
+    connector({
+      ...Option.isSome(shown) ? { token: shown.value } : {},
+      tls: { ...Option.getOrElse(authority, () => ({})), optional: tls === "optional" },
+    })
+  const [asClient, asOperator] = [yield* showing(token), yield* showing(operatorToken)]
+  return (address: string): Transport => {
+    const url = `${Option.isSome(clientCertificate) ? "wss" : "ws"}://${address}`
+    return Option.isSome(operatorToken) ? orIfRefused(asOperator(url), asClient(url)) : asClient(url)
+  }
 })
 
 const checkFree = ({ listen: hostname }: Settings) => ({ clientPort, peerPort }: Member) =>

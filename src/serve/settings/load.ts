@@ -139,6 +139,7 @@ export const parse: (values: Given) => Effect.Effect<Settings, InvalidSetting> =
       clientAuthority: read("clientAuthority"),
       tls: read("tls"),
       token: read("token"),
+      operatorToken: read("operatorToken"),
       allowOrigin: read("allowOrigin"),
       log: read("log"),
       traceDirectory: read("traceDirectory"),

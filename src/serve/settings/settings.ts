@@ -46,6 +46,7 @@ export interface Settings {
   readonly clientAuthority: Option.Option<string>
   readonly tls: "required" | "optional"
   readonly token: Option.Option<Redacted.Redacted>
+  readonly operatorToken: Option.Option<Redacted.Redacted>
   readonly allowOrigin: Option.Option<string>
   readonly log: "text" | "json"
   readonly traceDirectory: Option.Option<string>
@@ -210,6 +211,12 @@ export const settings: { readonly [Name in keyof Settings]: Setting<Settings[Nam
     Config.Literals(["required", "optional"], "tls"),
   ),
   token: optional("any client is served", "The token that clients must show", "TOKEN", Config.Redacted("token")),
+  operatorToken: optional(
+    "every client may do that",
+    "The only token that may back up, and change members and protocol. It also allows all that token does",
+    "TOKEN",
+    Config.Redacted("operatorToken"),
+  ),
   allowOrigin: optional(
     "none",
     "The origins of web pages that may use this node from a browser, separated by commas",

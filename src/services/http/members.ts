@@ -21,6 +21,6 @@ export const MembersGroup = HttpApiGroup.make("members").add(
   }).annotateMerge(OpenApi.annotations({
     summary: "Change the members or the protocol",
     description: "Takes the next step towards a change. Repeat the request until `isDone` is true, also after a 503. " +
-      "An address is `HOST:PEER-PORT:CLIENT-PORT`.",
+      "An address is `HOST:PEER-PORT:CLIENT-PORT`. If the nodes have an `operatorToken`, show that one.",
   })),
 ).annotateMerge(OpenApi.annotations({ title: "Members" }))

@@ -36,8 +36,10 @@ const refusal = (description: string): Described => ({
 
 const ofAll = {
   401: refusal("The nodes have a token, and the request does not contain it"),
-  403: refusal("The request comes from a web page whose origin is not allowed"),
-  421: refusal("The node has neither a token nor TLS, and the request names a host that is not the node"),
+  403: refusal("The request needs the operator's token, or comes from a web page whose origin is not allowed"),
+  421: refusal(
+    "The header Synod-Cluster names another cluster. Or the node has neither a token nor TLS, and the request names another host",
+  ),
 }
 
 const ofBodies = {

@@ -2,7 +2,7 @@
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { describe, expect, it } from "@effect/vitest"
 import { Duration, Effect, FileSystem, Option, Redacted } from "effect"
-import { load, type Sources } from "../../../src/serve/settings/load.ts"
+import { flagOf, load, type Sources } from "../../../src/serve/settings/load.ts"
 
 const flags = { node: "a", members: "a=10.0.0.1:7100:7200, b=[::1]:7101:7201", secret: "s3cret", directory: "/data" }
 
@@ -44,6 +44,25 @@ describe("the settings of a node", () => {
       expect(Duration.toMillis(settings.heartbeat)).toBe(30)
     }))
 
+  it.effect.each(["::1", "[::1]"])("take %s as the IPv6 address to listen on", (listen) =>
+    Effect.gen(function* () {
+      expect((yield* read({ flags: { ...flags, listen } })).listen).toBe("::1")
+    }))
+
+  it.effect.each(
+    [
+      [{ members: "a=fd00::1:7100:7200" }, "put an IPv6 address in brackets, and its ports after them"],
+      [{ members: "a=[fd00::1:7100:7200]" }, "put an IPv6 address in brackets, and its ports after them"],
+      [{ join: "10.0.0.1:7200,::1:7200" }, "put an IPv6 address in brackets, and its ports after them"],
+      [{ listen: "[::1" }, "put brackets around a whole IPv6 address"],
+      [{ listen: "[::1]:7100" }, "has a port: give only the host"],
+      [{ listen: "0.0.0.0:7100" }, "has a port: give only the host"],
+    ] as const,
+  )("the error says where brackets and ports belong: %j", ([given, cure]) =>
+    Effect.gen(function* () {
+      expect(yield* problem({ flags: { ...flags, ...given } })).toContain(cure)
+    }))
+
   it.effect("the error names a missing one, and every way to set it", () =>
     Effect.gen(function* () {
       const { secret: _, ...rest } = flags
@@ -52,12 +71,12 @@ describe("the settings of a node", () => {
       expect(message).toContain(`(setting "secret": --secret, SYNOD_SECRET, or "secret" in the file)`)
     }))
 
-  it.effect.each(["secret", "token", "cluster", "directory"])(
+  it.effect.each(["secret", "token", "operatorToken", "cluster", "directory"])(
     "an empty %s is refused, since a variable may be missing",
     (name) =>
       Effect.gen(function* () {
         expect(yield* problem({ flags: { ...flags, [name]: "" } })).toContain(
-          `"${name}" is empty: set it, or remove the line (setting "${name}": --${name}`,
+          `"${name}" is empty: set it, or remove the line (setting "${name}": --${flagOf(name)}`,
         )
       }),
   )

@@ -1,0 +1,66 @@
+/**
+ * `synod backup` and `restore`.
+ *
+ * @module
+ */
+import { Effect, Schema } from "effect"
+import { Argument, Command, Flag } from "effect/cli"
+import { NodeId } from "../../model/NodeId.ts"
+import * as Protocols from "../../serve/settings/protocolNames.ts"
+import { asClient, client, reachOf } from "./asClient.ts"
+import { runCommand } from "./ending.ts"
+import { text } from "./flags.ts"
+import { json, withJson } from "./json.ts"
+import * as Modules from "./modules.ts"
+
+export const backupCommand = Command.make(
+  "backup",
+  {
+    ...client,
+    file: Argument.String("file").pipe(
+      Argument.withDescription("The file to write. An earlier backup there is replaced once the new one is complete"),
+      Argument.filter((file) => file !== "" && file !== "-", () => "the path of a file"),
+    ),
+  },
+  ({ file, ...at }) =>
+    asClient(
+      at,
+      Effect.gen(function* () {
+        const { backup } = yield* Modules.backup
+        yield* backup(file, yield* reachOf(at))
+      }),
+    ),
+).pipe(
+  withJson,
+  Command.withDescription("Writes a backup of the running cluster, with every write that it has acknowledged so far"),
+)
+
+export const restoreCommand = Command.make(
+  "restore",
+  {
+    options: {
+      from: text(
+        "from",
+        "PATH",
+        "A file of synod backup, or a copy of the directory of a stopped node. It is not changed",
+      ),
+      cluster: text("cluster", "NAME", "The name of the new cluster. No cluster may have had it before").pipe(
+        Flag.withSchema(Schema.NonEmptyString),
+      ),
+      node: text("node", "NAME", "The name of a node of the new cluster").pipe(Flag.withSchema(NodeId)),
+      directory: text("directory", "PATH", "The directory for that node's disk. It must be empty, or not exist yet"),
+      protocol: Flag.Literals("protocol", Protocols.names).pipe(
+        Flag.withMetavar("NAME"),
+        Flag.withDescription("The protocol of the new cluster (default: that of the backup)"),
+        Flag.optional,
+      ),
+    },
+    json,
+  },
+  ({ options }) => runCommand(Effect.flatMap(Modules.restore, ({ restore }) => restore(options))),
+).pipe(
+  withJson,
+  Command.withDescription(
+    "Creates the disk of a node of a new cluster from a backup. Use the same backup for every node (docs/backup.md)",
+  ),
+)

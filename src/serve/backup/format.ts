@@ -1,0 +1,90 @@
+/**
+ * The file of a backup, and how to write it. It is UTF-8 text with one JSON value per line:
+ *
+ * 1. the header, which says how many lines of each kind follow;
+ * 2. the parts of the snapshot, each a string;
+ * 3. the slots after the snapshot, each an array of commands;
+ * 4. the SHA-256 of all bytes before that last line.
+ *
+ * It holds only what was decided, and neither ballots nor members. So any protocol can continue from it, on any nodes.
+ *
+ * @module
+ */
+import { createHash } from "node:crypto"
+import { Schema } from "effect"
+import { Identity } from "../../model/Identity.ts"
+import { NodeId } from "../../model/NodeId.ts"
+import { Slot } from "../../model/Slot.ts"
+import type { Decided } from "../../protocols/log/restore.ts"
+
+/** Where a node serves its backups. */
+export const path = "/v1/backup"
+
+/** The version of the format. A change that older versions cannot restore needs a new one. */
+export const version = 1
+
+/** The beginning of every backup. Its version follows. */
+export const magic = '{"format":"synod backup","version":'
+
+/** Where and when a backup was made. */
+export interface Origin {
+  readonly cluster: Identity
+  readonly node: NodeId
+  readonly protocol: string
+  /** The version of the node's program. */
+  readonly program: string
+  /** By the node's clock, in ISO 8601. */
+  readonly time: string
+}
+
+/** The first line of a backup. */
+export interface Header extends Origin {
+  /** The snapshot covers all slots below this one; 0 without a snapshot. */
+  readonly snapshotEnd: Slot
+  readonly snapshotParts: number
+  /** The backup covers all slots below this one. */
+  readonly end: Slot
+}
+export const Header: Schema.Codec<Header, unknown> = Schema.Struct({
+  cluster: Identity,
+  node: NodeId,
+  protocol: Schema.String,
+  program: Schema.String,
+  time: Schema.String,
+  snapshotEnd: Slot,
+  snapshotParts: Schema.Natural,
+  end: Slot,
+})
+
+/** The last line of a backup with this checksum. */
+export const trailerOf = (sha256: string): string => `${JSON.stringify({ sha256 })}\n`
+
+/** A chunk ends with the first line that makes it this long. */
+const chunkLength = 65_536
+
+function* valuesOf(origin: Origin, { slots, snapshot: { end, parts } }: Decided): Iterable<unknown> {
+  const header: Header = {
+    ...origin,
+    snapshotEnd: end,
+    snapshotParts: parts.length,
+    end: Slot.make(end + slots.length),
+  }
+  yield { format: "synod backup", version, ...header }
+  yield* parts
+  yield* slots
+}
+
+/** The bytes of a backup. Each chunk is encoded only when it is asked for. */
+export function* encode(origin: Origin, decided: Decided): Generator<Uint8Array> {
+  const [hash, encoder] = [createHash("sha256"), new TextEncoder()]
+  let text = ""
+  for (const value of valuesOf(origin, decided)) {
+    text += `${JSON.stringify(value)}\n`
+    if (text.length < chunkLength) continue
+    const bytes = encoder.encode(text)
+    hash.update(bytes)
+    text = ""
+    yield bytes
+  }
+  yield encoder.encode(text + trailerOf(hash.update(text).digest("hex")))
+}

@@ -1,0 +1,65 @@
+/**
+ * Serves backups on a node's port for clients.
+ *
+ * @module
+ */
+import { STATUS_CODES } from "node:http"
+import { DateTime, Effect, Stream } from "effect"
+import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
+import { capture } from "./capture.ts"
+import { encode, type Origin, path } from "./format.ts"
+
+type Handler = (request: Request) => Promise<Response>
+
+/** How long a node may take to confirm that it is current, and to catch up. */
+const timeout = "4 seconds"
+
+const problem = (status: number, detail: string, headers: Readonly<Record<string, string>>): Response =>
+  Response.json({ type: "about:blank", title: STATUS_CODES[status], status, detail }, {
+    status,
+    headers: { "content-type": "application/problem+json", ...headers },
+  })
+
+const unavailable = (detail: string) => problem(503, detail, { "retry-after": "1" })
+
+const headers = { "content-type": "application/octet-stream", "cache-control": "no-store" }
+
+const respond = Effect.fnUntraced(
+  function* (log: ReplicatedLogService, origin: Effect.Effect<Omit<Origin, "time">>) {
+    const time = DateTime.formatIso(yield* DateTime.now)
+    const decided = yield* Effect.timeout(capture(log), timeout)
+    const body = Stream.fromIteratorSucceed(encode({ ...yield* origin, time }, decided), 1).pipe(
+      // A fast reader must not keep the node from its other work.
+      Stream.tap(() => Effect.yieldNow),
+    )
+    return new Response(yield* Stream.toReadableStreamEffect(body), { headers })
+  },
+  Effect.catch((error) =>
+    Effect.succeed(unavailable(
+      error._tag === "NodeFailed" ? "this node has failed" : "no majority confirms that this node is up to date",
+    ))
+  ),
+)
+
+/**
+ * Answers `GET /v1/backup` with a backup, no faster than the client reads it. All other requests go to `others`.
+ *
+ * A node sends one backup at a time, because each can keep a snapshot in memory that the log has dropped.
+ */
+export const route: (
+  log: ReplicatedLogService,
+  origin: Effect.Effect<Omit<Origin, "time">>,
+  others: Handler,
+) => Effect.Effect<Handler> = Effect.fnUntraced(function* (log, origin, others) {
+  const run = Effect.runPromiseWith(yield* Effect.context<never>())
+  /** The signal of the latest request. It aborts when the response is sent, or its client has left. */
+  let sending = AbortSignal.abort()
+  return async (request) => {
+    const { method, signal, url } = request
+    if (new URL(url).pathname !== path) return await others(request)
+    if (method !== "GET") return problem(405, `ask for a backup with GET ${path}`, { allow: "GET" })
+    if (!sending.aborted) return unavailable("this node is sending another backup")
+    sending = signal
+    return await run(respond(log, origin), { signal })
+  }
+})
