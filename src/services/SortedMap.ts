@@ -12,12 +12,29 @@ import { rows } from "../model/digest/Digest.ts"
 /** A key and its value. */
 export type Pair<A> = readonly [key: string, value: A]
 
+/** The edits that led to a version of a map, newest first, back to one that `changed` has seen. */
+type Edits =
+  | { readonly count: 0; readonly last?: never }
+  | {
+    readonly count: number
+    readonly last: Edits
+    readonly key: string
+    readonly now: unknown
+    readonly before: unknown
+  }
+
+/** Edits keep old values alive. A map forgets them if nobody asks for so long. */
+const mostEdits = 1024
+
 /** An immutable map with sorted string keys. */
 export class SortedMap<A> implements Iterable<Pair<A>> {
   readonly #tree: BTreeEx<string, A>
+  /** Only maps whose digest is taken record their edits, and only from one digest to the next. */
+  #edits: Edits | undefined
 
-  private constructor(tree: BTreeEx<string, A>) {
+  private constructor(tree: BTreeEx<string, A>, edits?: Edits) {
     this.#tree = tree
+    this.#edits = edits
   }
 
   /** Makes a map of these pairs. If a key occurs twice, the later pair wins. */
@@ -25,16 +42,27 @@ export class SortedMap<A> implements Iterable<Pair<A>> {
     return new SortedMap(new BTreeEx<string, A>(Array.from(pairs, ([key, value]) => [key, value])))
   }
 
-  /** Finds the values that differ between two maps. It skips the nodes that their trees share. */
+  /**
+   * Finds the values that differ between two maps. If one was made from the other, it goes through the edits between them,
+   * which is several times as fast as comparing the nodes that their trees do not share.
+   */
   static readonly changed: ChangedRows = (now, before, visit) => {
     if (now === before) return
-    const treeOf = (map: unknown): BTreeEx<string, unknown> => map instanceof SortedMap ? map.#tree : new BTreeEx()
-    treeOf(now).diffAgainst(
-      treeOf(before),
-      (key, value) => visit(key, value, undefined),
-      (key, value) => visit(key, undefined, value),
-      visit,
-    )
+    const mapOf = (map: unknown): SortedMap<unknown> => map instanceof SortedMap ? map : SortedMap.from([])
+    const [next, last] = [mapOf(now), mapOf(before)]
+    let first = next.#edits
+    while (first !== undefined && first !== last.#edits) first = first.last
+    if (first === undefined) {
+      next.#tree.diffAgainst(
+        last.#tree,
+        (key, value) => visit(key, value, undefined),
+        (key, value) => visit(key, undefined, value),
+        visit,
+      )
+    } else {
+      for (let at = next.#edits; at !== first && at?.last !== undefined; at = at.last) visit(at.key, at.now, at.before)
+    }
+    next.#edits = { count: 0 }
   }
 
   /** The number of keys. */
@@ -59,12 +87,12 @@ export class SortedMap<A> implements Iterable<Pair<A>> {
 
   /** Sets the value of a key. */
   set(key: string, value: A): SortedMap<A> {
-    return new SortedMap(this.#tree.with(key, value, true))
+    return new SortedMap(this.#tree.with(key, value, true), this.#edited(key, value))
   }
 
   /** Removes a key. Returns the same map if it does not have the key. */
   delete(key: string): SortedMap<A> {
-    return this.has(key) ? new SortedMap(this.#tree.without(key)) : this
+    return this.has(key) ? new SortedMap(this.#tree.without(key), this.#edited(key, undefined)) : this
   }
 
   /** The pairs from a key on, in order. */
@@ -75,6 +103,12 @@ export class SortedMap<A> implements Iterable<Pair<A>> {
   /** All pairs, in order. */
   [Symbol.iterator](): Iterator<Pair<A>> {
     return this.#tree.entries()
+  }
+
+  #edited(key: string, now: A | undefined): Edits | undefined {
+    const last = this.#edits
+    if (last === undefined || last.count === mostEdits) return undefined
+    return { count: last.count + 1, last, key, now, before: this.get(key) }
   }
 }
 

@@ -115,7 +115,10 @@ export const ofMaps = ({ news }: Kind, key: Difference, value: Difference): Diff
   return sum
 }
 
-/** Calls `visit` for each key whose row differs between two versions of a collection. A version or a row may be missing. */
+/**
+ * Calls `visit` for each key whose row differs between two versions of a collection, or for each edit between them. A
+ * version or a row may be missing.
+ */
 export type ChangedRows = (
   now: unknown,
   before: unknown,

@@ -10,8 +10,8 @@ import type { Checkpoint } from "../wire/Digests.ts"
 /** Peers ask every few seconds, so they see each checkpoint several times. */
 const kept = 12
 
-/** The digests of states are brought up to date after this many entries, so that no single step takes long. */
-const entriesAtOnce = 2048
+/** The digests of states are brought up to date after this many entries, while the processor's cache still has their rows. */
+const entriesAtOnce = 128
 
 const secondOf = ({ nowMs }: StateMachine): number => Math.floor(nowMs / 1000)
 
