@@ -9,6 +9,7 @@ import { SqliteStorage } from "../../storage/sqlite/mod.ts"
 import { filesOf } from "../../storage/sqlite/files.ts"
 import { migrations } from "../../storage/sqlite/migrations.ts"
 import * as Tracing from "../observability/tracing.ts"
+import { checkLocal } from "./local.ts"
 import type { ServerDiskService } from "./contract.ts"
 import type { Settings } from "../settings/settings.ts"
 
@@ -43,6 +44,7 @@ export const make: Effect.Effect<ServerDiskService, never, FileSystem.FileSystem
     open: (settings) =>
       layer(settings).pipe(
         Layer.provideMerge(Tracing.layer(settings)),
+        Layer.provide(Layer.effectDiscard(checkLocal(settings))),
         Layer.provide(Layer.succeed(FileSystem.FileSystem, files)),
       ),
   }),
