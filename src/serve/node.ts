@@ -4,6 +4,7 @@
  * @module
  */
 import { Effect, Layer } from "effect"
+import { Timers } from "../internal/time/Timers.ts"
 import { ReplicatedLog } from "../protocols/ReplicatedLog.ts"
 import { atClientPort } from "../replicated/client/Discovery.ts"
 import * as Transport from "../replicated/client/Transport.ts"
@@ -17,6 +18,7 @@ import { Members, type MembersService } from "./membership/Members.ts"
 import { withinCluster } from "./membership/withinCluster.ts"
 import { MostBytes } from "./memory.ts"
 import type { Ports } from "./network/contract.ts"
+import { reconnectMs } from "./network/peers.ts"
 import { ServerNetwork } from "./network/ServerNetwork.ts"
 import { Parts } from "./Parts.ts"
 import * as PeerStatus from "./peerStatus.ts"
@@ -87,6 +89,18 @@ const diskOf = Effect.fnUntraced(function* (settings: Settings, { checkFree, rea
   return open({ ...settings, disk: isJoining ? "replaced" : disk })
 })
 
+/**
+ * A single founder needs nobody's vote. If it is in truth a member that has lost its disk, it would acknowledge writes
+ * until an old peer reaches it. So it gives its peers time for that, once.
+ */
+const awaitOldPeers = ({ disk, join, members }: Settings) =>
+  Layer.effectDiscard(Effect.gen(function* () {
+    if (disk !== "new" || members.length > 1 || join.length > 0) return
+    const [{ after }, { conflict }] = [yield* Timers, yield* Members]
+    const waited = Effect.callback((resume) => Effect.sync(after(1.5 * reconnectMs[1], () => resume(Effect.void))))
+    yield* Effect.raceFirst(waited, conflict)
+  }))
+
 /** Starts a node. All settings are checked before the disk is created, because a disk is new only once. */
 export const layer = (options: Options) =>
   Layer.unwrap(Effect.gen(function* () {
@@ -99,6 +113,7 @@ export const layer = (options: Options) =>
     return clients.pipe(
       Layer.provideMerge(clientOf(settings, reach)),
       Layer.provideMerge(replicaOf(options, reach)),
+      Layer.provide(awaitOldPeers(settings)),
       Layer.provideMerge(Log.layer(settings, protocols, spans)),
       Layer.provide(peers),
       Layer.provideMerge(Members.layer(settings, { protocols, reach, newDiskId })),

@@ -12,6 +12,9 @@ import type { Settings } from "../settings/settings.ts"
 import type { AddressBook } from "../membership/AddressBook.ts"
 import { Members } from "../membership/Members.ts"
 
+/** The first and the longest pause before a node connects to a peer again. */
+export const reconnectMs: readonly [first: number, most: number] = [50, 500]
+
 /** How often to look for guests that cannot be reached. */
 const sweepEvery = "5 seconds"
 
@@ -51,7 +54,13 @@ export const networkOf = Effect.fnUntraced(function* (settings: Settings) {
     // No certificate fits a node whose host is unknown, if the name depends on the host.
     const names = (id: NodeId) => Certificates.nameOf(settings, book.find(id) ?? { id, host: "an unknown host" })
     const listen = { hostname, port: self.peerPort }
-    const network = WebSocketNetwork.layer({ ...options, listen, admission, ...tls && { tls: { ...tls, names } } })
+    const network = WebSocketNetwork.layer({
+      ...options,
+      listen,
+      admission,
+      pace: { reconnect: reconnectMs },
+      ...tls && { tls: { ...tls, names } },
+    })
     return Layer.provideMerge(Layer.effectDiscard(follow(book, node, urlOf)), network)
   }))
 })
