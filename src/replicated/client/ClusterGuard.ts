@@ -20,6 +20,8 @@ const mayBeSame = (one: Identity.Identity, other: Identity.Identity): boolean =>
 export class ClusterGuard {
   private chosen: Identity.Identity | undefined
   private readonly transports = new Map<string, Transport>()
+  /** The addresses of nodes that were refused only because they do not know their cluster's id yet. */
+  private readonly undecided = new Set<string>()
   private readonly wanted: string | undefined
   private readonly after: Timers["after"]
   private readonly addresses: () => ReadonlyArray<string>
@@ -37,7 +39,15 @@ export class ClusterGuard {
     return vetted(transport, (cluster, verdict) => this.judge(transport.address, cluster, verdict))
   }
 
+  /** The unguarded transport to a node that may well be of the client's cluster. Use it only to show the node's status. */
+  toUndecided(address: string): Transport | undefined {
+    return this.undecided.has(address) ? this.transports.get(address) : undefined
+  }
+
   private judge(address: string, ...[cluster, verdict]: Parameters<Judge>): ReturnType<Judge> {
+    const { chosen } = this
+    if (cluster?.id === null && cluster.name === chosen?.name && chosen.id !== null) this.undecided.add(address)
+    else this.undecided.delete(address)
     if (cluster === undefined || !this.isWanted(cluster) || !this.isCandidate(cluster)) {
       return verdict(this.problemWith(cluster))
     }

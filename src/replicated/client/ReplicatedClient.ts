@@ -105,6 +105,12 @@ export const make: (
         }),
       )
     )
+    const ask = (link: Link) => isClosed ? closed : probe(link, deadlines)
+    const askAnyway = ({ address }: Link) => {
+      const transport = guard.toUndecided(address)
+      const link = transport && new Link(transport, after)
+      return link && Effect.ensuring(ask(link), Effect.sync(() => link.close()))
+    }
     const client: ReplicatedClientService = {
       call: (procedure) =>
         Effect.callback((resume) => {
@@ -127,7 +133,7 @@ export const make: (
             ? Stream.fail(isOver)
             : watch(options?.atLeader ? nearLeader() : any, { ...options, service, from }, watches)
         ),
-      status: probeAll(links, (link) => isClosed ? closed : probe(link, deadlines), discovery),
+      status: probeAll(links, ask, askAnyway, discovery),
       outage: SubscriptionRef.changes(outage),
     }
     return metrics ? yield* measured(client) : client

@@ -47,10 +47,14 @@ export const probe = (link: Link, deadlines: Deadlines<Limited>, isPeer = false)
     return Effect.sync(stop)
   })
 
-/** The status of every node, including those that the answers reveal. */
+/**
+ * The status of every node, including those that the answers reveal. If `ask` fails, `askAnyway` may still get the status
+ * of a node that the client must not learn from.
+ */
 export const probeAll = (
   links: ReadonlyArray<Link>,
   ask: (link: Link) => Effect.Effect<Status, Unavailable>,
+  askAnyway: (link: Link) => Effect.Effect<Status, Unavailable> | undefined,
   discovery: Discovery | undefined,
 ): Effect.Effect<ReadonlyArray<NodeStatus>> =>
   Effect.gen(function* () {
@@ -58,7 +62,8 @@ export const probeAll = (
     const missing = () => links.filter((link) => !found.has(link))
     const note = Effect.fnUntraced(function* (link: Link) {
       const status = yield* Effect.result(ask(link))
-      found.set(link, { address: link.address, status })
+      const again = Result.isFailure(status) ? askAnyway(link) : undefined
+      found.set(link, { address: link.address, status: again === undefined ? status : yield* Effect.result(again) })
       const view = Result.getOrUndefined(status)?.view
       if (view !== undefined) discovery?.hear(view)
     })
