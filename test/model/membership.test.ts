@@ -151,3 +151,45 @@ describe("No write is lost, in whatever order machines start, meet, vote and wri
     expect(explore(starts)).toEqual({ states, isWritten: true, lost: undefined })
   })
 })
+
+describe("Two nodes that have run", () => {
+  const ran = (name: string, more: Partial<Membership.Membership>): Membership.Self =>
+    self(name, "ab", { past: "run", membership: { ...self(name, "ab").membership, starts: [[name, 1]], ...more } })
+  const cluster = (id: string) => ({ cluster: { id, ancestors: [] } })
+  const source = (contents: string) => ({ source: { end: 5, contents } })
+  const both = (words: string) => [expect.stringContaining(words), expect.stringContaining(words)]
+
+  it.each([
+    ["their clusters have other ids", cluster("one"), cluster("other"), "another cluster of the same name"],
+    ["they were restored from other backups", source("one"), source("other"), "restored from another backup"],
+    ["only one of them was restored", source("one"), {}, "stems from a backup"],
+  ])("refuse each other if %s, and neither stops", (_, ofA, ofB, words) => {
+    const [a, b] = [ran("a", ofA), ran("b", ofB)]
+    const { acceptor, dialler, problems } = connect(a, b)
+    expect(problems).toEqual(both(words))
+    expect([dialler, acceptor]).toEqual([a, b])
+    expect(Membership.conflictWith(a, b.node, Membership.introduce(b, a.node))).toBeUndefined()
+  })
+
+  it("talk if only one knows the id yet, and then both do", () => {
+    const { acceptor, problems } = connect(ran("a", cluster("one")), ran("b", {}))
+    expect(problems).toEqual([undefined, undefined])
+    expect(acceptor.membership.cluster?.id).toBe("one")
+  })
+
+  it("talk across versions until the cluster has an id", () => {
+    const old = self("b", "ab", { past: "run" })
+    expect(connect(ran("a", {}), old).problems).toEqual([undefined, undefined])
+    expect(connect(ran("a", cluster("one")), old).problems[0]).toContain("upgrade b")
+  })
+
+  it("refuse each other if they run in two copies of a whole cluster, and neither stops", () => {
+    const knows = (peer: string, start: string) => ({
+      others: [{ node: id(peer), number: 1, id: `disk of ${peer}`, mark: [start, 2] as const }],
+    })
+    const a = ran("a", { starts: [["a", 1], ["a here", 2]], ...knows("b", "b here") })
+    const b = ran("b", { starts: [["b", 1], ["b there", 2]], ...knows("a", "a there") })
+    expect(connect(a, b).problems).toEqual(both("have each run on without the other"))
+    expect(Membership.conflictWith(a, b.node, Membership.introduce(b, a.node))).toBeUndefined()
+  })
+})

@@ -1,0 +1,134 @@
+import { describe, expect, it } from "vitest"
+import type { Identity } from "../../../src/model/Identity.ts"
+import { NodeId } from "../../../src/model/NodeId.ts"
+import { ClusterGuard } from "../../../src/replicated/client/ClusterGuard.ts"
+import type { Listener } from "../../../src/replicated/client/Transport.ts"
+import type { Request, Status } from "../../../src/replicated/wire/messages.ts"
+
+const cluster = (id: string | null, ...ancestors: Array<string>): Identity => ({ name: "synod", id, ancestors })
+const [live, other, restored] = [cluster("live"), cluster("other"), cluster("restored", "live")]
+
+type Answer = Identity | "down" | "silent" | "old version"
+
+/** A guard over addresses 0, 1, …, at which these nodes answer. */
+const guarding = (answers: Array<Answer>, wanted?: string) => {
+  const timers = new Set<() => void>()
+  const open = new Set<Listener>()
+  const sent: Array<Request> = []
+  const after = (_: number, fire: () => void) => (timers.add(fire), () => void timers.delete(fire))
+  const guard = new ClusterGuard(wanted, after, () => answers.map((_, index) => `${index}`))
+  const transports = answers.map((_, index) =>
+    guard.guarded({
+      address: `${index}`,
+      connect: (listener) => {
+        const answer = answers[index]
+        open.add(listener)
+        if (answer === "down") listener.lost("it is down")
+        else if (answer !== "silent") {
+          listener.opened(NodeId.make("n"), (request) =>
+            sent.push(request), answer === "old version" ? undefined : answer)
+        }
+        return () =>
+          open.delete(listener)
+      },
+    })
+  )
+  /** Connects, and returns the events so far and later. */
+  const connect = (index: number) => {
+    const events: Array<string> = []
+    const ignore = () => {}
+    const lost: Listener["lost"] = (problem) => void events.push(`${problem}`)
+    transports[index]?.connect({ opened: () => events.push("opened"), lost, responded: ignore, silent: ignore })
+    return events
+  }
+  return { connect, guard, open, sent, wait: () => [...timers].forEach((fire) => fire()) }
+}
+
+const opened = ["opened"]
+const refused = (words: string) => [expect.stringContaining(words)]
+
+describe("A new client", () => {
+  it("takes the one cluster that answers, and keeps no connection but its own", () => {
+    const { connect, open } = guarding([live, live, live])
+    expect(connect(0)).toEqual(opened)
+    expect(open.size).toBe(1)
+  })
+
+  it("waits a while for a silent address", () => {
+    const { connect, wait } = guarding([live, "silent", "down"])
+    const events = connect(0)
+    expect(events).toEqual([])
+    wait()
+    expect(events).toEqual(opened)
+  })
+
+  it("takes the cluster of most addresses, even if it reaches another one first", () => {
+    const { connect, sent } = guarding([other, live, live])
+    expect(connect(0)).toEqual(refused('but 1 to cluster "synod" (live)'))
+    expect(connect(1)).toEqual(opened)
+    expect(connect(0)).toEqual(refused('it belongs to cluster "synod" (other), not to cluster "synod" (live)'))
+    expect(sent).toEqual([])
+  })
+
+  it.each<[string, Array<Answer>]>([
+    ["neither has most addresses", [live, other, "down"]],
+    ["one was restored from the other", [live, live, restored]],
+  ])("refuses two clusters if %s", (_, answers) => {
+    const { connect } = guarding(answers)
+    for (const index of [0, 1]) expect(connect(index)).toEqual(refused('name it (option "cluster"'))
+  })
+
+  it.each(["staging", "other"])("takes only the cluster that it is told: %s", (wanted) => {
+    const { connect } = guarding([live, live, { ...other, name: "staging" }, "old version"], wanted)
+    expect(connect(0)).toEqual(refused(`not to "${wanted}"`))
+    expect(connect(3)).toEqual(refused(`not to "${wanted}"`))
+    expect(connect(2)).toEqual(opened)
+  })
+
+  it("uses nodes with and without an id while their cluster is upgraded", () => {
+    const { connect } = guarding(["old version", cluster(null), cluster(null)])
+    expect([0, 1, 2, 0].map(connect)).toEqual([opened, opened, opened, opened])
+  })
+
+  it("learns the id from a node that had none when it connected", () => {
+    const answers: Array<Answer> = [cluster(null), "down"]
+    const { connect, open, sent } = guarding(answers)
+    expect(connect(0)).toEqual(opened)
+    expect(sent).toEqual([{ _tag: "AskStatus", id: 0, onceIdentified: true }])
+    const [listener] = open
+    listener?.responded({ _tag: "Status", id: 0, cluster: live } as Status)
+    answers.splice(0, 2, "down", other)
+    expect(connect(1)).toEqual(refused("(other), not to"))
+  })
+})
+
+describe("A client that has its cluster", () => {
+  const running = (...later: Array<Answer>) => {
+    const answers: Array<Answer> = [live, live, live]
+    const client = guarding(answers)
+    client.connect(0)
+    answers.splice(0, 3, ...later)
+    return { ...client, answers }
+  }
+
+  it("refuses another one, even at all addresses", () => {
+    expect(running(other, other, other).connect(0)).toEqual(refused("(other), not to"))
+  })
+
+  it("refuses nodes that show no id, but can ask a new one for its status", () => {
+    const { connect, guard } = running(cluster(null), "old version", other)
+    expect(connect(0)).toEqual(refused("has not shown yet"))
+    expect(connect(1)).toEqual(refused("a version whose clusters have no id"))
+    connect(2)
+    expect(["0", "1", "2"].filter((address) => guard.toUndecided(address))).toEqual(["0"])
+  })
+
+  it("follows a restore once no old node answers, and never goes back", () => {
+    const { answers, connect } = running(restored, restored, live)
+    expect(connect(0)).toEqual(refused("(restored), not to"))
+    answers[2] = "down"
+    expect(connect(0)).toEqual(opened)
+    answers.fill(live)
+    expect(connect(2)).toEqual(refused("(live), not to"))
+  })
+})

@@ -1,0 +1,68 @@
+/** Deployed nodes on simulated machines, and what an operator sees of them. */
+import { Effect, Option, References, Result, type Scope } from "effect"
+import { KeyValue, ReplicatedClient } from "@synod/synod"
+import { Simulation } from "@synod/synod/testing"
+import { NodeId } from "../../src/model/NodeId.ts"
+import { AskStatus, type Status } from "../../src/replicated/wire/messages.ts"
+import { Replica } from "../../src/replicated/mod.ts"
+import type { Program } from "../../src/testing/cluster/Process.ts"
+import * as Site from "../../src/testing/cluster/Site.ts"
+
+export const id = (name: string) => NodeId.make(name)
+export const ids = (names: string) => Array.from(names, id)
+
+/** Runs a program in virtual time, without logs. */
+export const simulate = <A, E>(program: Effect.Effect<A, E, Scope.Scope>) =>
+  Effect.map(
+    Simulation.run(Effect.provideService(Effect.scoped(program), References.MinimumLogLevel, "None"), { seed: 1 }),
+    ({ value }) => Option.getOrThrow(value),
+  )
+
+/** The program of a founder, which runs on the host of its name. */
+export const founder = (node: string, founders = "abc", more: Partial<Program> = {}): Program => ({
+  node: id(node),
+  ...more,
+  settings: { members: Site.membersOf(ids(founders)), ...more.settings },
+})
+
+/** Starts a machine for each key of `programs`, which a test may change later. */
+export const machines = Effect.fnUntraced(function* (programs: Record<string, Program | undefined>) {
+  const failures = new Map<string, string>()
+  const site = yield* Site.make({
+    nodes: Object.keys(programs).map(id),
+    programOf: (machine) => programs[machine],
+    onFailure: (machine, { error }) => Effect.sync(() => void failures.set(machine, error.message)),
+  })
+  yield* Effect.sleep("3 seconds")
+  const on = (machine: string) => site.on(id(machine))
+  const status = (machine: string) =>
+    on(machine)(
+      Replica.use(({ connect }) =>
+        Effect.callback<Status>((resume) =>
+          connect((response) => resume(response._tag === "Status" ? Effect.succeed(response) : Effect.die(response)))
+            .request(AskStatus({ id: 1 }))
+        )
+      ),
+    )
+  return {
+    site,
+    on,
+    status,
+    /** Why nodes have stopped by themselves. */
+    failures,
+    restart: (machine: string) => Effect.andThen(site.restart(id(machine)), Effect.sleep("3 seconds")),
+    /** Writes a key through a node's own client, as an HTTP request does. */
+    put: (machine: string, key: string, value = "x") =>
+      on(machine)(Effect.flatMap(KeyValue.client, ({ Put }) => Put({ key, value }))),
+    has: (machine: string, key: string) =>
+      on(machine)(Effect.map(Effect.flatMap(KeyValue.client, ({ Get }) => Get({ key })), (entry) => entry != null)),
+    /** A client of these hosts. */
+    client: (hosts: string) => ReplicatedClient.layer(Array.from(hosts, (host) => site.reach(Site.clientPortOf(host)))),
+  }
+})
+
+/** The problems and the ids of the clusters that a client finds. */
+export const clustersSeen = Effect.map(
+  Effect.flatMap(ReplicatedClient, ({ status }) => status),
+  (nodes) => nodes.map(({ status }) => Result.isSuccess(status) ? status.success.cluster?.id : status.failure.problem),
+)
