@@ -5,6 +5,7 @@
  */
 import { Effect, Option, Schema } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
+import * as Location from "../../model/Location.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import type { Change } from "../../model/Reconfiguration.ts"
 import { contactOf, Members } from "../../serve/settings/Member.ts"
@@ -30,7 +31,7 @@ const parse = (text: string) =>
 
 const newNode = Argument.String("node").pipe(
   Argument.withDescription(`The new node: ${shape}`),
-  Argument.filterMap(parse, () => `one node, as ${shape}`),
+  Argument.filterMap(parse, (text) => `one node, as ${shape}${text.includes(",") ? "" : Location.hintOn(text)}`),
 )
 
 const add = Command.make(

@@ -20,9 +20,13 @@ const isUsable = (address: string): boolean => {
     [clientPort, peerPort].every((port) => port > 0 && URL.canParse(`ws://${host}:${port}`))
 }
 
+/** An address of the right shape has its brackets already. */
+const hintOn = (address: string): string => Location.parse(address) === undefined ? Location.hintOn(address) : ""
+
 const checkAddress = (change: Change): Effect.Effect<void, ChangeRefused> =>
   !("address" in change) || isUsable(change.address) ? Effect.void : new ChangeRefused({
-    problem: `"${change.address}" is not an address. Write HOST:PEER-PORT:CLIENT-PORT, with two different ports`,
+    problem: `"${change.address}" is not an address. Write HOST:PEER-PORT:CLIENT-PORT, with two different ports` +
+      hintOn(change.address),
   })
 
 /** Any new view ends all nodes whose members are fixed. So the only change that may start one removes the last of them. */

@@ -105,6 +105,14 @@ it.effect.each(["h:1", "h:1:1", "h:0:2", "h:1:70000", "h/x:1:2"])(
     }).pipe(Effect.provide(halfUpgraded)),
 )
 
+it.effect("an IPv6 address without brackets is refused with where they belong", () =>
+  Effect.gen(function* () {
+    const { message } = yield* Effect.flip(
+      (yield* Views).advance({ _tag: "Move", node: a, address: "fd00::1:7100:7200" }),
+    )
+    expect(message).toContain("put an IPv6 address in brackets")
+  }).pipe(Effect.provide(knowing({}))))
+
 it.effect("a client that asks a node without views for the members is told to upgrade", () =>
   Effect.gen(function* () {
     const { message } = yield* run([], () => Effect.flip(Client.Members.list))
