@@ -8,7 +8,11 @@ import type { Identity, Lineage } from "../../model/Identity.ts"
 import type { Founding } from "../machine/Batch.ts"
 import type { Status } from "../wire/messages.ts"
 
-/** The node that runs a replica, and keeps the record of its cluster. */
+/**
+ * The node that runs a replica, and keeps the record of its cluster.
+ *
+ * @internal
+ */
 export interface Host {
   readonly identity: () => Identity
   /** The checksum of the backup from which the cluster was restored; `null` if it was not. */

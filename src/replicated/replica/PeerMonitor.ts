@@ -13,7 +13,11 @@ import type { Comparison } from "./Comparison.ts"
 import { Diverged, warningOf } from "./Diverged.ts"
 import type { MemoryBudget } from "./MemoryBudget.ts"
 
-/** What another node reports. */
+/**
+ * What another node reports.
+ *
+ * @internal
+ */
 export interface Peer extends Fullness {
   readonly rules: number
   readonly digests?: Digests | undefined

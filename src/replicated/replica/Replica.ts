@@ -6,7 +6,8 @@
 import { Context, Layer } from "effect"
 import type { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import type { InvalidImage } from "../machine/Image.ts"
-import { type InvalidReplica, make, type Options, type RunningReplica } from "./make.ts"
+import { make, type RunningReplica } from "./make.ts"
+import type { InvalidReplica, Options } from "./options.ts"
 
 const ReplicaBase: Context.ServiceClass<Replica, "@synod/synod/replicated/Replica", RunningReplica> = Context.Service<
   Replica,

@@ -3,25 +3,10 @@
  *
  * @module
  */
-import {
-  Cause,
-  Clock,
-  Context,
-  Deferred,
-  Effect,
-  FiberSet,
-  Option,
-  Random,
-  Result,
-  Schema,
-  type Scope,
-  Stream,
-} from "effect"
+import { Cause, Clock, Context, Deferred, Effect, FiberSet, Option, Random, type Scope, Stream } from "effect"
 import { ChangesInPlace } from "../../model/ChangesInPlace.ts"
 import { isChangeInPlace } from "../../model/storable/inPlace.ts"
-import { NodeId } from "../../model/NodeId.ts"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
-import { messageOf } from "../../internal/messageOf.ts"
+import type { NodeId } from "../../model/NodeId.ts"
 import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import { Views } from "../../protocols/Views.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
@@ -30,107 +15,31 @@ import { Checkpoints } from "./Checkpoints.ts"
 import { ClientConnection } from "./ClientConnection.ts"
 import { CommonRules } from "./CommonRules.ts"
 import { Comparison } from "./Comparison.ts"
-import { type Diverged, warningOf } from "./Diverged.ts"
-import type { Host } from "./Host.ts"
+import type { Diverged } from "./Diverged.ts"
 import { Identification } from "./Identification.ts"
 import * as Defects from "./Defects.ts"
 import { Applier, type Failure } from "./Applier.ts"
-import { type InvalidImage, version as imageFormat } from "../machine/Image.ts"
-import * as Limits from "../machine/Limits.ts"
-import * as Rules from "../machine/Rules.ts"
+import type { InvalidImage } from "../machine/Image.ts"
 import { StateMachine } from "../machine/StateMachine.ts"
 import type { ReplicaService } from "../wire/Connection.ts"
-import * as messages from "../wire/messages.ts"
-import { compile, type Compiled } from "../machine/Procedure.ts"
+import type * as messages from "../wire/messages.ts"
+import { compileAll, type InvalidReplica, type Options, settle } from "./options.ts"
 import { Proposer } from "./Proposer.ts"
 import { Reads } from "./Reads.ts"
 import { MemoryBudget } from "./MemoryBudget.ts"
 import * as PeerMonitor from "./PeerMonitor.ts"
 import { Leaders } from "./Leaders.ts"
-import type * as Service from "../machine/Service.ts"
 import { ServiceClock } from "./ServiceClock.ts"
+import * as Status from "./status.ts"
 import { Ticker } from "./Ticker.ts"
 import { ViewRequests } from "./ViewRequests.ts"
 import { Watches } from "./Watches.ts"
-
-/** The options of a replica. */
-export interface Options {
-  /** The node whose `ReplicatedLog` this is. */
-  readonly id: NodeId
-  /** The services, in any order. All replicas of a log must have the same ones. */
-  readonly services: ReadonlyArray<Service.Any>
-  /** The limits that this node sets when it leads. */
-  readonly limits?: Partial<Limits.Limits>
-  /** The longest payload, in UTF-16 units of JSON, roughly. Default: 1,048,576. */
-  readonly maxPayloadLength?: number
-  /**
-   * Makes a snapshot after this many applied UTF-16 units, or after the length of the last snapshot if that is longer.
-   * It blocks the node for about 5 ms per megabyte, plus the time that the state's Schema takes. Default: 4,194,304.
-   */
-  readonly compactAfterLength?: number
-  /**
-   * The most memory that snapshots and commands may take at this node, in bytes. A leader refuses calls that need more.
-   * Default: `Infinity`.
-   */
-  readonly mostBytes?: number
-  /**
-   * What the other nodes have room for, which rules they know, and their digests. A leader refuses calls for which the
-   * smallest node has no room, and proposes by rules that all nodes know. A replica that differs from a majority stops.
-   */
-  readonly others?: Effect.Effect<ReadonlyArray<PeerMonitor.Peer>>
-  /** The deployed node that runs the replica. Without it, the cluster gets no id. */
-  readonly host?: Host
-  /** The size of the disk's contents in bytes, for `Status`. Default: 0, which means unknown. */
-  readonly diskBytes?: Effect.Effect<number>
-  /** The format of the disk, for `Status`. Default: 0, which means unknown. */
-  readonly diskFormat?: number
-  /** The version of the node's program, for `Status`. Default: empty, which means unknown. */
-  readonly version?: string
-  /** Warnings for the node's operator, for `Status`. Default: none. */
-  readonly warnings?: Effect.Effect<ReadonlyArray<string>>
-}
 
 /** A running replica. */
 export interface RunningReplica extends ReplicaService {
   /** Fails when the replica cannot continue. Until it is started again, it answers every request with `Unavailable`. */
   readonly failure: Effect.Effect<never, Failure>
 }
-
-const InvalidReplicaBase: TaggedErrorClass<InvalidReplica, "InvalidReplica", {
-  readonly node: typeof NodeId
-  readonly problem: Schema.String
-}> = Schema.TaggedError<InvalidReplica>()("InvalidReplica", { node: NodeId, problem: Schema.String })
-
-/** The options of a replica are invalid. */
-export class InvalidReplica extends InvalidReplicaBase {
-  override get message(): string {
-    return `the replica of node "${this.node}": ${this.problem}`
-  }
-}
-
-const compileAll = ({ id, services }: Options): Result.Result<ReadonlyArray<Compiled>, InvalidReplica> => {
-  const refuse = (problem: string) => Result.fail(new InvalidReplica({ node: id, problem }))
-  const names = services.map(({ name }) => name)
-  const twice = names.find((name, index) => names.indexOf(name) !== index)
-  if (twice !== undefined) return refuse(`two services are named "${twice}"; give each a name of its own`)
-  try {
-    return Result.succeed(services.map(compile))
-  } catch (error) {
-    return refuse(messageOf(error))
-  }
-}
-
-/** Checks the services and starts nothing. Call it before you create something that only a running node needs. */
-export const check = (options: Options): Effect.Effect<void, InvalidReplica> =>
-  Effect.asVoid(Effect.fromResult(compileAll(options)))
-
-const settle = (
-  { id, limits }: Options,
-): Result.Result<Limits.Limits, InvalidReplica> =>
-  Result.mapError(
-    Schema.decodeUnknownResult(Limits.Limits)({ ...Limits.standard, ...limits }),
-    ({ message }) => new InvalidReplica({ node: id, problem: `its limits are not whole numbers from 1: ${message}` }),
-  )
 
 /** Follows the views of the log, if it has any. A node that is no longer a member sends its watches elsewhere. */
 const followViews = Effect.fnUntraced(function* (id: NodeId, watches: Watches) {
@@ -151,8 +60,7 @@ export const make: (
   options: Options,
 ) => Effect.Effect<RunningReplica, InvalidReplica | InvalidImage, ReplicatedLog | Scope.Scope> = Effect.fnUntraced(
   function* (options) {
-    const { compactAfterLength = 4_194_304, diskBytes = Effect.succeed(0), id, maxPayloadLength = 1_048_576 } = options
-    const { diskFormat = 0, host, mostBytes = Infinity, version = "", warnings = Effect.succeed([]) } = options
+    const { compactAfterLength = 4_194_304, host, id, maxPayloadLength = 1_048_576, mostBytes = Infinity } = options
     const services = yield* Effect.fromResult(compileAll(options))
     const limits = yield* Effect.fromResult(settle(options))
     const log = yield* ReplicatedLog
@@ -308,41 +216,10 @@ export const make: (
       fork(Effect.catch(monitor, retire))
     }
 
-    const askStatus = (
-      { id: request, isPeer = false }: messages.AskStatus,
-      respond: (response: messages.Response) => void,
-    ) =>
-      fork(
-        Effect.map(
-          Effect.all([log.status, diskBytes, warnings]),
-          ([{ decided, first, leader, reign, votes }, bytes, warnings]) =>
-            respond(messages.Status({
-              id: request,
-              node: id,
-              leader: Option.getOrNull(leader),
-              reign,
-              votes,
-              first,
-              applied: applier.end,
-              decided,
-              snapshotEnd: applier.snapshotEnd,
-              sessions: machine.sessions.size,
-              timeMs: machine.nowMs,
-              snapshotLength: applier.snapshotLength,
-              diskBytes: bytes,
-              keptBytes: budget.own.keptBytes,
-              mostBytes: mostBytes === Infinity ? 0 : mostBytes,
-              version,
-              rules: Rules.latest,
-              formats: { disk: diskFormat, image: imageFormat },
-              warnings: [...retired === undefined ? comparison.divergences.map(warningOf) : [retired], ...warnings],
-              ...host && { cluster: host.identity() },
-              ...checkpoints && { divergences: comparison.divergences },
-              ...isPeer && { digests: digests(), disk: host?.disk() },
-              ...viewRequests.view && { view: viewRequests.view },
-            })),
-        ),
-      )
+    const parts = { log, machine, applier, budget, viewRequests, digests, retired: () => retired }
+    const statusFor = Status.make(options, { ...parts, comparison: checkpoints && comparison })
+    const askStatus = (request: messages.AskStatus, respond: (response: messages.Response) => void) =>
+      fork(Effect.map(statusFor(request), respond))
     const dependencies = {
       machine,
       proposer,

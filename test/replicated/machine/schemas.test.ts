@@ -7,7 +7,7 @@ import { ReplicatedClient } from "../../../src/replicated/client/ReplicatedClien
 import { memory, type Transport } from "../../../src/replicated/client/Transport.ts"
 import * as Wire from "../../../src/replicated/wire/frames.ts"
 import * as Image from "../../../src/replicated/machine/Image.ts"
-import { InvalidReplica } from "../../../src/replicated/replica/make.ts"
+import { InvalidReplica } from "../../../src/replicated/replica/options.ts"
 import { compile } from "../../../src/replicated/machine/Procedure.ts"
 import * as ReplicatedService from "../../../src/replicated/ReplicatedService.ts"
 import { Bench, exitOf, success } from "../Bench.ts"

@@ -1,7 +1,7 @@
 import { describe, expect } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { ReplicatedClient } from "../../../src/replicated/client/ReplicatedClient.ts"
-import type { Options } from "../../../src/replicated/replica/make.ts"
+import type { Options } from "../../../src/replicated/replica/options.ts"
 import type { ReplicatedLogService } from "../../../src/protocols/ReplicatedLog.ts"
 import * as Rules from "../../../src/replicated/machine/Rules.ts"
 import { KeyValue } from "../../../src/services/keyvalue/mod.ts"

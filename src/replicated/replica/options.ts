@@ -1,0 +1,89 @@
+/**
+ * The options of a replica, and their checks.
+ *
+ * @module
+ */
+import { Effect, Result, Schema } from "effect"
+import { messageOf } from "../../internal/messageOf.ts"
+import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
+import { NodeId } from "../../model/NodeId.ts"
+import * as Limits from "../machine/Limits.ts"
+import { compile, type Compiled } from "../machine/Procedure.ts"
+import type * as Service from "../machine/Service.ts"
+import type { Host } from "./Host.ts"
+import type { Peer } from "./PeerMonitor.ts"
+
+/** The options of a replica. */
+export interface Options {
+  /** The node whose `ReplicatedLog` this is. */
+  readonly id: NodeId
+  /** The services, in any order. All replicas of a log must have the same ones. */
+  readonly services: ReadonlyArray<Service.Any>
+  /** The limits that this node sets when it leads. */
+  readonly limits?: Partial<Limits.Limits>
+  /** The longest payload, in UTF-16 units of JSON, roughly. Default: 1,048,576. */
+  readonly maxPayloadLength?: number
+  /**
+   * Makes a snapshot after this many applied UTF-16 units, or after the length of the last snapshot if that is longer.
+   * It blocks the node for about 5 ms per megabyte, plus the time that the state's Schema takes. Default: 4,194,304.
+   */
+  readonly compactAfterLength?: number
+  /**
+   * The most memory that snapshots and commands may take at this node, in bytes. A leader refuses calls that need more.
+   * Default: `Infinity`.
+   */
+  readonly mostBytes?: number
+  /**
+   * What the other nodes have room for, which rules they know, and their digests. A leader refuses calls for which the
+   * smallest node has no room, and proposes by rules that all nodes know. A replica that differs from a majority stops.
+   */
+  readonly others?: Effect.Effect<ReadonlyArray<Peer>>
+  /** The deployed node that runs the replica. Without it, the cluster gets no id. */
+  readonly host?: Host
+  /** The size of the disk's contents in bytes, for `Status`. Default: 0, which means unknown. */
+  readonly diskBytes?: Effect.Effect<number>
+  /** The format of the disk, for `Status`. Default: 0, which means unknown. */
+  readonly diskFormat?: number
+  /** The version of the node's program, for `Status`. Default: empty, which means unknown. */
+  readonly version?: string
+  /** Warnings for the node's operator, for `Status`. Default: none. */
+  readonly warnings?: Effect.Effect<ReadonlyArray<string>>
+}
+
+const InvalidReplicaBase: TaggedErrorClass<InvalidReplica, "InvalidReplica", {
+  readonly node: typeof NodeId
+  readonly problem: Schema.String
+}> = Schema.TaggedError<InvalidReplica>()("InvalidReplica", { node: NodeId, problem: Schema.String })
+
+/** The options of a replica are invalid. */
+export class InvalidReplica extends InvalidReplicaBase {
+  override get message(): string {
+    return `the replica of node "${this.node}": ${this.problem}`
+  }
+}
+
+/** Prepares the services for running. */
+export const compileAll = ({ id, services }: Options): Result.Result<ReadonlyArray<Compiled>, InvalidReplica> => {
+  const refuse = (problem: string) => Result.fail(new InvalidReplica({ node: id, problem }))
+  const names = services.map(({ name }) => name)
+  const twice = names.find((name, index) => names.indexOf(name) !== index)
+  if (twice !== undefined) return refuse(`two services are named "${twice}"; give each a name of its own`)
+  try {
+    return Result.succeed(services.map(compile))
+  } catch (error) {
+    return refuse(messageOf(error))
+  }
+}
+
+/** Checks the services and starts nothing. Call it before you create something that only a running node needs. */
+export const check = (options: Options): Effect.Effect<void, InvalidReplica> =>
+  Effect.asVoid(Effect.fromResult(compileAll(options)))
+
+/** The limits, with their defaults. */
+export const settle = (
+  { id, limits }: Options,
+): Result.Result<Limits.Limits, InvalidReplica> =>
+  Result.mapError(
+    Schema.decodeUnknownResult(Limits.Limits)({ ...Limits.standard, ...limits }),
+    ({ message }) => new InvalidReplica({ node: id, problem: `its limits are not whole numbers from 1: ${message}` }),
+  )

@@ -1,0 +1,73 @@
+/**
+ * Gathers the status of a node from the parts of its replica.
+ *
+ * @module
+ */
+import { Effect, Option } from "effect"
+import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
+import { version as imageFormat } from "../machine/Image.ts"
+import * as Rules from "../machine/Rules.ts"
+import type { StateMachine } from "../machine/StateMachine.ts"
+import type { Digests } from "../wire/Digests.ts"
+import { type AskStatus, Status } from "../wire/messages.ts"
+import type { Applier } from "./Applier.ts"
+import type { Comparison } from "./Comparison.ts"
+import { warningOf } from "./Diverged.ts"
+import type { MemoryBudget } from "./MemoryBudget.ts"
+import type { Options } from "./options.ts"
+import type { ViewRequests } from "./ViewRequests.ts"
+
+/** The parts that have something to report. */
+export interface Parts {
+  readonly log: ReplicatedLogService
+  readonly machine: StateMachine
+  readonly applier: Applier
+  readonly budget: MemoryBudget
+  readonly viewRequests: ViewRequests
+  /** `undefined` if the replica has no peers to compare itself with. */
+  readonly comparison: Comparison | undefined
+  readonly digests: () => Digests | undefined
+  /** Why the replica has stopped serving, if it has. */
+  readonly retired: () => string | undefined
+}
+
+/** Makes a function that answers a request for the status. */
+export const make = (
+  { diskBytes = Effect.succeed(0), diskFormat = 0, host, id: node, version = "", warnings = Effect.succeed([]) }:
+    Options,
+  { applier, budget, comparison, digests, log, machine, retired, viewRequests }: Parts,
+) =>
+({ id, isPeer = false }: AskStatus): Effect.Effect<Status> =>
+  Effect.map(
+    Effect.all([log.status, diskBytes, warnings]),
+    ([{ decided, first, leader, reign, votes }, bytes, warnings]) => {
+      const { keptBytes, mostBytes } = budget.own
+      const divergences = comparison?.divergences
+      const why = retired()
+      return Status({
+        id,
+        node,
+        leader: Option.getOrNull(leader),
+        reign,
+        votes,
+        first,
+        applied: applier.end,
+        decided,
+        snapshotEnd: applier.snapshotEnd,
+        sessions: machine.sessions.size,
+        timeMs: machine.nowMs,
+        snapshotLength: applier.snapshotLength,
+        diskBytes: bytes,
+        keptBytes,
+        mostBytes: mostBytes === Infinity ? 0 : mostBytes,
+        version,
+        rules: Rules.latest,
+        formats: { disk: diskFormat, image: imageFormat },
+        warnings: [...why === undefined ? divergences?.map(warningOf) ?? [] : [why], ...warnings],
+        ...host && { cluster: host.identity() },
+        ...divergences && { divergences },
+        ...isPeer && { digests: digests(), disk: host?.disk() },
+        ...viewRequests.view && { view: viewRequests.view },
+      })
+    },
+  )
