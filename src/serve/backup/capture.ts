@@ -8,6 +8,15 @@ import { Slot } from "../../model/Slot.ts"
 import type { Decided } from "../../protocols/log/restore.ts"
 import type { NodeFailed, NotConfirmed, ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
 
+/**
+ * Lets the node do its other work. A yield is not enough: while a task stays ready, Deno 2.9.6 looks at its sockets only
+ * every few dozen turns.
+ */
+export const rest: Effect.Effect<void> = Effect.sleep("1 millis")
+
+/** How many slots to collect between two rests. */
+const slotsAtOnce = 8192
+
 const noSnapshot: Decided["snapshot"] = { end: Slot.make(0), parts: [] }
 
 /** The latest snapshot, and the slots from there up to `end`. It waits until the node has them. */
@@ -17,6 +26,9 @@ const upTo = (log: ReplicatedLogService, end: Slot): Effect.Effect<Decided, Node
     const slots = yield* log.decidedSlots(snapshot.end).pipe(
       Stream.take(Math.max(0, end - snapshot.end)),
       Stream.map(({ commands }) => commands),
+      Stream.grouped(slotsAtOnce),
+      Stream.tap(({ length }) => length === slotsAtOnce ? rest : Effect.void),
+      Stream.flattenIterable,
       Stream.runCollect,
     )
     return { snapshot, slots }

@@ -60,7 +60,7 @@ export const Header: Schema.Codec<Header, unknown> = Schema.Struct({
 export const trailerOf = (sha256: string): string => `${JSON.stringify({ sha256 })}\n`
 
 /** A chunk ends with the first line that makes it this long. */
-const chunkLength = 65_536
+const chunkLength = 262_144
 
 function* valuesOf(origin: Origin, { slots, snapshot: { end, parts } }: Decided): Iterable<unknown> {
   const header: Header = {

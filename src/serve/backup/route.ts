@@ -6,7 +6,7 @@
 import { STATUS_CODES } from "node:http"
 import { DateTime, Effect, Stream } from "effect"
 import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
-import { capture } from "./capture.ts"
+import { capture, rest } from "./capture.ts"
 import { encode, type Origin, path } from "./format.ts"
 
 type Handler = (request: Request) => Promise<Response>
@@ -28,10 +28,7 @@ const respond = Effect.fnUntraced(
   function* (log: ReplicatedLogService, origin: Effect.Effect<Omit<Origin, "time">>) {
     const time = DateTime.formatIso(yield* DateTime.now)
     const decided = yield* Effect.timeout(capture(log), timeout)
-    const body = Stream.fromIteratorSucceed(encode({ ...yield* origin, time }, decided), 1).pipe(
-      // A fast reader must not keep the node from its other work.
-      Stream.tap(() => Effect.yieldNow),
-    )
+    const body = Stream.fromIteratorSucceed(encode({ ...yield* origin, time }, decided), 1).pipe(Stream.tap(() => rest))
     return new Response(yield* Stream.toReadableStreamEffect(body), { headers })
   },
   Effect.catch((error) =>

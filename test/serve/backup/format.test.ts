@@ -80,7 +80,7 @@ describe("the file of a backup", () => {
   })
 
   it("keeps a part that ends within a character, and is written in chunks", () => {
-    const long = { ...decided, slots: Array.from({ length: 300 }, () => ["x".repeat(1000)]) }
+    const long = { ...decided, slots: Array.from({ length: 300 }, () => ["x".repeat(4000)]) }
     const chunks = [...encode(origin, long)]
     expect(chunks).toHaveLength(5)
     expect(Effect.runSync(read(Stream.fromIterable(chunks))).decided).toEqual(long)

@@ -25,7 +25,11 @@ const askerOf = (log: ReplicatedLogService) =>
   )
 
 const contentsOf = (response: Response) =>
-  Effect.map(read(Stream.fromEffect(Effect.promise(() => response.bytes()))), ({ decided }) => decided)
+  Effect.raceFirst(
+    Effect.map(read(Stream.fromEffect(Effect.promise(() => response.bytes()))), ({ decided }) => decided),
+    // The node rests between chunks.
+    Effect.forever(TestClock.adjust("1 millis")),
+  )
 
 it.effect("a node that lags waits for every slot below the read index", () =>
   Effect.gen(function* () {
@@ -44,6 +48,17 @@ it.effect("a snapshot that replaces the awaited slots takes their place, even be
     const snapshot = Effect.map(log.snapshot, (latest) => stale.pop() ?? latest)
     expect(yield* capture({ ...log, snapshot, readIndex: Effect.succeed(Slot.make(2)) }))
       .toEqual({ snapshot: snapshotOf(3), slots: [] })
+  }))
+
+it.effect("a node rests while it collects a long log", () =>
+  Effect.gen(function* () {
+    const commands = Array.from({ length: 10_000 }, (_, index) => `${index}`)
+    const asking = yield* Effect.forkChild((yield* askerOf(yield* logWith(...commands)))())
+    yield* Effect.repeat(Effect.yieldNow, { times: 100 })
+    expect(asking.pollUnsafe()).toBeUndefined()
+    yield* TestClock.adjust("1 millis")
+    const response = yield* Fiber.join(asking)
+    expect((yield* contentsOf(response)).slots.flat()).toEqual(commands)
   }))
 
 it.effect("a backup stays as it began, while the log goes on and compacts", () =>
