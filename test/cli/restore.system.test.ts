@@ -151,8 +151,12 @@ describe("synod restore", () => {
     // The node of the old cluster comes back, at the name and address of a new one.
     await after.stop(name)
     const ghost = serve({ ...next, cluster: "old" }, name, "existing", copy)
-    await ghost.printed(/belongs to another cluster/)
-    expect(await command("kv", "get", "name", "--nodes", at)).toMatchObject({ code: 0, out: "Ada" })
+    await Promise.all([ghost.printed(/belongs to another cluster/), ghost.printed(/serves clients/)])
+    // A new client cannot know which of the two clusters is meant.
+    expect(await command("kv", "get", "name", "--nodes", at, "--timeout", "3 seconds"))
+      .toMatchObject({ code: 1, err: expect.stringContaining("give the addresses of one cluster") })
+    const others = at.split(",").toSpliced(names.indexOf(name), 1).join()
+    expect(await command("kv", "get", "name", "--nodes", others)).toMatchObject({ code: 0, out: "Ada" })
     await ghost.stop()
     expect(ghost.lines.filter((line) => /leads|follows/.test(line))).toEqual([])
     const disguised = serve(next, name, "existing", copy)
