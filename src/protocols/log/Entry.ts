@@ -9,6 +9,7 @@ import { CheckedJson } from "../../model/CheckedJson.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import * as Log from "../../model/Log.ts"
 import type { Slot } from "../../model/Slot.ts"
+import { violated } from "../../role/invariant.ts"
 import type { ReplicaOptions } from "./ReplicaOptions.ts"
 
 /** The commands in a slot, in order, and the leadership in which they were proposed. A no-op has no commands. */
@@ -22,6 +23,11 @@ export const Entry: Schema.Codec<Entry, unknown> = Schema.Struct({
   ballot: Ballot.Ballot,
   commands: Schema.Array(CheckedJson),
 })
+
+/** The entry in a slot that the log must hold. */
+export const entryAt = (log: Log.Log<Entry>, slot: number): Entry =>
+  Log.get(log, slot) ??
+    violated(`the log lacks slot ${slot}: it begins at ${Log.firstIndex(log)} and ends at ${Log.endIndex(log)}`)
 
 /** The length of an entry as `JsonLength` counts, with its ballot. */
 export const lengthOf = ({ commands }: Pick<Entry, "commands">): number => 32 + JsonLength.ofAll(commands)

@@ -20,7 +20,10 @@ export interface ReplicaOptions {
   readonly founds: boolean
   /** The leader's lease. `null`: the leader asks a quorum for every read. */
   readonly lease: Lease | null
-  /** Nonces are drawn from 0 to below this. It is so large that no two draws are equal. */
+  /**
+   * Nonces and the numbers of heartbeats stay below this. It is so large that no two of them are equal. A small world sets
+   * it to 1, and so stays finite.
+   */
   readonly nonces: number
   /** How many members suffice to elect a leader (phase 1), and to choose a slot (phase 2). */
   readonly quorums: Quorums

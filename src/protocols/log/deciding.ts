@@ -10,6 +10,7 @@ import type { Situation } from "../../role/Step.ts"
 import type { Action, Rules } from "./Action.ts"
 import { Decided } from "./events.ts"
 import { Heartbeat, ProposalsDecided } from "./messages.ts"
+import { numbered } from "./resending.ts"
 import type { Leads, LogState } from "./state.ts"
 
 /** Decides all slots below `end`, which a quorum holds, and tells their clients. `mode` takes the place of the leader's mode. */
@@ -31,7 +32,7 @@ export function* decide<State extends LogState, Leading extends State & Leads>(
   const inFlight = Log.dropBefore(mode.inFlight, slot)
   // Otherwise the next entry tells the followers at once.
   if (Log.isEmpty(inFlight) && Log.isEmpty(pending)) {
-    const heartbeat = Heartbeat({ ballot: rules.ballotOf(state, situation), chosen: slot })
+    const heartbeat = Heartbeat({ ballot: rules.ballotOf(state, situation), chosen: slot, ...numbered(mode.beats) })
     yield* broadcastToPeers(situation.self.role, heartbeat, { whenQuiet: true })
   }
   return { ...state, chosen: slot, mode: { ...mode, inFlight } }

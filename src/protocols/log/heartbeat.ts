@@ -15,20 +15,21 @@ import type { Action, Rules } from "./Action.ts"
 import { follow } from "./following.ts"
 import { CatchUp, Confirm, type Heartbeat } from "./messages.ts"
 import type { ReplicaOptions } from "./ReplicaOptions.ts"
+import { nextBeat, numbered } from "./resending.ts"
 import { include, type Lead, type Leads, type LogState } from "./state.ts"
 import { received } from "./transfer.ts"
 
 /** Follows the leader, and asks it for what is chosen and missing here. */
 export function* heartbeat<State extends LogState, Own>(
   state: State,
-  { ballot, chosen }: Heartbeat | Confirm,
+  { ballot, beat, chosen }: Heartbeat | Confirm,
   situation: Situation,
   rules: Rules<State, Own>,
 ): Action<State, Own> {
   if (rules.compare(ballot, state) < 0) return yield* rules.refuse(state)
   const follower = yield* rules.learn(yield* follow(state, ballot, situation, rules), ballot, chosen)
   if (follower.chosen < chosen) {
-    yield* reply(CatchUp({ first: follower.chosen, received: received(follower) }))
+    yield* reply(CatchUp({ first: follower.chosen, received: received(follower), ...numbered(beat) }))
   }
   return follower
 }
@@ -46,10 +47,12 @@ export function* beat<State extends LogState, Leading extends State & Leads>(
   const { chosen, mode } = state
   yield* setTimer("Heartbeat", rules.heartbeatMs)
   const round = Log.endIndex(mode.rounds) - 1
-  yield* broadcastToPeers(situation.self.role, Confirm({ ballot: rules.ballotOf(state, situation), chosen, round }))
+  const beats = nextBeat(mode, rules)
+  const ballot = rules.ballotOf(state, situation)
+  yield* broadcastToPeers(situation.self.role, Confirm({ ballot, chosen, round, ...numbered(beats) }))
   // A leader that is a quorum by itself needs no answer.
   const unanswered = mode.heard.length < rules.quorums.phase2 ? mode.unanswered + 1 : 0
-  return { ...state, mode: { ...mode, unanswered } }
+  return { ...state, mode: { ...mode, beats, unanswered } }
 }
 
 /** Notes that a member has answered, until a quorum has. */

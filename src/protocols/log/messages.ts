@@ -15,6 +15,9 @@ import { Slot } from "../../model/Slot.ts"
 import * as Message from "../../role/Message.ts"
 import { Image } from "./Image.ts"
 
+/** The number of a heartbeat. Nodes of earlier releases neither send nor return it. */
+const beat = Schema.optionalKey(Schema.Natural)
+
 /**
  * A client proposes a command for the log. A follower passes the message on to its leader as it is; the replica that knows
  * the outcome answers `client`. `request` tells the client's requests apart; replicas do not compare it.
@@ -102,8 +105,10 @@ export interface Heartbeat {
   readonly _tag: "Heartbeat"
   readonly ballot: Ballot
   readonly chosen: Slot
+  /** The number of the leader's latest heartbeat by its timer. */
+  readonly beat?: number
 }
-export const Heartbeat: Message.Message<Heartbeat> = Message.make("Heartbeat", { ballot: Ballot, chosen: Slot })
+export const Heartbeat: Message.Message<Heartbeat> = Message.make("Heartbeat", { ballot: Ballot, chosen: Slot, beat })
 
 /** A heartbeat that followers answer. The leader of `ballot` asks whether it still leads, also for the reads that wait. */
 export interface Confirm {
@@ -112,11 +117,14 @@ export interface Confirm {
   readonly chosen: Slot
   /** The latest round of reads that this heartbeat serves, counted by the leader; -1 before the first. */
   readonly round: number
+  /** The number of the leader's latest heartbeat by its timer. */
+  readonly beat?: number
 }
 export const Confirm: Message.Message<Confirm> = Message.make("Confirm", {
   ballot: Ballot,
   chosen: Slot,
   round: Schema.Int,
+  beat,
 })
 
 /** When the leader asked, the sender had taken part in no later leadership. */
@@ -124,8 +132,14 @@ export interface Confirmed {
   readonly _tag: "Confirmed"
   readonly ballot: Ballot
   readonly round: number
+  /** From the `Confirm`. */
+  readonly beat?: number
 }
-export const Confirmed: Message.Message<Confirmed> = Message.make("Confirmed", { ballot: Ballot, round: Schema.Int })
+export const Confirmed: Message.Message<Confirmed> = Message.make("Confirmed", {
+  ballot: Ballot,
+  round: Schema.Int,
+  beat,
+})
 
 /** How much of a snapshot a follower has received: the first `length` parts. */
 export interface Received {
@@ -139,10 +153,13 @@ export interface CatchUp {
   readonly _tag: "CatchUp"
   readonly first: Slot
   readonly received: Received | null
+  /** From the heartbeat that made the follower ask, if one did. */
+  readonly beat?: number
 }
 export const CatchUp: Message.Message<CatchUp> = Message.make("CatchUp", {
   first: Slot,
   received: Schema.NullOr(Received),
+  beat,
 })
 
 /** A part of the leader's snapshot, counted from 0. */

@@ -15,6 +15,7 @@ import * as Lease from "./lease.ts"
 import { Confirm, Confirmed, ReadAt, type ReadIndex, ReadRefused } from "./messages.ts"
 import { askersOf } from "./proposals.ts"
 import type { ReplicaOptions } from "./ReplicaOptions.ts"
+import { noteAnswer, numbered } from "./resending.ts"
 import { include, leaderOf, type Leads, type LogState } from "./state.ts"
 
 /** Passes a read on to the leader. Without a leader, or at the leader itself, the read waits. */
@@ -59,24 +60,25 @@ export function* confirm<State extends LogState, Own>(
   situation: Situation,
   rules: Rules<State, Own>,
 ): Action<State, Own> {
-  const { ballot, round } = message
+  const { ballot, beat, round } = message
   const follower = yield* heartbeat(state, message, situation, rules)
   if (rules.compare(ballot, follower) !== 0) return follower
-  yield* reply(Confirmed({ ballot, round }))
+  yield* reply(Confirmed({ ballot, round, ...numbered(beat) }))
   return yield* Lease.bind(follower, rules)
 }
 
 /** Counts a confirmation, which also shows that the member hears the leader. A round that a quorum has confirmed confirms all earlier ones. */
 export function* confirmed<State extends LogState, Leading extends State & Leads>(
   state: Leading,
-  { ballot, round }: Confirmed,
+  message: Confirmed,
   situation: Situation,
   rules: Rules<State>,
 ): Action<Leading> {
+  const { ballot, round } = message
   if (rules.compare(ballot, state) !== 0) return state
   const { from, members } = situation
   const { lease, quorums } = rules
-  const heard = hear(state, situation, rules)
+  const heard = noteAnswer(hear(state, situation, rules), message, situation)
   const { mode } = heard
   const asked = Log.get(mode.rounds, round)
   if (asked === undefined) return heard
@@ -113,7 +115,8 @@ function* ask<State extends LogState, Leading extends State & Leads>(
   const round = Log.endIndex(mode.rounds)
   const needsOthers = quorums.phase2 > 1
   if (needsOthers) {
-    yield* broadcastToPeers(self.role, Confirm({ ballot: rules.ballotOf(state, situation), chosen, round }))
+    const ballot = rules.ballotOf(state, situation)
+    yield* broadcastToPeers(self.role, Confirm({ ballot, chosen, round, ...numbered(mode.beats) }))
   }
   const rounds = Log.append(mode.rounds, { end, slot: readSlot(state), by: [self.node], askedMs: mode.clockMs })
   return { ...state, mode: { ...mode, rounds, confirmed: needsOthers ? mode.confirmed : round + 1 } }

@@ -58,12 +58,43 @@ export const Round: Schema.Codec<Round, unknown> = Schema.Struct({
   askedMs: Schema.Finite,
 })
 
+/** What a leader has sent last to a follower that catches up. */
+export interface Transfer {
+  readonly node: NodeId
+  /** The end of the slots, or of the snapshot. */
+  readonly end: Slot
+  /** The index after the last of the snapshot's parts; `null` for slots. */
+  readonly parts: number | null
+  /** The first heartbeat that leaves after it. */
+  readonly beat: number
+}
+export const Transfer: Schema.Codec<Transfer, unknown> = Schema.Struct({
+  node: NodeId,
+  end: Slot,
+  parts: Schema.NullOr(Schema.Natural),
+  beat: Schema.Natural,
+})
+
+/** A heartbeat that left behind slots in flight. Its answers show whether those were lost. */
+export interface Probe {
+  readonly beat: number
+  /** The members that have answered it or a later one, the leader included, in the order of the members. */
+  readonly by: ReadonlyArray<NodeId>
+}
+export const Probe: Schema.Codec<Probe, unknown> = Schema.Struct({ beat: Schema.Natural, by: Schema.Array(NodeId) })
+
 /** The state that a leader keeps in every protocol. */
 export interface Lead {
   /** How many heartbeats the leader has sent since a quorum last answered one. */
   readonly unanswered: number
   /** The members that have answered since then, the leader included. */
   readonly heard: ReadonlyArray<NodeId>
+  /** The number of the latest heartbeat that the timer has sent; 0 before the first. */
+  readonly beats: number
+  /** At most one per follower. */
+  readonly transfers: ReadonlyArray<Transfer>
+  /** `null` if no slot was in flight at the last heartbeat. */
+  readonly probe: Probe | null
   /** The rounds that are not answered yet. */
   readonly rounds: Log.Log<Round>
   /** A quorum has confirmed all rounds below this one. */
@@ -78,6 +109,9 @@ export interface Lead {
 export const leadFields: { readonly [K in keyof Lead]: Schema.Codec<Lead[K], unknown> } = {
   unanswered: Schema.Natural,
   heard: Schema.Array(NodeId),
+  beats: Schema.Natural,
+  transfers: Schema.Array(Transfer),
+  probe: Schema.NullOr(Probe),
   rounds: Log.schema(Round),
   confirmed: Schema.Int,
   clockMs: Schema.Finite,
@@ -88,6 +122,9 @@ export const leadFields: { readonly [K in keyof Lead]: Schema.Codec<Lead[K], unk
 export const newLead = (self: NodeId): Lead => ({
   unanswered: 0,
   heard: [self],
+  beats: 0,
+  transfers: [],
+  probe: null,
   rounds: Log.empty(),
   confirmed: 0,
   clockMs: 0,

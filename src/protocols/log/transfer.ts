@@ -14,6 +14,7 @@ import { SnapshotRefused } from "./events.ts"
 import { follow } from "./following.ts"
 import * as Image from "./Image.ts"
 import { CatchUp, Part, type Received } from "./messages.ts"
+import { nextPart, noteSent } from "./resending.ts"
 import type { Leads, LogState } from "./state.ts"
 
 /** Says how much of a snapshot a follower has received, so that any leader can continue the transfer. */
@@ -21,19 +22,20 @@ export const received = (state: LogState): Received | null =>
   state.incoming === null ? null : { image: state.incoming.image, length: Image.arrived(state) }
 
 /** Sends the next parts of the snapshot, up to a multiple of `maxParts`. There the follower asks for more. */
-export function* sendParts<State extends LogState>(
-  state: State & Leads,
+export function* sendParts<State extends LogState, Leading extends State & Leads>(
+  state: Leading,
   received: Received | null,
   situation: Situation,
   rules: Rules<State>,
-): Action<void> {
+): Action<Leading> {
   const { snapshot: image } = state
   const ballot = rules.ballotOf(state, situation)
-  const from = received !== null && Image.equals(received.image, image) ? received.length : 0
+  const from = nextPart(state, received)
   const to = from - from % rules.maxParts + rules.maxParts
   for (const [offset, part] of Image.partsOf(state, from, to).entries()) {
     yield* reply(Part({ ballot, image, index: from + offset, part }))
   }
+  return noteSent(state, { end: image.end, parts: to }, situation, rules)
 }
 
 /** Takes a part of the leader's snapshot if it is the next one. Then it asks for more, or installs the complete snapshot. */

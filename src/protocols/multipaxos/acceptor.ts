@@ -5,6 +5,7 @@
  */
 import * as Ballot from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
+import type { NodeId } from "../../model/NodeId.ts"
 import * as Slot from "../../model/Slot.ts"
 import { emit, reply, setTimer } from "../../role/Command.ts"
 import type { Situation } from "../../role/Step.ts"
@@ -17,7 +18,7 @@ import { received } from "../log/transfer.ts"
 import { isOf, put } from "./accepted.ts"
 import type { Action, Rules } from "./Action.ts"
 import * as Message from "./messages.ts"
-import type { ReplicaState } from "./state.ts"
+import type { Continued, ReplicaState } from "./state.ts"
 
 /** Whether this replica knows more slots from `first` on to be chosen than one message holds, or has dropped some of them. */
 export const lags = ({ chosen, log }: ReplicaState, first: Slot.Slot, options: ReplicaOptions): boolean =>
@@ -32,6 +33,10 @@ export const report = (
   const entries = Entry.fitting(log, first, Log.endIndex(log), options)
   return { first, entries, hasMore: first + entries.length < Log.endIndex(log) }
 }
+
+/** The slot from which a member has yet to report: 0, unless a part of its report has arrived. */
+export const restOf = (continued: Continued, member: NodeId): Slot.Slot =>
+  Object.entries(continued).find(([node]) => node === member)?.[1] ?? Slot.Slot.make(0)
 
 /** Answers a ballot below the promised one. */
 export function* refuse(state: ReplicaState): Action {

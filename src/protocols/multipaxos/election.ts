@@ -10,6 +10,7 @@ import type { Situation } from "../../role/Step.ts"
 import { stepDownAndWait } from "../log/following.ts"
 import { include } from "../log/state.ts"
 import { putHighest } from "./accepted.ts"
+import { restOf } from "./acceptor.ts"
 import type { Action, Rules } from "./Action.ts"
 import { lead } from "./leading.ts"
 import { type Nack, Prepare, type Promise } from "./messages.ts"
@@ -34,16 +35,20 @@ export function* promised(
   situation: Situation,
   rules: Rules,
 ): Action {
-  const { nonce = 0 } = state.mode
+  const { continued = {}, nonce = 0 } = state.mode
+  const { from: { node }, members } = situation
   if (!Ballot.equals(ballot, state.promised) || (returned ?? nonce) !== nonce) return state
+  // A repeated part must not make the candidate ask for the rest again.
+  if (first < restOf(continued, node)) return state
   const reported = putHighest(state.mode.reported, first, entries)
   if (hasMore) {
+    const next = Slot.advance(first, entries.length)
     yield* setTimer("Election", rules.electionTimeout)
-    yield* reply(Prepare({ ballot, first: Slot.advance(first, entries.length), nonce }))
-    return { ...state, mode: Candidate({ ...state.mode, reported }) }
+    yield* reply(Prepare({ ballot, first: next, nonce }))
+    return { ...state, mode: Candidate({ ...state.mode, reported, continued: { ...continued, [node]: next } }) }
   }
-  const promises = include(situation.members, state.mode.promises, situation.from.node)
-  return yield* leadIfPromised({ ...state, mode: Candidate({ nonce, promises, reported }) }, situation, rules)
+  const promises = include(members, state.mode.promises, node)
+  return yield* leadIfPromised({ ...state, mode: Candidate({ ...state.mode, promises, reported }) }, situation, rules)
 }
 
 function* leadIfPromised(state: InMode<Candidate>, situation: Situation, rules: Rules): Action {

@@ -8,17 +8,18 @@
  *
  * @module
  */
+import * as Address from "../../model/Address.ts"
 import * as Ballot from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
 import * as Slot from "../../model/Slot.ts"
-import { become, broadcastToPeers, cancelTimer, emit, randomInt, reply, setTimer } from "../../role/Command.ts"
+import { become, cancelTimer, emit, randomInt, reply, send, setTimer } from "../../role/Command.ts"
 import type { Delay, Situation } from "../../role/Step.ts"
 import { Leaderless, VoteRegained } from "../log/events.ts"
 import { stepDownAndWait } from "../log/following.ts"
 import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
 import { Follower, include } from "../log/state.ts"
 import { putHighest } from "./accepted.ts"
-import { lags, report } from "./acceptor.ts"
+import { lags, report, restOf } from "./acceptor.ts"
 import type { Action, Rules } from "./Action.ts"
 import { Blank, Rejoin, Rejoined } from "./messages.ts"
 import { type InMode, Rejoining, type ReplicaState } from "./state.ts"
@@ -44,10 +45,18 @@ export function* begin(state: ReplicaState, situation: Situation, options: Repli
 const askAgainAfter = ({ electionTimeout, founds, heartbeatMs }: ReplicaOptions): Delay =>
   founds ? { minMs: heartbeatMs, maxMs: heartbeatMs } : electionTimeout
 
-/** Asks every other member what this one may have promised and accepted. It learns what is chosen as any follower does. */
-export function* ask(state: InMode<Rejoining>, { self }: Situation, options: ReplicaOptions): Rejoins {
+/**
+ * Asks the members that have not answered yet what this one may have promised and accepted. It learns what is chosen as any
+ * follower does.
+ */
+export function* ask(state: InMode<Rejoining>, { members, self }: Situation, options: ReplicaOptions): Rejoins {
+  const { answered, continued = {}, nonce } = state.mode
   yield* setTimer("Rejoin", askAgainAfter(options))
-  yield* broadcastToPeers(self.role, Rejoin({ nonce: state.mode.nonce, first: state.chosen }))
+  for (const member of members) {
+    if (member === self.node || answered.includes(member)) continue
+    const first = Slot.Slot.make(Math.max(state.chosen, restOf(continued, member)))
+    yield* send(Address.make(member, self.role, self.instance), Rejoin({ nonce, first }))
+  }
   return state
 }
 
@@ -74,12 +83,20 @@ export function* answered(
   situation: Situation,
   rules: Rules,
 ): Rejoins {
-  if (nonce !== state.mode.nonce) return state
+  const { continued = {} } = state.mode
   const { members, from: { node } } = situation
-  if (hasMore) yield* reply(Rejoin({ nonce, first: Slot.advance(first, entries.length) }))
+  // A repeated part must not make the replica ask for the rest again.
+  if (nonce !== state.mode.nonce || first < restOf(continued, node)) return state
+  const next = Slot.advance(first, entries.length)
+  if (hasMore) {
+    yield* setTimer("Rejoin", rules.electionTimeout)
+    yield* reply(Rejoin({ nonce, first: next }))
+  }
   const mode = Rejoining({
     ...state.mode,
-    answered: hasMore ? state.mode.answered : include(members, state.mode.answered, node),
+    ...hasMore
+      ? { continued: { ...continued, [node]: next } }
+      : { answered: include(members, state.mode.answered, node) },
     blank: state.mode.blank.filter((other) => other !== node),
     promised: Ballot.max(state.mode.promised, promised),
     reported: putHighest(state.mode.reported, first, entries),

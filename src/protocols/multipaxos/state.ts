@@ -12,6 +12,10 @@ import * as Message from "../../role/Message.ts"
 import { Entry } from "../log/Entry.ts"
 import { Asker, commonFields, Follower, type Lead, leadFields, type LogState, PreCandidate } from "../log/state.ts"
 
+/** For each member whose report takes several messages: the slot from which it was asked for the rest. */
+export type Continued = { readonly [member: string]: Slot }
+const Continued: Schema.Codec<Continued, unknown> = Schema.Record(Schema.String, Slot)
+
 /** Phase 1: the replica asks to lead in the promised ballot, which is its own. */
 export interface Candidate {
   readonly _tag: "Candidate"
@@ -21,11 +25,14 @@ export interface Candidate {
   readonly promises: ReadonlyArray<NodeId>
   /** For each slot, the entry with the highest ballot that these members have accepted. */
   readonly reported: Log.Log<Entry>
+  /** Default: none. */
+  readonly continued?: Continued
 }
 export const Candidate: Message.Message<Candidate> = Message.make("Candidate", {
   nonce: Schema.optionalKey(Schema.Int),
   promises: Schema.Array(NodeId),
   reported: Log.schema(Entry),
+  continued: Schema.optionalKey(Continued),
 })
 
 /** A slot in phase 2. */
@@ -49,7 +56,7 @@ export interface Leader extends Lead {
    * the order of the members.
    */
   readonly quorum: ReadonlyArray<NodeId>
-  /** Slots below this one were in flight at the last heartbeat. Those that still are at the next one are sent again. */
+  /** Slots below this one were sent before the heartbeat of the probe. */
   readonly overdue: Slot
 }
 export const Leader: Message.Message<Leader> = Message.make("Leader", {
@@ -74,6 +81,8 @@ export interface Rejoining {
   readonly promised: Ballot
   /** For each slot, the entry with the highest ballot that they have accepted. */
   readonly reported: Log.Log<Entry>
+  /** Default: none. */
+  readonly continued?: Continued
 }
 export const Rejoining: Message.Message<Rejoining> = Message.make("Rejoining", {
   leader: Schema.NullOr(NodeId),
@@ -82,6 +91,7 @@ export const Rejoining: Message.Message<Rejoining> = Message.make("Rejoining", {
   blank: Schema.Array(NodeId),
   promised: Ballot,
   reported: Log.schema(Entry),
+  continued: Schema.optionalKey(Continued),
 })
 
 /** The state of a replica. */

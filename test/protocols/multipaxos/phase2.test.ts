@@ -77,6 +77,7 @@ it("slots may be chosen in any order, but are decided in sequence", () => {
   cluster.deliver(among("a", "b"))
   expect(cluster.state("a").chosen).toBe(0)
   cluster.fire("a", "Heartbeat")
+  cluster.deliver(among("a", "b"))
   cluster.fire("a", "Heartbeat")
   cluster.deliver(among("a", "b"))
   expect(cluster.events("a")).toEqual([
@@ -210,15 +211,16 @@ it("a follower restarts its election timer at every message from its leader, and
   expect(restarted()).toBe(0)
 })
 
-it("the leader repeats an Accept after a whole heartbeat in flight, to those that have not accepted", () => {
+it("the leader repeats an Accept to members that have answered a later heartbeat, and have not accepted", () => {
   const cluster = led("abcde")
   cluster.propose("a", "x")
   cluster.deliver(among("a", "b"))
   cluster.lose(() => true)
   cluster.fire("a", "Heartbeat")
   expect(cluster.flying.filter(tagged("Accept"))).toEqual([])
+  cluster.deliver(among("a", "b", "c", "d"))
   cluster.fire("a", "Heartbeat")
-  expect(cluster.flying.filter(tagged("Accept")).map((flight) => flight.to)).toEqual(["c", "d", "e"])
+  expect(cluster.flying.filter(tagged("Accept")).map((flight) => flight.to)).toEqual(["c", "d"])
   cluster.deliver()
   cluster.fire("a", "Heartbeat")
   expect(cluster.flying.filter(tagged("Accept"))).toEqual([])

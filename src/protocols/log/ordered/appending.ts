@@ -51,9 +51,11 @@ export function* append<State extends OrderedState, Own>(
   // A replica that lost its disk may have voted for a later leader, so its copy must not count for this one.
   if (follower.mode._tag !== "Rejoining") yield* reply(Appended({ ballot, end: matched }))
   const log = put(follower.log, first, entries)
-  const learned = yield* rules.learn({ ...follower, log, matched, asked: false }, ballot, chosen)
-  // Without progress this message was a duplicate, and the follower has already asked for more.
-  if (matched === known || matched >= chosen) return learned
+  // Without progress this message was a duplicate. If the follower has asked for more, that question is still open.
+  const isDuplicate = matched === known
+  const asked = follower.asked && isDuplicate
+  const learned = yield* rules.learn({ ...follower, log, matched, asked }, ballot, chosen)
+  if (isDuplicate || matched >= chosen) return learned
   yield* reply(CatchUp({ first: matched, received: received(learned) }))
   return { ...learned, asked: true }
 }

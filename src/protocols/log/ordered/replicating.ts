@@ -3,7 +3,6 @@
  *
  * @module
  */
-import * as Address from "../../../model/Address.ts"
 import type { Ballot } from "../../../model/Ballot.ts"
 import * as Log from "../../../model/Log.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
@@ -16,9 +15,10 @@ import { fitting } from "../Entry.ts"
 import { Leading as Leads } from "../events.ts"
 import { stepDownAndWait } from "../following.ts"
 import * as Heartbeats from "../heartbeat.ts"
-import { type CatchUp, Heartbeat } from "../messages.ts"
+import { CatchUp, Heartbeat } from "../messages.ts"
 import { askersOf, nextBatch } from "../proposals.ts"
 import type { ReplicaOptions } from "../ReplicaOptions.ts"
+import { isOnItsWay, noteSent, resendLost } from "../resending.ts"
 import { type Askers, type LogState, newLead } from "../state.ts"
 import { sendParts } from "../transfer.ts"
 import { Append, type Appended } from "./messages.ts"
@@ -117,8 +117,12 @@ export function* appended<State extends OrderedState>(
   const index = situation.members.indexOf(situation.from.node)
   if (rules.compare(ballot, state) !== 0 || end <= (mode.ends[index] ?? end)) return state
   // Followers ask only for chosen entries, and inherited ones are not chosen until a quorum holds the no-op behind them.
-  if (chosen < mode.from && chosen <= end && end <= mode.from) yield* reply(appendFrom(state, end, ballot, rules))
-  return yield* decideHeld({ ...state, mode: { ...mode, ends: mode.ends.with(index, end) } }, situation, rules)
+  const isInherited = chosen < mode.from && chosen <= end && end <= mode.from
+  const noted: Leading<State> = { ...state, mode: { ...mode, ends: mode.ends.with(index, end) } }
+  const leading = isInherited
+    ? yield* answerCatchUp(noted, CatchUp({ first: end, received: null }), situation, rules)
+    : noted
+  return yield* decideHeld(leading, situation, rules)
 }
 
 /**
@@ -141,38 +145,38 @@ function* decideHeld<State extends OrderedState>(
   return yield* decide(state, { ...mode, quorum }, held, situation, rules)
 }
 
-/** Sends a heartbeat. Members that still lack what was in flight at the last one get it again. */
+/** Sends a heartbeat. Members that have lost entries in flight get them again. */
 export function* beat<State extends OrderedState>(
   state: Leading<State>,
   situation: Situation,
   rules: OrderedRules<State>,
 ): Action<State, Append> {
   const { chosen, mode: { ends, overdue } } = state
-  const { members, self } = situation
+  const { members } = situation
   const ballot = rules.ballotOf(state, situation)
   if (Heartbeats.hasLostQuorum(state.mode, rules)) return yield* stepDownAndWait<State>(state, ballot, rules)
-  const leading = yield* Heartbeats.beat(state, situation, rules)
-  for (const [index, member] of members.entries()) {
+  const repaired = yield* resendLost(state, situation, rules, function* (to): Action<void, Append> {
     // Members that lack what is chosen learn that from the heartbeat, and ask.
-    const end = Slot.Slot.make(Math.max(ends[index] ?? 0, chosen))
-    if (member === self.node || end >= overdue) continue
-    yield* send(Address.make(member, self.role, self.instance), appendFrom(state, end, ballot, rules))
-  }
-  return { ...leading, mode: { ...leading.mode, quorum: members, overdue: Slot.Slot.make(Log.endIndex(state.log)) } }
+    const end = Slot.Slot.make(Math.max(ends[members.indexOf(to.node)] ?? 0, chosen))
+    if (end < overdue) yield* send(to, appendFrom(state, end, ballot, rules))
+  })
+  const leading = yield* Heartbeats.beat(repaired, situation, rules)
+  return { ...leading, mode: { ...leading.mode, quorum: members } }
 }
 
 /** Sends a follower the entries that it asks for, as many as one message holds, or the snapshot if the log begins later. */
 export function* answerCatchUp<State extends OrderedState>(
   state: Leading<State>,
-  { first, received }: CatchUp,
+  request: CatchUp,
   situation: Situation,
   rules: OrderedRules<State>,
-): Action<State, Append> {
-  if (first < Log.firstIndex(state.log)) yield* sendParts(state, received, situation, rules)
-  else if (first < Log.endIndex(state.log)) {
-    yield* reply(appendFrom(state, first, rules.ballotOf(state, situation), rules))
-  }
-  return state
+): Action<Leading<State>, Append> {
+  const { first, received } = request
+  if (first >= Log.endIndex(state.log) || isOnItsWay(state, request, situation)) return state
+  if (first < Log.firstIndex(state.log)) return yield* sendParts(state, received, situation, rules)
+  const message = appendFrom(state, first, rules.ballotOf(state, situation), rules)
+  yield* reply(message)
+  return noteSent(state, { end: Slot.advance(first, message.entries.length), parts: null }, situation, rules)
 }
 
 /** The members in the order in which they should take over: longest log first. */

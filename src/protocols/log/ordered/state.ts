@@ -46,7 +46,7 @@ export interface Leader extends Lead {
   readonly ends: ReadonlyArray<Slot>
   /** The members that get new entries first: those that held the slot decided last. After a heartbeat, all members. */
   readonly quorum: ReadonlyArray<NodeId>
-  /** Slots below this one were in flight at the last heartbeat. Members that still lack them at the next one get them again. */
+  /** Slots below this one were sent before the heartbeat of the probe. */
   readonly overdue: Slot
 }
 export const Leader: Message.Message<Leader> = Message.make("Leader", {

@@ -2,6 +2,7 @@
  * What the common parts of logs promise beyond the conformance suite: exact delays, limits, errors, leases and pre-votes.
  * The tests run for the protocol that `machines.ts` names.
  */
+import "./catchUp.ts"
 import "./compaction.ts"
 import "./handover.ts"
 import "./layer.ts"

@@ -5,7 +5,7 @@ import { NodeId } from "../../../../src/model/NodeId.ts"
 import { majority } from "../../../../src/model/Quorum.ts"
 import { Slot } from "../../../../src/model/Slot.ts"
 import * as Image from "../../../../src/protocols/log/Image.ts"
-import { Compact, Heartbeat, Part, Propose } from "../../../../src/protocols/log/messages.ts"
+import { Compact, Confirmed, Heartbeat, Part, Propose } from "../../../../src/protocols/log/messages.ts"
 import { Append, Appended } from "../../../../src/protocols/log/ordered/messages.ts"
 import type { Message } from "../../../../src/role/mod.ts"
 import type { Stimulus } from "../../../../src/role/Role.ts"
@@ -97,6 +97,15 @@ it("a follower that misses entries asks for them once, and takes nothing meanwhi
   expect(follower.log).toEqual(["1:x", "1:y", "1:z"])
 })
 
+it("a repeated message does not make a follower ask for missing entries again", () => {
+  const follower = new Replica(b)
+  const first = append(1, 0, 0, [entry(1, "x")])
+  follower.hear(a, first)
+  expect(tags(follower.hear(a, append(1, 2, 1, [entry(1, "z")])))).toEqual(["CatchUp"])
+  follower.hear(a, first)
+  expect(follower.hear(a, append(1, 3, 1, [entry(1, "w")]))).toEqual([])
+})
+
 it("a follower decides only what it knows to be the same as the leader's", () => {
   const follower = new Replica(b, { log: Log.fromIterable([entry(1, "x"), entry(1, "y")]) })
   expect(tags(follower.hear(a, Heartbeat({ ballot: ballot(2), chosen: slot(2) })))).toEqual(["Following", "CatchUp"])
@@ -123,13 +132,15 @@ it("a new leader adds a no-op, and decides what it found only together with that
   expect(leader.state.chosen).toBe(2)
 })
 
-it("a leader sends again what a follower still lacks at the second heartbeat", () => {
+it("a leader sends again what a follower still lacks when it answers a later heartbeat", () => {
   const leader = new Replica(a)
   const propose = Propose({ client: Address.make(a, "Client"), request: 0, command: "x" })
   leader.hear(a, propose)
   const beat = () => tags(leader.run({ _tag: "Timer", name: "Heartbeat" }))
   expect(beat()).toEqual(["Confirm"])
-  expect(beat()).toEqual(["Confirm", "Append", "Append"])
+  expect(beat()).toEqual(["Confirm"])
+  leader.hear(c, Confirmed({ ballot: ballot(1), round: -1 }))
+  expect(beat()).toEqual(["Append", "Confirm"])
   leader.hear(c, Appended({ ballot: ballot(1), end: slot(1) }))
   expect(leader.state.chosen).toBe(1)
 })
