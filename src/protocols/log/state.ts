@@ -9,6 +9,7 @@ import * as Log from "../../model/Log.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { Slot } from "../../model/Slot.ts"
 import * as Message from "../../role/Message.ts"
+import type { Situation } from "../../role/Step.ts"
 import { Entry } from "./Entry.ts"
 import { Image, Incoming, none, type Snapshots } from "./Image.ts"
 import { Placed, Propose, ReadIndex } from "./messages.ts"
@@ -206,3 +207,7 @@ export const include = (
   node: NodeId,
 ): ReadonlyArray<NodeId> =>
   nodes.includes(node) ? nodes : members.filter((member) => member === node || nodes.includes(member))
+
+/** Whether every member but this one is among `nodes`. */
+export const hasAllOthers = (nodes: ReadonlyArray<NodeId>, { members, self }: Situation): boolean =>
+  members.every((member) => member === self.node || nodes.includes(member))

@@ -11,7 +11,8 @@ import * as Event from "../log/events.ts"
 import * as Shared from "../log/handlers.ts"
 import { resign } from "../log/handover.ts"
 import { heartbeat } from "../log/heartbeat.ts"
-import { serveReads } from "../log/reading.ts"
+import { isPair } from "../log/pair.ts"
+import { confirm, serveReads } from "../log/reading.ts"
 import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
 import { Follower, followsAny, nothing } from "../log/state.ts"
 import * as Acceptor from "./acceptor.ts"
@@ -76,15 +77,19 @@ export const makeReplica = (options: ReplicaOptions): Role.Role<ReplicaState, In
     onTimer: { ...shared.onTimer, Rejoin: Role.ignore },
     modes: {
       Rejoining: {
-        // The replica learns what is chosen. It votes for nobody and accepts nothing.
+        // The replica learns what is chosen. It votes for nobody and accepts nothing, except in a pair.
         on: {
           Suspect: (state, { nodes }) => followsAny(state, nodes) ? Rejoining.loseLeader(state) : Role.ignore(state),
           Handover: (state, { ballot }) =>
             followsAny(state, [ballot.node]) ? Rejoining.loseLeader(state) : Role.ignore(state),
-          PreVote: Role.ignore,
-          Prepare: Role.ignore,
-          Accept: Role.ignore,
-          Confirm: (state, message, situation) => heartbeat(state, message, situation, rules),
+          PreVote: (state, message, situation) =>
+            isPair(situation, rules) ? shared.on.PreVote(state, message, situation) : Role.ignore(state),
+          Prepare: (state, message, situation) =>
+            isPair(situation, rules) ? Acceptor.prepare(state, message, rules) : Role.ignore(state),
+          Accept: (state, message, situation) =>
+            isPair(situation, rules) ? Acceptor.accept(state, message, situation, rules) : Role.ignore(state),
+          Confirm: (state, message, situation) =>
+            (isPair(situation, rules) ? confirm : heartbeat)(state, message, situation, rules),
           Rejoin: (state, message) => Rejoining.answerBlank(state, message, options),
           Rejoined: (state, message, situation) => Rejoining.answered(state, message, situation, rules),
           Blank: (state, message, situation) => Rejoining.answeredBlank(state, message, situation, rules),

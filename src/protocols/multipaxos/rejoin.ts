@@ -17,7 +17,7 @@ import type { Delay, Situation } from "../../role/Step.ts"
 import { Leaderless, VoteRegained } from "../log/events.ts"
 import { stepDownAndWait } from "../log/following.ts"
 import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
-import { Follower, include } from "../log/state.ts"
+import { Follower, hasAllOthers, include } from "../log/state.ts"
 import { putHighest } from "./accepted.ts"
 import { lags, report, restOf } from "./acceptor.ts"
 import type { Action, Rules } from "./Action.ts"
@@ -119,9 +119,9 @@ export function* answeredBlank(
 }
 
 /** After the last answer the replica is whole: its promise and its log take the highest ballots from the answers. */
-function* voteIfAllHaveAnswered(state: InMode<Rejoining>, { members }: Situation, rules: Rules): Rejoins {
+function* voteIfAllHaveAnswered(state: InMode<Rejoining>, situation: Situation, rules: Rules): Rejoins {
   const { mode } = state
-  if (mode.answered.length + mode.blank.length < members.length - 1) return state
+  if (!hasAllOthers([...mode.answered, ...mode.blank], situation)) return state
   const isFirst = hasPromisedNothing(state) && Ballot.equals(mode.promised, Ballot.zero)
   // Some disks are empty although members have voted. The lost disks may have held the only copies.
   if (mode.blank.length > 0 && !isFirst) return state

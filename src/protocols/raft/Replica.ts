@@ -9,6 +9,7 @@ import * as Shared from "../log/handlers.ts"
 import * as Ordered from "../log/ordered/handlers.ts"
 import * as Rejoining from "../log/ordered/rejoin.ts"
 import { noMatch } from "../log/ordered/state.ts"
+import { isPair } from "../log/pair.ts"
 import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
 import { Follower, nothing } from "../log/state.ts"
 import * as Election from "./election.ts"
@@ -61,7 +62,11 @@ export const makeReplica = (options: ReplicaOptions): Role.Role<RaftState, Elect
     onTimer: { ...shared.onTimer, Rejoin: Role.ignore },
     modes: {
       Rejoining: {
-        on: { ...rejoining.onOfRejoining, RequestVote: Role.ignore },
+        on: {
+          ...rejoining.onOfRejoining,
+          RequestVote: (state, message, situation) =>
+            isPair(situation, rules) ? Election.vote(state, message, situation, rules) : Role.ignore(state),
+        },
         onTimer: rejoining.onTimerOfRejoining,
       },
       PreCandidate: { on: shared.onOfPreCandidate },

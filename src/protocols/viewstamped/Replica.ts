@@ -9,6 +9,7 @@ import * as Shared from "../log/handlers.ts"
 import * as Ordered from "../log/ordered/handlers.ts"
 import * as Rejoining from "../log/ordered/rejoin.ts"
 import { noMatch } from "../log/ordered/state.ts"
+import { isPair } from "../log/pair.ts"
 import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
 import { Follower, nothing } from "../log/state.ts"
 import { DoViewChange, GetState, NewState, StartViewChange } from "./messages.ts"
@@ -58,7 +59,8 @@ export const makeReplica = (options: ReplicaOptions): Role.Role<ViewstampedState
       Rejoining: {
         on: {
           ...rejoining.onOfRejoining,
-          StartViewChange: Role.ignore,
+          StartViewChange: (state, message, situation) =>
+            isPair(situation, rules) ? ViewChange.started(state, message, situation, rules) : Role.ignore(state),
           GetState: Role.ignore,
         },
         onTimer: rejoining.onTimerOfRejoining,

@@ -45,6 +45,8 @@ function* change(state: ViewstampedState, view: number, situation: Situation, ru
   const { members, self } = situation
   const isPrimary = primaryOf(view, members) === self.node
   const follower = yield* stepDownAndWait(state, { round: view, node: self.node }, rules)
+  // A replica that recovers from a lost disk only reports. If it is the primary, the view does not begin.
+  if (!state.whole) return follower
   const nonce = isPrimary ? yield* randomInt(rules.nonces) : null
   yield* broadcastToPeers(self.role, StartViewChange({ view, nonce }))
   const mode = Changing({ nonce, reports: [] })
@@ -78,7 +80,7 @@ export function* started(
   // A primary may hold a lease that depends on this replica.
   if (view > state.view && state.bound) return state
   const entered = view > state.view ? yield* change(state, view, situation, rules) : state
-  if (nonce !== null && entered.mode._tag === "Changing") {
+  if (nonce !== null && (entered.mode._tag === "Changing" || !entered.whole)) {
     yield* reply(DoViewChange({ view, nonce, extent: extentOf(entered) }))
   }
   return entered
@@ -95,13 +97,16 @@ export function* reported(
   const { from: { node } } = situation
   if (view !== state.view || nonce !== mode.nonce) return state
   // The first quorum decides whose log the primary fetches, so that all parts come from one log.
-  if (hasQuorum(mode, rules) || mode.reports.some((report) => report.node === node)) return state
+  if (hasQuorum(mode, situation, rules) || hasReported(mode, node)) return state
   const counted = Changing({ ...mode, reports: [...mode.reports, { node, extent }] })
   return yield* beginIfReported({ ...state, mode: counted }, situation, rules)
 }
 
-/** Whether a quorum has reported, the primary included. */
-const hasQuorum = ({ reports }: Changing, { quorums }: Rules): boolean => reports.length + 1 >= quorums.phase1
+const hasReported = ({ reports }: Changing, member: NodeId): boolean => reports.some(({ node }) => node === member)
+
+/** Whether a quorum has reported, the primary included. It counts members, so no report can count twice. */
+const hasQuorum = (mode: Changing, { members, self }: Situation, { quorums }: Rules): boolean =>
+  members.filter((member) => member === self.node || hasReported(mode, member)).length >= quorums.phase1
 
 /** The primary holds the entries of the latest log below this slot. */
 const fetched = ({ chosen, matched }: ViewstampedState): Slot.Slot => Slot.Slot.make(Math.max(chosen, matched))
@@ -110,7 +115,7 @@ const fetched = ({ chosen, matched }: ViewstampedState): Slot.Slot => Slot.Slot.
 function* beginIfReported(state: InChange, situation: Situation, rules: Rules): Action {
   const { mode: { reports }, view } = state
   const { self } = situation
-  if (!hasQuorum(state.mode, rules)) return state
+  if (!hasQuorum(state.mode, situation, rules)) return state
   const own = { node: self.node, extent: extentOf(state) }
   const best = reports.reduce((best, report) => isAtLeast(best.extent, report.extent) ? best : report, own)
   if (best === own) return yield* lead<ViewstampedState>(state, situation, rules)

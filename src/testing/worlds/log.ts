@@ -48,6 +48,8 @@ export interface Subject<State extends Replaceable, Own extends Message.Any> {
 
 /** A small world: the replicas `a`, `b` and `c`. */
 export interface World<State extends Replaceable, Own extends Message.Any> {
+  /** With 2, there is no `c`. Default: 3. */
+  readonly size?: 2 | 3
   /**
    * The commands that wait at each replica from the start, and again after a crash. Default: `x` at `a`, `y` at `b`.
    */
@@ -200,6 +202,7 @@ export const small: ReplicaOptions = {
 export const stage = <State extends Replaceable, Own extends Message.Any>(
   subject: Subject<State, Own>,
   {
+    size = 3,
     batch = 1,
     commands = { a: ["x"], b: ["y"] },
     elections = 2,
@@ -209,7 +212,7 @@ export const stage = <State extends Replaceable, Own extends Message.Any>(
     maxTransfer = 2,
     mayStand = subject.oneAfterTheOther,
     preVotes = false,
-    quorums = majority(3),
+    quorums = majority(size),
     replica = subject.makeReplica,
     requests = {},
     resigns,
@@ -237,7 +240,7 @@ export const stage = <State extends Replaceable, Own extends Message.Any>(
     proposed,
     quorums,
     world: {
-      nodes: { a: [at("a")], b: [at("b")], c: [at("c")] },
+      nodes: Object.fromEntries(["a", "b", "c"].slice(0, size).map((node) => [node, [at(node)]])),
       network: wiped === undefined && !founds ? "set" : "multiset",
       batch,
       clients,

@@ -1,7 +1,4 @@
-/**
- * Two members lose their disks, one after the other, while messages of an election are on their way ("Recovering Shared
- * Objects Without Stable Storage", Michael, Ports, Sharma and Szekeres 2017).
- */
+/** Members that lose their disks at the worst moments, step by step. */
 import { expect, it } from "vitest"
 import { byName } from "../../../src/serve/protocols.ts"
 import type { Common, Replaceable, ReplicaOptions } from "../../../src/protocols/log/mod.ts"
@@ -9,8 +6,69 @@ import type { Role } from "../../../src/role/mod.ts"
 import { among, Replicas, to } from "./Replicas.ts"
 
 for (const { makeReplica, name } of [byName["multi-paxos"], byName.raft, byName.viewstamped]) {
+  const start = (names: string, settings: Partial<ReplicaOptions> = {}) =>
+    new Replicas(makeReplica as (options: ReplicaOptions) => Role.Role<Replaceable, Common>, names, settings)
+  /** Elects a leader among these members, and returns its name. */
+  const elect = (cluster: Replicas<Replaceable, Common>, ...names: readonly [string, ...ReadonlyArray<string>]) => {
+    for (const _ of cluster.members) {
+      cluster.stand(names[0])
+      cluster.deliver(among(...names))
+      cluster.lose(() => true)
+      const leader = names.find((name) => cluster.state(name).mode._tag === "Leader")
+      if (leader !== undefined) return leader
+    }
+    return expect.fail("nobody is elected")
+  }
+  /** Lets the timers of the leader and of the member that rejoins fire a few times. */
+  const wait = (cluster: Replicas<Replaceable, Common>, leader: string, lost: string) => {
+    for (let times = 0; times < 5 && !cluster.state(lost).whole; times++) {
+      cluster.fire(lost, "Rejoin")
+      cluster.fire(leader, "Heartbeat")
+      cluster.deliver()
+    }
+  }
+
+  it(`${name}: a member rejoins although no client writes, and another holds an entry that will never be chosen`, () => {
+    const cluster = start("abcde")
+    const first = elect(cluster, "b", "a", "c", "d", "e")
+    cluster.propose(first, "x")
+    cluster.lose(() => true)
+    const second = elect(cluster, "c", "d", "e")
+    cluster.wipe("a")
+    cluster.deliver()
+    wait(cluster, second, "a")
+    expect(cluster.state("a").whole).toBe(true)
+  })
+
+  it(`${name}: a member rejoins although no slot can be chosen without it`, () => {
+    const cluster = start("abc", { quorums: { phase1: 2, phase2: 3 }, maxBatch: 1, maxTransfer: 1 })
+    const leader = elect(cluster, "b", "a", "c")
+    cluster.propose(leader, "x", "y", "z")
+    cluster.deliver(among("b", "c"))
+    cluster.lose(() => true)
+    cluster.wipe("a")
+    cluster.deliver()
+    wait(cluster, leader, "a")
+    expect(cluster.state("a").whole).toBe(true)
+  })
+
+  it(`${name}: if both of two members lose their disks, neither recovers from the other`, () => {
+    const cluster = start("ab")
+    cluster.propose(elect(cluster, "b", "a"), "x")
+    cluster.deliver()
+    cluster.wipe("a")
+    cluster.lose(() => true)
+    cluster.wipe("b")
+    for (const node of ["a", "b"]) cluster.fire(node, "Election")
+    cluster.deliver()
+    for (const node of ["a", "b"]) {
+      expect(cluster.state(node)).toMatchObject({ whole: false, mode: { _tag: "Rejoining" } })
+    }
+  })
+
+  // "Recovering Shared Objects Without Stable Storage", Michael, Ports, Sharma and Szekeres 2017.
   it(`${name}: a vote that both the voter and the candidate have forgotten elects nobody`, () => {
-    const cluster = new Replicas(makeReplica as (options: ReplicaOptions) => Role.Role<Replaceable, Common>, "abc")
+    const cluster = start("abc")
     /** Replaces a disk, and returns the messages that the node sent before. They are held back. */
     const replace = (node: string) => {
       const delayed = cluster.flying.splice(0)

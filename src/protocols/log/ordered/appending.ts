@@ -16,6 +16,7 @@ import type { Entry } from "../Entry.ts"
 import { Decided } from "../events.ts"
 import { follow } from "../following.ts"
 import { CatchUp } from "../messages.ts"
+import { isPair } from "../pair.ts"
 import { received } from "../transfer.ts"
 import { type Append, Appended } from "./messages.ts"
 import type { OrderedState } from "./state.ts"
@@ -49,7 +50,7 @@ export function* append<State extends OrderedState, Own>(
   }
   const matched = Slot.Slot.make(Math.max(known, first + entries.length))
   // A replica that lost its disk may have voted for a later leader, so its copy must not count for this one.
-  if (follower.mode._tag !== "Rejoining") yield* reply(Appended({ ballot, end: matched }))
+  if (follower.mode._tag !== "Rejoining" || isPair(situation, rules)) yield* reply(Appended({ ballot, end: matched }))
   const log = put(follower.log, first, entries)
   // Without progress this message was a duplicate. If the follower has asked for more, that question is still open.
   const isDuplicate = matched === known

@@ -8,10 +8,13 @@
  * follows the leader without a say, until its own log is as up-to-date as that one was. If some others have empty disks
  * too, it votes only if nobody has voted yet: then the members found the cluster together.
  *
+ * In a cluster of two, the member helps its peer to lead meanwhile (pair.ts).
+ *
  * @module
  */
 import { type Effect, Schema } from "effect"
 import { NodeId } from "../../../model/NodeId.ts"
+import * as Slot from "../../../model/Slot.ts"
 import { broadcastToPeers, cancelTimer, emit, randomInt, reply, setTimer } from "../../../role/Command.ts"
 import * as Message from "../../../role/Message.ts"
 import { ignore } from "../../../role/Role.ts"
@@ -20,9 +23,15 @@ import type { Answer, Common, Event } from "../Action.ts"
 import { Leaderless, VoteLost, VoteRegained } from "../events.ts"
 import { start as startLog } from "../handlers.ts"
 import { heartbeat } from "../heartbeat.ts"
-import type { Confirm, Handover, PreVote, Suspect } from "../messages.ts"
+import { CatchUp, type Confirm, type Handover, type PreVote, type Suspect } from "../messages.ts"
+import { isPair } from "../pair.ts"
+import * as PreVoting from "../prevote.ts"
+import { confirm } from "../reading.ts"
 import type { ReplicaOptions } from "../ReplicaOptions.ts"
-import { Follower, followsAny, include, type PreCandidate } from "../state.ts"
+import { numbered } from "../resending.ts"
+import { Follower, followsAny, hasAllOthers, include, type PreCandidate } from "../state.ts"
+import type { Append } from "./messages.ts"
+import { addOwnEntry } from "./replicating.ts"
 import { emptyExtent, Extent, extentOf, isAtLeast, type Leader, type OrderedRules, type OrderedState } from "./state.ts"
 
 /** A member without a vote asks what it may have voted for, and how up-to-date the other logs are. */
@@ -30,8 +39,13 @@ export interface Rejoin {
   readonly _tag: "Rejoin"
   /** Belongs to this life of the replica only. */
   readonly nonce: number
+  /** The most up-to-date log among the answers so far, if the sender's log is behind it. */
+  readonly needs?: Extent
 }
-export const Rejoin: Message.Message<Rejoin> = Message.make("Rejoin", { nonce: Schema.Int })
+export const Rejoin: Message.Message<Rejoin> = Message.make("Rejoin", {
+  nonce: Schema.Int,
+  needs: Schema.optionalKey(Extent),
+})
 
 /** The sender's disk is whole. */
 export interface Rejoined {
@@ -73,7 +87,7 @@ export interface Rejoining {
   readonly blank: ReadonlyArray<NodeId>
   /** The latest round in which one of `answered` takes part. */
   readonly latest: number
-  /** The most up-to-date of their logs. */
+  /** The most up-to-date of their logs, when each answered first. */
   readonly extent: Extent
 }
 export const Rejoining: Message.Message<Rejoining> = Message.make("Rejoining", {
@@ -111,6 +125,7 @@ type Action<State, Own> = Program<
 type InRejoining<State> = State & { readonly mode: Rejoining }
 
 const isRejoining = (mode: Message.Any): mode is Rejoining => mode._tag === "Rejoining"
+const isLeader = (mode: Message.Any): mode is Leader => mode._tag === "Leader"
 const isFollower = (mode: Message.Any): mode is Follower => mode._tag === "Follower"
 
 /** The mode that follows when the replica would switch to `next`: without a vote it follows a leader, but keeps rejoining. */
@@ -143,18 +158,27 @@ function* ask<State extends Replaceable>(
   options: ReplicaOptions,
 ): Action<State, never> {
   yield* setTimer("Rejoin", askAgainAfter(options))
-  yield* broadcastToPeers(self.role, Rejoin({ nonce: state.mode.nonce }))
+  const { extent, nonce } = state.mode
+  yield* broadcastToPeers(self.role, Rejoin(isAtLeast(extentOf(state), extent) ? { nonce } : { nonce, needs: extent }))
   return state
 }
 
+/**
+ * Reports the round and the log. Another member's log may end with entries that the leader lacks, and that will never be
+ * chosen. Then only an entry of the leader's own round makes the asker's log as up-to-date, and no client may come to write one.
+ */
 function* answer<State extends Replaceable, Own>(
   state: State,
-  { nonce }: Rejoin,
+  { needs = emptyExtent, nonce }: Rejoin,
   situation: Situation,
   rules: RejoinRules<State, Own>,
-): Action<State, Own> {
-  yield* reply(Rejoined({ nonce, latest: rules.ballotOf(state, situation).round, extent: extentOf(state) }))
-  return state
+): Action<State, Own | Append> {
+  const { mode } = state
+  const extent = extentOf(state)
+  yield* reply(Rejoined({ nonce, latest: rules.ballotOf(state, situation).round, extent }))
+  return isLeader(mode) && !isAtLeast(extent, needs)
+    ? yield* addOwnEntry<State>({ ...state, mode }, situation, rules)
+    : state
 }
 
 /** Says that this disk is empty too, unless the replica has lost it or has heard of a leader since. */
@@ -168,7 +192,7 @@ function* answerBlank<State extends Replaceable, Own>(
   return state
 }
 
-/** Notes an answer. A member that is asked again may have a longer log by then. */
+/** Notes the first answer of each member. While clients write, later ones would name logs that this one never reaches. */
 function* answered<State extends Replaceable, Own>(
   state: InRejoining<State>,
   message: Rejoined | Blank,
@@ -178,8 +202,9 @@ function* answered<State extends Replaceable, Own>(
   const { mode } = state
   const { from: { node }, members } = situation
   if (message.nonce !== mode.nonce) return state
+  if (mode.answered.includes(node)) return yield* voteIfWhole(state, situation, rules)
   if (message._tag === "Blank") {
-    if (!rules.founds || mode.answered.includes(node)) return state
+    if (!rules.founds) return state
     const noted = Rejoining({ ...mode, blank: include(members, mode.blank, node) })
     return yield* voteIfWhole({ ...state, mode: noted }, situation, rules)
   }
@@ -201,9 +226,9 @@ function* voteIfWhole<State extends Replaceable, Own>(
   rules: RejoinRules<State, Own>,
 ): Action<State, Own> {
   const { mode } = state
-  const { members, self } = situation
+  const { self } = situation
   const { round } = rules.ballotOf(state, situation)
-  if (mode.answered.length + mode.blank.length < members.length - 1) return state
+  if (!hasAllOthers([...mode.answered, ...mode.blank], situation)) return state
   // Some disks are empty although members have voted. The lost disks may have held the only copies.
   if (mode.blank.length > 0 && (round > 0 || mode.latest > 0)) return state
   if (!isAtLeast(extentOf(state), mode.extent)) return state
@@ -215,6 +240,26 @@ function* voteIfWhole<State extends Replaceable, Own>(
   if (isLater && mode.leader !== null) yield* emit(Leaderless({}))
   const whole: State = { ...rules.spendVote(entered, situation), whole: true }
   return yield* rules.become(whole, Follower({ leader: isLater ? null : mode.leader }))
+}
+
+/**
+ * Hears a heartbeat. The replica must not confirm the leader, since it may have voted for a later one, except in a pair. It
+ * also asks for entries that are not chosen yet: they may wait for its vote.
+ */
+function* hearLeader<State extends Replaceable, Own>(
+  state: State,
+  message: Confirm,
+  situation: Situation,
+  rules: RejoinRules<State, Own>,
+): Action<State, Own> {
+  const follower = yield* (isPair(situation, rules) ? confirm : heartbeat)(state, message, situation, rules)
+  const { chosen, matched, mode } = follower
+  if (!isRejoining(mode) || rules.compare(message.ballot, follower) !== 0) return follower
+  if (chosen >= message.chosen && !isAtLeast(extentOf(follower), mode.extent)) {
+    const first = Slot.Slot.make(Math.max(chosen, matched))
+    yield* reply(CatchUp({ first, received: null, ...numbered(message.beat) }))
+  }
+  return yield* voteIfWhole({ ...follower, mode }, situation, rules)
 }
 
 /** The leader is gone. The replica cannot stand in its place. */
@@ -229,11 +274,11 @@ type Handler<In, M, State, Own> = (state: In, message: M, situation: Situation) 
 /** The handlers, to be spread among those of a role. */
 export interface Handlers<State extends Replaceable, Own> {
   readonly on: {
-    readonly Rejoin: Handler<State, Rejoin, State, Own>
+    readonly Rejoin: Handler<State, Rejoin, State, Own | Append>
     readonly Rejoined: Handler<State, Rejoined, State, Own>
     readonly Blank: Handler<State, Blank, State, Own>
   }
-  /** For the mode `Rejoining`. The protocol adds that it ignores requests for votes. */
+  /** For the mode `Rejoining`. The protocol adds that it ignores requests for votes, unless `isPair`. */
   readonly onOfRejoining: {
     readonly Suspect: Handler<InRejoining<State>, Suspect, State, Own>
     readonly Handover: Handler<InRejoining<State>, Handover, State, Own>
@@ -259,9 +304,9 @@ export const handlersOf = <State extends Replaceable, Own>(rules: RejoinRules<St
   onOfRejoining: {
     Suspect: (state, { nodes }) => followsAny(state, nodes) ? loseLeader(state) : ignore<State>(state),
     Handover: (state, { ballot }) => followsAny(state, [ballot.node]) ? loseLeader(state) : ignore<State>(state),
-    PreVote: ignore,
-    // The replica hears the leader, but it must not confirm it: it may have voted for a later one.
-    Confirm: (state, message, situation) => heartbeat(state, message, situation, rules),
+    PreVote: (state, message, situation) =>
+      isPair(situation, rules) ? PreVoting.answer(state, message, rules) : ignore(state),
+    Confirm: (state, message, situation) => hearLeader(state, message, situation, rules),
     Rejoin: (state, message, situation) => answerBlank(state, message, situation, rules),
     Rejoined: (state, message, situation) => answered(state, message, situation, rules),
     Blank: (state, message, situation) => answered(state, message, situation, rules),

@@ -84,6 +84,16 @@ export function* fillSlots<State extends OrderedState>(
   return leading
 }
 
+/** Fills a slot, with a no-op if no command waits, unless the leader has an entry of its own already. */
+export function* addOwnEntry<State extends OrderedState>(
+  state: Leading<State>,
+  situation: Situation,
+  rules: OrderedRules<State>,
+): Action<Leading<State>, Append> {
+  if (state.mode.from < Log.endIndex(state.log)) return state
+  return yield* decideHeld(yield* fillSlot(state, situation, rules), situation, rules)
+}
+
 /**
  * Puts as many waiting commands into the next slot as it may hold. The members that held the last decided slot suffice for
  * this one too, so the message to the others need not hurry.
