@@ -16,7 +16,7 @@ export interface Mistake<World> {
   readonly wrong: Partial<World>
 }
 
-/** Plants bugs in the worlds of a protocol. Each bug must break one of these properties. */
+/** Plants bugs in the worlds of a protocol. Each bug must break one of these properties, or an invariant that the protocol asserts. */
 export const exploring =
   <World, H>(model: (name: string, world: World) => Model.Model<H>, properties: RegExp) =>
   (name: string, { source, states, world, wrong }: Mistake<World>): Bug => ({
@@ -26,9 +26,9 @@ export const exploring =
     budget: states,
     hunt: Effect.gen(function* (): Effect.fn.Return<Found | undefined, unknown> {
       const report = yield* Explore.check(model(name, { ...world, ...wrong }), { maxStates: states })
-      // A handler that throws is a different finding.
+      // A protocol may notice the bug before a property does. A handler that just throws is a different finding.
       const counterexample = report.counterexamples.find(({ ending, property }) =>
-        ending._tag !== "Defect" && properties.test(property)
+        ending._tag === "Defect" ? ending.message.includes("it violates an invariant") : properties.test(property)
       )
       if (counterexample === undefined) return undefined
       const control = Explore.check(model(name, world), { maxStates: report.states })

@@ -29,6 +29,10 @@ export const entryAt = (log: Log.Log<Entry>, slot: number): Entry =>
   Log.get(log, slot) ??
     violated(`the log lacks slot ${slot}: it begins at ${Log.firstIndex(log)} and ends at ${Log.endIndex(log)}`)
 
+/** Whether both hold the same commands, as a disk or the network would carry them. */
+export const hasSameCommands = (one: Pick<Entry, "commands">, other: Pick<Entry, "commands">): boolean =>
+  one.commands === other.commands || JSON.stringify(one.commands) === JSON.stringify(other.commands)
+
 /** The length of an entry as `JsonLength` counts, with its ballot. */
 export const lengthOf = ({ commands }: Pick<Entry, "commands">): number => 32 + JsonLength.ofAll(commands)
 

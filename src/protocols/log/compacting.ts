@@ -7,8 +7,10 @@ import * as JsonLength from "../../model/JsonLength.ts"
 import * as Log from "../../model/Log.ts"
 import * as Slot from "../../model/Slot.ts"
 import { emit } from "../../role/Command.ts"
+import { invariant } from "../../role/invariant.ts"
 import type { Situation } from "../../role/Step.ts"
 import type { Action, Rules } from "./Action.ts"
+import { entryAt } from "./Entry.ts"
 import { Decided, Snapshotted } from "./events.ts"
 import * as Image from "./Image.ts"
 import type { Compact } from "./messages.ts"
@@ -28,6 +30,10 @@ export function* tellAgain<State extends LogState>(state: State): Action<State> 
   // After a crash `chosen` may be older than the snapshot.
   const chosen = state.chosen < state.snapshot.end ? state.snapshot.end : state.chosen
   let slot = Slot.Slot.make(Log.firstIndex(state.log))
+  invariant(
+    slot <= chosen && chosen <= Log.endIndex(state.log),
+    () => `the slots below ${chosen} are decided, but the log begins at ${slot} and ends at ${Log.endIndex(state.log)}`,
+  )
   for (const { commands } of Log.slice(state.log, slot, chosen)) {
     yield* emit(Decided({ slot, commands }))
     slot = Slot.advance(slot)
@@ -48,7 +54,7 @@ const firstKept = (
   const least = Math.max(Log.firstIndex(log), end - keep)
   let length = 0
   for (let slot: number = end; slot > least; slot--) {
-    length += JsonLength.ofAll(Log.get(log, slot - 1)?.commands ?? [])
+    length += JsonLength.ofAll(entryAt(log, slot - 1).commands)
     if (length > maxLength) return slot
   }
   return least
@@ -65,10 +71,10 @@ export function* compact<State extends LogState>(
   // After a crash the replica may know fewer decided slots than its service, which will ask again.
   if (from.node !== self.node || end > state.chosen || end <= state.snapshot.end) return state
   const old = Image.endOf(state)
-  const last = Log.get(state.log, end - 1)
+  const last = entryAt(state.log, end - 1)
   return yield* tellOfSnapshot<State>({
     ...state,
-    snapshot: { ...Image.of(end, parts), ...rules.isOrdered && last !== undefined ? { round: last.ballot.round } : {} },
+    snapshot: { ...Image.of(end, parts), ...rules.isOrdered ? { round: last.ballot.round } : {} },
     incoming: null,
     parts: Log.dropBefore(Log.appendAll(Log.truncateFrom(state.parts, old), parts), old),
     log: Log.dropBefore(state.log, firstKept(state.log, message, rules)),

@@ -6,8 +6,10 @@
 import * as Log from "../../model/Log.ts"
 import * as Slot from "../../model/Slot.ts"
 import { broadcastToPeers, emit, send } from "../../role/Command.ts"
+import { invariant } from "../../role/invariant.ts"
 import type { Situation } from "../../role/Step.ts"
 import type { Action, Rules } from "./Action.ts"
+import { entryAt } from "./Entry.ts"
 import { Decided } from "./events.ts"
 import { Heartbeat, ProposalsDecided } from "./messages.ts"
 import { numbered } from "./resending.ts"
@@ -23,9 +25,13 @@ export function* decide<State extends LogState, Leading extends State & Leads>(
 ): Action<Leading> {
   const { log, pending } = state
   let slot = state.chosen
+  invariant(
+    Log.firstIndex(mode.inFlight) === slot && end <= Log.endIndex(mode.inFlight),
+    () => `the leader decides the slots from ${slot} to ${end}, but not all of them are in flight`,
+  )
   for (const { askers } of mode.inFlight) {
     if (slot >= end) break
-    yield* emit(Decided({ slot, commands: Log.get(log, slot)?.commands ?? [] }))
+    yield* emit(Decided({ slot, commands: entryAt(log, slot).commands }))
     for (const { client, requests } of askers) yield* send(client, ProposalsDecided({ slot, requests }))
     slot = Slot.advance(slot)
   }

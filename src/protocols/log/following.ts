@@ -3,9 +3,10 @@
  *
  * @module
  */
-import type { Ballot } from "../../model/Ballot.ts"
+import { type Ballot, format } from "../../model/Ballot.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { cancelTimer, emit, setTimer } from "../../role/Command.ts"
+import { invariant } from "../../role/invariant.ts"
 import type { Situation } from "../../role/Step.ts"
 import type { Action, Rules } from "./Action.ts"
 import { Following, Leaderless } from "./events.ts"
@@ -19,6 +20,7 @@ function* becomeFollower<State extends LogState>(
   leader: NodeId | null,
   rules: Rules<State>,
 ): Action<State> {
+  invariant(rules.compare(ballot, state) >= 0, () => `the replica would go back to the leadership ${format(ballot)}`)
   if (state.mode._tag === "Leader") {
     yield* reportUnresolved(state)
     yield* cancelTimer("Heartbeat")
@@ -51,7 +53,11 @@ export function* follow<State extends LogState>(
 ): Action<State> {
   // The random part of the timeout comes later, so that by then all others miss the leader too (prevote.ts).
   yield* setTimer("Election", rules.silenceMs)
-  if (leaderOf(state) !== null && rules.compare(ballot, state) === 0) return state
+  const known = state.mode._tag === "Leader" ? situation.self.node : leaderOf(state)
+  if (known !== null && rules.compare(ballot, state) === 0) {
+    invariant(known === ballot.node, () => `both ${known} and ${ballot.node} lead in round ${ballot.round}`)
+    return state
+  }
   yield* emit(Following({ ballot }))
   const follower = yield* becomeFollower(state, ballot, ballot.node, rules)
   return yield* forward(follower, ballot.node, situation)

@@ -8,6 +8,7 @@ import * as Address from "../../model/Address.ts"
 import * as Log from "../../model/Log.ts"
 import * as Slot from "../../model/Slot.ts"
 import { broadcastToPeers, reply, send } from "../../role/Command.ts"
+import { violated } from "../../role/invariant.ts"
 import type { Situation } from "../../role/Step.ts"
 import type { Action, Rules } from "./Action.ts"
 import { hear, heartbeat } from "./heartbeat.ts"
@@ -142,8 +143,9 @@ function* answer<Leading extends Leads>(state: Leading, { maxBatch }: ReplicaOpt
   let answered = Log.firstIndex(reads)
   let round = first
   for (; round < mode.confirmed; round++) {
-    const asked = Log.get(mode.rounds, round)
-    if (asked === undefined || asked.slot > chosen) break
+    const asked = Log.get(mode.rounds, round) ??
+      violated(`round ${round} of reads is confirmed, but nobody asked for it`)
+    if (asked.slot > chosen) break
     while (answered < asked.end) {
       const end = Math.min(asked.end, answered + maxBatch)
       yield* tell(Log.slice(reads, answered, end), asked.slot)

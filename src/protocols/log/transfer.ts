@@ -7,6 +7,7 @@
 import * as Ballot from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
 import { emit, reply } from "../../role/Command.ts"
+import { invariant } from "../../role/invariant.ts"
 import type { Situation } from "../../role/Step.ts"
 import type { Action, Rules } from "./Action.ts"
 import { tellOfSnapshot } from "./compacting.ts"
@@ -86,6 +87,7 @@ const above = ({ log }: LogState, { end, round }: Image.Image): LogState["log"] 
 
 /** Replaces all slots below the end of the snapshot, whatever the replica held there: some of it may never have been chosen. */
 function* install<State extends LogState>(state: State, snapshot: Image.Image): Action<State> {
+  invariant(snapshot.end > state.chosen, () => `a snapshot that ends at ${snapshot.end} would undo decided slots`)
   const installed = yield* tellOfSnapshot<State>({
     ...state,
     snapshot,

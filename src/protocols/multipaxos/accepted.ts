@@ -6,7 +6,9 @@
 import * as Ballot from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
 import * as Slot from "../../model/Slot.ts"
-import type { Entry } from "../log/Entry.ts"
+import { invariant } from "../../role/invariant.ts"
+import { type Entry, hasSameCommands } from "../log/Entry.ts"
+import type { LogState } from "../log/state.ts"
 
 /** Stands in a slot in which nothing was accepted, below one in which something was. */
 export const hole: Entry = { ballot: Ballot.zero, commands: [] }
@@ -19,6 +21,30 @@ export const put = (log: Log.Log<Entry>, slot: Slot.Slot, entry: Entry): Log.Log
   return Log.append(filled, entry)
 }
 
+/**
+ * The log after the replica has accepted an entry. A ballot proposes one thing per slot, and every ballot proposes again what is
+ * chosen (PMS 2.2, P2b). That includes the slots which a snapshot has replaced.
+ */
+export const withAccepted = (
+  { chosen, log }: Pick<LogState, "chosen" | "log">,
+  slot: Slot.Slot,
+  entry: Entry,
+): Log.Log<Entry> => {
+  if (slot < Log.firstIndex(log)) return log
+  const held = Log.get(log, slot)
+  if (held === undefined) return put(log, slot, entry)
+  const proposes = () => `ballot ${Ballot.format(entry.ballot)} proposes`
+  if (Ballot.equals(held.ballot, entry.ballot)) {
+    invariant(hasSameCommands(held, entry), () => `${proposes()} two different things for slot ${slot}`)
+    return log
+  }
+  invariant(
+    slot >= chosen || hasSameCommands(held, entry),
+    () => `slot ${slot} is decided, but ${proposes()} something else`,
+  )
+  return put(log, slot, entry)
+}
+
 /** The log with each of these entries, the first at slot `first`, that has a higher ballot than the entry there. */
 export const putHighest = (log: Log.Log<Entry>, first: Slot.Slot, entries: ReadonlyArray<Entry>): Log.Log<Entry> => {
   let highest = log
@@ -29,10 +55,4 @@ export const putHighest = (log: Log.Log<Entry>, first: Slot.Slot, entries: Reado
     if (held === undefined || Ballot.isLessThan(held.ballot, entry.ballot)) highest = put(highest, slot, entry)
   }
   return highest
-}
-
-/** Whether the entry at `slot` was accepted in `ballot`. */
-export const isOf = (log: Log.Log<Entry>, slot: Slot.Slot, ballot: Ballot.Ballot): boolean => {
-  const entry = Log.get(log, slot)
-  return entry !== undefined && Ballot.equals(entry.ballot, ballot)
 }

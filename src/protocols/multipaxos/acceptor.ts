@@ -15,7 +15,7 @@ import { follow, stepDown, stepDownAndWait } from "../log/following.ts"
 import { CatchUp } from "../log/messages.ts"
 import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
 import { received } from "../log/transfer.ts"
-import { isOf, put } from "./accepted.ts"
+import { withAccepted } from "./accepted.ts"
 import type { Action, Rules } from "./Action.ts"
 import * as Message from "./messages.ts"
 import type { Continued, ReplicaState } from "./state.ts"
@@ -80,9 +80,7 @@ export function* accept(
   // A replica that was away catches up before it accepts again. Otherwise its log would be full of holes.
   if (slot - Log.endIndex(state.log) >= rules.window) return follower
   yield* reply(Message.Accepted({ ballot, slot }))
-  // Slots below the log were chosen before, and the leader proposes the same again.
-  const isHeld = slot < Log.firstIndex(state.log) || isOf(state.log, slot, ballot)
-  const log = isHeld ? state.log : put(state.log, slot, { ballot, commands })
+  const log = withAccepted(state, slot, { ballot, commands })
   return yield* learn({ ...follower, log }, ballot, chosen)
 }
 
@@ -112,7 +110,7 @@ export function* catchUp(
   let { log } = follower
   for (const [offset, commands] of slots.entries()) {
     const slot = Slot.advance(first, offset)
-    if (slot >= state.chosen && !isOf(log, slot, ballot)) log = put(log, slot, { ballot, commands })
+    if (slot >= state.chosen) log = withAccepted({ log, chosen: state.chosen }, slot, { ballot, commands })
   }
   const learned = yield* learn({ ...follower, log }, ballot, chosen)
   // Without progress this message was a duplicate, and the follower has already asked for more.

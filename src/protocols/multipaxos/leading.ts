@@ -7,15 +7,17 @@ import * as Ballot from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
 import * as Slot from "../../model/Slot.ts"
 import { become, broadcastToPeers, cancelTimer, emit, setTimer } from "../../role/Command.ts"
+import { invariant } from "../../role/invariant.ts"
 import { ignore } from "../../role/Role.ts"
 import type { Situation } from "../../role/Step.ts"
 import { decide } from "../log/deciding.ts"
+import { entryAt } from "../log/Entry.ts"
 import { Leading } from "../log/events.ts"
 import { Heartbeat } from "../log/messages.ts"
 import { askersOf, nextBatch } from "../log/proposals.ts"
 import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
 import { include, newLead } from "../log/state.ts"
-import { hole, put } from "./accepted.ts"
+import { put } from "./accepted.ts"
 import type { Action, Rules } from "./Action.ts"
 import { Accept, type Accepted } from "./messages.ts"
 import { type Candidate, type InFlight, type InMode, Leader } from "./state.ts"
@@ -41,7 +43,7 @@ export function* lead(state: InMode<Candidate>, situation: Situation, rules: Rul
   let { log } = state
   let inFlight = Log.empty<InFlight>(chosen)
   for (let slot = chosen; slot < Log.endIndex(mode.reported); slot = Slot.advance(slot)) {
-    const { commands } = Log.get(mode.reported, slot) ?? hole
+    const { commands } = entryAt(mode.reported, slot)
     yield* broadcastToPeers(self.role, Accept({ ballot, slot, commands, chosen }), early(rules))
     log = put(log, slot, { ballot, commands })
     inFlight = Log.append(inFlight, { accepted: [self.node], askers: [] })
@@ -72,6 +74,10 @@ export function* fillSlots(state: InMode<Leader>, situation: Situation, rules: R
 function* fillSlot(state: InMode<Leader>, { members, self }: Situation, rules: Rules): Action<InMode<Leader>> {
   const { chosen, log, mode, promised: ballot } = state
   const slot = Slot.advance(chosen, Log.length(mode.inFlight))
+  invariant(
+    slot === Log.endIndex(log),
+    () => `the leader proposes slot ${slot}, but its log ends at ${Log.endIndex(log)}`,
+  )
   const { pending, proposals } = nextBatch(state, rules)
   const commands = proposals.map(({ command }) => command)
   const unhurried = members.filter((member) => !mode.quorum.includes(member))

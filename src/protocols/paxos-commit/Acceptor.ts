@@ -3,10 +3,11 @@
  *
  * @module
  */
-import { Schema } from "effect"
+import { Equal, Schema } from "effect"
 import * as Ballot from "../../model/Ballot.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { reply } from "../../role/Command.ts"
+import { invariant } from "../../role/invariant.ts"
 import * as Role from "../../role/Role.ts"
 import { tell } from "../commit/coordinating.ts"
 import { Nack, Phase1a, Phase1b, Phase2a, Phase2b, Proposal, Voted } from "./messages.ts"
@@ -63,6 +64,11 @@ export const makeAcceptor = (
           yield* reply(Nack({ promised: state.promised }))
           return state
         }
+        invariant(
+          !Ballot.equals(state.accepted.ballot, proposal.ballot) ||
+            Equal.equals(state.accepted.values, proposal.values),
+          () => `ballot ${Ballot.format(proposal.ballot)} proposes two different outcomes`,
+        )
         yield* reply(Phase2b({ proposal }))
         return { promised: proposal.ballot, accepted: proposal, voted: [] }
       },

@@ -6,6 +6,7 @@
 import { Schema } from "effect"
 import * as Ballot from "../../model/Ballot.ts"
 import { broadcast, reply } from "../../role/Command.ts"
+import { invariant } from "../../role/invariant.ts"
 import * as Role from "../../role/Role.ts"
 import { Accept, Accepted, Ask, Nack, Prepare, Promise } from "./messages.ts"
 import { Proposal } from "./Proposal.ts"
@@ -42,6 +43,12 @@ export const Acceptor: Role.Role<AcceptorState, Prepare | Accept | Ask> = Role.m
         yield* reply(Nack({ promised: state.promised }))
         return state
       }
+      const { accepted } = state
+      invariant(
+        accepted === null || !Ballot.equals(accepted.ballot, proposal.ballot) ||
+          JSON.stringify(accepted.value) === JSON.stringify(proposal.value),
+        () => `ballot ${Ballot.format(proposal.ballot)} proposes two different values`,
+      )
       yield* broadcast("Learner", Accepted({ proposal }))
       return { promised: proposal.ballot, accepted: proposal }
     },

@@ -6,6 +6,7 @@
 import * as Log from "../../model/Log.ts"
 import { Slot } from "../../model/Slot.ts"
 import { broadcastToPeers, send } from "../../role/Command.ts"
+import { violated } from "../../role/invariant.ts"
 import type { Situation } from "../../role/Step.ts"
 import { decide } from "../log/deciding.ts"
 import { ProposalsDecided } from "../log/messages.ts"
@@ -49,7 +50,8 @@ export function* begin(state: ServerState, situation: Situation, rules: Rules): 
 export function* acknowledgeEarly(state: Primary): Action<Primary> {
   let { inFlight } = state.mode
   for (let slot: number = state.chosen; slot < Log.endIndex(inFlight); slot++) {
-    for (const { client, requests } of Log.get(inFlight, slot)?.askers ?? []) {
+    const { askers } = Log.get(inFlight, slot) ?? violated(`slot ${slot} is neither decided nor in flight`)
+    for (const { client, requests } of askers) {
       yield* send(client, ProposalsDecided({ slot: Slot.make(slot), requests }))
       inFlight = Log.set(inFlight, slot, { askers: [] })
     }

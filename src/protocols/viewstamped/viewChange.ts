@@ -143,6 +143,10 @@ export function* takeOver(
 ): Action {
   if (view !== state.view || first !== fetched(state) || entries.length === 0) return state
   yield* setTimer("Election", rules.electionTimeout)
-  const taken = { ...state, log: put(state.log, first, entries), matched: Slot.advance(first, entries.length) }
+  const taken = {
+    ...state,
+    log: put(state.log, first, entries, state.chosen),
+    matched: Slot.advance(first, entries.length),
+  }
   return yield* beginIfReported(taken, situation, rules)
 }

@@ -8,6 +8,7 @@ import * as Address from "../../model/Address.ts"
 import { freeze } from "../../model/storable/freeze.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { Role } from "../../role/Role.ts"
+import { InvariantViolation } from "../../role/invariant.ts"
 import { changedInPlace, RoleDefect, runStep } from "../../role/runStep.ts"
 import type { Output, Step } from "../../role/Step.ts"
 import { normalise, text } from "./Canonical.ts"
@@ -96,7 +97,8 @@ export class Runner {
       const inner = cause instanceof RoleDefect ? cause.cause : cause
       if (inner instanceof InvalidModel) throw inner
       const problem = cause instanceof RoleDefect ? cause.problem : messageOf(cause)
-      return { all: [], defect: `${describe(task.local.slot, task.stimulus)}: ${problem}` }
+      const what = inner instanceof InvariantViolation ? `it violates an invariant: ${problem}` : problem
+      return { all: [], defect: `${describe(task.local.slot, task.stimulus)}: ${what}` }
     }
   }
 

@@ -17,7 +17,7 @@ const withRounds = (change: (mode: Leader, state: ReplicaState) => Leader) =>
   })
 
 /** Takes every round for confirmed as soon as it has asked. */
-const presumptuous = withRounds((mode) => ({ ...mode, confirmed: Log.endIndex(mode.rounds) + 1 }))
+const presumptuous = withRounds((mode) => ({ ...mode, confirmed: Log.endIndex(mode.rounds) }))
 
 /** Covers only what it knows to be chosen, and not what its predecessors may have decided. */
 const ignorant = withRounds((mode, { chosen }) => ({

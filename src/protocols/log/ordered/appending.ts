@@ -10,9 +10,10 @@
 import * as Log from "../../../model/Log.ts"
 import * as Slot from "../../../model/Slot.ts"
 import { emit, reply } from "../../../role/Command.ts"
+import { invariant } from "../../../role/invariant.ts"
 import type { Situation } from "../../../role/Step.ts"
 import type { Action, Rules } from "../Action.ts"
-import type { Entry } from "../Entry.ts"
+import { type Entry, entryAt, hasSameCommands } from "../Entry.ts"
 import { Decided } from "../events.ts"
 import { follow } from "../following.ts"
 import { CatchUp } from "../messages.ts"
@@ -21,13 +22,25 @@ import { received } from "../transfer.ts"
 import { type Append, Appended } from "./messages.ts"
 import type { OrderedState } from "./state.ts"
 
-/** The log with these entries from slot `first` on, which is not beyond its end. */
-export const put = (log: Log.Log<Entry>, first: Slot.Slot, entries: ReadonlyArray<Entry>): Log.Log<Entry> => {
+/** The log with these entries from slot `first` on, which is not beyond its end. No entry below `chosen` may differ. */
+export const put = (
+  log: Log.Log<Entry>,
+  first: Slot.Slot,
+  entries: ReadonlyArray<Entry>,
+  chosen: number = 0,
+): Log.Log<Entry> => {
+  invariant(first <= Log.endIndex(log), () => `entries from slot ${first} on would leave a gap in the log`)
   let next = log
   for (const [offset, entry] of entries.entries()) {
     const slot = first + offset
+    if (slot < Log.firstIndex(log)) continue
     const held = Log.get(next, slot)
-    if (slot < Log.firstIndex(log) || held?.ballot.round === entry.ballot.round) continue
+    const { round } = entry.ballot
+    if (held?.ballot.round === round) {
+      invariant(hasSameCommands(held, entry), () => `round ${round} has two different entries for slot ${slot}`)
+      continue
+    }
+    invariant(slot >= chosen, () => `slot ${slot} is decided, but an entry of round ${round} would replace it`)
     next = Log.append(held === undefined ? next : Log.truncateFrom(next, slot), entry)
   }
   return next
@@ -51,7 +64,7 @@ export function* append<State extends OrderedState, Own>(
   const matched = Slot.Slot.make(Math.max(known, first + entries.length))
   // A replica that lost its disk may have voted for a later leader, so its copy must not count for this one.
   if (follower.mode._tag !== "Rejoining" || isPair(situation, rules)) yield* reply(Appended({ ballot, end: matched }))
-  const log = put(follower.log, first, entries)
+  const log = put(follower.log, first, entries, follower.chosen)
   // Without progress this message was a duplicate. If the follower has asked for more, that question is still open.
   const isDuplicate = matched === known
   const asked = follower.asked && isDuplicate
@@ -65,9 +78,8 @@ export function* append<State extends OrderedState, Own>(
 export function* learn<State extends OrderedState>(state: State, chosen: Slot.Slot): Action<State> {
   const end = Math.min(chosen, state.matched)
   let slot = state.chosen
-  for (const { commands } of Log.slice(state.log, slot, Math.max(slot, end))) {
-    yield* emit(Decided({ slot, commands }))
-    slot = Slot.advance(slot)
+  for (; slot < end; slot = Slot.advance(slot)) {
+    yield* emit(Decided({ slot, commands: entryAt(state.log, slot).commands }))
   }
   return slot === state.chosen ? state : { ...state, chosen: slot }
 }

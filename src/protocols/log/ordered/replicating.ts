@@ -8,6 +8,7 @@ import * as Log from "../../../model/Log.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import * as Slot from "../../../model/Slot.ts"
 import { broadcastToPeers, cancelTimer, emit, reply, send, setTimer } from "../../../role/Command.ts"
+import { invariant, violated } from "../../../role/invariant.ts"
 import type { Situation } from "../../../role/Step.ts"
 import type { Action } from "../Action.ts"
 import { decide } from "../deciding.ts"
@@ -30,6 +31,10 @@ import { Leader, type Leading, noMatch, type OrderedRules, type OrderedState, ro
  * disk once another member has voted for it. A leader that needs no other vote waits.
  */
 const early = ({ quorums }: ReplicaOptions): { readonly beforeSync: boolean } => ({ beforeSync: quorums.phase1 > 1 })
+
+/** The end of what the member with this index has appended. */
+const endAt = (ends: ReadonlyArray<Slot.Slot>, index: number): Slot.Slot =>
+  ends[index] ?? violated(`the leader counts ${ends.length} members, and none has the index ${index}`)
 
 /** The entries from a slot on, as many as one message holds. */
 const appendFrom = (state: LogState, first: Slot.Slot, ballot: Ballot, options: ReplicaOptions): Append =>
@@ -125,7 +130,11 @@ export function* appended<State extends OrderedState>(
 ): Action<Leading<State>, Append> {
   const { chosen, mode } = state
   const index = situation.members.indexOf(situation.from.node)
-  if (rules.compare(ballot, state) !== 0 || end <= (mode.ends[index] ?? end)) return state
+  if (rules.compare(ballot, state) !== 0 || index < 0 || end <= endAt(mode.ends, index)) return state
+  invariant(
+    end <= Log.endIndex(state.log),
+    () => `${situation.from.node} holds the leader's slots below ${end}, but the leader's log is shorter`,
+  )
   // Followers ask only for chosen entries, and inherited ones are not chosen until a quorum holds the no-op behind them.
   const isInherited = chosen < mode.from && chosen <= end && end <= mode.from
   const noted: Leading<State> = { ...state, mode: { ...mode, ends: mode.ends.with(index, end) } }
@@ -147,11 +156,11 @@ function* decideHeld<State extends OrderedState>(
   const { log, mode } = state
   const { members, self } = situation
   const ends = members.map((member, index) =>
-    member === self.node ? Slot.Slot.make(Log.endIndex(log)) : mode.ends[index] ?? noMatch.matched
+    member === self.node ? Slot.Slot.make(Log.endIndex(log)) : endAt(mode.ends, index)
   )
   const held = ends.toSorted((a, b) => b - a)[rules.quorums.phase2 - 1]
   if (held === undefined || held <= state.chosen || held <= mode.from) return state
-  const quorum = members.filter((_, index) => (ends[index] ?? 0) >= held)
+  const quorum = members.filter((_, index) => endAt(ends, index) >= held)
   return yield* decide(state, { ...mode, quorum }, held, situation, rules)
 }
 
@@ -167,7 +176,7 @@ export function* beat<State extends OrderedState>(
   if (Heartbeats.hasLostQuorum(state.mode, rules)) return yield* stepDownAndWait<State>(state, ballot, rules)
   const repaired = yield* resendLost(state, situation, rules, function* (to): Action<void, Append> {
     // Members that lack what is chosen learn that from the heartbeat, and ask.
-    const end = Slot.Slot.make(Math.max(ends[members.indexOf(to.node)] ?? 0, chosen))
+    const end = Slot.Slot.make(Math.max(endAt(ends, members.indexOf(to.node)), chosen))
     if (end < overdue) yield* send(to, appendFrom(state, end, ballot, rules))
   })
   const leading = yield* Heartbeats.beat(repaired, situation, rules)
@@ -194,7 +203,7 @@ export const successors = <State extends OrderedState>(
   { mode: { ends } }: Leading<State>,
   { members }: Situation,
 ): ReadonlyArray<NodeId> =>
-  members.map((member, index) => ({ member, end: ends[index] ?? 0 })).toSorted((a, b) => b.end - a.end)
+  members.map((member, index) => ({ member, end: endAt(ends, index) })).toSorted((a, b) => b.end - a.end)
     .map(({ member }) => member)
 
 /** @deprecated Use `answerCatchUp`. */
