@@ -5,7 +5,7 @@
  */
 import { Schema } from "effect"
 import * as Model from "../explore/Model.ts"
-import { always, sometimes } from "../explore/Property.ts"
+import { always, type Property, sometimes } from "../explore/Property.ts"
 import * as Address from "../../model/Address.ts"
 import * as Log from "../../model/Log.ts"
 import { majority, type Quorums } from "../../model/Quorum.ts"
@@ -250,6 +250,25 @@ export const stage = <State extends Replaceable, Own extends Message.Any>(
   }
 }
 
+/** What must hold in every world of a log, and what must be reachable in this one. */
+export const propertiesOf = <State extends Replaceable, Own extends Message.Any>(
+  { invariants }: Subject<State, Own>,
+  { proposed, quorums, role }: Stage<State, Own>,
+  { reaches = {} }: World<State, Own>,
+): ReadonlyArray<Property<Decisions>> => [
+  always("agreement: no two replicas decide different commands for a slot", ({ history }) => agree(history)),
+  always("validity: only proposed commands are decided", ({ history }) => valid(history, proposed)),
+  ...Object.entries(invariants).map(([what, holds]) => always<Decisions>(what, (view) => holds(view.states(role)))),
+  always("a decided command is held by a quorum, except for a node that lost its disk", (view) => {
+    const replicas = view.states(role)
+    return decidedIsHeld(replicas, quorums.phase2 - replicas.filter(({ whole }) => !whole).length)
+  }),
+  sometimes("a command is decided", ({ history }) => history.flat(2).length > 0),
+  ...Object.entries(reaches).map(([what, reached]) =>
+    sometimes<Decisions>(what, (view) => reached(view.states(role), view.history))
+  ),
+]
+
 /**
  * Replicas that take over from each other, on a network that loses, duplicates and reorders messages. Checks that no
  * two replicas decide different commands for a slot.
@@ -259,25 +278,6 @@ export const takeover = <State extends Replaceable, Own extends Message.Any>(
   name: string,
   options: World<State, Own>,
 ): Model.Model<Decisions> => {
-  const { proposed, quorums, role, world } = stage(subject, options)
-  return Model.make({
-    ...world,
-    name,
-    history: decisions,
-    properties: [
-      always("agreement: no two replicas decide different commands for a slot", ({ history }) => agree(history)),
-      always("validity: only proposed commands are decided", ({ history }) => valid(history, proposed)),
-      ...Object.entries(subject.invariants).map(([what, holds]) =>
-        always<Decisions>(what, (view) => holds(view.states(role)))
-      ),
-      always("a decided command is held by a quorum, except for a node that lost its disk", (view) => {
-        const replicas = view.states(role)
-        return decidedIsHeld(replicas, quorums.phase2 - replicas.filter(({ whole }) => !whole).length)
-      }),
-      sometimes("a command is decided", ({ history }) => history.flat(2).length > 0),
-      ...Object.entries(options.reaches ?? {}).map(([what, reached]) =>
-        sometimes<Decisions>(what, (view) => reached(view.states(role), view.history))
-      ),
-    ],
-  })
+  const staged = stage(subject, options)
+  return Model.make({ ...staged.world, name, history: decisions, properties: propertiesOf(subject, staged, options) })
 }

@@ -10,6 +10,7 @@ import type { Internal } from "../../protocols/multipaxos/Action.ts"
 import { makeReplica } from "../../protocols/multipaxos/Replica.ts"
 import type { ReplicaState } from "../../protocols/multipaxos/state.ts"
 import * as Log from "./log.ts"
+import * as Snapshots from "./logSnapshots.ts"
 
 export { decisions, isHeartbeat } from "./log.ts"
 
@@ -54,3 +55,10 @@ export const stage = (options: World): Stage => Log.stage(subject, settle(option
  */
 export const takeover = (name: string, options: World = {}): Model.Model<Decisions> =>
   Log.takeover(subject, name, settle(options))
+
+/** A small world in which replicas make snapshots. */
+export interface SnapshotWorld extends World, Snapshots.Compactions {}
+
+/** Replicas that take over from each other, drop decided slots, and send snapshots to replicas that lack those slots. */
+export const snapshots = (name: string, { compacts, ...world }: SnapshotWorld): Model.Model<Decisions> =>
+  Snapshots.snapshots<ReplicaState, Internal>(subject, name, { ...settle(world), compacts })

@@ -9,6 +9,8 @@ import type { Internal } from "../../protocols/raft/election.ts"
 import { makeReplica } from "../../protocols/raft/Replica.ts"
 import type { RaftState } from "../../protocols/raft/state.ts"
 import * as Log from "./log.ts"
+import { type Readers, type Readings, readsOn } from "./logReads.ts"
+import * as Snapshots from "./logSnapshots.ts"
 
 /** A small world for Raft: the replicas `a`, `b` and `c`. */
 export type World = Log.World<RaftState, Internal>
@@ -34,3 +36,17 @@ export const takeover = (name: string, options: World = {}): Model.Model<Decisio
 
 /** A world of Raft that is set up, without properties. */
 export const stage = (options: World = {}): Log.Stage<RaftState, Internal> => Log.stage(subject, options)
+
+/** A small world with readers. */
+export interface ReadWorld extends Omit<World, "reaches">, Readers {}
+
+/** Replicas that take over from each other while clients read. Checks that no read returns a stale slot. */
+export const reads = (name: string, world: ReadWorld): Model.Model<Readings> =>
+  readsOn(stage({ ...world, reaches: {} }), name, world)
+
+/** A small world in which replicas make snapshots. */
+export interface SnapshotWorld extends World, Snapshots.Compactions {}
+
+/** Replicas that take over from each other, drop decided slots, and send snapshots to replicas that lack those slots. */
+export const snapshots = (name: string, world: SnapshotWorld): Model.Model<Decisions> =>
+  Snapshots.snapshots<RaftState, Internal>(subject, name, world)

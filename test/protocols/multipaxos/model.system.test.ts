@@ -4,6 +4,7 @@ import { Explore, type Model } from "../../../src/testing/explore/mod.ts"
 import { takeover, type World } from "../../../src/testing/worlds/multiPaxos.ts"
 import { reads, type ReadWorld } from "../../../src/testing/worlds/multiPaxosReads.ts"
 import { snapshots, type SnapshotWorld } from "../../../src/testing/worlds/multiPaxosSnapshots.ts"
+import { pair, pairReads } from "../log/worlds.ts"
 import * as readWorlds from "./readWorlds.ts"
 import * as snapshotWorlds from "./snapshotWorlds.ts"
 import * as worlds from "./worlds.ts"
@@ -42,6 +43,7 @@ explored("all must promise, and one can choose (Flexible Paxos, section 3)", wor
 explored("one can promise, and all must choose (Flexible Paxos, section 3)", worlds.upstart, 105_508)
 explored("an acceptor loses its disk and rejoins, with two possible leaders", worlds.acceptorWiped, 4_106_544)
 explored("a leader loses its disk, rejoins, and leads again", worlds.leaderWiped, 184_160)
+explored("one of two members loses its disk, with a crash", pair, 41_904)
 explored("members found a cluster, with two possible leaders", worlds.founding, 266_263)
 explored("members found a cluster, with a crash", worlds.foundingCrash, 420_079)
 explored("members found a cluster, and one of them starts as new again on an empty disk", worlds.foundingWiped, 178_996)
@@ -51,6 +53,7 @@ const exploredReads = (what: string, world: ReadWorld, states: number) => holds(
 exploredReads("a read at a leader while another takes over, with a crash (Raft 6.4)", readWorlds.deposed, 52_981)
 exploredReads("two reads at a leader while another takes over", readWorlds.askedTwice, 48_141)
 exploredReads("a read at a leader that takes over from another", readWorlds.takenOver, 312_192)
+exploredReads("a read while one of two members loses its disk", pairReads, 7_893)
 exploredReads("reads if all must promise, and one can choose", readWorlds.dictator, 2_872)
 exploredReads("reads if one can promise, and all must choose", readWorlds.upstart, 276_108)
 

@@ -1,19 +1,32 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { Explore } from "../../../src/testing/explore/mod.ts"
-import { takeover, type World } from "../../../src/testing/worlds/raft.ts"
+import { Explore, type Model } from "../../../src/testing/explore/mod.ts"
+import { reads, snapshots, takeover, type World } from "../../../src/testing/worlds/raft.ts"
+import { pair, pairReads } from "../log/worlds.ts"
 import * as worlds from "./worlds.ts"
 
-const explored = (what: string, world: World, states: number) =>
-  it.effect(`Raft, explored to the end: ${what}`, () =>
+const holds = <H>(model: Model.Model<H>, states: number) =>
+  it.effect(`Raft, explored to the end: ${model.name}`, () =>
     Effect.gen(function* () {
-      const { counterexamples, unreached, ...report } = yield* Explore.check(takeover(what, world))
+      const { counterexamples, unreached, ...report } = yield* Explore.check(model)
       expect({ counterexamples, unreached }).toEqual({ counterexamples: [], unreached: [] })
       expect(report).toMatchObject({ verdict: "holds", states })
     }), 300_000)
 
-explored("two slots, three replicas, two would-be leaders, a crash", worlds.takeover, 52_924)
-explored("a leader that crashes and leads again", worlds.again, 74_262)
+const explored = (what: string, world: World, states: number) => holds(takeover(what, world), states)
+
+explored("two slots, three replicas, two would-be leaders, a crash", worlds.takeover, 51_196)
+explored("a leader that crashes and leads again", worlds.again, 70_230)
 explored("followers that miss their leader ask for pre-votes", worlds.preVotes, 19_241)
-explored("a leader hands over to another", worlds.handover, 79_888)
+explored("a leader hands over to another", worlds.handover, 76_432)
 explored("a replica loses its disk and rejoins while two would lead", worlds.wiped, 1_150_650)
+explored("one of two members loses its disk, with a crash", pair, 35_115)
+
+holds(reads("a read at a leader while another takes over, with a crash", worlds.deposed), 17_965)
+holds(reads("two reads at a leader while another takes over", worlds.askedTwice), 22_391)
+holds(reads("a read at a leader that takes over from another", worlds.takenOver), 40_230)
+holds(reads("a read while one of two members loses its disk", pairReads), 10_771)
+
+holds(snapshots("a replica lacks what its leader has dropped, and crashes", worlds.behind), 9_623)
+holds(snapshots("a snapshot replaces an entry that has lost", worlds.loser), 13_656)
+holds(snapshots("a would-be leader lacks what others have dropped", worlds.rival), 16_282)

@@ -10,8 +10,7 @@ import { makeReplica, raft, type RaftState } from "../../../src/protocols/raft/m
 import { rulesOf } from "../../../src/protocols/raft/rules.ts"
 import { broadcastToPeers, Role, send } from "../../../src/role/mod.ts"
 import { isHeartbeat } from "../../../src/testing/worlds/log.ts"
-import { readsOn, type ReadWorld } from "../../../src/testing/worlds/multiPaxosReads.ts"
-import { stage, takeover, type World } from "../../../src/testing/worlds/raft.ts"
+import { reads, snapshots, stage, takeover, type World } from "../../../src/testing/worlds/raft.ts"
 import type { Bug } from "../../catalogue/Bug.ts"
 import { campaigning } from "../../catalogue/campaigning.ts"
 import { exploring } from "../../catalogue/exploring.ts"
@@ -70,6 +69,23 @@ const reusing = meddle(function* (handle, state, stimulus, situation) {
   return state
 })
 
+/** Without its disk, helps whoever asks, as if they were the only two members. */
+const paired = meddle((handle, state, stimulus, situation) => {
+  const isAsked = !state.whole && stimulus._tag === "Message" && stimulus.message._tag === "RequestVote"
+  return handle(
+    state,
+    stimulus,
+    isAsked ? { ...situation, members: [situation.self.node, situation.from.node] } : situation,
+  )
+})
+
+/** Compares only the entries that are still in its log when it votes. */
+const shortSighted = meddle(function* (handle, state, stimulus, situation) {
+  const isAsked = stimulus._tag === "Message" && stimulus.message._tag === "RequestVote"
+  if (!isAsked || !Log.isEmpty(state.log)) return yield* handle(state, stimulus, situation) ?? Role.ignore(state)
+  return { ...yield* handle({ ...state, log: Log.empty() }, stimulus, situation) ?? Role.ignore(state), log: state.log }
+})
+
 /** Takes no commands during a leadership transfer, and never notes that the transfer is over. */
 const transferring: typeof makeReplica = (options) => {
   let isTransferring = false
@@ -121,10 +137,9 @@ const divided = (name: string, { replica = makeReplica }: World) => {
   return Model.make({ ...world, name, network: "multiset", timers: { Heartbeat: 0 }, properties: [elects] })
 }
 
-const readMutant = exploring(
-  (name: string, { readers, ...world }: World & Pick<ReadWorld, "readers">) => readsOn(stage(world), name, { readers }),
-  /^a read covers all/,
-)
+const readMutant = exploring(reads, /^a read covers all/)
+
+const snapshotMutant = exploring(snapshots, /^agreement|^a decided command is held|^a log continues/)
 
 const mutant = exploring(takeover, /^agreement|^a decided command is held|^at most one leader/)
 
@@ -169,6 +184,18 @@ export const mutants: ReadonlyArray<Bug> = [
     states: 100_000,
     world: { commands: { b: ["y"] }, faults: {}, readers: { a: 2 } },
     wrong: { replica: reusing },
+  }),
+  snapshotMutant("a replica whose whole log is in its snapshot votes as if it had none", {
+    source: "Raft, 5.4.1",
+    states: 20_000,
+    world: worlds.rival,
+    wrong: { replica: shortSighted },
+  }),
+  mutant("one of three members votes while it recovers from a lost disk", {
+    source: "Viewstamped Replication Revisited, 4.3",
+    states: 200_000,
+    world: { faults: {}, wiped: "c" },
+    wrong: { replica: paired },
   }),
   exploring(divided, /^a leader is elected/)("a refused pre-vote does not teach the higher term", {
     source: "openraft#1796",

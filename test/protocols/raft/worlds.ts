@@ -5,6 +5,7 @@ import { Log } from "../../../src/model/mod.ts"
 import { isHeartbeat, type Reach } from "../../../src/testing/worlds/log.ts"
 import type { World } from "../../../src/testing/worlds/raft.ts"
 import type { RaftState } from "../../../src/protocols/raft/mod.ts"
+import { readWorlds, snapshotWorlds } from "../log/worlds.ts"
 
 const decides = (slot: number, command: string): Reach<RaftState> => (_, decisions) =>
   decisions[slot]?.some((decided) => String(decided) === command) ?? false
@@ -61,3 +62,9 @@ export const wiped: World = {
     "it votes again": ([, , c]) => c?.whole === true && c.mode._tag === "Follower" && c.term > 0,
   },
 }
+
+const cast = { first: "a", second: "b", third: "c" }
+
+export const { askedTwice, deposed, takenOver } = readWorlds(cast, 1)
+
+export const { behind, loser, rival } = snapshotWorlds(cast)

@@ -1,17 +1,30 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { Explore } from "../../../src/testing/explore/mod.ts"
-import { takeover, type World } from "../../../src/testing/worlds/viewstamped.ts"
+import { Explore, type Model } from "../../../src/testing/explore/mod.ts"
+import { reads, snapshots, takeover, type World } from "../../../src/testing/worlds/viewstamped.ts"
+import { pair, pairReads } from "../log/worlds.ts"
 import * as worlds from "./worlds.ts"
 
-const explored = (what: string, world: World, states: number) =>
-  it.effect(`Viewstamped Replication, explored to the end: ${what}`, () =>
+const holds = <H>(model: Model.Model<H>, states: number) =>
+  it.effect(`Viewstamped Replication, explored to the end: ${model.name}`, () =>
     Effect.gen(function* () {
-      const { counterexamples, unreached, ...report } = yield* Explore.check(takeover(what, world))
+      const { counterexamples, unreached, ...report } = yield* Explore.check(model)
       expect({ counterexamples, unreached }).toEqual({ counterexamples: [], unreached: [] })
       expect(report).toMatchObject({ verdict: "holds", states })
     }), 300_000)
 
-explored("two slots, three replicas, two primaries, a crash", worlds.takeover, 113_491)
+const explored = (what: string, world: World, states: number) => holds(takeover(what, world), states)
+
+explored("two slots, three replicas, two primaries, a crash", worlds.takeover, 108_563)
 explored("a primary that crashes twice", worlds.crash, 31_443)
 explored("a backup loses its disk and rejoins while a view begins", worlds.wiped, 30_769)
+explored("one of two members loses its disk, with a crash", pair, 147_639)
+
+holds(reads("a read at a primary while another takes over, with a crash", worlds.deposed), 10_087)
+holds(reads("two reads at a primary while another takes over", worlds.askedTwice), 10_697)
+holds(reads("a read at a primary that takes over from another", worlds.takenOver), 37_297)
+holds(reads("a read while one of two members loses its disk", pairReads), 49_071)
+
+holds(snapshots("a replica lacks what its primary has dropped, and crashes", worlds.behind), 12_827)
+holds(snapshots("a snapshot replaces an entry that has lost", worlds.loser), 104_295)
+holds(snapshots("a would-be primary lacks what others have dropped", worlds.rival), 120_818)

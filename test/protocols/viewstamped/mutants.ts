@@ -7,10 +7,11 @@ import { Follower } from "../../../src/protocols/log/state.ts"
 import { makeReplica } from "../../../src/protocols/viewstamped/mod.ts"
 import { Role } from "../../../src/role/mod.ts"
 import { isHeartbeat } from "../../../src/testing/worlds/log.ts"
-import { takeover, type World } from "../../../src/testing/worlds/viewstamped.ts"
+import { reads, snapshots, takeover, type World } from "../../../src/testing/worlds/viewstamped.ts"
 import type { Bug } from "../../catalogue/Bug.ts"
 import { exploring } from "../../catalogue/exploring.ts"
 import { meddling } from "../log/meddle.ts"
+import * as worlds from "./worlds.ts"
 
 const meddle = meddling(makeReplica)
 
@@ -31,6 +32,21 @@ const diskless = meddle((handle, state, stimulus, situation) => {
 const dropping = meddle(function* (handle, state, stimulus, situation) {
   const next = yield* handle(state, stimulus, situation) ?? Role.ignore(state)
   return next.asked && !state.asked ? { ...next, log: Log.truncateFrom(next.log, next.chosen) } : next
+})
+
+/** Takes every round of reads for confirmed as soon as it has asked. */
+const presumptuous = meddle(function* (handle, state, stimulus, situation) {
+  const next = yield* handle(state, stimulus, situation) ?? Role.ignore(state)
+  return next.mode._tag === "Leader"
+    ? { ...next, mode: { ...next.mode, confirmed: Log.endIndex(next.mode.rounds) } }
+    : next
+})
+
+/** Reports an empty log to a new primary if all its entries are in its snapshot. */
+const shortSighted = meddle(function* (handle, state, stimulus, situation) {
+  const isAsked = stimulus._tag === "Message" && stimulus.message._tag === "StartViewChange"
+  if (!isAsked || !Log.isEmpty(state.log)) return yield* handle(state, stimulus, situation) ?? Role.ignore(state)
+  return { ...yield* handle({ ...state, log: Log.empty() }, stimulus, situation) ?? Role.ignore(state), log: state.log }
 })
 
 /** `b` is the primary of the first view, and `a` ends it whenever it likes. */
@@ -89,5 +105,17 @@ export const mutants: ReadonlyArray<Bug> = [
       isLost: (message) => isHeartbeat(message) || message._tag === "CatchUp",
     },
     wrong: { replica: dropping },
+  }),
+  exploring(reads, /^a read covers all/)("a primary answers reads without asking whether its view goes on", {
+    source: "Viewstamped Replication Revisited",
+    states: 20_000,
+    world: worlds.deposed,
+    wrong: { replica: presumptuous },
+  }),
+  exploring(snapshots, /^agreement|^a decided command is held/)("a report leaves out what a snapshot has replaced", {
+    source: "Viewstamped Replication Revisited",
+    states: 50_000,
+    world: worlds.rival,
+    wrong: { replica: shortSighted },
   }),
 ]

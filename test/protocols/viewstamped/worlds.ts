@@ -4,8 +4,9 @@
  */
 import { Log } from "../../../src/model/mod.ts"
 import type { ViewstampedState } from "../../../src/protocols/viewstamped/mod.ts"
-import type { Reach } from "../../../src/testing/worlds/log.ts"
+import { isHeartbeat, type Reach } from "../../../src/testing/worlds/log.ts"
 import type { World } from "../../../src/testing/worlds/viewstamped.ts"
+import { readWorlds, snapshotWorlds } from "../log/worlds.ts"
 
 const decides = (slot: number, command: string): Reach<ViewstampedState> => (_, decisions) =>
   decisions[slot]?.some((decided) => String(decided) === command) ?? false
@@ -40,4 +41,27 @@ export const wiped: World = {
   reaches: {
     "it votes again": ([, , c]) => c?.whole === true && c.mode._tag === "Follower" && c.view > 0,
   },
+}
+
+const cast = { first: "b", second: "c", third: "a" }
+
+/** Each primary starts its own view change, and only its own `StartViewChange` arrives. That keeps a world small. */
+const byPrimaries = (isLost: NonNullable<World["isLost"]> = isHeartbeat): Pick<World, "mayStand" | "isLost"> => ({
+  mayStand: { b: ({ view }) => view === 0, c: ({ view }) => view === 1 },
+  isLost: (message) => message._tag === "StartViewChange" && message.nonce === null || isLost(message),
+})
+
+const reads = readWorlds(cast, 1)
+
+export const deposed = { ...reads.deposed, ...byPrimaries() }
+export const askedTwice = { ...reads.askedTwice, ...byPrimaries() }
+export const takenOver = { ...reads.takenOver, ...byPrimaries() }
+
+const snapshots = snapshotWorlds(cast)
+
+export const { behind } = snapshots
+export const loser = { ...snapshots.loser, ...byPrimaries(snapshots.loser.isLost), commands: { b: ["x"], c: ["y"] } }
+export const rival = {
+  ...snapshots.rival,
+  ...byPrimaries((message) => isHeartbeat(message) || message._tag === "CatchUp"),
 }

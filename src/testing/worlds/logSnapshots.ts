@@ -1,0 +1,68 @@
+/**
+ * Small worlds for the snapshots of any replicated log: some replicas drop decided slots that others still lack.
+ *
+ * @module
+ */
+import * as Model from "../explore/Model.ts"
+import { always } from "../explore/Property.ts"
+import * as Slot from "../../model/Slot.ts"
+import { type Decisions, snapshotMeetsLog } from "../../protocols/log/invariants.ts"
+import { entryAt } from "../../protocols/log/Entry.ts"
+import * as Image from "../../protocols/log/Image.ts"
+import { Compact } from "../../protocols/log/messages.ts"
+import type { LogState } from "../../protocols/log/state.ts"
+import type * as Message from "../../role/Message.ts"
+import { ignore } from "../../role/Role.ts"
+import { decisions, propertiesOf, type Replaceable, stage, type Subject, type World } from "./log.ts"
+
+/** The replicas of a small world that make snapshots. */
+export interface Compactions {
+  /** How many slots each replica may compact into its snapshot: one at a time, at any moment after deciding them. */
+  readonly compacts: { readonly [node: string]: number }
+}
+
+/** The part of a snapshot that represents a slot. The first part of a snapshot represents none. */
+const partOf = (commands: unknown): string => JSON.stringify(commands)
+
+/** The parts of the next snapshot, which covers one more slot. */
+const nextParts = (state: LogState): ReadonlyArray<string> => {
+  const { log, snapshot } = state
+  const parts = snapshot.length === 0 ? [partOf("image")] : Image.partsOf(state)
+  return [...parts, partOf(entryAt(log, snapshot.end).commands)]
+}
+
+/** Whether a replica's snapshot contains exactly the decided commands. */
+const isOfDecisions = (state: LogState, history: Decisions): boolean =>
+  Image.partsOf(state, 1).every((part, slot) => part === partOf(history[slot]?.[0]))
+
+/**
+ * Replicas that take over from each other, drop decided slots, and send snapshots to replicas that lack those slots.
+ */
+export const snapshots = <State extends Replaceable, Own extends Message.Any>(
+  subject: Subject<State, Own>,
+  name: string,
+  { compacts, ...options }: World<State, Own> & Compactions,
+): Model.Model<Decisions> => {
+  const staged = stage(subject, options)
+  const { role, world } = staged
+  const compact = Model.action("Compact", role, (state: State, situation) => {
+    const end = Slot.advance(state.snapshot.end)
+    if (end > Math.min(state.chosen, compacts[situation.self.node] ?? 0)) return ignore(state)
+    const message = Compact({ end, parts: nextParts(state) })
+    return role.handle(state, { _tag: "Message", message }, situation) ?? ignore(state)
+  })
+  return Model.make({
+    ...world,
+    name,
+    actions: [compact],
+    history: decisions,
+    properties: [
+      ...propertiesOf(subject, staged, options),
+      always(
+        "a snapshot contains the decided commands",
+        (view) => view.states(role).every((state) => isOfDecisions(state, view.history)),
+      ),
+      always("a log continues where its snapshot ends", (view) => view.states(role).every(snapshotMeetsLog)),
+    ],
+  })
+}
