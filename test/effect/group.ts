@@ -1,13 +1,12 @@
 /** A simulated group of three nodes that runs the services of the stores. */
 import { Effect, Layer, Option, type Scope } from "effect"
-import { Situations } from "../../src/testing/campaign/mod.ts"
-import { clientSituations as situations } from "../../src/testing/campaign/claims.ts"
-import { Clients } from "../../src/testing/campaign/services/clients.ts"
 import { services } from "../../src/effect/mod.ts"
+import { Timers } from "../../src/internal/time/Timers.ts"
 import { NodeId } from "../../src/model/NodeId.ts"
 import { ReplicatedLog } from "../../src/protocols/mod.ts"
 import * as MultiPaxos from "../../src/protocols/multipaxos/mod.ts"
-import { Replica, type ReplicatedClient } from "../../src/replicated/mod.ts"
+import { Replica, ReplicatedClient } from "../../src/replicated/mod.ts"
+import { transport } from "../../src/testing/cluster/transport.ts"
 import { Cluster } from "../../src/testing/simulation/mod.ts"
 import { live } from "../support/seeds.ts"
 
@@ -42,8 +41,9 @@ export const inGroup = (
         restartAll: Effect.andThen(onAll(cluster.crash), onAll(cluster.restart)),
       }
       yield* Effect.sleep("3 seconds")
-      const clients = new Clients(cluster, { situations: new Situations<string>(situations), violated: () => {} })
-      yield* clients.as(Effect.timeout(Effect.gen(() => test(group)), "10 minutes"))
+      const world = { fork: Effect.runForkWith(yield* Effect.context<never>()), timers: yield* Timers }
+      const client = ReplicatedClient.layer(members.map((node) => transport(cluster, node, world)), { timeout: 5000 })
+      yield* Effect.gen(() => test(group)).pipe(Effect.timeout("10 minutes"), Effect.scoped, Effect.provide(client))
     }),
     seed,
   )

@@ -63,6 +63,7 @@ export const rooms: ReadonlyArray<Room> = [
   room("testing/cluster", ["testing/simulation", "serve", ...services, ...protocols, "internal"]),
   room("testing/campaign", [
     ...tools("simulation", "cluster", "faults", "checking"),
+    "serve",
     ...services,
     ...protocols,
     "trace",

@@ -6,11 +6,10 @@
 import { Effect, Layer, Schedule, Schema } from "effect"
 import { ClusterSchema, Entity, ShardId, Sharding } from "effect/cluster"
 import { Rpc } from "effect/rpc"
-import type { MakeWorkload, Subject } from "../../testing/campaign/mod.ts"
+import { type MakeWorkload, ofService, type Subject } from "../../testing/campaign/mod.ts"
 import { fencingToken } from "../cluster/FencingTokens.ts"
 import { Shards } from "../cluster/service.ts"
 import { factsOf } from "./facts.ts"
-import { ofStore } from "./ofStore.ts"
 import { spawn, strike } from "./Process.ts"
 import { moved, ofShards } from "./situations.ts"
 import { runner } from "./runner.ts"
@@ -89,4 +88,4 @@ const workload: MakeWorkload = (stage) => {
  * `service` can plant a bug.
  */
 export const shards = (service: typeof Shards = Shards): Subject =>
-  ofStore(service, { workload, situations: ofShards, maxDrift: 0.1 })
+  ofService(service, { workload, situations: ofShards, maxDrift: 0.1 })

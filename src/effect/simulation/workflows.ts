@@ -5,11 +5,10 @@
  */
 import { Effect, Layer, Schedule, Schema } from "effect"
 import { Activity, DurableClock, Workflow, WorkflowEngine } from "effect/workflow"
-import type { MakeWorkload, Subject } from "../../testing/campaign/mod.ts"
+import { type MakeWorkload, ofService, type Subject } from "../../testing/campaign/mod.ts"
 import { Workflows } from "../workflow/service.ts"
 import { layer } from "../workflow/WorkflowEngine.ts"
 import { factsOf } from "./facts.ts"
-import { ofStore } from "./ofStore.ts"
 import { spawn, strike } from "./Process.ts"
 import { ofWorkflows, repeated } from "./situations.ts"
 
@@ -80,4 +79,4 @@ const workload: MakeWorkload = (stage) => {
 
 /** Checks that every execution ends, and that it and each of its activities have one result. `service` can plant a bug. */
 export const workflows = (service: typeof Workflows = Workflows): Subject =>
-  ofStore(service, { workload, situations: ofWorkflows })
+  ofService(service, { workload, situations: ofWorkflows })

@@ -21,11 +21,12 @@ export interface Hello {
 
 /** The second half. With a `problem`, the accepting side refuses the connection. */
 export interface Welcome {
-  readonly introduction: Introduction
+  /** Absent if the `Hello` was meant for another node or cluster. */
+  readonly introduction?: Introduction
   readonly problem?: string
 }
 
-/** Answers a `Hello` on the node that listens. Fails if the node does not even introduce itself. */
+/** Answers a `Hello` on the node that listens. Fails if that node stops first. */
 export type Accept = (hello: Hello) => Effect.Effect<Welcome, string>
 
 /** The address of handshakes, in place of a role. */

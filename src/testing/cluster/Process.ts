@@ -25,7 +25,7 @@ export interface Program extends Pick<Server.Options, "protocols" | "services"> 
   /** The other settings, apart from the secret, the directory and the kind of disk. */
   readonly settings: Server.Settings
   /** Overrides references of the node, such as its memory. */
-  readonly references?: Context.Context<never>
+  readonly references: Context.Context<never>
   /** Stands between the node and its handshakes. */
   readonly admission?: (own: Admission) => Admission
 }
@@ -43,7 +43,7 @@ export interface Failure {
 }
 
 /** The machine of a process, and its surroundings. */
-export interface Host extends Pick<Peers.Party, "machine" | "onConnected"> {
+export interface Host extends Pick<Peers.Party, "machine" | "onHandshake"> {
   /** Whether the machine has lost an earlier disk. */
   readonly isReplaced: boolean
   readonly reach: Reach
@@ -73,7 +73,7 @@ const mostBytes = 800 * 2 ** 20
 /** Runs the server until it fails. It starts an empty disk as the manual says. */
 const serve = Effect.fnUntraced(
   function* (program: Program, host: Host, own: ProcessDisk, serves: (services: Context.Context<Services>) => void) {
-    const { admission = (same) => same, node, references = Context.empty(), settings, ...options } = program
+    const { admission = (same) => same, node, references, settings, ...options } = program
     const { isReplaced, reach, switchboard } = host
     const wire = yield* Network
     const { disk, isEmpty } = yield* own.mounted

@@ -7,12 +7,13 @@
 import { Deferred, Effect, Layer, type Scope } from "effect"
 import { Timers } from "../../internal/time/Timers.ts"
 import type { NodeId } from "../../model/NodeId.ts"
-import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
+import { Replica } from "../../replicated/mod.ts"
+import { AskStatus, type Status } from "../../replicated/wire/messages.ts"
 import type { Reach } from "../../serve/membership/lookUp.ts"
 import type { Server } from "../../serve/mod.ts"
 import { Cluster } from "../simulation/mod.ts"
 import type { PeerPort } from "./PeerPort.ts"
-import type { Switchboard } from "./peers.ts"
+import type { Outcome, Switchboard } from "./peers.ts"
 import { type Failure, Process, type Program, type Services, start } from "./Process.ts"
 import { transport } from "./transport.ts"
 
@@ -22,18 +23,18 @@ export interface Options extends Omit<Cluster.Options<Process, never>, "layer"> 
   readonly programOf: (machine: NodeId, isReplaced: boolean) => Program | undefined
   /** Called when a process has ended by itself. Nothing restarts it. */
   readonly onFailure: (machine: NodeId, failure: Failure) => Effect.Effect<void>
-  /** Called when the nodes of two machines have admitted each other. */
-  readonly onConnected?: (from: NodeId, to: NodeId) => void
+  /** Called when the nodes of two machines have judged each other. */
+  readonly onHandshake?: (from: NodeId, to: NodeId, outcome: Outcome) => void
 }
 
 /** Running machines. `restart` returns before the node serves, and `on` fails until it does. */
 export interface Site extends Cluster.Cluster<Services, never> {
   /** Returns once the node of a machine serves. */
   readonly started: (machine: NodeId) => Effect.Effect<void, Server.ServerFailed | Cluster.NodeDown>
-  /** Whether the node of a machine serves and has a vote. */
-  readonly votes: (machine: NodeId) => Effect.Effect<boolean>
-  /** Returns once the nodes of all these machines vote. The list may change meanwhile. */
-  readonly awaitVotes: (machines: () => ReadonlyArray<NodeId>) => Effect.Effect<void>
+  /** The status of a machine's node; `undefined` if it does not serve, or does not answer within a second. */
+  readonly statusOf: (machine: NodeId) => Effect.Effect<Status | undefined>
+  /** Returns once the status of each of these machines is right. The list may change meanwhile. */
+  readonly until: (machines: () => ReadonlyArray<NodeId>, isRight: (status: Status) => boolean) => Effect.Effect<void>
   /** Reaches the port for clients at `HOST:PORT`. Faults of the network do not touch these connections. */
   readonly reach: Reach
   /** Lets a host name lead to this machine. Open connections stay as they are. */
@@ -55,8 +56,27 @@ export const clientPortOf = (host: string): string => `${host}:2`
 export const membersOf = (nodes: ReadonlyArray<NodeId>, hostOf = (node: NodeId): string => node): string =>
   nodes.map((node) => `${node}=${addressOf(hostOf(node))}`).join()
 
-/** How often to look whether a node votes. */
-const pollMs = 50
+/** How often to look at a status that is not right yet. */
+const pollMs = 100
+
+/** Asks the replica of this node for its status. */
+const ownStatus = Effect.scoped(Effect.gen(function* () {
+  const { connect } = yield* Replica
+  const status = yield* Deferred.make<Status | undefined>()
+  const connection = yield* Effect.acquireRelease(
+    Effect.sync(() =>
+      connect((response) =>
+        Deferred.doneUnsafe(status, Effect.succeed(response._tag === "Status" ? response : undefined))
+      )
+    ),
+    (connection) => Effect.sync(() => connection.close()),
+  )
+  connection.request(AskStatus({ id: 1 }))
+  return yield* Deferred.await(status)
+}))
+
+/** Whether a node has voted in its cluster's first election. From then on, it needs only a majority after a restart. */
+export const isFounded = ({ decided, votes }: Status): boolean => votes && decided > 0
 
 const switchboardOf = (hosts: ReadonlyMap<string, NodeId>): Switchboard => {
   const ports = new Map<NodeId | undefined, PeerPort>()
@@ -74,7 +94,7 @@ const switchboardOf = (hosts: ReadonlyMap<string, NodeId>): Switchboard => {
 
 /** Starts the machines. They stop when the scope closes. */
 export const make: (options: Options, boot?: Boot) => Effect.Effect<Site, never, Scope.Scope> = Effect.fnUntraced(
-  function* ({ onConnected, onFailure, programOf, ...options }, boot = Cluster.make) {
+  function* ({ onFailure, onHandshake, programOf, ...options }, boot = Cluster.make) {
     const world = { fork: Effect.runForkWith(yield* Effect.context<never>()), timers: yield* Timers }
     const hosts = new Map<string, NodeId>(options.nodes.map((machine) => [machine, machine]))
     const switchboard = switchboardOf(hosts)
@@ -102,24 +122,24 @@ export const make: (options: Options, boot?: Boot) => Effect.Effect<Site, never,
         start(program, {
           ...{ machine, isReplaced, reach, switchboard },
           onFailure: (failure) => onFailure(machine, failure),
-          onConnected: (to) => onConnected?.(machine, to),
+          onHandshake: (to, outcome) => onHandshake?.(machine, to, outcome),
         }),
       )
     }
     const machines = yield* Effect.orDie(boot({ ...options, layer }))
     yield* Deferred.succeed(booted, machines)
-    const votes = (machine: NodeId) =>
-      on(machine)(ReplicatedLog.use(({ status }) => status)).pipe(
-        Effect.match({ onSuccess: ({ votes }) => votes, onFailure: () => false }),
-      )
     // Nodes keep time by `Timers`, which a test clock does not stop.
-    const pause = Effect.callback((resume) => Effect.sync(world.timers.after(pollMs, () => resume(Effect.void))))
+    const sleep = (ms: number) =>
+      Effect.callback<undefined>((resume) => Effect.sync(world.timers.after(ms, () => resume(Effect.undefined))))
+    const statusOf = (machine: NodeId) =>
+      Effect.raceFirst(Effect.orElseSucceed(on(machine)(ownStatus), () => undefined), sleep(1000))
     return {
       ...machines,
       on,
-      votes,
-      awaitVotes: Effect.fnUntraced(function* (machines) {
-        while ((yield* Effect.forEach(machines(), votes)).includes(false)) yield* pause
+      statusOf,
+      until: Effect.fnUntraced(function* (machines, isRight) {
+        const isWrong = (status: Status | undefined) => status === undefined || !isRight(status)
+        while ((yield* Effect.forEach(machines(), statusOf)).some(isWrong)) yield* sleep(pollMs)
       }),
       started: (machine) => machines.on(machine)(Process.use(({ started }) => started)),
       reach,

@@ -49,7 +49,7 @@ const make = Effect.fnUntraced(function* (given: TestClusterOptions) {
   })
   yield* Effect.forEach(nodes, site.started).pipe(Effect.catchTag("NodeDown", Effect.die))
   // A new cluster needs all its founders once. Afterwards a test may crash any of them.
-  yield* Effect.timeoutOption(site.awaitVotes(() => nodes), "1 minute")
+  yield* Effect.timeoutOption(site.until(() => nodes, Site.isFounded), "1 minute")
   return Context.make(ReplicatedClient, yield* makeClient(nodes.map(site.reach))).pipe(Context.add(TestCluster, {
     nodes: names,
     crash: (node) => site.crash(NodeId.make(node)),

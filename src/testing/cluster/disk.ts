@@ -7,7 +7,7 @@ import { Effect, Layer, Random, Schema } from "effect"
 import { Membership } from "../../model/Membership.ts"
 import type { ServerDiskService } from "../../serve/disk/contract.ts"
 import type { Settings } from "../../serve/settings/settings.ts"
-import { Storage, StorageError, type StorageService } from "../../storage/mod.ts"
+import { type Contents, Storage, StorageError, type StorageService } from "../../storage/mod.ts"
 import { SqliteDisk } from "../../storage/sqlite/SqliteDisk.ts"
 
 /** What a disk records about itself. It is a cell, so it is synced, damaged and copied with the rest. */
@@ -15,6 +15,10 @@ const Label = Schema.Struct({ isReplaced: Schema.Boolean, membership: Schema.opt
 type Label = typeof Label.Type
 const labelCell = "label"
 const [decode, encode] = [Schema.decodeUnknownSync(Label), Schema.encodeSync(Label)]
+
+/** The record of the cluster on a disk with these contents; `undefined` if it has none yet. */
+export const membershipOn = ({ cells }: Contents): Membership | undefined =>
+  cells.has(labelCell) ? decode(cells.get(labelCell)).membership : undefined
 
 const newId = Effect.map(Random.nextInt, (drawn) => Math.abs(drawn).toString(36))
 

@@ -11,7 +11,8 @@ import type { Envelope, NetworkService } from "../../network/Network.ts"
 import type { Admission } from "../../network/websocket/Admission.ts"
 import { backoff } from "../../network/websocket/dial.ts"
 import type { AddressBook } from "../../serve/membership/AddressBook.ts"
-import { type Hello, PeerPort } from "./PeerPort.ts"
+import { reconnectMs } from "../../serve/network/peers.ts"
+import { type Accept, type Hello, PeerPort } from "./PeerPort.ts"
 
 /** The open ports of all machines. */
 export interface Switchboard {
@@ -22,6 +23,9 @@ export interface Switchboard {
   readonly nextPacket: () => number
 }
 
+/** Whether both sides of a handshake have agreed. */
+export type Outcome = "admitted" | "refused"
+
 /** A node, and where it runs. */
 export interface Party {
   readonly node: NodeId
@@ -29,14 +33,14 @@ export interface Party {
   readonly machine: NodeId
   readonly book: AddressBook
   readonly admission: Admission
-  /** Hears that both sides have agreed to a connection from this node to another machine. */
-  readonly onConnected: (machine: NodeId) => void
+  /** Hears how each handshake has ended that this node began with another machine, unless it broke off. */
+  readonly onHandshake: (machine: NodeId, outcome: Outcome) => void
   /** Stops the node. */
   readonly onDefect: (defect: unknown) => Effect.Effect<void>
 }
 
-/** The defaults of the network over WebSockets. */
-const [reconnectMs, handshakeMs, sweepMs] = [[50, 5000], 5000, 5000] as const
+/** As over WebSockets. */
+const [handshakeMs, sweepMs] = [5000, 5000]
 
 /** The connections of one process. */
 class Peers {
@@ -54,20 +58,23 @@ class Peers {
     this.#switchboard = switchboard
   }
 
-  readonly accept = Effect.fnUntraced({ self: this }, function* ({ cluster, from, introduction, machine, to }: Hello) {
-    const { admission, node } = this.#party
-    if (cluster !== this.#party.cluster) return yield* Effect.fail(`node "${node}" belongs to another cluster`)
-    if (to !== node) return yield* Effect.fail(`this is node "${node}", not "${to}"`)
-    const refusal = yield* Effect.match(admission.meet(from, introduction), {
-      onFailure: (problem) => ({ problem }),
-      onSuccess: () => {
-        this.incoming.set(machine, from)
-        this.#seen.get(from)?.openUnsafe()
-        return {}
-      },
-    })
-    return { introduction: yield* admission.introduce(from), ...refusal }
-  })
+  readonly accept: Accept = Effect.fnUntraced(
+    { self: this },
+    function* ({ cluster, from, introduction, machine, to }: Hello) {
+      const { admission, node } = this.#party
+      if (cluster !== this.#party.cluster) return { problem: `node "${node}" belongs to another cluster` }
+      if (to !== node) return { problem: `this is node "${node}", not "${to}"` }
+      const refusal = yield* Effect.match(admission.meet(from, introduction), {
+        onFailure: (problem) => ({ problem }),
+        onSuccess: () => {
+          this.incoming.set(machine, from)
+          this.#seen.get(from)?.openUnsafe()
+          return {}
+        },
+      })
+      return { introduction: yield* admission.introduce(from), ...refusal }
+    },
+  )
 
   /** Connects to a peer again and again: soon at first, then less often, and at once when the peer connects. */
   readonly dial = Effect.fnUntraced({ self: this }, function* (own: PeerPort, peer: NodeId, host: string) {
@@ -77,9 +84,10 @@ class Peers {
     while (true) {
       seen.closeUnsafe()
       const port = this.#switchboard.portAt(host)
-      if (port !== undefined && (yield* Effect.isSuccess(this.#shakeHands(own, peer, port)))) {
+      const outcome = port && (yield* this.#shakeHands(own, peer, port))
+      if (port !== undefined && outcome !== undefined) this.#party.onHandshake(port.machine, outcome)
+      if (port !== undefined && outcome === "admitted") {
         this.outgoing.set(peer, port.machine)
-        this.#party.onConnected(port.machine)
         yield* Effect.ensuring(Effect.flip(Deferred.await(port.closed)), Effect.sync(() => this.outgoing.delete(peer)))
         pause = yield* Schedule.toStepWithSleep(backoff({ reconnectMs }))
       }
@@ -87,20 +95,25 @@ class Peers {
     }
   })
 
-  #shakeHands(own: PeerPort, peer: NodeId, port: PeerPort) {
+  /** Returns `undefined` if the handshake breaks off. */
+  #shakeHands(own: PeerPort, peer: NodeId, port: PeerPort): Effect.Effect<Outcome | undefined> {
     const { admission, cluster, machine, node } = this.#party
-    return Effect.gen(function* () {
+    const exchange = Effect.gen(function* () {
       const hello = { cluster, from: node, to: peer, machine, introduction: yield* admission.introduce(peer) }
       yield* own.carry("Hello", port)
-      const { introduction, problem } = yield* port.accept(hello)
+      const welcome = yield* port.accept(hello)
       yield* port.carry("Welcome", own)
-      return { introduction, problem }
-    }).pipe(
-      Effect.raceFirst(Deferred.await(port.closed)),
-      Effect.timeout(handshakeMs),
-      Effect.tap(({ introduction }) => admission.meet(peer, introduction)),
-      Effect.filterOrFail(({ problem }) => problem === undefined),
-    )
+      return welcome
+    })
+    return Effect.gen(function* () {
+      const { introduction, problem } = yield* Effect.timeout(
+        Effect.raceFirst(exchange, Deferred.await(port.closed)),
+        handshakeMs,
+      )
+      const admits = introduction !== undefined && (yield* Effect.isSuccess(admission.meet(peer, introduction)))
+      if (yield* Deferred.isDone(port.closed)) return undefined
+      return admits && problem === undefined ? "admitted" : "refused"
+    }).pipe(Effect.orElseSucceed(() => undefined))
   }
 }
 

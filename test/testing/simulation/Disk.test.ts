@@ -274,3 +274,24 @@ describe("a crash while a disk is slow", () => {
       expect(seen).toEqual([`NodeDown: node "a" is down; restart it`, [], ["y"]])
     }))
 })
+
+describe("A copy of a disk", () => {
+  it.effect("takes the place of everything that was written later, also while the disk refuses syncs", () =>
+    Effect.gen(function* () {
+      const { value: [before, after] } = yield* onBare((bare) =>
+        Effect.gen(function* () {
+          const { disk } = bare.cluster.hardware(a)
+          yield* Effect.andThen(bare.write(a, "early"), writeLog(bare, 3, 5, [3, 4]))
+          const [before, copy] = [yield* bare.load(a), disk.copy()]
+          yield* Effect.andThen(bare.write(a, "late"), writeLog(bare, 4, 6, [5]))
+          yield* bare.cluster.crash(a)
+          disk.refuseSyncs("the disk is read-only")
+          disk.putBack(copy)
+          yield* bare.cluster.restart(a)
+          return [before, yield* bare.load(a)]
+        })
+      )
+      expect(before?.logs.get("log")).toEqual({ firstIndex: 3, entries: ["entry 3", "entry 4"] })
+      expect(after).toEqual(before)
+    }))
+})

@@ -4,29 +4,31 @@
  * @module
  */
 import { Effect, type Scope } from "effect"
-import type { NodeId } from "../../../model/NodeId.ts"
+import type { TransportTo } from "../../../replicated/client/Discovery.ts"
 import { make, ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import type { Transport } from "../../../replicated/client/Transport.ts"
 import type { Request } from "../../../replicated/wire/messages.ts"
-import type { Replica } from "../../../replicated/replica/Replica.ts"
-import type { Cluster } from "../../simulation/mod.ts"
-import { Timers } from "../../../internal/time/Timers.ts"
 import type { Stage } from "../Subject.ts"
-import { transport } from "../../cluster/transport.ts"
 
 /** The timeout of a call. */
 export const timeoutMs = 5000
 
-/** The node that each call was first sent to, by session and request number. */
-type Sent = Map<string, NodeId>
+/** How a client reaches a cluster: the nodes that it is given, and those that later views name. */
+export interface Route {
+  readonly transports: ReadonlyArray<Transport>
+  readonly transportTo: TransportTo
+}
+
+/** The address that each call was first sent to, by session and request number. */
+type Sent = Map<string, string>
 
 /** Makes clients of a cluster. */
 export class Clients {
-  readonly #cluster: Cluster.Cluster<Replica, unknown>
+  readonly #route: () => Route
   readonly #stage: Stage
 
-  constructor(cluster: Cluster.Cluster<Replica, unknown>, stage: Stage) {
-    this.#cluster = cluster
+  constructor(route: () => Route, stage: Stage) {
+    this.#route = route
     this.#stage = stage
   }
 
@@ -38,28 +40,32 @@ export class Clients {
   }
 
   get #make() {
-    return Effect.gen({ self: this }, function* () {
-      const fork = Effect.runForkWith(yield* Effect.context<never>())
-      const world = { fork, timers: yield* Timers }
+    return Effect.suspend(() => {
+      const { transports, transportTo } = this.#route()
       const sent: Sent = new Map()
-      const ways = this.#cluster.nodes.map((node) => this.#watched(node, transport(this.#cluster, node, world), sent))
-      return yield* make(ways, { timeout: timeoutMs })
+      return make(transports.map((transport) => this.#watched(transport, sent)), {
+        timeout: timeoutMs,
+        transportTo: (contact) => {
+          const transport = transportTo(contact)
+          return transport && this.#watched(transport, sent)
+        },
+      })
     })
   }
 
   /** Wraps a transport to count retried calls and lost connections. */
-  #watched(node: NodeId, { address, connect }: Transport, sent: Sent): Transport {
+  #watched({ address, connect }: Transport, sent: Sent): Transport {
     return {
       address,
       connect: ({ lost, opened, responded, silent }) =>
         connect({
           responded,
           silent,
-          opened: (name, send) =>
+          opened: (name, send, ...rest) =>
             opened(name, (request) => {
-              this.#note(node, request, sent)
+              this.#note(address, request, sent)
               send(request)
-            }),
+            }, ...rest),
           lost: (problem) => {
             this.#stage.situations.reached("a client that lost its connection to a node")
             lost(problem)
@@ -68,11 +74,11 @@ export class Clients {
     }
   }
 
-  #note(node: NodeId, request: Request, sent: Sent): void {
+  #note(address: string, request: Request, sent: Sent): void {
     if (request._tag !== "Call") return
     const call = `${request.session} ${request.request}`
-    const first = sent.get(call) ?? node
+    const first = sent.get(call) ?? address
     sent.set(call, first)
-    if (first !== node) this.#stage.situations.reached("a call retried on another node")
+    if (first !== address) this.#stage.situations.reached("a call retried on another node")
   }
 }

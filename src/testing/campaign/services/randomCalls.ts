@@ -4,10 +4,12 @@
  *
  * @module
  */
-import { Arbitrary, Cause, Effect, Exit, Option, Random, Schema } from "effect"
+import { Arbitrary, Cause, Effect, Exit, Option, Predicate, Random, Schema } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import { type Model, refused } from "../../checking/mod.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
+import { NodeId } from "../../../model/NodeId.ts"
+import { Unavailable } from "../../../replicated/client/errors.ts"
 import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import * as messages from "../../../replicated/wire/messages.ts"
 import { EntryContext } from "../../../replicated/machine/EntryContext.ts"
@@ -128,6 +130,20 @@ const drawInputs = (service: ReplicatedService.Any, { procedures }: Compiled): E
     (inputs) => inputs.flat(),
   ).pipe(Effect.orDie)
 
+const tagOf = (error: unknown): unknown => Predicate.hasProperty(error, "_tag") ? error._tag : error
+
+/** Whether an answer is of the kind with which a full node refuses this call. No handler has run then. */
+const isRefusal = ({ procedures }: Compiled, input: Input, exit: messages.Exit): boolean => {
+  const procedure = procedures.get(input.procedure)
+  if (exit._tag !== "Failure" || procedure?.whenFull === undefined) return false
+  const payload = procedure.payload.decode(input.payload)
+  if (Exit.isFailure(payload)) return false
+  const refusal = procedure.whenFull(payload.value, { node: NodeId.make("a"), keptBytes: 1, mostBytes: 1 })
+  return refusal !== undefined && tagOf(procedure.error.encode(refusal)) === tagOf(exit.error)
+}
+
+const full = () => new Unavailable({ problem: "a node is full" })
+
 /** A workload for any service. It is checked only if its answers depend on nothing but its state and the requests. */
 export const randomCalls = (service: ReplicatedService.Any): MakeWorkload => (stage) => {
   const compiled = compile(service)
@@ -138,7 +154,7 @@ export const randomCalls = (service: ReplicatedService.Any): MakeWorkload => (st
       const procedure = { service: service.name, ...input }
       const asked = model.isRead(input)
         ? Effect.map(query(procedure, "linearizable"), ({ exit }) => exit)
-        : call(procedure)
+        : Effect.filterOrFail(call(procedure), (exit) => !isRefusal(compiled, input, exit), full)
       const checked = Effect.tap(asked, (exit) =>
         Effect.sync(() => {
           if (exit._tag === "Died") stage.violated(model.describe(input, exit))

@@ -1,26 +1,28 @@
 /**
- * A replicated service as the subject of a campaign, on any replicated log.
+ * A replicated service as the subject of a campaign, on the node that you deploy.
  *
  * @module
  */
-import { Effect, Fiber, Layer, Random, Schedule } from "effect"
-import { Replica } from "../../../replicated/replica/Replica.ts"
-import type * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
-import type { ReplicatedLogService } from "../../../protocols/ReplicatedLog.ts"
-import { ReplicatedLog } from "../../../protocols/ReplicatedLog.ts"
+import { Effect, Random, Schedule } from "effect"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { multiPaxos } from "../../../protocols/multipaxos/layer.ts"
-import { oneOf } from "../chance.ts"
-import { startCluster } from "../log/cluster.ts"
-import { boundMs, canLose, drawFor } from "../log/Mix.ts"
-import * as Operator from "../log/operator.ts"
+import type { ReplicatedLogService } from "../../../protocols/ReplicatedLog.ts"
+import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
+import type * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
 import { serviceClaims } from "../claims.ts"
-import type { Subject } from "../Subject.ts"
+import { boundMs } from "../log/Mix.ts"
+import type { Deployment } from "../node/Deployment.ts"
+import { forwarding } from "../node/forwarding.ts"
+import { drawFor, limitsOf, machinesOf, type Mix } from "../node/Mix.ts"
+import { recoveryMs } from "../node/Recovery.ts"
+import { lenient, nodeSituations } from "../node/situations.ts"
+import { type Load, start } from "../node/trial.ts"
+import { awaitBusy } from "../quiet.ts"
+import type { Stage, Subject } from "../Subject.ts"
 import type { Tampering } from "../Tampering.ts"
-import { names } from "../watchedCluster.ts"
 import { Clients, timeoutMs } from "./clients.ts"
 import { randomCalls } from "./randomCalls.ts"
-import type { MakeWorkload } from "./Workload.ts"
+import type { MakeWorkload, Workload } from "./Workload.ts"
 
 /** How to test a service. */
 export interface Options {
@@ -32,21 +34,13 @@ export interface Options {
   readonly situations?: ReadonlyArray<string>
   /** How far clock rates may differ, if the service relies on clocks. Default: it does not. */
   readonly maxDrift?: number
-  /** The protocol of the log, which the subject's name then ends with. Default: Multi-Paxos. */
+  /** The protocol with which the cluster starts, which the subject's name then ends with. Default: Multi-Paxos. */
   readonly protocol?: LogProtocol
   /** Plants a bug between the nodes and their world. */
   readonly tampering?: Tampering
   /** Plants a bug between the replicas and their log. */
   readonly log?: (log: ReplicatedLogService) => ReplicatedLogService
 }
-
-/** Draws the settings of clients and replicas. */
-const drawHabits = Effect.all({
-  clients: oneOf(1, 3, 5),
-  compactAfterLength: oneOf(1000, 5000, 1_000_000),
-  sessionTimeToLiveMs: oneOf(10_000, 60_000),
-  resignEveryMs: Operator.drawEveryMs,
-})
 
 /** A call may wait at an isolated node until its client gives up, and so may the next one. */
 const answerMs = boundMs + 2 * timeoutMs
@@ -56,9 +50,33 @@ const spaced = Schedule.spaced("20 millis")
 
 const kebab = (name: string): string => name.replace(/(?<=[a-z0-9])[A-Z]/g, (letter) => `-${letter}`).toLowerCase()
 
+/** The clients of a workload. */
+const loadOf = (play: Workload, mix: Mix, deployment: Deployment, stage: Stage): Load => {
+  const pool = new Clients(deployment.route, stage)
+  const think = Effect.flatMap(Random.next, (drawn) => Effect.sleep(2 * drawn * mix.thinkMs))
+  const pause = Effect.andThen(think, awaitBusy(mix.rhythm))
+  let count = 0
+  const named = <A>(use: (client: string) => Effect.Effect<A>) => Effect.suspend(() => use(`c${count++}`))
+  const insist = (act: Workload["act"]) =>
+    named((name) => Effect.asVoid(Effect.orDie(pool.as(Effect.retry(Effect.scoped(act(name)), { schedule: spaced })))))
+  const caller = (index: number) =>
+    named((name) => {
+      const call = Effect.andThen(pause, Effect.ignore(Effect.scoped(play.act(name))))
+      // A client keeps to the cluster that it finds first, so it looks before an accident can mislead it.
+      const calls = Effect.andThen(ReplicatedClient.use(({ status }) => status), Effect.forever(call))
+      if (index >= mix.forwarded) return pool.as(calls)
+      return pool.as(Effect.updateService(calls, ReplicatedClient, (own) => forwarding(own, deployment, stage, index)))
+    })
+  return {
+    callers: Array.from({ length: mix.clients }, (_, index) => caller(index)),
+    insist: insist(play.act),
+    look: insist(play.look),
+  }
+}
+
 /**
- * Makes a subject from a service. Its nodes tolerate what the protocol of the log tolerates, and its clients must get correct
- * answers.
+ * Makes a subject from a service. Its nodes tolerate what the protocol of the log tolerates, and the accidents of their
+ * operator. Its clients must get correct answers.
  */
 export const ofService = (
   service: ReplicatedService.Any,
@@ -66,56 +84,22 @@ export const ofService = (
     {},
 ): Subject => ({
   name: [kebab(service.name), ...protocol === undefined ? [] : [protocol.name]].join("-"),
-  ...serviceClaims(situations),
+  ...serviceClaims([...nodeSituations, ...situations]),
   draw: Effect.gen(function* () {
-    const drawn = yield* drawFor(protocol ?? multiPaxos)
-    const mix = { ...drawn, ...yield* drawHabits, maxDrift: Math.min(drawn.maxDrift, maxDrift ?? Infinity) }
-    const { canLoseDisks, clients, compactAfterLength, maxDown, minority, sessionTimeToLiveMs, thinkMs } = mix
-    const pause = Effect.flatMap(Random.next, (drawn) => Effect.sleep(2 * drawn * thinkMs))
+    const software = { service, protocol: protocol ?? multiPaxos, tampering, log }
+    const drawn = yield* drawFor(software.protocol)
+    const mix = { ...drawn, maxDrift: Math.min(drawn.maxDrift, maxDrift ?? Infinity) }
     return {
       mix,
-      nodes: names(mix.nodes),
-      limits: { canLose: canLose(mix), canLoseDisks, maxDown, maxDrift: mix.maxDrift },
-      minority,
-      boundMs: answerMs,
-      restoreMs: answerMs,
+      nodes: machinesOf(mix),
+      limits: limitsOf(mix),
+      minority: mix.minority,
+      boundMs: recoveryMs + answerMs,
+      restoreMs: recoveryMs + answerMs,
       start: Effect.fnUntraced(function* (stage) {
-        const limits = { sessionTimeToLiveMs }
-        const cluster = yield* startCluster(
-          protocol ?? multiPaxos,
-          mix,
-          (id, own) =>
-            Replica.layer({ id, services: [service], compactAfterLength, limits }).pipe(
-              Layer.provideMerge(Layer.effect(ReplicatedLog, Effect.map(ReplicatedLog, log))),
-              Layer.provide(own),
-            ),
-          stage,
-          tampering,
-        )
-        const play = workload(stage)
-        const pool = new Clients(cluster, stage)
-        let count = 0
-        const nextName = () => `c${count++}`
-        const insist = (act: (client: string) => ReturnType<typeof play.act>) =>
-          Effect.suspend(() => {
-            const name = nextName()
-            const again = Effect.retry(Effect.scoped(act(name)), { schedule: spaced })
-            return Effect.asVoid(Effect.orDie(pool.as(again)))
-          })
-        const caller = Effect.suspend(() => {
-          const name = nextName()
-          return pool.as(Effect.forever(Effect.andThen(pause, Effect.ignore(Effect.scoped(play.act(name))))))
-        })
-        const operators = yield* Operator.start(cluster, mix.resignEveryMs)
-        const callers = yield* Effect.replicateEffect(Effect.forkScoped(caller), clients)
-        return {
-          cluster,
-          insist: () => insist(play.act),
-          rest: Fiber.interruptAll([...callers, ...operators]),
-          settle: insist(play.look),
-          verdict: Effect.sync(play.verdict),
-          ...play.told === undefined ? {} : { told: play.told },
-        }
+        const [play, own] = [workload(stage), lenient(stage)]
+        const trial = yield* start(mix, software, own, (deployment) => loadOf(play, mix, deployment, own))
+        return { ...trial, verdict: Effect.sync(play.verdict), ...play.told === undefined ? {} : { told: play.told } }
       }),
     }
   }),

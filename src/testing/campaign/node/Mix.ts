@@ -1,0 +1,118 @@
+/**
+ * The settings of a day of deployed nodes, and what their operator does on it.
+ *
+ * @module
+ */
+import { Effect, Random } from "effect"
+import { NodeId } from "../../../model/NodeId.ts"
+import { majority } from "../../../model/Quorum.ts"
+import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
+import { oneOf } from "../chance.ts"
+import * as LogMix from "../log/Mix.ts"
+import { drawEveryMs } from "../log/operator.ts"
+import type { Setup } from "../Subject.ts"
+
+/** The kinds of accidents. */
+export const accidentKinds = [
+  "old copy of a stopped node",
+  "old copy of a running node",
+  "reused address",
+  "second cluster",
+  "interrupted command",
+  "corrected command",
+  "full node",
+  "last release",
+] as const
+
+/** An accident that the operator has again and again while faults strike. Times are in milliseconds. */
+export interface Accident {
+  readonly kind: typeof accidentKinds[number]
+  /** The member that it happens to. Once that has left the cluster, it happens to another one. */
+  readonly node: NodeId
+  /** The time before each accident, and between its steps. */
+  readonly pauseMs: number
+}
+
+type OfLog = "nodes" | "minority" | "syncMs" | "defects" | "thinkMs" | "rhythm" | "maxDown" | "maxDrift" | "leaseMs"
+
+/** The settings of a day. Times are in milliseconds. */
+export interface Mix extends Pick<LogMix.Mix, OfLog | "canLoseDisks"> {
+  /** How many nodes may fail for good or lose their disks. */
+  readonly canLose: number
+  /** With `"tight"`, windows and batches are small, and replicas keep no slots below a snapshot. */
+  readonly pace: "default" | "tight"
+  readonly clients: number
+  /** How many of the clients let a node pass their calls on, as it does with calls over HTTP. */
+  readonly forwarded: number
+  readonly compactAfterLength: number
+  readonly sessionTimeToLiveMs: number
+  readonly resignEveryMs: number
+  /** The average time between two changes of the members or the protocol; `null` for none. */
+  readonly changeEveryMs: number | null
+  readonly accident: Accident | null
+}
+
+const machines = (count: number): ReadonlyArray<NodeId> =>
+  Array.from({ length: count }, (_, index) => NodeId.make(String.fromCharCode("a".charCodeAt(0) + index)))
+
+/** The members when faults begin. */
+export const membersOf = ({ nodes }: Pick<Mix, "nodes">): ReadonlyArray<NodeId> => machines(nodes)
+
+/** A new cluster has an odd number of members. Any other size is reached by a node that joins. */
+export const foundersOf = ({ nodes }: Mix): ReadonlyArray<NodeId> => machines(nodes % 2 === 1 ? nodes : nodes - 1)
+
+const needSpare: ReadonlyArray<Accident["kind"] | undefined> = ["interrupted command", "corrected command"]
+
+/** The machines that faults strike: those of the members, and a spare one if a node may join. */
+export const machinesOf = ({ accident, changeEveryMs, nodes }: Mix): ReadonlyArray<NodeId> =>
+  machines(changeEveryMs !== null || needSpare.includes(accident?.kind) ? nodes + 1 : nodes)
+
+/** The machines of a second cluster. No fault is aimed at them. */
+export const strangersOf = (mix: Mix): ReadonlyArray<NodeId> => {
+  const count = mix.accident?.kind === "second cluster" ? foundersOf(mix).length : 1
+  const hasStrangers = mix.accident?.kind === "second cluster" || mix.accident?.kind === "reused address"
+  return hasStrangers ? machines(count).map((name) => NodeId.make(`other-${name}`)) : []
+}
+
+const drawAccident = Effect.fnUntraced(function* (protocol: LogProtocol, nodes: number) {
+  // The cure of an old copy is an empty disk.
+  const kinds = accidentKinds.filter((kind) => !kind.startsWith("old copy") || protocol.disksThatMayBeLost(nodes) > 0)
+  return {
+    kind: yield* Effect.orDie(Random.choice(kinds)),
+    node: yield* Effect.orDie(Random.choice(membersOf({ nodes }))),
+    pauseMs: yield* oneOf(500, 2000, 5000),
+  } satisfies Accident
+})
+
+/** Draws the settings. Two days in five have an accident, and one in five has orderly changes. */
+export const drawFor: (protocol: LogProtocol) => Effect.Effect<Mix> = Effect.fnUntraced(function* (protocol) {
+  const { defects, leaseMs, maxDown, maxDrift, minority, nodes, rhythm, syncMs, thinkMs } = yield* LogMix.drawFor(
+    protocol,
+  )
+  const work = yield* oneOf<"none" | "changes" | "accident">("none", "none", "changes", "accident", "accident")
+  const clients = yield* oneOf(1, 3, 5)
+  // An accident is the one thing that may go wrong for good, and its cure needs all nodes.
+  const spare = work === "accident" ? 0 : nodes - majority(nodes).phase2
+  const canLoseDisks = spare > 0 && protocol.disksThatMayBeLost(nodes) > 0 && (yield* Random.nextBoolean)
+  return {
+    ...{ nodes, syncMs, defects, thinkMs, rhythm, maxDown, maxDrift, leaseMs, clients, canLoseDisks },
+    canLose: canLoseDisks || work === "changes" ? Math.min(spare, 1) : spare,
+    // After changes, a majority of the machines need not be a majority of the members.
+    minority: work === "none" ? minority : "recovers too",
+    pace: yield* oneOf<Mix["pace"]>("default", "tight", "tight"),
+    forwarded: yield* oneOf(0, 1, clients),
+    compactAfterLength: yield* oneOf(1000, 5000, 1_000_000),
+    sessionTimeToLiveMs: yield* oneOf(10_000, 60_000),
+    resignEveryMs: yield* drawEveryMs,
+    changeEveryMs: work === "changes" ? yield* oneOf(1000, 5000) : null,
+    accident: work === "accident" ? yield* drawAccident(protocol, nodes) : null,
+  }
+})
+
+/** The faults that a day may have. */
+export const limitsOf = ({ canLose, canLoseDisks, maxDown, maxDrift }: Mix): Setup["limits"] => ({
+  canLose,
+  canLoseDisks,
+  maxDown,
+  maxDrift,
+})

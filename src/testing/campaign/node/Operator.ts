@@ -1,0 +1,154 @@
+/**
+ * The operator of a day. It changes the cluster by the commands of the manual, and does what their answers say.
+ *
+ * @module
+ */
+import { Deferred, Effect, Random, Schedule, Stream } from "effect"
+import type { Membership } from "../../../model/Membership.ts"
+import type { NodeId } from "../../../model/NodeId.ts"
+import type { Change, ChangeRefused, Progress } from "../../../model/Reconfiguration.ts"
+import { Recorder } from "../../../model/Trace.ts"
+import * as View from "../../../model/View.ts"
+import type { CallError } from "../../../replicated/client/errors.ts"
+import * as Members from "../../../replicated/client/Members.ts"
+import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
+import type { Status } from "../../../replicated/wire/messages.ts"
+import { membershipOn } from "../../cluster/disk.ts"
+import { addressOf } from "../../cluster/Site.ts"
+import type { Stage } from "../Subject.ts"
+import type { NodeSituation } from "./situations.ts"
+import type { Deployment } from "./Deployment.ts"
+import { machinesOf, type Mix } from "./Mix.ts"
+import { Probe } from "./Probe.ts"
+
+/** The time between two attempts, and between two looks at the cluster. */
+const again = Schedule.spaced("200 millis")
+
+/** One of these. */
+export const pick = <A>(all: ReadonlyArray<A>): Effect.Effect<A> => Effect.orDie(Random.choice(all))
+
+/** The change that adds a node at the address of its machine. */
+export const add = (node: NodeId): Change => ({ _tag: "Add", node, address: addressOf(node) })
+
+/** The change that lets such a node take the place of a member. */
+export const replace = (old: NodeId, node: NodeId): Change => ({ _tag: "Replace", old, node, address: addressOf(node) })
+
+/** The tools of an operator. */
+export class Operator {
+  readonly deployment: Deployment
+  readonly mix: Mix
+  readonly stage: Stage
+  /** Done once faults have ended. The operator then finishes its work without pauses. */
+  readonly faultsEnded: Deferred.Deferred<void> = Deferred.makeUnsafe()
+  /** What the operator is doing, for the report of a day on which it never finishes. */
+  doing = "nothing"
+
+  constructor(deployment: Deployment, mix: Mix, stage: Stage) {
+    this.deployment = deployment
+    this.mix = mix
+    this.stage = stage
+  }
+
+  /** The machine of the cluster that runs no member, if there is one. */
+  get spare(): NodeId | undefined {
+    return machinesOf(this.mix).find((machine) => !View.lists(this.deployment.watch.latest, machine))
+  }
+
+  reached(situation: NodeSituation): void {
+    this.stage.situations.reached(situation)
+  }
+
+  /** Waits for about this long, unless faults have ended. */
+  pause(ms: number): Effect.Effect<void> {
+    return Effect.raceFirst(
+      Effect.flatMap(Random.nextBetween(0, 2 * ms), Effect.sleep),
+      Deferred.await(this.faultsEnded),
+    )
+  }
+
+  /** Waits until something holds. `what` completes the sentence "The operator waits for …". */
+  await(what: string, holds: () => boolean): Effect.Effect<void> {
+    return this.step(
+      `waiting for ${what}`,
+      Effect.asVoid(Effect.repeat(Effect.sync(holds), { until: Boolean, schedule: again })),
+    )
+  }
+
+  /** Waits until the status of each of these machines is right. */
+  awaitStatus(
+    what: string,
+    machines: ReadonlyArray<NodeId>,
+    isRight: (status: Status) => boolean,
+  ): Effect.Effect<void> {
+    return this.step(`waiting for ${what}`, this.deployment.site.until(() => machines, isRight))
+  }
+
+  /** Waits until the disks of these machines record the id of their cluster. */
+  awaitId(machines: ReadonlyArray<NodeId>): Effect.Effect<void> {
+    const hasId = (machine: NodeId) => this.recordOf(machine)?.cluster !== undefined
+    return this.await(`${machines.join(", ")} to learn the id of their cluster`, () => machines.every(hasId))
+  }
+
+  /** What the disk of a machine records about its cluster. */
+  recordOf(machine: NodeId): Membership | undefined {
+    return membershipOn(this.deployment.site.hardware(machine).disk.copy())
+  }
+
+  /** Notes what the operator is doing. */
+  step<A, E, R>(doing: string, effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
+    return Effect.andThen(Effect.sync(() => this.doing = doing), effect)
+  }
+
+  /** Shows an accident in the trace, like a fault, while it lasts. */
+  during<A, E, R>(label: string, nodes: ReadonlyArray<NodeId>, effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
+    return Effect.flatMap(Recorder, (recorder) => {
+      recorder?.({ _tag: "FaultBegan", fault: label, label, nodes })
+      return Effect.ensuring(effect, Effect.sync(() => recorder?.({ _tag: "FaultEnded", fault: label })))
+    })
+  }
+
+  /** Runs an effect with a new client, as the command line does. */
+  asClient<A, E>(effect: Effect.Effect<A, E, ReplicatedClient>): Effect.Effect<A, E> {
+    return Effect.suspend(() => {
+      const { transports, ...options } = this.deployment.route()
+      return Effect.provide(effect, ReplicatedClient.layer(transports, { ...options, timeout: "3 seconds" }), {
+        local: true,
+      })
+    })
+  }
+
+  /** Makes a write that no workload sees. */
+  get write(): Effect.Effect<void, CallError> {
+    return this.asClient(Effect.flatMap(Probe.client, ({ Write }) => Write()))
+  }
+
+  /**
+   * Runs a command until it is done or refused, or interrupts it at the stage that `isEnough` picks. It repeats a command
+   * that no node answers.
+   */
+  command(change: Change, isEnough = (_: Progress) => false): Effect.Effect<void, ChangeRefused> {
+    const note = ({ note }: Progress) => this.step(`running ${JSON.stringify(change)}: ${note}`, Effect.void)
+    const once = this.asClient(Stream.runForEach(Stream.takeUntil(Members.progress(change), isEnough), note))
+    return this.step(`running ${JSON.stringify(change)}`, once).pipe(
+      Effect.retry({ while: ({ _tag }) => _tag === "Unavailable", schedule: again }),
+      Effect.catchTag(["Unavailable", "Rejected", "TokenRefused"], Effect.die),
+    )
+  }
+
+  /** Like `command`, but repeats it after a refusal too: a change is refused while too many members are away. */
+  insist(change: Change, isEnough?: (stage: Progress) => boolean): Effect.Effect<void> {
+    const refused = ({ message }: ChangeRefused) => this.step(`reading "${message}"`, Effect.sleep("200 millis"))
+    return Effect.orDie(Effect.retry(Effect.tapError(this.command(change, isEnough), refused), Schedule.forever))
+  }
+
+  /** Removes a node, stops it, and deletes its directory. */
+  remove(node: NodeId): Effect.Effect<void> {
+    return Effect.andThen(this.insist({ _tag: "Remove", node }), this.deployment.wipe(node))
+  }
+
+  /** Checks that the last command has left exactly these members. */
+  expectMembers(expected: ReadonlyArray<NodeId>, after: string): void {
+    const [wanted, found] = [expected, this.deployment.members()].map((nodes) => nodes.toSorted().join(", "))
+    if (wanted !== found) this.stage.violated(`after ${after}, the members are ${found} instead of ${wanted}`)
+  }
+}

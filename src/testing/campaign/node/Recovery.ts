@@ -1,0 +1,72 @@
+/**
+ * What must hold once faults have ended: the operator finishes, every member votes, and the traffic calms down.
+ *
+ * @module
+ */
+import { Deferred, Effect, Fiber, Option } from "effect"
+import type { NodeId } from "../../../model/NodeId.ts"
+import { boundMs } from "../log/Mix.ts"
+import type { Violation } from "../Verdict.ts"
+import { machinesOf } from "./Mix.ts"
+import type { Operator } from "./Operator.ts"
+
+/** How long the operator may take to cure an accident: several commands, each of which may wait for an election. */
+const cureMs = 4 * boundMs
+
+/** How long a member may take to vote again: an election, and then its catching up. */
+const voteMs = 2 * boundMs
+
+/** How long the recovery may take. */
+export const recoveryMs: number = cureMs + voteMs
+
+/** How long the cluster may take to calm down after its last call, and how long its traffic is measured then. */
+const [calmSeconds, idleSeconds] = [1, 2]
+
+/** Checks the recovery of a day. */
+export class Recovery {
+  /** The machines that are healed, and that have all peers which they need. */
+  readonly healed = new Set<NodeId>()
+  readonly #operator: Operator
+  readonly #violated: (what: string, kind: Violation["kind"]) => void
+
+  constructor(operator: Operator) {
+    this.#operator = operator
+    this.#violated = operator.stage.violated
+  }
+
+  /** Lets the operator finish its work, and waits until all healed members vote. */
+  readonly begin = Effect.fnUntraced({ self: this }, function* (work: Fiber.Fiber<void>) {
+    const operator = this.#operator
+    const { members, traffic } = operator.deployment
+    traffic.begin()
+    yield* Deferred.succeed(operator.faultsEnded, undefined)
+    if (Option.isNone(yield* Effect.timeoutOption(Fiber.join(work), cureMs))) {
+      this.#violated(`${cureMs} ms after the last fault, the operator is still ${operator.doing}`, "liveness")
+      yield* Fiber.interrupt(work)
+    }
+    yield* this.votes(() => members().filter((node) => this.healed.has(node)), "the last fault")
+  })
+
+  /** Waits until these nodes vote. */
+  readonly votes = Effect.fnUntraced({ self: this }, function* (nodes: () => ReadonlyArray<NodeId>, after: string) {
+    const { statusOf, until } = this.#operator.deployment.site
+    if (Option.isSome(yield* Effect.timeoutOption(until(nodes, ({ votes }) => votes), voteMs))) return
+    const others = yield* Effect.filter(
+      nodes(),
+      (node) => Effect.map(statusOf(node), (status) => status?.votes !== true),
+    )
+    this.#violated(`${voteMs} ms after ${after}, ${others.join(", ")} still had no vote`, "liveness")
+  })
+
+  /** Checks the bytes that the recovery has cost, and those of an idle cluster. Call it once the load has stopped. */
+  readonly checkTraffic: Effect.Effect<void> = Effect.gen({ self: this }, function* () {
+    const { traffic } = this.#operator.deployment
+    const nodes = machinesOf(this.#operator.mix)
+    const report = (excess: string | undefined) => excess === undefined ? undefined : this.#violated(excess, "liveness")
+    yield* Effect.sleep(calmSeconds * 1000)
+    report(traffic.excessOfData(nodes.length))
+    traffic.begin()
+    yield* Effect.sleep(idleSeconds * 1000)
+    report(traffic.excessWhileIdle(nodes.length, idleSeconds))
+  })
+}

@@ -1,0 +1,52 @@
+/**
+ * What the nodes of a day run: the deployed node, varied by the day's mix and by planted bugs.
+ *
+ * @module
+ */
+import { Effect, Layer } from "effect"
+import { memoize } from "effect/Function"
+import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
+import { ReplicatedLog, type ReplicatedLogService } from "../../../protocols/ReplicatedLog.ts"
+import { Replica, type ReplicatedService } from "../../../replicated/mod.ts"
+import type { Parts } from "../../../serve/Parts.ts"
+import { builtIn, type Protocols } from "../../../serve/protocols.ts"
+import type { Tampering } from "../Tampering.ts"
+import type { Mix } from "./Mix.ts"
+import { Probe } from "./Probe.ts"
+
+/** What a subject runs on its nodes. */
+export interface Software {
+  /** It takes the place of a ready-made service of its name. */
+  readonly service: ReplicatedService.Any
+  /** The protocol with which the cluster starts. */
+  readonly protocol: LogProtocol
+  readonly tampering: Tampering | undefined
+  readonly log: (log: ReplicatedLogService) => ReplicatedLogService
+}
+
+const tight = { window: 3, maxBatch: 10, maxPending: 100, maxTransfer: 10, maxParts: 3, keep: 0 }
+
+const tightened = (protocol: LogProtocol): LogProtocol => ({
+  ...protocol,
+  engineOf: (options) => protocol.engineOf({ ...options, ...tight }),
+})
+
+// Codecs are compiled once for each list of protocols, so all days share these lists.
+const alone = memoize((protocol: LogProtocol): Protocols => [protocol])
+const allTightened = memoize(([first, ...rest]: Protocols): Protocols => [tightened(first), ...rest.map(tightened)])
+
+/** The protocols that the nodes know. Any other than the built-in ones runs alone, because it may share their names. */
+export const protocolsOf = ({ protocol }: Software): Protocols => builtIn.includes(protocol) ? builtIn : alone(protocol)
+
+/** The parts of each node. */
+export const partsOf = (software: Software, { pace, sessionTimeToLiveMs }: Mix): Parts => ({
+  protocols: () => pace === "tight" ? allTightened(protocolsOf(software)) : protocolsOf(software),
+  replica: ({ services, ...options }) => {
+    const { log, service } = software
+    const all = [...services.filter(({ name }) => name !== service.name), service, Probe]
+    return Layer.provide(
+      Replica.layer({ ...options, services: all, limits: { sessionTimeToLiveMs } }),
+      Layer.effect(ReplicatedLog, Effect.map(ReplicatedLog, log)),
+    )
+  },
+})

@@ -1,0 +1,102 @@
+/**
+ * A day of deployed nodes with their operator, for any load on them.
+ *
+ * @module
+ */
+import { Deferred, Effect, Fiber, type Scope } from "effect"
+import type { NodeId } from "../../../model/NodeId.ts"
+import { isFounded } from "../../cluster/Site.ts"
+import * as Resigning from "../log/operator.ts"
+import type { Stage, Trial } from "../Subject.ts"
+import { lastRelease } from "./accidents/lastRelease.ts"
+import { happen } from "./accidents/happen.ts"
+import { change } from "./changes.ts"
+import * as Deployment from "./Deployment.ts"
+import { foundersOf, membersOf, type Mix } from "./Mix.ts"
+import { add, Operator } from "./Operator.ts"
+import { Recovery } from "./Recovery.ts"
+import { protocolsOf, type Software } from "./software.ts"
+
+/** The clients of a day. */
+export interface Load {
+  /** Each runs until it is interrupted. */
+  readonly callers: ReadonlyArray<Effect.Effect<never>>
+  /** Returns once a new operation has completed. */
+  readonly insist: Effect.Effect<void>
+  /** Returns once everything that must still be there has been read. */
+  readonly look: Effect.Effect<void>
+}
+
+/** Founds the cluster, and brings it to its size. A new cluster needs all its founders, so no fault strikes before. */
+const setUp = Effect.fnUntraced(function* (operator: Operator, initial: Deployment.Installation) {
+  const { deployment: { site, start }, mix } = operator
+  const founders = foundersOf(mix)
+  yield* Effect.eventually(operator.write)
+  yield* site.until(() => founders, isFounded)
+  for (const node of membersOf(mix).filter((node) => !founders.includes(node))) {
+    yield* Effect.andThen(start(node, initial), operator.insist(add(node)))
+  }
+})
+
+/** The work of the operator while faults strike. It finishes an accident, but walks away from a change. */
+const work = (operator: Operator, software: Software): Effect.Effect<void> => {
+  const { faultsEnded, mix: { accident, changeEveryMs } } = operator
+  if (changeEveryMs !== null) {
+    const next = change(operator, protocolsOf(software).map(({ name }) => name))
+    return Effect.raceFirst(
+      Effect.forever(Effect.andThen(operator.pause(changeEveryMs), next)),
+      Deferred.await(faultsEnded),
+    )
+  }
+  if (accident === null) return Effect.void
+  return Effect.gen(function* () {
+    yield* operator.pause(accident.pauseMs)
+    while (!(yield* Deferred.isDone(faultsEnded))) {
+      yield* happen(operator, accident)
+      // A node cannot go back to an earlier release.
+      if (accident.kind === "last release") return
+      yield* operator.pause(accident.pauseMs)
+    }
+  })
+}
+
+/** Starts the nodes, their operator and their load. */
+export const start: (
+  mix: Mix,
+  software: Software,
+  stage: Stage,
+  loadOf: (deployment: Deployment.Deployment) => Load,
+) => Effect.Effect<Omit<Trial, "verdict">, never, Scope.Scope> = Effect.fnUntraced(
+  function* (mix, software, stage, loadOf) {
+    const initial = mix.accident?.kind === "last release" ? lastRelease(stage) : Deployment.usual
+    const deployment = yield* Deployment.make(mix, software, stage, initial)
+    const { members, site } = deployment
+    const operator = new Operator(deployment, mix, stage)
+    const recovery = new Recovery(operator)
+    yield* setUp(operator, initial)
+    const { callers, insist, look } = loadOf(deployment)
+    const calling = yield* Effect.forEach(callers, (caller) => Effect.forkScoped(caller))
+    const stopLoad = Fiber.interruptAll([...calling, ...yield* Resigning.start(site, mix.resignEveryMs)])
+    const working = yield* Effect.forkScoped(
+      Effect.catchDefect(work(operator, software), (defect) => Effect.sync(() => stage.violated(`${defect}`))),
+    )
+    // Calls and elections repair what a recovery has left undone. So a day with quiet periods ends in one.
+    const recover = yield* Effect.cached(Effect.gen(function* () {
+      const isQuiet = mix.rhythm.quietMs > 0
+      if (isQuiet) yield* stopLoad
+      const regained = deployment.watch.regained
+      yield* Effect.delay(recovery.begin(working), 1)
+      if (isQuiet && deployment.watch.regained > regained) operator.reached("a vote regained while no client called")
+    }))
+    return {
+      cluster: site,
+      insist: (node: NodeId) =>
+        Effect.suspend(() => {
+          recovery.healed.add(node)
+          return Effect.andThen(recover, insist)
+        }),
+      rest: Effect.andThen(stopLoad, recovery.checkTraffic),
+      settle: Effect.andThen(recovery.votes(members, "the restart of all nodes"), look),
+    }
+  },
+)

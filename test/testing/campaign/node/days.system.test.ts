@@ -1,0 +1,129 @@
+/** Days of the deployed node: each accident happens and is cured, and each check notices what it is for. */
+import { describe, expect, it } from "@effect/vitest"
+import { Effect, Schema } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { ReplicatedService } from "../../../../src/mod.ts"
+import { Raft } from "../../../../src/protocols/mod.ts"
+import { Day, keyValue, ofService, Plan, type Subject, withNodeCount } from "../../../../src/testing/campaign/mod.ts"
+import type { NodeSituation } from "../../../../src/testing/campaign/node/situations.ts"
+import type { Accident } from "../../../../src/testing/campaign/node/Mix.ts"
+import { NodeId } from "../../../../src/model/NodeId.ts"
+import type { Schedule } from "../../../../src/testing/faults/mod.ts"
+
+const [a, c] = [NodeId.make("a"), NodeId.make("c")]
+
+/** A fault that only lets eight seconds pass. */
+const calm: Schedule.Schedule = {
+  faulty: [],
+  strikes: [{ atMs: 0, forMs: 8000, fault: { _tag: "SlowDisk", node: a, syncMs: 1 } }],
+}
+
+/** The verdict on the first day of three nodes whose settings contain all these texts. */
+const dayWith = Effect.fnUntraced(function* (subject: Subject, texts: ReadonlyArray<string>, schedule = calm) {
+  const ofThree = yield* withNodeCount(subject, 3)
+  for (let seed = 0;; seed++) {
+    const plan = yield* Plan.plan(ofThree, seed, { durationMs: 8000, schedule })
+    const mix = JSON.stringify(plan.setup.mix)
+    if (texts.every((text) => mix.includes(text))) return (yield* Day.live(plan)).verdict
+  }
+})
+
+const situations: { readonly [kind in Accident["kind"]]: NodeSituation } = {
+  "old copy of a stopped node": "an old copy of a stopped node's disk that was refused",
+  "old copy of a running node": "an old copy of a running node's disk that was refused",
+  "reused address": "a stranger at a member's address that was refused",
+  "second cluster": "a node of a second cluster with the same name and members that was refused",
+  "interrupted command": "a command that was interrupted, and finished by itself",
+  "corrected command": "a command that was corrected",
+  "full node": "a call refused because a node was full",
+  "last release": "a cluster that got its id after an upgrade from the last release",
+}
+
+describe("An accident is named in the settings of its day, happens, and is cured:", () => {
+  it.effect.each(Object.entries(situations))("%s", ([kind, situation]) =>
+    Effect.gen(function* () {
+      const verdict = yield* dayWith(keyValue(), [`"kind":"${kind}"`, `"pauseMs":500}`, `"thinkMs":1000`])
+      expect(verdict.violations).toEqual([])
+      expect(verdict.situations[situation]).toBeGreaterThan(0)
+    }))
+})
+
+const plain = [`"changeEveryMs":null`, `"accident":null`, `"recovers too"`, `"quietMs":0`, `"thinkMs":300`]
+
+const violationsOf = (subject: Subject, schedule?: Schedule.Schedule) =>
+  Effect.map(dayWith(subject, plain, schedule), ({ violations }) => violations.map(({ what }) => what).join("\n"))
+
+describe("A day fails if", () => {
+  it.effect("replicas compute different states", () =>
+    Effect.gen(function* () {
+      let outside = 0
+      const Unsteady = ReplicatedService.make("Unsteady", {
+        rpcs: RpcGroup.make(Rpc.make("Change")),
+        state: Schema.Int,
+        initial: 0,
+        handlers: {
+          *Change() {
+            return [++outside, undefined]
+          },
+        },
+      })
+      expect(yield* violationsOf(ofService(Unsteady))).toMatch(/raised an alarm: .*Unsteady/)
+    }))
+
+  it.effect("a node stops without a fault", () =>
+    Effect.gen(function* () {
+      const subject = keyValue({
+        log: (log) => ({
+          ...log,
+          follow: (from, take) => Effect.raceFirst(log.follow(from, take), Effect.delay(Effect.die("tired"), 7000)),
+        }),
+      })
+      expect(yield* violationsOf(subject)).toMatch(/[abc] stopped: .*tired/)
+    }))
+
+  it.effect("a member never votes again", () =>
+    Effect.gen(function* () {
+      let hasFounded = false
+      const subject = keyValue({
+        tampering: {
+          network: (network) => ({
+            ...network,
+            send: (envelope) => {
+              const text = JSON.stringify(envelope.message)
+              hasFounded ||= text.includes(`"Call"`)
+              if (!hasFounded || !text.includes(`"Rejoin"`)) network.send(envelope)
+            },
+          }),
+        },
+      })
+      const loss = { atMs: 1000, forMs: 100, fault: { _tag: "Crash", node: c, disk: "lost" } } as const
+      expect(yield* violationsOf(subject, { faulty: [c], strikes: [loss] })).toContain("c still had no vote")
+    }))
+
+  it.effect("a leader sends each heartbeat many times", () =>
+    Effect.gen(function* () {
+      const subject = keyValue({
+        tampering: {
+          network: (network) => ({
+            ...network,
+            send: (envelope) => {
+              const times = JSON.stringify(envelope.message).match(/"(Heartbeat|Confirm)"/) === null ? 1 : 30
+              for (let time = 0; time < times; time++) network.send(envelope)
+            },
+          }),
+        },
+      })
+      expect(yield* violationsOf(subject)).toContain("without faults and without calls, the nodes sent each other")
+    }))
+})
+
+it.effect("A variant of a built-in protocol takes its place in the nodes", () =>
+  Effect.gen(function* () {
+    let replicas = 0
+    const engineOf: typeof Raft.raft.engineOf = (options) => {
+      replicas++
+      return Raft.raft.engineOf(options)
+    }
+    expect(yield* violationsOf(keyValue({ protocol: { ...Raft.raft, engineOf } }))).toBe("")
+    expect(replicas).toBeGreaterThan(0)
+  }))
