@@ -19,6 +19,8 @@ export interface Reach {
   /** A PEM file of the trusted authorities, if not those of this machine. */
   readonly authority: Option.Option<string>
   readonly timeout: Duration.Duration
+  /** The name or the id of the only cluster to talk to. */
+  readonly cluster: Option.Option<string>
 }
 
 /** The nodes' addresses from the environment. Default: those of `synod start`. */
@@ -55,7 +57,7 @@ const urlOf = (address: string, scheme: string): Effect.Effect<string, WebSocket
 
 /** A client of the cluster. */
 export const layer = (
-  { authority, nodes, timeout, token }: Reach,
+  { authority, cluster, nodes, timeout, token }: Reach,
 ): Layer.Layer<ReplicatedClient, WebSocketClient.InvalidUrls | NoAuthority, FileSystem.FileSystem> =>
   Layer.unwrap(Effect.gen(function* () {
     const certificates = yield* Effect.transposeOption(
@@ -70,6 +72,7 @@ export const layer = (
     return WebSocketClient.layer({
       urls,
       timeout,
+      ...Option.isSome(cluster) ? { cluster: cluster.value } : {},
       ...Option.isSome(token) ? { token: token.value } : {},
       ...Option.isSome(certificates) ? { tls: { authority: certificates.value.text } } : {},
     })

@@ -155,8 +155,10 @@ describe("synod restore", () => {
     // A new client cannot know which of the two clusters is meant.
     expect(await command("kv", "get", "name", "--nodes", at, "--timeout", "3 seconds"))
       .toMatchObject({ code: 1, err: expect.stringContaining("give the addresses of one cluster") })
-    const others = at.split(",").toSpliced(names.indexOf(name), 1).join()
-    expect(await command("kv", "get", "name", "--nodes", others)).toMatchObject({ code: 0, out: "Ada" })
+    expect(await command("kv", "get", "name", "--nodes", at, "--cluster", next.cluster)).toMatchObject({
+      code: 0,
+      out: "Ada",
+    })
     await ghost.stop()
     expect(ghost.lines.filter((line) => /leads|follows/.test(line))).toEqual([])
     const disguised = serve(next, name, "existing", copy)

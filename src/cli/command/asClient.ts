@@ -36,6 +36,7 @@ export const client = {
       "Connect by TLS, and trust the authorities in this PEM file [env: SYNOD_AUTHORITY]",
     ).pipe(Flag.withFallbackConfig(Cluster.authority), Flag.optional),
     timeout: duration("timeout", "How long to wait for an answer", "10 seconds"),
+    cluster: Flag.optional(text("cluster", "NAME-OR-ID", "Talk only to nodes of this cluster")),
   },
   operatorToken: Flag.Redacted("operator-token").pipe(
     Flag.withMetavar("TOKEN"),

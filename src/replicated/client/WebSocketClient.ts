@@ -176,8 +176,9 @@ export const connector: (
         socket.on("error", failed)
         socket.on("unexpected-response", (_, response) => {
           const lose = (problem: string | TokenRefused) => {
+            // Ending the handshake is an error too, which the listener must not hear of.
+            socket.off("error", failed).on("error", () => {}).terminate()
             listener.lost(problem)
-            socket.terminate()
           }
           if (response.statusCode === 401) return lose(new TokenRefused({ address, isShown: token !== undefined }))
           reasonOf(response).then((why) => lose(`it answered ${response.statusCode}: ${why}`), failed)

@@ -28,7 +28,7 @@ export interface Admission {
  * These paths need no token. Probes have none, and learn only whether the node is healthy. Browsers cannot send one
  * when they load a page, and learn only the API, which is the same for every node of this version.
  */
-const isOpenToAll = new Set(["/health", "/ready", "/docs", "/openapi.json"])
+const isOpenToAll = new Set(["/health", "/ready", "/ready?vote", "/docs", "/openapi.json"])
 
 const isAddress = (hostname: string): boolean => isIP(hostname.replace(/^\[(.*)\]$/, "$1")) > 0
 

@@ -23,15 +23,11 @@ const WebSocketClient = lazy<typeof import("../../replicated/client/WebSocketCli
 const orIfRefused = (first: Transport, second: Transport): Transport => ({
   address: first.address,
   connect: (listener) => {
-    let isRefused = false
     let close = first.connect({
       ...listener,
       lost: (problem) => {
-        // A WebSocket that was refused reports its end as well.
-        if (isRefused) return
-        if (typeof problem === "string") return listener.lost(problem)
-        isRefused = true
-        close = second.connect(listener)
+        if (typeof problem === "string") listener.lost(problem)
+        else close = second.connect(listener)
       },
     })
     return () => close()

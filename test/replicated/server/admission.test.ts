@@ -111,8 +111,8 @@ it("a node with a token asks for it, except for its health and its API documenta
     expect([stranger.status, stranger.headers.get("www-authenticate")]).toEqual([401, "Bearer"])
     expect(yield* get(`${httpOf(url)}/metrics`, { authorization: `Bearer ${Redacted.value(token)}` }))
       .toEqual({ status: 200, text: "route /metrics" })
-    for (const path of ["/health", "/ready", "/docs", "/openapi.json"]) {
-      expect(yield* get(`${httpOf(url)}${path}`)).toEqual({ status: 200, text: `route ${path}` })
+    for (const path of ["/health", "/ready", "/ready?vote", "/docs", "/openapi.json"]) {
+      expect(yield* get(`${httpOf(url)}${path}`)).toEqual({ status: 200, text: `route ${path.split("?")[0]}` })
     }
   })))
 
