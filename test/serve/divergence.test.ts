@@ -69,7 +69,7 @@ describe("A replica that differs from the others", () => {
         expect(failures.get("c")).toContain(problem)
         yield* site.loseDisk(id("c"))
         yield* restart("c")
-        yield* site.awaitVotes(() => ids("abc"))
+        yield* site.until(() => ids("abc"), ({ votes }) => votes)
         yield* Effect.sleep("5 seconds")
         expect(yield* status("a")).toMatchObject({ divergences: [], warnings: [] })
       })),

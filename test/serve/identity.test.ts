@@ -3,7 +3,7 @@ import { Context, Effect } from "effect"
 import { Members } from "@synod/synod"
 import { MostBytes } from "../../src/serve/memory.ts"
 import * as Site from "../../src/testing/cluster/Site.ts"
-import { clustersSeen, founder, id, ids, machines, simulate } from "./simulated.ts"
+import { clustersSeen, founder, id, ids, joiner, machines, simulate } from "./simulated.ts"
 
 const three = () => ({ a: founder("a"), b: founder("b"), c: founder("c") })
 
@@ -53,7 +53,7 @@ describe("A cluster", () => {
 
   it.effect("is not joined at the addresses of two clusters", () =>
     simulate(Effect.gen(function* () {
-      const d = { node: id("d"), settings: { join: "a:2,x:2" } }
+      const d = joiner("d", "a:2,x:2")
       const programs = { a: founder("a", "a"), x: founder("a", "a", { settings: { members: "a=x:1:2" } }), d }
       const { on, site } = yield* machines(programs)
       yield* on("a")(
@@ -64,7 +64,7 @@ describe("A cluster", () => {
       )
       expect(yield* site.hardware(id("d")).disk.storage.load).toMatchObject({ cells: new Map() })
       yield* site.crash(id("x"))
-      yield* site.awaitVotes(() => ids("ad"))
+      yield* site.until(() => ids("ad"), ({ votes }) => votes)
     })))
 
   it.effect("takes writes again once the node that was too small is removed", () =>
@@ -113,7 +113,7 @@ describe("A node on an older copy of its disk", () => {
 
         yield* site.loseDisk(id("b"))
         yield* Effect.forEach("abc", restart)
-        yield* site.awaitVotes(() => ids("abc"))
+        yield* site.until(() => ids("abc"), ({ votes }) => votes)
         expect(yield* has("b", "third")).toBe(true)
       })),
   )
@@ -132,3 +132,16 @@ describe("A node on an older copy of its disk", () => {
       expect([yield* has("a", "first"), yield* has("a", "second"), failures.size]).toEqual([true, false, 0])
     })))
 })
+
+it.effect("a single founder that starts empty beside its old peers serves nobody", () =>
+  simulate(Effect.gen(function* () {
+    const programs = { a: founder("a", "a"), b: joiner("b", "a:2"), c: joiner("c", "a:2") }
+    const { on, site } = yield* machines(programs)
+    const empty = site.hardware(id("b")).disk.copy()
+    for (const node of ids("bc")) yield* on("a")(Members.change({ _tag: "Add", node, address: Site.addressOf(node) }))
+    yield* site.crash(id("a"))
+    site.hardware(id("a")).disk.putBack(empty)
+    yield* Effect.sleep("30 seconds")
+    yield* site.restart(id("a"))
+    expect((yield* Effect.flip(site.started(id("a")))).message).toContain("knows another disk of a")
+  })))

@@ -1,10 +1,8 @@
 /** Deployed nodes on simulated machines, and what an operator sees of them. */
-import { Effect, Option, References, Result, type Scope } from "effect"
+import { Context, Effect, Option, References, Result, type Scope } from "effect"
 import { KeyValue, ReplicatedClient } from "@synod/synod"
 import { Simulation } from "@synod/synod/testing"
 import { NodeId } from "../../src/model/NodeId.ts"
-import { AskStatus, type Status } from "../../src/replicated/wire/messages.ts"
-import { Replica } from "../../src/replicated/mod.ts"
 import type { Program } from "../../src/testing/cluster/Process.ts"
 import * as Site from "../../src/testing/cluster/Site.ts"
 
@@ -21,8 +19,16 @@ export const simulate = <A, E>(program: Effect.Effect<A, E, Scope.Scope>) =>
 /** The program of a founder, which runs on the host of its name. */
 export const founder = (node: string, founders = "abc", more: Partial<Program> = {}): Program => ({
   node: id(node),
+  references: Context.empty(),
   ...more,
   settings: { members: Site.membersOf(ids(founders)), ...more.settings },
+})
+
+/** The program of a node that joins at these addresses. */
+export const joiner = (node: string, join: string): Program => ({
+  node: id(node),
+  references: Context.empty(),
+  settings: { join },
 })
 
 /** Starts a machine for each key of `programs`, which a test may change later. */
@@ -36,14 +42,7 @@ export const machines = Effect.fnUntraced(function* (programs: Record<string, Pr
   yield* Effect.sleep("3 seconds")
   const on = (machine: string) => site.on(id(machine))
   const status = (machine: string) =>
-    on(machine)(
-      Replica.use(({ connect }) =>
-        Effect.callback<Status>((resume) =>
-          connect((response) => resume(response._tag === "Status" ? Effect.succeed(response) : Effect.die(response)))
-            .request(AskStatus({ id: 1 }))
-        )
-      ),
-    )
+    Effect.map(site.statusOf(id(machine)), (status) => Option.getOrThrow(Option.fromUndefinedOr(status)))
   return {
     site,
     on,

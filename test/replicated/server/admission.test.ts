@@ -6,6 +6,7 @@ import * as https from "node:https"
 import { connect as connectTcp } from "node:net"
 import { NodeId } from "../../../src/model/NodeId.ts"
 import * as WebSocketClient from "../../../src/replicated/client/mod.ts"
+import { connector } from "../../../src/replicated/client/WebSocketClient.ts"
 import { makeAuthority, makeIdentity } from "../../network/websocket/certificates.ts"
 import { counted, run, seen, until } from "../../network/websocket/nodes.ts"
 import { connect } from "../../network/websocket/Stranger.ts"
@@ -444,4 +445,18 @@ it("a port that is in use and invalid settings are errors that name the fault", 
     expect(noUrl.message).toContain(
       `"127.0.0.1:7" is not the URL of one; write http://host:port or ws://host:port, with TLS https: or wss:`,
     )
+  })))
+
+it("a connection whose token is refused reports its end once", () =>
+  run(Effect.gen(function* () {
+    const url = yield* serve(yield* FakeCluster.make("a"), a, { token: Redacted.make("correct horse battery staple") })
+    const { connect } = (yield* connector({}))(url)
+    const ends: Array<unknown> = []
+    const ignore = () => {}
+    const refusal = (lost: (problem: unknown) => void) =>
+      connect({ opened: ignore, responded: ignore, silent: ignore, lost })
+    yield* Effect.callback((resume) => void refusal((problem) => (ends.push(problem), resume(Effect.void))))
+    // Another round trip leaves time for a second report.
+    yield* Effect.callback((resume) => void refusal(() => resume(Effect.void)))
+    expect(ends).toMatchObject([{ _tag: "TokenRefused" }])
   })))
