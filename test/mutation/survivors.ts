@@ -1,0 +1,25 @@
+/** The committed list of mutants that simulated days do not find, each with the reason why that is acceptable. */
+import { readFileSync } from "node:fs"
+import { Schema } from "effect"
+import type { Mutant } from "./instrument.ts"
+
+/** The test file that fails with the mutant, or why the mutant is harmless: it is equivalent, or costs only speed. */
+export const Excuse = Schema.Union([Schema.Struct({ test: Schema.String }), Schema.Struct({ harmless: Schema.String })])
+export type Excuse = typeof Excuse.Type
+
+const List = Schema.Record(Schema.String, Schema.Record(Schema.String, Excuse))
+
+/** The excuses, by file and by the name of the mutant. */
+export const survivors: typeof List.Type = Schema.decodeSync(Schema.fromJsonString(List))(
+  readFileSync(new URL("survivors.json", import.meta.url), "utf8"),
+)
+
+/** The excuse of a mutant, if it is listed. */
+export const excuseOf = ({ file, name }: Mutant): Excuse | undefined => survivors[file]?.[name]
+
+/** The entries of the list that name none of these mutants. */
+export const outdated = (mutants: ReadonlyArray<Mutant>): ReadonlyArray<string> => {
+  const known = new Set(mutants.map(({ file, name }) => `${file} ${name}`))
+  return Object.entries(survivors).flatMap(([file, excuses]) => Object.keys(excuses).map((name) => `${file} ${name}`))
+    .filter((entry) => !known.has(entry))
+}
