@@ -8,6 +8,7 @@ import { Cause, Clock, Effect, Exit, Option, Random, References, type Scope } fr
 import { Schedule } from "../faults/mod.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { majority } from "../../model/Quorum.ts"
+import { Events } from "../simulation/Events.ts"
 import { Nemesis, Simulation } from "../simulation/mod.ts"
 import type { Plan } from "./Plan.ts"
 import { Situations } from "./Situations.ts"
@@ -46,6 +47,10 @@ class Day implements Stage {
 
   readonly program: Effect.Effect<void, unknown, Scope.Scope> = Effect.gen({ self: this }, function* () {
     const { schedule, setup } = this.#plan
+    const listen = yield* Events
+    listen?.((event) => {
+      if (event._tag === "Stopped" && event.violation !== undefined) this.violated(event.violation)
+    })
     const trial = yield* setup.start(this)
     const { cluster } = trial
     const nemesis = yield* Nemesis.make(cluster)

@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect, Random } from "effect"
-import { Draw } from "../faults/mod.ts"
+import { Aim } from "../faults/mod.ts"
 import type { Schedule } from "../faults/Schedule.ts"
 import type { Setup, Subject } from "./Subject.ts"
 
@@ -31,7 +31,7 @@ export const plan: (subject: Subject, seed: number, options?: Options) => Effect
   function* (subject, seed, { durationMs = 60_000, schedule } = {}) {
     const setup = yield* Random.withSeed(subject.draw, `mix of ${subject.name} ${seed}`)
     const random = yield* Random.withSeed(Effect.service(Random.Random), `schedule of ${subject.name} ${seed}`)
-    const drawn = Draw.schedule(random, { nodes: setup.nodes, durationMs, bears: subject.bears, ...setup.limits })
+    const drawn = Aim.schedule(random, { nodes: setup.nodes, durationMs, bears: subject.bears, ...setup.limits })
     return { subject, seed, setup, durationMs, schedule: schedule ?? drawn }
   },
 )

@@ -20,6 +20,7 @@ export class NotLive extends NotLiveBase {
 }
 
 const clocks = "all processes share this computer's clocks; simulate it instead"
+const aimed = "the steps of a process cannot be seen from outside; simulate it instead"
 const honest = "the program itself would have to be changed; simulate it instead"
 
 /** Faults that a live cluster can never have, and why. */
@@ -31,6 +32,11 @@ const never: { readonly [Tag in Fault.Fault["_tag"]]?: string } = {
   Misreport: honest,
   SkipWrites: honest,
   Equivocate: honest,
+  Replay: aimed,
+  CrashOnCue: aimed,
+  PartitionOnCue: aimed,
+  PauseOnCue: aimed,
+  Collide: aimed,
 }
 
 /** Whether a live cluster can never have faults of this kind. */

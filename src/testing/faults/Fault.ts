@@ -14,6 +14,43 @@ import { NodeId } from "../../model/NodeId.ts"
 const Likelihood = Schema.Finite.check(Schema.isBetween({ minimum: 0, maximum: 1 }))
 const Milliseconds = Schema.Finite.check(Schema.isGreaterThanOrEqualTo(0))
 
+const cues = [
+  "changes its mode",
+  "sends a new kind of message",
+  "is elected",
+  "sends as a leader",
+  "decides as a leader",
+] as const
+
+/**
+ * Something that a node does. A kind of message is new if the node has not sent it in its current mode, or not within
+ * the last second. A leader is a node that has emitted the event `Leading`, as every log does.
+ */
+export type Cue = typeof cues[number]
+
+/** When an aimed fault strikes a node, and for how long. */
+export interface Aim {
+  readonly cue: Cue
+  /** Limits the cue to about a third of all modes or kinds of messages. Each number selects another third. */
+  readonly selection?: number
+  readonly likelihood: number
+  readonly lastsMs: number
+}
+
+/** A fault that waits for a cue, and then strikes the node that gave it. It does so again and again until it ends. */
+export type AimedFault =
+  /** One of these nodes crashes, unless this fault still keeps another one down. */
+  | Aim & { readonly _tag: "CrashOnCue"; readonly among: ReadonlyArray<NodeId>; readonly disk: "kept" | "lost" }
+  /** The node is cut off, alone or in a minority. This replaces the partition of the last cue. */
+  | Aim & { readonly _tag: "PartitionOnCue" }
+  /** The node is paused. */
+  | Aim & { readonly _tag: "PauseOnCue" }
+  /**
+   * When a node changes its mode, its messages wait until another node enters the same mode, or for `lastsMs`. So
+   * candidates ask for votes at the same moment.
+   */
+  | { readonly _tag: "Collide"; readonly likelihood: number; readonly lastsMs: number }
+
 /** A fault, present from its beginning to its end. A likelihood is from 0 to 1 and applies to each event. */
 export type Fault =
   /** The node is down. When it restarts, it finds the data that it had synced, or an empty disk. */
@@ -67,14 +104,23 @@ export type Fault =
   | { readonly _tag: "SkipWrites"; readonly node: NodeId; readonly likelihood: number }
   /** The node lies: it sends different values to different peers. */
   | { readonly _tag: "Equivocate"; readonly node: NodeId; readonly likelihood: number }
+  /**
+   * A message arrives when its receiver enters the same mode again or restarts, unless a later one of its kind has taken
+   * its place. The original arrives in time too, or is held until then.
+   */
+  | { readonly _tag: "Replay"; readonly original: "delivered" | "held"; readonly likelihood: number }
+  | AimedFault
 
 const node = { node: NodeId }
 const likely = { node: NodeId, likelihood: Likelihood }
 const direction = { from: NodeId, to: NodeId }
+const disk = Schema.Literals(["kept", "lost"])
+const lasting = { likelihood: Likelihood, lastsMs: Milliseconds }
+const aim = { cue: Schema.Literals(cues), selection: Schema.optionalKey(Schema.Natural), ...lasting }
 
 /** The Schema of a fault. */
 export const Fault: Schema.Codec<Fault, unknown> = Schema.Union([
-  Schema.TaggedStruct("Crash", { ...node, disk: Schema.Literals(["kept", "lost"]) }),
+  Schema.TaggedStruct("Crash", { ...node, disk }),
   Schema.TaggedStruct("OmitSends", likely),
   Schema.TaggedStruct("OmitReceives", likely),
   Schema.TaggedStruct("Pause", node),
@@ -101,6 +147,11 @@ export const Fault: Schema.Codec<Fault, unknown> = Schema.Union([
   Schema.TaggedStruct("Misreport", likely),
   Schema.TaggedStruct("SkipWrites", likely),
   Schema.TaggedStruct("Equivocate", likely),
+  Schema.TaggedStruct("Replay", { original: Schema.Literals(["delivered", "held"]), likelihood: Likelihood }),
+  Schema.TaggedStruct("CrashOnCue", { ...aim, among: Schema.Array(NodeId), disk }),
+  Schema.TaggedStruct("PartitionOnCue", aim),
+  Schema.TaggedStruct("PauseOnCue", aim),
+  Schema.TaggedStruct("Collide", lasting),
 ])
 
 /** The class of a fault, from mildest to worst. A protocol that tolerates one class tolerates those before it. */
@@ -108,6 +159,7 @@ export type FaultClass = "crash" | "omission" | "timing" | "response" | "arbitra
 
 const classes: { readonly [Tag in Fault["_tag"]]: FaultClass } = {
   Crash: "crash",
+  CrashOnCue: "crash",
   TearWrite: "crash",
   FailSync: "crash",
   FullDisk: "crash",
@@ -117,6 +169,10 @@ const classes: { readonly [Tag in Fault["_tag"]]: FaultClass } = {
   Disturb: "omission",
   Cut: "omission",
   Partition: "omission",
+  PartitionOnCue: "omission",
+  Replay: "timing",
+  Collide: "timing",
+  PauseOnCue: "timing",
   Clog: "timing",
   Pause: "timing",
   Drift: "timing",
@@ -143,12 +199,23 @@ export const nodesOf = (fault: Fault, all: ReadonlyArray<NodeId>): ReadonlyArray
     case "Partition":
       // A node that is in no group reaches nobody.
       return all
+    case "CrashOnCue":
+      return fault.among
+    case "PartitionOnCue":
+    case "PauseOnCue":
+    case "Collide":
+    case "Replay":
+      return all
     default:
       return [fault.node]
   }
 }
 
 const percent = (likelihood: number): string => `${Math.round(likelihood * 100)}%`
+
+const formatAim = (who: string, { cue, lastsMs, likelihood, selection }: Aim, what: string): string =>
+  `when ${who} ${cue}${selection === undefined ? "" : ` (selection ${selection})`}, ` +
+  `it is ${what} for ${lastsMs} ms, ${percent(likelihood)} of the time`
 
 /** Describes a fault, for example `b is down, and its disk is lost`. */
 export const format = (fault: Fault): string => {
@@ -202,5 +269,19 @@ export const format = (fault: Fault): string => {
       return `${percent(fault.likelihood)} of the writes of ${fault.node} never reach its disk`
     case "Equivocate":
       return `${fault.node} sends its peers different values, ${percent(fault.likelihood)} of the time`
+    case "Replay":
+      return `${percent(fault.likelihood)} of all messages are ${
+        fault.original === "held" ? "held until" : "repeated when"
+      } ` +
+        "their receiver enters the same mode again or restarts"
+    case "CrashOnCue":
+      return formatAim(fault.among.join(" or "), fault, fault.disk === "lost" ? "wiped and down" : "down")
+    case "PartitionOnCue":
+      return formatAim("a node", fault, "cut off from the majority")
+    case "PauseOnCue":
+      return formatAim("a node", fault, "paused")
+    case "Collide":
+      return `when a node changes its mode, its messages wait up to ${fault.lastsMs} ms for another node to do the same, ` +
+        `${percent(fault.likelihood)} of the time`
   }
 }

@@ -31,6 +31,7 @@ function* dropStrikes(schedule: Schedule): Search {
 const milder = (fault: Fault): ReadonlyArray<Fault> => {
   switch (fault._tag) {
     case "Crash":
+    case "CrashOnCue":
       return [{ ...fault, disk: "kept" }]
     case "Disturb":
       return [

@@ -3,6 +3,7 @@
  *
  * @module
  */
+export * as Aim from "./Aim.ts"
 export * as Draw from "./Draw.ts"
 export * as Fault from "./Fault.ts"
 export * as Schedule from "./Schedule.ts"

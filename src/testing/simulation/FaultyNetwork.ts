@@ -10,13 +10,16 @@ import * as MemoryNetwork from "../../network/Memory.ts"
 import * as Link from "../../network/Link.ts"
 import type { Envelope } from "../../network/Network.ts"
 import { type Hindrance, type Hindrances, hindrances, type NetworkFault } from "./Hindrances.ts"
+import { Dice } from "../faults/Dice.ts"
+import { Events, notSimulated } from "./Events.ts"
+import { type Replay, Replayer } from "./Replayer.ts"
 import { ActiveSet } from "./ActiveSet.ts"
 import * as Lies from "./Lies.ts"
 
 /** An in-memory network that faults can disturb. */
 export interface FaultyNetwork extends MemoryNetwork.MemoryNetworkService {
   /** Begins a fault. Returns a function that ends it. */
-  readonly hinder: (fault: NetworkFault) => () => void
+  readonly hinder: (fault: NetworkFault | Replay) => () => void
 }
 
 /** Makes an in-memory network between these nodes. Its links are perfect by default. */
@@ -26,6 +29,7 @@ export const make: (
 ) => Effect.Effect<FaultyNetwork> = Effect.fnUntraced(function* (nodes, initialLinks = Link.perfect) {
   const random = yield* Random.Random
   const recorder = yield* Recorder
+  const listen = yield* Events
   let links = initialLinks
   let hindered: Hindrances | undefined
   let clogged: Array<Envelope> = []
@@ -58,11 +62,26 @@ export const make: (
     else if (hindrance.isClogged) clogged.push(envelope)
     else network.send(falsify(envelope, hindrance))
   }
-  const send = (envelope: Envelope) => {
+  const transmit = (envelope: Envelope) => {
     const hindrance = hindranceOf(envelope.from.node, envelope.to.node)
     if (hindrance === undefined) network.send(envelope)
     else if (isDrawn(hindrance.omission)) lose(envelope, "omission")
     else pass(envelope, hindrance)
+  }
+  const replayers = new Set<Replayer>()
+  const send = (envelope: Envelope) => {
+    for (const replayer of replayers) if (replayer.holds(envelope)) return
+    transmit(envelope)
+  }
+  const replay = (fault: Replay) => {
+    if (listen === undefined) throw notSimulated(fault._tag)
+    const replayer = new Replayer(fault, new Dice(random), transmit)
+    const stop = listen(replayer.observe)
+    replayers.add(replayer)
+    return () => {
+      replayers.delete(replayer)
+      stop()
+    }
   }
   const inForce = new ActiveSet<NetworkFault>((faults) => {
     hindered = faults.length === 0 ? undefined : hindrances(faults, nodes)
@@ -87,6 +106,6 @@ export const make: (
       Effect.sync(() => {
         links = changed
       }),
-    hinder: (fault) => inForce.begin(fault),
+    hinder: (fault) => fault._tag === "Replay" ? replay(fault) : inForce.begin(fault),
   }
 })

@@ -3,13 +3,18 @@
  *
  * @module
  */
-import { Clock, Effect, Fiber, FiberSet, type Scope } from "effect"
+import { Clock, Effect, Fiber, FiberSet, Random, type Scope } from "effect"
+import { Dice } from "../faults/Dice.ts"
 import * as Fault from "../faults/Fault.ts"
 import * as Schedule from "../faults/Schedule.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { Recorder } from "../../model/Trace.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
+import { Timers } from "../../internal/time/Timers.ts"
+import { Ambush } from "./Ambush.ts"
 import type { Cluster, NodeDown } from "./Cluster.ts"
+import { Cues } from "./Cues.ts"
+import { Events, notSimulated } from "./Events.ts"
 
 /** The part of a cluster that faults act on, whatever its nodes run. */
 export type Target<E> =
@@ -69,8 +74,25 @@ export const make: <E>(target: Target<E>) => Effect.Effect<Nemesis<E>, never, Sc
       if (downs.get(node)?.delete(id) && isToBeUp(node)) revive(node)
     }
 
+    const listen = yield* Events
+    const means = { nodes, dice: new Dice(yield* Random.Random), timers: yield* Timers }
+    const ambushes = new Set<Ambush>()
+    const cues = new Cues(() => monotonicMs(clock), (given) => ambushes.forEach((ambush) => ambush.take(given)))
+    const stopListening = listen?.(cues.observe)
+    yield* Effect.addFinalizer(() => Effect.sync(() => stopListening?.()))
+    const aim = (fault: Fault.AimedFault): () => void => {
+      if (listen === undefined) throw notSimulated(fault._tag)
+      const ambush = new Ambush(fault, { ...means, strike: strikeNow })
+      ambushes.add(ambush)
+      return () => {
+        ambushes.delete(ambush)
+        ambush.end()
+      }
+    }
+
     /** Begins a fault of a node or of the network. Returns a function that ends it. */
     const begin = (id: number, fault: Fault.Fault): () => void => {
+      if ("lastsMs" in fault) return aim(fault)
       if (!("node" in fault)) return target.hinder(fault)
       const { node } = fault
       const { clock, disk, pause } = hardwareOf(node)
@@ -127,14 +149,14 @@ export const make: <E>(target: Target<E>) => Effect.Effect<Nemesis<E>, never, Sc
       struck.end()
       recorder?.({ _tag: "FaultEnded", fault: String(id) })
     }
-    const strike = (fault: Fault.Fault) =>
-      Effect.sync(() => {
-        const id = ++count
-        const concerned = Fault.nodesOf(fault, nodes)
-        recorder?.({ _tag: "FaultBegan", fault: String(id), label: Fault.format(fault), nodes: concerned })
-        inForce.set(id, { fault, end: begin(id, fault) })
-        return Effect.sync(() => end(id))
-      })
+    const strikeNow = (fault: Fault.Fault): () => void => {
+      const id = ++count
+      const concerned = Fault.nodesOf(fault, nodes)
+      recorder?.({ _tag: "FaultBegan", fault: String(id), label: Fault.format(fault), nodes: concerned })
+      inForce.set(id, { fault, end: begin(id, fault) })
+      return () => end(id)
+    }
+    const strike = (fault: Fault.Fault) => Effect.sync(() => Effect.sync(strikeNow(fault)))
 
     const heal = Effect.fnUntraced(function* (connected: ReadonlyArray<NodeId> = nodes) {
       const concerns = (fault: Fault.Fault) => Fault.nodesOf(fault, nodes).some((node) => connected.includes(node))

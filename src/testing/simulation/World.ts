@@ -8,6 +8,8 @@ import { ChangesInPlace } from "../../model/ChangesInPlace.ts"
 import { Recorder, type TraceEvent } from "../../model/Trace.ts"
 import { EventHeap } from "../../internal/time/EventHeap.ts"
 import { Timers } from "../../internal/time/Timers.ts"
+import { ActiveSet } from "./ActiveSet.ts"
+import { Events } from "./Events.ts"
 import { foldEvent, foldNumber } from "./Digest.ts"
 import type { Settings } from "./Options.ts"
 import { SimulationScheduler } from "./SimulationScheduler.ts"
@@ -30,6 +32,8 @@ export class World {
   readonly #identities: Random.Random
   readonly #scheduler: SimulationScheduler
   readonly #heap = new EventHeap()
+  readonly #listening = new ActiveSet<(event: TraceEvent) => void>((all) => this.#listeners = all)
+  #listeners: ReadonlyArray<(event: TraceEvent) => void> = []
   #nowMs = 0
   #steps = 0
   #stepsAtThisTime = 0
@@ -86,6 +90,7 @@ export class World {
       Context.add(Timers, timers),
       Context.add(Metric.MetricRegistry, new Map()),
       Context.add(Recorder, (event) => this.#happened(event)),
+      Context.add(Events, (listener) => this.#listening.begin(listener)),
       Context.add(ChangesInPlace, "refused"),
     )
   }
@@ -138,5 +143,6 @@ export class World {
     // A changed state follows from the other events, and reading a large one whole at each change would be slow.
     if (event._tag !== "Changed") this.#digest = foldEvent(this.#digest, event)
     if (this.#record) this.trace.push({ atMs: this.#nowMs, event })
+    for (const listener of this.#listeners) listener(event)
   }
 }
