@@ -1,12 +1,14 @@
 import { describe, expect, it } from "@effect/vitest"
 import { type Draw, Fault, Schedule } from "../../../src/testing/faults/mod.ts"
 import type { NodeId } from "../../../src/model/NodeId.ts"
-import { drawn, everything, faults, nodes, seeds } from "./fixture.ts"
+import { aimedFaults, drawn, everything, faults as allFaults, nodes, seeds } from "./fixture.ts"
 
 const all = (options: Partial<Draw.Options> = {}): ReadonlyArray<Schedule.Schedule> =>
   seeds.map((seed) => drawn(seed, options))
 
 const schedules = all()
+
+const faults = allFaults.filter((fault) => !aimedFaults.includes(fault))
 
 const tagsOf = (schedules: ReadonlyArray<Schedule.Schedule>): ReadonlySet<string> =>
   new Set(schedules.flatMap(({ strikes }) => strikes.map(({ fault }) => fault._tag)))

@@ -54,13 +54,18 @@ describe("a fault", () => {
     }
   })
 
-  it("affects its node, both ends of its links, or every node of a partition", () => {
+  it("affects its node, both ends of its links, or every node that it can strike", () => {
     const affected = faults.map((fault) => [fault._tag, Fault.nodesOf(fault, nodes).join("")])
     expect(affected.filter(([, who]) => who !== "a")).toEqual([
       ["Disturb", "ab"],
       ["Clog", "ab"],
       ["Cut", "ab"],
       ["Partition", "abcde"],
+      ["Replay", "abcde"],
+      ["CrashOnCue", "ab"],
+      ["PartitionOnCue", "abcde"],
+      ["PauseOnCue", "abcde"],
+      ["Collide", "abcde"],
     ])
     expect(Fault.nodesOf({ _tag: "Cut", from: c, to: a }, nodes)).toEqual([c, a])
   })

@@ -27,6 +27,8 @@ export const drawn = (seed: number, options: Partial<Draw.Options> = {}): Schedu
     `schedule ${seed}`,
   ))
 
+const aim = { cue: "changes its mode", likelihood: 0.5, lastsMs: 20 } as const
+
 const oneOfEach: { readonly [Tag in Fault.Fault["_tag"]]: Fault.Fault & { readonly _tag: Tag } } = {
   Crash: { _tag: "Crash", node: a, disk: "lost" },
   OmitSends: { _tag: "OmitSends", node: a, likelihood: 0.5 },
@@ -56,7 +58,17 @@ const oneOfEach: { readonly [Tag in Fault.Fault["_tag"]]: Fault.Fault & { readon
   Misreport: { _tag: "Misreport", node: a, likelihood: 1 },
   SkipWrites: { _tag: "SkipWrites", node: a, likelihood: 1 },
   Equivocate: { _tag: "Equivocate", node: a, likelihood: 1 },
+  Replay: { _tag: "Replay", original: "held", likelihood: 0.5 },
+  CrashOnCue: { _tag: "CrashOnCue", ...aim, selection: 7, among: [a, b], disk: "lost" },
+  PartitionOnCue: { _tag: "PartitionOnCue", ...aim },
+  PauseOnCue: { _tag: "PauseOnCue", ...aim },
+  Collide: { _tag: "Collide", likelihood: 1, lastsMs: 300 },
 }
 
 /** One fault of each tag. */
 export const faults: ReadonlyArray<Fault.Fault> = Object.values(oneOfEach)
+
+/** Those that only `Aim` draws. */
+export const aimedFaults: ReadonlyArray<Fault.Fault> = faults.filter((fault) =>
+  "lastsMs" in fault || fault._tag === "Replay"
+)
