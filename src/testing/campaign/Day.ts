@@ -57,6 +57,8 @@ class Day implements Stage {
     yield* nemesis.run(schedule)
 
     const alive = yield* this.#recover(cluster, nemesis)
+    // This comes before the operations, because a write may bring a vote back that would otherwise stay away.
+    if (alive.length === cluster.nodes.length) yield* this.#awaitVotes(trial)
     const recoveries = alive.map((node) =>
       this.#within(setup.boundMs, `no new operation completed at ${node}`, trial.insist(node))
     )
@@ -70,6 +72,7 @@ class Day implements Stage {
       "not every node recovered all acknowledged data after the restart",
       trial.settle,
     )
+    yield* this.#awaitVotes(trial)
     for (const violation of yield* trial.verdict) this.violated(violation)
     this.told = trial.told
   })
@@ -93,6 +96,19 @@ class Day implements Stage {
       if (minority === "is cut off") yield* strike({ _tag: "Partition", groups: [order] })
       return away.length === 0 ? order : order.filter((node) => !schedule.faulty.includes(node))
     })
+  }
+
+  /** Reports the nodes that do not get their votes back in time. */
+  #awaitVotes({ cluster, votes }: Trial): Effect.Effect<void> {
+    if (votes === undefined) return Effect.void
+    const awaitVote = (node: NodeId): Effect.Effect<void> =>
+      Effect.flatMap(votes(node), (has) => has ? Effect.void : Effect.delay(awaitVote(node), 50))
+    const { restoreMs } = this.#plan.setup
+    return Effect.forEach(
+      cluster.nodes,
+      (node) => this.#within(restoreMs, `${node} did not get its vote back`, awaitVote(node)),
+      { ...all, discard: true },
+    )
   }
 
   /** Measures how long an effect takes. Reports a violation if it takes longer than the subject claims. */

@@ -61,6 +61,8 @@ export interface Trial {
   readonly cluster: Target<unknown>
   /** Returns once a new operation has completed at this node. */
   readonly insist: (node: NodeId) => Effect.Effect<void>
+  /** Whether this node has its vote, or needs none. If this is given, every node must vote again once all are healed. */
+  readonly votes?: (node: NodeId) => Effect.Effect<boolean>
   /** Stops the load. */
   readonly rest: Effect.Effect<void>
   /** Called after the restart of all nodes. Returns once each node has all acknowledged data. */

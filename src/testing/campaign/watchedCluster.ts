@@ -4,6 +4,7 @@
  * @module
  */
 import { Effect, Layer, Random, type Scope } from "effect"
+import * as Address from "../../model/Address.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { Recorder, type TraceEvent } from "../../model/Trace.ts"
 import { Network, type NetworkService } from "../../network/Network.ts"
@@ -26,6 +27,14 @@ export interface Options<R, E> extends Cluster.Options<R, E> {
   readonly defects: number
 }
 
+const plantedDefect = "a planted defect"
+
+/** The violation, if this event is the crash of a role that no planted defect has caused. */
+export const unplannedCrash = (event: TraceEvent): string | undefined =>
+  event._tag === "Restarted" && !event.why.includes(plantedDefect)
+    ? `${Address.format(event.self)} crashed: ${event.why}`
+    : undefined
+
 /** The names of the first `count` nodes, at most 7. */
 export const names = (count: number): ReadonlyArray<NodeId> =>
   Array.from("abcdefg".slice(0, count), (name) => NodeId.make(name))
@@ -42,7 +51,7 @@ export const watchedCluster = <R, E>(
     const defective = ({ send, ...network }: NetworkService): NetworkService => ({
       ...network,
       send: (envelope) => {
-        if (random.nextDoubleUnsafe() < defects) throw new Error("a planted defect")
+        if (random.nextDoubleUnsafe() < defects) throw new Error(plantedDefect)
         send(envelope)
       },
     })

@@ -119,6 +119,12 @@ export class LogClients implements LogHistory.LogHistory {
     })
   }
 
+  /** Whether a node is up, and has its vote. */
+  votes(node: NodeId): Effect.Effect<boolean> {
+    const status = this.#on(node)(Effect.flatMap(ReplicatedLog, ({ status }) => status))
+    return Effect.match(status, { onSuccess: ({ votes }) => votes, onFailure: () => false })
+  }
+
   /** Proposes at a node until a command is acknowledged. */
   insist(node: NodeId): Effect.Effect<void> {
     return Effect.flatMap(

@@ -19,7 +19,7 @@ import type { Snapshotted } from "../../../protocols/log/events.ts"
 import * as Image from "../../../protocols/log/Image.ts"
 import type { Contents } from "../../../storage/Storage.ts"
 import type { Stage } from "../Subject.ts"
-import type { Watcher } from "../watchedCluster.ts"
+import { unplannedCrash, type Watcher } from "../watchedCluster.ts"
 
 /** The messages between replicas. */
 type Internal = OfMultiPaxos | OfRaft | OfViewstamped
@@ -103,6 +103,8 @@ export class Watch implements Watcher {
   }
 
   observe(event: TraceEvent): void {
+    const crash = unplannedCrash(event)
+    if (crash !== undefined) this.#violated(crash)
     switch (event._tag) {
       case "Started":
         return this.#begins(event.node)

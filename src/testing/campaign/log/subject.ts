@@ -61,6 +61,7 @@ export const ofProtocol = (protocol: LogProtocol, tampering?: Tampering): Subjec
         return {
           cluster,
           insist: (node) => logClients.insist(node),
+          votes: (node) => logClients.votes(node),
           rest: Fiber.interruptAll([...clients, ...operators]),
           settle: Effect.asVoid(Effect.repeat(Effect.sleep(electionTimeoutMs / 10), { until: isOver })),
           verdict: Effect.sync(() => LogHistory.violations(logClients)),

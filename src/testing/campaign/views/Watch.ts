@@ -11,7 +11,7 @@ import { Decided, Leading, VoteLost } from "../../../protocols/log/events.ts"
 import { Entered, FetchedParts } from "../../../protocols/reconfiguration/messages.ts"
 import { is } from "../../../role/Message.ts"
 import type { Stage } from "../Subject.ts"
-import type { Watcher } from "../watchedCluster.ts"
+import { unplannedCrash, type Watcher } from "../watchedCluster.ts"
 
 /** The situations that a campaign of views should reach. */
 export const situations = [
@@ -44,7 +44,9 @@ export class Watch implements Watcher {
   readonly loaded = (): void => {}
 
   readonly observe = (traced: TraceEvent): void => {
-    if (traced._tag === "Received") {
+    const crash = unplannedCrash(traced)
+    if (crash !== undefined) this.#stage.violated(crash)
+    else if (traced._tag === "Received") {
       this.#count("a snapshot copied to a learner or across views", is(FetchedParts, traced.message))
     } else if (traced._tag === "Stopped") {
       const isJoining = this.latest.learners.length > 0

@@ -70,6 +70,7 @@ const start = Effect.fnUntraced(function* (mix: Effect.Success<typeof drawMix>, 
   return {
     cluster,
     insist: (node) => until(Effect.suspend(() => propose(node))),
+    votes: (node) => Effect.map(clients.votes(node), (has) => has || !members().includes(node)),
     rest: Fiber.interruptAll(load),
     settle: until(Effect.sync(() => members().every((node) => clients.hasReadAll(node)))),
     verdict: Effect.sync(() => LogHistory.violations(clients)),
