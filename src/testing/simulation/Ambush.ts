@@ -15,6 +15,8 @@ export interface Means {
   readonly nodes: ReadonlyArray<NodeId>
   readonly dice: Dice
   readonly timers: Timers
+  /** Ends the partition that any ambush has begun last. */
+  readonly partition: { end: () => void }
   /** Begins a fault. Returns a function that ends it. */
   readonly strike: (fault: Fault) => () => void
 }
@@ -42,7 +44,7 @@ export class Ambush {
   /** Reacts to a cue, in the middle of the node's step. */
   take(given: Given): void {
     const fault = this.#fault
-    const { dice, nodes } = this.#means
+    const { dice, nodes, partition } = this.#means
     const { cue, kind, node } = given
     if (!nodes.includes(node)) return
     if (fault._tag === "Collide") return cue === "changes its mode" ? this.#collide(given, fault.likelihood) : undefined
@@ -59,9 +61,8 @@ export class Ambush {
         const others = dice.shuffled(nodes.filter((other) => other !== node))
         const minority = [node, ...others.splice(0, dice.below(Math.floor((nodes.length - 1) / 2)))]
         // The nodes of the last minority get no time to catch up.
-        const earlier = [...this.#blows.values()]
-        this.#strike(given, [{ _tag: "Partition", groups: [minority, others] }])
-        for (const { end } of earlier) end()
+        partition.end()
+        partition.end = this.#strike(given, [{ _tag: "Partition", groups: [minority, others] }])
       }
     }
   }
@@ -87,17 +88,20 @@ export class Ambush {
     this.#note(given, [cancel])
   }
 
-  #strike(given: Given, faults: ReadonlyArray<Fault>): void {
+  #strike(given: Given, faults: ReadonlyArray<Fault>): () => void {
     const { strike, timers } = this.#means
-    const cancel = timers.after(this.#fault.lastsMs, () => this.#blows.get(given.node)?.end())
-    this.#note(given, [cancel, ...faults.map(strike)])
+    const end: () => void = this.#note(given, [timers.after(this.#fault.lastsMs, () => end()), ...faults.map(strike)])
+    return end
   }
 
-  #note({ kind, node }: Given, ends: ReadonlyArray<() => void>): void {
+  /** Returns a function that ends the blow. Calling it again does nothing. */
+  #note({ kind, node }: Given, ends: ReadonlyArray<() => void>): () => void {
     const end = () => {
+      if (this.#blows.get(node)?.end !== end) return
       this.#blows.delete(node)
       for (const one of ends) one()
     }
     this.#blows.set(node, { kind, end })
+    return end
   }
 }

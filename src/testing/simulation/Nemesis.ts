@@ -75,7 +75,7 @@ export const make: <E>(target: Target<E>) => Effect.Effect<Nemesis<E>, never, Sc
     }
 
     const listen = yield* Events
-    const means = { nodes, dice: new Dice(yield* Random.Random), timers: yield* Timers }
+    const means = { nodes, dice: new Dice(yield* Random.Random), timers: yield* Timers, partition: { end: () => {} } }
     const ambushes = new Set<Ambush>()
     const cues = new Cues(() => monotonicMs(clock), (given) => ambushes.forEach((ambush) => ambush.take(given)))
     const stopListening = listen?.(cues.observe)

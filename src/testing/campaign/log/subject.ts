@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Effect, Fiber } from "effect"
+import { Effect, Fiber, Random } from "effect"
 import { LogHistory } from "../../checking/mod.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import * as MultiPaxos from "../../../protocols/multipaxos/layer.ts"
@@ -19,10 +19,16 @@ import * as Operator from "./operator.ts"
 import { logSituations as situations } from "../claims.ts"
 import * as LogClients from "./LogClients.ts"
 
-const drawHabits = Effect.all({
-  compactEvery: oneOf(2, 5, 20, 1_000_000),
-  partLength: oneOf(200, 2000),
-  resignEveryMs: Operator.drawEveryMs,
+const drawMix = Effect.fnUntraced(function* (protocol: LogProtocol) {
+  const drawn = yield* drawFor(protocol)
+  const habits = yield* Effect.all({
+    compactEvery: oneOf(2, 5, 20, 1_000_000),
+    partLength: oneOf(200, 2000),
+    resignEveryMs: Operator.drawEveryMs,
+  })
+  // With one slot per message, a fault can come between any two slots. A long log would take too long to send that way.
+  const isOneByOne = habits.compactEvery < 1_000_000 && (yield* Random.nextBoolean)
+  return { ...drawn, ...habits, pace: isOneByOne ? { ...drawn.pace, maxTransfer: 1 } : drawn.pace }
 })
 
 /** Multi-Paxos as a subject. `tampering` can plant a bug. */
@@ -41,13 +47,12 @@ export const ofProtocol = (protocol: LogProtocol, tampering?: Tampering): Subjec
   bears: ["crash", "omission", "timing"],
   situations: [...situations, ...LogClients.situations],
   draw: Effect.gen(function* () {
-    const drawn = yield* drawFor(protocol)
-    const { canLoseDisks, maxDown, maxDrift, minority, nodes } = drawn
-    const mix = { ...drawn, ...yield* drawHabits }
+    const mix = yield* drawMix(protocol)
+    const { canLoseDisks, maxDown, maxDrift, minority, nodes } = mix
     return {
       mix,
       nodes: names(nodes),
-      limits: { canLose: canLose(drawn), canLoseDisks, maxDown, maxDrift },
+      limits: { canLose: canLose(mix), canLoseDisks, maxDown, maxDrift },
       minority,
       boundMs,
       restoreMs: boundMs,
