@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Cause, Clock, Effect, Exit, Option, Random, References, type Scope } from "effect"
+import { Cause, Clock, Deferred, Effect, Exit, Option, Random, References, type Scope } from "effect"
 import { Schedule } from "../faults/mod.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { majority } from "../../model/Quorum.ts"
@@ -22,6 +22,9 @@ const graceMs = 600_000
 
 /** How many violations to keep. One mistake often causes many. */
 const maxViolations = 100
+
+/** Nodes that send more messages within one second have lost control. Ordinary days stay far below. */
+const maxMessagesPerSecond = 50_000
 
 /** A running day, and what its trial and its watchers have observed. */
 class Day implements Stage {
@@ -45,12 +48,28 @@ class Day implements Stage {
     }
   }
 
+  /** A flood of messages ends the day at once, because it may double with every round trip. */
   readonly program: Effect.Effect<void, unknown, Scope.Scope> = Effect.gen({ self: this }, function* () {
-    const { schedule, setup } = this.#plan
+    const flooded = yield* Deferred.make<void>()
     const listen = yield* Events
+    let [second, sent] = [0, 0]
     listen?.((event) => {
       if (event._tag === "Stopped" && event.violation !== undefined) this.violated(event.violation)
+      if (event._tag !== "Sent" || event.from.node === event.to.node) return
+      const now = Math.floor(this.#clock.currentTimeMillisUnsafe() / 1000)
+      sent = now === second ? sent + 1 : 1
+      second = now
+      if (sent === maxMessagesPerSecond) Deferred.doneUnsafe(flooded, Exit.void)
     })
+    const flood = Effect.map(
+      Deferred.await(flooded),
+      () => this.violated(`the nodes sent each other ${maxMessagesPerSecond} messages within a second`, "liveness"),
+    )
+    yield* Effect.raceFirst(this.#phases, flood)
+  })
+
+  readonly #phases: Effect.Effect<void, unknown, Scope.Scope> = Effect.gen({ self: this }, function* () {
+    const { schedule, setup } = this.#plan
     const trial = yield* setup.start(this)
     const { cluster } = trial
     const nemesis = yield* Nemesis.make(cluster)

@@ -26,6 +26,8 @@ export interface Options {
    * lies.
    */
   readonly canLose: number
+  /** Whether those nodes may have faults that never end. Default: true. */
+  readonly canLoseForEver?: boolean
   /** Whether a node can rejoin after losing its disk. */
   readonly canLoseDisks: boolean
   /** How many nodes may be down at once. */
@@ -92,12 +94,12 @@ const downAtOnce = (down: ReadonlyArray<Strike>, strike: Strike): number => {
 
 /** Draws a schedule; the same random source gives the same schedule. */
 export const schedule = (random: Random.Random, options: Options): Schedule => {
-  const { canLose, durationMs, maxDown, nodes } = options
+  const { canLose, canLoseForEver = true, durationMs, maxDown, nodes } = options
   const dice = new Dice(random)
   const faulty = dice.shuffled(nodes).slice(0, canLose)
   const mix = mixOf(dice, options)
   const meanMs = dice.spread(durationMs / 200, durationMs / 10)
-  const hasEternal = dice.isDrawn(1 / 4)
+  const hasEternal = dice.isDrawn(1 / 4) && canLoseForEver
 
   const drawStrike = ({ kind, longestMs }: Rated, atMs: number): Strike | undefined => {
     const hit = kind.takes === "disk" || kind.takes === "truth" ? faulty : nodes

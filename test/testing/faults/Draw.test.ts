@@ -70,6 +70,7 @@ describe("a drawn schedule", () => {
       for (const node of Schedule.doomed(schedule, nodes)) expect(faulty).toContain(node)
     }
     expect(all({ canLose: 0 }).flatMap((schedule) => Schedule.doomed(schedule, nodes))).toEqual([])
+    expect(all({ canLoseForEver: false }).flatMap((schedule) => Schedule.doomed(schedule, nodes))).toEqual([])
     for (const options of [{ canLose: 0 }, { canLoseDisks: false }]) {
       expect(all(options).flatMap(({ strikes }) => strikes.filter(({ fault }) => losesDisk(fault)))).toEqual([])
     }

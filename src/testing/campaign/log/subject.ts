@@ -48,11 +48,14 @@ export const ofProtocol = (protocol: LogProtocol, tampering?: Tampering): Subjec
   situations: [...situations, ...LogClients.situations],
   draw: Effect.gen(function* () {
     const mix = yield* drawMix(protocol)
-    const { canLoseDisks, maxDown, maxDrift, minority, nodes } = mix
+    const { maxDown, maxDrift, minority, nodes } = mix
+    const canLoseDisks = mix.canLoseDisks && protocol.disksThatMayBeLost(nodes) > 0
+    // One of two members may lose its disk, but the other cannot go on without it.
+    const losses = { canLose: canLoseDisks ? 1 : canLose(mix), canLoseForEver: canLose(mix) > 0, canLoseDisks }
     return {
       mix,
       nodes: names(nodes),
-      limits: { canLose: canLose(mix), canLoseDisks, maxDown, maxDrift },
+      limits: { ...losses, maxDown, maxDrift },
       minority,
       boundMs,
       restoreMs: boundMs,
