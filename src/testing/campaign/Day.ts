@@ -76,6 +76,7 @@ class Day implements Stage {
     yield* nemesis.run(schedule)
 
     const alive = yield* this.#recover(cluster, nemesis)
+    trial.faultsEnded?.()
     // This comes before the operations, because a write may bring a vote back that would otherwise stay away.
     if (alive.length === cluster.nodes.length) yield* this.#awaitVotes(trial)
     const recoveries = alive.map((node) =>

@@ -59,6 +59,8 @@ export interface Stage {
 /** A running subject. */
 export interface Trial {
   readonly cluster: Target<unknown>
+  /** Called when the last fault has ended, and the majority is healed. */
+  readonly faultsEnded?: () => void
   /** Returns once a new operation has completed at this node. */
   readonly insist: (node: NodeId) => Effect.Effect<void>
   /** Whether this node has its vote, or needs none. If this is given, every node must vote again once all are healed. */

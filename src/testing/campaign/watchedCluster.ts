@@ -11,6 +11,7 @@ import { Network, type NetworkService } from "../../network/Network.ts"
 import { Cluster } from "../simulation/mod.ts"
 import { type Contents, Storage } from "../../storage/Storage.ts"
 import type { Tampering } from "./Tampering.ts"
+import type { Traffic } from "./Traffic.ts"
 
 /** Observes everything that the nodes do. */
 export interface Watcher {
@@ -25,6 +26,8 @@ export interface Watcher {
 /** The options of a cluster, and the likelihood that sending a message crashes the role that sends it. */
 export interface Options<R, E> extends Cluster.Options<R, E> {
   readonly defects: number
+  /** Counts what the nodes send and learn. */
+  readonly traffic?: Traffic | undefined
 }
 
 const plantedDefect = "a planted defect"
@@ -41,7 +44,7 @@ export const names = (count: number): ReadonlyArray<NodeId> =>
 
 /** Starts a cluster whose events the watcher sees. */
 export const watchedCluster = <R, E>(
-  { defects, layer, ...options }: Options<R, E>,
+  { defects, layer, traffic, ...options }: Options<R, E>,
   watcher: Watcher,
   { network = (same) => same, storage = (same) => same }: Tampering = {},
 ): Effect.Effect<Cluster.Cluster<R, E>, E | Cluster.NodeDown, Scope.Scope> =>
@@ -61,6 +64,7 @@ export const watchedCluster = <R, E>(
         let isFirst = true
         const loaded = (found: Contents) => {
           watcher.loaded(node, found, isFirst)
+          traffic?.loaded(node, found)
           isFirst = false
         }
         return { ...disk, load: Effect.tap(load, (found) => Effect.sync(() => loaded(found))) }
@@ -68,9 +72,12 @@ export const watchedCluster = <R, E>(
     const watched = (node: NodeId, isReplaced: boolean) =>
       layer(node, isReplaced).pipe(
         Layer.provide(Layer.effect(Storage, disk(node))),
-        Layer.provide(Layer.effect(Network, Effect.map(Network, (own) => defective(network(own))))),
+        Layer.provide(
+          Layer.effect(Network, Effect.map(Network, (own) => defective(network(traffic?.counted(own) ?? own)))),
+        ),
         Layer.provide(Layer.succeed(Recorder, (event) => {
           watcher.observe(event)
+          traffic?.observe(event)
           recorder?.(event)
         })),
       )

@@ -27,7 +27,7 @@ describe("Day", () => {
         const first = yield* live(subject, 1)
         const other = yield* live(subject, 2)
         expect(yield* live(subject, 1)).toEqual(first)
-        expect(first.trace.length).toBeGreaterThan(1000)
+        expect(first.trace.length).toBeGreaterThan(500)
         expect(other.verdict.digest).not.toBe(first.verdict.digest)
       }))
   }

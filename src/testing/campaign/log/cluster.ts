@@ -15,6 +15,7 @@ import type { Storage } from "../../../storage/Storage.ts"
 import { calm } from "../chance.ts"
 import type { Stage } from "../Subject.ts"
 import type { Tampering } from "../Tampering.ts"
+import type { Traffic } from "../Traffic.ts"
 import { names, watchedCluster } from "../watchedCluster.ts"
 import { electionTimeoutMs, type Mix } from "./Mix.ts"
 import { Watch } from "./Watch.ts"
@@ -45,6 +46,7 @@ export const startCluster = <R, E>(
   node: Node<R, E>,
   stage: Stage,
   tampering?: Tampering,
+  traffic?: Traffic,
 ): Effect.Effect<Cluster.Cluster<R, E>, E | Cluster.NodeDown, Scope.Scope> => {
   const { defects, pace, quorums, syncMs: syncTime } = mix
   const members = names(mix.nodes)
@@ -59,7 +61,7 @@ export const startCluster = <R, E>(
   }
   const layer = (id: NodeId, isReplaced: boolean) => node(id, protocol.layer({ ...options, id, rejoin: isReplaced }))
   return watchedCluster(
-    { nodes: members, layer, links: calm, syncTime, defects },
+    { nodes: members, layer, links: calm, syncTime, defects, traffic },
     new Watch(stage, protocol),
     tampering,
   )

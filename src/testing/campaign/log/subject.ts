@@ -12,7 +12,9 @@ import * as Viewstamped from "../../../protocols/viewstamped/layer.ts"
 import { oneOf } from "../chance.ts"
 import type { Subject } from "../Subject.ts"
 import type { Tampering } from "../Tampering.ts"
+import { Traffic } from "../Traffic.ts"
 import { names } from "../watchedCluster.ts"
+import { checkCalm } from "./calming.ts"
 import { startCluster } from "./cluster.ts"
 import { boundMs, canLose, drawFor, electionTimeoutMs } from "./Mix.ts"
 import * as Operator from "./operator.ts"
@@ -28,7 +30,9 @@ const drawMix = Effect.fnUntraced(function* (protocol: LogProtocol) {
   })
   // With one slot per message, a fault can come between any two slots. A long log would take too long to send that way.
   const isOneByOne = habits.compactEvery < 1_000_000 && (yield* Random.nextBoolean)
-  return { ...drawn, ...habits, pace: isOneByOne ? { ...drawn.pace, maxTransfer: 1 } : drawn.pace }
+  // A follower gets undecided slots that it has missed at about two messages per heartbeat, so few may be in flight.
+  const oneByOne = { ...drawn.pace, maxTransfer: 1, window: Math.min(drawn.pace.window, 3) }
+  return { ...drawn, ...habits, pace: isOneByOne ? oneByOne : drawn.pace }
 })
 
 /** Multi-Paxos as a subject. `tampering` can plant a bug. */
@@ -60,7 +64,8 @@ export const ofProtocol = (protocol: LogProtocol, tampering?: Tampering): Subjec
       boundMs,
       restoreMs: boundMs,
       start: Effect.fnUntraced(function* (stage) {
-        const cluster = yield* startCluster(protocol, mix, (_, log) => log, stage, tampering)
+        const traffic = new Traffic()
+        const cluster = yield* startCluster(protocol, mix, (_, log) => log, stage, tampering, traffic)
         const logClients = new LogClients.LogClients(cluster, mix, stage)
         for (const node of cluster.nodes) yield* Effect.forkScoped(logClients.reader(node))
         const clients = yield* Effect.forEach(cluster.nodes, (node) => Effect.forkScoped(logClients.client(node)))
@@ -68,9 +73,10 @@ export const ofProtocol = (protocol: LogProtocol, tampering?: Tampering): Subjec
         const isOver = () => cluster.nodes.every((node) => logClients.hasReadAll(node))
         return {
           cluster,
+          faultsEnded: () => traffic.begin(),
           insist: (node) => logClients.insist(node),
           votes: (node) => logClients.votes(node),
-          rest: Fiber.interruptAll([...clients, ...operators]),
+          rest: Effect.andThen(Fiber.interruptAll([...clients, ...operators]), checkCalm(traffic, nodes, stage)),
           settle: Effect.asVoid(Effect.repeat(Effect.sleep(electionTimeoutMs / 10), { until: isOver })),
           verdict: Effect.sync(() => LogHistory.violations(logClients)),
         }

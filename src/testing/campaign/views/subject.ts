@@ -12,12 +12,14 @@ import { raft } from "../../../protocols/raft/layer.ts"
 import { layer } from "../../../protocols/reconfiguration/layer.ts"
 import { viewstamped } from "../../../protocols/viewstamped/layer.ts"
 import { between, calm, oneOf } from "../chance.ts"
+import { checkCalm } from "../log/calming.ts"
 import { lease, restarts } from "../log/cluster.ts"
 import * as LogClients from "../log/LogClients.ts"
 import { boundMs, drawFor, electionTimeoutMs } from "../log/Mix.ts"
 import { drawNodeCount } from "../nodeCount.ts"
 import type { Stage, Subject, Trial } from "../Subject.ts"
 import type { Tampering } from "../Tampering.ts"
+import { Traffic } from "../Traffic.ts"
 import { names, watchedCluster } from "../watchedCluster.ts"
 import * as Operator from "./operator.ts"
 import { situations, Watch } from "./Watch.ts"
@@ -50,7 +52,12 @@ const start = Effect.fnUntraced(function* (mix: Effect.Success<typeof drawMix>, 
   const options = { first, protocols, pace, ...lease(mix), timeout: electionTimeoutMs, restarts }
   const node = (id: NodeId, rejoin: boolean) => layer({ ...options, id, address: id, rejoin })
   const watch = new Watch(stage, first)
-  const cluster = yield* watchedCluster({ nodes, layer: node, links: calm, syncTime, defects }, watch, tampering)
+  const traffic = new Traffic()
+  const cluster = yield* watchedCluster(
+    { nodes, layer: node, links: calm, syncTime, defects, traffic },
+    watch,
+    tampering,
+  )
   const clients = new LogClients.LogClients(cluster, mix, stage)
   for (const node of nodes) yield* Effect.forkScoped(clients.reader(node))
   const operator = Operator.operate(cluster, { ...mix, protocols: protocols.map(({ name }) => name) }, watch, stage)
@@ -69,9 +76,10 @@ const start = Effect.fnUntraced(function* (mix: Effect.Success<typeof drawMix>, 
       .pipe(Effect.timeout(2 * electionTimeoutMs), Effect.isSuccess)
   return {
     cluster,
+    faultsEnded: () => traffic.begin(),
     insist: (node) => until(Effect.suspend(() => propose(node))),
     votes: (node) => Effect.map(clients.votes(node), (has) => has || !members().includes(node)),
-    rest: Fiber.interruptAll(load),
+    rest: Effect.andThen(Fiber.interruptAll(load), checkCalm(traffic, nodes.length, stage)),
     settle: until(Effect.sync(() => members().every((node) => clients.hasReadAll(node)))),
     verdict: Effect.sync(() => LogHistory.violations(clients)),
   } satisfies Trial
