@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto"
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
-import { dirname, join, relative } from "node:path"
+import { basename, dirname, join, relative } from "node:path"
 import { fileURLToPath } from "node:url"
 import { instrument, type Mutant } from "./instrument.ts"
 
@@ -26,6 +26,13 @@ export interface Copy {
   readonly mutants: ReadonlyArray<Mutant>
 }
 
+/** Brings the tests in a copy up to date. */
+export const copyTests = ({ directory }: Copy): void =>
+  cpSync(join(root, "test"), join(directory, "test"), {
+    recursive: true,
+    filter: (file) => basename(file) !== "mutation",
+  })
+
 /** Makes the copy. The same sources get the same directory, so a run finds the results of earlier ones there. */
 export const makeCopy = (): Copy => {
   const sources = sourcesIn("src")
@@ -40,12 +47,14 @@ export const makeCopy = (): Copy => {
     instrumented.set(join(root, file), one.text)
     mutants.push(...one.mutants)
   }
+  // The link comes last, and marks a complete copy. Another run may be reading that one.
+  const modules = join(directory, "node_modules")
+  if (existsSync(modules)) return { directory, mutants }
   mkdirSync(directory, { recursive: true })
   for (const path of ["src", "test", "examples", "deno.json", "deno.lock", "package.json", "vitest.config.ts"]) {
     cpSync(join(root, path), join(directory, path), { recursive: true, filter: (file) => !instrumented.has(file) })
   }
   for (const [file, text] of instrumented) writeFileSync(join(directory, relative(root, file)), text)
-  const modules = join(directory, "node_modules")
-  if (!existsSync(modules)) symlinkSync(join(root, "node_modules"), modules)
+  symlinkSync(join(root, "node_modules"), modules)
   return { directory, mutants }
 }

@@ -78,7 +78,9 @@ export const hunt = Effect.fnUntraced(
       )
       if (lived._tag === "Failure") {
         const isHung = lived.failure._tag === "TimeoutError" || (yield* hasHung)
-        return isHung ? outcome("hung", day) : outcome("crashed", `${day}: ${lived.failure.message.slice(-200)}`)
+        return isHung
+          ? outcome("hung", day)
+          : outcome("crashed", `${day}: ${lived.failure.message.split("\n").slice(1, 4).join(" ")}`)
       }
       cpuMs += lived.success.cpuMs
       if (lived.success.violation !== null) return outcome("found", `${day}: ${lived.success.violation}`)

@@ -12,7 +12,7 @@ import * as NodeTerminal from "@effect/platform-node-shared/NodeTerminal"
 import { Console, Effect, Layer, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { boolean, count, countOr } from "../../src/cli/command/flags.ts"
-import { type Copy, makeCopy } from "./copy.ts"
+import { type Copy, copyTests, makeCopy } from "./copy.ts"
 import { hunt, originalsOf, Outcome } from "./hunt.ts"
 import type { Mutant } from "./instrument.ts"
 import { Journal } from "./Journal.ts"
@@ -58,6 +58,7 @@ const measure = Effect.fnUntraced(function* (copy: Copy, mutants: ReadonlyArray<
 /** Runs the tests that `pathsOf` names with each mutant. Returns whether they fail with every one. */
 const test = Effect.fnUntraced(
   function* (copy: Copy, mutants: ReadonlyArray<Mutant>, pathsOf: (mutant: Mutant) => ReadonlyArray<string>) {
+    copyTests(copy)
     const tested = mutants.filter((mutant) => pathsOf(mutant).length > 0)
     for (const path of new Set(tested.flatMap(pathsOf))) {
       const broken = firstFailure(copy, [path])

@@ -11,7 +11,6 @@ import { Network, type NetworkService } from "../../network/Network.ts"
 import { Cluster } from "../simulation/mod.ts"
 import { type Contents, Storage } from "../../storage/Storage.ts"
 import type { Tampering } from "./Tampering.ts"
-import type { Traffic } from "./Traffic.ts"
 
 /** Observes everything that the nodes do. */
 export interface Watcher {
@@ -27,7 +26,7 @@ export interface Watcher {
 export interface Options<R, E> extends Cluster.Options<R, E> {
   readonly defects: number
   /** Counts what the nodes send and learn. */
-  readonly traffic?: Traffic | undefined
+  readonly traffic?: (Watcher & { readonly counted: (network: NetworkService) => NetworkService }) | undefined
 }
 
 const plantedDefect = "a planted defect"

@@ -8,18 +8,20 @@ import * as Ballot from "../../../src/model/Ballot.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
 import * as Slot from "../../../src/model/Slot.ts"
 import type { Internal } from "../../../src/protocols/multipaxos/Action.ts"
-import { Snapshotted } from "../../../src/protocols/log/events.ts"
+import { multiPaxos } from "../../../src/protocols/multipaxos/layer.ts"
+import { Promise } from "../../../src/protocols/multipaxos/messages.ts"
+import { Leading, Snapshotted } from "../../../src/protocols/log/events.ts"
 import { Handover, Heartbeat } from "../../../src/protocols/log/messages.ts"
 
 const [a, b] = [NodeId.make("a"), NodeId.make("b")]
 
-const watching = () => {
+const watching = (quorum = 1) => {
   const violations: Array<string> = []
   const stage = {
     situations: new Situations<string>(situations),
     violated: (what: string) => void violations.push(what),
   }
-  return { violations, watch: new Watch(stage) }
+  return { violations, watch: new Watch(stage, multiPaxos, quorum) }
 }
 
 /** The violations after a leader has sent these messages to a peer. */
@@ -43,6 +45,22 @@ describe("The watch of Multi-Paxos: a leader that has handed over", () => {
   it("may announce the handover to all others, and lead in a later ballot", () => {
     const handover = Handover({ ballot: first, to: b })
     expect(violationsOf(handover, handover, Heartbeat({ ballot: later, chosen }))).toEqual([])
+  })
+})
+
+describe("The watch of Multi-Paxos: a new leader", () => {
+  const violationsAfterVotesOf = (...voters: ReadonlyArray<NodeId>) => {
+    const { violations, watch } = watching(3)
+    const self = Address.make(a, "Replica")
+    const message = Promise({ ballot: first, first: chosen, entries: [], hasMore: false })
+    for (const node of voters) watch.observe({ _tag: "Received", from: { ...self, node }, to: self, message })
+    watch.observe({ _tag: "Emitted", self, event: Leading({ ballot: first }) })
+    return violations
+  }
+
+  it("needs the votes of a quorum of different nodes", () => {
+    expect(violationsAfterVotesOf(b, b)).toEqual(["a leads in 1.a with the votes of 2 nodes, but needs 3"])
+    expect(violationsAfterVotesOf(b, NodeId.make("c"))).toEqual([])
   })
 })
 

@@ -38,6 +38,8 @@ class Claims {
   leads: Ballot.Ballot | undefined
   /** The last ballot that it handed over. */
   handedOver = Ballot.zero
+  /** The other nodes whose votes it has received, by ballot. */
+  readonly voters = new Map<string, Set<NodeId>>()
 }
 
 /**
@@ -52,6 +54,9 @@ const ofLeaders: ReadonlySet<Internal["_tag"]> = new Set([
   "Learn",
   "Part",
 ])
+
+/** The messages by which a node supports a candidate. */
+const votes: ReadonlySet<Internal["_tag"]> = new Set(["Promise", "Vote", "DoViewChange"])
 
 const decodeBallot = Schema.decodeUnknownSync(Ballot.Ballot)
 const decodeImage = Schema.decodeUnknownSync(Image.Image)
@@ -72,7 +77,7 @@ const ballotOf = (message: Internal): Ballot.Ballot | undefined => {
  * Checks the invariants of a protocol at every event:
  *
  * - promises and ballots never decrease, and the disk holds what a node has claimed;
- * - a ballot has one leader, which is silent once it has handed over;
+ * - a ballot has one leader, which has the votes of a quorum, and is silent once it has handed over;
  * - a slot has one decision, for ever, and nodes decide the slots in order;
  * - snapshots of the same slots are equal.
  */
@@ -90,8 +95,11 @@ export class Watch implements Watcher {
   /** The name of the role. A node may have other roles, such as a failure detector. */
   readonly #replica: string
   readonly #protocol: LogProtocol
+  /** How many nodes it takes to elect a leader. */
+  readonly #quorum: number
 
-  constructor(stage: Stage, protocol: LogProtocol = multiPaxos) {
+  constructor(stage: Stage, protocol: LogProtocol = multiPaxos, quorum: number = 1) {
+    this.#quorum = quorum
     this.#stage = stage
     this.#protocol = protocol
     this.#replica = protocol.latest.slice(0, protocol.latest.indexOf("."))
@@ -115,6 +123,11 @@ export class Watch implements Watcher {
         // Replicas send each other only these messages. Answers to clients go to endpoints.
         if (event.from.role === this.#replica && event.to.role === this.#replica) {
           this.#sent(event.from.node, event.message as Internal)
+        }
+        return
+      case "Received":
+        if (event.from.role === this.#replica && event.to.role === this.#replica) {
+          this.#received(event.to.node, event.from.node, event.message as Internal)
         }
         return
       case "Emitted":
@@ -187,6 +200,14 @@ export class Watch implements Watcher {
     }
   }
 
+  #received(node: NodeId, from: NodeId, message: Internal): void {
+    const shown = votes.has(message._tag) ? ballotOf(message) : undefined
+    if (shown === undefined || from === node) return
+    const { voters } = this.#claimsOf(node)
+    const ballot = Ballot.format(this.#rank(shown))
+    voters.set(ballot, (voters.get(ballot) ?? new Set<NodeId>()).add(from))
+  }
+
   #proposes(slot: number, ballot: Ballot.Ballot): void {
     const before = this.#proposed.get(slot)
     this.#proposed.set(slot, ballot)
@@ -245,6 +266,11 @@ export class Watch implements Watcher {
     this.#leaders.set(ballot, leader)
     this.#claimsOf(node).leads = led
     if (leader !== node) this.#violated(`both ${leader} and ${node} lead in ${ballot}`)
+    // A protocol that votes by other messages is not judged here.
+    const voters = this.#claimsOf(node).voters.get(ballot)
+    if (voters !== undefined && voters.size + 1 < this.#quorum) {
+      this.#violated(`${node} leads in ${ballot} with the votes of ${voters.size + 1} nodes, but needs ${this.#quorum}`)
+    }
   }
 
   #decides(node: NodeId, slot: number, commands: ReadonlyArray<Schema.Json>): void {
