@@ -63,7 +63,7 @@ export const watchedCluster = <R, E>(
         let isFirst = true
         const loaded = (found: Contents) => {
           watcher.loaded(node, found, isFirst)
-          traffic?.loaded(node, found)
+          traffic?.loaded(node, found, isFirst)
           isFirst = false
         }
         return { ...disk, load: Effect.tap(load, (found) => Effect.sync(() => loaded(found))) }
