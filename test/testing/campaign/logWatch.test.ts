@@ -9,8 +9,8 @@ import { NodeId } from "../../../src/model/NodeId.ts"
 import * as Slot from "../../../src/model/Slot.ts"
 import type { Internal } from "../../../src/protocols/multipaxos/Action.ts"
 import { multiPaxos } from "../../../src/protocols/multipaxos/layer.ts"
-import { Promise } from "../../../src/protocols/multipaxos/messages.ts"
-import { Leading, Snapshotted } from "../../../src/protocols/log/events.ts"
+import { Accepted, Promise } from "../../../src/protocols/multipaxos/messages.ts"
+import { Decided, Leading, Snapshotted } from "../../../src/protocols/log/events.ts"
 import { Handover, Heartbeat } from "../../../src/protocols/log/messages.ts"
 
 const [a, b] = [NodeId.make("a"), NodeId.make("b")]
@@ -21,7 +21,7 @@ const watching = (quorum = 1) => {
     situations: new Situations<string>(situations),
     violated: (what: string) => void violations.push(what),
   }
-  return { violations, watch: new Watch(stage, multiPaxos, quorum) }
+  return { violations, watch: new Watch(stage, multiPaxos, { phase1: quorum, phase2: quorum }) }
 }
 
 /** The violations after a leader has sent these messages to a peer. */
@@ -57,6 +57,24 @@ describe("The watch of Multi-Paxos: a new leader", () => {
     watch.observe({ _tag: "Emitted", self, event: Leading({ ballot: first }) })
     return violations
   }
+
+  it("decides a slot only once a quorum has accepted it in the leader's own ballot", () => {
+    const violationsAfterAcceptanceIn = (ballot: Ballot.Ballot) => {
+      const { violations, watch } = watching(2)
+      const self = Address.make(a, "Replica")
+      watch.observe({ _tag: "Emitted", self, event: Leading({ ballot: later }) })
+      watch.observe({
+        _tag: "Received",
+        from: { ...self, node: b },
+        to: self,
+        message: Accepted({ ballot, slot: chosen }),
+      })
+      watch.observe({ _tag: "Emitted", self, event: Decided({ slot: chosen, commands: [] }) })
+      return violations
+    }
+    expect(violationsAfterAcceptanceIn(first)).toEqual(["a takes slot 0 as chosen with 1 of 2 acceptances"])
+    expect(violationsAfterAcceptanceIn(later)).toEqual([])
+  })
 
   it("needs the votes of a quorum of different nodes", () => {
     expect(violationsAfterVotesOf(b, b)).toEqual(["a leads in 1.a with the votes of 2 nodes, but needs 3"])

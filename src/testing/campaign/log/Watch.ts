@@ -7,6 +7,7 @@
 import { Equal, Schema } from "effect"
 import * as Ballot from "../../../model/Ballot.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
+import * as Quorum from "../../../model/Quorum.ts"
 import type { TraceEvent } from "../../../model/Trace.ts"
 import type { Event } from "../../../protocols/log/Action.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
@@ -40,6 +41,8 @@ class Claims {
   handedOver = Ballot.zero
   /** The other nodes whose votes it has received, by ballot. */
   readonly voters = new Map<string, Set<NodeId>>()
+  /** The other nodes whose acceptances it has received, by ballot and slot. */
+  readonly acceptors = new Map<string, Set<NodeId>>()
 }
 
 /**
@@ -95,11 +98,10 @@ export class Watch implements Watcher {
   /** The name of the role. A node may have other roles, such as a failure detector. */
   readonly #replica: string
   readonly #protocol: LogProtocol
-  /** How many nodes it takes to elect a leader. */
-  readonly #quorum: number
+  readonly #quorums: Quorum.Quorums
 
-  constructor(stage: Stage, protocol: LogProtocol = multiPaxos, quorum: number = 1) {
-    this.#quorum = quorum
+  constructor(stage: Stage, protocol: LogProtocol = multiPaxos, quorums: Quorum.Quorums = Quorum.majority(1)) {
+    this.#quorums = quorums
     this.#stage = stage
     this.#protocol = protocol
     this.#replica = protocol.latest.slice(0, protocol.latest.indexOf("."))
@@ -201,11 +203,13 @@ export class Watch implements Watcher {
   }
 
   #received(node: NodeId, from: NodeId, message: Internal): void {
-    const shown = votes.has(message._tag) ? ballotOf(message) : undefined
+    const shown = ballotOf(message)
     if (shown === undefined || from === node) return
-    const { voters } = this.#claimsOf(node)
-    const ballot = Ballot.format(this.#rank(shown))
-    voters.set(ballot, (voters.get(ballot) ?? new Set<NodeId>()).add(from))
+    const { acceptors, voters } = this.#claimsOf(node)
+    const add = (all: Map<string, Set<NodeId>>, key: string) =>
+      all.set(key, (all.get(key) ?? new Set<NodeId>()).add(from))
+    if (votes.has(message._tag)) add(voters, Ballot.format(this.#rank(shown)))
+    if (message._tag === "Accepted") add(acceptors, `${Ballot.format(shown)} ${message.slot}`)
   }
 
   #proposes(slot: number, ballot: Ballot.Ballot): void {
@@ -267,9 +271,10 @@ export class Watch implements Watcher {
     this.#claimsOf(node).leads = led
     if (leader !== node) this.#violated(`both ${leader} and ${node} lead in ${ballot}`)
     // A protocol that votes by other messages is not judged here.
+    const { phase1 } = this.#quorums
     const voters = this.#claimsOf(node).voters.get(ballot)
-    if (voters !== undefined && voters.size + 1 < this.#quorum) {
-      this.#violated(`${node} leads in ${ballot} with the votes of ${voters.size + 1} nodes, but needs ${this.#quorum}`)
+    if (voters !== undefined && voters.size + 1 < phase1) {
+      this.#violated(`${node} leads in ${ballot} with the votes of ${voters.size + 1} nodes, but needs ${phase1}`)
     }
   }
 
@@ -277,6 +282,11 @@ export class Watch implements Watcher {
     const claims = this.#claimsOf(node)
     if (slot !== claims.nextSlot) this.#violated(`${node} decides slot ${slot} instead of ${claims.nextSlot}`)
     claims.nextSlot = slot + 1
+    if (claims.leads !== undefined && this.#protocol.name === multiPaxos.name) {
+      const count = 1 + (claims.acceptors.get(`${Ballot.format(claims.leads)} ${slot}`)?.size ?? 0)
+      const { phase2 } = this.#quorums
+      if (count < phase2) this.#violated(`${node} takes slot ${slot} as chosen with ${count} of ${phase2} acceptances`)
+    }
     const known = this.#log[slot]
     if (known === undefined) this.#log[slot] = commands
     else if (!Equal.equals(known, commands)) {

@@ -62,7 +62,7 @@ export const startCluster = <R, E>(
   const layer = (id: NodeId, isReplaced: boolean) => node(id, protocol.layer({ ...options, id, rejoin: isReplaced }))
   return watchedCluster(
     { nodes: members, layer, links: calm, syncTime, defects, traffic },
-    new Watch(stage, protocol, quorums.phase1),
+    new Watch(stage, protocol, quorums),
     tampering,
   )
 }
