@@ -53,7 +53,7 @@ export const emitted: ReadonlyArray<typeof Event[keyof typeof Event]> = Object.v
 export const timers = ["Election", "Heartbeat", "Lease"] as const
 
 /** The common parts of the state that are on disk before a message leaves. */
-export const durable = ["log", "snapshot", "incoming", "parts"] as const
+export const durable = ["log", "snapshot", "incoming", "parts", "hasRejoined"] as const
 
 /** The common parts of the state that are written to disk along with others. */
 export const lazy = ["chosen"] as const

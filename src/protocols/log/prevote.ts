@@ -81,11 +81,22 @@ export function* agreed<State extends LogState, Own>(
   return yield* standIfAgreed({ ...state, mode }, mode, situation, rules)
 }
 
+/**
+ * How many members must agree. Two founders that have no vote yet at the first election would never get one, because each
+ * could have lost its disk. So that election waits until all founders but one can answer. A protocol that needs no votes may
+ * have no pre-votes either, so it does not wait.
+ */
+const needed = <State extends LogState>(state: State, situation: Situation, rules: Rules<State>): number => {
+  const { phase1 } = rules.quorums
+  const isFirst = rules.founds && rules.ballotOf(state, situation).round === 0
+  return isFirst && phase1 > 1 ? Math.max(phase1, situation.members.length - 1) : phase1
+}
+
 function* standIfAgreed<State extends LogState, Own>(
   state: State,
   { agreed }: PreCandidate,
   situation: Situation,
   rules: Rules<State, Own>,
 ): Action<State, Own> {
-  return agreed.length < rules.quorums.phase1 ? state : yield* rules.stand(state, situation)
+  return agreed.length < needed(state, situation, rules) ? state : yield* rules.stand(state, situation)
 }

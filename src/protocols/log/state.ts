@@ -158,6 +158,11 @@ export interface LogState extends Snapshots {
   readonly reads: Log.Log<ReadIndex>
   /** Whether a leader's lease may depend on this replica voting for nobody else. */
   readonly bound: boolean
+  /**
+   * Whether the replica got its vote by asking all others, on this disk. Until the first election, nothing else tells the disk
+   * from an empty one. Durable.
+   */
+  readonly hasRejoined: boolean
   readonly mode: Mode
 }
 
@@ -176,6 +181,7 @@ export const commonFields: { readonly [K in Exclude<keyof LogState, "mode">]: Sc
   pending: Log.schema(Propose.schema),
   reads: Log.schema(ReadIndex.schema),
   bound: Schema.Boolean,
+  hasRejoined: Schema.Boolean,
 }
 
 /** The common state of a new replica, except for the mode. */
@@ -188,6 +194,7 @@ export const nothing: Omit<LogState, "mode"> = {
   pending: Log.empty(),
   reads: Log.empty(),
   bound: false,
+  hasRejoined: false,
 }
 
 /** The leader that a replica follows. */

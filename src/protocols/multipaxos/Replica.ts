@@ -56,7 +56,7 @@ export const makeReplica = (options: ReplicaOptions): Role.Role<ReplicaState, In
     unchecked: true,
     initial: () => ({ promised: Ballot.zero, ...nothing, whole: true, mode: Follower({ leader: null }) }),
     *onStart(state, situation) {
-      const isEmpty = Ballot.equals(state.promised, Ballot.zero)
+      const isEmpty = Ballot.equals(state.promised, Ballot.zero) && !state.hasRejoined
       const votes = state.whole && !(isEmpty && (options.rejoin || options.founds))
       if (!votes) yield* emit(Event.VoteLost({}))
       const started = yield* Shared.start(state, rules)

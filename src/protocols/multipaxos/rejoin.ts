@@ -130,7 +130,7 @@ function* voteIfAllHaveAnswered(state: InMode<Rejoining>, situation: Situation, 
   yield* setTimer("Election", rules.electionTimeout)
   const reported = Log.slice(mode.reported, state.chosen, Log.endIndex(mode.reported))
   const log = putHighest(state.log, state.chosen, reported)
-  const whole = yield* become({ ...state, log, whole: true }, Follower({ leader: mode.leader }))
+  const whole = yield* become({ ...state, log, whole: true, hasRejoined: true }, Follower({ leader: mode.leader }))
   return Ballot.isGreaterThan(mode.promised, state.promised)
     ? yield* stepDownAndWait(whole, mode.promised, rules)
     : whole

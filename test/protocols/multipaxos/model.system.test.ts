@@ -45,7 +45,7 @@ explored("an acceptor loses its disk and rejoins, with two possible leaders", wo
 explored("a leader loses its disk, rejoins, and leads again", worlds.leaderWiped, 184_160)
 explored("one of two members loses its disk, with a crash", pair, 41_904)
 explored("members found a cluster, with two possible leaders", worlds.founding, 266_263)
-explored("members found a cluster, with a crash", worlds.foundingCrash, 420_079)
+explored("members found a cluster, with a crash", worlds.foundingCrash, 402_323)
 explored("members found a cluster, and one of them starts as new again on an empty disk", worlds.foundingWiped, 178_996)
 
 const exploredReads = (what: string, world: ReadWorld, states: number) => holds(reads(what, world), states)

@@ -138,8 +138,8 @@ export function* start<State extends Replaceable, Own>(
   situation: Situation,
   rules: RejoinRules<State, Own>,
 ): Action<State, Own> {
-  const isNew = rules.ballotOf(state, situation).round === 0
-  const votes = state.whole && !(isNew && (rules.rejoin || rules.founds))
+  const isEmpty = rules.ballotOf(state, situation).round === 0 && !state.hasRejoined
+  const votes = state.whole && !(isEmpty && (rules.rejoin || rules.founds))
   if (!votes) yield* emit(VoteLost({}))
   const started = yield* startLog(state, rules)
   if (votes) return started
@@ -238,7 +238,7 @@ function* voteIfWhole<State extends Replaceable, Own>(
   const isLater = mode.latest > round
   const entered: State = isLater ? rules.enter(state, { round: mode.latest, node: self.node }) : state
   if (isLater && mode.leader !== null) yield* emit(Leaderless({}))
-  const whole: State = { ...rules.spendVote(entered, situation), whole: true }
+  const whole: State = { ...rules.spendVote(entered, situation), whole: true, hasRejoined: true }
   return yield* rules.become(whole, Follower({ leader: isLater ? null : mode.leader }))
 }
 
