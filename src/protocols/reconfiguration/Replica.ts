@@ -71,7 +71,7 @@ const receive = (state: State, message: Message.Any, situation: Situation, setup
     return isRefused ? refuse(state, message, situation) : run(state, { _tag: "Message", message }, situation, setup)
   }
   if (Message.is(Announce, message)) return Copying.announced(state, message, situation, setup)
-  if (Message.is(Fetch, message)) return Copying.serve(state, message, setup)
+  if (Message.is(Fetch, message)) return Copying.serve(state, message, situation, setup)
   if (Message.is(FetchedParts, message)) return Copying.takeParts(state, message, situation, setup)
   if (Message.is(FetchedSlots, message)) return Copying.takeSlots(state, message, situation, setup)
   if (Message.is(Poll, message)) return report(state, message, situation, setup)

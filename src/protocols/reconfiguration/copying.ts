@@ -7,6 +7,7 @@
  *
  * @module
  */
+import * as Ballot from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import * as Slot from "../../model/Slot.ts"
@@ -89,11 +90,14 @@ export function* announced(state: State, told: Announce, situation: Situation, s
 }
 
 /** Sends decided slots, or parts of the snapshot if the log no longer has them. */
-export function* serve(state: State, { first, received }: Fetch, setup: Setup): Action {
+export function* serve(state: State, { first, received }: Fetch, situation: Situation, setup: Setup): Action {
   const { chosen, current: view, log, snapshot: image } = state
   if (view === null || first > chosen) return state
   if (first >= Log.firstIndex(log)) {
-    yield* reply(FetchedSlots({ view, chosen, first, entries: fitting(log, first, chosen, setup) }))
+    const entries = fitting(log, first, chosen, setup)
+    // A view that has decided nothing may be in its first election, which the receiver should join from the start.
+    const leadership = chosen > view.start ? { ballot: setup.stageOf(state).engine.ballotOf(state, situation) } : {}
+    yield* reply(FetchedSlots({ view, chosen, first, entries, ...leadership }))
   } else {
     const index = received !== null && Image.equals(received.image, image) ? received.length : 0
     yield* reply(FetchedParts({ image, index, parts: Image.partsOf(state, index, index + setup.maxParts) }))
@@ -134,7 +138,7 @@ const writeAhead = (state: State, { parts }: CopiedSnapshot): State =>
 
 /** Takes the next slots. Once the copy has caught up with its source, the node installs it and enters the source's view. */
 export function* takeSlots(state: State, fetched: FetchedSlots, situation: Situation, setup: Setup): Action {
-  const { chosen, entries, first, view } = fetched
+  const { ballot = Ballot.zero, chosen, entries, first, view } = fetched
   const isLater = view.number > setup.stageOf(state).view.number
   const isWanted = isLater || (view.number === state.current?.number && isLearner(state, situation))
   if (!isWanted || state.copy === null) return state
@@ -144,10 +148,19 @@ export function* takeSlots(state: State, fetched: FetchedSlots, situation: Situa
   yield* cancelTimer("Fetch")
   yield* reportUnresolved(state)
   const installed = yield* install(state, copy)
-  const next = isLater ? yield* enter(installed, view, situation, setup) : installed
+  const next = isLater
+    ? yield* enter(installed, view, situation, setup, ballot)
+    : keepUp(installed, ballot, situation, setup)
   // A learner keeps asking while the log grows, so little is left to copy when it becomes a member.
   if (!isLearner(next, situation) || entries.length === 0) return next
   return yield* askOn(next, { ...copy, snapshot: null, log: Log.empty(next.chosen) }, situation, setup)
+}
+
+/** A learner notes the leadership of its source, since a member may copy from it in turn. */
+const keepUp = (state: State, ballot: Ballot.Ballot, situation: Situation, setup: Setup): State => {
+  const { engine } = setup.stageOf(state)
+  const isLater = Ballot.isGreaterThan(ballot, engine.ballotOf(state, situation))
+  return isLater ? { ...state, ...engine.enter(state, ballot) } : state
 }
 
 /** Replaces everything from `chosen` on with the copy. */

@@ -5,6 +5,7 @@
  */
 import { Schema } from "effect"
 import { Address } from "../../model/Address.ts"
+import { Ballot } from "../../model/Ballot.ts"
 import { Slot } from "../../model/Slot.ts"
 import { View } from "../../model/View.ts"
 import * as Message from "../../role/Message.ts"
@@ -58,12 +59,15 @@ export interface FetchedSlots {
   readonly chosen: Slot
   readonly first: Slot
   readonly entries: ReadonlyArray<Entry>
+  /** The latest leadership in which the sender takes part. Absent until it holds a decided slot of `view`, and in older versions. */
+  readonly ballot?: Ballot
 }
 export const FetchedSlots: Message.Message<FetchedSlots> = Message.make("FetchedSlots", {
   view: View,
   chosen: Slot,
   first: Slot,
   entries: Schema.Array(Entry),
+  ballot: Schema.optionalKey(Ballot),
 })
 
 /** Parts of the sender's snapshot, from `index` on. */

@@ -96,8 +96,17 @@ function* drawDisk({ nonces }: Setup): Action<number> {
   return 1 + (yield* randomInt(nonces))
 }
 
-/** Enters a later view. The log must reach the start of that view, and hold only decided slots. */
-export function* enter(old: State, view: View.View, situation: Situation, setup: Setup): Action {
+/**
+ * Enters a later view. The log must reach the start of that view, and hold only decided slots. If some are of that view, the
+ * node refuses leaders before `decidedBy`: they may hold other entries there.
+ */
+export function* enter(
+  old: State,
+  view: View.View,
+  situation: Situation,
+  setup: Setup,
+  decidedBy: Ballot.Ballot = Ballot.zero,
+): Action {
   const { chosen, log, parts, pending, snapshot } = old
   const { self } = situation
   const [left, { engine, members }] = [setup.stageOf(old), setup.stageOf({ current: view })]
@@ -111,7 +120,7 @@ export function* enter(old: State, view: View.View, situation: Situation, setup:
   if (whole && !old.whole) yield* emit(VoteRegained({}))
   const ballot = firstBallot(view)
   const latest = Log.last(log)?.ballot ?? { round: snapshot.round ?? 0, node: ballot.node }
-  const fresh = engine.enter(engine.role.initial({ self, members }), Ballot.max(ballot, latest))
+  const fresh = engine.enter(engine.role.initial({ self, members }), Ballot.max(ballot, Ballot.max(latest, decidedBy)))
   const kept = { chosen, log, snapshot, parts: Log.truncateFrom(parts, Log.firstIndex(parts) + snapshot.length) }
   let state: State = { ...old, ...fresh, ...kept, pending, whole, disk, current: view, copy: null, early: [] }
   yield* announce(state, View.namesOf(View.nodesOf(left.view)).filter((node) => !View.lists(view, node)), situation)
