@@ -17,7 +17,7 @@ import type { Status } from "../replicated/wire/messages.ts"
 import { Reader, type Summary } from "../serve/backup/Reader.ts"
 import { download, NoBackup, type Options } from "./backup/download.ts"
 import { progressOf, sizeOf } from "./backup/progress.ts"
-import { replace, targetOf } from "./backup/replace.ts"
+import { checkSameCluster, replace, targetOf } from "./backup/replace.ts"
 import { NoAuthority, type Reach } from "./cluster.ts"
 import { print, printError } from "./output.ts"
 
@@ -82,6 +82,7 @@ const withSecrets = (address: string, nodes: string): string =>
 const copy = (target: string, { status, url }: Source, options: Options) =>
   replace(target, (append) =>
     Effect.gen(function* () {
+      if (status.cluster !== undefined) yield* checkSameCluster(target, status.cluster)
       const reader = new Reader()
       const report = yield* progressOf(reader)
       yield* Stream.runForEach(
@@ -101,7 +102,7 @@ const copy = (target: string, { status, url }: Source, options: Options) =>
 
 const warnOfDifferences = (status: Status) =>
   differencesOf(status) === 0 ? Effect.void : printError(
-    `node ${status.node} differs from another replica, and the backup holds its data: see synod status`,
+    `node ${status.node} differs from another replica, and the backup holds its snapshot: see docs/divergence.md`,
   )
 
 const cure = "Try again when synod status shows a leader. Without a majority, copy a stopped node (docs/backup.md)"

@@ -154,7 +154,14 @@ export const prepare = Effect.fnUntraced(function* (options: Omit<Options, "node
   const { cluster, directory, from, protocol: asked } = options
   const files = yield* FileSystem.FileSystem
   const notRestored = (problem: string) => new NotRestored({ from, problem })
-  if ((yield* files.exists(directory)) && (yield* files.readDirectory(directory)).length > 0) {
+  const names = yield* Effect.catch(files.readDirectory(directory), (error) => {
+    if (error.reason._tag === "NotFound") return Effect.succeed([])
+    const problem = error.reason._tag === "BadResource"
+      ? "it is a file, or its path leads through one"
+      : problemOf(error)
+    return Effect.fail(notRestored(`"${directory}" cannot be the directory: ${problem}; choose another one`))
+  })
+  if (names.length > 0) {
     return yield* notRestored(
       `the directory "${directory}" is not empty; choose an empty one, or one that does not exist yet`,
     )

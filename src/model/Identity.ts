@@ -31,6 +31,10 @@ export const Identity: Schema.Codec<Identity, unknown> = Schema.Struct({
 /** Names a cluster in a message. */
 export const describe = ({ id, name }: Identity): string => `cluster "${name}" (${id ?? "no id yet"})`
 
+/** Whether two nodes may be of one cluster. */
+export const mayBeSame = (one: Identity, other: Identity): boolean =>
+  one.name === other.name && (one.id === null || other.id === null || one.id === other.id)
+
 /** Whether a cluster was restored from a backup of another one, directly or not. */
 export const descendsFrom = ({ ancestors }: Identity, { id }: Identity): boolean =>
   id !== null && ancestors.includes(id)
@@ -40,9 +44,9 @@ export const descendsFrom = ({ ancestors }: Identity, { id }: Identity): boolean
  * format 5 or less report no identity.
  */
 export const mismatch = (own: Identity, theirs: Identity | undefined): string | undefined => {
-  const isOther = theirs !== undefined &&
-    (theirs.name !== own.name || (theirs.id !== own.id && theirs.id !== null && own.id !== null))
-  if (isOther) return `it belongs to ${describe(theirs)}, not to ${describe(own)}`
+  if (theirs !== undefined && !mayBeSame(own, theirs)) {
+    return `it belongs to ${describe(theirs)}, not to ${describe(own)}`
+  }
   if (own.id === null || own.id === theirs?.id) return undefined
   return theirs === undefined
     ? `it runs a version whose clusters have no id, so it is no node of ${describe(own)}`

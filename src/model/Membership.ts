@@ -280,12 +280,12 @@ export const conflictWith = (
   if (!told.members.includes(node) || told.yours === null || told.yours.id === membership.disk.id) return undefined
   if ((told.view ?? 1) > 1) {
     return `${peer} runs in a cluster that knows another disk of ${node}. To join it, start ${node} on an empty directory ` +
-      "with --join. To make another cluster, give it another name and an empty directory"
+      "with --join. To make another cluster, give it another name, and an empty directory or one that synod restore makes from this one"
   }
   return `${peer} runs in a cluster of ${
     list(told.members)
   } that knows another disk of ${node}. To join it, start ${node} on an empty ` +
-    `directory with those "members" and --disk replaced. To make another cluster, give it another name and an empty directory`
+    `directory with those "members" and --disk replaced. To make another cluster, give it another name, and an empty directory or one that synod restore makes from this one`
 }
 
 /** Whether a disk lacks votes of its node that the other side may count on. */

@@ -57,6 +57,12 @@ export const check = Effect.fnUntraced(function* (settings: Settings, protocols:
     return yield* new InvalidSetting({ setting: "protocol", problem })
   }
   if (disk === "existing" || join.length > 0) return yield* protocol.check(optionsOf(settings, [node], false))
+  if (disk === "replaced" && members.length === 1) {
+    const problem =
+      `"members" names no other node, so this one cannot get its data back. If the cluster has grown, start this node ` +
+      "with --join and the address of another one. Otherwise restore a backup"
+    return yield* new InvalidSetting({ setting: "disk", problem })
+  }
   const options = optionsOf(settings, members.map(({ id }) => id), disk === "replaced")
   // A cluster that has changed may have an even number of members.
   yield* protocol.check(disk === "new" ? options : { ...options, quorums: majority(members.length) })

@@ -129,6 +129,14 @@ describe("synod backup", () => {
     expectOnly(good)
   })
 
+  it("refuses to replace the backup of another cluster", async () => {
+    const { expectOnly, file } = withEarlier()
+    const backUp = backUpWith({ cluster: { ...origin.cluster, id: "07e4" } })
+    expect(await backUp(file, whole, whole))
+      .toMatchObject({ code: 1, err: expect.stringContaining('it holds a backup of cluster "payments" (7e57)') })
+    expectOnly(earlier)
+  })
+
   it("refuses to replace anything but a backup, before it asks a node", async () => {
     const directory = temporaryDirectory()
     writeFileSync(`${directory}/notes`, "buy milk")

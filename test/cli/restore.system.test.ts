@@ -244,6 +244,7 @@ describe("a copy that synod restore reads", () => {
 
   it.each<readonly [string, string, (root: string) => Parameters<typeof attempt>[1]]>([
     ["the name of the old cluster", `it belongs to cluster "test" itself`, () => ({ cluster: "test" })],
+    ["a file as the directory", "it is a file, or its path leads through one", () => ({ directory: "deno.json" })],
     ["a directory with something in it", "is not empty; choose an empty one", (root) => ({ directory: root })],
     [
       "a copy without a file",

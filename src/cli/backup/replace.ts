@@ -6,8 +6,9 @@
 import { Effect, FileSystem, Option, Path, type PlatformError, Predicate } from "effect"
 import { NotWritten, problemOf } from "../../internal/files.ts"
 import { messageOf } from "../../internal/messageOf.ts"
+import * as Identity from "../../model/Identity.ts"
 import { magic } from "../../serve/backup/format.ts"
-import { startsLikeBackup } from "../../serve/backup/Reader.ts"
+import { Reader, startsLikeBackup } from "../../serve/backup/Reader.ts"
 
 const isFull = ({ reason: { cause } }: PlatformError.PlatformError): boolean =>
   Predicate.hasProperty(cause, "code") && (cause.code === "ENOSPC" || cause.code === "EDQUOT")
@@ -39,6 +40,29 @@ export const targetOf = Effect.fnUntraced(
   },
   Effect.scoped,
   (effect, file) => Effect.catchTag(effect, "PlatformError", notWritten(file)),
+)
+
+/** More than the first line of any backup. */
+const headerBytes = 4096
+
+/** Refuses to replace the backup of another cluster, which may be the only one. */
+export const checkSameCluster = Effect.fnUntraced(
+  function* (target: string, cluster: Identity.Identity) {
+    const files = yield* FileSystem.FileSystem
+    if (!(yield* files.exists(target))) return
+    const start = yield* (yield* files.open(target)).readAlloc(headerBytes)
+    const reader = new Reader()
+    // A backup whose first line is damaged is of no use to any cluster.
+    if (Option.isSome(start)) yield* Effect.ignore(reader.push(start.value))
+    const earlier = reader.header?.cluster
+    if (earlier === undefined || Identity.mayBeSame(earlier, cluster)) return
+    const problem = `it holds a backup of ${Identity.describe(earlier)}, and this one is of ${
+      Identity.describe(cluster)
+    }`
+    return yield* new NotWritten({ file: target, problem })
+  },
+  Effect.scoped,
+  (effect, target) => Effect.catchTag(effect, "PlatformError", notWritten(target)),
 )
 
 /** Appends bytes to the new file. */

@@ -131,7 +131,8 @@ const unknown = (view: View.View, name: NodeId): Plan =>
 
 const taken = (contacts: ReadonlyArray<View.Contact>, address: string): Plan | undefined => {
   const other = contacts.find((contact) => contact.address === address)
-  return other && refuse(`${address} is the address of ${other.node}. Choose another one`)
+  return other &&
+    refuse(`${address} is the address of ${other.node}. Choose another one, or remove ${other.node} first`)
 }
 
 /** Refuses a change that counts on a member which a learner is about to replace. */

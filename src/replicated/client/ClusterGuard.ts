@@ -5,13 +5,10 @@
  */
 import type { Timers } from "../../internal/time/Timers.ts"
 import * as Identity from "../../model/Identity.ts"
+import type { TokenRefused } from "./errors.ts"
 import { survey } from "./survey.ts"
 import type { Transport } from "./Transport.ts"
 import { type Judge, vetted } from "./vetted.ts"
-
-/** Whether two nodes may be of one cluster. */
-const mayBeSame = (one: Identity.Identity, other: Identity.Identity): boolean =>
-  one.name === other.name && (one.id === null || other.id === null || one.id === other.id)
 
 /**
  * Chooses the client's cluster, and refuses the nodes of all others. Before it chooses, it looks at all addresses. It
@@ -19,6 +16,7 @@ const mayBeSame = (one: Identity.Identity, other: Identity.Identity): boolean =>
  */
 export class ClusterGuard {
   private chosen: Identity.Identity | undefined
+  private refusal: { readonly address: string; readonly problem: string } | undefined
   private readonly transports = new Map<string, Transport>()
   /** The addresses of nodes that were refused only because they do not know their cluster's id yet. */
   private readonly undecided = new Set<string>()
@@ -36,12 +34,27 @@ export class ClusterGuard {
   /** The same transport, for nodes of the client's cluster only. */
   guarded(transport: Transport): Transport {
     this.transports.set(transport.address, transport)
-    return vetted(transport, (cluster, verdict) => this.judge(transport.address, cluster, verdict))
+    const { address, connect } = vetted(transport, (cluster, verdict) =>
+      this.judge(address, cluster, (problem) => {
+        this.refusal = problem === undefined ? undefined : { address, problem }
+        verdict(problem)
+      }))
+    return {
+      address,
+      connect: (listener) => connect({ ...listener, lost: (problem) => listener.lost(this.explain(address, problem)) }),
+    }
   }
 
   /** The unguarded transport to a node that may well be of the client's cluster. Use it only to show the node's status. */
   toUndecided(address: string): Transport | undefined {
     return this.undecided.has(address) ? this.transports.get(address) : undefined
+  }
+
+  /** A caller sees only the latest problem. A node that is down must not hide why the client has found no cluster. */
+  private explain(address: string, problem: string | TokenRefused): string | TokenRefused {
+    const { chosen, refusal } = this
+    if (chosen !== undefined || refusal === undefined || refusal.address === address) return problem
+    return typeof problem === "string" ? `${problem}; ${refusal.address}: ${refusal.problem}` : problem
   }
 
   private judge(address: string, ...[cluster, verdict]: Parameters<Judge>): ReturnType<Judge> {
@@ -80,7 +93,7 @@ export class ClusterGuard {
     if (wanted !== undefined && (cluster === undefined || !this.isWanted(cluster))) {
       return `it belongs to ${
         cluster === undefined ? "a cluster without an id" : Identity.describe(cluster)
-      }, not to "${wanted}"`
+      }, not to "${wanted}": correct the option "cluster" (synod: --cluster), or the address`
     }
     return chosen && Identity.mismatch(chosen, cluster)
   }
@@ -92,7 +105,7 @@ export class ClusterGuard {
     addresses: number,
   ): string | undefined {
     const { chosen } = this
-    const rivals = [...seen].filter(([, other]) => !mayBeSame(cluster, other))
+    const rivals = [...seen].filter(([, other]) => !Identity.mayBeSame(cluster, other))
     if (chosen !== undefined && chosen.id !== null) {
       if (rivals.some(([, { id }]) => id === chosen.id)) return Identity.mismatch(chosen, cluster)
     } else if (rivals.length > 0) {

@@ -85,6 +85,12 @@ describe("A new client", () => {
     expect(connect(2)).toEqual(opened)
   })
 
+  it("says that it was told another cluster, even if the node that it tried last is down", () => {
+    const { connect } = guarding([live, "down"], "synd")
+    connect(0)
+    expect(connect(1)).toEqual(refused('it is down; 0: it belongs to cluster "synod" (live), not to "synd"'))
+  })
+
   it("uses nodes with and without an id while their cluster is upgraded", () => {
     const { connect } = guarding(["old version", cluster(null), cluster(null)])
     expect([0, 1, 2, 0].map(connect)).toEqual([opened, opened, opened, opened])
