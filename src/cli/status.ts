@@ -80,10 +80,9 @@ export const status = Effect.gen(function* () {
     data,
     ({ part }) => markdownTable([head, ...nodes.map((node) => rowOf(node, decided).map(part))]),
   )
-  const answers = nodes.flatMap(({ status }) => Result.isSuccess(status) ? [status.success] : [])
-  for (const warning of new Set(answers.flatMap(({ warnings }) => warnings))) {
-    const names = answers.flatMap(({ node, warnings }) => warnings.includes(warning) ? [node] : [])
-    yield* Console.error(`${names.join(", ")}: ${warning}`)
+  for (const { status } of nodes) {
+    if (Result.isFailure(status)) continue
+    for (const warning of status.success.warnings) yield* Console.error(`${status.success.node}: ${warning}`)
   }
   if (nodes.every(({ status }) => Result.isFailure(status))) return yield* new NoNodeAnswers({ nodes: nodes.length })
 })

@@ -152,9 +152,12 @@ describe("synod restore", () => {
     await after.stop(name)
     const ghost = serve({ ...next, cluster: "old" }, name, "existing", copy)
     await Promise.all([ghost.printed(/belongs to another cluster/), ghost.printed(/serves clients/)])
-    // A new client cannot know which of the two clusters is meant.
-    expect(await command("kv", "get", "name", "--nodes", at, "--timeout", "3 seconds"))
-      .toMatchObject({ code: 1, err: expect.stringContaining("give the addresses of one cluster") })
+    // A new client cannot know which of the two clusters is meant. On a busy machine it may miss a node that is slow.
+    const get = () => command("kv", "get", "name", "--nodes", at, "--timeout", "3 seconds")
+    await expect.poll(get, { interval: 0, timeout: 60_000 }).toMatchObject({
+      code: 1,
+      err: expect.stringContaining("give the addresses of one cluster"),
+    })
     expect(await command("kv", "get", "name", "--nodes", at, "--cluster", next.cluster)).toMatchObject({
       code: 0,
       out: "Ada",

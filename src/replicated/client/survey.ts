@@ -7,12 +7,15 @@ import type { Timers } from "../../internal/time/Timers.ts"
 import type { Identity } from "../../model/Identity.ts"
 import type { Transport } from "./Transport.ts"
 
-/** How long to wait for a node that neither answers nor refuses. It delays a client's first call by as much. */
-const surveyMs = 200
+/**
+ * How long to wait for nodes that neither answer nor refuse: briefly if they are fewer than those that have answered. It
+ * delays a client's first call by as much.
+ */
+const [briefMs, longMs] = [200, 1000]
 
 /**
  * Connects to each address once, and sends nothing. Calls `done` with the clusters by their addresses, unless the
- * returned function is called first.
+ * returned function is called first. The caller has had an answer from one more node.
  */
 export const survey = (
   transports: ReadonlyArray<Transport>,
@@ -31,11 +34,15 @@ export const survey = (
     cancel()
     done(found)
   }
+  let isBriefOver = false
+  const finishIfEnough = () => {
+    if (state === "waiting" && (pending.size === 0 || (isBriefOver && pending.size <= found.size))) finish()
+  }
   for (const transport of transports) {
     const settle = (cluster?: Identity) => {
       if (cluster !== undefined) found.set(transport.address, cluster)
       pending.delete(transport)
-      if (state === "waiting" && pending.size === 0) finish()
+      finishIfEnough()
     }
     ends.push(transport.connect({
       opened: (_node, _send, cluster) => settle(cluster),
@@ -45,7 +52,15 @@ export const survey = (
     }))
   }
   state = "waiting"
-  if (pending.size === 0) finish()
-  else ends.push(after(surveyMs, finish))
+  if (pending.size > 0) {
+    ends.push(
+      after(longMs, finish),
+      after(briefMs, () => {
+        isBriefOver = true
+        finishIfEnough()
+      }),
+    )
+  }
+  finishIfEnough()
   return cancel
 }

@@ -12,10 +12,10 @@ type Answer = Identity | "down" | "silent" | "old version"
 
 /** A guard over addresses 0, 1, …, at which these nodes answer. */
 const guarding = (answers: Array<Answer>, wanted?: string) => {
-  const timers = new Set<() => void>()
+  const timers = new Map<() => void, number>()
   const open = new Set<Listener>()
   const sent: Array<Request> = []
-  const after = (_: number, fire: () => void) => (timers.add(fire), () => void timers.delete(fire))
+  const after = (ms: number, fire: () => void) => (timers.set(fire, ms), () => void timers.delete(fire))
   const guard = new ClusterGuard(wanted, after, () => answers.map((_, index) => `${index}`))
   const transports = answers.map((_, index) =>
     guard.guarded({
@@ -41,7 +41,7 @@ const guarding = (answers: Array<Answer>, wanted?: string) => {
     transports[index]?.connect({ opened: () => events.push("opened"), lost, responded: ignore, silent: ignore })
     return events
   }
-  return { connect, guard, open, sent, wait: () => [...timers].forEach((fire) => fire()) }
+  return { connect, guard, open, sent, wait: (ms: number) => timers.forEach((due, fire) => due <= ms && fire()) }
 }
 
 const opened = ["opened"]
@@ -54,11 +54,15 @@ describe("A new client", () => {
     expect(open.size).toBe(1)
   })
 
-  it("waits a while for a silent address", () => {
-    const { connect, wait } = guarding([live, "silent", "down"])
+  it.each<[Array<Answer>, number, number]>([
+    [[live, "silent", live], 199, 200],
+    [[live, "silent", "down"], 999, 1000],
+  ])("waits longer for a silent address if few others answer: %#", (answers, tooShort, enough) => {
+    const { connect, wait } = guarding(answers)
     const events = connect(0)
+    wait(tooShort)
     expect(events).toEqual([])
-    wait()
+    wait(enough)
     expect(events).toEqual(opened)
   })
 
