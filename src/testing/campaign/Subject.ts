@@ -52,8 +52,8 @@ export interface Setup {
 /** Receives what a trial observes. */
 export interface Stage {
   readonly situations: Situations<string>
-  /** Reports a safety violation as soon as it is observed. */
-  readonly violated: (violation: string) => void
+  /** Reports a violation as soon as it is observed. Default: of safety. */
+  readonly violated: (violation: string, kind?: "safety" | "liveness") => void
 }
 
 /** A running subject. */

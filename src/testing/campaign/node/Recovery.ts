@@ -6,7 +6,7 @@
 import { Deferred, Effect, Fiber, Option } from "effect"
 import type { NodeId } from "../../../model/NodeId.ts"
 import { boundMs } from "../log/Mix.ts"
-import type { Violation } from "../Verdict.ts"
+import type { Stage } from "../Subject.ts"
 import { machinesOf } from "./Mix.ts"
 import type { Operator } from "./Operator.ts"
 
@@ -27,7 +27,7 @@ export class Recovery {
   /** The machines that are healed, and that have all peers which they need. */
   readonly healed = new Set<NodeId>()
   readonly #operator: Operator
-  readonly #violated: (what: string, kind: Violation["kind"]) => void
+  readonly #violated: Stage["violated"]
 
   constructor(operator: Operator) {
     this.#operator = operator
