@@ -195,7 +195,11 @@ describe("synod start, if it cannot start", () => {
     const cluster = boot()
     await cluster.up()
     const [, pid] = await cluster.printed(/^c │ process (\d+),/)
-    writeFileSync(`${cluster.directory}/c/synod.db`, "not what was synced")
+    // A running node, or its write-ahead log, could bring the pages back.
+    process.kill(Number(pid), "SIGSTOP")
+    for (const file of ["synod.db", "synod.db-wal"]) {
+      writeFileSync(`${cluster.directory}/c/${file}`, "not what was synced")
+    }
     process.kill(Number(pid), "SIGKILL")
     await cluster.printed(/^c │ failed with code 1, and is not restarted/)
     expect(await command("kv", "put", "name", "Ada", "--nodes", cluster.nodes)).toMatchObject({ code: 0 })

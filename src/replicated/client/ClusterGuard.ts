@@ -36,7 +36,7 @@ export class ClusterGuard {
     this.transports.set(transport.address, transport)
     const { address, connect } = vetted(transport, (cluster, verdict) =>
       this.judge(address, cluster, (problem) => {
-        this.refusal = problem === undefined ? undefined : { address, problem }
+        this.note(address, cluster, problem)
         verdict(problem)
       }))
     return {
@@ -50,6 +50,12 @@ export class ClusterGuard {
     return this.undecided.has(address) ? this.transports.get(address) : undefined
   }
 
+  private note(address: string, cluster: Identity.Identity | undefined, problem: string | undefined): void {
+    this.refusal = problem === undefined ? undefined : { address, problem }
+    if (problem !== undefined && cluster?.id === null && cluster.name === this.chosen?.name) this.undecided.add(address)
+    else this.undecided.delete(address)
+  }
+
   /** A caller sees only the latest problem. A node that is down must not hide why the client has found no cluster. */
   private explain(address: string, problem: string | TokenRefused): string | TokenRefused {
     const { chosen, refusal } = this
@@ -58,9 +64,6 @@ export class ClusterGuard {
   }
 
   private judge(address: string, ...[cluster, verdict]: Parameters<Judge>): ReturnType<Judge> {
-    const { chosen } = this
-    if (cluster?.id === null && cluster.name === chosen?.name && chosen.id !== null) this.undecided.add(address)
-    else this.undecided.delete(address)
     if (cluster === undefined || !this.isWanted(cluster) || !this.isCandidate(cluster)) {
       return verdict(this.problemWith(cluster))
     }

@@ -100,6 +100,14 @@ describe("A new client", () => {
     expect([0, 1, 2, 0].map(connect)).toEqual([opened, opened, opened, opened])
   })
 
+  it("can ask a node without an id for its status, even if it chose its cluster only while it judged that node", () => {
+    const { connect, guard, wait } = guarding([live, cluster(null), "silent"])
+    const events = [connect(0), connect(1)]
+    wait(1000)
+    expect(events).toEqual([opened, refused("has not shown yet")])
+    expect(guard.toUndecided("1")).toBeDefined()
+  })
+
   it("learns the id from a node that had none when it connected", () => {
     const answers: Array<Answer> = [cluster(null), "down"]
     const { connect, open, sent } = guarding(answers)
