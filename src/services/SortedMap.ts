@@ -32,6 +32,10 @@ export class SortedMap<A> implements Iterable<Pair<A>> {
   /** Only maps whose digest is taken record their edits, and only from one digest to the next. */
   #edits: Edits | undefined
 
+  /** The last look-up. An edit needs the old value, which its handler has usually just read. */
+  #foundKey: string | undefined
+  #found: A | undefined
+
   private constructor(tree: BTreeEx<string, A>, edits?: Edits) {
     this.#tree = tree
     this.#edits = edits
@@ -77,7 +81,11 @@ export class SortedMap<A> implements Iterable<Pair<A>> {
 
   /** The value of a key, or `undefined` if the map does not have it. */
   get(key: string): A | undefined {
-    return this.#tree.get(key)
+    if (key !== this.#foundKey) {
+      this.#found = this.#tree.get(key)
+      this.#foundKey = key
+    }
+    return this.#found
   }
 
   /** Whether the map has a key. */

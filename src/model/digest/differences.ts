@@ -34,23 +34,36 @@ const nothing: Properties = Object.freeze(Object.create(null))
 const own = (properties: Properties, name: string): unknown =>
   Object.hasOwn(properties, name) ? properties[name] : undefined
 
+/** For the properties of two objects that are not among the fields. */
+const ofOthers = (
+  next: Properties,
+  last: Properties,
+  fields: ReadonlyMap<string, unknown>,
+  others: Difference,
+): number => {
+  let sum = 0
+  const add = (name: string, part: unknown, known: unknown) => {
+    if (part !== known && !fields.has(name)) sum = sum + Math.imul(weight(ofText(name)), others(part, known)) | 0
+  }
+  for (const name of Object.keys(next)) add(name, next[name], own(last, name))
+  for (const name of Object.keys(last)) if (!Object.hasOwn(next, name)) add(name, undefined, last[name])
+  return sum
+}
+
 /** For objects with these fields. `others` handles all other properties; without it they do not count. */
 export const ofObjects = (fields: ReadonlyMap<string, Difference>, others?: Difference): Difference => {
   const weighted = Array.from(fields, ([name, difference]) => ({ name, difference, factor: weight(ofText(name)) }))
   return (now, before) => {
     if (now === before) return 0
-    const [next, last] = [isObject(now) ? now : nothing, isObject(before) ? before : nothing]
+    const next = isObject(now) ? now : nothing
+    const last = isObject(before) ? before : nothing
     let sum = presence(now, before)
     for (const { difference, factor, name } of weighted) {
-      sum = sum + Math.imul(factor, difference(next[name], last[name])) | 0
+      const part = next[name]
+      const known = last[name]
+      if (part !== known) sum = sum + Math.imul(factor, difference(part, known)) | 0
     }
-    if (others === undefined) return sum
-    const add = (name: string, part: unknown, known: unknown) => {
-      if (part !== known && !fields.has(name)) sum = sum + Math.imul(weight(ofText(name)), others(part, known)) | 0
-    }
-    for (const name of Object.keys(next)) add(name, next[name], own(last, name))
-    for (const name of Object.keys(last)) if (!Object.hasOwn(next, name)) add(name, undefined, last[name])
-    return sum
+    return others === undefined ? sum : sum + ofOthers(next, last, fields, others) | 0
   }
 }
 

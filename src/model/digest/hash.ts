@@ -17,7 +17,7 @@ export const chain = (hash: number, value: number): number => mix(Math.imul(hash
 const step = (hash: number, word: number): number => Math.imul((hash << 13 | hash >>> 19) ^ word, 0x9e3779b1)
 
 /** From this length on, it is faster to let the runtime copy a text, and to read that word by word. */
-const longText = 64
+const longText = 32
 
 const encoder = new TextEncoder()
 const bytes = new Uint8Array(4096 + 8)
