@@ -3,26 +3,24 @@
  *
  * @module
  */
-import { Effect, Random, Schedule } from "effect"
+import { Effect } from "effect"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { multiPaxos } from "../../../protocols/multipaxos/layer.ts"
 import type { ReplicatedLogService } from "../../../protocols/ReplicatedLog.ts"
-import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import type * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
 import { serviceClaims } from "../claims.ts"
-import { boundMs } from "../log/Mix.ts"
-import type { Deployment } from "../node/Deployment.ts"
 import { forwarding } from "../node/forwarding.ts"
-import { drawFor, limitsOf, machinesOf, type Mix } from "../node/Mix.ts"
+import { drawFor, limitsOf, machinesOf } from "../node/Mix.ts"
 import { recoveryMs } from "../node/Recovery.ts"
 import { lenient, nodeSituations } from "../node/situations.ts"
-import { type Load, start } from "../node/trial.ts"
-import { awaitBusy } from "../quiet.ts"
-import type { Stage, Subject } from "../Subject.ts"
+import type { Software } from "../node/software.ts"
+import { start } from "../node/trial.ts"
+import type { Setup, Subject } from "../Subject.ts"
 import type { Tampering } from "../Tampering.ts"
-import { Clients, timeoutMs } from "./clients.ts"
+import { answerMs, judgeOf, loadOf } from "./load.ts"
+import * as OnBareLog from "./onBareLog.ts"
 import { randomCalls } from "./randomCalls.ts"
-import type { MakeWorkload, Workload } from "./Workload.ts"
+import type { MakeWorkload } from "./Workload.ts"
 
 /** How to test a service. */
 export interface Options {
@@ -42,53 +40,13 @@ export interface Options {
   readonly log?: (log: ReplicatedLogService) => ReplicatedLogService
 }
 
-/** A call may wait at an isolated node until its client gives up, and so may the next one. */
-const answerMs = boundMs + 2 * timeoutMs
-
-/** The pause between two attempts of an operation that must succeed. */
-const spaced = Schedule.spaced("20 millis")
-
 const kebab = (name: string): string => name.replace(/(?<=[a-z0-9])[A-Z]/g, (letter) => `-${letter}`).toLowerCase()
 
-/** The clients of a workload. */
-const loadOf = (play: Workload, mix: Mix, deployment: Deployment, stage: Stage): Load => {
-  const pool = new Clients(deployment.route, stage)
-  const think = Effect.flatMap(Random.next, (drawn) => Effect.sleep(2 * drawn * mix.thinkMs))
-  const pause = Effect.andThen(think, awaitBusy(mix.rhythm))
-  let count = 0
-  const named = <A>(use: (client: string) => Effect.Effect<A>) => Effect.suspend(() => use(`c${count++}`))
-  const insist = (act: Workload["act"]) =>
-    named((name) => Effect.asVoid(Effect.orDie(pool.as(Effect.retry(Effect.scoped(act(name)), { schedule: spaced })))))
-  const caller = (index: number) =>
-    named((name) => {
-      const call = Effect.andThen(pause, Effect.ignore(Effect.scoped(play.act(name))))
-      // A client keeps to the cluster that it finds first, so it looks before an accident can mislead it.
-      const calls = Effect.andThen(ReplicatedClient.use(({ status }) => status), Effect.forever(call))
-      if (index >= mix.forwarded) return pool.as(calls)
-      return pool.as(Effect.updateService(calls, ReplicatedClient, (own) => forwarding(own, deployment, stage, index)))
-    })
-  return {
-    callers: Array.from({ length: mix.clients }, (_, index) => caller(index)),
-    insist: insist(play.act),
-    look: insist(play.look),
-  }
-}
-
-/**
- * Makes a subject from a service. Its nodes tolerate what the protocol of the log tolerates, and the accidents of their
- * operator. Its clients must get correct answers.
- */
-export const ofService = (
-  service: ReplicatedService.Any,
-  { log = (same) => same, maxDrift, protocol, situations = [], tampering, workload = randomCalls(service) }: Options =
-    {},
-): Subject => ({
-  name: [kebab(service.name), ...protocol === undefined ? [] : [protocol.name]].join("-"),
-  ...serviceClaims([...nodeSituations, ...situations]),
-  draw: Effect.gen(function* () {
-    const software = { service, protocol: protocol ?? multiPaxos, tampering, log }
+/** Draws a day on deployed nodes. */
+const drawDeployed: (software: Software, workload: MakeWorkload, maxDrift: number) => Effect.Effect<Setup> = Effect
+  .fnUntraced(function* (software, workload, maxDrift) {
     const drawn = yield* drawFor(software.protocol)
-    const mix = { ...drawn, maxDrift: Math.min(drawn.maxDrift, maxDrift ?? Infinity) }
+    const mix = { ...drawn, maxDrift: Math.min(drawn.maxDrift, maxDrift) }
     return {
       mix,
       nodes: machinesOf(mix),
@@ -98,9 +56,38 @@ export const ofService = (
       restoreMs: recoveryMs + answerMs,
       start: Effect.fnUntraced(function* (stage) {
         const [play, own] = [workload(stage), lenient(stage)]
-        const trial = yield* start(mix, software, own, (deployment) => loadOf(play, mix, deployment, own))
-        return { ...trial, verdict: Effect.sync(play.verdict), ...play.told === undefined ? {} : { told: play.told } }
+        const trial = yield* start(
+          mix,
+          software,
+          own,
+          (deployment) =>
+            loadOf(
+              play,
+              mix,
+              deployment.route,
+              own,
+              (client, index) => index < mix.forwarded ? forwarding(client, deployment, own, index) : client,
+            ),
+        )
+        return { ...trial, ...judgeOf(play) }
       }),
     }
-  }),
-})
+  })
+
+/**
+ * Makes a subject from a service. Its nodes tolerate what the protocol of the log tolerates, and the accidents of their
+ * operator. Its clients must get correct answers. A protocol that a node would refuse runs without that node.
+ */
+export const ofService = (
+  service: ReplicatedService.Any,
+  { log = (same) => same, maxDrift, protocol, situations = [], tampering, workload = randomCalls(service) }: Options =
+    {},
+): Subject => {
+  const software = { service, protocol: protocol ?? multiPaxos, tampering, log }
+  const isDeployed = protocol === undefined || OnBareLog.isDeployable(protocol)
+  return {
+    name: [kebab(service.name), ...protocol === undefined ? [] : [protocol.name]].join("-"),
+    ...serviceClaims([...isDeployed ? nodeSituations : [], ...situations]),
+    draw: (isDeployed ? drawDeployed : OnBareLog.draw)(software, workload, maxDrift ?? Infinity),
+  }
+}

@@ -1,0 +1,76 @@
+/**
+ * Days of a service on a protocol that a deployed node refuses. They have no views, no operator and no accidents.
+ *
+ * @module
+ */
+import { Effect, Fiber, Layer } from "effect"
+import { Timers } from "../../../internal/time/Timers.ts"
+import { majority } from "../../../model/Quorum.ts"
+import { votesAtOnce } from "../../../protocols/log/emptyDisk.ts"
+import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
+import { settle } from "../../../protocols/log/settings.ts"
+import { ReplicatedLog } from "../../../protocols/ReplicatedLog.ts"
+import { Replica } from "../../../replicated/replica/Replica.ts"
+import { NodeId } from "../../../model/NodeId.ts"
+import { transport } from "../../cluster/transport.ts"
+import { oneOf } from "../chance.ts"
+import { startCluster } from "../log/cluster.ts"
+import { canLose, drawFor } from "../log/Mix.ts"
+import * as Operator from "../log/operator.ts"
+import type { Software } from "../node/software.ts"
+import type { Setup } from "../Subject.ts"
+import { names } from "../watchedCluster.ts"
+import { answerMs, judgeOf, loadOf } from "./load.ts"
+import type { MakeWorkload } from "./Workload.ts"
+
+/** Whether the founders of a cluster wait for each other, as a deployed node requires. */
+export const isDeployable = ({ engineOf }: LogProtocol): boolean => {
+  const options = Effect.runSync(settle(majority(3), {}, { founds: true }))
+  return !votesAtOnce(engineOf(options), names(3), NodeId.make("a"))
+}
+
+/** Draws the settings of clients and replicas. */
+const drawHabits = Effect.all({
+  clients: oneOf(1, 3, 5),
+  compactAfterLength: oneOf(1000, 5000, 1_000_000),
+  sessionTimeToLiveMs: oneOf(10_000, 60_000),
+  resignEveryMs: Operator.drawEveryMs,
+})
+
+/** Draws a day. */
+export const draw: (software: Software, workload: MakeWorkload, maxDrift: number) => Effect.Effect<Setup> = Effect
+  .fnUntraced(function* ({ log, protocol, service, tampering }, workload, maxDrift) {
+    const drawn = yield* drawFor(protocol)
+    const mix = { ...drawn, ...yield* drawHabits, maxDrift: Math.min(drawn.maxDrift, maxDrift) }
+    const { canLoseDisks, compactAfterLength, maxDown, minority, sessionTimeToLiveMs } = mix
+    return {
+      mix,
+      nodes: names(mix.nodes),
+      limits: { canLose: canLose(mix), canLoseDisks, maxDown, maxDrift: mix.maxDrift },
+      minority,
+      boundMs: answerMs,
+      restoreMs: answerMs,
+      start: Effect.fnUntraced(function* (stage) {
+        const cluster = yield* startCluster(
+          protocol,
+          mix,
+          (id, own) =>
+            Replica.layer({ id, services: [service], compactAfterLength, limits: { sessionTimeToLiveMs } }).pipe(
+              Layer.provideMerge(Layer.effect(ReplicatedLog, Effect.map(ReplicatedLog, log))),
+              Layer.provide(own),
+            ),
+          stage,
+          tampering,
+        )
+        const world = { fork: Effect.runForkWith(yield* Effect.context<never>()), timers: yield* Timers }
+        const transports = cluster.nodes.map((node) => transport(cluster, node, world))
+        const play = workload(stage)
+        const route = () => ({ transports, transportTo: () => undefined })
+        const { callers, insist, look } = loadOf(play, mix, route, stage, (own) => own)
+        const operators = yield* Operator.start(cluster, mix.resignEveryMs)
+        const calling = yield* Effect.forEach(callers, (caller) => Effect.forkScoped(caller))
+        const rest = Fiber.interruptAll([...calling, ...operators])
+        return { cluster, insist: () => insist, rest, settle: look, ...judgeOf(play) }
+      }),
+    }
+  })
