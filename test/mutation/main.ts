@@ -51,7 +51,7 @@ const measure = Effect.fnUntraced(function* (copy: Copy, mutants: ReadonlyArray<
     { concurrency: jobs },
   )
   yield* Console.log(report(results))
-  for (const entry of outdated(copy.mutants)) yield* Console.log(`survivors.json lists a mutant that is gone: ${entry}`)
+  for (const entry of outdated(copy.mutants)) yield* Console.log(`survivors/ lists a mutant that is gone: ${entry}`)
   return !results.some(isUnexplained)
 })
 
@@ -92,7 +92,7 @@ const mutate = Command.make(
     jobs: countOr(availableParallelism(), "jobs", "COUNT", "How many mutants run at once"),
     subjects: repeated("protocol", "Simulate this subject; may be repeated (default: the three logs and views)"),
     lists: boolean("list", "Only print the mutants"),
-    verifies: boolean("verify", "Simulate nothing, but check that the tests in survivors.json fail with their mutants"),
+    verifies: boolean("verify", "Simulate nothing, but check that the tests in survivors/ fail with their mutants"),
     tests: repeated("test", "Simulate nothing, but print which test at this path fails; may be repeated"),
   },
   Effect.fnUntraced(function* ({ days, jobs, lists, sample, subjects: given, tests, verifies, words }) {

@@ -46,7 +46,7 @@ export const report = (results: ReadonlyArray<Result>): string => {
   const section = (title: string, some: ReadonlyArray<Result>) =>
     some.length === 0 ? [] : [`${title}:\n${some.map(formatResult).join("\n")}`]
   return [
-    ...section("Survivors without an entry in survivors.json", results.filter(isUnexplained)),
+    ...section("Survivors without an entry in survivors/", results.filter(isUnexplained)),
     ...section("Found, but listed as harmless", found.filter(isHarmless)),
     markdownTable([["file", ...Object.keys(columns)], ...rows, row("all", results)]),
     `Simulated days found ${found.length} of the ${unsafe} mutants that are not known to be harmless, and neither ` +

@@ -1,5 +1,5 @@
 /** The committed list of mutants that simulated days do not find, each with the reason why that is acceptable. */
-import { readFileSync } from "node:fs"
+import { readdirSync, readFileSync } from "node:fs"
 import { Schema } from "effect"
 import type { Mutant } from "./instrument.ts"
 
@@ -9,9 +9,14 @@ export type Excuse = typeof Excuse.Type
 
 const List = Schema.Record(Schema.String, Schema.Record(Schema.String, Excuse))
 
+const folder = new URL("survivors/", import.meta.url)
+
+const read = (name: string): typeof List.Type =>
+  Schema.decodeSync(Schema.fromJsonString(List))(readFileSync(new URL(name, folder), "utf8"))
+
 /** The excuses, by file and by the name of the mutant. */
-export const survivors: typeof List.Type = Schema.decodeSync(Schema.fromJsonString(List))(
-  readFileSync(new URL("survivors.json", import.meta.url), "utf8"),
+export const survivors: typeof List.Type = Object.fromEntries(
+  readdirSync(folder).flatMap((name) => Object.entries(read(name))),
 )
 
 /** The excuse of a mutant, if it is listed. */
