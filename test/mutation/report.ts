@@ -13,6 +13,7 @@ export interface Result extends Outcome {
 
 const survives = ({ fate }: Result): boolean => fate === "survived" || fate === "unreached"
 const isHarmless = ({ excuse }: Result): boolean => excuse !== undefined && "harmless" in excuse
+const isSafe = ({ excuse }: Result): boolean => excuse !== undefined && ("harmless" in excuse || "unsafe" in excuse)
 
 /** Whether the mutant survives without an entry in the list. */
 export const isUnexplained = (result: Result): boolean => survives(result) && result.excuse === undefined
@@ -41,7 +42,8 @@ export const report = (results: ReadonlyArray<Result>): string => {
   ]
   const rows = Array.from(Map.groupBy(results, ({ mutant }) => mutant.file), ([file, some]) => row(file, some))
   const found = results.filter(({ fate }) => fate === "found")
-  const unsafe = found.length + results.filter((result) => survives(result) && !isHarmless(result)).length
+  const share = (isLeftOut: (result: Result) => boolean) =>
+    `${found.length} of the ${found.length + results.filter((result) => survives(result) && !isLeftOut(result)).length}`
   const cpuMinutes = results.reduce((sum, { cpuMs }) => sum + cpuMs, 0) / 60_000
   const section = (title: string, some: ReadonlyArray<Result>) =>
     some.length === 0 ? [] : [`${title}:\n${some.map(formatResult).join("\n")}`]
@@ -49,7 +51,9 @@ export const report = (results: ReadonlyArray<Result>): string => {
     ...section("Survivors without an entry in survivors/", results.filter(isUnexplained)),
     ...section("Found, but listed as harmless", found.filter(isHarmless)),
     markdownTable([["file", ...Object.keys(columns)], ...rows, row("all", results)]),
-    `Simulated days found ${found.length} of the ${unsafe} mutants that are not known to be harmless, and neither ` +
-    `hang nor crash. The days took ${cpuMinutes.toFixed(1)} minutes of CPU time.`,
+    `Simulated days found ${share(isSafe)} mutants that may be unsafe, and ${
+      share(isHarmless)
+    } that are not known to ` +
+    `be harmless. The days took ${cpuMinutes.toFixed(1)} minutes of CPU time.`,
   ].join("\n\n")
 }

@@ -3,8 +3,14 @@ import { readdirSync, readFileSync } from "node:fs"
 import { Schema } from "effect"
 import type { Mutant } from "./instrument.ts"
 
-/** The test file that fails with the mutant, or why the mutant is harmless: it is equivalent, or costs only speed. */
-export const Excuse = Schema.Union([Schema.Struct({ test: Schema.String }), Schema.Struct({ harmless: Schema.String })])
+/**
+ * The test file that fails with the mutant, or why the mutant is harmless: it is equivalent, or costs only speed. A
+ * mutant with a test counts as unsafe, unless its entry says that it cannot break safety.
+ */
+export const Excuse = Schema.Union([
+  Schema.Struct({ test: Schema.String, unsafe: Schema.optionalKey(Schema.Literal(false)) }),
+  Schema.Struct({ harmless: Schema.String }),
+])
 export type Excuse = typeof Excuse.Type
 
 const List = Schema.Record(Schema.String, Schema.Record(Schema.String, Excuse))
