@@ -15,12 +15,12 @@ const holds = <H>(model: Model.Model<H>, states: number) =>
 
 const explored = (what: string, world: World, states: number) => holds(takeover(what, world), states)
 
-explored("two slots, three replicas, two would-be leaders, a crash", worlds.takeover, 51_196)
-explored("a leader that crashes and leads again", worlds.again, 70_230)
+explored("two slots, three replicas, two would-be leaders, a crash", worlds.takeover, 58_108)
+explored("a leader that crashes and leads again", worlds.again, 86_358)
 explored("followers that miss their leader ask for pre-votes", worlds.preVotes, 19_241)
-explored("a leader hands over to another", worlds.handover, 76_432)
+explored("a leader hands over to another", worlds.handover, 90_256)
 explored("a replica loses its disk and rejoins while two would lead", worlds.wiped, 1_150_650)
-explored("one of two members loses its disk, with a crash", pair, 35_115)
+explored("one of two members loses its disk, with a crash", pair, 36_147)
 
 holds(reads("a read at a leader while another takes over, with a crash", worlds.deposed), 17_965)
 holds(reads("two reads at a leader while another takes over", worlds.askedTwice), 22_391)

@@ -15,10 +15,10 @@ const holds = <H>(model: Model.Model<H>, states: number) =>
 
 const explored = (what: string, world: World, states: number) => holds(takeover(what, world), states)
 
-explored("two slots, three replicas, two primaries, a crash", worlds.takeover, 108_563)
+explored("two slots, three replicas, two primaries, a crash", worlds.takeover, 129_247)
 explored("a primary that crashes twice", worlds.crash, 31_443)
 explored("a backup loses its disk and rejoins while a view begins", worlds.wiped, 30_769)
-explored("one of two members loses its disk, with a crash", pair, 147_639)
+explored("one of two members loses its disk, with a crash", pair, 188_539)
 
 holds(reads("a read at a primary while another takes over, with a crash", worlds.deposed), 10_087)
 holds(reads("two reads at a primary while another takes over", worlds.askedTwice), 10_697)
@@ -26,5 +26,5 @@ holds(reads("a read at a primary that takes over from another", worlds.takenOver
 holds(reads("a read while one of two members loses its disk", pairReads), 49_071)
 
 holds(snapshots("a replica lacks what its primary has dropped, and crashes", worlds.behind), 12_827)
-holds(snapshots("a snapshot replaces an entry that has lost", worlds.loser), 104_295)
+holds(snapshots("a snapshot replaces an entry that has lost", worlds.loser), 120_423)
 holds(snapshots("a would-be primary lacks what others have dropped", worlds.rival), 120_818)

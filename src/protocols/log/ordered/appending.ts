@@ -46,10 +46,10 @@ export const put = (
   return next
 }
 
-/** Appends the leader's entries, or asks for those that are missing before them. */
+/** Appends the leader's entries, and asks for those that are missing before or behind them. */
 export function* append<State extends OrderedState, Own>(
   state: State,
-  { ballot, chosen, entries, first, round }: Append,
+  { ballot, chosen, end = chosen, entries, first, round }: Append,
   situation: Situation,
   rules: Rules<State, Own>,
 ): Action<State, Own | Appended> {
@@ -66,10 +66,9 @@ export function* append<State extends OrderedState, Own>(
   if (follower.mode._tag !== "Rejoining" || isPair(situation, rules)) yield* reply(Appended({ ballot, end: matched }))
   const log = put(follower.log, first, entries, follower.chosen)
   // Without progress this message was a duplicate. If the follower has asked for more, that question is still open.
-  const isDuplicate = matched === known
-  const asked = follower.asked && isDuplicate
+  const asked = follower.asked && matched === known
   const learned = yield* rules.learn({ ...follower, log, matched, asked }, ballot, chosen)
-  if (isDuplicate || matched >= chosen) return learned
+  if (asked || matched >= end) return learned
   yield* reply(CatchUp({ first: matched, received: received(learned) }))
   return { ...learned, asked: true }
 }

@@ -18,6 +18,8 @@ export interface Append {
   readonly round: number
   readonly entries: ReadonlyArray<Entry>
   readonly chosen: Slot
+  /** The end of the leader's log, if the entries stop short of it. Nodes of earlier releases neither send nor read it. */
+  readonly end?: Slot
 }
 export const Append: Message.Message<Append> = Message.make("Append", {
   ballot: Ballot,
@@ -25,6 +27,7 @@ export const Append: Message.Message<Append> = Message.make("Append", {
   round: Schema.Natural,
   entries: Schema.Array(Entry),
   chosen: Slot,
+  end: Schema.optionalKey(Slot),
 })
 
 /** The sender's log is the same as that of the leader of `ballot` in all slots below `end`. */

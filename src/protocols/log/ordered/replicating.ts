@@ -16,7 +16,7 @@ import { fitting } from "../Entry.ts"
 import { Leading as Leads } from "../events.ts"
 import { stepDownAndWait } from "../following.ts"
 import * as Heartbeats from "../heartbeat.ts"
-import { CatchUp, Heartbeat } from "../messages.ts"
+import { type CatchUp, Heartbeat } from "../messages.ts"
 import { askersOf, nextBatch } from "../proposals.ts"
 import type { ReplicaOptions } from "../ReplicaOptions.ts"
 import { isOnItsWay, noteSent, resendLost } from "../resending.ts"
@@ -36,15 +36,13 @@ const early = ({ quorums }: ReplicaOptions): { readonly beforeSync: boolean } =>
 const endAt = (ends: ReadonlyArray<Slot.Slot>, index: number): Slot.Slot =>
   ends[index] ?? violated(`the leader counts ${ends.length} members, and none has the index ${index}`)
 
-/** The entries from a slot on, as many as one message holds. */
-const appendFrom = (state: LogState, first: Slot.Slot, ballot: Ballot, options: ReplicaOptions): Append =>
-  Append({
-    ballot,
-    first,
-    round: roundBefore(state, first),
-    entries: fitting(state.log, first, Log.endIndex(state.log), options),
-    chosen: state.chosen,
-  })
+/** The entries from a slot on, as many as one message holds. If there are more, the message says so, and the follower asks. */
+const appendFrom = (state: LogState, first: Slot.Slot, ballot: Ballot, options: ReplicaOptions): Append => {
+  const end = Slot.Slot.make(Log.endIndex(state.log))
+  const entries = fitting(state.log, first, end, options)
+  const more = first + entries.length < end ? { end } : {}
+  return Append({ ballot, first, round: roundBefore(state, first), entries, chosen: state.chosen, ...more })
+}
 
 /**
  * Begins to lead. Entries of earlier leaders may be chosen already, and the new leader cannot know it. So it adds a no-op of
@@ -127,21 +125,16 @@ export function* appended<State extends OrderedState>(
   { ballot, end }: Appended,
   situation: Situation,
   rules: OrderedRules<State>,
-): Action<Leading<State>, Append> {
-  const { chosen, mode } = state
+): Action<Leading<State>> {
+  const { mode } = state
   const index = situation.members.indexOf(situation.from.node)
   if (rules.compare(ballot, state) !== 0 || index < 0 || end <= endAt(mode.ends, index)) return state
   invariant(
     end <= Log.endIndex(state.log),
     () => `${situation.from.node} holds the leader's slots below ${end}, but the leader's log is shorter`,
   )
-  // Followers ask only for chosen entries, and inherited ones are not chosen until a quorum holds the no-op behind them.
-  const isInherited = chosen < mode.from && chosen <= end && end <= mode.from
   const noted: Leading<State> = { ...state, mode: { ...mode, ends: mode.ends.with(index, end) } }
-  const leading = isInherited
-    ? yield* answerCatchUp(noted, CatchUp({ first: end, received: null }), situation, rules)
-    : noted
-  return yield* decideHeld(leading, situation, rules)
+  return yield* decideHeld(noted, situation, rules)
 }
 
 /**

@@ -12,4 +12,4 @@ const explored = (what: string, commands: ReadonlyArray<string>, restarts: numbe
     }), 300_000)
 
 explored("two slots", ["x", "y"], 0, 39_016)
-explored("a leader that crashes twice and leads again", ["x"], 2, 666_680)
+explored("a leader that crashes twice and leads again", ["x"], 2, 1_426_577)

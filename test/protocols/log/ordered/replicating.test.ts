@@ -1,13 +1,100 @@
-import { expect, it } from "vitest"
+import { Schema } from "effect"
+import { describe, expect, it } from "vitest"
 import { Append } from "../../../../src/protocols/log/ordered/messages.ts"
 import { type Internal, makeReplica, type RaftState } from "../../../../src/protocols/raft/mod.ts"
-import { ballot, Replicas, slot } from "../Replicas.ts"
+import { among, ballot, Replicas, slot, to } from "../Replicas.ts"
 
-it("a new leader decides inherited entries that fill many messages, without waiting for a heartbeat", () => {
-  const cluster = new Replicas<RaftState, Internal>((options) => makeReplica({ ...options, maxTransfer: 2 }), "abc")
-  const old = ballot(1, "b")
-  const entries = Array.from("0123456789", (command) => ({ ballot: old, commands: [command] }))
-  cluster.receive("a", "b", Append({ ballot: old, first: slot(0), round: 0, entries, chosen: slot(0) }))
-  cluster.elect("a")
-  expect(cluster.state("a").chosen).toBe(entries.length + 1)
+const isAppend = Schema.is(Append.schema)
+const digits = Array.from("0123456789")
+const old = ballot(1, "b")
+const inherited = (chosen: number) =>
+  Append({
+    ballot: old,
+    first: slot(0),
+    round: 0,
+    entries: digits.map((command) => ({ ballot: old, commands: [command] })),
+    chosen: slot(chosen),
+  })
+
+/** Three replicas. A slot holds one command, and a message two slots. */
+const three = () =>
+  new Replicas<RaftState, Internal>(makeReplica, "abc", {
+    maxTransfer: 2,
+    maxBatch: 1,
+    window: 20,
+    maxPending: 20,
+    nonces: 1_000,
+  })
+
+describe("a new leader decides inherited entries that fill many messages, without waiting for a heartbeat", () => {
+  it("if its followers lack them", () => {
+    const cluster = three()
+    cluster.receive("a", "b", inherited(0))
+    cluster.elect("a")
+    expect(cluster.state("a").chosen).toBe(digits.length + 1)
+  })
+
+  it("if its followers have decided the first of them", () => {
+    const cluster = three()
+    cluster.receive("a", "b", inherited(0))
+    cluster.receive("c", "b", inherited(4))
+    cluster.stand("a")
+    cluster.deliver(among("a", "c"))
+    expect(cluster.state("a").chosen).toBe(digits.length + 1)
+  })
+})
+
+describe("a follower gets undecided entries that it has missed once each, a message per round trip", () => {
+  /** `a` leads, and has ten slots in flight that have reached nobody. */
+  const missed = () => {
+    const cluster = three()
+    cluster.elect("a")
+    cluster.propose("a", ...digits)
+    cluster.lose(to("b", "c"))
+    return cluster
+  }
+
+  /** Delivers all messages between `a` and `b`, and returns the commands that reach `b`. */
+  const exchange = (cluster: ReturnType<typeof three>): string => {
+    cluster.forget()
+    const first = cluster.flying.filter(to("b")).map(({ message }) => message)
+    cluster.deliver(among("a", "b"))
+    const replies = cluster.outputs("a").flatMap((output) => output._tag === "Send" ? [output.message] : [])
+    return [...first, ...replies].filter(isAppend).flatMap(({ entries }) => entries)
+      .flatMap(({ commands }) => commands).join("")
+  }
+
+  it("when a later entry shows the gap", () => {
+    const cluster = missed()
+    cluster.propose("a", "x")
+    expect(exchange(cluster)).toBe("x0123456789x")
+    expect(cluster.state("a").chosen).toBe(digits.length + 1)
+  })
+
+  it("when its answer to a heartbeat shows the gap", () => {
+    const cluster = missed()
+    cluster.fire("a", "Heartbeat")
+    expect(exchange(cluster)).toBe("")
+    cluster.fire("a", "Heartbeat")
+    expect(exchange(cluster)).toBe("0123456789")
+    expect(cluster.state("a").chosen).toBe(digits.length)
+  })
+
+  it("while the leader takes new ones", () => {
+    const cluster = three()
+    cluster.elect("a")
+    cluster.propose("a", "x")
+    cluster.lose(to("b", "c"))
+    cluster.propose("a", "y")
+    cluster.deliver(to("b"))
+    cluster.deliver(to("a"))
+    cluster.propose("a", "z")
+    expect(exchange(cluster)).toBe("xyz")
+  })
+})
+
+it("a follower goes on asking for chosen entries if the leader does not say where its log ends", () => {
+  const cluster = three()
+  cluster.receive("a", "b", inherited(digits.length + 1))
+  expect(cluster.flying.at(-1)?.message).toMatchObject({ _tag: "CatchUp", first: digits.length })
 })
