@@ -34,8 +34,10 @@ describe("instrument", () => {
     const script = ts.transpile(text.slice(text.indexOf("\n")), { target: ts.ScriptTarget.ESNext })
     const votes = new Function("$probe", "invariant", `${script}\nreturn votes`)(probe, () => {})
     const changingOn = (term: number) => {
-      probe.seen.changing.clear()
-      return [votes(term, 2, false), ...mutants.filter(({ id }) => probe.seen.changing.has(id)).map(({ name }) => name)]
+      probe.turnOn(probe.none)
+      const vote = votes(term, 2, false)
+      const { changes } = probe.turnOn(probe.none)
+      return [vote, ...mutants.filter(({ id }) => changes.has(id)).map(({ name }) => name)]
     }
     expect(changingOn(1)).toEqual([false, "votes: term < own → false"])
     expect(changingOn(2)).toEqual([true, "votes: term < own || isBound → true", "votes: term < own → <="])

@@ -19,6 +19,9 @@ export interface Mutant {
   readonly name: string
 }
 
+/** Identifies a mutant across edits. */
+export const keyOf = ({ file, name }: Mutant): string => `${file} ${name}`
+
 const { SyntaxKind: Kind } = ts
 
 const otherBoundary: ReadonlyMap<string, string> = new Map([["<", "<="], ["<=", "<"], [">", ">="], [">=", ">"]])

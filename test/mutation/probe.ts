@@ -1,28 +1,41 @@
 /**
- * The calls that `instrument` puts into a source file. They turn on the mutant that `SYNOD_MUTANT` names, and note
- * which other mutants would have changed a value.
+ * The calls that `instrument` puts into a source file. They turn on one mutant, and note which mutants would have
+ * changed a value.
  */
 import process from "node:process"
 
-const active = Number(process.env["SYNOD_MUTANT"] ?? -1)
+/** The number that turns on no mutant. */
+export const none = -1
 
-/** What the probes have seen. A worker reads and resets it. */
-export const seen = {
-  /** The mutants that would have changed a value. Any other mutant would have behaved exactly like this program. */
-  changing: new Set<number>(),
-  calls: 0,
-  /** After this many calls the program counts as hung, and the process ends. */
-  maxCalls: Infinity,
+/** What the probes have seen. */
+export interface Seen {
+  /** How often each mutant would have changed a value. Any other mutant would have behaved exactly like this program. */
+  readonly changes: Map<number, number>
+  calls: number
 }
 
-/** The exit code of a process that has hung. */
+let active = Number(process.env["SYNOD_MUTANT"] ?? none)
+let maxCalls = Infinity
+let seen: Seen = { changes: new Map(), calls: 0 }
+
+/** Turns on another mutant. Returns what the probes have seen since the last call. */
+export const turnOn = (mutant: number, original?: Pick<Seen, "calls">): Seen => {
+  const before = seen
+  active = mutant
+  maxCalls = original === undefined ? Infinity : 20 * original.calls + 2_000_000
+  seen = { changes: new Map(), calls: 0 }
+  return before
+}
+
+/** The exit code of a process that has hung: it has made twenty times the calls of the original program. */
 export const hungCode = 3
 
 /** The original value, or the mutated one if this mutant is turned on. */
 export const either = <A>(mutant: number, mutated: A, original: A): A => {
-  if (++seen.calls > seen.maxCalls) process.exit(hungCode)
-  if (mutated === original) return original
-  seen.changing.add(mutant)
+  // Vitest replaces `process.exit`.
+  if (++seen.calls > maxCalls) Deno.exit(hungCode)
+  if (mutated === original || (active !== none && active !== mutant)) return original
+  seen.changes.set(mutant, (seen.changes.get(mutant) ?? 0) + 1)
   return mutant === active ? mutated : original
 }
 

@@ -1,9 +1,9 @@
 /** The figures of a run of `mutate`, and the survivors that the list does not explain. */
 import { markdownTable } from "markdown-table"
 import { counted } from "../../src/internal/counted.ts"
-import type { Outcome } from "./hunt.ts"
+import type { Outcome } from "./Hunt.ts"
 import type { Mutant } from "./instrument.ts"
-import type { Excuse } from "./survivors.ts"
+import { type Excuse, isHarmless, isSafe } from "./survivors.ts"
 
 /** A mutant, what came of it, and its entry in the list of survivors. */
 export interface Result extends Outcome {
@@ -12,8 +12,6 @@ export interface Result extends Outcome {
 }
 
 const survives = ({ fate }: Result): boolean => fate === "survived" || fate === "unreached"
-const isHarmless = ({ excuse }: Result): boolean => excuse !== undefined && "harmless" in excuse
-const isSafe = ({ excuse }: Result): boolean => excuse !== undefined && ("harmless" in excuse || "unsafe" in excuse)
 
 /** Whether the mutant survives without an entry in the list. */
 export const isUnexplained = (result: Result): boolean => survives(result) && result.excuse === undefined
@@ -22,8 +20,8 @@ const columns: { readonly [head: string]: (result: Result) => boolean } = {
   "mutants": () => true,
   "found": ({ fate }) => fate === "found",
   "hung or crashed": ({ fate }) => fate === "hung" || fate === "crashed",
-  "harmless": (result) => survives(result) && isHarmless(result),
-  "left to a test": (result) => survives(result) && result.excuse !== undefined && !isHarmless(result),
+  "harmless": (result) => survives(result) && isHarmless(result.excuse),
+  "left to a test": (result) => survives(result) && result.excuse !== undefined && !isHarmless(result.excuse),
   "unexplained": isUnexplained,
 }
 
@@ -32,7 +30,7 @@ export const formatMutant = ({ file, line, name }: Mutant): string => `${file}:$
 
 /** One line about a result. */
 export const formatResult = ({ days, detail, fate, mutant }: Result): string =>
-  `${fate} (${counted(days, "day")}) ${formatMutant(mutant)}${detail === "" ? "" : `\n    ${detail}`}`
+  `${fate} (${counted(days, "day")}) ${formatMutant(mutant)}${detail === "" ? "" : `\t${detail}`}`
 
 /** A table by file, the share that was found, and what the list lacks or gets wrong. */
 export const report = (results: ReadonlyArray<Result>): string => {
@@ -42,14 +40,16 @@ export const report = (results: ReadonlyArray<Result>): string => {
   ]
   const rows = Array.from(Map.groupBy(results, ({ mutant }) => mutant.file), ([file, some]) => row(file, some))
   const found = results.filter(({ fate }) => fate === "found")
-  const share = (isLeftOut: (result: Result) => boolean) =>
-    `${found.length} of the ${found.length + results.filter((result) => survives(result) && !isLeftOut(result)).length}`
+  const share = (isLeftOut: typeof isSafe) =>
+    `${found.length} of the ${
+      found.length + results.filter((result) => survives(result) && !isLeftOut(result.excuse)).length
+    }`
   const cpuMinutes = results.reduce((sum, { cpuMs }) => sum + cpuMs, 0) / 60_000
   const section = (title: string, some: ReadonlyArray<Result>) =>
     some.length === 0 ? [] : [`${title}:\n${some.map(formatResult).join("\n")}`]
   return [
     ...section("Survivors without an entry in survivors/", results.filter(isUnexplained)),
-    ...section("Found, but listed as harmless", found.filter(isHarmless)),
+    ...section("Found, but listed as harmless", found.filter(({ excuse }) => isHarmless(excuse))),
     markdownTable([["file", ...Object.keys(columns)], ...rows, row("all", results)]),
     `Simulated days found ${share(isSafe)} mutants that may be unsafe, and ${
       share(isHarmless)

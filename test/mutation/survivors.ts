@@ -1,7 +1,6 @@
 /** The committed list of mutants that simulated days do not find, each with the reason why that is acceptable. */
 import { readdirSync, readFileSync } from "node:fs"
 import { Schema } from "effect"
-import type { Mutant } from "./instrument.ts"
 
 /**
  * The test file that fails with the mutant, or why the mutant is harmless: it is equivalent, or costs only speed. A
@@ -20,17 +19,17 @@ const folder = new URL("survivors/", import.meta.url)
 const read = (name: string): typeof List.Type =>
   Schema.decodeSync(Schema.fromJsonString(List))(readFileSync(new URL(name, folder), "utf8"))
 
-/** The excuses, by file and by the name of the mutant. */
-export const survivors: typeof List.Type = Object.fromEntries(
-  readdirSync(folder).flatMap((name) => Object.entries(read(name))),
-)
+/** The excuses as they are now, by the keys of their mutants. */
+export const readExcuses = (): ReadonlyMap<string, Excuse> =>
+  new Map(
+    readdirSync(folder).flatMap((name) => Object.entries(read(name))).flatMap(([file, excuses]) =>
+      Object.entries(excuses).map(([name, excuse]) => [`${file} ${name}`, excuse] as const)
+    ),
+  )
 
-/** The excuse of a mutant, if it is listed. */
-export const excuseOf = ({ file, name }: Mutant): Excuse | undefined => survivors[file]?.[name]
+/** Whether the list calls a mutant harmless. */
+export const isHarmless = (excuse: Excuse | undefined): boolean => excuse !== undefined && "harmless" in excuse
 
-/** The entries of the list that name none of these mutants. */
-export const outdated = (mutants: ReadonlyArray<Mutant>): ReadonlyArray<string> => {
-  const known = new Set(mutants.map(({ file, name }) => `${file} ${name}`))
-  return Object.entries(survivors).flatMap(([file, excuses]) => Object.keys(excuses).map((name) => `${file} ${name}`))
-    .filter((entry) => !known.has(entry))
-}
+/** Whether the list says that a mutant cannot break safety. */
+export const isSafe = (excuse: Excuse | undefined): boolean =>
+  excuse !== undefined && ("harmless" in excuse || "unsafe" in excuse)

@@ -3,27 +3,32 @@ import process from "node:process"
 import { createInterface } from "node:readline"
 import { Effect, Schema } from "effect"
 import { Subjects } from "../../src/cli/subjects.ts"
+import { live } from "../../src/testing/campaign/Day.ts"
 import { Team, Verdict } from "../../src/testing/campaign/mod.ts"
-import { type Answer, Task } from "./messages.ts"
-import { seen } from "./probe.ts"
+import { plan } from "../../src/testing/campaign/Plan.ts"
+import { type Answer, type Day, Task } from "./messages.ts"
+import { none, turnOn } from "./probe.ts"
 
-const team = Team.alone(Effect.runSync(Subjects))
+const subjects = Effect.runSync(Subjects)
 const decode = Schema.decodeSync(Schema.fromJsonString(Task))
+const whileLoading = [...turnOn(none).changes.keys()]
 
-/** A mutant that changes the value of a constant changes every day. */
-const whileLoading = [...seen.changing]
+const simulate = Effect.fnUntraced(function* ({ seed, subject }: Day) {
+  return yield* live(yield* plan(yield* Team.find(subjects, subject), seed), { endsAtViolation: true })
+})
 
 for await (const line of createInterface({ input: process.stdin })) {
-  const { maxCalls = Infinity, ...day } = decode(line)
-  Object.assign(seen, { changing: new Set(whileLoading), calls: 0, maxCalls })
+  const { day, mutant, original } = decode(line)
+  turnOn(mutant, original)
   const before = process.cpuUsage()
-  const { violations } = await Effect.runPromise(team.live({ ...day, durationMs: 60_000 }))
+  const { verdict: { violations: [violation] } } = await Effect.runPromise(simulate(day))
   const { system, user } = process.cpuUsage(before)
-  const violation = violations.find(({ kind }) => kind === "safety") ?? violations[0]
+  const { calls, changes } = turnOn(none)
   const answer: Answer = {
     violation: violation === undefined ? null : Verdict.format(violation).replace(/\s+/g, " ").slice(0, 200),
-    changing: [...seen.changing],
-    calls: seen.calls,
+    changes: [...changes],
+    whileLoading,
+    calls,
     cpuMs: Math.round((system + user) / 1000),
   }
   console.log(JSON.stringify(answer))

@@ -35,8 +35,11 @@ class Day implements Stage {
   told: Trial["told"]
   readonly #plan: Plan
   readonly #clock: Clock.Clock
+  readonly #endsAtViolation: boolean
+  readonly #cutShort = Deferred.makeUnsafe<void>()
 
-  constructor(plan: Plan, clock: Clock.Clock) {
+  constructor(plan: Plan, clock: Clock.Clock, endsAtViolation: boolean) {
+    this.#endsAtViolation = endsAtViolation
     this.#plan = plan
     this.#clock = clock
     this.situations = new Situations(plan.subject.situations)
@@ -46,11 +49,11 @@ class Day implements Stage {
     if (this.violations.length < maxViolations) {
       this.violations.push({ kind, what, atMs: this.#clock.currentTimeMillisUnsafe() })
     }
+    if (this.#endsAtViolation) Deferred.doneUnsafe(this.#cutShort, Exit.void)
   }
 
   /** A flood of messages ends the day at once, because it may double with every round trip. */
   readonly program: Effect.Effect<void, unknown, Scope.Scope> = Effect.gen({ self: this }, function* () {
-    const flooded = yield* Deferred.make<void>()
     const listen = yield* Events
     let [second, sent] = [0, 0]
     listen?.((event) => {
@@ -59,13 +62,11 @@ class Day implements Stage {
       const now = Math.floor(this.#clock.currentTimeMillisUnsafe() / 1000)
       sent = now === second ? sent + 1 : 1
       second = now
-      if (sent === maxMessagesPerSecond) Deferred.doneUnsafe(flooded, Exit.void)
+      if (sent !== maxMessagesPerSecond) return
+      this.violated(`the nodes sent each other ${maxMessagesPerSecond} messages within a second`, "liveness")
+      Deferred.doneUnsafe(this.#cutShort, Exit.void)
     })
-    const flood = Effect.map(
-      Deferred.await(flooded),
-      () => this.violated(`the nodes sent each other ${maxMessagesPerSecond} messages within a second`, "liveness"),
-    )
-    yield* Effect.raceFirst(this.#phases, flood)
+    yield* Effect.raceFirst(this.#phases, Effect.andThen(Deferred.await(this.#cutShort), Effect.yieldNow))
   })
 
   readonly #phases: Effect.Effect<void, unknown, Scope.Scope> = Effect.gen({ self: this }, function* () {
@@ -151,15 +152,24 @@ export interface Lived {
   readonly told: ClientOperations
 }
 
+/** How to simulate a day. */
+export interface Options {
+  /** Whether to keep the trace and the operations of clients. Default: false. */
+  readonly record?: boolean
+  /** Whether the day ends at its first violation. Default: false. */
+  readonly endsAtViolation?: boolean
+}
+
 /** Simulates a day in a world of its own. The same plan always gives the same day, down to the last event. */
 export const live: (
   plan: Plan,
-  options?: { readonly record?: boolean },
-) => Effect.Effect<Lived, Simulation.InvalidOptions> = Effect.fnUntraced(function* (plan, { record = false } = {}) {
+  options?: Options,
+) => Effect.Effect<Lived, Simulation.InvalidOptions> = Effect.fnUntraced(function* (plan, options = {}) {
+  const { endsAtViolation = false, record = false } = options
   const { durationMs, schedule, seed, setup, subject } = plan
   let day: Day | undefined
   const program = Effect.flatMap(Clock.Clock, (clock) => {
-    day = new Day(plan, clock)
+    day = new Day(plan, clock, endsAtViolation)
     return day.program
   })
   // Nodes log the crashes of their roles, which happen on every day.

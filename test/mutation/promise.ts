@@ -1,0 +1,38 @@
+/** Guesses which days will find a mutant soonest. A wrong guess only costs time. */
+import { Schema } from "effect"
+import { keyOf, type Mutant } from "./instrument.ts"
+import type { Answer, Day } from "./messages.ts"
+
+/** A day, and how it goes without a mutant. */
+export interface Original extends Omit<Answer, "changes"> {
+  readonly day: Day
+  readonly name: string
+  readonly changes: ReadonlyMap<number, number>
+}
+
+/** A day has found the mutant with this key, after this many days that did not. */
+export const Find = Schema.Struct({ mutant: Schema.String, day: Schema.String, after: Schema.Int })
+export type Find = typeof Find.Type
+
+/** How much a find says for its day: more if it was hard, and more if its mutant is near the one with this key. */
+const weightOf = ({ after, mutant }: Find, key: string): number => {
+  if (mutant === key) return 1000
+  const shares = (end: string) => mutant.startsWith(key.slice(0, key.indexOf(end) + 1))
+  return Math.log2(1 + after) * (shares(":") ? 1 : shares(" ") ? 0.3 : 0.05)
+}
+
+/**
+ * These days, the best first. A good day has found mutants nearby, lets this one change many values, reaches much of the
+ * code, and is short.
+ */
+export const byPromise = (
+  mutant: Mutant,
+  days: ReadonlyArray<Original>,
+  finds: ReadonlyArray<Find>,
+): ReadonlyArray<Original> => {
+  const weights = new Map<string, number>()
+  for (const find of finds) weights.set(find.day, (weights.get(find.day) ?? 0) + weightOf(find, keyOf(mutant)))
+  const promiseOf = ({ changes, cpuMs, name }: Original): number =>
+    (1 + (weights.get(name) ?? 0)) * Math.log2(2 + (changes.get(mutant.id) ?? 0)) * changes.size ** 3 / (cpuMs + 200)
+  return days.toSorted((a, b) => promiseOf(b) - promiseOf(a))
+}
