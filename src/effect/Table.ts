@@ -4,8 +4,8 @@
  * @module
  */
 import { Iterable, Option, Record, Schema, SchemaTransformation } from "effect"
-import type { ChangedRows } from "../model/digest/differences.ts"
-import * as Digest from "../model/digest/Digest.ts"
+import type { ChangedRows } from "../model/digest/rows.ts"
+import * as Digest from "../model/digest/rows.ts"
 import { unchecked } from "../model/storable/Storable.ts"
 import { SortedMap } from "../services/SortedMap.ts"
 

@@ -4,8 +4,7 @@
  * @module
  */
 import { Effect, Random, Schema, SchemaTransformation } from "effect"
-import type { ChangedRows } from "../model/digest/differences.ts"
-import { rows } from "../model/digest/Digest.ts"
+import { type ChangedRows, rows } from "../model/digest/rows.ts"
 import { SortedMap } from "./SortedMap.ts"
 
 /** A lease and what depends on it. It ends at `expiresAtMs` unless it is kept alive before then. */

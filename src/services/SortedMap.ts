@@ -6,8 +6,7 @@
  */
 import { Schema, SchemaTransformation } from "effect"
 import { BTreeEx } from "sorted-btree/extended/index.js"
-import type { ChangedRows } from "../model/digest/differences.ts"
-import { rows } from "../model/digest/Digest.ts"
+import { type ChangedRows, rows } from "../model/digest/rows.ts"
 
 /** A key and its value. */
 export type Pair<A> = readonly [key: string, value: A]

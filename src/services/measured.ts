@@ -4,7 +4,7 @@
  * @module
  */
 import { Predicate, Schema, SchemaTransformation } from "effect"
-import { rows } from "../model/digest/Digest.ts"
+import { rows } from "../model/digest/rows.ts"
 import { unchecked } from "../model/storable/Storable.ts"
 
 /** Contents with their approximate size in a snapshot, in UTF-16 units, if no character needs escaping. */

@@ -25,7 +25,7 @@ const room = (
 export const rooms: ReadonlyArray<Room> = [
   room("pure helpers", [], { files: /^src\/internal\/(rows\/|(counted|lazy|messageOf|TaggedError)\.ts$)/, pure: true }),
   room("internal/time", []),
-  room("encodings", [], { files: /^src\/internal\/(sha256|structuredText)\.ts$/ }),
+  room("encodings", [], { files: /^src\/internal\/(crc32|sha256|structuredText)\.ts$/ }),
   room("internal", []),
   room("model", [], { pure: true }),
   room("role", ["model"], { pure: true }),

@@ -10,7 +10,7 @@ import type { ServiceDigest } from "../wire/Digests.ts"
 import type * as messages from "../wire/messages.ts"
 import type { EntryContext } from "./EntryContext.ts"
 import type { Compiled, OnDefect, Procedure } from "./Procedure.ts"
-import { ServiceDigests } from "./ServiceDigests.ts"
+import { ServiceDigests } from "./digest/ServiceDigests.ts"
 import { imageFields, State, type StateImage } from "./State.ts"
 import * as Subjects from "./Subjects.ts"
 

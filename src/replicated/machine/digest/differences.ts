@@ -4,9 +4,11 @@
  *
  * @module
  */
-import type { Kind } from "../storable/collections.ts"
-import { isObject, type Properties } from "../storable/containers.ts"
-import { mix, ofNumber, ofText, weight } from "./hash.ts"
+import { mix, ofNumber, weight } from "../../../model/digest/hash.ts"
+import type { ChangedRows } from "../../../model/digest/rows.ts"
+import type { Kind } from "../../../model/storable/collections.ts"
+import { isObject, type Properties } from "../../../model/storable/containers.ts"
+import { ofText } from "./text.ts"
 
 /** The digest of `now` minus that of `before`. The digest of `undefined` is 0. */
 export type Difference = (now: unknown, before: unknown) => number
@@ -127,16 +129,6 @@ export const ofMaps = ({ news }: Kind, key: Difference, value: Difference): Diff
   }
   return sum
 }
-
-/**
- * Calls `visit` for each key whose row differs between two versions of a collection, or for each edit between them. A
- * version or a row may be missing.
- */
-export type ChangedRows = (
-  now: unknown,
-  before: unknown,
-  visit: (key: string, now: unknown, before: unknown) => void,
-) => void
 
 /** For collections that find their changed rows themselves. */
 export const ofRows = (changed: ChangedRows, row: Difference): Difference => (now, before) => {

@@ -7,37 +7,12 @@
  * @module
  */
 import { Chunk, Equal, Option, Schema, SchemaAST } from "effect"
-import { kindOf } from "../storable/collections.ts"
-import { fitsOf } from "../storable/fits.ts"
-import { isAnyJson, nameOf } from "../storable/names.ts"
+import { rowsOf } from "../../../model/digest/rows.ts"
+import { kindOf } from "../../../model/storable/collections.ts"
+import { fitsOf } from "../../../model/storable/fits.ts"
+import { isAnyJson, nameOf } from "../../../model/storable/names.ts"
 import * as Differences from "./differences.ts"
-import type { ChangedRows, Difference } from "./differences.ts"
-
-/** Says how to find the parts of a declared type. */
-class Rows {
-  readonly row: SchemaAST.AST
-  readonly changed: ChangedRows
-
-  constructor(row: SchemaAST.AST, changed: ChangedRows) {
-    this.row = row
-    this.changed = changed
-  }
-}
-
-const rowsMark = "~synod/model/rows"
-
-/** The annotation for a declared type that is an immutable collection of such rows. */
-export const rows = ({ ast }: Schema.Constraint, changed: ChangedRows): { readonly [rowsMark]: unknown } => ({
-  [rowsMark]: new Rows(ast, changed),
-})
-
-/** The Schema of the rows of a type with that annotation. */
-export const rowOf = (ast: SchemaAST.AST): SchemaAST.AST | undefined => rowsOf(ast)?.row
-
-const rowsOf = ({ annotations }: SchemaAST.AST): Rows | undefined => {
-  const found = annotations?.[rowsMark]
-  return found instanceof Rows ? found : undefined
-}
+import type { Difference } from "./differences.ts"
 
 const uncounted: Difference = () => 0
 

@@ -4,20 +4,20 @@
  * @module
  */
 import { Schema, SchemaAST } from "effect"
-import { rowOf } from "../../model/digest/Digest.ts"
-import { chain, ofText } from "../../model/digest/hash.ts"
-import { nameOf } from "../../model/storable/names.ts"
-import { partsOf, reachableFrom } from "./parts.ts"
+import { chain, ofText } from "../../../model/digest/hash.ts"
+import { rowsOf } from "../../../model/digest/rows.ts"
+import { nameOf } from "../../../model/storable/names.ts"
+import { partsOf, reachableFrom } from "../parts.ts"
 
 /** Raise it with every change to the way in which digests are taken. Nodes then compare only with their own kind. */
-const method = 1
+const method = 2
 
 const describe = (ast: SchemaAST.AST): string => {
   const details = SchemaAST.isObjects(ast)
     ? ast.propertySignatures.map(({ name }) => String(name))
     : SchemaAST.isLiteral(ast)
     ? [String(ast.literal)]
-    : [String(nameOf(ast)), rowOf(ast) !== undefined]
+    : [String(nameOf(ast)), rowsOf(ast) !== undefined]
   return [ast._tag, SchemaAST.isOptional(ast), ...details].join()
 }
 

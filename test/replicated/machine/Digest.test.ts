@@ -1,7 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Chunk, DateTime, HashMap, HashSet, Option, Schema } from "effect"
 import * as Table from "../../../src/effect/Table.ts"
-import { differenceOf } from "../../../src/model/digest/Digest.ts"
+import { differenceOf } from "../../../src/replicated/machine/digest/Digest.ts"
 import * as Store from "../../../src/services/keyvalue/store.ts"
 import * as Sorted from "../../../src/services/SortedMap.ts"
 

@@ -4,11 +4,11 @@
  * @module
  */
 import { Predicate, type Schema } from "effect"
-import { ofJson } from "../../model/digest/differences.ts"
-import { chain } from "../../model/digest/hash.ts"
-import type { ServiceDigest } from "../wire/Digests.ts"
-import type { Exit } from "../wire/messages.ts"
-import type { Compiled } from "./Procedure.ts"
+import { chain } from "../../../model/digest/hash.ts"
+import type { ServiceDigest } from "../../wire/Digests.ts"
+import type { Exit } from "../../wire/messages.ts"
+import type { Compiled } from "../Procedure.ts"
+import { ofJson } from "./differences.ts"
 
 /**
  * How many runs of each handler count between two checkpoints. A handler whose outputs differ shows that soon, and the
