@@ -100,7 +100,7 @@ export function* serveReads<State extends LogState, Leading extends State & Lead
   return yield* answer(yield* ask(state, situation, rules), rules)
 }
 
-/** Opens a round if reads wait or the lease should be renewed. While too many rounds are open, new reads wait for the next. */
+/** Opens a round if reads wait or the lease should be renewed. While too many are unconfirmed, new reads wait for the next. */
 function* ask<State extends LogState, Leading extends State & Leads>(
   state: Leading,
   situation: Situation,
@@ -112,8 +112,8 @@ function* ask<State extends LogState, Leading extends State & Leads>(
   const end = Log.endIndex(reads)
   const asked = Log.last(mode.rounds)?.end ?? Log.firstIndex(reads)
   const isAsked = asked < end || Lease.isDue(mode, lease)
-  if (!isAsked || Log.length(mode.rounds) >= window) return state
   const round = Log.endIndex(mode.rounds)
+  if (!isAsked || round - mode.confirmed >= window) return state
   const needsOthers = quorums.phase2 > 1
   if (needsOthers) {
     const ballot = rules.ballotOf(state, situation)
