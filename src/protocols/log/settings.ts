@@ -77,7 +77,7 @@ function* problems(
   const { maxMs, minMs } = electionTimeout
   if (!(heartbeatMs > 0)) yield `a heartbeat every ${heartbeatMs} ms is impossible; give more than 0`
   if (!(minMs <= maxMs && maxMs < Infinity)) {
-    yield `an election timeout cannot go from ${minMs} to ${maxMs} ms; give the shortest first, then the longest`
+    yield `an election timeout cannot go from ${minMs} to ${maxMs} ms; give two finite times, the shorter first`
   }
   if (!(minMs > heartbeatMs)) {
     yield `a follower waits only ${minMs} ms although heartbeats come every ${heartbeatMs} ms; let it wait for several of them`
@@ -85,7 +85,7 @@ function* problems(
   if (lease !== null) {
     const { durationMs, maxClockDrift } = lease
     if (!(durationMs > 0 && durationMs <= minMs)) {
-      yield `a lease of ${durationMs} ms would hold up elections; give more than 0, and at most the ${minMs} ms of the shortest election timeout`
+      yield `a lease cannot last ${durationMs} ms; give more than 0, and at most the shortest election timeout of ${minMs} ms`
     }
     if (!(maxClockDrift >= 0 && maxClockDrift < 1)) {
       yield `a clock drift of ${maxClockDrift} is impossible; give a fraction from 0 to below 1`

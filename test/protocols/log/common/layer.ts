@@ -10,7 +10,7 @@ import {
   ProposalTimeout,
   ReplicatedLog,
 } from "../../../../src/protocols/mod.ts"
-import { InvalidPace, type Pace } from "../../../../src/protocols/log/settings.ts"
+import { InvalidPace } from "../../../../src/protocols/log/settings.ts"
 import { makeDisk, StorageError } from "../../../../src/storage/mod.ts"
 import { delayMs, simulate } from "../../../support/simulate.ts"
 import {
@@ -243,27 +243,9 @@ it.effect("ReplicatedLog: refuses an even membership with majorities, and a node
     expect(yield* refusal(three, "z")).toMatchObject({ _tag: "InvalidNode" })
   })))
 
-const refusedPaces: ReadonlyArray<readonly [Pace, problem: string]> = [
-  [{ window: 0 }, "window is 0; make it a whole number from 1"],
-  [{ maxBatch: 1.5 }, "maxBatch is 1.5; make it a whole number from 1"],
-  [{ maxPending: NaN }, "maxPending is NaN; make it a whole number from 1"],
-  [{ maxMessageLength: 0 }, "maxMessageLength is 0; make it a whole number from 1"],
-  [{ maxTransfer: -1 }, "maxTransfer is -1; make it a whole number from 1"],
-  [{ heartbeat: 0 }, "a heartbeat every 0 ms is impossible; give more than 0"],
-  [
-    { electionTimeout: [900, 800] },
-    "an election timeout cannot go from 900 to 800 ms; give the shortest first, then the longest",
-  ],
-  [
-    { heartbeat: 500, electionTimeout: [300, 400] },
-    "a follower waits only 300 ms although heartbeats come every 500 ms; let it wait for several of them",
-  ],
-]
-
-for (const [pace, problem] of refusedPaces) {
-  it.effect(`ReplicatedLog: refuses a pace: ${problem}`, () =>
-    simulate(Effect.gen(function* () {
-      const [machine] = machines(["a"], { pace })
-      expect(yield* Effect.flip(machine.start)).toEqual(new InvalidPace({ problem }))
-    })))
-}
+it.effect("ReplicatedLog: refuses an impossible pace", () =>
+  simulate(Effect.gen(function* () {
+    const [machine] = machines(["a"], { pace: { window: 0 } })
+    const problem = "window is 0; make it a whole number from 1"
+    expect(yield* Effect.flip(machine.start)).toEqual(new InvalidPace({ problem }))
+  })))

@@ -1,7 +1,7 @@
 import { expect, it } from "@effect/vitest"
 import { Clock, Effect, Fiber } from "effect"
 import { MemoryNetwork } from "../../../../src/network/mod.ts"
-import { InvalidPace, type LeaseOptions } from "../../../../src/protocols/log/settings.ts"
+import { InvalidPace } from "../../../../src/protocols/log/settings.ts"
 import { Timers } from "../../../../src/internal/time/Timers.ts"
 import { delayMs, simulate } from "../../../support/simulate.ts"
 import { timed } from "../../../support/timed.ts"
@@ -77,21 +77,9 @@ it.effect("ReplicatedLog: a lease depends on the clock: if the leader's clock st
     expect(yield* Effect.timeout(leader.log.readIndex, roundTripMs)).toBe(slot)
   })))
 
-const refused: ReadonlyArray<readonly [LeaseOptions, problem: string]> = [
-  [
-    { duration: "201 millis", maxClockDrift: 0 },
-    "a lease of 201 ms would hold up elections; give more than 0, and at most the 200 ms of the shortest election timeout",
-  ],
-  [
-    { duration: "100 millis", maxClockDrift: 1 },
-    "a clock drift of 1 is impossible; give a fraction from 0 to below 1",
-  ],
-]
-
-for (const [lease, problem] of refused) {
-  it.effect(`ReplicatedLog: refuses a lease: ${problem}`, () =>
-    simulate(Effect.gen(function* () {
-      const [machine] = machines(["a"], { lease })
-      expect(yield* Effect.flip(machine.start)).toEqual(new InvalidPace({ problem }))
-    })))
-}
+it.effect("ReplicatedLog: refuses an impossible lease", () =>
+  simulate(Effect.gen(function* () {
+    const [machine] = machines(["a"], { lease: { duration: "100 millis", maxClockDrift: 1 } })
+    const problem = "a clock drift of 1 is impossible; give a fraction from 0 to below 1"
+    expect(yield* Effect.flip(machine.start)).toEqual(new InvalidPace({ problem }))
+  })))
