@@ -104,6 +104,16 @@ onLog(
   }),
 )
 
+onLog(
+  "a part of a snapshot may be exactly as long as the limit",
+  Effect.gen(function* () {
+    const log = yield* ReplicatedLog
+    yield* log.propose("x")
+    yield* log.compact({ end: slot(1), parts: ["x".repeat(maxPartLength)] })
+    expect(yield* log.status).toMatchObject({ snapshotEnd: 1 })
+  }),
+)
+
 const wrong: ReadonlyArray<readonly [Snapshot, problem: RegExp]> = [
   [{ end: slot(2), parts: [""] }, /the slots below 2, but the log is decided only up to 1/],
   [{ end: slot(1), parts: [] }, /has no parts/],

@@ -1,0 +1,57 @@
+/** Parts of several snapshots that cross each other on their way to a follower, step by step. */
+import { expect, it } from "vitest"
+import * as Image from "../../../src/protocols/log/Image.ts"
+import { CatchUp, Compact, Part } from "../../../src/protocols/log/messages.ts"
+import { Learn } from "../../../src/protocols/multipaxos/messages.ts"
+import { ballot, Cluster, slot, withoutC } from "../multipaxos/Cluster.ts"
+
+const leadership = ballot(1, "a")
+
+/** One of the parts of a snapshot that ends at `end`. */
+const part = (end: number, parts: ReadonlyArray<string>, index: number): Part =>
+  Part({ ballot: leadership, image: Image.of(slot(end), parts), index, part: parts[index] ?? "" })
+
+/** Replica c has the first of two parts of a snapshot that ends at slot 3, and has since learned this many slots. */
+const receiving = (learned: number): Cluster => {
+  const cluster = new Cluster("abc")
+  const slots = Array.from({ length: learned }, (_, command) => [command])
+  cluster.receive("c", "a", part(3, ["p", "q"], 0))
+  cluster.receive("c", "a", Learn({ ballot: leadership, first: slot(0), slots, chosen: slot(learned) }))
+  return cluster
+}
+
+it("images differ if their snapshots end at other slots, are cut into other parts, or hold other text", () => {
+  const image = Image.of(slot(3), ["p", "q"])
+  const others = [Image.of(slot(4), ["p", "q"]), Image.of(slot(3), ["pq"]), Image.of(slot(3), ["p", "r"])]
+  expect(others.map((other) => Image.equals(image, other))).toEqual([false, false, false])
+  expect(Image.equals(image, Image.of(slot(3), ["p", "q"]))).toBe(true)
+})
+
+for (const [learned, which] of [[0, "lacks"], [2, "has learned"]] as const) {
+  it(`a late part of an earlier snapshot, whose slots the follower ${which}, does not disturb the transfer`, () => {
+    const cluster = receiving(learned)
+    cluster.receive("c", "a", part(2, ["n", "o"], 1), part(3, ["p", "q"], 1))
+    expect(cluster.events("c").at(-1)).toEqual({ _tag: "Snapshotted", first: 3, end: 3, parts: ["p", "q"] })
+  })
+}
+
+it("a follower drops an incoming snapshot once it has learned exactly the slots that it covers", () => {
+  const cluster = receiving(3)
+  cluster.receive("c", "a", part(3, ["p", "q"], 1))
+  expect(cluster.state("c")).toMatchObject({ chosen: 3, incoming: null, snapshot: Image.none })
+})
+
+it("a leader sends its snapshot from the first part to a follower that has parts of another", () => {
+  const cluster = withoutC(["x", "y", "z"])
+  cluster.ask("a", Compact({ end: slot(3), parts: ["xyz"] }))
+  const received = { image: Image.of(slot(2), ["x", "y"]), length: 1 }
+  cluster.receive("a", "c", CatchUp({ first: slot(0), received }))
+  expect(cluster.flying.map(({ message }) => message)).toEqual([part(3, ["xyz"], 0)])
+})
+
+it("a replica that restarts knows the slots of its snapshot to be chosen, even if its disk names fewer", () => {
+  const cluster = withoutC(["x", "y", "z"])
+  cluster.ask("b", Compact({ end: slot(2), parts: ["xy"] }))
+  cluster.crash("b", slot(1))
+  expect(cluster.state("b").chosen).toBe(2)
+})
