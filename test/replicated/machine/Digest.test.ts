@@ -2,6 +2,8 @@ import { describe, expect, it } from "@effect/vitest"
 import { Chunk, DateTime, HashMap, HashSet, Option, Schema } from "effect"
 import * as Table from "../../../src/effect/Table.ts"
 import { differenceOf } from "../../../src/replicated/machine/digest/Digest.ts"
+import { ofPrimitives } from "../../../src/replicated/machine/digest/differences.ts"
+import { compiled, interpreted } from "../../../src/replicated/machine/digest/fields.ts"
 import * as Store from "../../../src/services/keyvalue/store.ts"
 import * as Sorted from "../../../src/services/SortedMap.ts"
 
@@ -72,6 +74,14 @@ describe("The digest", () => {
     const first = digestOf(Schema.String, "x".repeat(65))
     differ(Schema.String, text, `${text}\0`, ...changed)
     expect(digestOf(Schema.String, "x".repeat(65))).toBe(first)
+  })
+
+  const Fields = Schema.Array(Schema.Tuple([Schema.String, Small, Small]))
+  it.prop("is the same where new code is forbidden, whatever the fields are called", [Fields], ([drawn]) => {
+    const all = [...drawn, [`"]; throw 1 //\u2028\\`, 1, 2] as const]
+    const fields = new Map(all.map(([name]) => [name, ofPrimitives]))
+    const [next, last] = [1, 2].map((side) => Object.fromEntries(all.map((field) => [field[0], field[side]])))
+    expect(compiled(fields)(next!, last!)).toBe(interpreted(fields)(next!, last!))
   })
 
   it("ignores what a snapshot does not hold: the order of keys, -0, and other properties of an instance", () => {

@@ -8,6 +8,7 @@ import { mix, ofNumber, weight } from "../../../model/digest/hash.ts"
 import type { ChangedRows } from "../../../model/digest/rows.ts"
 import type { Kind } from "../../../model/storable/collections.ts"
 import { isObject, type Properties } from "../../../model/storable/containers.ts"
+import { compiled } from "./fields.ts"
 import { ofText } from "./text.ts"
 
 /** The digest of `now` minus that of `before`. The digest of `undefined` is 0. */
@@ -54,17 +55,12 @@ const ofOthers = (
 
 /** For objects with these fields. `others` handles all other properties; without it they do not count. */
 export const ofObjects = (fields: ReadonlyMap<string, Difference>, others?: Difference): Difference => {
-  const weighted = Array.from(fields, ([name, difference]) => ({ name, difference, factor: weight(ofText(name)) }))
+  const ofFields = compiled(fields)
   return (now, before) => {
     if (now === before) return 0
     const next = isObject(now) ? now : nothing
     const last = isObject(before) ? before : nothing
-    let sum = presence(now, before)
-    for (const { difference, factor, name } of weighted) {
-      const part = next[name]
-      const known = last[name]
-      if (part !== known) sum = sum + Math.imul(factor, difference(part, known)) | 0
-    }
+    const sum = presence(now, before) + ofFields(next, last) | 0
     return others === undefined ? sum : sum + ofOthers(next, last, fields, others) | 0
   }
 }
