@@ -19,7 +19,8 @@ export const interpreted = (fields: Fields): Sum => {
   return (next, last) => {
     let sum = 0
     for (const { difference, factor, name } of weighted) {
-      if (next[name] !== last[name]) sum = sum + Math.imul(factor, difference(next[name], last[name])) | 0
+      const [now, before] = [next[name], last[name]]
+      if (now !== before) sum = sum + Math.imul(factor, difference(now, before)) | 0
     }
     return sum
   }
@@ -30,12 +31,11 @@ export const interpreted = (fields: Fields): Sum => {
  * Effect compiles Schemas. Like Effect, this falls back on the loop where a runtime forbids new code.
  */
 export const compiled = (fields: Fields): Sum => {
-  const statements = Array.from(fields.keys(), (name, index) => {
-    const [now, before] = [`next[${JSON.stringify(name)}]`, `last[${JSON.stringify(name)}]`]
-    const difference = `differences[${index}](${now}, ${before})`
-    return `if (${now} !== ${before}) sum = sum + Math.imul(${weight(ofText(name))}, ${difference}) | 0;`
-  })
-  const source = `return (next, last) => { let sum = 0; ${statements.join(" ")} return sum }`
+  const statements = Array.from(fields.keys(), (name, index) => `
+    now = next[${JSON.stringify(name)}]
+    before = last[${JSON.stringify(name)}]
+    if (now !== before) sum = sum + Math.imul(${weight(ofText(name))}, differences[${index}](now, before)) | 0`)
+  const source = `return (next, last) => { let now, before, sum = 0; ${statements.join(";")}; return sum }`
   try {
     return new Function("differences", source)([...fields.values()])
   } catch (error) {
