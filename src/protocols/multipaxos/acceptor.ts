@@ -47,8 +47,9 @@ export function* refuse(state: ReplicaState): Action {
 /** Phase 1b (PMS 2.2, and section 3 for many slots at once). */
 export function* prepare(state: ReplicaState, { ballot, first, nonce }: Message.Prepare, rules: Rules): Action {
   if (Ballot.isLessThan(ballot, state.promised)) return yield* refuse(state)
-  // A leader may hold a lease that depends on this replica promising nobody else.
-  if (state.bound && !Ballot.equals(ballot, state.promised)) return state
+  // A leader may hold a lease that depends on this replica promising nobody else. That includes the ballot which it has
+  // promised already: after a lost disk it has that from the others, and the candidate has not counted it.
+  if (state.bound) return state
   // A candidate that lags has to catch up with another leader first.
   const isLate = lags(state, first, rules)
   if (!isLate) {

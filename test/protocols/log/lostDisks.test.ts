@@ -66,6 +66,23 @@ for (const { makeReplica, name } of [byName["multi-paxos"], byName.raft, byName.
     }
   })
 
+  it(`${name}: a member that has rejoined elects nobody while a lease may depend on its old disk`, () => {
+    const cluster = start("abc", { lease: { durationMs: 100, maxClockDrift: 0.1 } })
+    for (const node of cluster.members) cluster.fire(node, "Lease")
+    cluster.elect("b")
+    cluster.fire("b", "Heartbeat")
+    cluster.deliver(among("a", "b"))
+    cluster.lose(() => true)
+    cluster.stand("c")
+    const delayed = cluster.flying.splice(0).filter(to("a"))
+    cluster.wipe("a")
+    cluster.deliver()
+    expect(cluster.state("a")).toMatchObject({ whole: true, bound: true })
+    cluster.flying.push(...delayed)
+    cluster.deliver(among("a", "c"))
+    expect(cluster.state("c").mode._tag).not.toBe("Leader")
+  })
+
   // "Recovering Shared Objects Without Stable Storage", Michael, Ports, Sharma and Szekeres 2017.
   it(`${name}: a vote that both the voter and the candidate have forgotten elects nobody`, () => {
     const cluster = start("abc")
