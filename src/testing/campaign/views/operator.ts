@@ -1,6 +1,6 @@
 /**
  * Changes a simulated cluster again and again, without regard to its faults. The operator is careless: it asks twice,
- * asks for two changes at once, and walks away from some.
+ * asks for two changes at once, and walks away from some. When the faults are over, its last changes must finish.
  *
  * @module
  */
@@ -11,6 +11,7 @@ import * as View from "../../../model/View.ts"
 import { Views } from "../../../protocols/Views.ts"
 import type { Cluster } from "../../simulation/mod.ts"
 import { oneOf } from "../chance.ts"
+import { boundMs } from "../log/Mix.ts"
 import type { Stage } from "../Subject.ts"
 import type { Watch } from "./Watch.ts"
 
@@ -34,18 +35,62 @@ export interface Habits {
 
 const pick = <A>(all: ReadonlyArray<A>): Effect.Effect<A> => Effect.orDie(Random.choice(all))
 
+const someMemberOf = (watch: Watch): Effect.Effect<NodeId> =>
+  Effect.suspend(() => pick(View.namesOf(watch.latest.members)))
+
 const shrinks = (change: Change, { members }: View.View): boolean =>
   (change._tag === "Remove" || change._tag === "Replace") && View.find(members, change.node) !== undefined
+
+const isTrueOf = (view: View.View, change: Change): boolean => {
+  if (change._tag === "Protocol") return view.protocol === change.protocol
+  if (change._tag === "Remove") return !View.lists(view, change.node)
+  return View.find(view.members, change.node) !== undefined && !("old" in change && View.lists(view, change.old))
+}
+
+/** Takes one step of a change, and returns whether it is done. If so, that must be true of a view that was current meanwhile. */
+const step = Effect.fnUntraced(function* (change: Change, watch: Watch, { violated }: Stage) {
+  const earliest = watch.latest.number
+  const { isDone, view } = yield* (yield* Views).advance(change)
+  if (isDone && (view < earliest || !isTrueOf(watch.view(view), change))) {
+    violated(`${JSON.stringify(change)} was asked for in view ${earliest}, and wrongly called done in view ${view}`)
+  }
+  return isDone
+})
+
+/** Changes the protocol of a healthy cluster, and adds a node if there is one left. */
+export const finish = Effect.fnUntraced(
+  function* (cluster: Cluster.Cluster<Views, unknown>, { protocols }: Habits, watch: Watch, stage: Stage) {
+    const { latest } = watch
+    const protocol = yield* pick(protocols.filter((name) => name !== latest.protocol))
+    const spare = cluster.nodes.filter((node) => !View.lists(latest, node)).slice(0, 1)
+    const changes: ReadonlyArray<Change> = [
+      { _tag: "Protocol", protocol },
+      ...spare.map((node) => ({ _tag: "Add", node, address: node }) as const),
+    ]
+    for (const change of changes) {
+      const isDone = yield* someMemberOf(watch).pipe(
+        Effect.flatMap((node) => cluster.on(node)(step(change, watch, stage))),
+        Effect.orElseSucceed(() => false),
+        Effect.delay(100),
+        Effect.repeat({ until: (isDone): boolean => isDone }),
+        Effect.timeout(boundMs),
+        Effect.isSuccess,
+      )
+      if (!isDone) stage.violated(`${JSON.stringify(change)} was not done within ${boundMs} ms`, "liveness")
+    }
+  },
+)
 
 /** Runs until it is interrupted. */
 export const operate = (
   cluster: Cluster.Cluster<Views, unknown>,
   { changeEveryMs, leastMembers, protocols }: Habits,
   watch: Watch,
-  { situations: { reached } }: Stage,
+  stage: Stage,
 ): Effect.Effect<never> => {
+  const { reached } = stage.situations
   const wiped = new Set<NodeId>()
-  const someMember = Effect.suspend(() => pick(View.namesOf(watch.latest.members)))
+  const someMember = someMemberOf(watch)
   const draw = Effect.gen(function* () {
     const [node, old, protocol] = [yield* pick(cluster.nodes), yield* someMember, yield* pick(protocols)]
     return yield* View.find(watch.latest.members, node) === undefined
@@ -57,10 +102,9 @@ export const operate = (
   const advance = (change: Change) =>
     Effect.flatMap(someMember, (node) =>
       cluster.on(node)(Effect.gen(function* () {
-        const { advance, current } = yield* Views
-        const view = yield* current
+        const view = yield* (yield* Views).current
         if (shrinks(change, view) && view.members.length <= leastMembers) return false
-        return (yield* advance(change)).isDone
+        return yield* step(change, watch, stage)
       }))).pipe(
         Effect.tapErrorTag("ChangeRefused", () => Effect.sync(() => reached("a change that was refused"))),
         Effect.orElseSucceed(() => false),

@@ -3,13 +3,16 @@
  *
  * @module
  */
-import { Effect, Fiber, Random } from "effect"
+import { Effect, Fiber, Queue, Random } from "effect"
 import { LogHistory } from "../../checking/mod.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
+import { majority } from "../../../model/Quorum.ts"
 import * as View from "../../../model/View.ts"
+import { settle } from "../../../protocols/log/settings.ts"
 import { multiPaxos } from "../../../protocols/multipaxos/layer.ts"
 import { raft } from "../../../protocols/raft/layer.ts"
 import { layer } from "../../../protocols/reconfiguration/layer.ts"
+import * as Setup from "../../../protocols/reconfiguration/Setup.ts"
 import { viewstamped } from "../../../protocols/viewstamped/layer.ts"
 import { between, calm, oneOf } from "../chance.ts"
 import { checkCalm } from "../log/calming.ts"
@@ -45,13 +48,25 @@ const drawMix = Effect.gen(function* () {
   }
 })
 
+/** Proposes and reads at a node right behind a seal. The requests land in the seal's slot, in void slots and in the next view. */
+const crowd = (clients: LogClients.LogClients, node: NodeId): Effect.Effect<void> =>
+  Effect.forEach(
+    [clients.propose(node), clients.propose(node), clients.readIndex(node)],
+    (ask) => Effect.flatMap(oneOf(0, 1, 5, 15), (ms) => ms === 0 ? ask : Effect.delay(ask, ms)),
+    { concurrency: "unbounded", discard: true },
+  )
+
 const start = Effect.fnUntraced(function* (mix: Effect.Success<typeof drawMix>, stage: Stage, tampering?: Tampering) {
   const { defects, pace, syncMs: syncTime } = mix
   const nodes = names(mix.nodes)
   const first = View.first(names(mix.founders).map((node) => ({ node, address: node })), mix.protocol)
   const options = { first, protocols, pace, ...lease(mix), timeout: electionTimeoutMs, restarts }
-  const node = (id: NodeId, rejoin: boolean) => layer({ ...options, id, address: id, rejoin })
-  const watch = new Watch(stage, first)
+  // Only a founder has to be told that it has lost a disk.
+  const node = (id: NodeId, isReplaced: boolean) =>
+    layer({ ...options, id, address: id, rejoin: isReplaced && View.lists(first, id) })
+  const sealing = yield* Queue.unbounded<NodeId>()
+  const setup = Setup.make({ first, protocols, address: "" }, yield* settle(majority(1)))
+  const watch = new Watch(stage, setup, (node) => Queue.offerUnsafe(sealing, node))
   const traffic = new Traffic()
   const cluster = yield* watchedCluster(
     { nodes, layer: node, links: calm, syncTime, defects, traffic },
@@ -60,9 +75,10 @@ const start = Effect.fnUntraced(function* (mix: Effect.Success<typeof drawMix>, 
   )
   const clients = new LogClients.LogClients(cluster, mix, stage)
   for (const node of nodes) yield* Effect.forkScoped(clients.reader(node))
-  const operator = Operator.operate(cluster, { ...mix, protocols: protocols.map(({ name }) => name) }, watch, stage)
+  const habits = { ...mix, protocols: protocols.map(({ name }) => name) }
+  const crowds = Effect.forever(Effect.flatMap(Queue.take(sealing), (node) => Effect.forkChild(crowd(clients, node))))
   const load = yield* Effect.forEach(
-    [operator, ...nodes.map((node) => clients.client(node))],
+    [Operator.operate(cluster, habits, watch, stage), crowds, ...nodes.map((node) => clients.client(node))],
     (one) => Effect.forkScoped(one),
   )
   const members = () => View.namesOf(watch.latest.members)
@@ -78,10 +94,11 @@ const start = Effect.fnUntraced(function* (mix: Effect.Success<typeof drawMix>, 
     cluster,
     faultsEnded: () => traffic.begin(),
     insist: (node) => until(Effect.suspend(() => propose(node))),
-    votes: (node) => Effect.map(clients.votes(node), (has) => has || !members().includes(node)),
+    // A learner needs a vote too: the leader has to make it a member.
+    votes: (node) => Effect.map(clients.votes(node), (has) => has || !View.lists(watch.latest, node)),
     rest: Effect.andThen(Fiber.interruptAll(load), checkCalm(traffic, nodes.length, stage)),
     settle: until(Effect.sync(() => members().every((node) => clients.hasReadAll(node)))),
-    verdict: Effect.sync(() => LogHistory.violations(clients)),
+    verdict: Effect.map(Operator.finish(cluster, habits, watch, stage), () => LogHistory.violations(clients)),
   } satisfies Trial
 })
 

@@ -1,0 +1,52 @@
+/**
+ * Checks that the leaders of a view are its own, and that no node can follow a stale one. It looks at the state of a
+ * node after each step, so it needs no luck with the messages that would exploit a mistake.
+ *
+ * @module
+ */
+import type * as Address from "../../../model/Address.ts"
+import type { TraceEvent } from "../../../model/Trace.ts"
+import { leaderOf } from "../../../protocols/log/state.ts"
+import type { Setup } from "../../../protocols/reconfiguration/Setup.ts"
+import type { State } from "../../../protocols/reconfiguration/state.ts"
+import type { Stage } from "../Subject.ts"
+
+/** Follows the leaderships of all views. */
+export class Leaders {
+  /** Each leadership so far, as view, round and node. */
+  readonly #leaderships = new Set<string>()
+  /** For each slot, the lowest round in which a leader of the slot's view knew it to be decided. */
+  readonly #decidedIn = new Map<number, number>()
+  readonly #stage: Stage
+  readonly #setup: Setup
+
+  constructor(stage: Stage, setup: Setup) {
+    this.#stage = stage
+    this.#setup = setup
+  }
+
+  observe(traced: TraceEvent): void {
+    // The replica is the only role of these nodes.
+    if (traced._tag === "Changed") this.#check(traced.self, traced.state as State)
+  }
+
+  #check(self: Address.Address, state: State): void {
+    const { violated } = this.#stage
+    const { engine, members, view: { number, start } } = this.#setup.stageOf(state)
+    const { round } = engine.ballotOf(state, { self, from: self, members })
+    const { chosen, mode } = state
+    const leader = leaderOf(state)
+    if (mode._tag === "Leader") {
+      this.#leaderships.add(`${number} ${round} ${self.node}`)
+      for (let slot = chosen - 1; slot >= start && round < (this.#decidedIn.get(slot) ?? Infinity); slot--) {
+        this.#decidedIn.set(slot, round)
+      }
+    } else if (leader !== null && !this.#leaderships.has(`${number} ${round} ${leader}`)) {
+      violated(`${self.node} follows ${leader}, which has not led view ${number} in round ${round}`)
+    }
+    const decidedIn = chosen > start ? this.#decidedIn.get(chosen - 1) : undefined
+    if (decidedIn !== undefined && round < decidedIn) {
+      violated(`${self.node} holds slot ${chosen - 1}, decided in round ${decidedIn}, but would follow round ${round}`)
+    }
+  }
+}
