@@ -3,9 +3,9 @@ import { expect, it } from "vitest"
 import { byName } from "../../../src/serve/protocols.ts"
 import type { Common, Replaceable, ReplicaOptions } from "../../../src/protocols/log/mod.ts"
 import type { Role } from "../../../src/role/mod.ts"
-import { among, Replicas, to } from "./Replicas.ts"
+import { among, type Flight, Replicas, to } from "./Replicas.ts"
 
-for (const { makeReplica, name } of [byName["multi-paxos"], byName.raft, byName.viewstamped]) {
+for (const { disksThatMayBeLost, makeReplica, name } of [byName["multi-paxos"], byName.raft, byName.viewstamped]) {
   const start = (names: string, settings: Partial<ReplicaOptions> = {}) =>
     new Replicas(makeReplica as (options: ReplicaOptions) => Role.Role<Replaceable, Common>, names, settings)
   /** Elects a leader among these members, and returns its name. */
@@ -50,6 +50,38 @@ for (const { makeReplica, name } of [byName["multi-paxos"], byName.raft, byName.
     cluster.deliver()
     wait(cluster, leader, "a")
     expect(cluster.state("a").whole).toBe(true)
+  })
+
+  it(`${name}: one disk at a time may be lost, unless it is the only one`, () => {
+    expect([1, 2, 3, 5].map(disksThatMayBeLost)).toEqual([0, 1, 1, 1])
+  })
+
+  it(`${name}: a member that restarts before it has rejoined still has no vote`, () => {
+    const cluster = start("abc")
+    cluster.wipe("a")
+    cluster.crash("a")
+    expect(cluster.state("a").whole).toBe(false)
+  })
+
+  it(`${name}: one of two members elects its peer, confirms it and accepts its entries while it rejoins`, () => {
+    const cluster = start("ab")
+    const deliver = () => cluster.deliver(({ message }: Flight) => message._tag !== "Rejoin")
+    cluster.wipe("a")
+    cluster.fire("b", "Election")
+    deliver()
+    cluster.propose("b", "x")
+    cluster.fire("b", "Heartbeat")
+    deliver()
+    expect(cluster.state("a").whole).toBe(false)
+    expect(cluster.state("b")).toMatchObject({ chosen: 1, mode: { _tag: "Leader", unanswered: 0 } })
+  })
+
+  it(`${name}: one of three members elects nobody while it rejoins`, () => {
+    const cluster = start("abc")
+    cluster.wipe("a")
+    cluster.stand("b")
+    cluster.deliver(among("a", "b"))
+    expect(cluster.state("b").mode._tag).not.toBe("Leader")
   })
 
   it(`${name}: if both of two members lose their disks, neither recovers from the other`, () => {

@@ -1,6 +1,7 @@
 import { expect, it } from "vitest"
-import { Log } from "../../../src/model/mod.ts"
+import { type Ballot, Log } from "../../../src/model/mod.ts"
 import { Blank, Rejoin, Rejoined } from "../../../src/protocols/multipaxos/messages.ts"
+import { Heartbeat } from "../../../src/protocols/log/messages.ts"
 import { among, ballot, Cluster, slot, to } from "./Cluster.ts"
 
 const votes = (cluster: Cluster) => cluster.members.filter((node) => cluster.state(node).whole)
@@ -74,4 +75,40 @@ it("a replica that has lost its disk ignores answers from empty disks, and does 
   cluster.receive("c", "b", Blank({ nonce: 0 }))
   expect(cluster.flying).toEqual([])
   expect(cluster.state("c").whole).toBe(false)
+})
+
+const blank = Blank({ nonce: 0 })
+
+const answer = (promised: Ballot.Ballot) =>
+  Rejoined({ nonce: 0, promised, first: slot(0), entries: [], hasMore: false })
+
+const founding = (): Cluster => {
+  const cluster = new Cluster("abc", { founds: true })
+  cluster.lose(() => true)
+  return cluster
+}
+
+it("a new member that follows a leader no longer says that its disk is empty, and founds no cluster", () => {
+  const cluster = founding()
+  cluster.receive("c", "a", blank, Heartbeat({ ballot: ballot(1, "a"), chosen: slot(0) }))
+  cluster.receive("c", "b", blank, Rejoin({ nonce: 0, first: slot(0) }))
+  expect(cluster.flying).toEqual([])
+  expect(votes(cluster)).toEqual([])
+})
+
+it("a new member does not count that a disk was empty when it asked in an earlier life", () => {
+  const cluster = founding()
+  cluster.receive("c", "a", blank)
+  cluster.receive("c", "b", Blank({ nonce: 1 }))
+  expect(votes(cluster)).toEqual([])
+})
+
+it("a disk no longer counts as empty once its node has answered with a vote, in whatever order the answers arrive", () => {
+  const whole = answer(ballot(1, "a"))
+  for (const answers of [[blank, whole], [whole, blank]]) {
+    const cluster = founding()
+    cluster.receive("c", "b", ...answers)
+    cluster.receive("c", "a", whole)
+    expect(votes(cluster)).toEqual(["c"])
+  }
 })

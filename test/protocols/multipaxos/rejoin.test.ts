@@ -188,3 +188,17 @@ it("a replica asks for a long answer part by part, and has rejoined with the las
   expect(cluster.state("c").whole).toBe(true)
   expect([...cluster.state("c").log].flatMap((entry) => entry.commands)).toEqual(commands)
 })
+
+it("a replica that rejoins keeps its leader if the answers name no higher ballot", () => {
+  const cluster = wiped({ maxTransfer: 99 })
+  cluster.receive("c", "a", Heartbeat({ ballot: ballot(1, "a"), chosen: slot(0) }))
+  cluster.deliver()
+  expect(cluster.state("c")).toMatchObject({ whole: true, mode: { _tag: "Follower", leader: "a" } })
+})
+
+it("a replica that rejoins asks for nothing more after the last part of an answer", () => {
+  const cluster = wiped({ maxTransfer: 99 })
+  cluster.deliver(to("a"))
+  cluster.deliver(to("c"))
+  expect(cluster.flying.filter(to("a"))).toEqual([])
+})

@@ -1,7 +1,9 @@
 import { Schema } from "effect"
 import { describe, expect, it } from "vitest"
-import { Append } from "../../../../src/protocols/log/ordered/messages.ts"
+import { CatchUp, Compact } from "../../../../src/protocols/log/messages.ts"
+import { Append, Appended } from "../../../../src/protocols/log/ordered/messages.ts"
 import { type Internal, makeReplica, type RaftState } from "../../../../src/protocols/raft/mod.ts"
+import * as Viewstamped from "../../../../src/protocols/viewstamped/mod.ts"
 import { among, ballot, Replicas, slot, to } from "../Replicas.ts"
 
 const isAppend = Schema.is(Append.schema)
@@ -71,6 +73,13 @@ describe("a follower gets undecided entries that it has missed once each, a mess
     expect(cluster.state("a").chosen).toBe(digits.length + 1)
   })
 
+  it("if its question is repeated", () => {
+    const cluster = missed()
+    const question = CatchUp({ first: slot(0), received: null })
+    cluster.receive("a", "b", question, question)
+    expect(exchange(cluster)).toBe("0123456789")
+  })
+
   it("when its answer to a heartbeat shows the gap", () => {
     const cluster = missed()
     cluster.fire("a", "Heartbeat")
@@ -97,4 +106,68 @@ it("a follower goes on asking for chosen entries if the leader does not say wher
   const cluster = three()
   cluster.receive("a", "b", inherited(digits.length + 1))
   expect(cluster.flying.at(-1)?.message).toMatchObject({ _tag: "CatchUp", first: digits.length })
+})
+
+it("a follower asks for the next entries once, however often a message arrives", () => {
+  const cluster = three()
+  const first = Append({ ...inherited(0), end: slot(20) })
+  cluster.receive("a", "b", first, first)
+  expect(cluster.flying.map(({ message }) => message._tag)).toEqual(["Appended", "CatchUp", "Appended"])
+})
+
+it("a follower asks once about a gap, however many entries arrive behind it", () => {
+  const cluster = three()
+  cluster.receive("a", "b", ...[1, 2].map((first) => Append({ ...inherited(0), first: slot(first), round: 1 })))
+  expect(cluster.flying).toMatchObject([{ message: { _tag: "CatchUp", first: 0 } }])
+})
+
+it("a follower skips late entries that its snapshot has replaced", () => {
+  const cluster = three()
+  cluster.receive("a", "b", inherited(8))
+  cluster.ask("a", Compact({ end: slot(8), parts: ["01234567"] }))
+  cluster.receive("a", "b", inherited(0))
+  expect(cluster.log("a")).toEqual(["1:8", "1:9"])
+})
+
+describe("a leader", () => {
+  const led = () => {
+    const cluster = new Replicas<RaftState, Internal>(makeReplica, "abc", { maxBatch: 1, window: 2 })
+    cluster.elect("a")
+    return cluster
+  }
+
+  it("has no more slots in flight than its window", () => {
+    const cluster = led()
+    cluster.propose("a", "x", "y", "z")
+    expect(cluster.log("a")).toEqual(["1:x", "1:y"])
+  })
+
+  it("counts no copy on a node that is not a member", () => {
+    const cluster = led()
+    cluster.propose("a", "x")
+    cluster.receive("a", "z", Appended({ ballot: ballot(1, "a"), end: slot(1) }))
+    expect(cluster.state("a").chosen).toBe(0)
+  })
+
+  it("does not answer a question for slots beyond its log", () => {
+    const cluster = led()
+    cluster.receive("a", "b", CatchUp({ first: slot(1), received: null }))
+    expect(cluster.flying).toEqual([])
+  })
+
+  it("steps down when nobody has answered for an election timeout", () => {
+    const cluster = led()
+    for (let beats = 0; beats <= 10; beats++) cluster.fire("a", "Heartbeat")
+    expect(cluster.state("a").mode._tag).toBe("Follower")
+  })
+
+  it.each([[2, true], [1, false]])(
+    "that %i members elect may send entries before its sync: %s",
+    (phase1, beforeSync) => {
+      const cluster = new Replicas(Viewstamped.makeReplica, "abc", { quorums: { phase1, phase2: 4 - phase1 } })
+      cluster.elect("b")
+      cluster.propose("b", "x")
+      expect(cluster.outputs("b")).toMatchObject([{ message: { _tag: "Append" }, beforeSync }])
+    },
+  )
 })
