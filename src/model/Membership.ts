@@ -186,11 +186,18 @@ export const introduce = ({ membership, past }: Self, peer: NodeId): Introductio
 }
 
 /** Notes how far a member's disk has come, if it is the disk that this node knows. */
-export const noteMark = (membership: Membership, node: NodeId, diskId: string, mark: Starts.Mark): Membership => {
+const noteMark = (membership: Membership, node: NodeId, diskId: string, mark: Starts.Mark): Membership => {
   const known = membership.others.find((other) => other.node === node && other.id === diskId)
   if (known === undefined || Starts.later(known.mark, mark) === known.mark) return membership
   return { ...membership, others: membership.others.map((other) => other === known ? { ...known, mark } : other) }
 }
+
+/**
+ * Notes a mark that a member reports between two introductions. It must be of the start that this node has met: only an
+ * introduction shows that a later start continues that one, and does not run on an older copy.
+ */
+export const noteProgress = (membership: Membership, node: NodeId, diskId: string, mark: Starts.Mark): Membership =>
+  markOf(membership, node)?.[0] === mark[0] ? noteMark(membership, node, diskId, mark) : membership
 
 /** Whether the peer has seen this node's disk further than it is. */
 const isBehind = ({ disk, starts }: Membership, { yourMark, yours }: Introduction): boolean =>

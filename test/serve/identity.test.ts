@@ -81,6 +81,22 @@ describe("A cluster", () => {
 })
 
 describe("A node on an older copy of its disk", () => {
+  it.effect("is refused even if its peers have asked it for its status before they meet it", () =>
+    simulate(Effect.gen(function* () {
+      const { failures, put, restart, site } = yield* machines(three())
+      const { disk } = site.hardware(id("b"))
+      const copy = disk.copy()
+      yield* Effect.andThen(put("a", "later"), Effect.sleep("5 seconds"))
+      yield* site.crash(id("b"))
+      disk.putBack(copy)
+      // Only the ports for clients are reachable, while the copy counts past the mark that its peers know.
+      const heal = site.hinder({ _tag: "Partition", groups: [ids("ac"), ids("b")] })
+      yield* Effect.forEach("bbb", restart)
+      heal()
+      yield* Effect.sleep("5 seconds")
+      expect(failures.get("b")).toContain("b runs on an older copy of its disk")
+    })))
+
   it.effect.each([
     { taken: "while it was stopped", isStopped: true },
     { taken: "while it ran", isStopped: false },

@@ -60,7 +60,8 @@ export const markNoter = (
       const hasWritten = starts !== undefined && peers.length > 0 && decided !== marked
       if (hasWritten) marked = decided
       return peers.reduce(
-        (noted, { disk, node }) => disk === undefined ? noted : Membership.noteMark(noted, node, disk.id, disk.mark),
+        (noted, { disk, node }) =>
+          disk === undefined ? noted : Membership.noteProgress(noted, node, disk.id, disk.mark),
         hasWritten ? { ...membership, starts: Starts.advance(starts) } : membership,
       )
     })
