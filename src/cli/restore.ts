@@ -95,7 +95,8 @@ const readCopy: (directory: string) => Effect.Effect<Backup, string> = Effect.fn
   const kept = yield* Effect.mapError(disk.read(contents), ({ message }) => message)
   if (!kept.state.whole || (isReplaced && kept.ballot.round === 0)) {
     return yield* Effect.fail(
-      "its node had lost its disk and had not recovered yet, so data may be missing; use a copy from another node",
+      "its node had lost its disk and had not recovered yet, or a restore into it did not finish. Data may be missing, " +
+        "so use a copy from another node",
     )
   }
   return { cluster, node, protocol: kept.protocol ?? Protocols.defaultName, kept }
@@ -137,15 +138,15 @@ const digest = (writes: ReadonlyArray<Write>): string => {
 }
 
 /**
- * Creates the directory. Until all data is in it, it counts as that of a node that has lost its disk. So an
- * interruption never leaves a node that votes without its data.
+ * Creates the directory. It is marked as restored before the data is written, and as whole afterwards. A node refuses
+ * it in between, so an interruption never leaves a node that votes without its data.
  */
 const make = ({ cluster, directory, node }: Target, writes: ReadonlyArray<Write>, source: Membership.Source) =>
   Effect.gen(function* () {
     const storage = yield* Storage
     const { keepMembership, markWhole } = yield* SqliteDisk
-    storage.write(writes)
     yield* keepMembership(Membership.restored(crypto.randomUUID(), source))
+    storage.write(writes)
     yield* markWhole
   }).pipe(Effect.provide(SqliteStorage.layer({ directory, cluster, node, start: "replaced" })))
 

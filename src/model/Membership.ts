@@ -48,6 +48,8 @@ export interface Membership {
   readonly source?: Source
   /** Why the node must not run on this disk any more. */
   readonly conflict?: string
+  /** The invariant that the node has violated on this disk, and the version that it ran. */
+  readonly violation?: { readonly problem: string; readonly version: string }
   /** The latest view that the node has looked up at others. It says where they are until the node has caught up. */
   readonly lookedUp?: View
 }
@@ -60,6 +62,7 @@ export const Membership: Schema.Codec<Membership, unknown> = Schema.Struct({
   isRestored: Schema.Boolean,
   source: Schema.optionalKey(Source),
   conflict: Schema.optionalKey(Schema.String),
+  violation: Schema.optionalKey(Schema.Struct({ problem: Schema.String, version: Schema.String })),
   lookedUp: Schema.optionalKey(View),
 })
 

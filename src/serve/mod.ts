@@ -8,6 +8,7 @@
 export * as Server from "./Server.ts"
 export { ServerDisk } from "./disk/ServerDisk.ts"
 export { ServerNetwork } from "./network/ServerNetwork.ts"
+export { Version } from "./version.ts"
 
 // The parts of a node
 export { Node, RestartPolicy } from "../runtime/mod.ts"

@@ -26,7 +26,7 @@ const logLeaders = Effect.fnUntraced(function* ({ node }: Settings) {
 /** Logs what a started node does, until it fails. When interrupted, a leader hands over first. */
 export const run = Effect.fnUntraced(function* (settings: Settings) {
   const { failure } = yield* Replica
-  const { book, conflict } = yield* Members
+  const { book, conflict, noteViolation } = yield* Members
   const { leader, resign } = yield* ReplicatedLog
   // A leader that is stopped hands over before it disconnects its clients.
   const handOver = Effect.gen(function* () {
@@ -35,5 +35,11 @@ export const run = Effect.fnUntraced(function* (settings: Settings) {
     yield* Effect.ignoreCause(Effect.logInfo("stops, and hands over to another leader"))
     yield* resign
   })
-  return yield* Effect.onInterrupt(Effect.raceAllFirst([failure, conflict, logLeaders(settings)]), () => handOver)
+  return yield* Effect.raceAllFirst([failure, conflict, logLeaders(settings)]).pipe(
+    Effect.tapErrorTag(
+      "NodeFailed",
+      ({ violation }) => violation === undefined ? Effect.void : noteViolation(violation),
+    ),
+    Effect.onInterrupt(() => handOver),
+  )
 })

@@ -271,6 +271,22 @@ describe("a copy that synod restore reads", () => {
     expect(await attempt(copyOf("replaced", [...known, notWhole], [whole]))).toBe("restored")
   })
 
+  it("leaves a directory on which no node starts, if the restore breaks off", async () => {
+    const root = copyOf("new", known)
+    const target = { cluster: "next", node: NodeId.make("b"), directory: `${root}/b` }
+    // The disk cannot store this value.
+    const writes = [set("Replica.chosen/", undefined)]
+    const brokenOff = Restore.prepare({ ...target, from: `${root}/copy`, protocol: Option.none() }).pipe(
+      Effect.flatMap(({ backup, initial }) => Restore.create(target, { backup, initial: { ...initial, writes } })),
+      Effect.provide([NodeFileSystem.layer, Stdio.layerTest({})]),
+    )
+    await expect(Effect.runPromise(brokenOff)).rejects.toThrow()
+    const node = serve({ cluster: "next", port: freePorts(), root }, "b", "existing", target.directory)
+    const [line] = await node.printed(/.*(is lost|did not finish).*/)
+    expect(line).toMatch(/the restore into ".*" did not finish: remove that directory, and run synod restore again/)
+    expect(await node.ended).toBe(1)
+  })
+
   it("is not restored if it contains data of another role, or does not match the Schema", async () => {
     expect(await attempt(copyOf("new", known, [set("Acceptor.promised/", 1)]))).toContain(
       `it contains "Acceptor.promised/", which does not belong to a replica; use the program that wrote it`,

@@ -7,20 +7,26 @@ import { LogProtocol } from "../../src/protocols/log/mod.ts"
 import { makeReplica, raft } from "../../src/protocols/raft/mod.ts"
 import { rulesOf } from "../../src/protocols/raft/rules.ts"
 import { invariant } from "../../src/role/mod.ts"
-import type { Server } from "../../src/serve/mod.ts"
+import { type Server, Version } from "../../src/serve/mod.ts"
 import { meddling } from "../protocols/log/meddle.ts"
 import { deployed } from "./fixture.ts"
+import { founder, machines, simulate } from "./simulated.ts"
+
+/** Raft with an invariant that the word "green" violates. */
+const pickyRaft = (onViolation = () => {}) => {
+  const picky = meddling(makeReplica)((handle, state, stimulus, situation) => {
+    const isGreen = JSON.stringify(stimulus).includes("green")
+    if (isGreen) onViolation()
+    invariant(!isGreen, "a colour was proposed")
+    return handle(state, stimulus, situation)
+  })
+  return LogProtocol.make({ ...raft, name: "picky", rulesOf, makeReplica: picky })
+}
 
 it.live("A node stops at the first violation, and names the invariant and the cure, but none of its data", () =>
   Effect.gen(function* () {
     let violations = 0
-    const picky = meddling(makeReplica)((handle, state, stimulus, situation) => {
-      const isGreen = JSON.stringify(stimulus).includes("green")
-      if (isGreen) violations++
-      invariant(!isGreen, "a colour was proposed")
-      return handle(state, stimulus, situation)
-    })
-    const protocols = [LogProtocol.make({ ...raft, name: "picky", rulesOf, makeReplica: picky })]
+    const protocols = [pickyRaft(() => violations++)]
     const directory = yield* (yield* FileSystem.FileSystem).makeTempDirectoryScoped()
     const settings = {
       node: "a",
@@ -44,3 +50,22 @@ it.live("A node stops at the first violation, and names the invariant and the cu
     expect(message).not.toContain("green")
     expect(violations).toBe(1)
   }).pipe(Effect.provide(NodeFileSystem.layer), Effect.provideService(References.MinimumLogLevel, "None")))
+
+it.effect("A node does not start again after a violation, until it runs another version", () =>
+  simulate(Effect.gen(function* () {
+    const picky = { protocols: [pickyRaft()], settings: { protocol: "picky" } }
+    const programs = { a: founder("a", "a", picky) }
+    const { failures, has, put, restart } = yield* machines(programs)
+    yield* put("a", "before")
+    yield* Effect.andThen(Effect.ignore(put("a", "colour", "green")), Effect.sleep("1 second"))
+    expect(failures.get("a")).toContain("a colour was proposed")
+
+    failures.clear()
+    yield* restart("a")
+    expect(failures.get("a")).toMatch(/must not run on its disk.*a colour was proposed.*--disk replaced/)
+
+    failures.clear()
+    programs.a = founder("a", "a", { ...picky, references: Context.make(Version, "corrected") })
+    yield* restart("a")
+    expect([failures.size, yield* has("a", "before")]).toEqual([0, true])
+  })))

@@ -19,8 +19,10 @@ import { InvalidSetting } from "../settings/load.ts"
 import { contactOf, type Member } from "../settings/Member.ts"
 import type * as Protocols from "../protocols.ts"
 import type { Settings } from "../settings/settings.ts"
+import { Version } from "../version.ts"
 import { AddressBook } from "./AddressBook.ts"
 import * as Admissions from "./admission.ts"
+import { checkDisk } from "./checkDisk.ts"
 import * as Founders from "./founders.ts"
 import * as Host from "./host.ts"
 import { awaitInvitation, latestOf, lookUp, type Reach } from "./lookUp.ts"
@@ -38,6 +40,8 @@ export interface MembersService {
   readonly host: ReplicaHost
   /** Notes how far the disks of the peers have come, and how many slots this node knows to be decided. */
   readonly noteMarks: (peers: ReadonlyArray<Status>, decided: number) => Effect.Effect<void>
+  /** Records that the node has violated an invariant, so that it does not start on this disk again. */
+  readonly noteViolation: (problem: string) => Effect.Effect<void>
   /** The members that ran a version without views when this node last met them. */
   readonly outdated: Effect.Effect<ReadonlyArray<NodeId>>
   readonly admission: Admission
@@ -101,8 +105,6 @@ const resolve = Effect.fnUntraced(
     stored: ViewsDisk.Stored,
     { newDiskId, reach }: Dependencies,
   ) {
-    const conflict = (yield* disk.membership)?.conflict
-    if (conflict !== undefined) return yield* new MembershipRecord.DiskRetired({ problem: conflict })
     const view = yield* findView(settings, disk, stored, reach)
     const { membership, warnings } = view === undefined
       ? yield* Founders.fromSettings(settings, disk, stored, newDiskId)
@@ -118,7 +120,8 @@ const resolve = Effect.fnUntraced(
 const make = Effect.fnUntraced(function* (settings: Settings, dependencies: Dependencies) {
   const { node } = settings
   const disk = yield* SqliteDisk
-  const clock = yield* Clock.Clock
+  yield* checkDisk(settings, disk)
+  const [clock, version] = [yield* Clock.Clock, yield* Version]
   const read = yield* readerOf(node, disk, dependencies)
   const { book, first, membership, self, warnings } = yield* resolve(settings, disk, yield* read, dependencies)
   for (const warning of warnings) yield* Effect.logWarning(warning)
@@ -137,6 +140,7 @@ const make = Effect.fnUntraced(function* (settings: Settings, dependencies: Depe
     identity: host.identity,
     host,
     noteMarks: Host.markNoter(record),
+    noteViolation: (problem: string) => record.modify((current) => ({ ...current, violation: { problem, version } })),
     outdated: Effect.sync(() =>
       record.current().others.flatMap(({ node, number }) => number === 0 && View.lists(book.view, node) ? [node] : [])
     ),
