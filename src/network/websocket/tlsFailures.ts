@@ -28,6 +28,7 @@ const lacks = (usage: Usage) =>
   "issue one for serverAuth and clientAuth"
 const otherHost =
   "its certificate is for another host: connect by a name or address in it, or issue one for this address"
+const hungUp = "it hung up without an answer, as a node that stops does, or a proxy whose node is down"
 const silent = "it hung up, perhaps because it rejected this side's certificate: see its log"
 
 /** The side that connects. */
@@ -62,13 +63,11 @@ const reasonOf = (failure: Failure, { certificate, isSecure, toPlain, toTls }: C
   if (isAlert(failure)) return ours("clientAuth")
   if (code === "HPE_INVALID_CONSTANT") return `its answer is not HTTP, so it may use TLS: ${toTls}`
   if (code === "ERR_SSL_WRONG_VERSION_NUMBER") return `it does not use TLS, but this side does: ${toPlain}`
-  if (isPlain(failure)) {
-    return `it hung up at once, perhaps because it does not use TLS and this side does: ${toPlain}`
-  }
+  if (isPlain(failure)) return `${hungUp}. If it runs without TLS, ${toPlain}`
   if (code === "ERR_TLS_CERT_ALTNAME_INVALID") return otherHost
   if (code !== "ECONNRESET") return undefined
   // Node hangs up on a client without TLS. Deno answers with an alert first.
-  if (!isSecure) return `it hung up, perhaps because it uses TLS: ${toTls}`
+  if (!isSecure) return `${hungUp}. If it runs and uses TLS, ${toTls}`
   if (certificate === undefined) return undefined
   return usagesOf(certificateIn(certificate)).includes("clientAuth") ? silent : lacks("clientAuth")
 }

@@ -46,7 +46,11 @@ export const ask = (url: string, withinMs: number, { failed, plain, secured }: O
     request.destroy()
     tell()
   }
-  const request = get(target, { agent: false, timeout: withinMs }, ({ socket, statusCode = 0 }) => {
+  const request = get(target, { agent: false, timeout: withinMs }, ({ headers, socket, statusCode = 0 }) => {
+    // Only that port requires a WebSocket for every request.
+    if (statusCode === 426 && headers.upgrade === "websocket") {
+      return end(() => failed(new Error("it is a port for peers: give the node's port for clients")))
+    }
     const { localAddress, remoteAddress } = socket
     end(() => isElsewhere(statusCode) ? secured(statusCode) : plain({ localAddress, remoteAddress }))
   })

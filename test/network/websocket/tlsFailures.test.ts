@@ -32,6 +32,9 @@ it("if the other side hangs up, the cause may be this side's certificate, if it 
   )
   expect(problemOf(hungUp, caller)).toBe("socket hang up")
   expect(problemOf(hungUp, { ...caller, isSecure: false })).toBe(
-    "it hung up, perhaps because it uses TLS: talk TLS (socket hang up)",
+    "it hung up without an answer, as a node that stops does, or a proxy whose node is down. " +
+      "If it runs and uses TLS, talk TLS (socket hang up)",
   )
+  const early = "Client network socket disconnected before secure TLS connection was established"
+  expect(problemOf({ ...hungUp, message: early }, caller)).toMatch(/a proxy whose node is down. If it runs without TLS/)
 })

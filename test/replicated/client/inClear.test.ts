@@ -8,7 +8,7 @@ import { leavesMachine, withoutSecrets } from "../../../src/replicated/client/in
 import { ReplicatedClient } from "../../../src/replicated/client/ReplicatedClient.ts"
 import * as WebSocketClient from "../../../src/replicated/client/WebSocketClient.ts"
 import { makeAuthority, makeIdentity } from "../../network/websocket/certificates.ts"
-import { run } from "../../network/websocket/nodes.ts"
+import { node, run } from "../../network/websocket/nodes.ts"
 import { serve } from "../server/fixture.ts"
 import { Counter } from "./counter.ts"
 import { FakeCluster } from "./FakeCluster.ts"
@@ -82,6 +82,18 @@ it("a client sends its token without TLS only after the node has answered withou
     expect(first).toMatch(/^GET \/health HTTP/)
     expect(first).not.toContain(secret)
     expect(others.join("")).toContain(`Bearer ${secret}`)
+  })))
+
+it("a client with a token does not blame TLS if it was given a port for peers", () =>
+  run(Effect.gen(function* () {
+    const { url } = yield* node("a")
+    const [found] = yield* Effect.provide(
+      Effect.flatMap(ReplicatedClient, ({ status }) => status),
+      WebSocketClient.layer({ urls: [url], token: Redacted.make(secret) }),
+    )
+    expect(found?.status).toMatchObject({
+      failure: { problem: expect.stringMatching(/it is a port for peers: give the node's port for clients$/) },
+    })
   })))
 
 it("a connection leaves the machine only if it leads to another one", () => {
