@@ -66,7 +66,10 @@ const rowOf = ({ address, status }: NodeStatus, decided: number): ReadonlyArray<
   ]
 }
 
-/** Prints the status of every node. Fails at the end if none of them answered. */
+/** The exit code if replicas differ. It is not 1, which scripts take to mean that the cluster is down. */
+const replicasDiffer = 2
+
+/** Prints the status of every node, and returns the exit code. Fails at the end if none of them answered. */
 export const status = Effect.gen(function* () {
   const client = yield* ReplicatedClient
   const nodes = yield* client.status
@@ -85,4 +88,6 @@ export const status = Effect.gen(function* () {
     for (const warning of status.success.warnings) yield* Console.error(`${status.success.node}: ${warning}`)
   }
   if (nodes.every(({ status }) => Result.isFailure(status))) return yield* new NoNodeAnswers({ nodes: nodes.length })
+  const differ = nodes.some(({ status }) => Result.isSuccess(status) && status.success.divergences?.[0] !== undefined)
+  return differ ? replicasDiffer : 0
 })

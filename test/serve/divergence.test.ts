@@ -1,7 +1,9 @@
 import { describe, expect, it } from "@effect/vitest"
-import { Effect, Schema } from "effect"
+import { Effect, Schema, Stdio } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
+import { TestConsole } from "effect/testing"
 import { ReplicatedService } from "@synod/synod"
+import * as Command from "../../src/cli/status.ts"
 import { founder, id, ids, machines, simulate } from "./simulated.ts"
 
 const rpcs = RpcGroup.make(Rpc.make("Stamp"), Rpc.make("Tell", { success: Schema.Int }))
@@ -107,6 +109,16 @@ it.effect("replicas that all differ raise the alarm, and keep serving", () =>
       yield* put(node, "goes on")
     }
     expect(failures.size).toBe(0)
+  })))
+
+it.effect("synod status exits with 0 while any node answers, and with 2 once replicas differ", () =>
+  simulate(Effect.gen(function* () {
+    const { client, on, site } = yield* machines({ a: running("a", 1), b: running("b", 2), c: running("c", 3) })
+    const exitCode = Effect.provide(Command.status, [client("abc"), Stdio.layerTest({}), TestConsole.layer])
+    yield* site.crash(id("c"))
+    expect(yield* exitCode).toBe(0)
+    yield* Effect.andThen(on("a")(stamp), Effect.sleep("10 seconds"))
+    expect(yield* exitCode).toBe(2)
   })))
 
 it.effect("replicas raise no alarm while a service's Schema is upgraded node by node, with snapshots", () =>

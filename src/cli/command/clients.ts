@@ -65,10 +65,12 @@ export const lockCommand = Command.make(
 export const statusCommand = Command.make(
   "status",
   client,
-  (at) => asClient(at, Effect.flatMap(Modules.status, ({ status }) => status)),
+  (at) => asClient(at, Effect.flatMap(Modules.status, ({ status }) => Effect.map(status, exitWith))),
 ).pipe(
   withJson,
-  Command.withDescription("Shows the status of every node: its leader, its log and its version"),
+  Command.withDescription(
+    "Shows the status of every node: its leader, its log and its version. Exits with 1 if no node answers, and with 2 if replicas differ",
+  ),
 )
 
 export const benchCommand = Command.make(
