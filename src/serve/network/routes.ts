@@ -19,12 +19,15 @@ const text = (body: string, status = 200, type = "text/plain; charset=utf-8"): R
 }
 
 /** How long a node may take to show that it can serve. */
-const patience = "2 seconds"
+const readyTimeout = "2 seconds"
 
 /**
- * `/health`: 200 while the node runs. `/ready`: 200 if it can serve, because a leader and a quorum have just confirmed
- * it; else 503. `/ready?vote`: the same, but 503 while the node has no vote, so that an update waits for that too.
- * `/metrics`: the metrics in the format of Prometheus. All other requests go to `services`.
+ * Answers these paths, and passes all other requests to `services`.
+ *
+ * - `/health` is 200 while the node runs.
+ * - `/ready` is 200 if a leader and a quorum have just confirmed that the node can serve. Otherwise it is 503.
+ * - `/ready?vote` is also 503 while the node has no vote, so that an update waits for that too.
+ * - `/metrics` has the metrics in the format of Prometheus.
  */
 export const routes = (
   log: ReplicatedLogService,
@@ -34,7 +37,7 @@ export const routes = (
 ): Handler => {
   const run = Effect.runPromiseWith(context)
   const runExit = Effect.runPromiseExitWith(context)
-  const ready = Effect.timeout(log.readIndex, patience)
+  const ready = Effect.timeout(log.readIndex, readyTimeout)
   return async (request) => {
     const { pathname, searchParams } = new URL(request.url)
     switch (pathname) {
