@@ -108,6 +108,15 @@ const showStanding = ({ days, elapsedMs, failures, simulatedMs }: Campaign.Stand
       (failures.length === 0 ? "" : `, ${failures.length} failed`),
   )
 
+/** Names a failed day at once, because its full report may be minutes away. */
+const showProgress = (standing: Campaign.Standing, latest: Verdict.Verdict) =>
+  Effect.andThen(
+    Verdict.isPassed(latest)
+      ? Effect.void
+      : Progress.say(`${latest.subject}, seed ${latest.seed}, failed:\n${Finding.violations(latest)}`),
+    showStanding(standing),
+  )
+
 /** Shrinks the schedule of a failed day, writes its trace, and explains how to repeat it. */
 const report = Effect.fnUntraced(
   function* (failed: Verdict.Verdict, options: Options & Pick<Campaign.Options, "subjects">, team: Team.Team) {
@@ -115,6 +124,7 @@ const report = Effect.fnUntraced(
     const name = `${failed.subject}, seed ${failed.seed}`
     const tell = (trials: number, strikes: number) =>
       Progress.show(`${name}, failed; after ${counted(trials, "more day")}, ${counted(strikes, "fault")} left`)
+    yield* Progress.say(`${name}: looking for the fewest faults that fail it, for up to ${searchMs / 60_000} minutes`)
     const { trials, verdict } = yield* shrink(failed, durationMs, team, { told: tell, withinMs: searchMs })
     yield* Progress.show("")
     const subject = yield* Team.find(subjects, failed.subject)
@@ -149,8 +159,10 @@ const report = Effect.fnUntraced(
 export const campaign = Effect.fnUntraced(function* (options: CampaignOptions) {
   const subjects = yield* chosen(options)
   const { args, command } = Self.command()
-  const team = yield* Team.processes(availableParallelism(), { command, args: [...args, Self.workerName] })
-  const lived = Campaign.run({ ...options, subjects }, team, showStanding)
+  const workers = yield* Team.processes(availableParallelism(), { command, args: [...args, Self.workerName] })
+  const stdio = yield* Effect.context<Stdio.Stdio>()
+  const team = Team.withDeadline(workers, (notice) => Effect.provideContext(Progress.say(notice), stdio))
+  const lived = Campaign.run({ ...options, subjects }, team, showProgress)
   const { coverage, days, elapsedMs, failures, simulatedMs } = yield* Effect.ensuring(lived, Progress.show(""))
   // Report one failure per subject, because most others have the same cause.
   const firsts = [...new Map(failures.toReversed().map((failed) => [failed.subject, failed])).values()]

@@ -55,6 +55,10 @@ describe("synod simulate", () => {
     const found = await output(planted, [...hunt, "--nodes", "3"], cwd)
     expect(found.code).toBe(1)
     const { failures: [failed], reports: [report] } = Report(JSON.parse(found.out))
+    expect(found.err).toContain(`multi-paxos, seed ${failed?.seed}, failed:\n  at `)
+    expect(found.err).toMatch(
+      /^multi-paxos, seed \d+: looking for the fewest faults that fail it, for up to 3 minutes$/m,
+    )
     expect(report?.verdict.violations[0]?.kind).toBe("safety")
     expect(report?.verdict.mix).toMatchObject({ nodes: 3 })
     expect(report?.verdict.schedule.strikes.length).toBeLessThan(failed?.schedule.strikes.length ?? 0)

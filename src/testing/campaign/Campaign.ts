@@ -58,7 +58,7 @@ const after = (standing: Standing, verdict: Verdict, elapsedMs: number): Standin
 export const run: <E = never, R = never>(
   options: Options,
   team: Team,
-  onProgress: (standing: Standing) => Effect.Effect<void, E, R>,
+  onProgress: (standing: Standing, latest: Verdict) => Effect.Effect<void, E, R>,
 ) => Effect.Effect<Standing, Failure | E, R> = Effect.fnUntraced(function* (options, team, onProgress) {
   const clock = yield* Clock.Clock
   const beganMs = monotonicMs(clock)
@@ -74,7 +74,7 @@ export const run: <E = never, R = never>(
     for (let task = next(); task !== undefined; task = next()) {
       const verdict = yield* team.live(task)
       standing = after(standing, verdict, elapsedMs())
-      yield* onProgress(standing)
+      yield* onProgress(standing, verdict)
     }
   })
   yield* Effect.all(Array.from({ length: team.size }, () => worker), { concurrency: "unbounded", discard: true })

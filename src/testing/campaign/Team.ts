@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Console, Effect, Queue, Schema, type Scope, Stream } from "effect"
+import { Console, Effect, Exit, Queue, Schema, type Scope, Stream } from "effect"
 import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { Schedule } from "../faults/Schedule.ts"
 import { live } from "./Day.ts"
@@ -54,8 +54,28 @@ export const find = (subjects: ReadonlyArray<Subject>, name: string): Effect.Eff
     : Effect.succeed(found)
 }
 
+const DayUnfinishedBase: TaggedErrorClass<DayUnfinished, "DayUnfinished", {
+  readonly subject: Schema.String
+  readonly seed: Schema.Int
+  readonly limitMs: Schema.Finite
+}> = Schema.TaggedError<DayUnfinished>()("DayUnfinished", {
+  subject: Schema.String,
+  seed: Schema.Int,
+  limitMs: Schema.Finite,
+})
+
+const inMinutes = (ms: number): string => `${Math.round(ms / 60_000)} minutes`
+
+/** A day was given up, because it took too much real time. */
+export class DayUnfinished extends DayUnfinishedBase {
+  override get message(): string {
+    return `${this.subject}, seed ${this.seed}, did not end within ${inMinutes(this.limitMs)} of real time. ` +
+      `Look for a handler or a workload that loops for ever. To repeat the day, pass --from ${this.seed} --seeds 1`
+  }
+}
+
 /** Why a day could not be simulated. */
-export type Failure = NoSubject | WrongNodeCount | Process.ProcessFailed
+export type Failure = NoSubject | WrongNodeCount | DayUnfinished | Process.ProcessFailed
 
 /** Workers that simulate days. */
 export interface Team {
@@ -81,19 +101,51 @@ export const processes: (
   command: Process.Options,
 ) => Effect.Effect<Team, Process.ProcessFailed, Process.Spawner | Scope.Scope> = Effect.fnUntraced(
   function* (size, command) {
-    const idle = yield* Queue.unbounded<Process.Process>()
-    yield* Queue.offerAll(idle, yield* Effect.replicateEffect(Process.start(command), size))
-    return {
-      size,
-      live: (task) =>
-        Effect.acquireUseRelease(
-          Queue.take(idle),
-          ({ hear, say }) => Effect.andThen(say(task), hear(Verdict)),
-          (process) => Queue.offer(idle, process),
-        ),
-    }
+    const start = Effect.provideContext(Process.start(command), yield* Effect.context<Process.Spawner | Scope.Scope>())
+    /** Each place holds an idle worker, or starts a new one. */
+    const places = yield* Queue.unbounded<typeof start>()
+    yield* Queue.offerAll(places, (yield* Effect.replicateEffect(start, size)).map(Effect.succeed))
+    const live = Effect.fnUntraced(function* (task: Task) {
+      let next = start
+      const place = yield* Effect.acquireRelease(Queue.take(places), () => Queue.offer(places, next), {
+        interruptible: true,
+      })
+      // A worker that has not answered may still be busy with this day.
+      const worker = yield* Effect.acquireRelease(
+        place,
+        ({ kill }, exit) => Exit.isSuccess(exit) ? Effect.void : Effect.ignore(kill),
+      )
+      const verdict = yield* Effect.mapError(
+        Effect.andThen(worker.say(task), worker.hear(Verdict)),
+        ({ command, problem }) =>
+          new Process.ProcessFailed({ command, problem: `${task.subject}, seed ${task.seed}: ${problem}` }),
+      )
+      next = Effect.succeed(worker)
+      return verdict
+    }, Effect.scoped)
+    return { size, live }
   },
 )
+
+/**
+ * Gives up a day that takes ten times as long as its faults, or ten minutes if that is more. A simulation detects most
+ * loops by itself, but not one within a single step. `onSlow` gets a notice after a twentieth of that time.
+ */
+export const withDeadline = ({ live, size }: Team, onSlow: (notice: string) => Effect.Effect<unknown>): Team => ({
+  size,
+  live: (task) => {
+    const { durationMs, seed, subject } = task
+    const limitMs = 10 * Math.max(durationMs, 60_000)
+    const slowMs = limitMs / 20
+    const notice = `${subject}, seed ${seed}, has not ended after ${Math.round(slowMs / 1000)} s; ` +
+      `waiting for up to ${inMinutes(limitMs)}`
+    const giveUp = Effect.delay(Effect.fail(new DayUnfinished({ subject, seed, limitMs })), limitMs - slowMs)
+    return Effect.raceFirst(
+      live(task),
+      Effect.andThen(Effect.delay(Effect.suspend(() => onSlow(notice)), slowMs), giveUp),
+    )
+  },
+})
 
 /** Simulates the days that it reads as lines of JSON, and prints their verdicts, until the input ends. */
 export const serve = <E, R>(

@@ -47,8 +47,12 @@ export const shrink: <E = never, R = never>(
   let trials = 0
   for (let step = search.next(); step.done !== true && trials < maxTrials; trials++) {
     if (monotonicMs(clock) >= endsAtMs) break
-    const tried = yield* team.live({ ...day, schedule: step.value })
-    const isSame = kindOf(tried) === kindOf(failed)
+    const tried = yield* Effect.catchTag(
+      team.live({ ...day, schedule: step.value }),
+      "DayUnfinished",
+      () => Effect.undefined,
+    )
+    const isSame = tried !== undefined && kindOf(tried) === kindOf(failed)
     if (isSame) verdict = tried
     yield* told(trials + 1, verdict.schedule.strikes.length)
     step = search.next(isSame)

@@ -50,6 +50,13 @@ describe("shrink", () => {
       expect(least.schedule.strikes.length).toBeLessThan(20)
     }))
 
+  it.effect("keeps the failure if days with fewer strikes never end", () =>
+    Effect.gen(function* () {
+      const failed = verdict({ schedule: { faulty: [], strikes: [pause(1), pause(2)] }, violations: [wrong] })
+      const live = ({ seed, subject }: Team.Task) => Effect.fail(new Team.DayUnfinished({ subject, seed, limitMs: 1 }))
+      expect((yield* shrink(failed, 1000, { size: 1, live })).verdict).toBe(failed)
+    }))
+
   it.effect("finds the minimal strikes for a disk that reports a sync too early", () =>
     Effect.gen(function* () {
       const durationMs = 15_000
