@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Effect, Layer, Random, Schema } from "effect"
+import { Effect, Layer, Random, Schema, Semaphore } from "effect"
 import { Membership } from "../../model/Membership.ts"
 import type { ServerDiskService } from "../../serve/disk/contract.ts"
 import type { Settings } from "../../serve/settings/settings.ts"
@@ -22,7 +22,7 @@ export const membershipOn = ({ cells }: Contents): Membership | undefined =>
 
 const newId = Effect.map(Random.nextInt, (drawn) => Math.abs(drawn).toString(36))
 
-/** The disk of one process. As with SQLite, every operation fails after the first failure. */
+/** The disk of one process. As with SQLite, one sync runs at a time, and every operation fails after the first failure. */
 export class ProcessDisk {
   #failure: StorageError | undefined
   readonly #storage: StorageService
@@ -34,7 +34,7 @@ export class ProcessDisk {
           ? Effect.tapError(operation, (error) => Effect.sync(() => this.#failure = error))
           : Effect.fail(this.#failure)
       )
-    this.#storage = { load: guarded(load), sync: guarded(sync), write }
+    this.#storage = { load: guarded(load), sync: Semaphore.makeUnsafe(1).withPermit(guarded(sync)), write }
   }
 
   /** Whether the hardware has reported a failure to this process. */
