@@ -7,6 +7,7 @@ import { Effect } from "effect"
 import { lazy } from "../../internal/lazy.ts"
 import { serviceClaims } from "../../testing/campaign/claims.ts"
 import type { Subject } from "../../testing/campaign/mod.ts"
+import { nodeSituations } from "../../testing/campaign/node/situations.ts"
 import { ofShards, ofWorkflows } from "./situations.ts"
 
 const Shards = lazy<typeof import("./shards.ts")>(() => import("./shards.ts" satisfies string))
@@ -14,10 +15,14 @@ const Workflows = lazy<typeof import("./workflows.ts")>(() => import("./workflow
 
 /** `effect-shards` and `effect-workflows`, for the command `simulate`. Pass them to `main`. */
 export const subjects: ReadonlyArray<Subject> = [
-  { name: "effect-shards", ...serviceClaims(ofShards), draw: Effect.flatMap(Shards, ({ shards }) => shards().draw) },
+  {
+    name: "effect-shards",
+    ...serviceClaims([...nodeSituations, ...ofShards]),
+    draw: Effect.flatMap(Shards, ({ shards }) => shards().draw),
+  },
   {
     name: "effect-workflows",
-    ...serviceClaims(ofWorkflows),
+    ...serviceClaims([...nodeSituations, ...ofWorkflows]),
     draw: Effect.flatMap(Workflows, ({ workflows }) => workflows().draw),
   },
 ]
