@@ -50,6 +50,8 @@ export interface Mix extends Pick<LogMix.Mix, OfLog | "canLoseDisks"> {
   /** The average time between two changes of the members or the protocol; `null` for none. */
   readonly changeEveryMs: number | null
   readonly accident: Accident | null
+  /** Whether faults and calls begin once the cluster has all its members, or as soon as its machines start. */
+  readonly founding: "calm" | "under faults"
 }
 
 const machines = (count: number): ReadonlyArray<NodeId> =>
@@ -84,7 +86,18 @@ const drawAccident = Effect.fnUntraced(function* (protocol: LogProtocol, nodes: 
   } satisfies Accident
 })
 
-/** Draws the settings. Two days in five have an accident, and one in five has orderly changes. */
+/** A new cluster needs all its founders with their disks, so no fault of such a day lasts. */
+const foundedUnderFaults = {
+  founding: "under faults",
+  canLose: 0,
+  canLoseDisks: false,
+  minority: "recovers too",
+} as const
+
+/**
+ * Draws the settings. Two days in five have an accident, and one in five has orderly changes. One in three of the days
+ * without an accident founds its cluster under faults.
+ */
 export const drawFor: (protocol: LogProtocol) => Effect.Effect<Mix> = Effect.fnUntraced(function* (protocol) {
   const { defects, leaseMs, maxDown, maxDrift, minority, nodes, rhythm, syncMs, thinkMs } = yield* LogMix.drawFor(
     protocol,
@@ -94,7 +107,7 @@ export const drawFor: (protocol: LogProtocol) => Effect.Effect<Mix> = Effect.fnU
   // An accident is the one thing that may go wrong for good, and its cure needs all nodes.
   const spare = work === "accident" ? 0 : nodes - majority(nodes).phase2
   const canLoseDisks = spare > 0 && protocol.disksThatMayBeLost(nodes) > 0 && (yield* Random.nextBoolean)
-  return {
+  const mix: Mix = {
     ...{ nodes, syncMs, defects, thinkMs, rhythm, maxDown, maxDrift, leaseMs, clients, canLoseDisks },
     canLose: canLoseDisks || work === "changes" ? Math.min(spare, 1) : spare,
     // After changes, a majority of the machines need not be a majority of the members.
@@ -106,7 +119,9 @@ export const drawFor: (protocol: LogProtocol) => Effect.Effect<Mix> = Effect.fnU
     resignEveryMs: yield* drawEveryMs,
     changeEveryMs: work === "changes" ? yield* oneOf(1000, 5000) : null,
     accident: work === "accident" ? yield* drawAccident(protocol, nodes) : null,
+    founding: "calm",
   }
+  return work !== "accident" && (yield* oneOf(true, false, false)) ? { ...mix, ...foundedUnderFaults } : mix
 })
 
 /** The faults that a day may have. */

@@ -8,6 +8,7 @@ import type { Stage } from "../Subject.ts"
 
 /** The situations that a campaign of any service should reach, besides those of its log and its clients. */
 export const nodeSituations = [
+  "a crash before the cluster was founded",
   "a call that a node passed on",
   "a vote regained while no client called",
   "a learner that became a member",

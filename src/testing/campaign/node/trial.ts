@@ -27,13 +27,16 @@ export interface Load {
   readonly look: Effect.Effect<void>
 }
 
-/** Founds the cluster, and brings it to its size. A new cluster needs all its founders, so no fault strikes before. */
-const setUp = Effect.fnUntraced(function* (operator: Operator, initial: Deployment.Installation) {
-  const { deployment: { site, start }, mix } = operator
-  const founders = foundersOf(mix)
-  yield* Effect.eventually(operator.write)
-  yield* site.until(() => founders, isFounded)
-  for (const node of membersOf(mix).filter((node) => !founders.includes(node))) {
+/** Waits until all founders have voted, and the cluster takes writes. */
+const found = Effect.fnUntraced(function* (operator: Operator) {
+  yield* operator.step("waiting for the first write", Effect.eventually(operator.write))
+  yield* operator.awaitStatus("all founders to vote", foundersOf(operator.mix), isFounded)
+})
+
+/** Brings the cluster to its size. */
+const grow = Effect.fnUntraced(function* (operator: Operator, initial: Deployment.Installation) {
+  const { deployment: { start }, mix } = operator
+  for (const node of membersOf(mix).filter((node) => !foundersOf(mix).includes(node))) {
     yield* Effect.andThen(start(node, initial), operator.insist(add(node)))
   }
 })
@@ -73,12 +76,17 @@ export const start: (
     const { members, site } = deployment
     const operator = new Operator(deployment, mix, stage)
     const recovery = new Recovery(operator)
-    yield* setUp(operator, initial)
+    const founding = yield* Effect.forkScoped(found(operator))
+    const setUp = yield* Effect.cached(Effect.andThen(Fiber.join(founding), grow(operator, initial)))
+    if (mix.founding === "calm") yield* setUp
     const { callers, insist, look } = loadOf(deployment)
     const calling = yield* Effect.forEach(callers, (caller) => Effect.forkScoped(caller))
     const stopLoad = Fiber.interruptAll([...calling, ...yield* Resigning.start(site, mix.resignEveryMs)])
     const working = yield* Effect.forkScoped(
-      Effect.catchDefect(work(operator, software), (defect) => Effect.sync(() => stage.violated(`${defect}`))),
+      Effect.catchDefect(
+        Effect.andThen(setUp, work(operator, software)),
+        (defect) => Effect.sync(() => stage.violated(`${defect}`)),
+      ),
     )
     // Calls and elections repair what a recovery has left undone. So a day with quiet periods ends in one.
     const recover = yield* Effect.cached(Effect.gen(function* () {
@@ -88,8 +96,13 @@ export const start: (
       yield* Effect.delay(recovery.begin(working), 1)
       if (isQuiet && deployment.watch.regained > regained) operator.reached("a vote regained while no client called")
     }))
+    const crash = (node: NodeId) =>
+      Effect.suspend(() => {
+        if (founding.pollUnsafe() === undefined) operator.reached("a crash before the cluster was founded")
+        return site.crash(node)
+      })
     return {
-      cluster: site,
+      cluster: { ...site, crash },
       insist: (node: NodeId) =>
         Effect.suspend(() => {
           recovery.healed.add(node)

@@ -48,7 +48,22 @@ describe("An accident is named in the settings of its day, happens, and is cured
     }))
 })
 
-const plain = [`"changeEveryMs":null`, `"accident":null`, `"recovers too"`, `"quietMs":0`, `"thinkMs":300`]
+it.effect.each([0, 100])(
+  "A cluster is founded although a founder crashes after %s ms",
+  (atMs) =>
+    Effect.gen(function* () {
+      const crash = { atMs, forMs: 3000, fault: { _tag: "Crash", node: c, disk: "kept" } } as const
+      const texts = [`"founding":"under faults"`, `"thinkMs":1000`]
+      const verdict = yield* dayWith(keyValue(), texts, { faulty: [], strikes: [crash] })
+      expect(verdict.violations).toEqual([])
+      expect(verdict.situations["a crash before the cluster was founded"]).toBe(1)
+    }),
+)
+
+const plain = [
+  ...[`"founding":"calm"`, `"changeEveryMs":null`, `"accident":null`],
+  ...[`"recovers too"`, `"quietMs":0`, `"thinkMs":300`],
+]
 
 const violationsOf = (subject: Subject, schedule?: Schedule.Schedule) =>
   Effect.map(dayWith(subject, plain, schedule), ({ violations }) => violations.map(({ what }) => what).join("\n"))
