@@ -20,11 +20,11 @@ export const answerMs: number = boundMs + 2 * timeoutMs
 /** The pause between two attempts of an operation that must succeed. */
 const spaced = Schedule.spaced("20 millis")
 
-/** The clients of a workload. `via` may replace the client of the caller with this index. */
+/** The clients of a workload. Each caller has an index, by which `route` may vary and `via` may replace its client. */
 export const loadOf = (
   play: Workload,
   mix: Pick<Mix, "clients" | "rhythm" | "thinkMs">,
-  route: () => Route,
+  route: (caller?: number) => Route,
   stage: Stage,
   via: (own: ReplicatedClientService, index: number) => ReplicatedClientService,
 ): Load => {
@@ -40,7 +40,8 @@ export const loadOf = (
       const call = Effect.andThen(pause, Effect.ignore(Effect.scoped(play.act(name))))
       // A client keeps to the cluster that it finds first, so it looks before an accident can mislead it.
       const calls = Effect.andThen(ReplicatedClient.use(({ status }) => status), Effect.forever(call))
-      return pool.as(Effect.updateService(calls, ReplicatedClient, (own) => via(own, index)))
+      const clients = new Clients(() => route(index), stage)
+      return clients.as(Effect.updateService(calls, ReplicatedClient, (own) => via(own, index)))
     })
   return {
     callers: Array.from({ length: mix.clients }, (_, index) => caller(index)),

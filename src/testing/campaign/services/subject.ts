@@ -64,7 +64,10 @@ const drawDeployed: (software: Software, workload: MakeWorkload, maxDrift: numbe
             loadOf(
               play,
               mix,
-              deployment.route,
+              (caller) =>
+                caller === mix.clients - 1 && mix.pinnedTo !== null
+                  ? deployment.routeTo(mix.pinnedTo)
+                  : deployment.route(),
               own,
               (client, index) => index < mix.forwarded ? forwarding(client, deployment, own, index) : client,
             ),
