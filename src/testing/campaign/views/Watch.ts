@@ -1,6 +1,5 @@
 /**
- * Watches the views of a simulated cluster: all nodes must agree on them, and on every slot. No command may be decided
- * more often than it was received.
+ * Watches the views of a simulated cluster: all nodes must agree on them, and on every slot.
  *
  * @module
  */
@@ -9,16 +8,10 @@ import type { NodeId } from "../../../model/NodeId.ts"
 import type { TraceEvent } from "../../../model/Trace.ts"
 import * as View from "../../../model/View.ts"
 import { Decided, Leading, VoteLost } from "../../../protocols/log/events.ts"
-import { Propose } from "../../../protocols/log/messages.ts"
 import { Entered, FetchedParts } from "../../../protocols/reconfiguration/messages.ts"
-import * as Seal from "../../../protocols/reconfiguration/seal.ts"
-import type { Setup } from "../../../protocols/reconfiguration/Setup.ts"
 import { is } from "../../../role/Message.ts"
-import type { Contents } from "../../../storage/Storage.ts"
 import type { Stage } from "../Subject.ts"
 import { unplannedCrash, type Watcher } from "../watchedCluster.ts"
-import { Disks } from "./Disks.ts"
-import { Leaders } from "./Leaders.ts"
 
 /** The situations that a campaign of views should reach. */
 export const situations = [
@@ -41,35 +34,20 @@ export class Watch implements Watcher {
   readonly #viewOf = new Map<NodeId, number>()
   /** The last node that began to lead in the latest view. */
   #leader: NodeId | undefined
-  /** How often each command may still be decided. */
-  readonly #received = new Map<Schema.Json, number>()
   readonly #stage: Stage
-  readonly #disks: Disks
-  readonly #leaders: Leaders
-  readonly #onSeal: (node: NodeId) => void
 
-  /** `onSeal` is called whenever the proposal of a seal is sent to a node. */
-  constructor(stage: Stage, setup: Setup, onSeal: (node: NodeId) => void) {
+  constructor(stage: Stage, first: View.View) {
     this.#stage = stage
-    this.#disks = new Disks(stage)
-    this.#leaders = new Leaders(stage, setup)
-    this.#onSeal = onSeal
-    this.latest = setup.first
+    this.latest = first
   }
 
-  readonly loaded = (node: NodeId, contents: Contents): void => this.#disks.loaded(node, contents)
+  readonly loaded = (): void => {}
 
   readonly observe = (traced: TraceEvent): void => {
-    this.#disks.observe(traced)
-    this.#leaders.observe(traced)
     const crash = unplannedCrash(traced)
     if (crash !== undefined) this.#stage.violated(crash)
-    else if (traced._tag === "Sent") {
-      if (is(Propose, traced.message) && Seal.is(traced.message.command)) this.#onSeal(traced.to.node)
-    } else if (traced._tag === "Received") {
-      const { message } = traced
-      if (is(Propose, message)) this.#allow(message.command, 1)
-      this.#count("a snapshot copied to a learner or across views", is(FetchedParts, message))
+    else if (traced._tag === "Received") {
+      this.#count("a snapshot copied to a learner or across views", is(FetchedParts, traced.message))
     } else if (traced._tag === "Stopped") {
       const isJoining = this.latest.learners.length > 0
       this.#count("a leader that crashed while a learner was joining", isJoining && traced.node === this.#leader)
@@ -97,16 +75,8 @@ export class Watch implements Watcher {
 
   #decided(node: NodeId, { commands, slot }: Decided): void {
     const known = this.#slots.get(slot)
-    if (known === undefined) {
-      this.#slots.set(slot, commands)
-      for (const command of commands) this.#allow(command, -1)
-    } else if (!Equal.equals(known, commands)) this.#stage.violated(`${node} decided other commands for slot ${slot}`)
-  }
-
-  #allow(command: Schema.Json, more: number): void {
-    const times = (this.#received.get(command) ?? 0) + more
-    this.#received.set(command, times)
-    if (times < 0) this.#stage.violated(`${JSON.stringify(command)} was decided more often than it was received`)
+    if (known === undefined) this.#slots.set(slot, commands)
+    else if (!Equal.equals(known, commands)) this.#stage.violated(`${node} decided other commands for slot ${slot}`)
   }
 
   #leads(node: NodeId): void {

@@ -24,8 +24,9 @@ import type { Stage, Subject, Trial } from "../Subject.ts"
 import type { Tampering } from "../Tampering.ts"
 import { Traffic } from "../Traffic.ts"
 import { names, watchedCluster } from "../watchedCluster.ts"
+import { BareWatch } from "./BareWatch.ts"
 import * as Operator from "./operator.ts"
-import { situations, Watch } from "./Watch.ts"
+import { situations } from "./Watch.ts"
 
 const protocols = [multiPaxos, raft, viewstamped] as const
 
@@ -66,11 +67,12 @@ const start = Effect.fnUntraced(function* (mix: Effect.Success<typeof drawMix>, 
     layer({ ...options, id, address: id, rejoin: isReplaced && View.lists(first, id) })
   const sealing = yield* Queue.unbounded<NodeId>()
   const setup = Setup.make({ first, protocols, address: "" }, yield* settle(majority(1)))
-  const watch = new Watch(stage, setup, (node) => Queue.offerUnsafe(sealing, node))
+  const watcher = new BareWatch(stage, setup, (node) => Queue.offerUnsafe(sealing, node))
+  const watch = watcher.views
   const traffic = new Traffic()
   const cluster = yield* watchedCluster(
     { nodes, layer: node, links: calm, syncTime, defects, traffic },
-    watch,
+    watcher,
     tampering,
   )
   const clients = new LogClients.LogClients(cluster, mix, stage)
