@@ -9,6 +9,7 @@ import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import type { NodeStatus } from "../replicated/client/ReplicatedClientService.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import { print } from "./output.ts"
+import { adviceOnVotes } from "./votes.ts"
 
 const NoNodeAnswersBase: TaggedErrorClass<NoNodeAnswers, "NoNodeAnswers", { readonly nodes: Schema.Natural }> = Schema
   .TaggedError<NoNodeAnswers>()("NoNodeAnswers", { nodes: Schema.Natural })
@@ -83,10 +84,12 @@ export const status = Effect.gen(function* () {
     data,
     ({ part }) => markdownTable([head, ...nodes.map((node) => rowOf(node, decided).map(part))]),
   )
-  for (const { status } of nodes) {
-    if (Result.isFailure(status)) continue
-    for (const warning of status.success.warnings) yield* Console.error(`${status.success.node}: ${warning}`)
+  const answers = nodes.flatMap(({ status }) => Result.isSuccess(status) ? [status.success] : [])
+  for (const { node, warnings } of answers) {
+    for (const warning of warnings) yield* Console.error(`${node}: ${warning}`)
   }
+  const advice = adviceOnVotes(answers)
+  if (advice !== undefined) yield* Console.error(advice)
   if (nodes.every(({ status }) => Result.isFailure(status))) return yield* new NoNodeAnswers({ nodes: nodes.length })
   const differ = nodes.some(({ status }) => Result.isSuccess(status) && status.success.divergences?.[0] !== undefined)
   return differ ? replicasDiffer : 0

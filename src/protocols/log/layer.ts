@@ -133,6 +133,9 @@ const ownDisk = ({ load, ...storage }: StorageService, { name }: Role): StorageS
 /** Writes a line to the log. */
 type Log = (message: string) => void
 
+/** A replica cannot tell a member that is down from one that waits for its own vote: neither answers. */
+const ifItLasts = "if it keeps waiting, synod status says why"
+
 /** Passes an event on to the feed, and logs what an operator should know. */
 const tell = (
   feed: Feed<Node.NodeFailed>,
@@ -155,8 +158,8 @@ const tell = (
     }
     case "VoteLost":
       feed.vote(false)
-      return founds ? info("this node votes once every member of the new cluster has taken part") : warn(
-        "the disk of this node is lost; it has no vote until every other member has told it what was on the disk",
+      return founds ? info(`this node votes once every member of the new cluster has taken part; ${ifItLasts}`) : warn(
+        `the disk of this node is lost; it has no vote until every other member has told it what was on the disk; ${ifItLasts}`,
       )
     case "VoteRegained":
       feed.vote(true)

@@ -1,0 +1,34 @@
+/**
+ * Says what members without a vote wait for, and how to end the wait.
+ *
+ * @module
+ */
+import { majority } from "../model/Quorum.ts"
+import * as View from "../model/View.ts"
+import type { Status } from "../replicated/wire/messages.ts"
+
+/** The advice for the members among these nodes that have no vote; `undefined` if there is none to give. */
+export const adviceOnVotes = (
+  answers: ReadonlyArray<Pick<Status, "node" | "view" | "votes" | "warnings">>,
+): string | undefined => {
+  // A node that its peers refuse has no vote either. Its warning names the cure for that.
+  if (answers.some(({ votes, warnings }) => !votes && warnings.length > 0)) return undefined
+  // A node on an empty disk may know only the first view.
+  const [latest] = answers.flatMap(({ view }) => view === undefined ? [] : [view]).toSorted((a, b) =>
+    b.number - a.number
+  )
+  if (latest === undefined) return undefined
+  const members = View.namesOf(latest.members)
+  const waiting = members.filter((member) => answers.some(({ node, votes }) => node === member && !votes))
+  const names = waiting.join(", ")
+  if (waiting.length === 0) return undefined
+  if (waiting.length === 1) {
+    return `${names} has no vote until every other member has answered it, and it has caught up. ` +
+      "Start the members that are down."
+  }
+  const cure = members.length - waiting.length >= majority(members.length).phase2
+    ? "run synod members replace NAME NAME=ADDRESS for each"
+    : "see synod members recover --help"
+  return `${names} have no vote until every other member has answered them. Start the members that are down. ` +
+    `If all run and this lasts, these wait for each other, because each may have lost its disk: ${cure}.`
+}
