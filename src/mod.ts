@@ -6,6 +6,7 @@
 
 // Defining a service
 export * as ReplicatedService from "./replicated/ReplicatedService.ts"
+export * as Table from "./model/Table.ts"
 export { ReadOnly } from "./replicated/machine/ReadOnly.ts"
 
 // Calling services

@@ -8,17 +8,21 @@
  * @module
  */
 import { Cause, Equal, Exit, Formatter, Schema, SchemaAST } from "effect"
+import { type Definition, definitionOf } from "../table/Definition.ts"
+import { TableValue } from "../table/value.ts"
 import { kindOf } from "./collections.ts"
 import { isObject, isPlain, type Keep, keepElements, keepParts, keepProperties, type Properties } from "./containers.ts"
 import { fitsOf } from "./fits.ts"
 import { freeze } from "./freeze.ts"
 import { isAnyJson } from "./names.ts"
 import { NotStorable } from "./NotStorable.ts"
+import { keepRows, tablesIn } from "./tables.ts"
 
 const schemaOf = (ast: SchemaAST.AST): Schema.Codec<unknown, unknown> => Schema.make(ast)
 
-/** Counts the values inside `value` up to `most`. Returns how many of `most` are left, and stops at 0. */
+/** Counts the values inside `value` up to `most`. Returns how many of `most` are left, and stops at 0 or at a table. */
 const countOff = (value: unknown, most: number): number => {
+  if (value instanceof TableValue) return 0
   let left = most - 1
   if (typeof value !== "object" || value === null) return left
   for (const name in value) {
@@ -67,6 +71,13 @@ const trying = (ast: SchemaAST.AST): Keep => {
     // JSON has no -0.
     return now === 0 ? 0 : freeze(now)
   }
+}
+
+/** Spares most values without parts the round trip, which would give the same result. */
+const primitive = (ast: SchemaAST.AST): Keep => {
+  const [is, tryOut] = [Schema.is(schemaOf(ast)), trying(ast)]
+  return (now, before) =>
+    (typeof now !== "number" || Number.isFinite(now)) && is(now) ? now === 0 ? 0 : now : tryOut(now, before)
 }
 
 const keepJson: Keep = (now, before) => {
@@ -131,6 +142,8 @@ const json = (ast: SchemaAST.AST): Keep => {
 /** A value with a custom transformation in its Schema is checked as a whole if it has fewer parts than this. */
 const fewParts = 256
 
+const hasTable = (value: unknown): boolean => !tablesIn(value).next().done
+
 /** Builds the check of each part of a Schema, and remembers it. */
 class Compiler {
   private readonly hasBareRecords: boolean
@@ -148,10 +161,16 @@ class Compiler {
 
   private make(ast: SchemaAST.AST): Keep {
     if (hasUncheckedMark(ast)) return (now) => now
+    const definition = definitionOf(ast)
+    if (definition !== undefined) return this.table(ast, definition)
     if (ast.encoding !== undefined) return this.transformed(ast)
     switch (ast._tag) {
       case "String":
-        return ast.checks === undefined ? keepString : trying(ast)
+        return ast.checks === undefined ? keepString : primitive(ast)
+      case "Number":
+      case "Boolean":
+      case "Null":
+        return primitive(ast)
       case "Any":
         return (now) => now
       case "Unknown":
@@ -231,12 +250,35 @@ class Compiler {
   }
 
   private union(ast: SchemaAST.Union): Keep {
-    const members = ast.types.map((type) => ({ fits: fitsOf(type), keep: this.keepOf(type) }))
-    const tryOut = trying(ast)
+    const members = ast.types.map((type) => ({
+      fits: fitsOf(type),
+      is: Schema.is(schemaOf(SchemaAST.toType(type))),
+      keep: this.keepOf(type),
+    }))
+    const [check, tryOut] = [checking(ast), trying(ast)]
     return (now, before) => {
-      const [member, another] = members.filter(({ fits }) => fits(now))
-      if (member === undefined || another !== undefined || ast.checks !== undefined) return tryOut(now, before)
-      return member.keep(now, member.fits(before) ? before : undefined)
+      const fitting = members.filter(({ fits }) => fits(now))
+      const isClear = fitting.length === 1 && ast.checks === undefined
+      // A round trip would visit all rows of a table. The first member that matches is the one that stores the value.
+      const member = isClear ? fitting[0] : hasTable(now) ? fitting.find(({ is }) => is(now)) : undefined
+      if (member === undefined) return tryOut(now, before)
+      check(now)
+      const isSameMember = isClear ? member.fits(before) : members.find(({ is }) => is(before)) === member
+      return member.keep(now, isSameMember ? before : undefined)
+    }
+  }
+
+  private table(ast: SchemaAST.AST, definition: Definition): Keep {
+    const [check, keep] = [checking(ast), this.keepOf(definition.row)]
+    return (now, before) => {
+      if (!(now instanceof TableValue) || now.definition !== definition) {
+        throw new NotStorable(
+          "is not a table of its Schema; make it with Table.empty or Table.fromIterable of that Schema",
+        )
+      }
+      check(now)
+      keepRows(now, before, keep)
+      return now
     }
   }
 

@@ -6,6 +6,7 @@
  */
 import { Chunk, HashMap, HashSet, Option, Schema, type SchemaAST } from "effect"
 import * as Log from "../Log.ts"
+import { TableValue } from "../table/value.ts"
 import { newEntries, newValues } from "./hashMap.ts"
 import { nameOf } from "./names.ts"
 
@@ -99,8 +100,20 @@ const logs = kind(
     })),
 )
 
+const tables: Kind = {
+  is: (value) => value instanceof TableValue,
+  news: (now, before) => {
+    const parts: Array<Part> = []
+    if (!(now instanceof TableValue)) return parts
+    now.visitDifferences(before instanceof TableValue ? before : undefined, (at, value, before) => {
+      if (value !== undefined) parts.push({ at, isKey: false, value, before })
+    })
+    return parts
+  },
+}
+
 /** All types of collections. */
-export const kinds: ReadonlyArray<Kind> = [logs, options, maps, sets, hashMaps, hashSets, chunks]
+export const kinds: ReadonlyArray<Kind> = [logs, tables, options, maps, sets, hashMaps, hashSets, chunks]
 
 /** Collection types by the name that Effect gives to their Schema. */
 const byName: ReadonlyMap<unknown, Kind> = new Map([

@@ -1,0 +1,21 @@
+/**
+ * The error for two rows with one key.
+ *
+ * @module
+ */
+import { Schema } from "effect"
+import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
+import { Key } from "./Key.ts"
+
+const DuplicateKeyBase: TaggedErrorClass<DuplicateKey, "DuplicateKey", {
+  readonly index: Schema.NullOr<Schema.String>
+  readonly key: typeof Key
+}> = Schema.TaggedError<DuplicateKey>()("DuplicateKey", { index: Schema.NullOr(Schema.String), key: Key })
+
+/** Another row has the same key in a unique index, or in the table itself if `index` is `null`. */
+export class DuplicateKey extends DuplicateKeyBase {
+  override get message(): string {
+    const where = this.index === null ? "" : ` in the unique index "${this.index}"`
+    return `another row has the key ${JSON.stringify(this.key)}${where}: use another key, or remove that row first`
+  }
+}

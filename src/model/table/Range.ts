@@ -1,0 +1,82 @@
+/**
+ * Ranges of keys, and positions within them.
+ *
+ * @module
+ */
+import { Schema } from "effect"
+import { checked, compare, compareLeading, Key, startsWith } from "./Key.ts"
+
+/** A key, or the first parts of one. */
+export type Bound<K> = K extends readonly [...infer First, unknown]
+  ? K | (First extends [] ? never : Bound<Readonly<First>>)
+  : K
+
+/** The start of a string, or the first parts of a key. */
+export type Prefix<K> = K extends string ? string : K extends ReadonlyArray<unknown> ? Bound<K> : never
+
+/**
+ * The position of a row in a range. Clients can hold it between calls, and it stays valid when that row is changed or
+ * removed.
+ */
+export type Cursor = readonly [indexKey: Key, key: Key]
+export const Cursor: Schema.Codec<Cursor> = Schema.Tuple([Key, Key])
+
+/**
+ * The rows whose keys meet all of these conditions. If a bound has only the first parts of a key, the other parts do not
+ * count: `lte: ["b"]` includes `["b", 7]`.
+ */
+export interface Range<K> {
+  readonly equals?: K | undefined
+  readonly prefix?: Prefix<K> | undefined
+  readonly gt?: Bound<K> | undefined
+  readonly gte?: Bound<K> | undefined
+  readonly lt?: Bound<K> | undefined
+  readonly lte?: Bound<K> | undefined
+  /** Whether to start with the highest key. Default: false. */
+  readonly reverse?: boolean | undefined
+  /** Continues after this position, in the direction of the range. */
+  readonly after?: Cursor | undefined
+}
+
+/** A range of any table or index. */
+export interface AnyRange extends Pick<Range<Key>, "reverse" | "after">, Partial<Record<Condition, Key | undefined>> {
+  readonly index?: string | undefined
+}
+
+/** Negative if a position lies below a range, positive if it lies above, and otherwise 0. */
+export type Side = (indexKey: Key, key: Key) => number
+
+const conditions = ["equals", "prefix", "gt", "gte", "lt", "lte"] as const
+type Condition = typeof conditions[number]
+
+const sides: Record<Condition, (key: Key, bound: Key) => number> = {
+  equals: compare,
+  prefix: (key, prefix) => startsWith(key, prefix) ? 0 : compare(key, prefix),
+  gt: (key, bound) => compareLeading(key, bound) > 0 ? 0 : -1,
+  gte: (key, bound) => compareLeading(key, bound) >= 0 ? 0 : -1,
+  lt: (key, bound) => compareLeading(key, bound) < 0 ? 0 : 1,
+  lte: (key, bound) => compareLeading(key, bound) <= 0 ? 0 : 1,
+}
+
+const sideOfCursor = ([lastIndexKey, lastKey]: Cursor, direction: number): Side => (indexKey, key) =>
+  direction * (compare(indexKey, lastIndexKey) || compare(key, lastKey)) > 0 ? 0 : -direction
+
+/** Where positions lie. If the conditions contradict each other, a position can be on both sides, and counts as below. */
+export const sideOf = (range: AnyRange): Side => {
+  const all: Array<Side> = range.after === undefined ? [] : [sideOfCursor(range.after, range.reverse ? -1 : 1)]
+  for (const condition of conditions) {
+    const bound = range[condition]
+    if (bound === undefined) continue
+    checked(bound, `"${condition}" of a range`)
+    all.push((indexKey) => sides[condition](indexKey, bound))
+  }
+  return (indexKey, key) => {
+    let found = 0
+    for (const side of all) {
+      const order = side(indexKey, key)
+      if (order < 0) return order
+      found ||= order
+    }
+    return found
+  }
+}
