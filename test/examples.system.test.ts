@@ -28,6 +28,7 @@ const tells: Readonly<Record<string, RegExp>> = {
   "fixed-sequencer.ts":
     /A follower may stop: every property holds[^]*The sequencer may stop: violated: .*"a node leads without a"/,
   "flexible-paxos.ts": /two to promise and 3 to choose: every property holds in every behaviour/,
+  "moving-to-a-table.ts": /^After row B, 12 seats are booked\nAfter row C, 18 seats are booked$/m,
   "place-an-order.ts":
     /order-2.* aborted\n {2}free: 20 chairs, 500 euros, 4 places[^]*200 held[^]*16 chairs, 300 euros, 3 places$/m,
   "primary-backup.ts": /^view 3: primary \w, backup \w\n"milk" is in slot 1$[^]*"biscuits" fails with ProposalTimeout/m,
@@ -55,6 +56,7 @@ const tells: Readonly<Record<string, RegExp>> = {
   "replicated-counter.ts": /is back and counts 26$/m,
   "simulate-a-bad-day.ts": /^seed 3: (\w+), \1, \1 after \d+ ms/m,
   "strawmen.ts": /A single acceptor, which may stop: violated/,
+  "tables.ts": /unique index "receipt".*\nAda has Emma and Ulysses\nAda has Walden\nLater, 3 reminders are sent$/m,
 }
 
 /** Shared by the problems; prints nothing by itself. */

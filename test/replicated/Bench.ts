@@ -37,6 +37,7 @@ export class Bench {
   readonly machine: StateMachine
   readonly defects: Array<readonly [where: string, defect: unknown]> = []
   readonly changes: Array<readonly [service: string, index: number, changes: Changes]> = []
+  readonly advice: Array<string> = []
   private request = 0
 
   constructor(...services: ReadonlyArray<ReplicatedService.Any>) {
@@ -44,6 +45,8 @@ export class Bench {
       services.map(compile),
       (where, defect) => this.defects.push([where, defect]),
       (service, index, changes) => this.changes.push([service, index, changes]),
+      undefined,
+      (service, advice) => this.advice.push(`${service}: ${advice}`),
     )
   }
 

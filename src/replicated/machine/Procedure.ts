@@ -14,6 +14,7 @@ import { isAmbiguous } from "./Ambiguous.ts"
 import type { Difference } from "./digest/differences.ts"
 import { differenceOf } from "./digest/Digest.ts"
 import { shapeOf } from "./digest/shape.ts"
+import { type DueTable, dueTablesOf } from "./DueRows.ts"
 import * as Exact from "./Exact.ts"
 import { partsOf } from "./parts.ts"
 import { ReadOnly } from "./ReadOnly.ts"
@@ -56,7 +57,14 @@ export interface Compiled {
   readonly initial: unknown
   readonly change: Edge.JsonEdge<unknown>
   readonly topics: ((change: unknown) => ReadonlyArray<string>) | undefined
-  readonly deadlines: Deadlines<unknown, unknown> | undefined
+  /** What runs without a call; `undefined` if nothing does. */
+  readonly deadlines: Timed | undefined
+}
+
+/** The work that a service does at set times. */
+export interface Timed {
+  readonly ofState: Deadlines<unknown, unknown> | undefined
+  readonly ofRows: ReadonlyArray<DueTable>
 }
 
 /** Reports a bug of a service: a handler that threw, suspended, or did something else that it may not do. */
@@ -114,6 +122,12 @@ const procedureOf = (service: Any, rpc: Rpc.Any): Procedure => {
   }
 }
 
+const timedOf = (service: Any, refuse: Refuse): Timed | undefined => {
+  const ofState = service.deadlines as Timed["ofState"]
+  const ofRows = dueTablesOf(service, refuse)
+  return ofState === undefined && ofRows.length === 0 ? undefined : { ofState, ofRows }
+}
+
 /** Prepares a service for running. Throws if it is invalid. */
 export const compile = (service: Any): Compiled => {
   const { changes, initial, name, rpcs } = service
@@ -146,6 +160,6 @@ export const compile = (service: Any): Compiled => {
     initial,
     change: edgeOf(changes, "the Schema of its changes", refuse),
     topics: service.topics as Compiled["topics"],
-    deadlines: service.deadlines as Deadlines<unknown, unknown> | undefined,
+    deadlines: timedOf(service, refuse),
   }
 }

@@ -7,6 +7,7 @@ import type { Effect, Schema } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
 import type { NodeId } from "../../model/NodeId.ts"
+import type { Key, Table } from "../../model/Table.ts"
 
 /** Information for a handler besides the state and the payload. */
 export interface Call {
@@ -53,7 +54,25 @@ export type WhenFull<Rpcs extends Rpc.Any> = {
   readonly [R in Rpcs as R["_tag"]]?: (payload: Rpc.Payload<R>, full: Fullness) => Rpc.Error<R> | undefined
 }
 
-/** Runs a service at set times without a call, for example when a lease expires. */
+/** The result of work that was due: the new state, and the changes for watches. */
+export type DueOutcome<State, Change> =
+  | readonly [state: State]
+  | readonly [state: State, changes: ReadonlyArray<Change>]
+
+/** Handles a row that is due. It must remove the row, or change when it is due. */
+export type DueHandler<State, Row, Change> = (state: State, row: Row, call: Call) => Program<DueOutcome<State, Change>>
+
+/**
+ * The handlers of due rows, in the shape of the state: a handler if the state is a table, or an object with handlers
+ * under the names of the state's tables.
+ */
+export type OnDue<State, Change, Part = State> = Part extends Table<infer Row, Key, { readonly due: number }>
+  ? DueHandler<State, Row, Change>
+  : Part extends Iterable<unknown> ? never
+  : Part extends object ? { readonly [Name in keyof Part]?: OnDue<State, Change, Part[Name]> }
+  : never
+
+/** Runs a service at set times without a call. For times that belong to rows, use `onDue` instead. */
 export interface Deadlines<State, Change> {
   /**
    * The time when something is next due, in milliseconds since 1970 by the service's clock; `undefined` if nothing is
@@ -61,10 +80,7 @@ export interface Deadlines<State, Change> {
    */
   readonly next: (state: State) => number | undefined
   /** Runs when that time has passed, before any call. So no handler sees overdue work. */
-  readonly onDue: (
-    state: State,
-    call: Call,
-  ) => Program<readonly [state: State] | readonly [state: State, changes: ReadonlyArray<Change>]>
+  readonly onDue: (state: State, call: Call) => Program<DueOutcome<State, Change>>
 }
 
 /** The definition of a service. */
@@ -89,6 +105,11 @@ export interface Definition<Rpcs extends Rpc.Any, State, Change> {
    */
   readonly topics?: (change: NoInfer<Change>) => ReadonlyArray<string>
   readonly handlers: NoInfer<Handlers<Rpcs, State, Change>>
+  /**
+   * Handles the rows of tables when they are due, the earliest first. Each entry of the log handles up to 256 rows before
+   * its calls. If more are due, further entries follow at once, and calls in between see the rows that still wait.
+   */
+  readonly onDue?: NoInfer<OnDue<State, Change>>
   readonly deadlines?: NoInfer<Deadlines<State, Change>>
   /**
    * Decides about calls while a node has no memory for more data. Let in the calls that delete, or nobody can make room. Calls
@@ -107,6 +128,7 @@ export interface Any {
   // Typed loosely, because replicas pass these functions only states, payloads and changes of their own service.
   readonly handlers: object
   readonly topics: object | undefined
+  readonly onDue?: unknown
   readonly deadlines: object | undefined
   readonly whenFull: object
 }

@@ -4,18 +4,24 @@
  * @module
  */
 import { Cause, Exit, Formatter, Option, Schema } from "effect"
+import { Bulk } from "./Bulk.ts"
 import { ChangeHistory, type Changes, Image as ChangesImage } from "./Changes.ts"
+import { type DueRow, DueRows, Skipped } from "./DueRows.ts"
 import type { Limits } from "./Limits.ts"
 import type { ServiceDigest } from "../wire/Digests.ts"
 import type * as messages from "../wire/messages.ts"
 import type { EntryContext } from "./EntryContext.ts"
 import type { Compiled, OnDefect, Procedure } from "./Procedure.ts"
 import { ServiceDigests } from "./digest/ServiceDigests.ts"
+import type { Call, DueOutcome, Program } from "./Service.ts"
 import { imageFields, State, type StateImage } from "./State.ts"
 import * as Subjects from "./Subjects.ts"
 
 /** Reports a handler that cannot work with a frozen state. It runs again on a copy, unless this function throws. */
 export type OnCopy = (where: string, why: Error) => void
+
+/** Reports, once per service, that its state makes its calls slow. */
+export type OnSlowState = (service: string, advice: string) => void
 
 /** Reports the changes of a call, and their index. */
 export type OnChanges = (service: string, index: number, changes: Changes) => void
@@ -23,14 +29,16 @@ export type OnChanges = (service: string, index: number, changes: Changes) => vo
 /** The part of a snapshot for a service. */
 export interface ServiceInstanceImage extends StateImage {
   readonly name: string
-  /** When the service is next due. Stored, because after a defect it differs from what the state says. */
+  /** The service's next deadline. Stored, because after a defect it differs from what the state says. */
   readonly due: number | null
+  readonly skipped?: Skipped
   readonly changes: typeof ChangesImage.Type
 }
 export const ServiceInstanceImage: Schema.Codec<ServiceInstanceImage, unknown> = Schema.Struct({
   name: Schema.String,
   ...imageFields,
   due: Schema.NullOr(Schema.Number),
+  skipped: Schema.optionalKey(Skipped),
   changes: ChangesImage,
 })
 
@@ -45,6 +53,11 @@ const maxRuns = 65_536
 const endlessProblem =
   `it ran ${maxRuns} times, and is still due at the same time; return a state that is next due later`
 
+const stillDueProblem = "it left its row due at the same time; remove the row, or change when it is due"
+
+/** The most due rows that a service handles in one batch. Old entries depend on it, so only new rules can change it. */
+const rowsPerBatch = 256
+
 const described = (defect: unknown): string => defect instanceof Error ? defect.message : Formatter.format(defect)
 
 const attempt = <A>(use: () => A): Exit.Exit<A> => {
@@ -57,34 +70,49 @@ const attempt = <A>(use: () => A): Exit.Exit<A> => {
 
 /** A service with its state. If a handler fails or dies, nothing changes. */
 export class ServiceInstance {
-  /** When the service next runs without a call, in milliseconds since 1970. */
-  due: number | undefined
   history: ChangeHistory
   digests: ServiceDigests
   readonly service: Compiled
+  /** How many due rows the latest batch has handled. */
+  handledRows = 0
   private state: State
+  /** When `deadlines` next run, in milliseconds since 1970. */
+  private deadline: number | undefined
+  private dueRows: DueRows
   private readonly onDefect: OnDefect
   private readonly onChanges: OnChanges
   private readonly onCopy: OnCopy
+  private readonly onSlowState: OnSlowState
+  private readonly bulk = new Bulk()
   private readonly subjects: Subjects.Subjects
 
-  constructor(service: Compiled, onDefect: OnDefect, onChanges: OnChanges, onCopy: OnCopy) {
+  constructor(service: Compiled, onDefect: OnDefect, onChanges: OnChanges, onCopy: OnCopy, onSlowState: OnSlowState) {
     this.service = service
     this.onDefect = onDefect
     this.onChanges = onChanges
     this.onCopy = onCopy
+    this.onSlowState = onSlowState
     this.subjects = Subjects.make(service, onDefect)
     this.history = new ChangeHistory(this.subjects)
     this.state = new State(service)
     this.digests = new ServiceDigests(service)
+    this.dueRows = new DueRows(service.deadlines?.ofRows)
     this.schedule()
   }
 
+  /** When the service next runs without a call, in milliseconds since 1970. */
+  get due(): number | undefined {
+    const { deadline, dueRows: { due } } = this
+    return deadline === undefined || due === undefined ? deadline ?? due : Math.min(deadline, due)
+  }
+
   get image(): ServiceInstanceImage {
+    const { skipped } = this.dueRows
     return {
       name: this.service.name,
       ...this.state.image,
-      due: this.due ?? null,
+      due: this.deadline ?? null,
+      ...skipped && { skipped },
       changes: this.history.image,
     }
   }
@@ -94,9 +122,11 @@ export class ServiceInstance {
     this.history = new ChangeHistory(this.subjects, image?.changes)
     this.state = new State(this.service)
     this.digests = new ServiceDigests(this.service)
+    this.dueRows = new DueRows(this.service.deadlines?.ofRows, image?.skipped)
     if (image === undefined) return this.schedule()
     this.state.restore(image)
-    this.due = image.due ?? undefined
+    this.deadline = image.due ?? undefined
+    this.dueRows.follow(this.state.value)
   }
 
   /** The present digests. That of a state which cannot be read to its end is unknown. */
@@ -110,8 +140,9 @@ export class ServiceInstance {
     }
   }
 
-  /** Follows the rules of a batch from now on. */
+  /** Begins a batch, and follows its rules from now on. */
   follow(rules: number): void {
+    this.handledRows = 0
     const fault = this.state.follow(rules)
     if (fault !== undefined) this.onDefect(this.service.name, fault)
   }
@@ -162,33 +193,62 @@ export class ServiceInstance {
     }
   }
 
-  /**
-   * Runs all overdue work. After a defect nothing is due until the state changes; otherwise the defect would repeat.
-   */
+  /** Runs all overdue deadlines, and handles as many due rows as the batch may. */
   runDue(nowMs: number, next: () => EntryContext, limits: Limits): void {
-    const { deadlines, name } = this.service
+    this.runDeadlines(nowMs, next, limits)
+    while (this.handledRows < rowsPerBatch) {
+      const row = this.dueRows.firstAt(nowMs)
+      if (row === undefined) return
+      this.handledRows++
+      this.runRow(row, nowMs, next(), limits)
+      this.runDeadlines(nowMs, next, limits)
+    }
+  }
+
+  /** After a defect no deadline is due until the state changes; otherwise the defect would repeat. */
+  private runDeadlines(nowMs: number, next: () => EntryContext, limits: Limits): void {
+    const deadlines = this.service.deadlines?.ofState
     if (deadlines === undefined) return
+    const where = `${this.service.name}, what is due`
     let [runs, latest] = [0, -Infinity]
-    while (this.due !== undefined && this.due <= nowMs) {
+    while (this.deadline !== undefined && this.deadline <= nowMs) {
       try {
-        runs = this.due > latest ? 0 : runs + 1
-        latest = Math.max(latest, this.due)
+        runs = this.deadline > latest ? 0 : runs + 1
+        latest = Math.max(latest, this.deadline)
         if (runs > maxRuns) throw new Error(endlessProblem)
-        const call = { index: this.history.next }
-        const context = next()
-        const { exit } = this.state.run(
-          (state) => context.run(() => deadlines.onDue(state, call)),
-          (why) => this.onCopy(`${name}, what is due`, why),
-        )
-        if (Exit.isFailure(exit)) throw Cause.squash(exit.cause)
-        const [returned, changes = []] = exit.value
+        const [returned, changes = []] = this.runTimed(where, next(), (state, call) => deadlines.onDue(state, call))
         if (returned === this.state.value) throw new Error(unchangedProblem)
         this.commit(this.state.keep(returned), changes, limits, this.digests.samples(undefined))
       } catch (defect) {
-        this.due = undefined
-        this.onDefect(`${name}, what is due`, defect)
+        this.deadline = undefined
+        this.onDefect(where, defect)
       }
     }
+  }
+
+  private runRow(row: DueRow, nowMs: number, context: EntryContext, limits: Limits): void {
+    const where = `${this.service.name}.${row.table.name}`
+    try {
+      const [returned, changes = []] = this.runTimed(where, context, (state, call) => row.handle(state, call))
+      const state = this.state.keep(returned)
+      if (row.isIn(state)) throw new Error(stillDueProblem)
+      this.commit(state, changes, limits, this.digests.samples(undefined))
+    } catch (defect) {
+      this.dueRows.skip(row, nowMs)
+      this.onDefect(where, new Error(`for the row ${JSON.stringify(row.key)}: ${described(defect)}`, { cause: defect }))
+    }
+  }
+
+  /** Runs a handler that nobody has called. Throws if it dies. */
+  private runTimed(
+    where: string,
+    context: EntryContext,
+    handle: (state: unknown, call: Call) => Program<DueOutcome<unknown, unknown>>,
+  ): DueOutcome<unknown, unknown> {
+    const call = { index: this.history.next }
+    const { exit } = this.state.run((state) => context.run(() => handle(state, call)), (why) => this.onCopy(where, why))
+    if (Exit.isFailure(exit)) throw Cause.squash(exit.cause)
+    return exit.value
   }
 
   /**
@@ -198,6 +258,8 @@ export class ServiceInstance {
   private commit(state: unknown, changes: ReadonlyArray<unknown>, limits: Limits, isSampled: boolean): void {
     const encoded = changes.map((change) => this.service.change.encode(change))
     if (state !== this.state.value) {
+      const advice = this.bulk.adviceOn(state, this.state.value)
+      if (advice !== undefined) this.onSlowState(this.service.name, advice)
       this.state.become(state)
       this.schedule()
     }
@@ -209,15 +271,16 @@ export class ServiceInstance {
   }
 
   private schedule(): void {
-    const { deadlines, name } = this.service
+    this.dueRows.follow(this.state.value)
+    const deadlines = this.service.deadlines?.ofState
     if (deadlines === undefined) return
-    const where = `${name}, when it is due`
+    const where = `${this.service.name}, when it is due`
     try {
       const { exit } = this.state.run((state) => attempt(() => deadlines.next(state)), (why) => this.onCopy(where, why))
       if (Exit.isFailure(exit)) throw Cause.squash(exit.cause)
-      this.due = exit.value
+      this.deadline = exit.value
     } catch (defect) {
-      this.due = undefined
+      this.deadline = undefined
       this.onDefect(where, defect)
     }
   }

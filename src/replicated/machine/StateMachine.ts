@@ -8,7 +8,13 @@ import { Cause, Exit, Schema } from "effect"
 import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import type { Batch, Call, Entry } from "./Batch.ts"
 import * as History from "./History.ts"
-import { type OnChanges, type OnCopy, ServiceInstance, ServiceInstanceImage } from "./ServiceInstance.ts"
+import {
+  type OnChanges,
+  type OnCopy,
+  type OnSlowState,
+  ServiceInstance,
+  ServiceInstanceImage,
+} from "./ServiceInstance.ts"
 import { Limits, standard } from "./Limits.ts"
 import type { Answered, NoSession, Opened, Unavailable } from "../wire/messages.ts"
 import type * as messages from "../wire/messages.ts"
@@ -109,10 +115,11 @@ export class StateMachine {
     onDefect: OnDefect,
     onChanges: OnChanges,
     onCopy: OnCopy = onDefect,
+    onSlowState: OnSlowState = () => {},
   ) {
     const sorted = [...services].sort((a, b) => a.name < b.name ? -1 : 1)
     this.services = new Map(
-      sorted.map((service) => [service.name, new ServiceInstance(service, onDefect, onChanges, onCopy)]),
+      sorted.map((service) => [service.name, new ServiceInstance(service, onDefect, onChanges, onCopy, onSlowState)]),
     )
   }
 
@@ -127,6 +134,13 @@ export class StateMachine {
     let next = Infinity
     for (const { due } of this.services.values()) if (due !== undefined && due < next) next = due
     return next
+  }
+
+  /** How many due rows the latest valid batch has handled. */
+  get handledRows(): number {
+    let rows = 0
+    for (const { handledRows } of this.services.values()) rows += handledRows
+    return rows
   }
 
   /** Finds a procedure. If there is none, returns an error message. */

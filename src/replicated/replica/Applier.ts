@@ -54,7 +54,7 @@ export interface Dependencies {
 /** The length of an entry without its payload, roughly. */
 const entryLength = 150
 
-/** How many slots and entries to apply before other work has a turn. */
+/** How many slots, entries and due rows to apply before other work has a turn. */
 const entriesAtOnce = 512
 
 /**
@@ -151,10 +151,11 @@ export class Applier {
       const problem = `it is not a batch of client requests: ${Cause.prettyErrors(batch.cause)[0]?.message}`
       throw new ForeignCommand({ slot, index, problem })
     }
-    onApplied(batch.value, machine.apply(batch.value))
+    const answers = machine.apply(batch.value)
+    onApplied(batch.value, answers)
     const { entries, length } = batch.value
     this.sinceSnapshot += length + entryLength * (1 + entries.length)
-    this.sincePause += entries.length
+    this.sincePause += entries.length + (answers === undefined ? 0 : machine.handledRows)
     budget.applied(command, entries.filter(({ _tag }) => _tag === "Call").length)
   }
 

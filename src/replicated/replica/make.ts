@@ -89,7 +89,9 @@ export const make: (
       if (refusesChanges && isChangeInPlace(why.cause)) throw why
       onDefect(where, why, "which ran again on a copy of the state")
     }
-    const machine = new StateMachine(services, onDefect, (...change) => watches.changed(...change), onCopy)
+    const onSlowState = (service: string, advice: string) =>
+      fork(Effect.logWarning(`service "${service}" is slow: ${advice}`))
+    const machine = new StateMachine(services, onDefect, (...change) => watches.changed(...change), onCopy, onSlowState)
     const serviceClock = new ServiceClock(clock)
     const origin = Math.abs(seed()).toString(36)
     const rules = new CommonRules()
