@@ -1,21 +1,23 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { Effect, Option } from "effect"
-import type { ReplicatedClient } from "@synod/synod"
+import { type ReplicatedClient, Table } from "@synod/synod"
 import { Simulation, TestCluster } from "@synod/synod/testing"
 import { BoxOffice } from "./holds.ts"
 import { Theatre } from "./theatre.ts"
 
-/** Runs the handler alone, on these guests. */
-const book = (guests: Record<string, string>) =>
-  Effect.gen(() => Theatre.handlers.Book(guests, { seat: "1A", guest: "Tony" }, { index: 1 }))
+/** Runs the handler alone, on these bookings. */
+const book = (bookings: typeof Theatre.initial) =>
+  Effect.gen(() => Theatre.handlers.Book(bookings, { seat: "1A", guest: "Tony" }, { index: 1 }))
 
 test("a guest gets a free seat", () => {
-  assert.deepEqual(Effect.runSync(book({})), [{ "1A": "Tony" }, undefined])
+  const [bookings] = Effect.runSync(book(Theatre.initial))
+  assert.deepEqual([...bookings], [{ seat: "1A", guest: "Tony" }])
 })
 
 test("a guest does not get a taken seat", () => {
-  assert.equal(Effect.runSync(Effect.flip(book({ "1A": "Edsger" }))).by, "Edsger")
+  const bookings = Table.set(Theatre.initial, { seat: "1A", guest: "Edsger" })
+  assert.equal(Effect.runSync(Effect.flip(book(bookings))).by, "Edsger")
 })
 
 /** Runs a client of both services on three nodes, in virtual time. */
@@ -43,7 +45,7 @@ test("a booking survives a crash of every node", async () => {
     yield* theatre.Book({ seat: "1A", guest: "Edsger" })
     yield* Effect.forEach(cluster.nodes, cluster.crash)
     yield* Effect.forEach(cluster.nodes, cluster.restart)
-    return (yield* theatre.Seated())["1A"]
+    return (yield* theatre.Seated())[0]?.guest
   })
   assert.equal(await simulate(visit), "Edsger")
 })

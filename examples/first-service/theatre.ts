@@ -1,27 +1,27 @@
-import { Schema } from "effect"
+import { Option, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { ReadOnly, ReplicatedService } from "@synod/synod"
+import { ReadOnly, ReplicatedService, Table } from "@synod/synod"
 import { main } from "@synod/synod/cli"
 
 class SeatTaken extends Schema.TaggedError<SeatTaken>()("SeatTaken", { by: Schema.String }) {}
-
-const Guests = Schema.Record(Schema.String, Schema.String)
+const Booking = Schema.Struct({ seat: Schema.String, guest: Schema.String })
+const Bookings = Table.schema(Booking, { key: ({ seat }) => seat })
 
 export const Theatre = ReplicatedService.make("Theatre", {
   rpcs: RpcGroup.make(
-    Rpc.make("Book", { payload: { seat: Schema.String, guest: Schema.String }, error: SeatTaken }),
-    Rpc.make("Seated", { success: Guests }).annotate(ReadOnly, true),
+    Rpc.make("Book", { payload: Booking, error: SeatTaken }),
+    Rpc.make("Seated", { success: Schema.Array(Booking) }).annotate(ReadOnly, true),
   ),
-  state: Guests,
-  initial: {},
+  state: Bookings,
+  initial: Table.empty(Bookings),
   handlers: {
-    *Book(guests, { guest, seat }) {
-      const by = guests[seat]
-      if (by !== undefined) return yield* new SeatTaken({ by })
-      return [{ ...guests, [seat]: guest }, undefined]
+    *Book(bookings, booking) {
+      const taken = Table.get(bookings, booking.seat)
+      if (Option.isSome(taken)) return yield* new SeatTaken({ by: taken.value.guest })
+      return [Table.set(bookings, booking), undefined]
     },
-    *Seated(guests) {
-      return [guests, guests]
+    *Seated(bookings) {
+      return [bookings, [...bookings]]
     },
   },
 })

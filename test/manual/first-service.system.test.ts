@@ -68,8 +68,8 @@ it("the service starts as a cluster, and a visitor sees what the page prints", a
 
 it("the service runs inside a program, which logs for its node", async () => {
   const { code, out } = await output(`${project()}/embedded.ts`, [])
-  const printed = out.split("\n").filter((line) => !line.startsWith("["))
-  expect({ code, printed }).toEqual({ code: 0, printed: [`{ "1A": "Edsger" }`] })
+  const printed = out.split("\n").filter((line) => !/^\[\d/.test(line))
+  expect({ code, printed }).toEqual({ code: 0, printed: [`[ { seat: "1A", guest: "Edsger" } ]`] })
   expect(out).toMatch(/^\[.*\] INFO .*leads, /m)
 })
 
