@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect } from "effect"
-import * as Image from "../../src/replicated/machine/Image.ts"
+import * as Image from "../../src/replicated/machine/snapshot/Image.ts"
 import { standard } from "../../src/replicated/machine/Limits.ts"
 import { measure, measureEffect } from "../harness/measure.ts"
 import { progress } from "../harness/Progress.ts"

@@ -3,11 +3,18 @@
  *
  * @module
  */
-import { createHash } from "node:crypto"
+import { createHash, type Hash } from "node:crypto"
 
-/** The SHA-256 of the joined parts in UTF-8, as hexadecimal digits. */
-export const sha256 = (parts: Iterable<string>): string => {
-  const hash = createHash("sha256")
-  for (const part of parts) hash.update(part)
-  return hash.digest("hex")
+/** The SHA-256 of a text in UTF-8, which may come in parts. */
+export class Sha256 {
+  private readonly hash: Hash = createHash("sha256")
+
+  add(part: string): void {
+    this.hash.update(part)
+  }
+
+  /** Ends the text, and returns its hash as hexadecimal digits. */
+  hex(): string {
+    return this.hash.digest("hex")
+  }
 }

@@ -2,7 +2,7 @@
 import { Effect, Schema } from "effect"
 import type { ReplicatedLogService } from "../../src/protocols/ReplicatedLog.ts"
 import { Batch } from "../../src/replicated/machine/Batch.ts"
-import * as Image from "../../src/replicated/machine/Image.ts"
+import * as Image from "../../src/replicated/machine/snapshot/Image.ts"
 
 type Log = ReplicatedLogService
 

@@ -2,7 +2,7 @@
 import { Effect, type Schema } from "effect"
 import { type Batch, Call, Close, type Entry, KeepAlive, Open } from "../../src/replicated/machine/Batch.ts"
 import type { Changes } from "../../src/replicated/machine/Changes.ts"
-import * as Image from "../../src/replicated/machine/Image.ts"
+import * as Image from "../../src/replicated/machine/snapshot/Image.ts"
 import { type Answer, StateMachine } from "../../src/replicated/machine/StateMachine.ts"
 import type * as messages from "../../src/replicated/wire/messages.ts"
 import { compile } from "../../src/replicated/machine/Procedure.ts"

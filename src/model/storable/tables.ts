@@ -27,9 +27,15 @@ const isInOrder = (now: TableValue, before: TableValue, changes: ReadonlyArray<C
     )
 }
 
+const kept = new WeakSet<TableValue>()
+
+/** Notes that all rows of a table have passed their check. */
+export const noteKept = (table: TableValue): void => void kept.add(table)
+
 /** Checks the rows that differ from those of the previous version. */
 export const keepRows = (now: TableValue, before: unknown, keep: Keep): void => {
   const known = before instanceof TableValue && before.definition === now.definition ? before : undefined
+  if (known === undefined && kept.has(now)) return
   const changes: Array<Change> = []
   now.visitDifferences(known, (key, row, last) => {
     if (known !== undefined) changes.push([key, row, last])

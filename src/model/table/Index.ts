@@ -72,16 +72,32 @@ export class Index {
 
   /** Follows the change of a row. Either version may be missing. Throws a `DuplicateKey` if it breaks a unique index. */
   changed(key: Key, now: unknown, before: unknown): Index {
-    const { isUnique, name } = this.definition
     const [from, to] = [this.keyOf(before), this.keyOf(now)]
     if (isSame(from, to)) return this
-    if (isUnique && to !== undefined && !this.within((indexKey) => compare(indexKey, to), false).next().done) {
-      throw new DuplicateKey({ index: name, key: to })
-    }
+    if (to !== undefined) this.checkFree(to)
     const tree = this.tree.clone()
     if (from !== undefined) tree.delete({ indexKey: from, key })
     if (to !== undefined) tree.set({ indexKey: to, key }, undefined)
     return new Index(this.definition, tree)
+  }
+
+  /** Indexes more rows, given with their keys. Throws a `DuplicateKey` if they break a unique index. */
+  withNew(keys: ReadonlyArray<Key>, rows: ReadonlyArray<unknown>): Index {
+    const index = new Index(this.definition, this.tree.clone())
+    keys.forEach((key, at) => {
+      const indexKey = this.keyOf(rows[at])
+      if (indexKey === undefined) return
+      index.checkFree(indexKey)
+      index.tree.set({ indexKey, key }, undefined)
+    })
+    return index
+  }
+
+  private checkFree(key: Key): void {
+    const { isUnique, name } = this.definition
+    if (isUnique && !this.within((indexKey) => compare(indexKey, key), false).next().done) {
+      throw new DuplicateKey({ index: name, key })
+    }
   }
 }
 

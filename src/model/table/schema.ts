@@ -52,11 +52,16 @@ const changedRows: ChangedRows = (now, before, visit) => {
   else last?.visitDifferences(undefined, (key, row) => visit(textOf(key), undefined, row))
 }
 
+const transformations = new WeakSet<object>()
+
+/** Whether a transformation does nothing but turn rows into a table, and back. */
+export const isFromRows = (transformation: object): boolean => transformations.has(transformation)
+
 /** Reads a table from its rows. It refuses rows that a table would lose. */
 const fromRows = <Row, K extends Key, I extends Indexes>(
   definition: Definition,
-): SchemaTransformation.Transformation<Table<Row, K, I>, ReadonlyArray<Row>> =>
-  SchemaTransformation.transformEffect({
+): SchemaTransformation.Transformation<Table<Row, K, I>, ReadonlyArray<Row>> => {
+  const transformation = SchemaTransformation.transformEffect<Table<Row, K, I>, ReadonlyArray<Row>>({
     decode: (rows) =>
       Effect.try({
         try: () => typed<Row, K, I>(TableValue.of(definition, rows, "refused")),
@@ -64,6 +69,9 @@ const fromRows = <Row, K extends Key, I extends Indexes>(
       }),
     encode: (table) => Effect.succeed(Array.from(table)),
   })
+  transformations.add(transformation)
+  return transformation
+}
 
 /**
  * Defines a table: the Schema of its rows, their key, and its indexes.

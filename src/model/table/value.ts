@@ -153,6 +153,18 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
     )
   }
 
+  /** Adds rows faster than one by one. Throws a `DuplicateKey` if a key is taken, or if they break a unique index. */
+  withNew(rows: ReadonlyArray<unknown>): TableValue {
+    const { keyOf, weightOf } = this.#definition
+    const [tree, keys] = [this.#rows.clone(), rows.map(keyOf)]
+    keys.forEach((key, at) => {
+      if (!tree.set(key, rows[at], false)) throw new DuplicateKey({ index: null, key })
+    })
+    const indexes = this.#indexes.map((index) => index.withNew(keys, rows))
+    const weight = rows.reduce((sum: number, row) => sum + weightOf(row), this.#weight)
+    return new TableValue(this.#definition, tree, indexes, weight)
+  }
+
   /** Visits each row that differs from another version, or all rows if there is none. It skips the nodes that both share. */
   visitDifferences(before: TableValue | undefined, visit: Visit): void {
     if (before === undefined) return void this.#rows.forEachPair((key, row) => visit(key, row, undefined))

@@ -19,6 +19,8 @@ import * as Exact from "./Exact.ts"
 import { partsOf } from "./parts.ts"
 import { ReadOnly } from "./ReadOnly.ts"
 import type { Any, Call, Deadlines, Fullness, Outcome, Program } from "./Service.ts"
+import { StateReader } from "./snapshot/StateReader.ts"
+import { StateWriter } from "./snapshot/StateWriter.ts"
 import { isUnchecked } from "./Unchecked.ts"
 
 type Handle = (
@@ -46,6 +48,9 @@ export interface Compiled {
   readonly name: string
   readonly procedures: ReadonlyMap<string, Procedure>
   readonly state: Edge.JsonEdge<unknown>
+  /** Encode and decode the state for snapshots. */
+  readonly writer: StateWriter
+  readonly reader: StateReader
   /** Accepts a new state in place of the last one. Throws a `NotStorable` if the Schema would not store it completely. */
   readonly keep: (now: unknown, before?: unknown) => unknown
   /** Turns a kept state back into an ordinary one. */
@@ -153,6 +158,8 @@ export const compile = (service: Any): Compiled => {
     name,
     procedures,
     state,
+    writer: new StateWriter(service.state),
+    reader: new StateReader(service.state, state.decode),
     keep: Storable.make(service.state, { bareRecords: true }),
     release: Storable.isUnchecked(service.state) ? (kept) => kept : (kept) => Edge.copy(state, kept),
     difference: differenceOf(service.state),

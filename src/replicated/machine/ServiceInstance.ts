@@ -14,6 +14,7 @@ import type { EntryContext } from "./EntryContext.ts"
 import type { Compiled, OnDefect, Procedure } from "./Procedure.ts"
 import { ServiceDigests } from "./digest/ServiceDigests.ts"
 import type { Call, DueOutcome, Program } from "./Service.ts"
+import type { Work } from "./snapshot/Work.ts"
 import { imageFields, State, type StateImage } from "./State.ts"
 import * as Subjects from "./Subjects.ts"
 
@@ -117,14 +118,28 @@ export class ServiceInstance {
     }
   }
 
-  /** Takes the state of a snapshot, or the initial one. Throws if the state does not match the service's Schema. */
-  restore(image: ServiceInstanceImage | undefined): void {
-    this.history = new ChangeHistory(this.subjects, image?.changes)
-    this.state = new State(this.service)
+  /** Whether no handler can change the state in place. */
+  get isFrozen(): boolean {
+    return this.state.kept !== undefined
+  }
+
+  /**
+   * Reads the state of a snapshot, or takes the initial one. Returns a function that installs it. Throws if the state does
+   * not match the service's Schema.
+   */
+  *prepare(image: ServiceInstanceImage | undefined): Work<() => void> {
+    const state = new State(this.service)
+    if (image !== undefined) yield* state.restore(image)
+    const history = new ChangeHistory(this.subjects, image?.changes)
+    return () => this.install(state, history, image)
+  }
+
+  private install(state: State, history: ChangeHistory, image: ServiceInstanceImage | undefined): void {
+    this.history = history
+    this.state = state
     this.digests = new ServiceDigests(this.service)
     this.dueRows = new DueRows(this.service.deadlines?.ofRows, image?.skipped)
     if (image === undefined) return this.schedule()
-    this.state.restore(image)
     this.deadline = image.due ?? undefined
     this.dueRows.follow(this.state.value)
   }

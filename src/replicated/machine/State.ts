@@ -12,6 +12,7 @@ import { NotStorable } from "../../model/storable/NotStorable.ts"
 import * as StructuredText from "../../internal/structuredText.ts"
 import type { Compiled } from "./Procedure.ts"
 import * as Rules from "./Rules.ts"
+import type { Work } from "./snapshot/Work.ts"
 
 const ofPrototype =
   /\b(hasOwnProperty|isPrototypeOf|propertyIsEnumerable|toString|toLocaleString|valueOf) is not a function$|^Cannot convert object to primitive value$/
@@ -59,7 +60,8 @@ export const keep = (service: Compiled, returned: unknown, last: unknown): unkno
 
 /** A state within a snapshot. */
 export interface StateImage {
-  readonly state: Schema.Json
+  /** JSON, or a `LazyJson`. */
+  readonly state: unknown
   /**
    * Replaces `state` if the Schema refuses the state, which can only come from an older version. It is V8's
    * serialization in base64.
@@ -68,9 +70,9 @@ export interface StateImage {
 }
 /** The fields of `StateImage`. */
 export const imageFields: {
-  readonly state: typeof Schema.Json
+  readonly state: typeof Schema.Any
   readonly raw: Schema.optionalKey<typeof Schema.String>
-} = { state: Schema.Json, raw: Schema.optionalKey(Schema.String) }
+} = { state: Schema.Any, raw: Schema.optionalKey(Schema.String) }
 
 /** The state of a running service. It follows the rules of each batch. */
 export class State {
@@ -91,8 +93,9 @@ export class State {
 
   /** Throws if the state cannot be stored in any form. Only a bug in its Schema can cause that. */
   get image(): StateImage {
-    const { name, state: { admits, encode } } = this.service
-    if (this.isKept || admits(this.value)) return { state: encode(this.value) }
+    const { name, state: { admits, encode }, writer } = this.service
+    if (this.isKept) return { state: writer.encode(this.value) }
+    if (admits(this.value)) return { state: encode(this.value) }
     const raw = StructuredText.toText(this.value)
     if (Equal.equals(StructuredText.fromText(raw), this.value)) return { state: null, raw }
     throw new Error(`the state of service "${name}" neither matches its Schema nor is plain data`)
@@ -104,12 +107,12 @@ export class State {
   }
 
   /** Takes the state of a snapshot. Throws if it does not match the service's Schema. */
-  restore({ raw, state }: StateImage): void {
+  *restore({ raw, state }: StateImage): Work<void> {
     if (raw !== undefined) {
       this.value = StructuredText.fromText(raw)
       return
     }
-    const decoded = this.service.state.decode(state)
+    const decoded = yield* this.service.reader.decode(state)
     if (Exit.isFailure(decoded)) {
       const fault = Cause.prettyErrors(decoded.cause)[0]?.message
       const cure = "start this node with the version of the service that wrote it"

@@ -22,6 +22,7 @@ import { EntryContext } from "./EntryContext.ts"
 import type { Compiled, OnDefect, Procedure } from "./Procedure.ts"
 import * as Rules from "./Rules.ts"
 import { type Kept, measured, SessionImage, Sessions } from "./Sessions.ts"
+import { finish, type Work } from "./snapshot/Work.ts"
 
 /** The answer to an entry. */
 export type Answer =
@@ -188,6 +189,12 @@ export class StateMachine {
     return service.call(name, procedure, payload, () => payload, this.context, this.limits, (exit) => exit)
   }
 
+  /** Whether no handler can change a state in place. Only then does an image stay as it is while the machine goes on. */
+  get isFrozen(): boolean {
+    return Array.from(this.services.values()).every(({ isFrozen }) => isFrozen)
+  }
+
+  /** The rows of large tables are encoded only when the image is written. */
   get image(): StateMachineImage {
     return {
       nowMs: this.nowMs,
@@ -206,7 +213,13 @@ export class StateMachine {
    * Takes the contents of a snapshot. Services that the snapshot lacks start with their initial state. Throws if the
    * snapshot has other services, or states that do not match.
    */
-  restore({ batches, history, limits, nowMs, ordinal, origin, services, sessions, since }: StateMachineImage): void {
+  restore(image: StateMachineImage): void {
+    finish(this.restoring(image))
+  }
+
+  /** The same in steps. Nothing changes before the last one. */
+  *restoring(image: StateMachineImage): Work<void> {
+    const { batches, history, limits, nowMs, ordinal, origin, services, sessions, since } = image
     const images = new Map(services.map((image) => [image.name, image]))
     const strange = services.find(({ name }) => !this.services.has(name))
     if (strange !== undefined) {
@@ -214,6 +227,8 @@ export class StateMachine {
         problem: `the snapshot has a state of service "${strange.name}", which this node lacks`,
       })
     }
+    const installs: Array<() => void> = []
+    for (const [name, service] of this.services) installs.push(yield* service.prepare(images.get(name)))
     this.nowMs = nowMs
     this.ordinal = ordinal
     this.batches = batches
@@ -222,7 +237,7 @@ export class StateMachine {
     this.history = history
     this.limits = limits
     this.sessions = new Sessions(sessions)
-    for (const [name, service] of this.services) service.restore(images.get(name))
+    for (const install of installs) install()
   }
 
   private answer(entry: Entry, seed: number): Answer {

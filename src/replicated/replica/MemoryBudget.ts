@@ -22,6 +22,12 @@ const bytesPerMs = 5000
 /** The memory that a node has for data. */
 type Size = Pick<Fullness, "node" | "mostBytes">
 
+/** A point in the log since the last snapshot. */
+export interface Mark {
+  readonly logBytes: number
+  readonly calls: number
+}
+
 /**
  * The memory of a node, and of the other nodes as far as they have reported it. All replicas keep about the same data. So a leader
  * compares its own data with the smallest node, and need not wait for a node that is too busy to answer.
@@ -76,11 +82,16 @@ export class MemoryBudget {
     this.calls += calls
   }
 
-  /** Notes that a snapshot with these parts has replaced the applied log. */
-  compacted(parts: ReadonlyArray<string>): void {
+  /** How much has been applied since the last snapshot. */
+  get mark(): Mark {
+    return { logBytes: this.logBytes, calls: this.calls }
+  }
+
+  /** Notes that a snapshot with these parts has replaced the applied log, or the part of it up to a mark. */
+  compacted(parts: ReadonlyArray<string>, { calls, logBytes }: Mark = this.mark): void {
     this.snapshotBytes = parts.reduce((sum, part) => sum + bytesOf(part), 0)
-    this.logBytes = 0
-    this.calls = 0
+    this.logBytes -= logBytes
+    this.calls -= calls
     this.countedMs = this.nowMs()
   }
 }

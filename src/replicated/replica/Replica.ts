@@ -5,7 +5,7 @@
  */
 import { Context, Layer } from "effect"
 import type { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
-import type { InvalidImage } from "../machine/Image.ts"
+import type { InvalidImage } from "../machine/snapshot/Image.ts"
 import { make, type RunningReplica } from "./make.ts"
 import type { InvalidReplica, Options } from "./options.ts"
 

@@ -14,12 +14,13 @@ import { Timers } from "../../internal/time/Timers.ts"
 import { Checkpoints } from "./Checkpoints.ts"
 import { ClientConnection } from "./ClientConnection.ts"
 import { CommonRules } from "./CommonRules.ts"
+import { Compactor } from "./Compactor.ts"
 import { Comparison } from "./Comparison.ts"
 import type { Diverged } from "./Diverged.ts"
 import { Identification } from "./Identification.ts"
 import * as Defects from "./Defects.ts"
 import { Applier, type Failure } from "./Applier.ts"
-import type { InvalidImage } from "../machine/Image.ts"
+import type { InvalidImage } from "../machine/snapshot/Image.ts"
 import { StateMachine } from "../machine/StateMachine.ts"
 import type { ReplicaService } from "../wire/Connection.ts"
 import type * as messages from "../wire/messages.ts"
@@ -116,15 +117,14 @@ export const make: (
     const budget = new MemoryBudget(id, mostBytes, () => monotonicMs(clock))
     const ticker = new Ticker(machine, serviceClock, timers, () => proposer.tick())
     const observeTime = () => serviceClock.observe(machine.nowMs, machine.origin === origin ? "itself" : "another")
+    const draw = () => random.nextDoubleUnsafe()
+    const compactor = new Compactor({ log, machine, budget, compactAfterLength, draw, fork, onDefect })
     const applier = new Applier({
       log,
       machine,
       budget,
       checkpoints,
-      compactAfterLength,
-      draw: () => random.nextDoubleUnsafe(),
-      fork,
-      onDefect,
+      compactor,
       onApplied: (batch, answers) => {
         if (answers !== undefined) observeTime()
         if (batch.founding !== undefined) identification.observe()
@@ -208,7 +208,8 @@ export const make: (
         rules,
         comparison,
         prepare: () => {
-          applier.recount()
+          // A full node may have freed memory.
+          if (budget.isUncertain) compactor.compactIfDue(applier.end)
           proposeId()
         },
         others: options.others ?? Effect.succeed([]),
@@ -218,7 +219,7 @@ export const make: (
       fork(Effect.catch(monitor, retire))
     }
 
-    const parts = { log, machine, applier, budget, viewRequests, digests, retired: () => retired }
+    const parts = { log, machine, applier, compactor, budget, viewRequests, digests, retired: () => retired }
     const statusFor = Status.make(options, { ...parts, comparison: checkpoints && comparison })
     const askStatus = (request: messages.AskStatus, respond: (response: messages.Response) => void) =>
       fork(Effect.map(statusFor(request), respond))

@@ -5,12 +5,13 @@
  */
 import { Effect, Option } from "effect"
 import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
-import { version as imageFormat } from "../machine/Image.ts"
+import { version as imageFormat } from "../machine/snapshot/Image.ts"
 import * as Rules from "../machine/Rules.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
 import type { Digests } from "../wire/Digests.ts"
 import { type AskStatus, Status } from "../wire/messages.ts"
 import type { Applier } from "./Applier.ts"
+import type { Compactor } from "./Compactor.ts"
 import type { Comparison } from "./Comparison.ts"
 import { warningOf } from "./Diverged.ts"
 import type { MemoryBudget } from "./MemoryBudget.ts"
@@ -22,6 +23,7 @@ export interface Parts {
   readonly log: ReplicatedLogService
   readonly machine: StateMachine
   readonly applier: Applier
+  readonly compactor: Compactor
   readonly budget: MemoryBudget
   readonly viewRequests: ViewRequests
   /** `undefined` if the replica has no peers to compare itself with. */
@@ -35,7 +37,7 @@ export interface Parts {
 export const make = (
   { diskBytes = Effect.succeed(0), diskFormat = 0, host, id: node, version = "", warnings = Effect.succeed([]) }:
     Options,
-  { applier, budget, comparison, digests, log, machine, retired, viewRequests }: Parts,
+  { applier, budget, compactor, comparison, digests, log, machine, retired, viewRequests }: Parts,
 ) =>
 ({ id, isPeer = false }: AskStatus): Effect.Effect<Status> =>
   Effect.map(
@@ -53,10 +55,10 @@ export const make = (
         first,
         applied: applier.end,
         decided,
-        snapshotEnd: applier.snapshotEnd,
+        snapshotEnd: compactor.snapshotEnd,
         sessions: machine.sessions.size,
         timeMs: machine.nowMs,
-        snapshotLength: applier.snapshotLength,
+        snapshotLength: compactor.snapshotLength,
         diskBytes: bytes,
         keptBytes,
         mostBytes: mostBytes === Infinity ? 0 : mostBytes,

@@ -4,15 +4,10 @@
  * @module
  */
 import { Effect, Option, Stream } from "effect"
+import { rest } from "../../internal/time/rest.ts"
 import { Slot } from "../../model/Slot.ts"
 import type { Decided } from "../../protocols/log/restore.ts"
 import type { NodeFailed, NotConfirmed, ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
-
-/**
- * Lets the node do its other work. A yield is not enough: while a task stays ready, Deno 2.9.6 looks at its sockets only
- * every few dozen turns.
- */
-export const rest: Effect.Effect<void> = Effect.sleep("1 millis")
 
 /** How many slots to collect between two rests. */
 const slotsAtOnce = 8192

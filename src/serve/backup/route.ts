@@ -5,8 +5,9 @@
  */
 import { STATUS_CODES } from "node:http"
 import { DateTime, Effect, Stream } from "effect"
+import { rest } from "../../internal/time/rest.ts"
 import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
-import { capture, rest } from "./capture.ts"
+import { capture } from "./capture.ts"
 import { encode, type Origin, path } from "./format.ts"
 
 type Handler = (request: Request) => Promise<Response>

@@ -1,8 +1,9 @@
 /** JSON that is written and read in pieces. */
 import { expect, it } from "vitest"
 import { Effect, Random } from "effect"
-import { read } from "../../../src/replicated/machine/JsonReader.ts"
-import { cut, piecesOf } from "../../../src/replicated/machine/JsonWriter.ts"
+import { read } from "../../../src/replicated/machine/snapshot/JsonReader.ts"
+import { cut, piecesOf } from "../../../src/replicated/machine/snapshot/JsonWriter.ts"
+import { finish } from "../../../src/replicated/machine/snapshot/Work.ts"
 
 /** Texts that are hard to cut, or whose end is hard to find. */
 const texts = [
@@ -60,7 +61,7 @@ it("JSON: the parts join to the output of JSON.stringify, cut no character, and 
       const parts = Array.from(cut(piecesOf(json), partLength))
       expect(parts.join(""), `seed ${seed}`).toBe(text)
       expect(parts.every((part) => part.length <= partLength && part.isWellFormed()), `seed ${seed}`).toBe(true)
-      for (const window of [8, 1000]) expect(JSON.stringify(read(parts, window)), `seed ${seed}`).toBe(text)
+      for (const window of [8, 1000]) expect(JSON.stringify(finish(read(parts, window))), `seed ${seed}`).toBe(text)
     }
   }
 })

@@ -29,6 +29,15 @@ describe("MemoryBudget", () => {
     expect(budget.full).toBeUndefined()
   })
 
+  it("still counts the commands that came while a snapshot was written", () => {
+    const { budget } = make()
+    budget.applied("x".repeat(498), 1)
+    const { mark } = budget
+    budget.applied("x".repeat(98), 1)
+    budget.compacted(["x".repeat(300)], mark)
+    expect(budget.own.keptBytes).toBe(400)
+  })
+
   it("asks for a snapshot at once if the log is at least a quarter of the last one, and after a pause otherwise", () => {
     const { clock, budget } = make()
     budget.compacted(["x".repeat(950)])

@@ -2,9 +2,10 @@ import { describe, expect } from "@effect/vitest"
 import { Deferred, Effect, Exit, Fiber, Option, Schema, SchemaTransformation, Scope } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
+import * as Table from "../../../src/model/Table.ts"
 import { Slot } from "../../../src/model/Slot.ts"
 import { Compacted, ForeignCommand, type ReplicatedLogService } from "../../../src/protocols/ReplicatedLog.ts"
-import { InvalidImage } from "../../../src/replicated/machine/Image.ts"
+import { InvalidImage } from "../../../src/replicated/machine/snapshot/Image.ts"
 import { UnsupportedEntry } from "../../../src/replicated/machine/StateMachine.ts"
 import { InvalidReplica } from "../../../src/replicated/replica/options.ts"
 import * as ReplicatedService from "../../../src/replicated/ReplicatedService.ts"
@@ -57,6 +58,25 @@ describe("Replica: snapshots", () => {
         yield* Effect.sleep(1)
         expect(goesOn).toHaveLength(101)
         expect(goesOn.filter((one) => !one).length).toBeGreaterThan(5)
+      }),
+  )
+
+  world(
+    "a replica answers calls while it writes a long snapshot, which holds none of them",
+    (log) =>
+      Effect.gen(function* () {
+        const Rows = Table.schema(Schema.String, { key: (row) => row })
+        const initial = Table.fromIterable(Rows, Array.from({ length: 8000 }, (_, at) => `${at}`.repeat(250)))
+        const Large = ReplicatedService.make("Large", { rpcs: RpcGroup.make(), state: Rows, initial, handlers: {} })
+        const options = { services: [Counter, Large], compactAfterLength: 1 }
+        const patron = yield* patronOn(log, options)
+        const session = yield* patron.open
+        yield* add(patron, session, 0, 3)
+        expect((yield* log.status).snapshotEnd).toBe(0)
+        yield* Effect.sleep("1 second")
+        expect((yield* log.status).snapshotEnd).toBe(1)
+        const restarted = yield* patronOn(log, options)
+        expect(valueOf(yield* restarted.call(session, 3, "Counter.Add", { by: 1 }))).toBe(4)
       }),
   )
 
@@ -227,6 +247,8 @@ describe("Replica: snapshots", () => {
       const session = yield* patron.open
       const put = (request: number, value: Schema.Json) => patron.call(session, request, "Odd.Put", { value })
       expect(valueOf(yield* put(0, "many"))).toBe(null)
+      // A snapshot of the state before may still be on its way.
+      yield* Effect.sleep(1)
       const { first } = yield* log.status
       for (let request = 1; request < 20; request++) expect(valueOf(yield* put(request, "many"))).toBe(null)
       expect((yield* log.status).first).toBe(first)

@@ -126,12 +126,22 @@ export const ofMaps = ({ news }: Kind, key: Difference, value: Difference): Diff
   return sum
 }
 
+/** What a row adds to the digest of its collection, given its key and its own digest. */
+export const ofRow = (key: string, digest: number): number => Math.imul(weight(ofText(key)), digest)
+
+const notedRows = new WeakMap<object, number>()
+
+/** Notes what all rows of a collection add together, so that its first digest need not visit them. */
+export const noteRows = (collection: object, sum: number): void => void notedRows.set(collection, sum)
+
 /** For collections that find their changed rows themselves. */
 export const ofRows = (changed: ChangedRows, row: Difference): Difference => (now, before) => {
   if (now === before) return 0
   let sum = presence(now, before)
+  const noted = before === undefined && isObject(now) ? notedRows.get(now) : undefined
+  if (noted !== undefined) return sum + noted | 0
   changed(now, before, (key, next, last) => {
-    sum = sum + Math.imul(weight(ofText(key)), row(next, last)) | 0
+    sum = sum + ofRow(key, row(next, last)) | 0
   })
   return sum
 }

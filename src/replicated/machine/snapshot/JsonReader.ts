@@ -3,18 +3,15 @@
  *
  * @module
  */
+import type { Work } from "./Work.ts"
 
-/**
- * How much text to read at a time. A longer value is read item by item. Smaller windows take up to twice as long: V8
- * allocates the values of a long text among the long-lived objects at once, and would have to copy the others there
- * later.
- */
-const windowLength = 8_388_608
+/** How much text to read at a time. A longer value is read item by item. */
+const windowLength = 1_048_576
 
 /** Returns the same value as `JSON.parse` of the joined parts. There must be no white space between the tokens. */
-export const read = (parts: ReadonlyArray<string>, window: number = windowLength): unknown => {
+export function* read(parts: ReadonlyArray<string>, window: number = windowLength): Work<unknown> {
   const length = parts.reduce((sum, part) => sum + part.length, 0)
-  return length <= 4 * window ? JSON.parse(parts.join("")) : new Reader(parts, window).value()
+  return length <= window ? JSON.parse(parts.join("")) : yield* new Reader(parts, window).value()
 }
 
 const quote = 0x22
@@ -89,36 +86,46 @@ class Reader {
     this.window = window
   }
 
-  value(): unknown {
+  *value(): Work<unknown> {
     for (let ahead = this.window / 4;; ahead *= 2) {
       this.look(ahead)
       const end = endOfValue(this.text, this.at) ?? (this.nextPart === this.parts.length ? this.text.length : undefined)
-      if (end !== undefined) return JSON.parse(this.take(end))
+      if (end !== undefined) return yield* this.parse(this.take(end))
       const first = this.text.charCodeAt(this.at)
-      if (first === bracket) return this.array()
-      if (first === brace) return this.object()
+      if (first === bracket) return yield* this.array()
+      if (first === brace) return yield* this.object()
     }
   }
 
-  private array(): ReadonlyArray<unknown> {
+  private *parse(text: string): Work<unknown> {
+    yield text.length
+    return JSON.parse(text)
+  }
+
+  private *array(): Work<ReadonlyArray<unknown>> {
     const items: Array<unknown> = []
     do {
       this.skip()
       this.look(this.window / 4)
       const end = endOfValues(this.text, this.at)
-      if (end === this.at) items.push(this.value())
-      else for (const item of JSON.parse(`[${this.take(end)}]`)) items.push(item)
+      if (end === this.at) {
+        items.push(yield* this.value())
+      } else {
+        const text = this.take(end)
+        for (const item of JSON.parse(`[${text}]`)) items.push(item)
+        yield text.length
+      }
     } while (this.isListGoingOn())
     return items
   }
 
-  private object(): object {
+  private *object(): Work<object> {
     const object: { [name: string]: unknown } = {}
     do {
       this.skip()
-      const name = String(this.value())
+      const name = String(yield* this.value())
       this.skip()
-      const value = this.value()
+      const value = yield* this.value()
       // An assignment to `__proto__` would set the prototype.
       if (name !== "__proto__") object[name] = value
       else Object.defineProperty(object, name, { value, configurable: true, enumerable: true, writable: true })

@@ -5,21 +5,39 @@
  */
 
 /** Longer arrays are written this many items at a time. */
-const itemsAtOnce = 16
+export const itemsAtOnce = 16
 
 /** Objects are split down to this level, which is the level of the lists and records in a service's state. */
 const levels = 4
 
-/** Writes JSON in pieces that end between tokens. The joined pieces equal the result of `JSON.stringify`. */
+/** A value whose JSON is made only when it is written. */
+export class LazyJson {
+  readonly pieces: () => Iterable<string>
+
+  constructor(pieces: () => Iterable<string>) {
+    this.pieces = pieces
+  }
+
+  toJSON(): unknown {
+    return JSON.parse(Array.from(this.pieces()).join(""))
+  }
+}
+
+/**
+ * Writes JSON in pieces that end between tokens. The joined pieces equal the result of `JSON.stringify`. With a `depth` of
+ * `Infinity` it looks at every item, and so finds all lazy values.
+ */
 export function* piecesOf(json: unknown, depth: number = levels): Generator<string> {
   if (typeof json !== "object" || json === null) yield JSON.stringify(json ?? null)
-  else if (Array.isArray(json) && json.length > itemsAtOnce) yield* listed("[", chunksOf(json), "]")
+  else if (json instanceof LazyJson) yield* json.pieces()
+  else if (Array.isArray(json) && json.length > itemsAtOnce && depth < Infinity) yield* listed("[", chunksOf(json), "]")
   else if (depth === 0) yield JSON.stringify(json)
   else if (Array.isArray(json)) yield* listed("[", json.map((item) => piecesOf(item, depth - 1)), "]")
   else yield* listed("{", membersOf(json, depth - 1), "}")
 }
 
-function* listed(open: string, parts: Iterable<Iterable<string>>, close: string): Generator<string> {
+/** Writes the pieces of several values between brackets, with commas. */
+export function* listed(open: string, parts: Iterable<Iterable<string>>, close: string): Generator<string> {
   let before = open
   for (const pieces of parts) {
     yield before
@@ -30,11 +48,11 @@ function* listed(open: string, parts: Iterable<Iterable<string>>, close: string)
 }
 
 function* chunksOf(items: ReadonlyArray<unknown>): Generator<Iterable<string>> {
-  for (let from = 0; from < items.length; from += itemsAtOnce) {
-    // Without the brackets.
-    yield [JSON.stringify(items.slice(from, from + itemsAtOnce)).slice(1, -1)]
-  }
+  for (let from = 0; from < items.length; from += itemsAtOnce) yield [itemsOf(items.slice(from, from + itemsAtOnce))]
 }
+
+/** The JSON of an array without its brackets. */
+export const itemsOf = (items: ReadonlyArray<unknown>): string => JSON.stringify(items).slice(1, -1)
 
 function* membersOf(object: object, depth: number): Generator<Iterable<string>> {
   // JSON omits undefined properties.
