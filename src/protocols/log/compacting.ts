@@ -67,16 +67,20 @@ export function* compact<State extends LogState>(
   { from, self }: Situation,
   rules: Rules<State>,
 ): Action<State> {
-  const { end, parts } = message
+  const { checksum, end, parts, upTo } = message
   // After a crash the replica may know fewer decided slots than its service, which will ask again.
   if (from.node !== self.node || end > state.chosen || end <= state.snapshot.end) return state
   const old = Image.endOf(state)
+  // The runtime writes only the parts that the disk does not hold yet.
+  const both = Log.appendAll(Log.truncateFrom(state.parts, old), parts.slice(0, upTo))
+  if (upTo !== undefined) return { ...state, incoming: null, parts: both }
+  const image = checksum === undefined ? Image.of(end, parts) : { end, length: parts.length, checksum }
   const last = entryAt(state.log, end - 1)
   return yield* tellOfSnapshot<State>({
     ...state,
-    snapshot: { ...Image.of(end, parts), ...rules.isOrdered ? { round: last.ballot.round } : {} },
+    snapshot: { ...image, ...rules.isOrdered ? { round: last.ballot.round } : {} },
     incoming: null,
-    parts: Log.dropBefore(Log.appendAll(Log.truncateFrom(state.parts, old), parts), old),
+    parts: Log.dropBefore(both, old),
     log: Log.dropBefore(state.log, firstKept(state.log, message, rules)),
   })
 }

@@ -15,6 +15,7 @@ import type { Role } from "../../role/Role.ts"
 import * as Node from "../../runtime/Node.ts"
 import { Storage, StorageError, type StorageService } from "../../storage/Storage.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
+import { rest } from "../../internal/time/rest.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import * as Detection from "../Suspicions.ts"
 import type { Detector, InvalidDetector } from "../DetectorRole.ts"
@@ -36,6 +37,7 @@ import { OpenReads } from "./client/OpenReads.ts"
 import { Requests } from "./client/Requests.ts"
 import * as Snapshot from "./client/Snapshot.ts"
 import { answers } from "./handlers.ts"
+import * as Image from "./Image.ts"
 import { Compact, Propose, ReadIndex, Resign, Suspect, Withdraw } from "./messages.ts"
 import type { ReplicaOptions } from "./ReplicaOptions.ts"
 import { type InvalidPace, type LeaseOptions, type Pace, settle } from "./settings.ts"
@@ -173,6 +175,20 @@ const tell = (
 
 /** A replica that crashes may forget the request. So the node repeats it until the replica has kept the snapshot. */
 const compactAgain = Duration.seconds(1)
+
+/** How many parts of a snapshot one sync writes: a megabyte at most. */
+const partsAtOnce = 16
+
+/** Gives a replica a snapshot to write, a few parts at a time. It takes the old one's place with the last of them. */
+const handIn = Effect.fnUntraced(function* ({ end, parts }: Snapshot.Snapshot, send: (message: Compact) => void) {
+  let { checksum } = Image.none
+  for (let upTo = partsAtOnce;; upTo += partsAtOnce) {
+    checksum = parts.slice(upTo - partsAtOnce, upTo).reduce(Image.extend, checksum)
+    if (upTo >= parts.length) return send(Compact({ end, parts, checksum }))
+    send(Compact({ end, parts, upTo }))
+    yield* rest
+  }
+})
 
 /** How long a node that is about to stop waits for another leader. The other nodes may be stopping too. */
 const resignTimeout = Duration.millis(300)
@@ -319,13 +335,11 @@ export const run: (
         if (!isTaken) proposals.close(request, refusals.Overloaded)
         return Effect.sync(() => proposals.drop(request))
       })
-    const compact = ({ end, parts }: Snapshot.Snapshot): Effect.Effect<void, Node.NodeFailed> =>
-      Effect.suspend(() => {
-        client.send(replica.name, "", Compact({ end, parts }))
-        return feed.kept(end).pipe(
-          Effect.timeoutOrElse({ duration: compactAgain, orElse: () => compact({ end, parts }) }),
-        )
-      })
+    const compact = (snapshot: Snapshot.Snapshot): Effect.Effect<void, Node.NodeFailed> =>
+      Effect.andThen(
+        handIn(snapshot, (message) => client.send(replica.name, "", message)),
+        Effect.timeoutOrElse(feed.kept(snapshot.end), { duration: compactAgain, orElse: () => compact(snapshot) }),
+      )
     const resign = Effect.suspend(() => {
       if (isAlone()) return Effect.void
       client.send(replica.name, "", Resign({}))

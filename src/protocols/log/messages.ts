@@ -182,10 +182,16 @@ export interface Compact {
   readonly _tag: "Compact"
   readonly end: Slot
   readonly parts: ReadonlyArray<string>
+  /** Only this many parts are written for now, so that no sync takes long. A message without it makes the switch. */
+  readonly upTo?: number
+  /** The checksum of all parts, if the sender has it. */
+  readonly checksum?: number
 }
 export const Compact: Message.Message<Compact> = Message.make("Compact", {
   end: Slot,
   parts: Schema.NonEmptyArray(Schema.String),
+  upTo: Schema.optionalKey(Schema.Natural),
+  checksum: Schema.optionalKey(Schema.Int),
 })
 
 /** A client's request, and the place of its command in the slot, counted from 0. */
