@@ -27,7 +27,7 @@ const taken = Effect.acquireRelease(
 it.effect.each<readonly [string, { readonly [name: string]: string }, string]>([
   ["short secret", { secret: "short" }, "the secret has fewer than 16 characters; make one from 32 random bytes"],
   ["even number of members", { members: "a=h:1:2,b=h:1:2" }, "tolerate no more failures than 1; add or drop one"],
-  ["lease that is too long", { lease: "1 minute" }, "at most the 500 ms of the shortest election timeout"],
+  ["lease that is too long", { lease: "1 minute" }, "at most the shortest election timeout of 500 ms"],
   ["lost disk that no other node can restore", { disk: "replaced" }, "start this node with --join"],
   ["address of another machine", { listen: "192.0.2.1" }, "cannot listen for peers at 192.0.2.1:0"],
   ["taken port for peers", { members: "a=127.0.0.1:TAKEN:0" }, "cannot listen for peers at 127.0.0.1:"],
