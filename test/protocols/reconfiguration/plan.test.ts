@@ -5,7 +5,7 @@ import type { Change } from "../../../src/model/Reconfiguration.ts"
 import type { Report } from "../../../src/protocols/reconfiguration/messages.ts"
 import { meantBy } from "../../../src/protocols/reconfiguration/misspelling.ts"
 import { isBegun, type Plan, plan, promote } from "../../../src/protocols/reconfiguration/plan.ts"
-import type { Survey } from "../../../src/protocols/reconfiguration/survey.ts"
+import { healthOf, type Survey } from "../../../src/protocols/reconfiguration/survey.ts"
 import { id } from "../log/machines.ts"
 
 const protocols = ["multi-paxos", "raft"]
@@ -63,7 +63,8 @@ const settled = (view: View.View): View.View => {
   const [learner] = view.learners
   if (learner === undefined) return view
   const step = promote(surveyOf(view, asListed(view)), learner)
-  return step._tag === "Seal" ? settled({ ...step.next, start: zero }) : expect.unreachable(step.note)
+  const isPromoted = step._tag === "Seal" && step.next.learners.length < view.learners.length
+  return isPromoted ? settled({ ...step.next, start: zero }) : expect.unreachable(step.note)
 }
 
 const asListed = (view: View.View): Running =>
@@ -188,7 +189,7 @@ it("a second learner for one member, as earlier versions listed it, does not rem
 })
 
 describe("a name that the cluster does not have", () => {
-  const view = founded(["c", "node-1", "node-2", "zurich"])
+  const view = founded(["c", "bob", "node-1", "node-2", "zurich"])
   const running = up(View.namesOf(view.members))
 
   it.each([remove("C"), replace("C", "d"), replace("C", "C"), move("C", "elsewhere")])(
@@ -211,6 +212,7 @@ describe("a name that the cluster does not have", () => {
     ["NODE-1", "node-1"],
     ["node-3", "node-1 node-2"],
     ["zrch", ""],
+    ["bon", "bob"],
     ["d", ""],
   ])("such as %s resembles: %s", (name, meant) => {
     expect(View.namesOf(meantBy(name, view.members)).join(" ")).toBe(meant)
@@ -224,6 +226,8 @@ describe("a name that the cluster does not have", () => {
   it("is no error if that node was removed", () => {
     const removed = after(view, { ...running, ...up(["C"]) }, add("C"), remove("C"), remove("node-2"))
     for (const name of ["C", "node-2"]) expect(run(removed, remove(name), running).end._tag).toBe("Done")
+    // The view forgets old addresses, but no founder.
+    expect(run({ ...removed, vacated: [] }, remove("node-2"), running).end._tag).toBe("Done")
   })
 })
 
@@ -263,4 +267,135 @@ it.each(["a", "ab"])("a move that would stop the cluster of %s is refused with w
 it("a learner does not count towards the majority of the next view", () => {
   const view = after(founded("abc"), up("abc"), add("d"), add("e"))
   expect(run(view, toRaft, up("ade")).end.note).toContain("needs 2 members to serve, and b, c would be away")
+})
+
+describe("a node that lags", () => {
+  const view = after(founded("abc"), up("abc"), add("d"))
+  const lagging = (changes: { readonly [node: string]: Partial<Report> }): Survey => {
+    const { reports } = surveyOf(view, up("abcd"))
+    const decided = Slot.Slot.make(200)
+    const changed = Array.from(
+      reports,
+      ([node, report]) => [node, { ...report, chosen: decided, ...changes[node] }] as const,
+    )
+    return { view, leader: null, decided, reports: new Map(changed) }
+  }
+
+  it.each([
+    ["128 slots", { chosen: Slot.Slot.make(72) }, "d has caught up"],
+    ["129 slots", { chosen: Slot.Slot.make(71) }, "d is catching up: 129 slots to go"],
+    ["a view", { view: 1 }, "d is catching up: 0 slots to go"],
+    ["a snapshot", { chosen: zero, copied: 40 }, "d is catching up: 40 % of the snapshot copied"],
+  ])("by %s", (_, d, note) => {
+    expect(plan(lagging({ d }), add("d"), protocols).note).toBe(note)
+  })
+
+  it("holds up a view that needs it for a majority", () => {
+    expect(plan(lagging({ b: { chosen: zero } }), remove("c"), protocols)).toEqual({
+      _tag: "Wait",
+      note: "waiting for b to catch up, because a cluster of a, b needs 2 members to serve",
+    })
+  })
+
+  it("has a vote only if it says so, and is a member", () => {
+    const survey = lagging({ b: { votes: false }, d: { votes: true } })
+    expect(Array.from("abd", (name) => healthOf(survey, at(name)).votes)).toEqual([true, false, false])
+  })
+
+  it("without a vote gets a new view when it is replaced by itself", () => {
+    expect(plan(lagging({ b: { votes: false } }), replace("b", "b"), protocols)._tag).toBe("Seal")
+  })
+})
+
+describe("the first step", () => {
+  const learning = after(founded("abc"), up("abc"), replace("b", "d"))
+  const edited = after(founded("abc"), up("abc"), toRaft)
+
+  it.each([
+    [learning, up("abc"), add("e"), "adding e as a learner"],
+    [learning, up("abc"), replace("c", "e"), "adding e as a learner"],
+    [learning, up("abc"), replace("b", "e"), "adding e as a learner, in place of the learner d"],
+    [learning, up("abc"), replace("b", "d", "there"), "the learner d is now to run at there"],
+    [learning, up("abc"), add("d"), "the learner d is now to run at at d, and to replace no member"],
+    [learning, up("abc"), replace("d", "e"), "d is not a member. Name one of a, b, c"],
+    [after(edited, up("abc"), add("d")), up("abc"), replace("z", "d"), "z is not a member. Name one of a, b, c"],
+    [edited, up("abc"), replace("C", "a"), "the cluster has no node C. Did you mean c?"],
+    [edited, { ...up("abc"), a: "edited" }, add("a"), "a is a member; the members are a, b, c"],
+    [edited, { ...up("abc"), a: "edited" }, add("a", "edited"), "a is a member; the members are a, b, c"],
+    [founded("abc"), { ...up("abc"), a: "edited" }, move("a", "edited"), "a runs at edited"],
+    [
+      founded("a"),
+      up("a"),
+      remove("a"),
+      "a is the last member, and holds the only copy of the data. Add another first",
+    ],
+    [
+      founded("a"),
+      up("a"),
+      { ...toRaft, protocol: "zab" },
+      `there is no protocol "zab". Choose from multi-paxos, raft`,
+    ],
+  ])("says what it does, or why it does nothing: %#", (view, running, change, note) => {
+    expect(plan(surveyOf(view, running), change, protocols).note).toBe(note)
+  })
+
+  it("is refused if the cluster is full, unless the new node replaces a member", () => {
+    const stepIn = (size: number, change: Change) => {
+      const names = Array.from({ length: size }, (_, index) => `n${index}`)
+      return plan(surveyOf(founded(names), up(names)), change, protocols).note
+    }
+    expect([stepIn(24, add("new")), stepIn(25, add("new")), stepIn(25, replace("n0", "new"))]).toEqual([
+      "adding new as a learner",
+      "a cluster has at most 25 nodes. Remove one first",
+      "adding new as a learner",
+    ])
+  })
+})
+
+describe("a move", () => {
+  it("counts the node as away", () => {
+    expect(run(founded("abc"), move("a", "elsewhere"), up("ab")).end.note).toContain("a, c would be away")
+  })
+
+  it("of a learner does not stop a cluster of two", () => {
+    const view = after(founded("ab"), up("ab"), add("d"), move("d", "elsewhere"))
+    expect(view.learners).toMatchObject([{ address: "elsewhere" }])
+  })
+
+  it("back to where the node still runs needs no other member", () => {
+    const view = after(founded("abc"), up("abc"), move("a", "elsewhere"), remove("c"))
+    expect(run(view, move("a", "at a"), up("ab")).end).toEqual({ _tag: "Done", note: "a runs at at a" })
+  })
+})
+
+it("the addresses in the settings for view 1 do not count as vacated, but those of later views do", () => {
+  const running = { ...up("abc"), a: "edited" }
+  expect(after(founded("abc"), running, toRaft).vacated).toEqual([])
+  expect(after(after(founded("abc"), up("abc"), toRaft), running, remove("c")).vacated).toMatchObject([
+    at("a"),
+    at("c"),
+  ])
+})
+
+describe("a change has begun", () => {
+  const view = after(founded("abc"), up("abc"), replace("b", "d"), add("e"))
+
+  it.each([
+    [add("e"), true],
+    [add("a"), true],
+    [add("d"), false],
+    [add("f"), false],
+    [move("d", "at d"), true],
+    [move("d", "elsewhere"), false],
+    [replace("d", "d"), true],
+    [replace("c", "d"), false],
+  ])("if the view holds its first step: %j", (change, begun) => {
+    expect(isBegun(view, change)).toBe(begun)
+  })
+
+  it("and is not overruled before it says so, or once its goal is reached", () => {
+    expect(run(view, { ...add("f"), isBegun: false }, up("abc"), 0).end._tag).toBe("Seal")
+    const edited = run(founded("abc"), { ...add("a", "edited"), isBegun: true }, { ...up("abc"), a: "edited" })
+    expect(edited.end._tag).toBe("Done")
+  })
 })
