@@ -120,7 +120,7 @@ export const campaigns: ReadonlyArray<Bug> = [
   ofKeyValue("a snapshot that loses the answers of sessions", forgetful, {
     source: "Ongaro 2014, 6.3",
     seeds: 100,
-    violation: /applied state|not linearizable/,
+    violation: /applied state|not linearizable|differs? (from the majority .* )?in service/,
   }),
   ofCounter("a duplicate log entry that is applied twice", { log: undistinguished }, {
     source: "Ongaro 2014, 6.3; rabbitmq/ra#145",
@@ -134,7 +134,7 @@ export const campaigns: ReadonlyArray<Bug> = [
   }),
   ofKeyValue("a read of whatever a replica has applied", unasked, {
     source: "Ongaro 2014, 6.4",
-    seeds: 10,
+    seeds: 50,
     violation: /not linearizable/,
   }),
 ]

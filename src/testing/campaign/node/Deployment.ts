@@ -82,8 +82,6 @@ export interface Deployment {
   readonly members: () => ReadonlyArray<NodeId>
   /** How a client reaches the present members, and follows them. */
   readonly route: () => Route
-  /** How a client reaches one node, and no other. Its reads and calls stay there when that node does not lead. */
-  readonly routeTo: (node: NodeId) => Route
   /** Restarts a machine with a program, even one that a fault has crashed. */
   readonly start: (machine: NodeId, installation?: Installation) => Effect.Effect<void>
   /** Kills the node of a machine, and leaves the machine idle. */
@@ -146,7 +144,6 @@ export const make: (
         transports: members().map((node) => site.reach(Site.clientPortOf(node))),
         transportTo: atClientPort(site.reach),
       }),
-      routeTo: (node) => ({ transports: [site.reach(Site.clientPortOf(node))], transportTo: () => undefined }),
       start: (machine, installation = usual) =>
         reboot(machine, Effect.sync(() => void installed.set(machine, installation))),
       stop: (machine) => reboot(machine, Effect.andThen(uninstall(machine), site.crash(machine))),

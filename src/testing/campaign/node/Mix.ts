@@ -44,8 +44,6 @@ export interface Mix extends Pick<LogMix.Mix, OfLog | "canLoseDisks"> {
   readonly clients: number
   /** How many of the clients let a node pass their calls on, as it does with calls over HTTP. */
   readonly forwarded: number
-  /** The only node that the last client knows; `null` if it follows the leader like the others. */
-  readonly pinnedTo: NodeId | null
   readonly compactAfterLength: number
   readonly sessionTimeToLiveMs: number
   readonly resignEveryMs: number
@@ -115,8 +113,7 @@ export const drawFor: (protocol: LogProtocol) => Effect.Effect<Mix> = Effect.fnU
     // After changes, a majority of the machines need not be a majority of the members.
     minority: work === "none" ? minority : "recovers too",
     pace: yield* oneOf<Mix["pace"]>("default", "tight", "tight"),
-    forwarded: yield* oneOf(0, 1, Math.max(1, clients - 1)),
-    pinnedTo: clients > 1 && (yield* Random.nextBoolean) ? yield* Effect.orDie(Random.choice(machines(nodes))) : null,
+    forwarded: yield* oneOf(0, 1, clients),
     compactAfterLength: yield* oneOf(1000, 5000, 1_000_000),
     sessionTimeToLiveMs: yield* oneOf(10_000, 60_000),
     resignEveryMs: yield* drawEveryMs,

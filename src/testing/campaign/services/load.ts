@@ -20,11 +20,11 @@ export const answerMs: number = boundMs + 2 * timeoutMs
 /** The pause between two attempts of an operation that must succeed. */
 const spaced = Schedule.spaced("20 millis")
 
-/** The clients of a workload. Each caller has an index, by which `route` may vary and `via` may replace its client. */
+/** The clients of a workload. `via` may replace the client of the caller with this index. */
 export const loadOf = (
   play: Workload,
   mix: Pick<Mix, "clients" | "rhythm" | "thinkMs">,
-  route: (caller?: number) => Route,
+  route: () => Route,
   stage: Stage,
   via: (own: ReplicatedClientService, index: number) => ReplicatedClientService,
 ): Load => {
@@ -40,8 +40,7 @@ export const loadOf = (
       const call = Effect.andThen(pause, Effect.ignore(Effect.scoped(play.act(name))))
       // A client keeps to the cluster that it finds first, so it looks before an accident can mislead it.
       const calls = Effect.andThen(ReplicatedClient.use(({ status }) => status), Effect.forever(call))
-      const clients = new Clients(() => route(index), stage)
-      return clients.as(Effect.updateService(calls, ReplicatedClient, (own) => via(own, index)))
+      return pool.as(Effect.updateService(calls, ReplicatedClient, (own) => via(own, index)))
     })
   return {
     callers: Array.from({ length: mix.clients }, (_, index) => caller(index)),

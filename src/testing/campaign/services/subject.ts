@@ -12,6 +12,7 @@ import { serviceClaims } from "../claims.ts"
 import { forwarding } from "../node/forwarding.ts"
 import { drawFor, limitsOf, machinesOf } from "../node/Mix.ts"
 import { recoveryMs } from "../node/Recovery.ts"
+import { scattering } from "../node/scattering.ts"
 import { lenient, nodeSituations } from "../node/situations.ts"
 import type { Software } from "../node/software.ts"
 import { start } from "../node/trial.ts"
@@ -64,12 +65,13 @@ const drawDeployed: (software: Software, workload: MakeWorkload, maxDrift: numbe
             loadOf(
               play,
               mix,
-              (caller) =>
-                caller === mix.clients - 1 && mix.pinnedTo !== null
-                  ? deployment.routeTo(mix.pinnedTo)
-                  : deployment.route(),
+              deployment.route,
               own,
-              (client, index) => index < mix.forwarded ? forwarding(client, deployment, own, index) : client,
+              (client, index) => {
+                if (index < mix.forwarded) return forwarding(client, deployment, own, index)
+                // A new client cannot tell its cluster from a stranger at a member's address.
+                return mix.accident === null ? scattering(client, deployment) : client
+              },
             ),
         )
         return { ...trial, ...judgeOf(play) }
