@@ -1,0 +1,126 @@
+/**
+ * What a node's disk records about its cluster, and about the disks of the other members.
+ *
+ * @module
+ */
+import { Schema } from "effect"
+import { Lineage } from "../Identity.ts"
+import { NodeId } from "../NodeId.ts"
+import * as Starts from "../Starts.ts"
+import { View } from "../View.ts"
+
+/**
+ * A member's disk. `id` is random. `number` puts the disks that a member has had in order: the first has 1, and one that takes the
+ * place of a lost disk has the time at which it was made. 0 stands for a disk of format 4, which has no identity.
+ */
+export interface Disk {
+  readonly number: number
+  readonly id: string
+}
+const disk = { number: Schema.Natural, id: Schema.String }
+export const Disk: Schema.Codec<Disk, unknown> = Schema.Struct(disk)
+
+/** What a disk held when it was made from a backup: the slots below `end`, with this checksum. */
+export interface Source {
+  readonly end: number
+  readonly contents: string
+}
+export const Source: Schema.Codec<Source, unknown> = Schema.Struct({ end: Schema.Natural, contents: Schema.String })
+
+/** What a node's disk records. */
+export interface Membership {
+  /** The members of view 1, in alphabetical order. Empty on a disk that was restored and has not run yet. */
+  readonly members: ReadonlyArray<NodeId>
+  readonly disk: Disk
+  /** The id of the cluster, once the node has learned it. */
+  readonly cluster?: Lineage
+  /** The node's latest starts on this disk. */
+  readonly starts?: Starts.Starts
+  /** The disks of the other members that this node has met. One with format 5 or less has no mark. */
+  readonly others: ReadonlyArray<Disk & { readonly node: NodeId; readonly mark?: Starts.Mark }>
+  /** Whether the disk was made from a backup. */
+  readonly isRestored: boolean
+  /** The backup from which the cluster was restored. Disks of format 5 do not record it. */
+  readonly source?: Source
+  /** Why the node must not run on this disk any more. */
+  readonly conflict?: string
+  /** The invariant that the node has violated on this disk, and the version that it ran. */
+  readonly violation?: { readonly problem: string; readonly version: string }
+  /** The latest view that the node has looked up at others. It says where they are until the node has caught up. */
+  readonly lookedUp?: View
+}
+export const Membership: Schema.Codec<Membership, unknown> = Schema.Struct({
+  members: Schema.Array(NodeId),
+  disk: Disk,
+  cluster: Schema.optionalKey(Lineage),
+  starts: Schema.optionalKey(Starts.Starts),
+  others: Schema.Array(Schema.Struct({ node: NodeId, ...disk, mark: Schema.optionalKey(Starts.Mark) })),
+  isRestored: Schema.Boolean,
+  source: Schema.optionalKey(Source),
+  conflict: Schema.optionalKey(Schema.String),
+  violation: Schema.optionalKey(Schema.Struct({ problem: Schema.String, version: Schema.String })),
+  lookedUp: Schema.optionalKey(View),
+})
+
+/** Where to read how members are replaced, added and removed. */
+export const manual = "docs/members.md"
+
+/** The record on a member's disk before it has met anybody. */
+export const make = (members: Iterable<NodeId>, id: string, number: number = 1): Membership => ({
+  members: [...members].sort(),
+  disk: { number, id },
+  others: [],
+  isRestored: false,
+})
+
+/** The same disk, of a cluster of other members. */
+export const among = (membership: Membership, members: Iterable<NodeId>): Membership => ({
+  ...membership,
+  members: [...members].sort(),
+})
+
+/** The record on a disk that was made from a backup. The node takes its members from the settings when it first starts. */
+export const restored = (id: string, source?: Source): Membership => ({
+  ...make([], id),
+  isRestored: true,
+  ...source && { source },
+})
+
+/** Names, as a reader expects them. */
+export const list = (nodes: ReadonlyArray<NodeId>): string => nodes.join(", ")
+
+/** Whether both name the same members, in whatever order. */
+export const isSame = (some: ReadonlyArray<NodeId>, others: ReadonlyArray<NodeId>): boolean =>
+  list([...some].sort()) === list([...others].sort())
+
+/** The disk on which this node has last met a member. */
+export const diskOf = ({ others }: Membership, node: NodeId): Disk | null => {
+  const known = others.find((other) => other.node === node)
+  return known === undefined ? null : { number: known.number, id: known.id }
+}
+
+/** How far that disk had come. */
+export const markOf = ({ others }: Membership, node: NodeId): Starts.Mark | undefined =>
+  others.find((other) => other.node === node)?.mark
+
+/** Notes which disk a member runs on. */
+export const noteDisk = (membership: Membership, node: NodeId, disk: Disk): Membership => {
+  const known = diskOf(membership, node)
+  if (known?.id === disk.id && known.number === disk.number) return membership
+  const others = [...membership.others.filter((other) => other.node !== node), { node, ...disk }]
+  return { ...membership, others: others.sort((one, other) => one.node < other.node ? -1 : 1) }
+}
+
+/** Notes how far a member's disk has come, if it is the disk that this node knows. */
+export const noteMark = (membership: Membership, node: NodeId, diskId: string, mark: Starts.Mark): Membership => {
+  const known = membership.others.find((other) => other.node === node && other.id === diskId)
+  if (known === undefined || Starts.later(known.mark, mark) === known.mark) return membership
+  return { ...membership, others: membership.others.map((other) => other === known ? { ...known, mark } : other) }
+}
+
+/**
+ * Notes a mark that a member reports between two introductions. It must be of the start that this node has met: only an
+ * introduction shows that a later start continues that one, and does not run on an older copy.
+ */
+export const noteProgress = (membership: Membership, node: NodeId, diskId: string, mark: Starts.Mark): Membership =>
+  markOf(membership, node)?.[0] === mark[0] ? noteMark(membership, node, diskId, mark) : membership
