@@ -46,7 +46,7 @@ it.effect("Feed: waiting for a snapshot ends with the first that reaches the slo
     expect([yield* isKeptAfter(1), yield* isKeptAfter(2)]).toEqual([false, true])
   }))
 
-it.effect("Feed: a follower that waits for a slot ends at once if a snapshot skips it, or if the node fails", () =>
+it.effect("Feed.follow: a reader that waits for a slot ends at once if a snapshot skips it, or if the node fails", () =>
   Effect.gen(function* () {
     const exitAfter = Effect.fnUntraced(function* (change: (feed: Feed<string>) => void) {
       const feed = new Feed<string>()

@@ -33,7 +33,7 @@ const opened = () => {
 
 const slot = Slot.make(42)
 
-it("one question more, after one period or two, is for all reads that wait, and its answer is for all asked before", () => {
+it("the node repeats one request for all waiting reads after one or two periods, and its answer serves all earlier reads", () => {
   const { asked, ends, open, reads, watch } = opened()
   open("p")
   watch.passTo(30)
@@ -49,7 +49,7 @@ it("one question more, after one period or two, is for all reads that wait, and 
   expect(asked.at(-1)).toBe("12 at 400")
 })
 
-it("while none waits no question is asked, and no timer is set", () => {
+it("while no read waits, the node asks nothing and sets no timer", () => {
   const { asked, open, reads, watch } = opened()
   open("p")()
   watch.passTo(99)
@@ -59,7 +59,7 @@ it("while none waits no question is asked, and no timer is set", () => {
   expect(watch.timers).toBe(2)
 })
 
-it("what the replica of the node itself keeps is asked again if there is a leader anew, and not before", () => {
+it("a request that waits at the node's own replica is repeated only when the node hears of a leader", () => {
   const { asked, node, open, reads, watch } = opened()
   node.isPassedOn = false
   open("p")
@@ -69,7 +69,7 @@ it("what the replica of the node itself keeps is asked again if there is a leade
   expect(asked).toEqual(["7 at 0", "8 at 500"])
 })
 
-it("an answer to an earlier life, whose numbers were others, is none", () => {
+it("an answer to a request from before a restart ends no read", () => {
   const { ends, open, reads } = opened()
   open("p")
   reads.answered(slot, [6, 8, 2 ** 52])
@@ -78,7 +78,7 @@ it("an answer to an earlier life, whose numbers were others, is none", () => {
   expect(ends).toEqual(["p 42 at 0"])
 })
 
-it("a read for which there is no room ends at once, and a question more for which there is none ends nothing", () => {
+it("a read that finds no room ends at once, but a repeated request that finds none ends no read", () => {
   const { ends, node, open, reads } = opened()
   open("p")
   node.hasRoom = false

@@ -55,7 +55,7 @@ it("each request times out at its time, and one timer serves them all", () => {
   expect(ends.at(-1)).toBe("11 timeout at 1100")
 })
 
-it("an answer to one and all before ends no later ones, and is none if the number was not issued", () => {
+it("an answer up to a number ends no later request, and none at all if that number was never issued", () => {
   const { ends, open, requests } = opened(new Hand())
   open()
   requests.drop(open())
@@ -70,7 +70,7 @@ it("an answer to one and all before ends no later ones, and is none if the numbe
   expect(requests.oldest).toBe(11)
 })
 
-it("when they stop, all that are open end, and so does the timer", () => {
+it("stopping ends all open requests, and the timer", () => {
   const watch = new Hand()
   const { ends, open, requests } = opened(watch)
   open()
@@ -81,7 +81,7 @@ it("when they stop, all that are open end, and so does the timer", () => {
   expect(ends).toHaveLength(2)
 })
 
-it("a timer that rings a little early by the clock is set again, and by a whole step", () => {
+it("a timer that fires a little early is set again for a whole step", () => {
   const delays: Array<number> = []
   let ring = () => {}
   let nowMs = 0

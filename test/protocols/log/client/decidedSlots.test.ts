@@ -6,7 +6,7 @@ import { ForeignCommand, ReplicatedLog } from "../../../../src/protocols/mod.ts"
 
 const slot = (n: number) => Slot.Slot.make(n)
 
-it.effect("Feed: tells of slots without commands to who asks for slots, and not to who asks for commands", () =>
+it.effect("Feed: a slot without commands appears in the stream of slots, but not in that of commands", () =>
   Effect.gen(function* () {
     const feed = new Feed<never>()
     feed.begin(slot(0), Option.none())

@@ -24,7 +24,7 @@ const followed = (feed: Feed<Error>, take: (n: number) => boolean = () => true) 
   return Effect.map(Effect.forkChild(follow, { startImmediately: true }), (fiber) => ({ fiber, given }))
 }
 
-it.effect("Feed.follow: gives what is decided already, and each slot once whoever has decided it has had its say", () =>
+it.effect("Feed.follow: delivers known slots at once, and new ones after the step that decides them", () =>
   Effect.gen(function* () {
     const feed = feedOf("a", "b", "c")
     const { given } = yield* followed(feed)
@@ -36,7 +36,7 @@ it.effect("Feed.follow: gives what is decided already, and each slot once whoeve
     expect(given).toEqual([[1, "b"], [2, "c"], [3], [4, "d", "e"]])
   }))
 
-it.effect("Feed.follow: lets others have a turn where who takes a slot asks for it, and keeps the order all the same", () =>
+it.effect("Feed.follow: yields to other fibers when the reader asks for it, and keeps the order", () =>
   Effect.gen(function* () {
     const feed = feedOf("a", "b", "c")
     const { given } = yield* followed(feed, (n) => n !== 1)
@@ -47,7 +47,7 @@ it.effect("Feed.follow: lets others have a turn where who takes a slot asks for 
     expect(given).toEqual([[1, "b"], [2, "c"], [3, "d"]])
   }))
 
-it.effect("Feed.follow: who decides more while it takes a slot is given that next", () =>
+it.effect("Feed.follow: a slot that is decided while the reader takes another comes next", () =>
   Effect.gen(function* () {
     const feed = feedOf("a", "b")
     const { given } = yield* followed(feed, (n) => {
@@ -57,7 +57,7 @@ it.effect("Feed.follow: who decides more while it takes a slot is given that nex
     expect(given).toEqual([[1, "b"], [2, "c"]])
   }))
 
-it.effect("Feed.follow: fails where a snapshot has taken the place of what comes next, at its start and later", () =>
+it.effect("Feed.follow: fails if a snapshot has replaced the next slot, at the start or later", () =>
   Effect.gen(function* () {
     const ahead = feedOf()
     ahead.begin(slot(5), Option.none())
@@ -78,7 +78,7 @@ it.effect("Feed.follow: fails with the node, once it has given all that is known
     expect(given).toEqual([[1, "b"], [2, "c"]])
   }))
 
-it.effect("Feed.follow: what is thrown at a slot is a defect, and nothing is given thereafter", () =>
+it.effect("Feed.follow: an exception in the reader is a defect, and ends the delivery", () =>
   Effect.gen(function* () {
     const feed = feedOf("a")
     const { fiber, given } = yield* followed(feed, () => {
