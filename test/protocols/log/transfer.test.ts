@@ -3,7 +3,9 @@ import { expect, it } from "vitest"
 import * as Image from "../../../src/protocols/log/Image.ts"
 import { CatchUp, Compact, Part } from "../../../src/protocols/log/messages.ts"
 import { Learn } from "../../../src/protocols/multipaxos/messages.ts"
+import * as Raft from "../../../src/protocols/raft/mod.ts"
 import { ballot, Cluster, slot, withoutC } from "../multipaxos/Cluster.ts"
+import { among, Replicas } from "./Replicas.ts"
 
 const leadership = ballot(1, "a")
 
@@ -54,4 +56,21 @@ it("a replica that restarts knows the slots of its snapshot to be chosen, even i
   cluster.ask("b", Compact({ end: slot(2), parts: ["xy"] }))
   cluster.crash("b", slot(1))
   expect(cluster.state("b").chosen).toBe(2)
+})
+
+it("Raft: a deposed leader that gets a snapshot drops its own entries behind it, which follow another log", () => {
+  const cluster = new Replicas<Raft.RaftState, Raft.Internal>(Raft.makeReplica, "abc", { maxBatch: 1 })
+  cluster.elect("a")
+  cluster.propose("a", "lost", "lost too")
+  cluster.lose(() => true)
+  cluster.stand("b")
+  cluster.deliver(among("b", "c"))
+  cluster.propose("b", "won")
+  cluster.deliver(among("b", "c"))
+  cluster.lose(() => true)
+  cluster.ask("b", Compact({ end: slot(1), parts: ["won"] }))
+  cluster.fire("b", "Heartbeat")
+  cluster.deliver()
+  expect(cluster.state("a").snapshot.end).toBe(1)
+  expect(cluster.log("a")).toEqual([])
 })
