@@ -21,6 +21,7 @@ export const accidentKinds = [
   "interrupted command",
   "corrected command",
   "full node",
+  "long absence",
   "last release",
 ] as const
 
@@ -77,8 +78,11 @@ export const strangersOf = (mix: Mix): ReadonlyArray<NodeId> => {
 }
 
 const drawAccident = Effect.fnUntraced(function* (protocol: LogProtocol, nodes: number) {
-  // The cure of an old copy is an empty disk.
-  const kinds = accidentKinds.filter((kind) => !kind.startsWith("old copy") || protocol.disksThatMayBeLost(nodes) > 0)
+  const kinds = accidentKinds.filter((kind) => {
+    // The cure of an old copy is an empty disk.
+    if (kind.startsWith("old copy")) return protocol.disksThatMayBeLost(nodes) > 0
+    return kind !== "long absence" || majority(nodes).phase2 < nodes
+  })
   return {
     kind: yield* Effect.orDie(Random.choice(kinds)),
     node: yield* Effect.orDie(Random.choice(membersOf({ nodes }))),

@@ -1,5 +1,5 @@
 /**
- * A service that only the operator calls, to see whether the cluster takes writes. It leaves the subject's state alone.
+ * A service that only the operator calls, to probe the cluster and to load it. It leaves the subject's state alone.
  *
  * @module
  */
@@ -7,14 +7,24 @@ import { Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { ReplicatedService } from "../../../replicated/mod.ts"
 
-/** Counts its calls. */
+/** Counts its writes, and holds one text. */
 export const Probe = ReplicatedService.make("OperatorProbe", {
-  rpcs: RpcGroup.make(Rpc.make("Write")),
-  state: Schema.Natural,
-  initial: 0,
+  rpcs: RpcGroup.make(
+    Rpc.make("Write"),
+    Rpc.make("Store", { payload: { text: Schema.String } }),
+    Rpc.make("Read").annotate(ReplicatedService.ReadOnly, true),
+  ),
+  state: Schema.Struct({ writes: Schema.Natural, text: Schema.String }),
+  initial: { writes: 0, text: "" },
   handlers: {
-    *Write(count) {
-      return [count + 1, undefined]
+    *Write(state) {
+      return [{ ...state, writes: state.writes + 1 }, undefined]
+    },
+    *Store(state, { text }) {
+      return [{ ...state, text }, undefined]
+    },
+    *Read(state) {
+      return [state, undefined]
     },
   },
 })

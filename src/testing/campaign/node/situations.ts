@@ -17,6 +17,7 @@ export const nodeSituations = [
   "a command that was interrupted, and finished by itself",
   "a command that was corrected",
   "a call refused because a node was full",
+  "a node that caught up over a slow link, under reads",
   "an old copy of a stopped node's disk that was refused",
   "an old copy of a running node's disk that was refused",
   "a stranger at a member's address that was refused",

@@ -36,6 +36,7 @@ const situations: { readonly [kind in Accident["kind"]]: NodeSituation } = {
   "interrupted command": "a command that was interrupted, and finished by itself",
   "corrected command": "a command that was corrected",
   "full node": "a call refused because a node was full",
+  "long absence": "a node that caught up over a slow link, under reads",
   "last release": "a cluster that got its id after an upgrade from the last release",
 }
 

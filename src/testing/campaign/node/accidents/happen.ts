@@ -9,6 +9,7 @@ import { type Operator, pick } from "../Operator.ts"
 import { corrected, interrupted } from "./commands.ts"
 import { fullNode } from "./fullNode.ts"
 import { upgrade } from "./lastRelease.ts"
+import { longAbsence } from "./longAbsence.ts"
 import { oldCopy } from "./oldCopy.ts"
 import { reusedAddress, secondCluster } from "./strangers.ts"
 
@@ -22,6 +23,7 @@ const byKind: { readonly [kind in Accident["kind"]]: (operator: Operator, accide
     "interrupted command": interrupted,
     "corrected command": corrected,
     "full node": fullNode,
+    "long absence": longAbsence,
   }
 
 /** Lets an accident happen once, and cures it. */
