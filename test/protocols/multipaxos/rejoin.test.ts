@@ -195,10 +195,3 @@ it("a replica that rejoins keeps its leader if the answers name no higher ballot
   cluster.deliver()
   expect(cluster.state("c")).toMatchObject({ whole: true, mode: { _tag: "Follower", leader: "a" } })
 })
-
-it("a replica that rejoins asks for nothing more after the last part of an answer", () => {
-  const cluster = wiped({ maxTransfer: 99 })
-  cluster.deliver(to("a"))
-  cluster.deliver(to("c"))
-  expect(cluster.flying.filter(to("a"))).toEqual([])
-})

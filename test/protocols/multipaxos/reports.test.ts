@@ -40,3 +40,11 @@ it("a leader answers a repeated question once, and one for slots that are not ch
   cluster.receive("a", "c", question(0), question(0), question(2))
   expect(cluster.flying).toMatchObject([{ message: { _tag: "Learn", first: 0 } }])
 })
+
+it("a replica that rejoins asks for nothing more after the last part of an answer", () => {
+  const cluster = withoutC(["x"])
+  cluster.wipe("c")
+  cluster.deliver(to("a"))
+  cluster.deliver(to("c"))
+  expect(cluster.flying.filter(to("a"))).toEqual([])
+})

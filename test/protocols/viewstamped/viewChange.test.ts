@@ -75,6 +75,14 @@ it("a replica sends no entries if its log is not the one that it has reported", 
   expect(cluster.flying).toEqual([])
 })
 
+it("a replica sends no entries to the primary of an earlier view", () => {
+  const cluster = withoutC("xy")
+  cluster.stand("a")
+  cluster.lose(() => true)
+  cluster.receive("a", "b", GetState({ view: 1, extent: { round: 1, end: slot(2) }, first: slot(0) }))
+  expect(cluster.flying).toEqual([])
+})
+
 it("a view does not begin if its primary lacks compacted entries, and the next view does", () => {
   const cluster = withoutC("xyz")
   cluster.ask("a", Compact({ end: slot(2), parts: ["xy"] }))
