@@ -5,9 +5,11 @@
  */
 import { Clock, Random, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
+import { unchecked } from "../../model/storable/Storable.ts"
+import * as Table from "../../model/Table.ts"
 import { ReplicatedService } from "../../replicated/mod.ts"
 import { letIn } from "../calls.ts"
-import { define, keyOf, sweep } from "../Table.ts"
+import { find, sweep, without } from "../rows.ts"
 import { Millis } from "../time.ts"
 import { admit, blockedMs, Circuit, closed, Outcome, record, TripPolicy } from "./Circuit.ts"
 
@@ -19,7 +21,7 @@ const Row = Schema.Struct({
   expiresAtMs: Schema.Number,
 })
 
-const Rows = define(Row, { key: ({ key }) => key, indexes: { due: ({ expiresAtMs }) => keyOf(expiresAtMs) } })
+const Rows = Table.schema(Row, { key: ({ key }) => key, due: ({ expiresAtMs }) => expiresAtMs }).annotate(unchecked)
 
 const rowOf = (
   { idleMs, key }: { readonly key: string; readonly idleMs: number },
@@ -52,11 +54,11 @@ export const Circuits = ReplicatedService.make("EffectCircuits", {
       success: Schema.Struct({ phase: Phase, blockedMs: Schema.Finite, openings: Schema.Natural }),
     }),
   ),
-  state: Rows.schema,
-  initial: Rows.empty,
+  state: Rows,
+  initial: Table.empty(Rows),
   handlers: {
     *Admit(rows, asked) {
-      const [row, nowMs] = [rows.get(asked.key), yield* Clock.currentTimeMillis]
+      const [row, nowMs] = [find(rows, asked.key), yield* Clock.currentTimeMillis]
       const before = row?.circuit ?? closed()
       if (blockedMs(before, nowMs) > 0) {
         return [rows, { _tag: "Refused", phase: before._tag, blockedMs: blockedMs(before, nowMs) }]
@@ -64,34 +66,37 @@ export const Circuits = ReplicatedService.make("EffectCircuits", {
       const circuit = admit(before, asked.leaseMs, nowMs)
       const generation = row?.circuit._tag === "Closed" ? row.generation : yield* Random.nextInt
       return [
-        rows.set(rowOf(asked, circuit, generation, nowMs)),
+        Table.set(rows, rowOf(asked, circuit, generation, nowMs)),
         { _tag: "Admitted", from: before._tag, generation, openings: circuit.openings },
       ]
     },
     *Renew(rows, asked) {
-      const [row, nowMs] = [rows.get(asked.key), yield* Clock.currentTimeMillis]
+      const [row, nowMs] = [find(rows, asked.key), yield* Clock.currentTimeMillis]
       if (row?.generation !== asked.generation) return [rows, undefined]
-      return [rows.set(rowOf(asked, admit(row.circuit, asked.leaseMs, nowMs), row.generation, nowMs)), undefined]
+      return [Table.set(rows, rowOf(asked, admit(row.circuit, asked.leaseMs, nowMs), row.generation, nowMs)), undefined]
     },
     *Record(rows, report) {
-      const [row, nowMs] = [rows.get(report.key), yield* Clock.currentTimeMillis]
+      const [row, nowMs] = [find(rows, report.key), yield* Clock.currentTimeMillis]
       if (row?.generation !== report.generation) return [rows, null]
       const circuit = record(row.circuit, report, nowMs)
       const [from, to] = [row.circuit._tag, circuit._tag]
       const generation = from === "Closed" && to === "Closed" ? row.generation : yield* Random.nextInt
       const move = from === to ? null : { from, to, openings: circuit.openings }
-      return [rows.set(rowOf(report, circuit, generation, nowMs)), move]
+      return [Table.set(rows, rowOf(report, circuit, generation, nowMs)), move]
     },
     *Inspect(rows, { key }) {
-      const [circuit, nowMs] = [rows.get(key)?.circuit ?? closed(), yield* Clock.currentTimeMillis]
+      const [circuit, nowMs] = [find(rows, key)?.circuit ?? closed(), yield* Clock.currentTimeMillis]
       return [rows, { phase: circuit._tag, blockedMs: blockedMs(circuit, nowMs), openings: circuit.openings }]
     },
   },
+  *onDue(rows, { key }) {
+    return [Table.remove(rows, key)]
+  },
   deadlines: {
-    next: (rows) => rows.first("due")?.expiresAtMs,
+    isReplaced: true,
+    next: Table.nextDueMs,
     *onDue(rows) {
-      const nowMs = yield* Clock.currentTimeMillis
-      return [rows.deleteAll(sweep(rows.by("due"), ({ expiresAtMs }) => expiresAtMs <= nowMs))]
+      return [without(rows, sweep(Table.range(rows, { index: "due", lte: yield* Clock.currentTimeMillis })))]
     },
   },
   whenFull: { Renew: letIn, Record: letIn, Inspect: letIn },

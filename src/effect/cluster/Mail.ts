@@ -5,15 +5,17 @@
  * @module
  */
 import { Schema } from "effect"
-import { define, keyOf } from "../Table.ts"
+import { unchecked } from "../../model/storable/Storable.ts"
+import * as Table from "../../model/Table.ts"
+import { keyOf } from "../rows.ts"
 import { Millis } from "../time.ts"
 
 export const Entity = Schema.Struct({ entityType: Schema.String, entityId: Schema.String })
-export const keyOfEntity = ({ entityId, entityType }: typeof Entity.Type): string => keyOf(entityType, entityId)
 
 /** The key of an entity in its shard. */
-export const keyOfAddress = (address: typeof Entity.Type & { readonly shard: string }): string =>
-  keyOf(address.shard) + keyOfEntity(address)
+export const keyOfAddress = (
+  { entityId, entityType, shard }: typeof Entity.Type & { readonly shard: string },
+): string => keyOf(shard, entityType, entityId)
 
 /** A request, or a message that steers one. A request keeps only its latest acknowledgement and its latest interrupt. */
 export const Envelope = Schema.Struct({
@@ -51,18 +53,20 @@ export const readableAtMs = ({ claimedUntilMs, deliverAtMs }: Message): number =
 export const isPending = ({ endedAtMs, firstUnacknowledged, lastReply }: Message): boolean =>
   endedAtMs === null && (lastReply === null || lastReply < firstUnacknowledged)
 
-const Messages = define(Message, {
+const Messages = Table.schema(Message, {
   key: ({ kind, requestId }) => keyOf(requestId, kind._tag),
   indexes: {
-    ready: (message) => isPending(message) && readableAtMs(message) === 0 ? keyOf(message.order) : undefined,
-    later: (message) => isPending(message) && readableAtMs(message) > 0 ? keyOf(readableAtMs(message)) : undefined,
-    claimed: (message) => message.claimedUntilMs > 0 ? keyOfAddress(message) : undefined,
-    entity: (message) => message.kind._tag === "Request" ? keyOfEntity(message) + keyOf(message.kind.tag) : undefined,
-    primaryKey: ({ kind }) => kind._tag === "Request" && kind.primaryKey !== null ? keyOf(kind.primaryKey) : undefined,
+    ready: (message) => isPending(message) && readableAtMs(message) === 0 ? message.order : undefined,
+    later: (message) => isPending(message) && readableAtMs(message) > 0 ? readableAtMs(message) : undefined,
+    claimed: ({ claimedUntilMs, entityId, entityType, shard }) =>
+      claimedUntilMs > 0 ? [shard, entityType, entityId] : undefined,
+    entity: ({ entityId, entityType, kind }) =>
+      kind._tag === "Request" ? keyOf(entityType, entityId, kind.tag) : undefined,
+    primaryKey: ({ kind }) => kind._tag === "Request" ? kind.primaryKey : undefined,
     ended: ({ endedAtMs, entityType, kind }) =>
-      kind._tag === "Request" && endedAtMs !== null ? keyOf(entityType, endedAtMs) : undefined,
+      kind._tag === "Request" && endedAtMs !== null ? [entityType, endedAtMs] : undefined,
   },
-})
+}).annotate(unchecked)
 
 /** The sequence number of an exit, which comes after all chunks. */
 export const exitSequence = Number.MAX_SAFE_INTEGER
@@ -76,9 +80,9 @@ export const Reply = Schema.Struct({
 })
 export type Reply = typeof Reply.Type
 
-const Replies = define(Reply, { key: ({ requestId, sequence }) => keyOf(requestId, sequence), indexes: {} })
+const Replies = Table.schema(Reply, { key: ({ requestId, sequence }) => [requestId, sequence] }).annotate(unchecked)
 
-export const Mail = Schema.Struct({ messages: Messages.schema, replies: Replies.schema, saved: Schema.Natural })
+export const Mail = Schema.Struct({ messages: Messages, replies: Replies, saved: Schema.Natural })
 export type Mail = typeof Mail.Type
 
-export const noMail: Mail = { messages: Messages.empty, replies: Replies.empty, saved: 0 }
+export const noMail: Mail = { messages: Table.empty(Messages), replies: Table.empty(Replies), saved: 0 }

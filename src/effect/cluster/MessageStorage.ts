@@ -6,7 +6,7 @@
 import { Context, Effect, Layer, Option } from "effect"
 import { ClusterError, type Envelope, MessageStorage, type Reply, ShardId, Snowflake } from "effect/cluster"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
-import { sweptRows } from "../Table.ts"
+import { sweptRows } from "../rows.ts"
 import { wholeMs } from "../time.ts"
 import * as Mail from "./Mail.ts"
 import type { Delivery } from "./procedures.ts"

@@ -4,7 +4,9 @@
  * @module
  */
 import { Schema } from "effect"
-import { define } from "../Table.ts"
+import { unchecked } from "../../model/storable/Storable.ts"
+import * as Table from "../../model/Table.ts"
+import { find } from "../rows.ts"
 
 /** The holder of a lock. A runner that restarts has the same address, but is another process. */
 export const Holder = Schema.Struct({ address: Schema.String, process: Schema.String })
@@ -22,15 +24,15 @@ export const Lock = Schema.Struct({
 })
 export type Lock = typeof Lock.Type
 
-export const Locks = define(Lock, { key: ({ shard }) => shard, indexes: {} })
-export type Locks = typeof Locks.empty
+export const Locks = Table.schema(Lock, { key: ({ shard }) => shard }).annotate(unchecked)
+export type Locks = typeof Locks.Type
 
 const isOf = ({ holder }: Lock, { address, process }: Holder): boolean =>
   holder.address === address && holder.process === process
 
 /** Whether another process has locked a shard last. If so, this one must not touch the shard's messages. */
 export const isFenced = (locks: Locks, shard: string, process: string): boolean =>
-  (locks.get(shard)?.holder.process ?? process) !== process
+  (find(locks, shard)?.holder.process ?? process) !== process
 
 interface Asked {
   readonly holder: Holder
@@ -44,7 +46,7 @@ export const acquired = (
   nowMs: number,
 ): ReadonlyArray<Lock> =>
   shards.flatMap((shard) => {
-    const [last, expiresAtMs] = [locks.get(shard), nowMs + leaseMs]
+    const [last, expiresAtMs] = [find(locks, shard), nowMs + leaseMs]
     if (last !== undefined && isOf(last, holder)) return call < last.call ? [] : [{ ...last, call, expiresAtMs }]
     if (last !== undefined && nowMs < last.expiresAtMs) return []
     return [{ shard, holder, call, expiresAtMs, fencingToken: (last?.fencingToken ?? 0) + 1 }]
@@ -52,8 +54,11 @@ export const acquired = (
 
 /** The holder's locks of these shards. A lock that has expired counts until another runner takes it. */
 export const held = (locks: Locks, { holder, shards }: Asked): ReadonlyArray<Lock> =>
-  shards.flatMap((shard) => locks.get(shard) ?? []).filter((lock) => isOf(lock, holder) && lock.expiresAtMs > 0)
+  shards.flatMap((shard) => find(locks, shard) ?? []).filter((lock) => isOf(lock, holder) && lock.expiresAtMs > 0)
 
 /** Releases locks, except those that a later call has acquired again. */
 export const release = (locks: Locks, asked: Asked, call: number): Locks =>
-  locks.setAll(held(locks, asked).filter((lock) => lock.call < call).map((lock) => ({ ...lock, call, expiresAtMs: 0 })))
+  Table.setMany(
+    locks,
+    held(locks, asked).filter((lock) => lock.call < call).map((lock) => ({ ...lock, call, expiresAtMs: 0 })),
+  )

@@ -3,9 +3,10 @@
  *
  * @module
  */
-import { Iterable } from "effect"
-import { fitting, keyOf } from "../Table.ts"
-import { type Envelope, exitSequence, type Mail, type Message, readableAtMs, type Reply } from "./Mail.ts"
+import { Iterable, Option } from "effect"
+import * as Table from "../../model/Table.ts"
+import { find, fitting, keyOf, without } from "../rows.ts"
+import { type Envelope, exitSequence, type Mail, type Message, type Reply } from "./Mail.ts"
 
 /** How long a runner has a message to itself, as in Effect's own stores. */
 const claimMs = 600_000
@@ -13,21 +14,25 @@ const claimMs = 600_000
 const unread = { claimedUntilMs: 0, endedAtMs: null, lastReply: null, firstUnacknowledged: 0 }
 
 export const requestOf = ({ messages }: Mail, requestId: string): Message | undefined =>
-  messages.get(keyOf(requestId, "Request"))
+  find(messages, keyOf(requestId, "Request"))
 
 export const lastReplyOf = ({ replies }: Mail, { lastReply, requestId }: Message): Reply | undefined =>
-  lastReply === null ? undefined : replies.get(keyOf(requestId, lastReply))
+  lastReply === null ? undefined : find(replies, [requestId, lastReply])
+
+/** All replies to a request, in order. */
+export const repliesOf = ({ replies }: Mail, requestId: string): Iterable<Reply> =>
+  Table.range(replies, { prefix: [requestId] })
 
 /** The exit of a request, and its chunks that are not acknowledged. */
 export const openRepliesOf = ({ replies }: Mail, { firstUnacknowledged, requestId }: Message): Iterable<Reply> =>
-  replies.rows(keyOf(requestId), keyOf(requestId, firstUnacknowledged))
+  Table.range(replies, { prefix: [requestId], gte: [requestId, firstUnacknowledged] })
 
 /** The request that this one repeats, if any. */
 export const originalOf = (mail: Mail, { kind, requestId }: Envelope): Message | undefined => {
   if (kind._tag !== "Request") return undefined
   return kind.primaryKey === null
     ? requestOf(mail, requestId)
-    : mail.messages.first("primaryKey", keyOf(kind.primaryKey))
+    : Option.getOrUndefined(Table.getBy(mail.messages, "primaryKey", kind.primaryKey))
 }
 
 /** Saves a message, unless it steers a request that is gone. */
@@ -36,25 +41,28 @@ export const save = (mail: Mail, envelope: Envelope): Mail => {
   const request = requestOf(mail, envelope.requestId)
   if (request === undefined && kind._tag !== "Request") return mail
   const message = { ...envelope, ...unread, order: mail.saved, endedAtMs: request?.endedAtMs ?? null }
-  const saved = { ...mail, messages: mail.messages.set(message), saved: mail.saved + 1 }
+  const saved = { ...mail, messages: Table.set(mail.messages, message), saved: mail.saved + 1 }
   if (request === undefined || kind._tag !== "AckChunk") return saved
   const chunk = Array.from(openRepliesOf(mail, request)).find(({ id }) => id === kind.replyId)
   if (chunk === undefined) return mail
-  return { ...saved, messages: saved.messages.set({ ...request, firstUnacknowledged: chunk.sequence + 1 }) }
+  return { ...saved, messages: Table.set(saved.messages, { ...request, firstUnacknowledged: chunk.sequence + 1 }) }
 }
 
 /** The messages that steer a request. */
 const steering = ({ messages }: Mail, requestId: string): ReadonlyArray<Message> =>
-  Array.from(messages.rows(keyOf(requestId))).filter(({ kind }) => kind._tag !== "Request")
+  Array.from(Table.range(messages, { prefix: keyOf(requestId) })).filter(({ kind }) => kind._tag !== "Request")
 
 /** Saves a reply to a request that has not ended. */
 export const saveReply = (mail: Mail, request: Message, reply: Reply): Mail => {
   const answered = { ...request, lastReply: Math.max(reply.sequence, request.lastReply ?? 0) }
   const messages = reply.sequence === exitSequence
-    ? mail.messages.deleteAll(steering(mail, reply.requestId))
-      .set({ ...answered, claimedUntilMs: 0, endedAtMs: reply.sentAtMs })
-    : mail.messages.set(answered)
-  return { ...mail, messages, replies: mail.replies.set(reply) }
+    ? Table.set(without(mail.messages, steering(mail, reply.requestId)), {
+      ...answered,
+      claimedUntilMs: 0,
+      endedAtMs: reply.sentAtMs,
+    })
+    : Table.set(mail.messages, answered)
+  return { ...mail, messages, replies: Table.set(mail.replies, reply) }
 }
 
 /**
@@ -68,8 +76,8 @@ export const reopen = (mail: Mail, requestId: string, expected: string | null): 
   const kept = [request, ...others.filter(({ kind }) => expected !== null && kind._tag === "Interrupt")]
   return {
     ...mail,
-    messages: mail.messages.deleteAll(others).setAll(kept.map((message) => ({ ...message, ...unread }))),
-    replies: mail.replies.deleteAll(mail.replies.rows(keyOf(requestId))),
+    messages: Table.setMany(without(mail.messages, others), kept.map((message) => ({ ...message, ...unread }))),
+    replies: without(mail.replies, repliesOf(mail, requestId)),
   }
 }
 
@@ -79,32 +87,35 @@ export const claim = (
   isWanted: (message: Message) => boolean,
   { limit, nowMs }: { readonly limit: number; readonly nowMs: number },
 ): readonly [Mail, ReadonlyArray<Message>] => {
-  const due = Iterable.takeWhile(mail.messages.by("later"), (message) => readableAtMs(message) <= nowMs)
-  const oldest = [mail.messages.by("ready"), due]
+  const due = Table.range(mail.messages, { index: "later", lte: nowMs })
+  const oldest = [Table.range(mail.messages, { index: "ready" }), due]
     .flatMap((messages) => Array.from(Iterable.take(Iterable.filter(messages, isWanted), limit)))
     .sort((a, b) => a.order - b.order)
   const claimed = fitting(oldest.slice(0, limit), ({ json }) => json.length)
-  const messages = mail.messages.setAll(claimed.map((message) => ({ ...message, claimedUntilMs: nowMs + claimMs })))
+  const messages = Table.setMany(
+    mail.messages,
+    claimed.map((message) => ({ ...message, claimedUntilMs: nowMs + claimMs })),
+  )
   return [{ ...mail, messages }, claimed]
 }
 
 /** Makes messages readable again. */
 export const unclaim = (mail: Mail, messages: Iterable<Message>): Mail => ({
   ...mail,
-  messages: mail.messages.setAll(Iterable.map(messages, (message) => ({ ...message, claimedUntilMs: 0 }))),
+  messages: Table.setMany(mail.messages, Iterable.map(messages, (message) => ({ ...message, claimedUntilMs: 0 }))),
 })
 
 /** Makes all messages of these shards readable again. */
 export const unclaimShards = (mail: Mail, shards: ReadonlyArray<string>): Mail =>
-  unclaim(mail, Iterable.flatMap(shards, (shard) => mail.messages.by("claimed", keyOf(shard))))
+  unclaim(mail, Iterable.flatMap(shards, (shard) => Table.range(mail.messages, { index: "claimed", prefix: [shard] })))
 
 /** Deletes requests with everything that belongs to them. */
 export const discard = (mail: Mail, requests: ReadonlyArray<Message>): Mail => {
   const { messages, replies } = mail
-  const prefixes = requests.map(({ requestId }) => keyOf(requestId))
+  const ids = requests.map(({ requestId }) => requestId)
   return {
     ...mail,
-    messages: messages.deleteAll(Iterable.flatMap(prefixes, (prefix) => messages.rows(prefix))),
-    replies: replies.deleteAll(Iterable.flatMap(prefixes, (prefix) => replies.rows(prefix))),
+    messages: without(messages, Iterable.flatMap(ids, (id) => Table.range(messages, { prefix: keyOf(id) }))),
+    replies: without(replies, Iterable.flatMap(ids, (id) => repliesOf(mail, id))),
   }
 }

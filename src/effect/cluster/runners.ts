@@ -4,9 +4,10 @@
  * @module
  */
 import { Schema } from "effect"
-import { define, keyOf } from "../Table.ts"
+import { unchecked } from "../../model/storable/Storable.ts"
+import * as Table from "../../model/Table.ts"
 
-export const Runners = define(
+export const Runners = Table.schema(
   Schema.Struct({
     address: Schema.String,
     json: Schema.String,
@@ -14,16 +15,16 @@ export const Runners = define(
     machineId: Schema.Number,
     expiresAtMs: Schema.Number,
   }),
-  { key: ({ address }) => address, indexes: { due: ({ expiresAtMs }) => keyOf(expiresAtMs) } },
-)
-export type Runners = typeof Runners.empty
+  { key: ({ address }) => address, due: ({ expiresAtMs }) => expiresAtMs },
+).annotate(unchecked)
+export type Runners = typeof Runners.Type
 
 /** The id of a message has room for this many machines. */
 const machines = 1024
 
 /** The next machine id whose messages cannot be confused with those of a registered runner, if there is one. */
 export const machineIdAfter = (runners: Runners, last: number): number => {
-  const used = new Set(Array.from(runners.rows(), ({ machineId }) => machineId % machines))
+  const used = new Set(Array.from(runners, ({ machineId }) => machineId % machines))
   let next = last + 1
   while (used.size < machines && used.has(next % machines)) next++
   return next
@@ -34,7 +35,4 @@ export const amend = (
   runners: Runners,
   address: string,
   change: { readonly isHealthy: boolean } | { readonly expiresAtMs: number },
-): Runners => {
-  const runner = runners.get(address)
-  return runner === undefined ? runners : runners.set({ ...runner, ...change })
-}
+): Runners => Table.modify(runners, address, (runner) => ({ ...runner, ...change }))

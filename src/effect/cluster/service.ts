@@ -4,25 +4,27 @@
  *
  * @module
  */
-import { Clock, Iterable, Record, Schema, Struct } from "effect"
+import { Clock, Iterable, Option, Record, Schema, Struct } from "effect"
 import type { RpcGroup } from "effect/rpc"
+import * as Table from "../../model/Table.ts"
 import { ReplicatedService } from "../../replicated/mod.ts"
 import { letIn } from "../calls.ts"
-import { keyOf, sweep } from "../Table.ts"
+import { find, keyOf, sweep, without } from "../rows.ts"
 import { foreverMs } from "../time.ts"
 import { acquired, held, isFenced, Locks, release } from "./locks.ts"
-import { isPending, keyOfAddress, keyOfEntity, Mail, type Message, noMail } from "./Mail.ts"
+import { isPending, keyOfAddress, Mail, type Message, noMail } from "./Mail.ts"
 import * as Mailing from "./mailing.ts"
 import { AlreadyAnswered, type Delivery, OfMessages, OfRunners, RequestIdTaken, ShardLost } from "./procedures.ts"
 import { amend, machineIdAfter, Runners } from "./runners.ts"
 
-const State = Schema.Struct({ runners: Runners.schema, lastMachineId: Schema.Natural, locks: Locks.schema, mail: Mail })
+const State = Schema.Struct({ runners: Runners, lastMachineId: Schema.Natural, locks: Locks, mail: Mail })
 type Handlers<Group> = ReplicatedService.Handlers<RpcGroup.Rpcs<Group>, typeof State.Type, never>
 
 const ofRunners: Handlers<typeof OfRunners> = {
   *Register(state, { listedMs, ...runner }) {
-    const machineId = state.runners.get(runner.address)?.machineId ?? machineIdAfter(state.runners, state.lastMachineId)
-    const runners = state.runners.set({
+    const machineId = find(state.runners, runner.address)?.machineId ??
+      machineIdAfter(state.runners, state.lastMachineId)
+    const runners = Table.set(state.runners, {
       ...runner,
       machineId,
       expiresAtMs: (yield* Clock.currentTimeMillis) + listedMs,
@@ -30,22 +32,22 @@ const ofRunners: Handlers<typeof OfRunners> = {
     return [{ ...state, runners, lastMachineId: Math.max(machineId, state.lastMachineId) }, machineId]
   },
   *Unregister(state, { address }) {
-    return [{ ...state, runners: state.runners.delete(address) }, undefined]
+    return [{ ...state, runners: Table.remove(state.runners, address) }, undefined]
   },
   *SetHealth(state, { address, isHealthy }) {
     return [{ ...state, runners: amend(state.runners, address, { isHealthy }) }, undefined]
   },
   *Runners(state) {
-    return [state, Array.from(state.runners.rows(), ({ isHealthy, json }) => [json, isHealthy] as const)]
+    return [state, Array.from(state.runners, ({ isHealthy, json }) => [json, isHealthy] as const)]
   },
   *Acquire(state, asked) {
     const nowMs = yield* Clock.currentTimeMillis
     const granted = acquired(state.locks, asked, nowMs)
-    const locks = state.locks.setAll(granted)
+    const locks = Table.setMany(state.locks, granted)
     // The former holder will not handle the messages that it has read.
     const mail = Mailing.unclaimShards(state.mail, granted.map(({ shard }) => shard))
     const others = asked.shards.filter((shard) => isFenced(locks, shard, asked.holder.process))
-    const freeAtMs = others.reduce((first, shard) => Math.min(first, locks.get(shard)?.expiresAtMs ?? 0), foreverMs)
+    const freeAtMs = others.reduce((first, shard) => Math.min(first, find(locks, shard)?.expiresAtMs ?? 0), foreverMs)
     return [{ ...state, locks, mail }, {
       granted: granted.map(({ fencingToken, shard }) => ({ shard, fencingToken })),
       freeInMs: freeAtMs - nowMs,
@@ -54,12 +56,12 @@ const ofRunners: Handlers<typeof OfRunners> = {
   *Refresh(state, asked) {
     const nowMs = yield* Clock.currentTimeMillis
     const kept = held(state.locks, asked)
-    const locks = state.locks.setAll(kept.map((lock) => ({ ...lock, expiresAtMs: nowMs + asked.leaseMs })))
+    const locks = Table.setMany(state.locks, kept.map((lock) => ({ ...lock, expiresAtMs: nowMs + asked.leaseMs })))
     const runners = amend(state.runners, asked.holder.address, { expiresAtMs: nowMs + asked.listedMs })
     return [{ ...state, locks, runners }, kept.map(({ shard }) => shard)]
   },
   *Release(state, { call, holder, shard }) {
-    const shards = shard === null ? Array.from(state.locks.rows(), ({ shard }) => shard) : [shard]
+    const shards = shard === null ? Array.from(state.locks, ({ shard }) => shard) : [shard]
     return [{ ...state, locks: release(state.locks, { holder, shards }, call) }, undefined]
   },
 }
@@ -107,20 +109,23 @@ const ofMessages: Handlers<typeof OfMessages> = {
     return [{ ...state, mail: Mailing.unclaimShards(state.mail, shards) }, undefined]
   },
   *UnclaimEntities(state, { entities }) {
-    const places = entities.map(keyOfAddress)
-    const claimed = Iterable.flatMap(places, (place) => state.mail.messages.by("claimed", place))
+    const claimed = Iterable.flatMap(
+      entities,
+      ({ entityId, entityType, shard }) =>
+        Table.range(state.mail.messages, { index: "claimed", equals: [shard, entityType, entityId] }),
+    )
     return [{ ...state, mail: Mailing.unclaim(state.mail, claimed) }, undefined]
   },
   *UnclaimRequests(state, { requestIds }) {
     return [{ ...state, mail: Mailing.unclaim(state.mail, requestsOf(state.mail, requestIds)) }, undefined]
   },
-  *SweepEntity(state, entity) {
-    const requests = sweep(state.mail.messages.by("entity", keyOfEntity(entity)))
+  *SweepEntity(state, { entityId, entityType }) {
+    const requests = sweep(Table.range(state.mail.messages, { index: "entity", prefix: keyOf(entityType, entityId) }))
     return [{ ...state, mail: Mailing.discard(state.mail, requests) }, requests.length]
   },
   *SweepEnded(state, { beforeMs, entityType, limit }) {
-    const ended = Iterable.take(state.mail.messages.by("ended", keyOf(entityType)), limit)
-    const requests = sweep(ended, ({ endedAtMs }) => endedAtMs !== null && endedAtMs < beforeMs)
+    const ended = Table.range(state.mail.messages, { index: "ended", prefix: [entityType], lt: [entityType, beforeMs] })
+    const requests = sweep(Iterable.take(ended, limit))
     return [{ ...state, mail: Mailing.discard(state.mail, requests) }, requests.length]
   },
   *Pending(state, { nowMs, requestIds }) {
@@ -128,16 +133,16 @@ const ofMessages: Handlers<typeof OfMessages> = {
     return [state, pending.sort((a, b) => a.order - b.order).map((request) => deliveryOf(state.mail, request))]
   },
   *RequestId(state, { primaryKey }) {
-    return [state, state.mail.messages.first("primaryKey", keyOf(primaryKey))?.requestId ?? null]
+    return [state, Option.getOrUndefined(Table.getBy(state.mail.messages, "primaryKey", primaryKey))?.requestId ?? null]
   },
-  *Requests(state, asked) {
-    const requests = state.mail.messages.by("entity", keyOfEntity(asked) + keyOf(asked.tag))
+  *Requests(state, { entityId, entityType, tag }) {
+    const requests = Table.range(state.mail.messages, { index: "entity", equals: keyOf(entityType, entityId, tag) })
     return [state, Array.from(requests, ({ json }) => json)]
   },
   *Replies(state, { requestIds, which }) {
     const { mail } = state
     const repliesOf = (request: Message) =>
-      which === "all" ? mail.replies.rows(keyOf(request.requestId)) : Mailing.openRepliesOf(mail, request)
+      which === "all" ? Mailing.repliesOf(mail, request.requestId) : Mailing.openRepliesOf(mail, request)
     return [state, Array.from(Iterable.flatMap(requestsOf(mail, requestIds), repliesOf), ({ json }) => json)]
   },
 }
@@ -146,12 +151,21 @@ const ofMessages: Handlers<typeof OfMessages> = {
 export const Shards = ReplicatedService.make("EffectShards", {
   rpcs: OfRunners.merge(OfMessages),
   state: State,
-  initial: { runners: Runners.empty, lastMachineId: 0, locks: Locks.empty, mail: noMail },
+  initial: { runners: Table.empty(Runners), lastMachineId: 0, locks: Table.empty(Locks), mail: noMail },
   handlers: { ...ofRunners, ...ofMessages },
+  onDue: {
+    *runners(state, { address }) {
+      return [{ ...state, runners: Table.remove(state.runners, address) }]
+    },
+  },
   deadlines: {
-    next: ({ runners }) => runners.first("due")?.expiresAtMs,
+    isReplaced: true,
+    next: ({ runners }) => Table.nextDueMs(runners),
     *onDue(state) {
-      return [{ ...state, runners: state.runners.deleteAll(Iterable.take(state.runners.by("due"), 1)) }]
+      return [{
+        ...state,
+        runners: without(state.runners, Iterable.take(Table.range(state.runners, { index: "due" }), 1)),
+      }]
     },
   },
   // Only new messages must wait for room.

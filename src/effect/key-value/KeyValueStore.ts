@@ -8,7 +8,7 @@ import { Base64 } from "effect/encoding"
 import { KeyValueStore } from "effect/persistence"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
-import { sweptRows } from "../Table.ts"
+import { sweptRows } from "../rows.ts"
 import { type Value, Values } from "./service.ts"
 
 const valueOf = (given: string | Uint8Array): Value =>

@@ -6,16 +6,18 @@
  */
 import { Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
+import { unchecked } from "../../model/storable/Storable.ts"
+import * as Table from "../../model/Table.ts"
 import { ReadOnly, ReplicatedService } from "../../replicated/mod.ts"
 import { letIn } from "../calls.ts"
-import { define, sweep } from "../Table.ts"
+import { find, sweep, without } from "../rows.ts"
 
 /** A text, or bytes in base64. */
 export const Value = Schema.Struct({ text: Schema.String, isBase64: Schema.Boolean })
 export type Value = typeof Value.Type
 
 const Entry = Schema.Struct({ key: Schema.String, value: Value })
-const Entries = define(Entry, { key: ({ key }) => key, indexes: {} })
+const Entries = Table.schema(Entry, { key: ({ key }) => key }).annotate(unchecked)
 
 /** The service behind `KeyValueStore`. */
 export const Values = ReplicatedService.make("EffectValues", {
@@ -28,32 +30,32 @@ export const Values = ReplicatedService.make("EffectValues", {
     Rpc.make("Remove", { payload: { key: Schema.String } }),
     Rpc.make("Sweep", { payload: { prefix: Schema.String }, success: Schema.Natural }),
   ),
-  state: Entries.schema,
-  initial: Entries.empty,
+  state: Entries,
+  initial: Table.empty(Entries),
   handlers: {
     *Get(entries, { key }) {
-      return [entries, entries.get(key)?.value ?? null]
+      return [entries, find(entries, key)?.value ?? null]
     },
     *Keys(entries) {
-      return [entries, Array.from(entries.rows(), ({ key }) => key)]
+      return [entries, Array.from(Table.keys(entries))]
     },
     *Size(entries) {
-      return [entries, entries.size]
+      return [entries, Table.size(entries)]
     },
     *Set(entries, entry) {
-      return [entries.set(entry), undefined]
+      return [Table.set(entries, entry), undefined]
     },
     *Swap(entries, { expected, key, value }) {
-      const found = entries.get(key)?.value
+      const found = find(entries, key)?.value
       const isExpected = found?.text === expected.text && found.isBase64 === expected.isBase64
-      return [isExpected ? entries.set({ key, value }) : entries, isExpected]
+      return [isExpected ? Table.set(entries, { key, value }) : entries, isExpected]
     },
     *Remove(entries, { key }) {
-      return [entries.delete(key), undefined]
+      return [Table.remove(entries, key), undefined]
     },
     *Sweep(entries, { prefix }) {
-      const swept = sweep(entries.rows(prefix))
-      return [entries.deleteAll(swept), swept.length]
+      const swept = sweep(Table.range(entries, { prefix }))
+      return [without(entries, swept), swept.length]
     },
   },
   whenFull: { Remove: letIn, Sweep: letIn },

@@ -4,7 +4,9 @@
  * @module
  */
 import { Schema } from "effect"
-import { define, keyOf } from "../Table.ts"
+import { unchecked } from "../../model/storable/Storable.ts"
+import * as Table from "../../model/Table.ts"
+import { keyOf } from "../rows.ts"
 import { Millis } from "../time.ts"
 
 export const Element = Schema.Struct({
@@ -26,18 +28,16 @@ export const Element = Schema.Struct({
 })
 export type Element = typeof Element.Type
 
-/** When an element becomes ready by itself: its delay or its lease ends. */
-export const dueMsOf = ({ stage }: Element): number | undefined => "untilMs" in stage ? stage.untilMs : undefined
-
-export const Elements = define(Element, {
+export const Elements = Table.schema(Element, {
   key: ({ id, queue }) => keyOf(queue, id),
   indexes: {
-    ready: ({ order, queue, stage }) => stage._tag === "Ready" ? keyOf(queue, order) : undefined,
-    ticket: ({ stage }) => stage._tag === "Taken" ? keyOf(stage.ticket) : undefined,
-    due: ({ stage }) => "untilMs" in stage ? keyOf(stage.untilMs) : undefined,
-    ended: ({ stage }) => "atMs" in stage ? keyOf(stage._tag, stage.atMs) : undefined,
+    ready: ({ order, queue, stage }) => stage._tag === "Ready" ? [queue, order] : undefined,
+    ticket: ({ stage }) => stage._tag === "Taken" ? stage.ticket : undefined,
+    ended: ({ stage }) => "atMs" in stage ? [stage._tag, stage.atMs] : undefined,
   },
-})
+  // It becomes ready by itself when its delay or its lease ends.
+  due: ({ stage }) => "untilMs" in stage ? stage.untilMs : undefined,
+}).annotate(unchecked)
 
 /** The stage of an element that may be taken after a delay. */
 export const after = (delayMs: number, nowMs: number): Element["stage"] =>

@@ -4,24 +4,35 @@
  *
  * @module
  */
-import { Array as Arr, Clock, Schema } from "effect"
+import { Array as Arr, Clock, Option, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
+import * as Table from "../../model/Table.ts"
 import { ReplicatedService } from "../../replicated/mod.ts"
 import { freshId } from "../../services/Leases.ts"
 import { letIn } from "../calls.ts"
-import { keyOf, sweep } from "../Table.ts"
+import { find, keyOf, sweep, without } from "../rows.ts"
 import { Millis } from "../time.ts"
-import { after, dueMsOf, type Element, Elements, Outcome, settle } from "./Element.ts"
+import { after, type Element, Elements, Outcome, settle } from "./Element.ts"
 
-const State = Schema.Struct({ elements: Elements.schema, offers: Schema.Natural })
+const State = Schema.Struct({ elements: Elements, offers: Schema.Natural })
 type State = typeof State.Type
 
 /** Stores elements, and names the queues that they fill. */
 const store = (state: State, changed: ReadonlyArray<Element>): readonly [State, undefined, ReadonlyArray<string>] => {
   const { elements } = state
-  const fills = ({ queue, stage }: Element) => stage._tag === "Ready" && !elements.first("ready", keyOf(queue))
+  const fills = ({ queue, stage }: Element) =>
+    stage._tag === "Ready" && Option.isNone(Table.first(elements, { index: "ready", prefix: [queue] }))
   const filled = Arr.dedupe(changed.filter(fills).map(({ queue }) => queue))
-  return [{ ...state, elements: elements.setAll(changed) }, undefined, filled]
+  return [{ ...state, elements: Table.setMany(elements, changed) }, undefined, filled]
+}
+
+const takenWith = ({ elements }: State, ticket: string): Element | undefined =>
+  Option.getOrUndefined(Table.getBy(elements, "ticket", ticket))
+
+/** Makes elements ready whose delay or lease has ended. */
+const release = (state: State, due: ReadonlyArray<Element>): readonly [State, ReadonlyArray<string>] => {
+  const [next, , filled] = store(state, due.map((element) => ({ ...element, stage: { _tag: "Ready" } })))
+  return [next, filled]
 }
 
 /** The service behind `PersistedQueueStore`. */
@@ -51,11 +62,11 @@ export const Queues = ReplicatedService.make("EffectQueues", {
     }),
   ),
   state: State,
-  initial: { elements: Elements.empty, offers: 0 },
+  initial: { elements: Table.empty(Elements), offers: 0 },
   changes: Schema.String,
   handlers: {
     *Offer(state, { delayMs, replacesEnded, ...offered }) {
-      const known = state.elements.get(keyOf(offered.queue, offered.id))
+      const known = find(state.elements, keyOf(offered.queue, offered.id))
       if (known !== undefined && !(replacesEnded && "atMs" in known.stage)) return [state, undefined]
       const stage = after(delayMs, yield* Clock.currentTimeMillis)
       return store({ ...state, offers: state.offers + 1 }, [{ ...offered, order: state.offers, attempts: 0, stage }])
@@ -63,14 +74,18 @@ export const Queues = ReplicatedService.make("EffectQueues", {
     *Take(state, { leaseMs, maxAttempts, queue }) {
       const nowMs = yield* Clock.currentTimeMillis
       let { elements } = state
-      for (const element of state.elements.by("ready", keyOf(queue))) {
+      for (const element of Table.range(state.elements, { index: "ready", prefix: [queue] })) {
         if (element.attempts >= maxAttempts) {
           // Its worker died in the last attempt.
-          elements = elements.set(settle(element, { _tag: "Failed" }, nowMs))
+          elements = Table.set(elements, settle(element, { _tag: "Failed" }, nowMs))
           continue
         }
         const [ticket, attempts] = [yield* freshId, element.attempts + 1]
-        elements = elements.set({ ...element, attempts, stage: { _tag: "Taken", ticket, untilMs: nowMs + leaseMs } })
+        elements = Table.set(elements, {
+          ...element,
+          attempts,
+          stage: { _tag: "Taken", ticket, untilMs: nowMs + leaseMs },
+        })
         return [{ ...state, elements }, { ticket, id: element.id, json: element.json, attempts }]
       }
       return [{ ...state, elements }, null]
@@ -78,37 +93,34 @@ export const Queues = ReplicatedService.make("EffectQueues", {
     *Renew(state, { leaseMs, tickets }) {
       const untilMs = (yield* Clock.currentTimeMillis) + leaseMs
       const renewed = tickets.flatMap((ticket): ReadonlyArray<Element> => {
-        const element = state.elements.first("ticket", keyOf(ticket))
+        const element = takenWith(state, ticket)
         return element === undefined ? [] : [{ ...element, stage: { _tag: "Taken", ticket, untilMs } }]
       })
       return store(state, renewed)
     },
     *Settle(state, { outcome, ticket }) {
-      const element = state.elements.first("ticket", keyOf(ticket))
+      const element = takenWith(state, ticket)
       if (element === undefined) return [state, undefined]
       return outcome._tag === "Completed" && !element.isNamed
-        ? [{ ...state, elements: state.elements.deleteAll([element]) }, undefined]
+        ? [{ ...state, elements: without(state.elements, [element]) }, undefined]
         : store(state, [settle(element, outcome, yield* Clock.currentTimeMillis)])
     },
     *Sweep(state, { ageMs, ended }) {
       const latestMs = (yield* Clock.currentTimeMillis) - ageMs
-      const old = sweep(
-        state.elements.by("ended", keyOf(ended)),
-        ({ stage }) => "atMs" in stage && stage.atMs <= latestMs,
-      )
-      return [{ ...state, elements: state.elements.deleteAll(old) }, old.length]
+      const old = sweep(Table.range(state.elements, { index: "ended", prefix: [ended], lte: [ended, latestMs] }))
+      return [{ ...state, elements: without(state.elements, old) }, old.length]
+    },
+  },
+  onDue: {
+    *elements(state, element) {
+      return release(state, [element])
     },
   },
   deadlines: {
-    next: ({ elements }) => {
-      const first = elements.first("due")
-      return first && dueMsOf(first)
-    },
+    isReplaced: true,
+    next: ({ elements }) => Table.nextDueMs(elements),
     *onDue(state) {
-      const nowMs = yield* Clock.currentTimeMillis
-      const due = sweep(state.elements.by("due"), (element) => (dueMsOf(element) ?? Infinity) <= nowMs)
-      const [next, , filled] = store(state, due.map((element) => ({ ...element, stage: { _tag: "Ready" } })))
-      return [next, filled]
+      return release(state, sweep(Table.range(state.elements, { index: "due", lte: yield* Clock.currentTimeMillis })))
     },
   },
   whenFull: { Take: letIn, Renew: letIn, Settle: letIn, Sweep: letIn },

@@ -5,8 +5,10 @@
  */
 import { Clock, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
+import { unchecked } from "../../model/storable/Storable.ts"
+import * as Table from "../../model/Table.ts"
 import { ReplicatedService } from "../../replicated/mod.ts"
-import { define, keyOf, sweep } from "../Table.ts"
+import { find, sweep, without } from "../rows.ts"
 import { Millis, wholeMs } from "../time.ts"
 import { Adaptation, learn, pace } from "./adapting.ts"
 import { Bucket, takeFromBucket, takeFromWindow, Window } from "./counting.ts"
@@ -26,7 +28,7 @@ const dueMsOf = ({ adaptation, bucket, window }: Limit): number => {
   return wholeMs(Math.ceil(lastMs / 1000) * 1000)
 }
 
-const Limits = define(Limit, { key: ({ key }) => key, indexes: { due: (limit) => keyOf(dueMsOf(limit)) } })
+const Limits = Table.schema(Limit, { key: ({ key }) => key, due: dueMsOf }).annotate(unchecked)
 
 const unexpired = <A extends { readonly expiresAtMs: number }>(count: A | undefined, nowMs: number): A | undefined =>
   count !== undefined && nowMs < count.expiresAtMs ? count : undefined
@@ -55,40 +57,44 @@ export const RateLimits = ReplicatedService.make("EffectRateLimits", {
     }),
     Rpc.make("Learn", { payload: { ...asked, epoch: Schema.Finite, retryAfterMs: Millis } }),
   ),
-  state: Limits.schema,
-  initial: Limits.empty,
+  state: Limits,
+  initial: Table.empty(Limits),
   handlers: {
     *FixedWindow(limits, { key, ...demand }) {
-      const [limit, nowMs] = [limits.get(key), yield* Clock.currentTimeMillis]
+      const [limit, nowMs] = [find(limits, key), yield* Clock.currentTimeMillis]
       const [window, answer] = takeFromWindow(unexpired(limit?.window, nowMs), demand, nowMs)
-      return [limits.set({ ...limit, key, window }), answer]
+      return [Table.set(limits, { ...limit, key, window }), answer]
     },
     *TokenBucket(limits, { key, ...demand }) {
-      const [limit, nowMs] = [limits.get(key), yield* Clock.currentTimeMillis]
+      const [limit, nowMs] = [find(limits, key), yield* Clock.currentTimeMillis]
       const [bucket, answer] = takeFromBucket(unexpired(limit?.bucket, nowMs), demand, nowMs)
-      return [limits.set({ ...limit, key, bucket }), answer]
+      return [Table.set(limits, { ...limit, key, bucket }), answer]
     },
     *Pace(limits, { key, ...demand }) {
-      const [limit, nowMs] = [limits.get(key), yield* Clock.currentTimeMillis]
+      const [limit, nowMs] = [find(limits, key), yield* Clock.currentTimeMillis]
       const known = unexpired(limit?.adaptation, nowMs)
       if (known === undefined) return [limits, { phase: "inactive", epoch: 0, delayMs: 0 }]
       const [adaptation, delayMs] = pace(known, demand, nowMs)
-      return [limits.set({ ...limit, key, adaptation }), { phase: adaptation._tag, epoch: adaptation.epoch, delayMs }]
+      return [Table.set(limits, { ...limit, key, adaptation }), {
+        phase: adaptation._tag,
+        epoch: adaptation.epoch,
+        delayMs,
+      }]
     },
     *Learn(limits, { key, ...refusal }) {
-      const [limit, nowMs] = [limits.get(key), yield* Clock.currentTimeMillis]
+      const [limit, nowMs] = [find(limits, key), yield* Clock.currentTimeMillis]
       const adaptation = learn(unexpired(limit?.adaptation, nowMs), refusal, nowMs)
-      return [limits.set({ ...limit, key, adaptation }), undefined]
+      return [Table.set(limits, { ...limit, key, adaptation }), undefined]
     },
   },
+  *onDue(limits, { key }) {
+    return [Table.remove(limits, key)]
+  },
   deadlines: {
-    next: (limits) => {
-      const first = limits.first("due")
-      return first && dueMsOf(first)
-    },
+    isReplaced: true,
+    next: Table.nextDueMs,
     *onDue(limits) {
-      const nowMs = yield* Clock.currentTimeMillis
-      return [limits.deleteAll(sweep(limits.by("due"), (limit) => dueMsOf(limit) <= nowMs))]
+      return [without(limits, sweep(Table.range(limits, { index: "due", lte: yield* Clock.currentTimeMillis })))]
     },
   },
 })

@@ -4,7 +4,9 @@
  * @module
  */
 import { Schema } from "effect"
-import { define, keyOf } from "../Table.ts"
+import { unchecked } from "../../model/storable/Storable.ts"
+import * as Table from "../../model/Table.ts"
+import { keyOf } from "../rows.ts"
 
 /** Whether somebody has interrupted an execution. After a safe interruption its compensations run. */
 export const Interruption = Schema.Literals(["none", "safe", "unsafe"])
@@ -39,14 +41,14 @@ export const Execution = Schema.Struct({
 })
 export type Execution = typeof Execution.Type
 
-const Executions = define(Execution, {
+const Executions = Table.schema(Execution, {
   key: ({ key }) => key,
   indexes: {
-    ready: ({ stage, workflow }) => stage._tag === "Ready" ? keyOf(workflow, stage.sinceMs) : undefined,
-    ticket: ({ stage }) => stage._tag === "Running" ? keyOf(stage.ticket) : undefined,
-    due: ({ stage }) => "untilMs" in stage ? keyOf(stage.untilMs) : undefined,
+    ready: ({ stage, workflow }) => stage._tag === "Ready" ? [workflow, stage.sinceMs] : undefined,
+    ticket: ({ stage }) => stage._tag === "Running" ? stage.ticket : undefined,
   },
-})
+  due: ({ stage }) => "untilMs" in stage ? stage.untilMs : undefined,
+}).annotate(unchecked)
 
 /** The result of an activity, a deferred or a child workflow, in JSON. The first one of its name is final. */
 export const Step = Schema.Struct({ execution: Schema.String, name: Schema.String, json: Schema.String })
@@ -62,18 +64,22 @@ export const stepName = {
 
 export const keyOfStep = ({ execution, name }: Omit<Step, "json">): string => keyOf(execution, name)
 
-const Steps = define(Step, { key: keyOfStep, indexes: {} })
+const Steps = Table.schema(Step, { key: keyOfStep }).annotate(unchecked)
 
 /** A timer is a step that the service takes at a set time. */
-const Timers = define(Schema.Struct({ step: Step, atMs: Schema.Number }), {
+const Timers = Table.schema(Schema.Struct({ step: Step, atMs: Schema.Number }), {
   key: ({ step }) => keyOfStep(step),
-  indexes: { due: ({ atMs }) => keyOf(atMs) },
-})
+  due: ({ atMs }) => atMs,
+}).annotate(unchecked)
 
-export const State = Schema.Struct({ executions: Executions.schema, steps: Steps.schema, timers: Timers.schema })
+export const State = Schema.Struct({ executions: Executions, steps: Steps, timers: Timers })
 export type State = typeof State.Type
 
-export const initial: State = { executions: Executions.empty, steps: Steps.empty, timers: Timers.empty }
+export const initial: State = {
+  executions: Table.empty(Executions),
+  steps: Table.empty(Steps),
+  timers: Table.empty(Timers),
+}
 
 /** The names of the service's signals. */
 export const signal = {

@@ -4,19 +4,32 @@
  *
  * @module
  */
-import { Array as Arr, Clock, Effect, Iterable, Schema } from "effect"
+import { Array as Arr, Clock, Effect, Iterable, Option, Schema } from "effect"
+import * as Table from "../../model/Table.ts"
 import { ReplicatedService } from "../../replicated/mod.ts"
 import { freshId } from "../../services/Leases.ts"
 import { letIn } from "../calls.ts"
-import { fitting, keyOf } from "../Table.ts"
+import { find, fitting, keyOf } from "../rows.ts"
 import { type Execution, initial, keyOfStep, type Running, State } from "./Execution.ts"
 import { type Assignment, Procedures, type Result, RunLost } from "./procedures.ts"
-import { complete, dueMsOf, end, enqueue, expire, type Held, type Moved, store, suspend, wake } from "./transitions.ts"
+import {
+  complete,
+  end,
+  enqueue,
+  expire,
+  fire,
+  hasReady,
+  type Held,
+  type Moved,
+  store,
+  suspend,
+  wake,
+} from "./transitions.ts"
 
 const answering = <const A>([state, signals]: Moved, answer: A) => [state, answer, signals] as const
 
 const heldBy = ({ executions }: State, ticket: string): Held | undefined => {
-  const execution = executions.first("ticket", keyOf(ticket))
+  const execution = Option.getOrUndefined(Table.getBy(executions, "ticket", ticket))
   return execution?.stage._tag === "Running" ? { ...execution, stage: execution.stage } : undefined
 }
 
@@ -37,7 +50,7 @@ const assignmentOf = ({ steps }: State, { id, interruption, key, payload, stage 
   id,
   payload,
   interruption,
-  steps: Array.from(steps.rows(keyOf(key)), ({ json, name }) => [name, json]),
+  steps: Array.from(Table.range(steps, { prefix: keyOf(key) }), ({ json, name }) => [name, json]),
 })
 
 const lengthOf = ({ payload, steps }: Assignment): number =>
@@ -52,7 +65,7 @@ export const Workflows = ReplicatedService.make("EffectWorkflows", {
   handlers: {
     *Start(state, { parent, ...asked }) {
       const [key, parents] = [keyOf(asked.workflow, asked.id), Arr.fromNullishOr(parent)]
-      const known = state.executions.get(key)
+      const known = find(state.executions, key)
       if (known === undefined) {
         const nowMs = yield* Clock.currentTimeMillis
         return answering(enqueue(state, { ...asked, key, parents, interruption: "none" }, nowMs), null)
@@ -61,10 +74,10 @@ export const Workflows = ReplicatedService.make("EffectWorkflows", {
       return [store(state, { ...known, parents: Arr.union(known.parents, parents) }), resultOf(known)]
     },
     *Poll(state, { key }) {
-      return [state, resultOf(state.executions.get(key))]
+      return [state, resultOf(find(state.executions, key))]
     },
     *Resume(state, { interruption, key }) {
-      const known = state.executions.get(key)
+      const known = find(state.executions, key)
       if (known === undefined) return [state, undefined]
       const isStronger = known.interruption === "none" || interruption === "unsafe"
       const marked = isStronger ? store(state, { ...known, interruption }) : state
@@ -75,24 +88,23 @@ export const Workflows = ReplicatedService.make("EffectWorkflows", {
       return answering(complete(state, step, yield* Clock.currentTimeMillis), undefined)
     },
     *Lookup(state, step) {
-      return [state, state.steps.get(keyOfStep(step))?.json ?? null]
+      return [state, find(state.steps, keyOfStep(step))?.json ?? null]
     },
     *SetTimer(state, { afterMs, step }) {
-      if (state.timers.get(keyOfStep(step)) !== undefined) return [state, undefined]
-      const timers = state.timers.set({ step, atMs: (yield* Clock.currentTimeMillis) + afterMs })
+      if (find(state.timers, keyOfStep(step)) !== undefined) return [state, undefined]
+      const timers = Table.set(state.timers, { step, atMs: (yield* Clock.currentTimeMillis) + afterMs })
       return [{ ...state, timers }, undefined]
     },
     *Claim(state, { leaseMs, most, workflow }) {
       const [batch, untilMs] = [yield* freshId, (yield* Clock.currentTimeMillis) + leaseMs]
       const running = (ticket: string): Running => ({ _tag: "Running", ticket, untilMs, news: [], wakeUp: "none" })
       const first = Array.from(
-        Iterable.take(state.executions.by("ready", keyOf(workflow)), most),
+        Iterable.take(Table.range(state.executions, { index: "ready", prefix: [workflow] }), most),
         (execution, index) => ({ ...execution, stage: running(`${batch}-${index}`) }),
       )
       const assignments = fitting(Iterable.map(first, (held) => assignmentOf(state, held)), lengthOf)
-      const executions = state.executions.setAll(first.slice(0, assignments.length))
-      const hasMore = executions.first("ready", keyOf(workflow)) !== undefined
-      return [{ ...state, executions }, { assignments, hasMore }]
+      const next = first.slice(0, assignments.length).reduce(store, state)
+      return [next, { assignments, hasMore: hasReady(next, workflow) }]
     },
     *Renew(state, { leaseMs, tickets }) {
       const untilMs = (yield* Clock.currentTimeMillis) + leaseMs
@@ -104,8 +116,8 @@ export const Workflows = ReplicatedService.make("EffectWorkflows", {
     *Record(state, { json, name, ticket }) {
       const { interruption, key } = yield* fence(state, ticket)
       const step = { execution: key, name, json }
-      const earlier = state.steps.get(keyOfStep(step))?.json ?? null
-      return [earlier === null ? { ...state, steps: state.steps.set(step) } : state, { earlier, interruption }]
+      const earlier = find(state.steps, keyOfStep(step))?.json ?? null
+      return [earlier === null ? { ...state, steps: Table.set(state.steps, step) } : state, { earlier, interruption }]
     },
     *Suspend(state, asked) {
       const execution = yield* fence(state, asked.ticket)
@@ -116,10 +128,25 @@ export const Workflows = ReplicatedService.make("EffectWorkflows", {
       return answering(end(state, execution, asked, yield* Clock.currentTimeMillis), undefined)
     },
   },
+  onDue: {
+    *timers(state, { step }) {
+      return fire(state, step, yield* Clock.currentTimeMillis)
+    },
+    *executions(state, execution) {
+      return expire(state, execution)
+    },
+  },
   deadlines: {
-    next: dueMsOf,
+    isReplaced: true,
+    next: ({ executions, timers }) => {
+      const [one, other] = [Table.nextDueMs(executions), Table.nextDueMs(timers)]
+      return one === undefined || other === undefined ? one ?? other : Math.min(one, other)
+    },
     *onDue(state) {
-      return expire(state, yield* Clock.currentTimeMillis)
+      const nowMs = yield* Clock.currentTimeMillis
+      const timer = Table.first(state.timers, { index: "due", lte: nowMs })
+      if (Option.isSome(timer)) return fire(state, timer.value.step, nowMs)
+      return expire(state, Option.getOrThrow(Table.first(state.executions, { index: "due" })))
     },
   },
   // Only new executions must wait for room.

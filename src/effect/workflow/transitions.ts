@@ -3,7 +3,9 @@
  *
  * @module
  */
-import { keyOf } from "../Table.ts"
+import { Option } from "effect"
+import * as Table from "../../model/Table.ts"
+import { find, keyOf, without } from "../rows.ts"
 import { type Execution, keyOfStep, type Running, signal, type State, type Step } from "./Execution.ts"
 
 /** The next state, and the signals to send. */
@@ -14,13 +16,17 @@ export type Held = Execution & { readonly stage: Running }
 
 export const store = (state: State, execution: Execution): State => ({
   ...state,
-  executions: state.executions.set(execution),
+  executions: Table.set(state.executions, execution),
 })
+
+/** Whether executions of a workflow wait for a runner. */
+export const hasReady = ({ executions }: State, workflow: string): boolean =>
+  Option.isSome(Table.first(executions, { index: "ready", prefix: [workflow] }))
 
 /** Puts an execution in line for a runner. */
 export const enqueue = (state: State, execution: Omit<Execution, "stage">, sinceMs: number): Moved => [
   store(state, { ...execution, stage: { _tag: "Ready", sinceMs } }),
-  state.executions.first("ready", keyOf(execution.workflow)) ? [] : [signal.ready(execution.workflow)],
+  hasReady(state, execution.workflow) ? [] : [signal.ready(execution.workflow)],
 ]
 
 /** Makes an execution run once more: now, or after its present run. `news` names the deferreds that are the reason. */
@@ -30,7 +36,7 @@ export const wake = (
   { by, news = [] }: { readonly by: "event" | "order"; readonly news?: ReadonlyArray<string> },
   nowMs: number,
 ): Moved => {
-  const execution = state.executions.get(key)
+  const execution = find(state.executions, key)
   if (execution === undefined) return [state, []]
   const { stage } = execution
   if (stage._tag === "Suspended" && (by === "order" || !stage.hasFailed)) return enqueue(state, execution, nowMs)
@@ -41,9 +47,9 @@ export const wake = (
 
 /** Completes a deferred, and wakes its execution. The execution need not have started yet. */
 export const complete = (state: State, step: Step, nowMs: number): Moved =>
-  state.steps.get(keyOfStep(step)) !== undefined || state.executions.get(step.execution)?.stage._tag === "Ended"
+  find(state.steps, keyOfStep(step)) !== undefined || find(state.executions, step.execution)?.stage._tag === "Ended"
     ? [state, []]
-    : wake({ ...state, steps: state.steps.set(step) }, step.execution, { by: "event", news: [step.name] }, nowMs)
+    : wake({ ...state, steps: Table.set(state.steps, step) }, step.execution, { by: "event", news: [step.name] }, nowMs)
 
 /** Suspends an execution, unless something has woken it meanwhile. */
 export const suspend = (
@@ -66,9 +72,9 @@ export const end = (
 ): Moved => {
   const stage = { _tag: "Ended", result, untilMs: nowMs + keptMs } as const
   const ended: State = {
-    executions: executions.set({ ...execution, payload: "", parents: [], stage }),
-    steps: steps.deleteAll(steps.rows(keyOf(execution.key))),
-    timers: timers.deleteAll(timers.rows(keyOf(execution.key))),
+    executions: Table.set(executions, { ...execution, payload: "", parents: [], stage }),
+    steps: without(steps, Table.range(steps, { prefix: keyOf(execution.key) })),
+    timers: without(timers, Table.range(timers, { prefix: keyOf(execution.key) })),
   }
   return execution.parents.reduce(([state, signals]: Moved, parent): Moved => {
     const [next, more] = wake(state, parent, { by: "event" }, nowMs)
@@ -76,21 +82,13 @@ export const end = (
   }, [ended, [signal.result(execution.key), signal.end(execution.key)]])
 }
 
-/** When the next timer fires, lease expires or result is dropped. */
-export const dueMsOf = ({ executions, timers }: State): number | undefined => {
-  const stage = executions.first("due")?.stage
-  const dueMs = Math.min(timers.first("due")?.atMs ?? Infinity, stage && "untilMs" in stage ? stage.untilMs : Infinity)
-  return dueMs === Infinity ? undefined : dueMs
-}
+/** Takes the step of a timer that is due. */
+export const fire = (state: State, step: Step, nowMs: number): Moved =>
+  complete({ ...state, timers: Table.remove(state.timers, keyOfStep(step)) }, step, nowMs)
 
-/** Does one thing that is due. */
-export const expire = (state: State, nowMs: number): Moved => {
-  const [timer, execution] = [state.timers.first("due"), state.executions.first("due")]
-  if (timer !== undefined && timer.atMs <= nowMs) {
-    return complete({ ...state, timers: state.timers.deleteAll([timer]) }, timer.step, nowMs)
-  }
-  if (execution === undefined) return [state, []]
+/** Ends the lease of an execution, or drops its result. */
+export const expire = (state: State, execution: Execution): Moved =>
   // The work of a lost runner has waited already, so it goes to the front of the line.
-  if (execution.stage._tag === "Running") return enqueue(state, execution, 0)
-  return [{ ...state, executions: state.executions.delete(execution.key) }, []]
-}
+  execution.stage._tag === "Running"
+    ? enqueue(state, execution, 0)
+    : [{ ...state, executions: Table.remove(state.executions, execution.key) }, []]

@@ -55,6 +55,11 @@ export class Index {
     return this.tree.size
   }
 
+  /** The lowest key, if there is any. */
+  get lowest(): Key | undefined {
+    return this.tree.minKey()?.indexKey
+  }
+
   /** The key of a row here, or `undefined` if the row is missing or left out. */
   keyOf(row: unknown): Key | undefined {
     return row === undefined ? undefined : this.definition.keyOf(row)

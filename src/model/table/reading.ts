@@ -4,6 +4,7 @@
  * @module
  */
 import { Function, Iterable, Option } from "effect"
+import { dueIndex } from "./Definition.ts"
 import { checked, type Key } from "./Key.ts"
 import type { AnyRange, Cursor, Range } from "./Range.ts"
 import { type Indexes, isTable, open, type Table } from "./type.ts"
@@ -30,6 +31,12 @@ export const isEmpty = (self: Table<unknown>): boolean => size(self) === 0
 
 /** The sum of the option `weight` over all rows. O(1). */
 export const weight = (self: Table<unknown>): number => open(self).weight
+
+/** When the first row is due, or `undefined` if none ever is, as `deadlines.next` of a service returns it. */
+export const nextDueMs = (self: Table<unknown, Key, { readonly due: number }>): number | undefined => {
+  const time = open(self).index(dueIndex).lowest
+  return time === undefined ? undefined : Number(time)
+}
 
 /** The key that a row has, or would have, in a table. */
 export const keyOf: {

@@ -4,6 +4,7 @@
  * @module
  */
 import { Iterable, Option, Predicate, Schema } from "effect"
+import { isObject } from "../../model/storable/containers.ts"
 import { tablesIn } from "../../model/storable/tables.ts"
 import { dueIndex } from "../../model/table/Definition.ts"
 import type { Key } from "../../model/table/Key.ts"
@@ -22,8 +23,9 @@ export interface DueTable {
 
 const nameOf = (root: string, path: ReadonlyArray<string>): string => [root, ...path].join(".")
 
-const partAt = (state: unknown, path: ReadonlyArray<string>): unknown =>
-  path.reduce((part, name) => Predicate.hasProperty(part, name) ? part[name] : undefined, state)
+const fieldOf = (part: unknown, name: string): unknown => isObject(part) ? part[name] : undefined
+
+const partAt = (state: unknown, path: ReadonlyArray<string>): unknown => path.reduce(fieldOf, state)
 
 const hasDueRows = (part: unknown): part is TableValue => part instanceof TableValue && part.definition.hasDueRows
 
@@ -31,7 +33,7 @@ const handlersIn = (onDue: unknown, path: ReadonlyArray<string>): ReadonlyArray<
   typeof onDue === "function"
     // The types of `ReplicatedService.make` ensure that it is a handler.
     ? [{ name: nameOf("onDue", path), path, handle: onDue as DueTable["handle"] }]
-    : Predicate.isObject(onDue)
+    : isObject(onDue)
     ? Object.keys(onDue).sort().flatMap((name) => handlersIn(onDue[name], [...path, name]))
     : []
 
@@ -116,25 +118,18 @@ export class DueRows {
     return skipped === undefined ? first?.atMs : Math.min(skipped.untilMs, first?.atMs ?? Infinity)
   }
 
-  /** Finds the first row of a new state. O(log n) per table. */
+  /** Takes a new state. It costs O(log n) per table if one of them has changed. */
   follow(state: unknown): void {
+    const last = this.state
     this.state = state
-    this.first = undefined
-    for (const table of this.tables) {
-      const rows = partAt(state, table.path)
-      if (!hasDueRows(rows)) continue
-      const head = Iterable.head(rows.within({ index: dueIndex, after: this.skipped?.after[table.name] }))
-      if (Option.isNone(head)) continue
-      const row: DueRow = new DueRow(table, head.value[0])
-      if (this.first === undefined || row.atMs < this.first.atMs) this.first = row
-    }
+    for (const { path } of this.tables) if (partAt(state, path) !== partAt(last, path)) return this.find()
   }
 
   /** The row to handle at this time, if any. */
   firstAt(nowMs: number): DueRow | undefined {
     if (this.skipped !== undefined && this.skipped.untilMs <= nowMs) {
       this.skipped = undefined
-      this.follow(this.state)
+      this.find()
     }
     return this.first !== undefined && this.first.atMs <= nowMs ? this.first : undefined
   }
@@ -142,6 +137,18 @@ export class DueRows {
   /** Goes on behind a row whose handler has died. */
   skip({ atMs, key, table }: DueRow, nowMs: number): void {
     this.skipped = { untilMs: nowMs + skippedMs, after: { ...this.skipped?.after, [table.name]: [atMs, key] } }
-    this.follow(this.state)
+    this.find()
+  }
+
+  private find(): void {
+    this.first = undefined
+    for (const table of this.tables) {
+      const rows = partAt(this.state, table.path)
+      if (!hasDueRows(rows)) continue
+      const head = Iterable.head(rows.within({ index: dueIndex, after: this.skipped?.after[table.name] }))
+      if (Option.isNone(head)) continue
+      const row: DueRow = new DueRow(table, head.value[0])
+      if (this.first === undefined || row.atMs < this.first.atMs) this.first = row
+    }
   }
 }

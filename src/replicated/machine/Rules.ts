@@ -8,6 +8,9 @@
 /** The rules of a batch that names none. */
 export const first = 0
 
+/** From these rules on, the ready-made services handle their due rows in portions; see `Deadlines.isReplaced`. */
+export const dueInPortions = 2
+
 /**
  * The latest rules. New batches name them.
  *

@@ -81,6 +81,11 @@ export interface Deadlines<State, Change> {
   readonly next: (state: State) => number | undefined
   /** Runs when that time has passed, before any call. So no handler sees overdue work. */
   readonly onDue: (state: State, call: Call) => Program<DueOutcome<State, Change>>
+  /**
+   * Whether the service's `onDue` has taken over this work with rules 2. The deadlines then run only in entries under
+   * older rules, in place of `onDue`, so those entries keep their outcome. Default: false.
+   */
+  readonly isReplaced?: boolean
 }
 
 /** The definition of a service. */

@@ -13,6 +13,7 @@ import type * as messages from "../wire/messages.ts"
 import type { EntryContext } from "./EntryContext.ts"
 import type { Compiled, OnDefect, Procedure } from "./Procedure.ts"
 import { ServiceDigests } from "./digest/ServiceDigests.ts"
+import * as Rules from "./Rules.ts"
 import type { Call, DueOutcome, Program } from "./Service.ts"
 import type { Work } from "./snapshot/Work.ts"
 import { imageFields, State, type StateImage } from "./State.ts"
@@ -80,6 +81,8 @@ export class ServiceInstance {
   /** When `deadlines` next run, in milliseconds since 1970. */
   private deadline: number | undefined
   private dueRows: DueRows
+  /** The rules of the latest batch. */
+  private rules = Rules.latest
   private readonly onDefect: OnDefect
   private readonly onChanges: OnChanges
   private readonly onCopy: OnCopy
@@ -103,7 +106,8 @@ export class ServiceInstance {
 
   /** When the service next runs without a call, in milliseconds since 1970. */
   get due(): number | undefined {
-    const { deadline, dueRows: { due } } = this
+    const deadline = this.runsDeadlines ? this.deadline : undefined
+    const due = this.runsRows ? this.dueRows.due : undefined
     return deadline === undefined || due === undefined ? deadline ?? due : Math.min(deadline, due)
   }
 
@@ -158,6 +162,7 @@ export class ServiceInstance {
   /** Begins a batch, and follows its rules from now on. */
   follow(rules: number): void {
     this.handledRows = 0
+    this.rules = rules
     const fault = this.state.follow(rules)
     if (fault !== undefined) this.onDefect(this.service.name, fault)
   }
@@ -211,7 +216,7 @@ export class ServiceInstance {
   /** Runs all overdue deadlines, and handles as many due rows as the batch may. */
   runDue(nowMs: number, next: () => EntryContext, limits: Limits): void {
     this.runDeadlines(nowMs, next, limits)
-    while (this.handledRows < rowsPerBatch) {
+    while (this.runsRows && this.handledRows < rowsPerBatch) {
       const row = this.dueRows.firstAt(nowMs)
       if (row === undefined) return
       this.handledRows++
@@ -220,10 +225,24 @@ export class ServiceInstance {
     }
   }
 
+  /** Whether the handlers of rows have taken over the work of the deadlines. */
+  private get isReplaced(): boolean {
+    const { deadlines } = this.service
+    return deadlines?.ofState?.isReplaced === true && deadlines.ofRows.length > 0
+  }
+
+  private get runsDeadlines(): boolean {
+    return this.rules < Rules.dueInPortions || !this.isReplaced
+  }
+
+  private get runsRows(): boolean {
+    return this.rules >= Rules.dueInPortions || !this.isReplaced
+  }
+
   /** After a defect no deadline is due until the state changes; otherwise the defect would repeat. */
   private runDeadlines(nowMs: number, next: () => EntryContext, limits: Limits): void {
     const deadlines = this.service.deadlines?.ofState
-    if (deadlines === undefined) return
+    if (deadlines === undefined || !this.runsDeadlines) return
     const where = `${this.service.name}, what is due`
     let [runs, latest] = [0, -Infinity]
     while (this.deadline !== undefined && this.deadline <= nowMs) {

@@ -7,10 +7,10 @@
  *
  * @module
  */
-import { Schema } from "effect"
-import * as Lease from "../Leases.ts"
-import * as Measured from "../measured.ts"
-import * as Sorted from "../SortedMap.ts"
+import { Option, Schema } from "effect"
+import { unchecked } from "../../model/storable/Storable.ts"
+import * as Table from "../../model/Table.ts"
+import * as Leases from "../Leases.ts"
 
 /** A claim, and a description of its owner. */
 export interface Claim {
@@ -34,39 +34,35 @@ export interface Claimed {
 
 /** All claims. */
 export interface Claims {
-  readonly lines: Sorted.SortedMap<Line>
-  readonly leases: Lease.Leases<Claimed>
-  /** The approximate size of all claims in a snapshot, in UTF-16 units, if no character needs escaping. */
-  readonly length: number
+  /** Their weight is the approximate size of all claims in a snapshot, in UTF-16 units, if no character needs escaping. */
+  readonly lines: Table.Table<Line, string>
+  readonly leases: Leases.Leases<Claimed>
 }
 
-/** How much a claim adds to `length`. Its lease contains the names of the thing and the claim twice. */
+/** How much a claim adds to the weight of its line. Its lease contains the names of the thing and the claim twice. */
 export const lengthOf = (name: string, { claim, owner }: Claim): number =>
   3 * (name.length + claim.length) + owner.length + 128
 
-const lengthOfAll = ({ lines }: Pick<Claims, "lines">): number => {
-  let length = 0
-  for (const [name, { claims }] of lines) for (const claim of claims) length += lengthOf(name, claim)
-  return length
-}
-
-export const Claims: Schema.Codec<Claims, unknown> = Measured.schema(
+const Lines = Table.schema(
   Schema.Struct({
-    lines: Sorted.schema<Line>(
-      Schema.Struct({
-        name: Schema.String,
-        token: Schema.Natural,
-        claims: Schema.Array(Schema.Struct({ claim: Schema.String, owner: Schema.String })),
-      }),
-      ({ name }) => name,
-    ),
-    leases: Lease.schema<Claimed>(Schema.Struct({ name: Schema.String, claim: Schema.String })),
+    name: Schema.String,
+    token: Schema.Natural,
+    claims: Schema.Array(Schema.Struct({ claim: Schema.String, owner: Schema.String })),
   }),
-  lengthOfAll,
+  {
+    key: ({ name }) => name,
+    weight: ({ claims, name }) => claims.reduce((sum, claim) => sum + lengthOf(name, claim), 0),
+  },
+)
+const Granted = Leases.schema<Claimed>(Schema.Struct({ name: Schema.String, claim: Schema.String }))
+
+/** It is `unchecked`, since its contents have passed the Schemas of payloads, and no handler mutates them. */
+export const Claims: Schema.Codec<Claims, unknown> = Schema.Struct({ lines: Lines, leases: Granted }).annotate(
+  unchecked,
 )
 
 /** No claims. */
-export const none: Claims = { lines: Sorted.SortedMap.from([]), leases: Lease.Leases.from([]), length: 0 }
+export const none: Claims = { lines: Table.empty(Lines), leases: Table.empty(Granted) }
 
 /** The claim that holds a thing, with its fencing token. */
 export interface Holder extends Claim {
@@ -120,15 +116,20 @@ export type Settled = readonly [claims: Claims, changes: ReadonlyArray<Change>]
 
 const leaseOf = ({ claim, name }: Claimed): string => JSON.stringify([name, claim])
 
+const lineOf = ({ lines }: Claims, name: string): Line | undefined => Option.getOrUndefined(Table.get(lines, name))
+
+/** The claims on a thing, in order. */
+export const on = (all: Claims, name: string): ReadonlyArray<Claim> => lineOf(all, name)?.claims ?? []
+
 /** The holder of a thing, or `null`. */
-export const holder = ({ lines }: Claims, name: string): Holder | null => {
-  const line = lines.get(name)
+export const holder = (all: Claims, name: string): Holder | null => {
+  const line = lineOf(all, name)
   return line?.claims[0] === undefined ? null : { ...line.claims[0], token: line.token }
 }
 
 /** The position of a claim, or `undefined` if it does not exist or has ended. */
-export const standing = ({ lines }: Claims, { claim, name }: Claimed, next: number): Standing | undefined => {
-  const line = lines.get(name)
+export const standing = (all: Claims, { claim, name }: Claimed, next: number): Standing | undefined => {
+  const line = lineOf(all, name)
   const ahead = line?.claims.findIndex((one) => one.claim === claim) ?? -1
   if (line === undefined || ahead === -1) return
   return { claim, token: ahead === 0 ? line.token : null, ahead, next }
@@ -137,63 +138,57 @@ export const standing = ({ lines }: Claims, { claim, name }: Claimed, next: numb
 /** Replaces the claims on a thing. If the first claim is a new one, it becomes the holder. */
 const settle = (all: Claims, name: string, claims: ReadonlyArray<Claim>, index: number): Settled => {
   const { lines } = all
-  const before = lines.get(name)
+  const before = lineOf(all, name)
   const [first] = claims
-  if (first === undefined) return [{ ...all, lines: lines.delete(name) }, [{ name, holder: null }]]
+  if (first === undefined) return [{ ...all, lines: Table.remove(lines, name) }, [{ name, holder: null }]]
   const isSame = before?.claims[0]?.claim === first.claim
   const token = isSame ? before.token : index
-  const after = { ...all, lines: lines.set(name, { name, token, claims }) }
+  const after = { ...all, lines: Table.set(lines, { name, token, claims }) }
   return [after, isSame ? [] : [{ name, holder: { ...first, token } }]]
 }
 
 /** Adds a claim at the end of the line, with a lease of this length. */
 export const join = (
-  { leases, length, lines }: Claims,
+  all: Claims,
   { claim, name, owner }: Claim & Claimed,
   timeToLiveMs: number,
   nowMs: number,
   index: number,
 ): Settled => {
-  const granted = leases.grant(leaseOf({ name, claim }), timeToLiveMs, nowMs, { name, claim })
-  const joined = { lines, leases: granted, length: length + lengthOf(name, { claim, owner }) }
-  return settle(joined, name, [...lines.get(name)?.claims ?? [], { claim, owner }], index)
+  const leases = Leases.grant(all.leases, leaseOf({ name, claim }), timeToLiveMs, nowMs, { name, claim })
+  return settle({ ...all, leases }, name, [...on(all, name), { claim, owner }], index)
 }
 
 /** Restarts the lease of a claim. */
 export const keepAlive = (all: Claims, claimed: Claimed, nowMs: number): Claims => ({
   ...all,
-  leases: all.leases.keepAlive(leaseOf(claimed), nowMs),
+  leases: Leases.keepAlive(all.leases, leaseOf(claimed), nowMs),
 })
 
 /** Removes claims on one thing. */
 const withdraw = (all: Claims, name: string, gone: ReadonlySet<string>, index: number): Settled => {
-  const leases = Array.from(gone).reduce((leases, claim) => leases.delete(leaseOf({ name, claim })), all.leases)
-  const left: Array<Claim> = []
-  let { length } = all
-  for (const claim of all.lines.get(name)?.claims ?? []) {
-    if (gone.has(claim.claim)) length -= lengthOf(name, claim)
-    else left.push(claim)
-  }
-  return settle({ ...all, leases, length }, name, left, index)
+  const leases = Table.removeMany(all.leases, Array.from(gone, (claim) => leaseOf({ name, claim })))
+  return settle({ ...all, leases }, name, on(all, name).filter(({ claim }) => !gone.has(claim)), index)
 }
 
 /** Removes a claim. */
 export const leave = (all: Claims, { claim, name }: Claimed, index: number): Settled =>
   withdraw(all, name, new Set([claim]), index)
 
-/** Removes all expired claims, and only then chooses new holders among the rest. */
-export const expire = (all: Claims, nowMs: number, index: number): Settled => {
-  const gone = new Map<string, Set<string>>()
-  let { leases } = all
-  for (let next = leases.next; next !== undefined && next.expiresAtMs <= nowMs; next = leases.next) {
-    const { claim, name } = next.holds
-    gone.set(name, (gone.get(name) ?? new Set()).add(claim))
-    leases = leases.delete(next.id)
-  }
+/** Removes the expired claims on a thing, and only then chooses a new holder among the rest. */
+export const expire = (all: Claims, name: string, nowMs: number, index: number): Settled => {
+  const isOver = (claim: string) =>
+    Option.exists(Table.get(all.leases, leaseOf({ name, claim })), ({ expiresAtMs }) => expiresAtMs <= nowMs)
+  return withdraw(all, name, new Set(on(all, name).map(({ claim }) => claim).filter(isOver)), index)
+}
+
+/** The same for all things, in the order in which their first claims have expired. */
+export const expireAll = (all: Claims, nowMs: number, index: number): Settled => {
+  const names = new Set(Array.from(Table.range(all.leases, { index: "due", lte: nowMs }), ({ holds }) => holds.name))
   const changes: Array<Change> = []
-  let left: Claims = { ...all, leases }
-  for (const [name, claims] of gone) {
-    const [settled, made] = withdraw(left, name, claims, index)
+  let left = all
+  for (const name of names) {
+    const [settled, made] = expire(left, name, nowMs, index)
     left = settled
     changes.push(...made)
   }

@@ -4,8 +4,9 @@
  * @module
  */
 import { Clock, Schema } from "effect"
+import * as Table from "../../model/Table.ts"
 import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
-import type { Deadlines, Outcome, Program } from "../../replicated/ReplicatedService.ts"
+import type { Deadlines, OnDue, Outcome, Program } from "../../replicated/ReplicatedService.ts"
 import { freshId } from "../Leases.ts"
 import { check, type Limit, type LimitExceeded, nameLength, timeToLive } from "../LimitExceeded.ts"
 import * as Claims from "./Claims.ts"
@@ -75,9 +76,9 @@ export function* enter(
   const nowMs = yield* Clock.currentTimeMillis
   const known = Claims.standing(claims, { name, claim }, index)
   if (known !== undefined) return [Claims.keepAlive(claims, { name, claim }, nowMs), known]
-  const line = claims.lines.get(name)?.claims.length ?? 0
+  const line = Claims.on(claims, name).length
   yield* check(claimsOfName, line + 1)
-  yield* check(lengthOfClaims, claims.length + Claims.lengthOf(name, { claim, owner }))
+  yield* check(lengthOfClaims, Table.weight(claims.lines) + Claims.lengthOf(name, { claim, owner }))
   const [joined, changes] = Claims.join(claims, { name, claim, owner }, timeToLiveMs, nowMs, index)
   return [joined, { claim, token: line === 0 ? index : null, ahead: line, next: index }, changes]
 }
@@ -105,9 +106,17 @@ export function* giveUp(
 }
 
 /** Removes claims when their leases expire. */
+export const onDue: OnDue<Claims.Claims, Claims.Change> = {
+  *leases(claims, { holds }, { index }) {
+    return Claims.expire(claims, holds.name, yield* Clock.currentTimeMillis, index)
+  },
+}
+
+/** The same for entries under older rules, which removed all at once. */
 export const deadlines: Deadlines<Claims.Claims, Claims.Change> = {
-  next: ({ leases }) => leases.next?.expiresAtMs,
+  isReplaced: true,
+  next: ({ leases }) => Table.nextDueMs(leases),
   *onDue(claims, { index }) {
-    return Claims.expire(claims, yield* Clock.currentTimeMillis, index)
+    return Claims.expireAll(claims, yield* Clock.currentTimeMillis, index)
   },
 }

@@ -8,7 +8,7 @@ import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import * as Claims from "../claims/Claims.ts"
-import { deadlines, enter, giveUp, LeaseLost, renew } from "../claims/handlers.ts"
+import { deadlines, enter, giveUp, LeaseLost, onDue, renew } from "../claims/handlers.ts"
 import { LimitExceeded, noRoom } from "../LimitExceeded.ts"
 import type { Procedure } from "../Procedure.ts"
 
@@ -101,6 +101,7 @@ export const service: ReplicatedService.ReplicatedService<Procedures, Claims.Cla
     initial: Claims.none,
     changes: Claims.Change,
     topics: Claims.topicsOf,
+    onDue,
     deadlines,
     whenFull: {
       Campaign: (_, full) => noRoom(full),

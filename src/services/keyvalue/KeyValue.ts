@@ -3,10 +3,11 @@
  *
  * @module
  */
-import { Clock } from "effect"
+import { Clock, Option } from "effect"
 import * as RpcGroup from "effect/rpc/RpcGroup"
+import * as Table from "../../model/Table.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
-import { freshId } from "../Leases.ts"
+import { freshId, keepAlive } from "../Leases.ts"
 import { check, noRoom, timeToLive } from "../LimitExceeded.ts"
 import { CompareFailed, LeaseNotFound } from "./errors.ts"
 import { checkGrant, checkPut, checkWrites, entriesOfRange, partsOfTransaction } from "./limits.ts"
@@ -24,7 +25,7 @@ import {
   Transact,
 } from "./procedures.ts"
 import { range } from "./range.ts"
-import { dropLease, empty, grant, holds, put, remove, Store, write } from "./store.ts"
+import { dropLease, empty, entryOf, grant, holds, leaseOf, put, remove, Store, write } from "./store.ts"
 
 /** The store's revision after a call with these changes. */
 const revisionOf = (changes: ReadonlyArray<Change>, { index }: ReplicatedService.Call): number =>
@@ -56,7 +57,7 @@ export const KeyValue: ReplicatedService.ReplicatedService<Procedures, Store, Ch
     topics: (change) => [keyOf(change)],
     handlers: {
       *Get(store, { key }) {
-        return [store, store.entries.get(key) ?? null]
+        return [store, entryOf(store, key) ?? null]
       },
 
       *Range(store, asked, { index }) {
@@ -79,7 +80,7 @@ export const KeyValue: ReplicatedService.ReplicatedService<Procedures, Store, Ch
         const { key } = value
         yield* checkPut(store, value)
         if (!holds(store, { key, ...expected })) {
-          return yield* new CompareFailed({ key, found: store.entries.get(key) ?? null })
+          return yield* new CompareFailed({ key, found: entryOf(store, key) ?? null })
         }
         const [next, changes] = put(store, value, index)
         return [next, { revision: index }, changes]
@@ -89,7 +90,7 @@ export const KeyValue: ReplicatedService.ReplicatedService<Procedures, Store, Ch
         yield* check(partsOfTransaction, conditions.length)
         for (const branch of [then, otherwise]) yield* checkWrites(store, branch)
         const succeeded = conditions.every((condition) => holds(store, condition))
-        const found = succeeded ? [] : conditions.map(({ key }) => store.entries.get(key) ?? null)
+        const found = succeeded ? [] : conditions.map(({ key }) => entryOf(store, key) ?? null)
         const [next, changes] = write(store, succeeded ? then : otherwise, call.index)
         return [next, { revision: revisionOf(changes, call), succeeded, found }, changes]
       },
@@ -102,23 +103,29 @@ export const KeyValue: ReplicatedService.ReplicatedService<Procedures, Store, Ch
       },
 
       *KeepAlive(store, { lease }) {
-        const found = store.leases.get(lease)
+        const found = leaseOf(store, lease)
         if (found === undefined) return yield* new LeaseNotFound({ lease })
-        const leases = store.leases.keepAlive(lease, yield* Clock.currentTimeMillis)
+        const leases = keepAlive(store.leases, lease, yield* Clock.currentTimeMillis)
         return [{ ...store, leases }, { lease, timeToLiveMs: found.timeToLiveMs }]
       },
 
       *Revoke(store, { lease }, call) {
-        const found = store.leases.get(lease)
+        const found = leaseOf(store, lease)
         if (found === undefined) return yield* new LeaseNotFound({ lease })
         const [next, changes] = dropLease(store, found)
         return [next, { revision: revisionOf(changes, call) }, changes]
       },
     },
+    onDue: {
+      *leases(store, lease) {
+        return dropLease(store, lease)
+      },
+    },
     deadlines: {
-      next: ({ leases }) => leases.next?.expiresAtMs,
+      isReplaced: true,
+      next: ({ leases }) => Table.nextDueMs(leases),
       *onDue(store) {
-        return store.leases.next === undefined ? [store] : dropLease(store, store.leases.next)
+        return dropLease(store, Option.getOrThrow(Table.first(store.leases, { index: "due" })))
       },
     },
     whenFull: {

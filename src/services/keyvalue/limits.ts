@@ -4,10 +4,11 @@
  * @module
  */
 import type { Effect } from "effect"
+import * as Table from "../../model/Table.ts"
 import { exceeding, type Limit, type LimitExceeded, unlessRefused } from "../LimitExceeded.ts"
 import { KeyWrittenTwice, LeaseNotFound } from "./errors.ts"
 import type { Put, Write } from "./model.ts"
-import { lengthOf, lengthOfLease, type Store } from "./store.ts"
+import { entryOf, leaseOf, length, lengthOf, lengthOfLease, type Store } from "./store.ts"
 
 const keyLength: Limit = {
   what: "the length of a key, in UTF-16 units,",
@@ -65,18 +66,18 @@ const lengthOfStore: Limit = {
 }
 
 /** The error for growth beyond the limit. Writes that do not make the store larger are always allowed. */
-const refusalOfGrowth = ({ length }: Store, growth: number): LimitExceeded | undefined =>
-  growth <= 0 ? undefined : exceeding(lengthOfStore, length + growth)
+const refusalOfGrowth = (store: Store, growth: number): LimitExceeded | undefined =>
+  growth <= 0 ? undefined : exceeding(lengthOfStore, length(store) + growth)
 
 /** How much a write adds to the length of the store. */
-const growthOf = ({ entries }: Store, put: Put): number => lengthOf(put) - lengthOf(entries.get(put.key))
+const growthOf = (store: Store, put: Put): number => lengthOf(put) - lengthOf(entryOf(store, put.key))
 
 /**
  * The error for a value that does not fit into the store. If there is plenty of room, the key's current value need not
  * be looked up.
  */
 const refusalOfRoom = (store: Store, put: Put): LimitExceeded | undefined =>
-  store.length + lengthOf(put) <= lengthOfStore.most ? undefined : refusalOfGrowth(store, growthOf(store, put))
+  length(store) + lengthOf(put) <= lengthOfStore.most ? undefined : refusalOfGrowth(store, growthOf(store, put))
 
 /** A range is cut when its values together reach this length, in UTF-16 units. */
 export const lengthOfRange = 1_048_576
@@ -90,21 +91,21 @@ type Ahead = ReadonlyMap<string, number>
 const alone: Ahead = new Map()
 
 const refusalOfPut = (
-  { leases }: Store,
+  store: Store,
   { key, lease: id, value }: Put,
   ahead: Ahead,
 ): LimitExceeded | LeaseNotFound | undefined => {
   const outOfBounds = exceeding(keyLength, key.length) ?? exceeding(valueLength, value.length)
   if (outOfBounds !== undefined || id === undefined) return outOfBounds
-  const lease = leases.get(id)
+  const lease = leaseOf(store, id)
   if (lease === undefined) return new LeaseNotFound({ lease: id })
-  return exceeding(keysOfLease, lease.holds.size + (ahead.get(id) ?? 0) + (lease.holds.has(key) ? 0 : 1))
+  return exceeding(keysOfLease, Table.size(lease.holds) + (ahead.get(id) ?? 0) + (Table.has(lease.holds, key) ? 0 : 1))
 }
 
 const refusalOf = (store: Store, writes: ReadonlyArray<Write>): WriteRefused | undefined => {
   const keys = new Set<string>()
   const ahead = new Map<string, number>()
-  let [length, growth] = [0, 0]
+  let [ofValues, growth] = [0, 0]
   for (const write of writes) {
     const { key } = write
     if (keys.has(key)) return new KeyWrittenTwice({ key })
@@ -112,18 +113,18 @@ const refusalOf = (store: Store, writes: ReadonlyArray<Write>): WriteRefused | u
     if (write._tag === "Delete") {
       const outOfBounds = exceeding(keyLength, key.length)
       if (outOfBounds !== undefined) return outOfBounds
-      growth -= lengthOf(store.entries.get(key))
+      growth -= lengthOf(entryOf(store, key))
       continue
     }
     const refusal = refusalOfPut(store, write, ahead)
     if (refusal !== undefined) return refusal
-    length += write.value.length
+    ofValues += write.value.length
     growth += growthOf(store, write)
     const { lease } = write
-    if (lease === undefined || store.leases.get(lease)?.holds.has(key)) continue
+    if (lease === undefined || entryOf(store, key)?.lease === lease) continue
     ahead.set(lease, (ahead.get(lease) ?? 0) + 1)
   }
-  return exceeding(lengthOfTransaction, length) ?? refusalOfGrowth(store, growth)
+  return exceeding(lengthOfTransaction, ofValues) ?? refusalOfGrowth(store, growth)
 }
 
 /** Fails unless this value can be written. */

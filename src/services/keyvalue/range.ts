@@ -4,7 +4,7 @@
  * @module
  */
 import { Schema } from "effect"
-import { isWithin } from "../../replicated/wire/Topics.ts"
+import * as Table from "../../model/Table.ts"
 import { entriesOfRange, lengthOfRange } from "./limits.ts"
 import { Entry } from "./model.ts"
 import type { Store } from "./store.ts"
@@ -53,15 +53,13 @@ export const Range: Schema.Codec<Range, unknown> = Schema.Struct({
 /** Reads a range. The result ends early at its limit, or when its values together are too long. */
 export const range = (
   { entries }: Store,
-  { limit = entriesOfRange.most, ...keys }: RangeOf,
+  { from, limit = entriesOfRange.most, prefix, to }: RangeOf,
   revision: number,
 ): Range => {
-  const { from = "", prefix = "" } = keys
   const found: Array<Entry> = []
   let length = 0
-  for (const [key, entry] of entries.from(from > prefix ? from : prefix)) {
-    if (!isWithin(keys, key)) break
-    if (found.length === limit || length > lengthOfRange) return { entries: found, next: key, revision }
+  for (const entry of Table.range(entries, { prefix, gte: from, lt: to })) {
+    if (found.length === limit || length > lengthOfRange) return { entries: found, next: entry.key, revision }
     found.push(entry)
     length += entry.value.length
   }

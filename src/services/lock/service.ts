@@ -9,7 +9,7 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import * as Claims from "../claims/Claims.ts"
-import { deadlines, enter, giveUp, LeaseLost, renew } from "../claims/handlers.ts"
+import { deadlines, enter, giveUp, LeaseLost, onDue, renew } from "../claims/handlers.ts"
 import { LimitExceeded, noRoom } from "../LimitExceeded.ts"
 import type { Procedure } from "../Procedure.ts"
 
@@ -96,6 +96,7 @@ export const service: ReplicatedService.ReplicatedService<Procedures, Claims.Cla
     initial: Claims.none,
     changes: Claims.Change,
     topics: Claims.topicsOf,
+    onDue,
     deadlines,
     whenFull: {
       Acquire: (_, full) => noRoom(full),
@@ -115,7 +116,7 @@ export const service: ReplicatedService.ReplicatedService<Procedures, Claims.Cla
         return yield* giveUp(claims, claimed, index)
       },
       *Inspect(claims, { name }) {
-        const all = claims.lines.get(name)?.claims.length ?? 0
+        const all = Claims.on(claims, name).length
         return [claims, { holder: Claims.holder(claims, name), waiting: Math.max(0, all - 1) }]
       },
     },

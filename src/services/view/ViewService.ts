@@ -5,14 +5,14 @@
  */
 import CRC32 from "crc-32"
 import { Effect, Layer } from "effect"
+import type { Table } from "../../model/Table.ts"
 import { ViewSource } from "../../protocols/primary-backup/viewSourceLayer.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedService } from "../../replicated/ReplicatedService.ts"
-import type { SortedMap } from "../SortedMap.ts"
 import { type Change, type Group, type Procedures, service } from "./service.ts"
 
 /** The views of groups by name. The topic of a change is the name of its group. */
-export interface ViewService extends ReplicatedService<Procedures, SortedMap<Group>, Change> {
+export interface ViewService extends ReplicatedService<Procedures, Table<Group, string>, Change> {
   /** The views of one group, for `PrimaryBackup.layer`. The client must lead to the nodes of the view service. */
   readonly layer: (group: string) => Layer.Layer<ViewSource, never, ReplicatedClient>
   /**

@@ -3,9 +3,10 @@
  *
  * @module
  */
-import { Schema } from "effect"
+import { Option, Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
+import * as Table from "../../model/Table.ts"
 import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { Ping } from "../../protocols/primary-backup/messages.ts"
 import * as Roster from "../../protocols/primary-backup/Roster.ts"
@@ -14,7 +15,6 @@ import { none, View } from "../../protocols/primary-backup/View.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import { check, type Limit, LimitExceeded, nameLength, noRoom } from "../LimitExceeded.ts"
 import type { PayloadSchema, Procedure } from "../Procedure.ts"
-import * as SortedMap from "../SortedMap.ts"
 
 const UnknownViewBase: TaggedErrorClass<UnknownView, "UnknownView", {
   readonly group: Schema.String
@@ -65,13 +65,14 @@ const missed: Limit = { what: "missedPings", least: 1, most: maxMissedPings, cur
 
 const Change: Schema.Codec<Change, unknown> = Schema.Struct({ group: Schema.String, view: View })
 const Group: Schema.Codec<Group, unknown> = Schema.Struct({ group: Schema.String, view: View, roster: Roster.Roster })
+const Groups = Table.schema(Group, { key: ({ group }) => group })
 
 /** The replicated service behind `ViewService`. */
-export const service: ReplicatedService.ReplicatedService<Procedures, SortedMap.SortedMap<Group>, Change> =
+export const service: ReplicatedService.ReplicatedService<Procedures, Table.Table<Group, string>, Change> =
   ReplicatedService.make("ViewService", {
     rpcs: RpcGroup.make(PingGroup, Get),
-    state: SortedMap.schema(Group, ({ group }) => group),
-    initial: SortedMap.SortedMap.from<Group>([]),
+    state: Groups,
+    initial: Table.empty(Groups),
     changes: Change,
     topics: ({ group }) => [group],
     // Servers that are in a view must be able to fail over.
@@ -80,14 +81,14 @@ export const service: ReplicatedService.ReplicatedService<Procedures, SortedMap.
       *Ping(groups, { backups, group, missedPings, ping }) {
         yield* check(nameLength, group.length)
         yield* check(missed, missedPings)
-        const known = groups.get(group) ?? { view: none, roster: [] }
+        const known = Option.getOrElse(Table.get(groups, group), () => ({ view: none, roster: [] }))
         if (ping.view > known.view.number) return yield* new UnknownView({ group, view: ping.view })
         const roster = Roster.count(known.roster, ping, missedPings)
         const view = nextView(known.view, ping, roster, backups) ?? known.view
-        return [groups.set(group, { group, view, roster }), view, view === known.view ? [] : [{ group, view }]]
+        return [Table.set(groups, { group, view, roster }), view, view === known.view ? [] : [{ group, view }]]
       },
       *Get(groups, { group }) {
-        return [groups, groups.get(group)?.view ?? none]
+        return [groups, Option.getOrUndefined(Table.get(groups, group))?.view ?? none]
       },
     },
   })

@@ -1,11 +1,10 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Chunk, DateTime, HashMap, HashSet, Option, Schema } from "effect"
-import * as Table from "../../../src/effect/Table.ts"
+import * as Table from "../../../src/model/Table.ts"
 import { differenceOf } from "../../../src/replicated/machine/digest/Digest.ts"
 import { ofPrimitives } from "../../../src/replicated/machine/digest/differences.ts"
 import { compiled, interpreted } from "../../../src/replicated/machine/digest/fields.ts"
 import * as Store from "../../../src/services/keyvalue/store.ts"
-import * as Sorted from "../../../src/services/SortedMap.ts"
 
 class Account extends Schema.Class<Account>("Account")({ owner: Schema.String, balance: Schema.Int }) {}
 class Closed extends Schema.TaggedClass<Closed>()("Closed", { at: Schema.Int }) {}
@@ -99,34 +98,18 @@ describe("The digest", () => {
       Store.put(store, { key: "k", value, ...lease && { lease } }, 1)[0]
     const [short, long] = [Store.grant(Store.empty, "l", 1, 0), Store.grant(Store.empty, "l", 2, 0)]
     differ(Store.Store, Store.empty, put(Store.empty, "a"), put(Store.empty, "b"), short, long, put(short, "a", "l"))
-    const { empty, schema } = Table.define(Schema.Tuple([Schema.String, Schema.Int]), {
-      key: ([key]) => key,
-      indexes: {},
-    })
-    differ(schema, empty, empty.set(["a", 1]), empty.set(["a", 2]), empty.set(["b", 1]))
+    const schema = Table.schema(Schema.Tuple([Schema.String, Schema.Int]), { key: ([key]) => key })
+    differ(
+      schema,
+      Table.empty(schema),
+      Table.make(schema, ["a", 1]),
+      Table.make(schema, ["a", 2]),
+      Table.make(schema, ["b", 1]),
+    )
   })
 
   const Row = Schema.Struct({ key: Schema.String, count: Schema.Int })
   const rows = (count: number) => Array.from({ length: count }, (_, index) => ({ key: `k${index}`, count: index }))
-  const Step = Schema.Struct({ key: Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: 1500 })), run: Small })
-
-  it.prop("of a sorted map follows any history of changes", [Schema.Array(Step)], ([steps]) => {
-    const difference = differenceOf(Sorted.schema(Row, ({ key }) => key))
-    let map = Sorted.SortedMap.from(rows(1100).map((row) => [row.key, row]))
-    let digest = difference(map, undefined)
-    for (const step of steps) {
-      const before = map
-      // Runs of neighbours split and merge the nodes of the tree.
-      for (let index = 0; index < 40 * step.run + 1; index++) {
-        const key = `k${step.key + index}`
-        map = step.key % 2 === 0 ? map.delete(key) : map.set(key, { key, count: -index })
-      }
-      // Another digest in between leaves only the trees to compare.
-      if (step.key % 3 === 0) difference(before, undefined)
-      digest = digest + difference(map, before) | 0
-    }
-    expect(digest).toBe(difference(Sorted.SortedMap.from([...map]), undefined))
-  }, { arbitrary: { runs: 30, seed: 1 } })
 
   it("reads only the rows that have changed", () => {
     let reads = 0
@@ -140,12 +123,11 @@ describe("The digest", () => {
       }] as const
     )
     const changed = { key: "k7", count: -1 }
-    const [sorted, hashed] = [Sorted.SortedMap.from(counting), HashMap.fromIterable(counting)]
+    const hashed = HashMap.fromIterable(counting)
     const record = Object.fromEntries(counting)
     reads = 0
-    differenceOf(Sorted.schema(Row, ({ key }) => key))(sorted.set("k7", changed), sorted)
     differenceOf(Schema.Record(Schema.String, Row))({ ...record, k7: changed }, record)
-    expect(reads).toBe(2)
+    expect(reads).toBe(1)
     const next = HashMap.set(hashed, "k7", changed)
     reads = 0
     differenceOf(Schema.HashMap(Schema.String, Row))(next, hashed)

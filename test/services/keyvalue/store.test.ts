@@ -1,6 +1,6 @@
 import { expect, it } from "@effect/vitest"
 import { Effect, Random, Schema } from "effect"
-import { dropLease, empty, grant, put, remove, Store } from "../../../src/services/keyvalue/store.ts"
+import { dropLease, empty, grant, leaseOf, length, put, remove, Store } from "../../../src/services/keyvalue/store.ts"
 
 it.effect("Store: its length matches the contents of its snapshot, whatever was written before", () =>
   Effect.gen(function* () {
@@ -9,7 +9,7 @@ it.effect("Store: its length matches the contents of its snapshot, whatever was 
     for (let call = 0; call < 1000; call++) {
       const key = "k".repeat(yield* Random.nextIntBetween(1, 20))
       const lease = `${yield* Random.nextIntBetween(0, 5)}`
-      const held = store.leases.get(lease)
+      const held = leaseOf(store, lease)
       switch (yield* Random.nextIntBetween(0, 4)) {
         case 0: {
           const value = "x".repeat(yield* Random.nextIntBetween(0, 100))
@@ -25,7 +25,7 @@ it.effect("Store: its length matches the contents of its snapshot, whatever was 
         case 3:
           if (held !== undefined && call % 3 === 0) store = dropLease(store, held)[0]
       }
-      expect(Schema.decodeUnknownSync(codec)(Schema.encodeSync(codec)(store)).length).toBe(store.length)
+      expect(length(Schema.decodeUnknownSync(codec)(Schema.encodeSync(codec)(store)))).toBe(length(store))
     }
-    expect(store.length).toBeGreaterThan(0)
+    expect(length(store)).toBeGreaterThan(0)
   }).pipe(Random.withSeed("Store")))
