@@ -46,6 +46,8 @@ export interface Introduction {
   readonly starts?: Starts.Starts
   /** How far the peer's disk had come, as far as this node knows. */
   readonly yourMark?: Starts.Mark
+  /** The latest rules for applying calls that the node knows. Absent up to rules 1. */
+  readonly rules?: number
 }
 export const Introduction: Schema.Codec<Introduction, unknown> = Schema.Struct({
   members: Schema.Array(NodeId),
@@ -59,6 +61,7 @@ export const Introduction: Schema.Codec<Introduction, unknown> = Schema.Struct({
   source: Schema.optionalKey(Source),
   starts: Schema.optionalKey(Starts.Starts),
   yourMark: Schema.optionalKey(Starts.Mark),
+  rules: Schema.optionalKey(Schema.Natural),
 })
 
 /** The node that meets others. */

@@ -7,7 +7,7 @@ import type { NodeId } from "../NodeId.ts"
 import * as Starts from "../Starts.ts"
 import { isBehind, isPeerBehind, rolledBack } from "./conflict.ts"
 import { awaitsMembers, type Introduction, type Past, type Self } from "./introduction.ts"
-import { type Disk, diskOf, isSame, list, manual, type Membership, noteDisk, noteMark } from "./record.ts"
+import { type Disk, diskOf, isSame, list, manual, type Membership, noteDisk, noteMark, noteRules } from "./record.ts"
 
 /** The result of an introduction. */
 export interface Meeting {
@@ -19,9 +19,12 @@ export interface Meeting {
 
 /** Why the peer cannot be a node of this cluster, whatever its disk. */
 const stranger = ({ membership, past }: Self, peer: NodeId, told: Introduction | undefined): string | undefined => {
-  const { cluster, source } = membership
+  const { cluster, rules = 0, source } = membership
   if (cluster !== undefined && told?.starts === undefined) {
     return `${peer} runs a version whose clusters have no id, and this cluster has one: upgrade ${peer}`
+  }
+  if (rules > (told?.rules ?? 0)) {
+    return `${peer} runs a version that does not know rules ${rules}, which this cluster follows: upgrade ${peer}`
   }
   if (told === undefined) return undefined
   if (cluster !== undefined && told.cluster !== undefined && cluster.id !== told.cluster.id) {
@@ -40,7 +43,8 @@ const stranger = ({ membership, past }: Self, peer: NodeId, told: Introduction |
 }
 
 /** Takes from a peer that was admitted what this node does not know yet. */
-const learn = (membership: Membership, peer: NodeId, { cluster, disk, source, starts }: Introduction): Membership => {
+const learn = (known: Membership, peer: NodeId, { cluster, disk, rules, source, starts }: Introduction): Membership => {
+  const membership = noteRules(known, peer, rules)
   const noted = starts === undefined ? membership : noteMark(membership, peer, disk.id, Starts.latest(starts))
   const identified = noted.cluster === undefined && cluster !== undefined ? { ...noted, cluster } : noted
   return identified.source === undefined && source !== undefined ? { ...identified, source } : identified

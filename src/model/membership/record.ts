@@ -37,7 +37,9 @@ export interface Membership {
   /** The node's latest starts on this disk. */
   readonly starts?: Starts.Starts
   /** The disks of the other members that this node has met. One with format 5 or less has no mark. */
-  readonly others: ReadonlyArray<Disk & { readonly node: NodeId; readonly mark?: Starts.Mark }>
+  readonly others: ReadonlyArray<Disk & { readonly node: NodeId; readonly mark?: Starts.Mark; readonly rules?: number }>
+  /** The rules for applying calls that the cluster has adopted. Those of `others` are the latest that each knows. */
+  readonly rules?: number
   /** Whether the disk was made from a backup. */
   readonly isRestored: boolean
   /** The backup from which the cluster was restored. Disks of format 5 do not record it. */
@@ -54,7 +56,15 @@ export const Membership: Schema.Codec<Membership, unknown> = Schema.Struct({
   disk: Disk,
   cluster: Schema.optionalKey(Lineage),
   starts: Schema.optionalKey(Starts.Starts),
-  others: Schema.Array(Schema.Struct({ node: NodeId, ...disk, mark: Schema.optionalKey(Starts.Mark) })),
+  others: Schema.Array(
+    Schema.Struct({
+      node: NodeId,
+      ...disk,
+      mark: Schema.optionalKey(Starts.Mark),
+      rules: Schema.optionalKey(Schema.Natural),
+    }),
+  ),
+  rules: Schema.optionalKey(Schema.Natural),
   isRestored: Schema.Boolean,
   source: Schema.optionalKey(Source),
   conflict: Schema.optionalKey(Schema.String),
@@ -124,3 +134,9 @@ export const noteMark = (membership: Membership, node: NodeId, diskId: string, m
  */
 export const noteProgress = (membership: Membership, node: NodeId, diskId: string, mark: Starts.Mark): Membership =>
   markOf(membership, node)?.[0] === mark[0] ? noteMark(membership, node, diskId, mark) : membership
+
+/** Notes which rules a member knows. It may have gone back to an older version. */
+export const noteRules = (membership: Membership, node: NodeId, rules = 0): Membership =>
+  membership.others.some((other) => other.node === node && (other.rules ?? 0) !== rules)
+    ? { ...membership, others: membership.others.map((other) => other.node === node ? { ...other, rules } : other) }
+    : membership

@@ -8,13 +8,18 @@
 /** The rules of a batch that names none. */
 export const first = 0
 
+/** The rules that a leader may name without asking. Later ones must be adopted; see `replica/CommonRules.ts`. */
+export const assumed = 1
+
 /** From these rules on, the ready-made services handle their due rows in portions; see `Deadlines.isReplaced`. */
 export const dueInPortions = 2
 
 /**
- * The latest rules. New batches name them.
+ * The latest rules.
  *
  * 1: A call dies if the Schema would not store its new state completely. If a handler changes its state in place, it
  * changes a copy. Records in a state have no prototype.
+ *
+ * 2: The ready-made services handle what is due in portions.
  */
-export const latest = 1
+export const latest = 2

@@ -39,6 +39,7 @@ export interface StateMachineImage {
   readonly origin: string
   readonly since: number
   readonly history?: History.History
+  readonly adoptedRules?: number
   readonly limits: Limits
   readonly sessions: ReadonlyArray<SessionImage>
   readonly services: ReadonlyArray<ServiceInstanceImage>
@@ -50,6 +51,7 @@ export const StateMachineImage: Schema.Codec<StateMachineImage, unknown> = Schem
   origin: Schema.String,
   since: Schema.Natural,
   history: Schema.optionalKey(History.History),
+  adoptedRules: Schema.optionalKey(Schema.Natural),
   limits: Limits,
   sessions: Schema.Array(SessionImage),
   services: Schema.Array(ServiceInstanceImage),
@@ -103,6 +105,8 @@ export class StateMachine {
   private since = 0
   /** `undefined` until the cluster has an id. */
   history: History.History | undefined
+  /** The latest rules that any batch has named, if they are later than `Rules.assumed`. */
+  adoptedRules: number | undefined
   limits: Limits = standard
   sessions: Sessions = new Sessions()
   /** By name, and sorted by name. */
@@ -170,6 +174,7 @@ export class StateMachine {
     if (rules > Rules.latest) {
       throw new UnsupportedEntry({ problem: `a batch follows rules ${rules}, which this version does not know` })
     }
+    if (rules > (this.adoptedRules ?? Rules.assumed)) this.adoptedRules = rules
     this.origin = origin
     this.since = since
     this.history = History.after(this.history, batch, this.batches++)
@@ -203,6 +208,7 @@ export class StateMachine {
       origin: this.origin,
       since: this.since,
       ...this.history && { history: this.history },
+      ...this.adoptedRules !== undefined && { adoptedRules: this.adoptedRules },
       limits: this.limits,
       sessions: this.sessions.image,
       services: Array.from(this.services.values(), ({ image }) => image),
@@ -219,7 +225,7 @@ export class StateMachine {
 
   /** The same in steps. Nothing changes before the last one. */
   *restoring(image: StateMachineImage): Work<void> {
-    const { batches, history, limits, nowMs, ordinal, origin, services, sessions, since } = image
+    const { adoptedRules, batches, history, limits, nowMs, ordinal, origin, services, sessions, since } = image
     const images = new Map(services.map((image) => [image.name, image]))
     const strange = services.find(({ name }) => !this.services.has(name))
     if (strange !== undefined) {
@@ -227,8 +233,14 @@ export class StateMachine {
         problem: `the snapshot has a state of service "${strange.name}", which this node lacks`,
       })
     }
+    if (adoptedRules !== undefined && adoptedRules > Rules.latest) {
+      throw new UnsupportedEntry({
+        problem: `the snapshot follows rules ${adoptedRules}, which this version does not know`,
+      })
+    }
     const installs: Array<() => void> = []
     for (const [name, service] of this.services) installs.push(yield* service.prepare(images.get(name)))
+    this.adoptedRules = adoptedRules
     this.nowMs = nowMs
     this.ordinal = ordinal
     this.batches = batches

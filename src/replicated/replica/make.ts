@@ -95,7 +95,7 @@ export const make: (
     const machine = new StateMachine(services, onDefect, (...change) => watches.changed(...change), onCopy, onSlowState)
     const serviceClock = new ServiceClock(clock)
     const origin = Math.abs(seed()).toString(36)
-    const rules = new CommonRules()
+    const rules = new CommonRules(host, machine)
     const identification = new Identification(host, machine)
     const checkpoints = options.others && new Checkpoints(machine)
     const digests = () => checkpoints && { run: origin, checkpoints: checkpoints.latest }
@@ -128,6 +128,7 @@ export const make: (
       onApplied: (batch, answers) => {
         if (answers !== undefined) observeTime()
         if (batch.founding !== undefined) identification.observe()
+        rules.observe()
         proposer.applied(batch, answers)
       },
       onProgress: () => {
@@ -137,6 +138,7 @@ export const make: (
       onRestored: () => {
         observeTime()
         identification.observe()
+        rules.observe()
         proposer.forget()
         for (const [name, { history }] of machine.services) watches.replaced(name, history)
       },

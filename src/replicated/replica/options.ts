@@ -38,7 +38,7 @@ export interface Options {
    * smallest node has no room, and proposes by rules that all nodes know. A replica that differs from a majority stops.
    */
   readonly others?: Effect.Effect<ReadonlyArray<Peer>>
-  /** The deployed node that runs the replica. Without it, the cluster gets no id. */
+  /** The deployed node that runs the replica. Without it, the cluster gets no id, and keeps to rules 1. */
   readonly host?: Host
   /** The size of the disk's contents in bytes, for `Status`. Default: 0, which means unknown. */
   readonly diskBytes?: Effect.Effect<number>

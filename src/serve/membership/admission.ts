@@ -9,6 +9,7 @@ import * as Membership from "../../model/Membership.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import type { View } from "../../model/View.ts"
 import type { Admission } from "../../network/websocket/mod.ts"
+import * as Rules from "../../replicated/machine/Rules.ts"
 import type { StorageError } from "../../storage/contract.ts"
 import { defaultName } from "../protocols.ts"
 import type { Member } from "../settings/Member.ts"
@@ -64,6 +65,7 @@ export const make = ({ book, own, pastOf, record, refusals }: Dependencies): Adm
         ...Membership.introduce(self, peer),
         protocol: book.view.protocol,
         view: book.view.number,
+        rules: Rules.latest,
         address: Location.format(book.find(own.id) ?? own),
       }))),
     meet: Effect.fnUntraced(function* (peer, told) {

@@ -6,7 +6,10 @@
 import { Effect, FiberSet, type Scope } from "effect"
 import type { Lineage } from "../../model/Identity.ts"
 import * as Membership from "../../model/Membership.ts"
+import type { NodeId } from "../../model/NodeId.ts"
 import * as Starts from "../../model/Starts.ts"
+import * as View from "../../model/View.ts"
+import * as Rules from "../../replicated/machine/Rules.ts"
 import type { Host } from "../../replicated/replica/Host.ts"
 import type { Status } from "../../replicated/wire/messages.ts"
 import type { Settings } from "../settings/settings.ts"
@@ -29,6 +32,8 @@ export const make: (
       book.view.members.every(({ node }) =>
         node === self || current().others.some((other) => other.node === node && other.mark !== undefined)
       )
+    const rulesOf = (node: NodeId) =>
+      node === self ? Rules.latest : current().others.find((other) => other.node === node)?.rules ?? Rules.assumed
     return {
       identity: () => ({ name, ...current().cluster ?? decided ?? { id: null, ancestors: [] } }),
       source: () => current().source?.contents ?? null,
@@ -36,6 +41,12 @@ export const make: (
       identified: (cluster) => {
         decided = cluster
         fork(modify((membership) => membership.cluster === undefined ? { ...membership, cluster } : membership))
+      },
+      commonRules: () => Math.max(Rules.assumed, Math.min(...View.namesOf(View.nodesOf(book.view)).map(rulesOf))),
+      adopted: (rules) => {
+        fork(
+          modify((membership) => rules > (membership.rules ?? Rules.assumed) ? { ...membership, rules } : membership),
+        )
       },
       disk: () => {
         const { disk, starts } = current()

@@ -488,6 +488,8 @@ describe("StateMachine: images", () => {
 
   it("an image of format 3 has this shape: if you change it, increment the format, so that other versions notice", () => {
     const bench = new Bench(Counter)
+    // Only versions that know later rules get the snapshots that name them.
+    bench.rules = 1
     bench.call(bench.open(), "Counter.Add", { by: 3 }, { request: 0 })
     const [header = "", ...body] = bench.image
     expect(JSON.parse(header)).toMatchObject({ format: "synod services", version: 3 })
