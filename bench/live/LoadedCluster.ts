@@ -3,10 +3,29 @@
  *
  * @module
  */
-import { Effect } from "effect"
-import { type Order, Outcome, rateOf, shape } from "./Load.ts"
-import type { Process, ProcessFailed, Spawner } from "../../src/internal/process/Process.ts"
+import { Effect, type Scope } from "effect"
+import {
+  type Options,
+  type Process,
+  type ProcessFailed,
+  type Spawner,
+  start,
+} from "../../src/internal/process/Process.ts"
+import type { NodeId } from "../../src/model/NodeId.ts"
+import { type Order, Outcome, rateOf, Ready } from "./Load.ts"
 import { usages } from "./Usage.ts"
+
+/** The members of a new cluster of any system, and the ways to start its processes. */
+export interface Site {
+  readonly members: ReadonlyArray<NodeId>
+  /** Starts a member on a new disk, or again on its existing one. */
+  readonly serve: (
+    member: NodeId,
+    disk: "new" | "existing",
+  ) => Effect.Effect<Process, ProcessFailed, Spawner | Scope.Scope>
+  /** Starts a process that takes orders. */
+  readonly connect: Effect.Effect<Process, ProcessFailed, Spawner | Scope.Scope>
+}
 
 /** A cluster, ready for load. */
 export interface LoadedCluster {
@@ -16,13 +35,23 @@ export interface LoadedCluster {
   readonly nodes: ReadonlyArray<Process>
 }
 
-/** Loads the cluster with a number of clients for this long. */
-export const order = (loader: Process, clients: number, durationMs: number): Effect.Effect<Outcome, ProcessFailed> =>
-  Effect.andThen(loader.say({ ...shape, clients, durationMs } satisfies Order), loader.hear(Outcome))
+/** Starts a process that takes orders, and waits until it is ready. */
+export const startLoader = (options: Options): Site["connect"] =>
+  Effect.tap(start(options), (loader) => loader.hear(Ready))
 
-/** The results of one load. Processor times are per put. */
+/** Starts all members, and then the loader. */
+export const startLoaded = (
+  { connect, members, serve }: Site,
+): Effect.Effect<LoadedCluster, ProcessFailed, Spawner | Scope.Scope> =>
+  Effect.all({ nodes: Effect.forEach(members, (member) => serve(member, "new")), loader: connect })
+
+/** Gives an order, and waits for its outcome. */
+export const order = (loader: Process, given: Order): Effect.Effect<Outcome, ProcessFailed> =>
+  Effect.andThen(loader.say(given), loader.hear(Outcome))
+
+/** The results of one load. Processor times are per call. */
 export interface Round {
-  readonly putsPerSecond: number
+  readonly callsPerSecond: number
   readonly p50Micros: number
   readonly p99Micros: number
   /** The node with the most processor time, which is the leader. */
@@ -42,13 +71,12 @@ const sumOf = (figures: ReadonlyArray<number>): number => figures.reduce((sum, f
 /** Loads a cluster, and measures its processes. */
 export const measureRound: (
   cluster: LoadedCluster,
-  clients: number,
-  durationMs: number,
+  given: Order,
 ) => Effect.Effect<Round, ProcessFailed, Spawner> = Effect.fnUntraced(
-  function* ({ loader, nodes }, clients, durationMs) {
+  function* ({ loader, nodes }, given) {
     const look = usages([loader.pid, ...nodes.map(({ pid }) => pid)])
     const before = yield* look
-    const outcome = yield* order(loader, clients, durationMs)
+    const outcome = yield* order(loader, given)
     const after = yield* look
     const { latency } = outcome
     const [ofLoader, ...ofNodes] = after.map(({ cpuSeconds, memoryMiB }, index) => ({
@@ -59,7 +87,7 @@ export const measureRound: (
     const othersMicros = sumOf(others.map(({ micros }) => micros))
     const busiestMicros = busiest?.micros ?? NaN
     return {
-      putsPerSecond: rateOf(outcome),
+      callsPerSecond: rateOf(outcome),
       p50Micros: latency.p50Micros,
       p99Micros: latency.p99Micros,
       busiestMicros,
@@ -79,7 +107,7 @@ export const medianOf = (rounds: ReadonlyArray<Round>): Round => {
     return sorted[sorted.length >> 1] ?? NaN
   }
   return {
-    putsPerSecond: median(({ putsPerSecond }) => putsPerSecond),
+    callsPerSecond: median(({ callsPerSecond }) => callsPerSecond),
     p50Micros: median(({ p50Micros }) => p50Micros),
     p99Micros: median(({ p99Micros }) => p99Micros),
     busiestMicros: median(({ busiestMicros }) => busiestMicros),

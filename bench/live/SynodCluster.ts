@@ -8,15 +8,13 @@ import { variableOf } from "../../src/serve/settings/load.ts"
 import type { NodeId } from "../../src/model/NodeId.ts"
 import { membersOf } from "../cluster/Cluster.ts"
 import { ChosenLogs, type ReplicatedLog } from "../cluster/protocols.ts"
-import { Ready } from "./Load.ts"
-import type { LoadedCluster } from "./LoadedCluster.ts"
+import { type LoadedCluster, type Site, startLoaded, startLoader } from "./LoadedCluster.ts"
 import { temporaryDirectory } from "../harness/temporaryDirectory.ts"
 import { freePorts, hostname } from "./ports.ts"
 import { type Process, type ProcessFailed, type Spawner, start } from "../../src/internal/process/Process.ts"
 
 /** The addresses of a new cluster, and a way to start its nodes. */
-export interface Place {
-  readonly members: ReadonlyArray<NodeId>
+export interface Place extends Site {
   /** The URLs for clients, in the order of the members. */
   readonly urls: ReadonlyArray<string>
   /** Starts a member on a new disk, or again on its existing one. */
@@ -37,6 +35,8 @@ export interface Options {
   readonly heapMebibytes?: number
   /** The main module of a node, and its arguments. Default: `synod serve`. */
   readonly program?: ReadonlyArray<string>
+  /** The main module of the process that takes orders. Default: a client of the key-value store. */
+  readonly client?: string
   /** Settings beside those that every node needs. */
   readonly settings?: { readonly [name: string]: string }
 }
@@ -51,7 +51,9 @@ const programOf = (roundTripMs: number): ReadonlyArray<string> =>
 export const place: (
   options?: Options,
 ) => Effect.Effect<Place, PlatformError.PlatformError, FileSystem.FileSystem | Scope.Scope> = Effect.fnUntraced(
-  function* ({ heapMebibytes, log, program, roundTripMs = 0, settings = {} } = {}) {
+  function* (
+    { client = "bench/live/clientMain.ts", heapMebibytes, log, program, roundTripMs = 0, settings = {} } = {},
+  ) {
     const { protocol } = log ?? (yield* ChosenLogs)[0]
     const flags = heapMebibytes === undefined ? [] : [`--v8-flags=--max-old-space-size=${heapMebibytes}`]
     const members = membersOf(3)
@@ -59,9 +61,11 @@ export const place: (
     const ports = yield* freePorts(2 * members.length)
     const clientPorts = ports.slice(members.length)
     const addresses = members.map((member, index) => `${member}=${hostname}:${ports[index]}:${clientPorts[index]}`)
+    const urls = clientPorts.map((port) => `ws://${hostname}:${port}`)
     return {
       members,
-      urls: clientPorts.map((port) => `ws://${hostname}:${port}`),
+      urls,
+      connect: startLoader({ command: Deno.execPath(), args: ["run", "--quiet", "-A", client, ...urls] }),
       serve: (member, disk, ownSettings) => {
         const given = {
           ...settings,
@@ -88,13 +92,4 @@ export const startSynod: (options?: Options) => Effect.Effect<
   LoadedCluster,
   ProcessFailed | PlatformError.PlatformError,
   Spawner | FileSystem.FileSystem | Scope.Scope
-> = Effect.fnUntraced(function* (options) {
-  const { members, serve, urls } = yield* place(options)
-  const nodes = yield* Effect.forEach(members, (member) => serve(member, "new"))
-  const loader = yield* start({
-    command: Deno.execPath(),
-    args: ["run", "--quiet", "-A", "bench/live/clientMain.ts", ...urls],
-  })
-  yield* loader.hear(Ready)
-  return { loader, nodes }
-})
+> = (options) => Effect.flatMap(place(options), startLoaded)

@@ -1,15 +1,16 @@
 /**
- * The processor time and the memory of processes, as Linux reports them.
+ * The processor time, the memory and the writes of processes, as Linux reports them.
  *
  * @module
  */
 import { Effect } from "effect"
 import { output, type ProcessFailed, type Spawner } from "../../src/internal/process/Process.ts"
 
-/** The processor time of a process since its start, and its present memory. */
+/** The processor time of a process since its start, its present memory, and its peak. */
 export interface Usage {
   readonly cpuSeconds: number
   readonly memoryMiB: number
+  readonly peakMiB: number
 }
 
 /** The unit of processor times in /proc, on every architecture that Deno supports (proc(5)). */
@@ -26,6 +27,16 @@ export const usages: (pids: ReadonlyArray<number>) => Effect.Effect<ReadonlyArra
       return {
         cpuSeconds: (Number(fields[11]) + Number(fields[12])) / ticksPerSecond,
         memoryMiB: Number(/^VmRSS:\s+(\d+)/m.exec(text)?.[1]) / 1024,
+        peakMiB: Number(/^VmHWM:\s+(\d+)/m.exec(text)?.[1]) / 1024,
       }
     })
   })
+
+/** The bytes that each process has written to disks since its start. Sockets and pipes do not count. */
+export const writtenBytes = (
+  pids: ReadonlyArray<number>,
+): Effect.Effect<ReadonlyArray<number>, ProcessFailed, Spawner> =>
+  Effect.map(
+    output({ command: "cat", args: pids.map((pid) => `/proc/${pid}/io`) }),
+    (text) => Array.from(text.matchAll(/^write_bytes: (\d+)/gm), ([, bytes]) => Number(bytes)),
+  )

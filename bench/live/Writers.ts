@@ -6,6 +6,7 @@
 import { Clock, Effect, Fiber, type Scope } from "effect"
 import type { ReplicatedClient } from "../../src/replicated/mod.ts"
 import { KeyValue } from "../../src/services/keyvalue/mod.ts"
+import { Gaps } from "./Gaps.ts"
 
 /** Running writers. */
 export interface Writers {
@@ -30,13 +31,11 @@ export const startWriters: (
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   const acknowledged = new Array<number>(writers).fill(0)
   let count = 0
-  let lastMs = nowMs()
-  let longestMs = 0
+  const gaps = new Gaps(nowMs())
   const note = (writer: number) => {
     acknowledged[writer] = (acknowledged[writer] ?? 0) + 1
     count++
-    longestMs = Math.max(longestMs, nowMs() - lastMs)
-    lastMs = nowMs()
+    gaps.note(nowMs())
   }
   let isStopped = false
   const write = (writer: number): Effect.Effect<void, unknown> =>
@@ -49,10 +48,8 @@ export const startWriters: (
   const fibers = yield* Effect.forEach(acknowledged, (_, writer) => Effect.forkIn(write(writer), scope))
   return {
     count: () => count,
-    watch: () => {
-      longestMs = 0
-    },
-    longestGapMs: () => longestMs,
+    watch: () => gaps.forget(),
+    longestGapMs: () => gaps.longestMs,
     stop: Effect.gen(function* () {
       isStopped = true
       yield* Effect.forEach(fibers, Fiber.join)

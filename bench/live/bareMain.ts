@@ -47,7 +47,7 @@ const main = Effect.gen(function* () {
   const storage = SqliteStorage.layer({ directory, cluster: "bench", node: self, start: "new" })
   const log = logs.find(({ name }) => name === protocol)
   yield* Effect.gen(function* () {
-    yield* serveOrders(yield* log === undefined ? paxos(self, members) : logOf(log.protocol, self, members))
+    yield* serveOrders({ put: yield* log === undefined ? paxos(self, members) : logOf(log.protocol, self, members) })
   }).pipe(Effect.provide(Layer.merge(Layer.provide(delayed.layer(delayMs), network), storage)))
 })
 

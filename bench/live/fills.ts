@@ -3,15 +3,16 @@
  *
  * @module
  */
-import { Array, Effect, type FileSystem, Schema } from "effect"
-import type { Process, Spawner } from "../../src/internal/process/Process.ts"
-import { start } from "../../src/internal/process/Process.ts"
+import { Array, Effect, type FileSystem } from "effect"
+import type { Spawner } from "../../src/internal/process/Process.ts"
 import * as WebSocketClient from "../../src/replicated/client/mod.ts"
 import type { Status } from "../../src/replicated/wire/messages.ts"
 import { KeyValue } from "../../src/services/keyvalue/mod.ts"
 import { progress } from "../harness/Progress.ts"
-import { leader, readyAt, statuses } from "./standing.ts"
+import { startNodes } from "./Nodes.ts"
+import { leader, statuses } from "./standing.ts"
 import { place } from "./SynodCluster.ts"
+import { usages } from "./Usage.ts"
 
 /** Values of one kind. */
 export interface Kind {
@@ -31,11 +32,7 @@ export interface Filled {
 }
 
 /** The peak memory of a process so far. */
-const memoryOf = Effect.fnUntraced(function* ({ pid }: Process) {
-  const args = ["-n", "s/^VmHWM:[^0-9]*\\([0-9]*\\) kB/\\1/p", `/proc/${pid}/status`]
-  const shown = yield* start({ command: "sed", args })
-  return 1024 * (yield* shown.hear(Schema.Natural))
-}, Effect.scoped)
+const peakBytesOf = (pid: number) => Effect.map(usages([pid]), ([usage]) => (usage?.peakMiB ?? NaN) * 2 ** 20)
 
 /** Puts the value at new keys, four at a time, until the cluster refuses it. */
 const fill = Effect.fnUntraced(function* ({ value }: Kind) {
@@ -55,9 +52,9 @@ export const filled: (
   heapMebibytes: number,
 ) => Effect.Effect<Filled, unknown, Spawner | FileSystem.FileSystem> = Effect.fnUntraced(
   function* (kind, heapMebibytes) {
-    const { members, serve, urls } = yield* place({ heapMebibytes })
-    const nodes = yield* Effect.forEach(members, (member) => serve(member, "new"))
+    const site = yield* place({ heapMebibytes })
     return yield* Effect.gen(function* () {
+      const nodes = yield* startNodes(site, statuses)
       yield* leader
       yield* progress(`filling with ${kind.name}`)
       let diskBytes = 0
@@ -66,18 +63,13 @@ export const filled: (
       })
       yield* Effect.raceFirst(fill(kind), Effect.forever(Effect.delay(look, "100 millis")))
       yield* look
-      const led = yield* leader
-      const index = members.findIndex((member) => member !== led)
-      const [member, node] = [members[index], nodes[index]]
-      if (member === undefined || node === undefined) return yield* Effect.die("one leads")
-      const slot = Math.max(...(yield* statuses).map(({ decided }) => decided))
-      const status = yield* readyAt(member, slot)
-      const memoryBytes = yield* memoryOf(node)
-      yield* node.kill
-      const again = yield* serve(member, "existing")
-      yield* readyAt(member, slot)
-      return { kind, status, memoryBytes, diskBytes, againBytes: yield* memoryOf(again) }
-    }).pipe(Effect.provide(WebSocketClient.layer({ urls, timeout: "1 minute" })))
+      const member = yield* nodes.follower
+      const status = yield* nodes.ready(member)
+      const memoryBytes = yield* peakBytesOf(nodes.pidOf(member))
+      yield* nodes.kill(member)
+      yield* nodes.revive(member)
+      return { kind, status, memoryBytes, diskBytes, againBytes: yield* peakBytesOf(nodes.pidOf(member)) }
+    }).pipe(Effect.provide(WebSocketClient.layer({ urls: site.urls, timeout: "1 minute" })))
   },
   Effect.scoped,
 )

@@ -6,9 +6,10 @@
 import { Effect, type FileSystem, type PlatformError } from "effect"
 import { ChosenLogs } from "../cluster/protocols.ts"
 import type { Section } from "../harness/Report.ts"
-import { measurePuts } from "./measurePuts.ts"
+import { mixes } from "./Load.ts"
+import { measureCalls } from "./measureCalls.ts"
 import type { ProcessFailed, Spawner } from "../../src/internal/process/Process.ts"
-import { sectionsOf } from "./putTables.ts"
+import { sectionsOf } from "./callTables.ts"
 import { startSynod } from "./SynodCluster.ts"
 
 /** The protocols differ less than a machine's speed does from second to second, so they take many short turns. */
@@ -25,11 +26,11 @@ export const putSections: Effect.Effect<
 > = Effect.gen(function* () {
   const logs = yield* ChosenLogs
   const clusters = yield* Effect.all(Object.fromEntries(logs.map((log) => [log.name, startSynod({ log })])))
-  const measured = yield* measurePuts(clusters, efforts)
+  const measured = yield* measureCalls(clusters, mixes.puts, efforts)
   return sectionsOf(
     measured,
     "Real time from a put to its acknowledgement. Three processes of `synod serve` sync every put to their SQLite disks. The " +
-      "typed client runs in its own process. Each client puts one value of 256 bytes at a time, at one of 10,000 keys of 8 " +
+      "typed client runs in its own process. Each client puts one new value of 256 bytes at a time, at one of 10,000 keys of 8 " +
       "bytes. The table shows medians over the rounds.",
   )
 }).pipe(Effect.scoped)

@@ -9,6 +9,7 @@ import { Effort } from "../harness/Effort.ts"
 import { progress } from "../harness/Progress.ts"
 import type { Section } from "../harness/Report.ts"
 import { startBare } from "./BareCluster.ts"
+import { mixes, timed } from "./Load.ts"
 import { order } from "./LoadedCluster.ts"
 import type { ProcessFailed, Spawner } from "../../src/internal/process/Process.ts"
 
@@ -26,8 +27,8 @@ const measure = Effect.fnUntraced(
     const { loader } = yield* startBare({ protocol: name, delayMs: roundTripMs / 2 })
     const { durationMs, warmUpMs } = efforts[yield* Effort]
     // Many clients warm up the code. A single one would not run it often enough to have it compiled.
-    yield* order(loader, 64, warmUpMs)
-    return { protocol: name, roundTripMs, latency: (yield* order(loader, 1, durationMs)).latency }
+    yield* order(loader, timed(mixes.puts, 64, warmUpMs))
+    return { protocol: name, roundTripMs, latency: (yield* order(loader, timed(mixes.puts, 1, durationMs))).latency }
   },
   Effect.scoped,
 )

@@ -7,9 +7,10 @@ import { Effect, type FileSystem, type PlatformError } from "effect"
 import type { Effort } from "../harness/Effort.ts"
 import { progress } from "../harness/Progress.ts"
 import type { Section } from "../harness/Report.ts"
-import { measurePuts, type Rounds } from "./measurePuts.ts"
+import { mixes } from "./Load.ts"
+import { measureCalls, type Rounds } from "./measureCalls.ts"
 import type { ProcessFailed, Spawner } from "../../src/internal/process/Process.ts"
-import { plotsOf } from "./putTables.ts"
+import { plotsOf } from "./callTables.ts"
 import { startSynod } from "./SynodCluster.ts"
 
 /** The delay that is added to each round trip between nodes, in milliseconds. */
@@ -23,7 +24,7 @@ const efforts: Record<Effort, Rounds> = {
 const measure = Effect.fnUntraced(function* (roundTripMs: number) {
   yield* progress(`${roundTripMs} ms added per round trip`)
   const system = `${roundTripMs} ms`
-  const measured = yield* measurePuts({ [system]: yield* startSynod({ roundTripMs }) }, efforts)
+  const measured = yield* measureCalls({ [system]: yield* startSynod({ roundTripMs }) }, mixes.puts, efforts)
   return measured.map((puts) => ({ ...puts, roundTripMs, roundTrips: puts.p50Micros / 1e3 / roundTripMs }))
 }, Effect.scoped)
 
@@ -49,16 +50,16 @@ export const slowWireSection: Effect.Effect<
         { title: "p99", unit: "ms", digits: 2 },
         { title: "p50", unit: "round trips", digits: 2 },
       ],
-      rows: measured.map(({ clients, p50Micros, p99Micros, putsPerSecond, roundTripMs, roundTrips }) => [
+      rows: measured.map(({ clients, p50Micros, p99Micros, callsPerSecond, roundTripMs, roundTrips }) => [
         roundTripMs,
         clients,
-        putsPerSecond,
+        callsPerSecond,
         p50Micros / 1e3,
         p99Micros / 1e3,
         roundTrips,
       ]),
     },
-    plots: plotsOf(measured),
+    plots: plotsOf(measured, "puts"),
     notes: [
       "The put of a lone client takes one round trip between nodes. The machine itself adds the rest: syncs, sockets, the code, " +
       "and the way between client and leader. Many clients also wait for the processors, which all nodes share. On top of " +

@@ -8,6 +8,9 @@ import type { NodeId } from "../../src/model/NodeId.ts"
 import { ReplicatedClient } from "../../src/replicated/mod.ts"
 import type { Status } from "../../src/replicated/wire/messages.ts"
 
+/** The part of a status that the nodes of every system can give. */
+export type Standing = Pick<Status, "node" | "leader" | "reign" | "votes" | "applied" | "decided" | "snapshotEnd">
+
 /** How often to check. */
 const interval = "20 millis"
 
@@ -15,28 +18,27 @@ const interval = "20 millis"
 export const waitFor = <E, R>(holds: Effect.Effect<boolean, E, R>): Effect.Effect<void, E, R> =>
   Effect.asVoid(Effect.repeat(Effect.delay(holds, interval), { until: (isSo) => isSo }))
 
-/** The status of each node that answers. */
+/** Looks until it finds something. */
+export const firstFound = <A, E, R>(look: Effect.Effect<A | undefined, E, R>): Effect.Effect<A, E, R> =>
+  Effect.flatMap(
+    Effect.delay(look, interval),
+    (found) => found === undefined ? firstFound(look) : Effect.succeed(found),
+  )
+
+/** The leader, once all nodes that answer agree on it. */
+export const leaderAmong = <R>(
+  statuses: Effect.Effect<ReadonlyArray<Standing>, never, R>,
+): Effect.Effect<NodeId, never, R> =>
+  firstFound(Effect.map(statuses, (all) => {
+    const first = all[0]?.leader ?? undefined
+    return all.every(({ leader }) => leader === first) ? first : undefined
+  }))
+
+/** The status of each node of Synod that answers. */
 export const statuses = Effect.map(
   Effect.flatMap(ReplicatedClient, ({ status }) => status),
   (all) => all.flatMap(({ status }) => Result.isSuccess(status) ? [status.success] : []),
 )
 
-/** The leader, once all nodes that answer agree on it. */
-export const leader = Effect.gen(function* () {
-  let found: NodeId | null = null
-  yield* waitFor(Effect.map(statuses, (all) => {
-    found = all[0]?.leader ?? null
-    return found !== null && all.every(({ leader }) => leader === found)
-  }))
-  return found ?? (yield* Effect.die("the wait is over"))
-})
-
-/** The status of a node, once it knows its leader and has applied everything below a slot. */
-export const readyAt = Effect.fnUntraced(function* (node: NodeId, slot: number) {
-  let found: Status | undefined
-  yield* waitFor(Effect.map(statuses, (all) => {
-    found = all.find((status) => status.node === node && status.leader !== null && status.applied >= slot)
-    return found !== undefined
-  }))
-  return found ?? (yield* Effect.die("the wait is over"))
-})
+/** The leader of Synod's nodes. */
+export const leader = leaderAmong(statuses)

@@ -52,7 +52,7 @@ export const recordingsOf: (
 
 /** The last recording of each suite. Refuses them if a suite has none, or if their machines or runtimes differ. */
 export const lastOf: (
-  suites: Arr.NonEmptyReadonlyArray<string>,
+  suites: ReadonlyArray<string>,
   recordings: ReadonlyArray<Recording>,
 ) => Effect.Effect<Recordings, PageRefused> = Effect.fnUntraced(function* (suites, recordings) {
   const last = new Map(recordings.map((recording) => [recording.result.name, recording]))

@@ -16,7 +16,7 @@ export interface Excerpt {
   readonly hasNotes?: boolean
 }
 
-/** The excerpts of each suite, by its name. */
+/** The excerpts of each suite, by its name. A suite without any is only listed, and needs no recorded results. */
 export interface Contents {
   readonly [suite: string]: ReadonlyArray<Excerpt>
 }
@@ -61,6 +61,7 @@ export const contents: Contents = {
     { title: "Synod's figures divided by etcd's", hasNotes: true },
     { title: "Puts", rows: { system: ["Synod"] } },
   ],
+  "growth": [],
   "fail-over": [
     { title: "The leader of a live cluster is killed", without: gaps, hasNotes: true },
     { title: "The leader of a live cluster is stopped", without: [...gaps, "acknowledged writes"] },

@@ -5,12 +5,15 @@
  */
 import { describe } from "../harness/Machine.ts"
 import type { Machine } from "../harness/Report.ts"
+import type { Suite } from "../harness/Suite.ts"
 import { tableText } from "../harness/terminal.ts"
 import { commandOf } from "./PageRefused.ts"
-import type { Completed } from "./Recording.ts"
+
+/** A suite, as the table of suites lists it. */
+export type Listed = Pick<Suite, "name" | "description">
 
 /** Everything before the first suite. */
-export const introduction = (machine: Machine, results: ReadonlyArray<Completed>): string =>
+export const introduction = (machine: Machine, suites: ReadonlyArray<Listed>): string =>
   `<!-- Written by \`deno task bench page\` from bench/recorded and bench/page. Do not edit it here. -->
 
 # Benchmarks
@@ -22,7 +25,7 @@ with that protocol only.
 ${
     tableText({
       columns: [{ title: "suite" }, { title: "measures" }],
-      rows: results.map(({ description, name }) => [`\`${name}\``, description]),
+      rows: suites.map(({ description, name }) => [`\`${name}\``, description]),
     })
   }
 

@@ -8,18 +8,13 @@ import type { Machine } from "../harness/Report.ts"
 import { notesText, paragraphs, sectionText } from "../harness/terminal.ts"
 import type { Contents } from "./contents.ts"
 import { excerptOf } from "./excerpt.ts"
-import { introduction } from "./introduction.ts"
-import { PageRefused } from "./PageRefused.ts"
+import { introduction, type Listed } from "./introduction.ts"
+import { noPlaceFor, type PageRefused } from "./PageRefused.ts"
 import type { Completed } from "./Recording.ts"
 
 const suiteText = Effect.fnUntraced(function* (contents: Contents, result: Completed) {
   const excerpts = contents[result.name]
-  if (excerpts === undefined) {
-    return yield* new PageRefused({
-      problem: `the page has no place for "${result.name}"`,
-      cure: "choose its sections in bench/page/contents.ts",
-    })
-  }
+  if (excerpts === undefined) return yield* noPlaceFor(result.name)
   const sections = yield* Effect.forEach(excerpts, (excerpt) => excerptOf(result, excerpt))
   return paragraphs(
     `## ${result.title}`,
@@ -32,10 +27,11 @@ const suiteText = Effect.fnUntraced(function* (contents: Contents, result: Compl
 /** The introduction, and the excerpts of each suite under its heading. */
 export const markdown = (
   contents: Contents,
+  listed: ReadonlyArray<Listed>,
   machine: Machine,
   results: ReadonlyArray<Completed>,
 ): Effect.Effect<string, PageRefused> =>
   Effect.map(
     Effect.forEach(results, (result) => suiteText(contents, result)),
-    (suites) => `${paragraphs(introduction(machine, results), ...suites)}\n`,
+    (suites) => `${paragraphs(introduction(machine, listed), ...suites)}\n`,
   )

@@ -7,8 +7,9 @@ import { Array as Arr, Effect, FileSystem, type PlatformError, Schema } from "ef
 import { BenchReport, BenchReportJson } from "../harness/Report.ts"
 import type { Suites } from "../harness/Suite.ts"
 import { type Contents, contents } from "./contents.ts"
+import type { Listed } from "./introduction.ts"
 import { markdown } from "./markdown.ts"
-import { PageRefused } from "./PageRefused.ts"
+import { noPlaceFor, PageRefused } from "./PageRefused.ts"
 import { lastOf, type Recording, recordingsOf, runOf } from "./Recording.ts"
 
 /** A page, and the directory of its results. */
@@ -16,8 +17,8 @@ export interface Page {
   readonly file: string
   /** Has a file of JSON per suite. */
   readonly recorded: string
-  /** The names of the suites, in the order of the page. */
-  readonly suites: Arr.NonEmptyReadonlyArray<string>
+  /** The suites, in the order of the page. */
+  readonly suites: Arr.NonEmptyReadonlyArray<Listed>
   readonly contents: Contents
 }
 
@@ -25,7 +26,7 @@ export interface Page {
 export const pageOf = (suites: Suites): Page => ({
   file: "docs/benchmarks.md",
   recorded: "bench/recorded",
-  suites: Arr.map(suites, ({ name }) => name),
+  suites,
   contents,
 })
 
@@ -55,16 +56,23 @@ export const compose: (page: Page, given: ReadonlyArray<string>) => Effect.Effec
   FileSystem.FileSystem
 > = Effect.fnUntraced(function* (page, given) {
   const files = yield* FileSystem.FileSystem
+  const names = page.suites.map(({ name }) => name)
   const recordingsIn = (paths: ReadonlyArray<string>) =>
     Effect.map(
-      Effect.forEach(paths, (file) => Effect.flatMap(read(file), (source) => recordingsOf(page.suites, source))),
+      Effect.forEach(paths, (file) => Effect.flatMap(read(file), (source) => recordingsOf(names, source))),
       Arr.flatten,
     )
   const fresh = yield* recordingsIn(given)
-  const others = page.suites.filter((suite) => !fresh.some(({ result }) => result.name === suite))
+  const unshown = fresh.find(({ result }) => page.contents[result.name]?.length === 0)
+  if (unshown !== undefined) return yield* noPlaceFor(unshown.result.name)
+  const others = names.filter((suite) => !fresh.some(({ result }) => result.name === suite))
   const kept = yield* recordingsIn(yield* Effect.filter(others.map((suite) => recordedFile(page, suite)), files.exists))
-  const { all, machine } = yield* lastOf(page.suites, [...kept, ...fresh])
-  return { text: yield* markdown(page.contents, machine, all.map(({ result }) => result)), recordings: all }
+  const shown = names.filter((name) => page.contents[name]?.length !== 0)
+  const { all, machine } = yield* lastOf(shown, [...kept, ...fresh])
+  return {
+    text: yield* markdown(page.contents, page.suites, machine, all.map(({ result }) => result)),
+    recordings: all,
+  }
 })
 
 /** Records the results in these files, and writes the page. If it refuses any of them, it writes nothing. */

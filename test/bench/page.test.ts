@@ -22,14 +22,14 @@ const runOf = (...suites: ReadonlyArray<SuiteResult>): BenchReport => ({ ...repo
 const both = runOf(resultOf("a"), resultOf("b"))
 
 /** A page of the suites `a` and `b` in a new folder. */
-const newPage = Effect.fnUntraced(function* (ofA: Excerpt = { title }) {
+const newPage = Effect.fnUntraced(function* (ofA: ReadonlyArray<Excerpt> = [{ title }]) {
   const files = yield* FileSystem.FileSystem
   const folder = yield* files.makeTempDirectoryScoped()
   const page: Page = {
     file: `${folder}/page.md`,
     recorded: `${folder}/recorded`,
-    suites: ["a", "b"],
-    contents: { a: [ofA], b: [{ title }] },
+    suites: [{ name: "a", description: "About a" }, { name: "b", description: "About b" }],
+    contents: { a: ofA, b: [{ title }] },
   }
   /** Records runs, and returns the page. */
   const record = Effect.fnUntraced(function* (...runs: ReadonlyArray<BenchReport>) {
@@ -73,12 +73,12 @@ describe("the page of benchmarks", () => {
 
     it.effect("shows only the rows and columns of an excerpt, and the notes that it asks for", () =>
       Effect.gen(function* () {
-        const { record } = yield* newPage({
+        const { record } = yield* newPage([{
           title,
           rows: { topology: ["LAN"] },
           without: ["round trips"],
           hasNotes: true,
-        })
+        }])
         const part = partOfA(yield* record(both))
         expect(part.match(/^\|.*/gm)).toEqual([
           "| topology | latency (ms) |",
@@ -86,6 +86,15 @@ describe("the page of benchmarks", () => {
           "| LAN      |        0.200 |",
         ])
         expect(part).toContain("measured & stated")
+      }))
+
+    it.effect("only lists a suite without excerpts, and refuses to drop its results in silence", () =>
+      Effect.gen(function* () {
+        const { record } = yield* newPage([])
+        const text = yield* record(runOf(resultOf("b")))
+        expect(text).toMatch(/^\| `a` +\| About a +\|$/m)
+        expect(text.match(/^## .*/gm)).toEqual(["## Suite b"])
+        expect((yield* Effect.flip(record(both))).message).toContain('no place for "a": choose its sections')
       }))
 
     it.effect("renews one suite, and keeps the others", () =>
@@ -144,7 +153,7 @@ describe("the page of benchmarks", () => {
       { excerpt: { title, rows: { topology: ["LAN", "WAN"] } }, why: 'no row with "WAN"' },
     ])("refuses an excerpt if the results have $why", ({ excerpt, why }) =>
       Effect.gen(function* () {
-        expect((yield* Effect.flip((yield* newPage(excerpt)).record(both))).message).toContain(why)
+        expect((yield* Effect.flip((yield* newPage([excerpt])).record(both))).message).toContain(why)
       }))
 
     it.effect("refuses a file that is missing, or holds no results", () =>

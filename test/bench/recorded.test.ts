@@ -7,7 +7,7 @@ import { suites } from "../../bench/suites.ts"
 const page = pageOf(suites)
 
 it("the page of benchmarks has a place for every suite, and for nothing else", () => {
-  expect(Object.keys(page.contents)).toEqual(page.suites)
+  expect(Object.keys(page.contents)).toEqual(suites.map(({ name }) => name))
 })
 
 it.effect("docs/benchmarks.md is what the recorded results give", () =>

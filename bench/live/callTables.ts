@@ -1,16 +1,17 @@
 /**
- * The speed and the cost of puts, as sections of a report.
+ * The speed and the cost of calls, as sections of a report.
  *
  * @module
  */
+import { String } from "effect"
 import type { Plot, Section } from "../harness/Report.ts"
-import type { Puts } from "./measurePuts.ts"
+import type { Calls } from "./measureCalls.ts"
 
 const plotOf = (
   title: string,
   y: Plot["y"],
-  measured: ReadonlyArray<Puts>,
-  of: (puts: Puts) => number,
+  measured: ReadonlyArray<Calls>,
+  of: (calls: Calls) => number,
 ): Plot => ({
   kind: "lines",
   title,
@@ -18,44 +19,48 @@ const plotOf = (
   y,
   series: Array.from(new Set(measured.map(({ system }) => system)), (name) => ({
     name,
-    points: measured.filter(({ system }) => system === name).map((puts) => ({ x: puts.clients, y: of(puts) })),
+    points: measured.filter(({ system }) => system === name).map((calls) => ({ x: calls.clients, y: of(calls) })),
   })),
 })
 
-/** Plots of the puts per second and of their median latency, by the number of clients. */
-export const plotsOf = (measured: ReadonlyArray<Puts>): ReadonlyArray<Plot> => [
+/** Plots of the calls per second and of their median latency, by the number of clients. */
+export const plotsOf = (measured: ReadonlyArray<Calls>, calls: string): ReadonlyArray<Plot> => [
   plotOf(
-    "Puts per second",
-    { label: "puts per second", scale: "linear" },
+    `${String.capitalize(calls)} per second`,
+    { label: `${calls} per second`, scale: "linear" },
     measured,
-    ({ putsPerSecond }) => putsPerSecond,
+    ({ callsPerSecond }) => callsPerSecond,
   ),
   plotOf("Median latency", { label: "ms", scale: "log10" }, measured, ({ p50Micros }) => p50Micros / 1e3),
 ]
 
-const speedOf = (measured: ReadonlyArray<Puts>, words: string): Section => ({
-  title: "Puts",
+/** The speed of a load. `calls` is their name in the plural, and `words` explain how they were made. */
+export const speedOf = (
+  measured: ReadonlyArray<Calls>,
+  { calls, title, words }: Record<"title" | "calls" | "words", string>,
+): Section => ({
+  title,
   measured: words,
   table: {
     columns: [
       { title: "system" },
       { title: "clients" },
-      { title: "puts per second", digits: 0 },
+      { title: `${calls} per second`, digits: 0 },
       { title: "p50", unit: "ms", digits: 2 },
       { title: "p99", unit: "ms", digits: 2 },
     ],
-    rows: measured.map(({ clients, p50Micros, p99Micros, putsPerSecond, system }) => [
+    rows: measured.map(({ clients, p50Micros, p99Micros, callsPerSecond, system }) => [
       system,
       clients,
-      putsPerSecond,
+      callsPerSecond,
       p50Micros / 1e3,
       p99Micros / 1e3,
     ]),
   },
-  plots: plotsOf(measured),
+  plots: plotsOf(measured, calls),
 })
 
-const costOf = (measured: ReadonlyArray<Puts>): Section => ({
+const costOf = (measured: ReadonlyArray<Calls>): Section => ({
   title: "The cost of these puts",
   measured:
     "Processor time per put, as the kernel counts it for each process; puts per second of processor time, over all nodes; and " +
@@ -86,7 +91,7 @@ const costOf = (measured: ReadonlyArray<Puts>): Section => ({
 })
 
 /** The speed and the cost of puts. The text explains how they were made. */
-export const sectionsOf = (measured: ReadonlyArray<Puts>, words: string): ReadonlyArray<Section> => [
-  speedOf(measured, words),
+export const sectionsOf = (measured: ReadonlyArray<Calls>, words: string): ReadonlyArray<Section> => [
+  speedOf(measured, { title: "Puts", calls: "puts", words }),
   costOf(measured),
 ]

@@ -1,0 +1,42 @@
+/**
+ * Synod and etcd with more and more rows.
+ *
+ * @module
+ */
+import { Effect } from "effect"
+import { buildLoader } from "../etcd/EtcdCluster.ts"
+import { type Loads, measureSize } from "../growth/measureSize.ts"
+import { reportOf, type Size } from "../growth/sections.ts"
+import { systemsOf } from "../growth/systems.ts"
+import { Effort } from "../harness/Effort.ts"
+import { platform } from "../harness/platform.ts"
+import type { Suite } from "../harness/Suite.ts"
+import { versionOf } from "../harness/versionOf.ts"
+
+const efforts = {
+  full: { sizes: [1e3, 1e4, 1e5, 1e6], clients: 64, leastPuts: 200_000, warmUpMs: 1_000, readMs: 3_000 },
+  quick: { sizes: [1e3, 1e4], clients: 64, leastPuts: 15_000, warmUpMs: 200, readMs: 500 },
+} as const satisfies Record<Effort, Loads & { readonly sizes: ReadonlyArray<number> }>
+
+const early =
+  "A quick run has too few puts for a snapshot by each system's defaults, so its nodes make them much earlier."
+
+/** One system after another, at each size. */
+export const growth: Suite = {
+  name: "growth",
+  title: "Growth",
+  description: "From 1,000 to a million rows, on Synod and on etcd. Needs etcd and Go",
+  run: Effect.gen(function* () {
+    const effort = yield* Effort
+    const { sizes, ...loads } = efforts[effort]
+    const systems = systemsOf(yield* buildLoader, effort === "quick")
+    const version = yield* versionOf("etcd", "--version")
+    const found: Array<Size> = []
+    for (const system of systems) {
+      for (const rows of sizes) {
+        found.push({ system: system.name, rows, result: yield* measureSize(system, rows, loads) })
+      }
+    }
+    return { ...reportOf(found, loads, version), notes: effort === "quick" ? [early] : [] }
+  }).pipe(Effect.scoped, Effect.provide(platform)),
+}
