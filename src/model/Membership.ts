@@ -14,6 +14,7 @@ export {
   among,
   Disk,
   isSame,
+  isUnmet,
   list,
   make,
   manual,

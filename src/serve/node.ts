@@ -63,7 +63,7 @@ const replicaOf = ({ services, settings }: Options, reach: Reach) =>
       services,
       compactAfterLength: settings.snapshotBytes,
       mostBytes: yield* MostBytes,
-      others: Effect.tap(peers, (peers) => Effect.flatMap(status, ({ decided }) => members.noteMarks(peers, decided))),
+      others: Effect.flatMap(peers, (peers) => Effect.flatMap(status, ({ decided }) => members.hear(peers, decided))),
       host: members.host,
       diskBytes: Effect.orElseSucceed(sizeBytes, () => 0),
       diskFormat: (yield* ServerDisk).format,

@@ -97,6 +97,24 @@ describe("A node on an older copy of its disk", () => {
       expect(failures.get("b")).toContain("b runs on an older copy of its disk")
     })))
 
+  it.effect("does not outvote the only node with the later data, even together with another copy", () =>
+    simulate(Effect.gen(function* () {
+      const { failures, put, restart, site } = yield* machines(three())
+      yield* put("a", "first")
+      const copies = ids("ab").map((node) => site.hardware(node).disk).map((disk) => ({ disk, copy: disk.copy() }))
+      yield* Effect.andThen(put("a", "later"), Effect.sleep("5 seconds"))
+      const heal = site.hinder({ _tag: "Partition", groups: [ids("ab"), ids("c")] })
+      yield* Effect.forEach(ids("ab"), site.crash)
+      for (const { copy, disk } of copies) disk.putBack(copy)
+      yield* Effect.forEach("ab", restart)
+      // Only the ports for clients are reachable, while the copies fill the same slots in another way.
+      for (const key of "pqrs") yield* Effect.andThen(put("a", key), Effect.sleep("3 seconds"))
+      expect(failures.get("c")).toBeUndefined()
+      heal()
+      yield* Effect.sleep("5 seconds")
+      expect([...failures.keys()].sort()).toEqual(["a", "b"])
+    })))
+
   it.effect.each([
     { taken: "while it was stopped", isStopped: true },
     { taken: "while it ran", isStopped: false },

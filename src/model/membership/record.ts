@@ -135,6 +135,10 @@ export const noteMark = (membership: Membership, node: NodeId, diskId: string, m
 export const noteProgress = (membership: Membership, node: NodeId, diskId: string, mark: Starts.Mark): Membership =>
   markOf(membership, node)?.[0] === mark[0] ? noteMark(membership, node, diskId, mark) : membership
 
+/** Whether a member has restarted since this node last met it. Until they meet again, it may run on an older copy. */
+export const isUnmet = (membership: Membership, node: NodeId, [start]: Starts.Mark): boolean =>
+  (markOf(membership, node)?.[0] ?? start) !== start
+
 /** Notes which rules a member knows. It may have gone back to an older version. */
 export const noteRules = (membership: Membership, node: NodeId, rules = 0): Membership =>
   membership.others.some((other) => other.node === node && (other.rules ?? 0) !== rules)

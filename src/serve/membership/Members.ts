@@ -38,8 +38,11 @@ export interface MembersService {
   readonly book: AddressBook
   readonly identity: () => Identity
   readonly host: ReplicaHost
-  /** Notes how far the disks of the peers have come, and how many slots this node knows to be decided. */
-  readonly noteMarks: (peers: ReadonlyArray<Status>, decided: number) => Effect.Effect<void>
+  /**
+   * Notes how far the disks of the peers have come, and how many slots this node knows to be decided. Returns the peers
+   * with the digests that count.
+   */
+  readonly hear: (peers: ReadonlyArray<Status>, decided: number) => Effect.Effect<ReadonlyArray<Status>>
   /** Records that the node has violated an invariant, so that it does not start on this disk again. */
   readonly noteViolation: (problem: string) => Effect.Effect<void>
   /** The members that ran a version without views when this node last met them. */
@@ -132,6 +135,7 @@ const make = Effect.fnUntraced(function* (settings: Settings, dependencies: Depe
   const pastOf = (membership: Membership.Membership) =>
     Effect.map(read, ({ ballot }) => Membership.pastOf(membership, ballot.round > 0, isReplaced))
   const host = yield* Host.make(settings, record, book, unique)
+  const noteMarks = Host.markNoter(record)
   const isRemoved = (peer: NodeId) => !View.lists(book.view, peer) && View.find(book.view.vacated, peer) !== undefined
   return {
     first,
@@ -139,7 +143,8 @@ const make = Effect.fnUntraced(function* (settings: Settings, dependencies: Depe
     book,
     identity: host.identity,
     host,
-    noteMarks: Host.markNoter(record),
+    hear: (peers: ReadonlyArray<Status>, decided: number) =>
+      Effect.map(noteMarks(peers, decided), () => Host.withTrustedDigests(record, peers)),
     noteViolation: (problem: string) => record.modify((current) => ({ ...current, violation: { problem, version } })),
     outdated: Effect.sync(() =>
       record.current().others.flatMap(({ node, number }) => number === 0 && View.lists(book.view, node) ? [node] : [])

@@ -77,3 +77,13 @@ export const markNoter = (
       )
     })
 }
+
+/** Drops the digests of peers that may run on older copies of their disks. Two of those must not outvote this node. */
+export const withTrustedDigests = (
+  { current }: MembershipRecord,
+  peers: ReadonlyArray<Status>,
+): ReadonlyArray<Status> =>
+  peers.map((peer) => {
+    const { digests: _, ...rest } = peer
+    return peer.disk !== undefined && Membership.isUnmet(current(), peer.node, peer.disk.mark) ? rest : peer
+  })
