@@ -1,4 +1,4 @@
-/** When a cluster adopts the latest rules. It shows by refusing a version that does not know them. */
+/** When a cluster adopts the latest rules. It then refuses a version that does not know them. */
 import { describe, expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { Members } from "@synod/synod"
@@ -20,6 +20,9 @@ const refusal = (node: string) =>
     `${node} runs a version that does not know rules 2, which this cluster follows: upgrade ${node}`,
   )
 
+/** A value that needs rules 2. */
+const long = "x".repeat(70_000)
+
 describe("A cluster", () => {
   it.effect("waits for an older member, also one that is down, and never goes back afterwards", () =>
     simulate(Effect.gen(function* () {
@@ -28,14 +31,16 @@ describe("A cluster", () => {
       yield* site.crash(id("c"))
       yield* Effect.forEach("ab", restart)
       yield* put("a", "while c is down")
+      expect(yield* Effect.flip(put("a", "long", long))).toMatchObject({ _tag: "LimitExceeded", most: 65_536 })
       yield* restart("c")
       expect(yield* status("a")).toMatchObject({ warnings: [], applied: (yield* status("c")).applied })
 
       programs.c = founder("c")
       yield* restart("c")
-      yield* put("a", "after the upgrade")
+      yield* put("a", "long", long)
       yield* site.crash(id("c"))
       yield* Effect.forEach("ab", restart)
+      yield* put("a", "long", long)
       programs.c = older(founder("c"))
       yield* restart("c")
       expect([(yield* status("a")).warnings, (yield* status("b")).warnings]).toEqual([[refusal("c")], [refusal("c")]])

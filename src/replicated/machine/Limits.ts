@@ -25,6 +25,8 @@ export interface Limits {
   readonly historyCalls: number
   /** The total length of these changes per service, in UTF-16 units of JSON, roughly. Default: 4,194,304. */
   readonly historyLength: number
+  /** The setting `quota` of a deployed node; see `Call.quota`. */
+  readonly quota?: number
 }
 
 export const Limits: Schema.Codec<Limits, unknown> = Schema.Struct({
@@ -34,6 +36,7 @@ export const Limits: Schema.Codec<Limits, unknown> = Schema.Struct({
   answersLength: Positive,
   historyCalls: Positive,
   historyLength: Positive,
+  quota: Schema.optionalKey(Positive),
 })
 
 /** The limits that apply until a leader sets others. */
@@ -50,4 +53,4 @@ export const standard: Limits = {
 export const equals = (a: Limits, b: Limits): boolean =>
   a.sessionTimeToLiveMs === b.sessionTimeToLiveMs && a.sessions === b.sessions &&
   a.answersPerSession === b.answersPerSession && a.answersLength === b.answersLength &&
-  a.historyCalls === b.historyCalls && a.historyLength === b.historyLength
+  a.historyCalls === b.historyCalls && a.historyLength === b.historyLength && a.quota === b.quota

@@ -14,12 +14,15 @@ export const assumed = 1
 /** From these rules on, the ready-made services handle their due rows in portions; see `Deadlines.isReplaced`. */
 export const dueInPortions = 2
 
+/** From these rules on, the limits may have a quota. Older versions would drop it. */
+export const withQuota = 2
+
 /**
  * The latest rules.
  *
  * 1: A call dies if the Schema would not store its new state completely. If a handler changes its state in place, it
  * changes a copy. Records in a state have no prototype.
  *
- * 2: The ready-made services handle what is due in portions.
+ * 2: The ready-made services handle what is due in portions. The limits have a quota.
  */
 export const latest = 2

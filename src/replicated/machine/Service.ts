@@ -16,6 +16,11 @@ export interface Call {
    * service. It only ever rises, so it can serve as a revision or as a fencing token.
    */
   readonly index: number
+  /**
+   * The size that the operator allows the service's data, in UTF-16 units. A service that has a size enforces it. It
+   * comes from the log, so it is the same on every replica. Entries under rules 1 or older have none.
+   */
+  readonly quota?: number | undefined
 }
 
 /** The result of a procedure: the new state, the answer for the caller, and the changes for watches. */

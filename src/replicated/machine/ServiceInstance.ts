@@ -191,7 +191,7 @@ export class ServiceInstance {
     }
     try {
       if (isReadOnly) this.state.settle()
-      const call = { index: this.history.next }
+      const call = { index: this.history.next, quota: limits.quota }
       const { exit, given } = this.state.run(
         (state, isAgain) => context.run(() => handle(state, isAgain ? payloadAnew() : payload, call)),
         (why) => this.onCopy(`${this.service.name}.${name}`, why),
@@ -250,7 +250,12 @@ export class ServiceInstance {
         runs = this.deadline > latest ? 0 : runs + 1
         latest = Math.max(latest, this.deadline)
         if (runs > maxRuns) throw new Error(endlessProblem)
-        const [returned, changes = []] = this.runTimed(where, next(), (state, call) => deadlines.onDue(state, call))
+        const [returned, changes = []] = this.runTimed(
+          where,
+          next(),
+          limits,
+          (state, call) => deadlines.onDue(state, call),
+        )
         if (returned === this.state.value) throw new Error(unchangedProblem)
         this.commit(this.state.keep(returned), changes, limits, this.digests.samples(undefined))
       } catch (defect) {
@@ -263,7 +268,7 @@ export class ServiceInstance {
   private runRow(row: DueRow, nowMs: number, context: EntryContext, limits: Limits): void {
     const where = `${this.service.name}.${row.table.name}`
     try {
-      const [returned, changes = []] = this.runTimed(where, context, (state, call) => row.handle(state, call))
+      const [returned, changes = []] = this.runTimed(where, context, limits, (state, call) => row.handle(state, call))
       const state = this.state.keep(returned)
       if (row.isIn(state)) throw new Error(stillDueProblem)
       this.commit(state, changes, limits, this.digests.samples(undefined))
@@ -277,9 +282,10 @@ export class ServiceInstance {
   private runTimed(
     where: string,
     context: EntryContext,
+    { quota }: Limits,
     handle: (state: unknown, call: Call) => Program<DueOutcome<unknown, unknown>>,
   ): DueOutcome<unknown, unknown> {
-    const call = { index: this.history.next }
+    const call = { index: this.history.next, quota }
     const { exit } = this.state.run((state) => context.run(() => handle(state, call)), (why) => this.onCopy(where, why))
     if (Exit.isFailure(exit)) throw Cause.squash(exit.cause)
     return exit.value

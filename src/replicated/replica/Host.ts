@@ -25,6 +25,8 @@ export interface Host {
   readonly commonRules: () => number
   /** Takes rules that the log has adopted. From then on, the node refuses peers that do not know them. */
   readonly adopted: (rules: number) => void
+  /** The quota that the node sets when it leads. */
+  readonly quota: number
   /** How far the node's disk has come. */
   readonly disk: () => Status["disk"]
   /** Keeps the node from ever running on its disk again, for this reason. */

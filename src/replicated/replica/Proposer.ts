@@ -27,7 +27,8 @@ export interface Dependencies {
   readonly log: ReplicatedLogService
   readonly machine: StateMachine
   readonly clock: ServiceClock
-  readonly limits: Limits.Limits
+  /** The limits for batches under these rules. */
+  readonly limits: (rules: number) => Limits.Limits
   readonly rules: CommonRules
   readonly identification: Identification
   /** Identifies this run of the replica. */
@@ -158,7 +159,9 @@ export class Proposer {
   }
 
   private propose(asked: ReadonlyArray<Request>): Effect.Effect<void> {
-    const { clock, identification: { founding }, limits, log, machine, origin, rules, seed } = this.with
+    const { clock, identification: { founding }, log, machine, origin, seed } = this.with
+    const rules = this.with.rules.latest
+    const limits = this.with.limits(rules)
     const isConfigured = Limits.equals(machine.limits, limits)
     const configure: Request = { entry: Configure({ limits }), length: 0, resolve: ignore }
     const requests = isConfigured ? asked : [configure, ...asked]
@@ -170,7 +173,7 @@ export class Proposer {
       seen: machine.batches,
       nowMs: clock.nowMs,
       seed: seed(),
-      rules: rules.latest,
+      rules,
       ...founding && { founding },
       length: requests.reduce((sum, { length }) => sum + length, 0),
       entries: requests.map(({ entry }) => entry),

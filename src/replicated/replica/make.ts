@@ -21,6 +21,7 @@ import { Identification } from "./Identification.ts"
 import * as Defects from "./Defects.ts"
 import { Applier, type Failure } from "./Applier.ts"
 import type { InvalidImage } from "../machine/snapshot/Image.ts"
+import * as Rules from "../machine/Rules.ts"
 import { StateMachine } from "../machine/StateMachine.ts"
 import type { ReplicaService } from "../wire/Connection.ts"
 import type * as messages from "../wire/messages.ts"
@@ -64,6 +65,7 @@ export const make: (
     const { compactAfterLength = 4_194_304, host, id, maxPayloadLength = 1_048_576, mostBytes = Infinity } = options
     const services = yield* Effect.fromResult(compileAll(options))
     const limits = yield* Effect.fromResult(settle(options))
+    const withQuota = host === undefined ? limits : { ...limits, quota: host.quota }
     const log = yield* ReplicatedLog
     const clock = yield* Clock.Clock
     const timers = yield* Timers
@@ -105,7 +107,7 @@ export const make: (
       log,
       machine,
       clock: serviceClock,
-      limits,
+      limits: (rules) => rules < Rules.withQuota ? limits : withQuota,
       rules,
       identification,
       origin,

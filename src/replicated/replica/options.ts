@@ -20,7 +20,7 @@ export interface Options {
   /** The services, in any order. All replicas of a log must have the same ones. */
   readonly services: ReadonlyArray<Service.Any>
   /** The limits that this node sets when it leads. */
-  readonly limits?: Partial<Limits.Limits>
+  readonly limits?: Partial<Omit<Limits.Limits, "quota">>
   /** The longest payload, in UTF-16 units of JSON, roughly. Default: 1,048,576. */
   readonly maxPayloadLength?: number
   /**
@@ -83,7 +83,9 @@ export const check = (options: Options): Effect.Effect<void, InvalidReplica> =>
 export const settle = (
   { id, limits }: Options,
 ): Result.Result<Limits.Limits, InvalidReplica> =>
-  Result.mapError(
-    Schema.decodeUnknownResult(Limits.Limits)({ ...Limits.standard, ...limits }),
-    ({ message }) => new InvalidReplica({ node: id, problem: `its limits are not whole numbers from 1: ${message}` }),
-  )
+  limits !== undefined && "quota" in limits
+    ? Result.fail(new InvalidReplica({ node: id, problem: "only a deployed node has a quota; use Server.layer" }))
+    : Result.mapError(
+      Schema.decodeUnknownResult(Limits.Limits)({ ...Limits.standard, ...limits }),
+      ({ message }) => new InvalidReplica({ node: id, problem: `its limits are not whole numbers from 1: ${message}` }),
+    )

@@ -23,7 +23,7 @@ export const make: (
   book: AddressBook,
   newId: string,
 ) => Effect.Effect<Host, never, Scope.Scope> = Effect.fnUntraced(
-  function* ({ cluster: name, node: self }, { current, modify }, book, newId) {
+  function* ({ cluster: name, node: self, quota }, { current, modify }, book, newId) {
     const fork = yield* FiberSet.makeRuntime()
     /** It holds from the moment of the decision, while the disk still syncs it. */
     let decided: Lineage | undefined
@@ -35,6 +35,7 @@ export const make: (
     const rulesOf = (node: NodeId) =>
       node === self ? Rules.latest : current().others.find((other) => other.node === node)?.rules ?? Rules.assumed
     return {
+      quota,
       identity: () => ({ name, ...current().cluster ?? decided ?? { id: null, ancestors: [] } }),
       source: () => current().source?.contents ?? null,
       proposedId: () => current().cluster?.id ?? (areAllUpgraded() ? newId : undefined),

@@ -130,6 +130,7 @@ export const parse: (values: Given) => Effect.Effect<Settings, InvalidSetting> =
       lease: read("lease"),
       leaseClockDrift: read("leaseClockDrift"),
       snapshotBytes: read("snapshotBytes"),
+      quota: read("quota"),
       peerCertificate: read("peerCertificate"),
       peerKey: read("peerKey"),
       peerAuthority: read("peerAuthority"),

@@ -37,6 +37,7 @@ export interface Settings {
   readonly lease: Option.Option<Duration.Duration>
   readonly leaseClockDrift: number
   readonly snapshotBytes: number
+  readonly quota: number
   readonly peerCertificate: Option.Option<string>
   readonly peerKey: Option.Option<string>
   readonly peerAuthority: Option.Option<string>
@@ -170,6 +171,13 @@ export const settings: { readonly [Name in keyof Settings]: Setting<Settings[Nam
     "How many bytes of log to keep before a snapshot replaces them; more if the snapshot is larger",
     "BYTES",
     Config.schema(Schema.Int.check(Schema.isGreaterThan(0)), "snapshotBytes"),
+  ),
+  quota: otherwise(
+    48 * 1024 * 1024,
+    "50331648",
+    "How many characters the key-value store may hold. The leader's quota applies, so give all nodes the same",
+    "CHARACTERS",
+    Config.schema(Schema.Int.check(Schema.isGreaterThan(0)), "quota"),
   ),
   peerCertificate: optional(
     "no TLS",

@@ -10,7 +10,7 @@ import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import { freshId, keepAlive } from "../Leases.ts"
 import { check, noRoom, timeToLive } from "../LimitExceeded.ts"
 import { CompareFailed, LeaseNotFound } from "./errors.ts"
-import { checkGrant, checkPut, checkWrites, entriesOfRange, partsOfTransaction } from "./limits.ts"
+import { checkGrant, checkPut, checkWrites, entriesOfRange, lengthOfFound, partsOfTransaction } from "./limits.ts"
 import { Change, keyOf } from "./model.ts"
 import {
   CompareAndSwap,
@@ -65,10 +65,10 @@ export const KeyValue: ReplicatedService.ReplicatedService<Procedures, Store, Ch
         return [store, range(store, asked, index - 1)]
       },
 
-      *Put(store, value, { index }) {
-        yield* checkPut(store, value)
-        const [next, changes] = put(store, value, index)
-        return [next, { revision: index }, changes]
+      *Put(store, value, call) {
+        yield* checkPut(store, value, call)
+        const [next, changes] = put(store, value, call.index)
+        return [next, { revision: call.index }, changes]
       },
 
       *Delete(store, { key }, call) {
@@ -76,28 +76,29 @@ export const KeyValue: ReplicatedService.ReplicatedService<Procedures, Store, Ch
         return [next, { revision: revisionOf(changes, call), deleted: changes.length > 0 }, changes]
       },
 
-      *CompareAndSwap(store, { expected, ...value }, { index }) {
+      *CompareAndSwap(store, { expected, ...value }, call) {
         const { key } = value
-        yield* checkPut(store, value)
+        yield* checkPut(store, value, call)
         if (!holds(store, { key, ...expected })) {
           return yield* new CompareFailed({ key, found: entryOf(store, key) ?? null })
         }
-        const [next, changes] = put(store, value, index)
-        return [next, { revision: index }, changes]
+        const [next, changes] = put(store, value, call.index)
+        return [next, { revision: call.index }, changes]
       },
 
       *Transact(store, { conditions, else: otherwise = [], then }, call) {
         yield* check(partsOfTransaction, conditions.length)
-        for (const branch of [then, otherwise]) yield* checkWrites(store, branch)
+        for (const branch of [then, otherwise]) yield* checkWrites(store, branch, call)
         const succeeded = conditions.every((condition) => holds(store, condition))
         const found = succeeded ? [] : conditions.map(({ key }) => entryOf(store, key) ?? null)
+        yield* check(lengthOfFound, found.reduce((length, entry) => length + (entry?.value.length ?? 0), 0))
         const [next, changes] = write(store, succeeded ? then : otherwise, call.index)
         return [next, { revision: revisionOf(changes, call), succeeded, found }, changes]
       },
 
-      *Grant(store, { timeToLiveMs }) {
+      *Grant(store, { timeToLiveMs }, call) {
         yield* check(timeToLive, timeToLiveMs)
-        yield* checkGrant(store)
+        yield* checkGrant(store, call)
         const lease = yield* freshId
         return [grant(store, lease, timeToLiveMs, yield* Clock.currentTimeMillis), { lease, timeToLiveMs }]
       },
