@@ -53,9 +53,12 @@ export const keepRows = (now: TableValue, before: unknown, keep: Keep): void => 
 export function* tablesIn(
   value: unknown,
   path: ReadonlyArray<string> = [],
+  seen: Set<object> = new Set(),
 ): Generator<readonly [path: ReadonlyArray<string>, table: TableValue]> {
   if (value instanceof TableValue) yield [path, value]
-  else if (isObject(value) && (isPlain(value) || isData(value))) {
-    for (const [name, part] of Object.entries(value)) if (isObject(part)) yield* tablesIn(part, [...path, name])
+  else if (isObject(value) && (isPlain(value) || isData(value)) && !seen.has(value)) {
+    // An instance of a class may refer to itself in properties that are not stored.
+    seen.add(value)
+    for (const [name, part] of Object.entries(value)) if (isObject(part)) yield* tablesIn(part, [...path, name], seen)
   }
 }

@@ -15,6 +15,9 @@ const [manyEntries, manyElements] = [1000, 10_000]
 /** Every eighth change is looked at, and it takes three findings: one call may well rewrite everything. */
 const [changesPerLook, findingsNeeded] = [8, 3]
 
+/** An instance of a class may refer to itself in properties that are not stored. */
+const deepest = 8
+
 /** A collection that was rebuilt. */
 interface Finding {
   readonly place: string
@@ -39,7 +42,7 @@ const rebuiltSize = (now: unknown, before: unknown): number | undefined => {
   return size >= manyElements ? size : undefined
 }
 
-const find = (now: unknown, before: unknown, place: string): Finding | undefined => {
+const find = (now: unknown, before: unknown, place: string, depth = 0): Finding | undefined => {
   if (now === before || !isObject(now) && !Array.isArray(now)) return
   if (!isObject(now) || !isPlain(now) && !isData(now)) {
     const size = rebuiltSize(now, before)
@@ -47,9 +50,11 @@ const find = (now: unknown, before: unknown, place: string): Finding | undefined
   }
   const names = Object.keys(now)
   if (names.length >= manyEntries) return { place, size: names.length }
-  if (!isObject(before)) return
+  if (!isObject(before) || depth === deepest) return
   for (const name of names) {
-    const finding = now[name] === before[name] ? undefined : find(now[name], before[name], `${place}.${name}`)
+    const finding = now[name] === before[name]
+      ? undefined
+      : find(now[name], before[name], `${place}.${name}`, depth + 1)
     if (finding !== undefined) return finding
   }
 }

@@ -60,3 +60,10 @@ it("it says nothing about a small record, one that calls leave alone, a plain Ha
     ...adviceOn(Numbers, numbers, (all) => Table.set(all, Table.size(all))),
   ]).toEqual([])
 })
+
+it("an instance that refers to itself troubles neither the advice nor the search for tables", () => {
+  class Ring extends Schema.Class<Ring>("Ring")({ turns: Schema.Int }) {
+    readonly self: Ring = this
+  }
+  expect(adviceOn(Ring, new Ring({ turns: 0 }), ({ turns }) => new Ring({ turns: turns + 1 }))).toEqual([])
+})
