@@ -43,8 +43,11 @@ export const compareLeading = (key: Key, bound: Key): number => {
 }
 
 /** The order of keys. */
-export const compare = (a: Key, b: Key): number =>
-  compareLeading(a, b) || (typeof a === "object" && typeof b === "object" ? a.length - b.length : 0)
+export const compare = (a: Key, b: Key): number => {
+  // Most keys are strings, and a put compares dozens.
+  if (typeof a === "string" && typeof b === "string") return a < b ? -1 : a === b ? 0 : 1
+  return compareLeading(a, b) || (typeof a === "object" && typeof b === "object" ? a.length - b.length : 0)
+}
 
 /** Whether a string starts with a string, or a key of several parts with these parts. */
 export const startsWith = (key: Key, prefix: Key): boolean =>

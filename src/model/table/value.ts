@@ -113,8 +113,7 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
 
   /** Throws if there is no index of that name. */
   index(name: string): Index {
-    const index = this.#indexes.find(({ definition }) => definition.name === name)
-    if (index !== undefined) return index
+    for (const index of this.#indexes) if (index.definition.name === name) return index
     const names = this.#indexes.map(({ definition }) => `"${definition.name}"`).join(", ") || "none"
     throw new TypeError(`the table has no index "${name}"; it has ${names}`)
   }

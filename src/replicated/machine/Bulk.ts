@@ -8,6 +8,7 @@ import { Chunk, HashMap, HashSet, Iterable } from "effect"
 import { isObject, isPlain } from "../../model/storable/containers.ts"
 import { isData } from "../../model/storable/freeze.ts"
 import { newEntries, newValues } from "../../model/storable/hashMap.ts"
+import { TableValue } from "../../model/table/value.ts"
 
 /** A call takes about a millisecond if it rebuilds a record with so many entries. Lists are cheaper. */
 const [manyEntries, manyElements] = [1000, 10_000]
@@ -43,7 +44,7 @@ const rebuiltSize = (now: unknown, before: unknown): number | undefined => {
 }
 
 const find = (now: unknown, before: unknown, place: string, depth = 0): Finding | undefined => {
-  if (now === before || !isObject(now) && !Array.isArray(now)) return
+  if (now === before || now instanceof TableValue || !isObject(now) && !Array.isArray(now)) return
   if (!isObject(now) || !isPlain(now) && !isData(now)) {
     const size = rebuiltSize(now, before)
     return size === undefined ? undefined : { place, size }

@@ -23,9 +23,11 @@ export interface DueTable {
 
 const nameOf = (root: string, path: ReadonlyArray<string>): string => [root, ...path].join(".")
 
-const fieldOf = (part: unknown, name: string): unknown => isObject(part) ? part[name] : undefined
-
-const partAt = (state: unknown, path: ReadonlyArray<string>): unknown => path.reduce(fieldOf, state)
+const partAt = (state: unknown, path: ReadonlyArray<string>): unknown => {
+  let part = state
+  for (const name of path) part = isObject(part) ? part[name] : undefined
+  return part
+}
 
 const hasDueRows = (part: unknown): part is TableValue => part instanceof TableValue && part.definition.hasDueRows
 

@@ -83,6 +83,8 @@ export class ServiceInstance {
   private dueRows: DueRows
   /** The rules of the latest batch. */
   private rules = Rules.latest
+  /** Whether the handlers of rows have taken over the work of the deadlines. */
+  private readonly isReplaced: boolean
   private readonly onDefect: OnDefect
   private readonly onChanges: OnChanges
   private readonly onCopy: OnCopy
@@ -92,6 +94,7 @@ export class ServiceInstance {
 
   constructor(service: Compiled, onDefect: OnDefect, onChanges: OnChanges, onCopy: OnCopy, onSlowState: OnSlowState) {
     this.service = service
+    this.isReplaced = service.deadlines?.ofState?.isReplaced === true && service.deadlines.ofRows.length > 0
     this.onDefect = onDefect
     this.onChanges = onChanges
     this.onCopy = onCopy
@@ -223,12 +226,6 @@ export class ServiceInstance {
       this.runRow(row, nowMs, next(), limits)
       this.runDeadlines(nowMs, next, limits)
     }
-  }
-
-  /** Whether the handlers of rows have taken over the work of the deadlines. */
-  private get isReplaced(): boolean {
-    const { deadlines } = this.service
-    return deadlines?.ofState?.isReplaced === true && deadlines.ofRows.length > 0
   }
 
   private get runsDeadlines(): boolean {

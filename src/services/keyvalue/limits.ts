@@ -96,7 +96,9 @@ const growthOf = (store: Store, put: Put): number => lengthOf(put) - lengthOf(en
  * be looked up.
  */
 const refusalOfRoom = (store: Store, put: Put, call: Call): LimitExceeded | undefined =>
-  length(store) + lengthOf(put) <= roomOf(call).most ? undefined : refusalOfGrowth(store, growthOf(store, put), call)
+  length(store) + lengthOf(put) <= (call.quota ?? lengthOfStore.most)
+    ? undefined
+    : refusalOfGrowth(store, growthOf(store, put), call)
 
 /** A range is cut when its values together reach this length, in UTF-16 units. */
 export const lengthOfRange = 1_048_576
