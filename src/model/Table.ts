@@ -20,7 +20,7 @@
  *
  * @module
  */
-export { type Indexes, isTable, type NoIndexes, type Table } from "./table/type.ts"
+export * from "./table/type.ts"
 export type { Key, Part } from "./table/Key.ts"
 export { type Bound, Cursor, type Prefix, type Range } from "./table/Range.ts"
 export { DuplicateKey } from "./table/DuplicateKey.ts"

@@ -7,7 +7,8 @@ import { Function, Iterable, Option } from "effect"
 import { dueIndex } from "./Definition.ts"
 import { checked, type Key } from "./Key.ts"
 import type { AnyRange, Cursor, Range } from "./Range.ts"
-import { type Indexes, isTable, open, type Table } from "./type.ts"
+import { open } from "./opening.ts"
+import { type Indexes, isTable, type Table } from "./type.ts"
 
 /** A range of a table's keys, or of the keys of one of its indexes. */
 export type Query<K, I> =

@@ -7,7 +7,8 @@ import { Function, Iterable, Result, type Schema } from "effect"
 import { DuplicateKey } from "./DuplicateKey.ts"
 import { checked, compare, type Key } from "./Key.ts"
 import { definedBy } from "./schema.ts"
-import { type Indexes, open, type Table, typed } from "./type.ts"
+import { open, typed } from "./opening.ts"
+import type { Indexes, Table } from "./type.ts"
 import { TableValue } from "./value.ts"
 
 /**
