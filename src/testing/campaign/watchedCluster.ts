@@ -22,6 +22,12 @@ export interface Watcher {
   readonly loaded: (node: NodeId, found: Contents, isFirst: boolean) => void
 }
 
+/** Several watchers as one. */
+export const together = (...watchers: ReadonlyArray<Watcher>): Watcher => ({
+  observe: (event) => watchers.forEach((watcher) => watcher.observe(event)),
+  loaded: (...found) => watchers.forEach((watcher) => watcher.loaded(...found)),
+})
+
 /** The options of a cluster, and the likelihood that sending a message crashes the role that sends it. */
 export interface Options<R, E> extends Cluster.Options<R, E> {
   readonly defects: number

@@ -23,7 +23,7 @@ interface Kept {
 /** The likelihood that a message takes an occasion. Otherwise it waits for a later one. */
 const takesOccasion = 0.7
 
-/** An active `Replay`. It keeps one message for each sender, receiver, kind and mode. */
+/** An active `Replay`. It keeps the first and the last message for each sender, receiver, kind and mode. */
 export class Replayer {
   readonly #fault: Replay
   readonly #dice: Dice
@@ -42,7 +42,8 @@ export class Replayer {
     if (!this.#dice.isDrawn(this.#fault.likelihood)) return false
     const to = Address.format(envelope.to)
     const mode = this.#modes.get(to)
-    this.#kept.set(`${envelope.from.node} ${to} ${kindOf(envelope.message)} ${mode}`, { envelope, mode })
+    const first = `${envelope.from.node} ${to} ${kindOf(envelope.message)} ${mode}`
+    this.#kept.set(this.#kept.has(first) ? `${first} last` : first, { envelope, mode })
     return this.#fault.original === "held"
   }
 

@@ -4,7 +4,7 @@
  * @module
  */
 import crc32 from "crc-32"
-import { Effect, Option, Random, type Schema, Stream } from "effect"
+import { Effect, Option, Queue, Random, type Schema, Stream } from "effect"
 import type { LogHistory } from "../../checking/mod.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import * as Slot from "../../../model/Slot.ts"
@@ -15,6 +15,7 @@ import {
   type ReplicatedLogService,
 } from "../../../protocols/ReplicatedLog.ts"
 import type { Cluster } from "../../simulation/mod.ts"
+import { between, oneOf } from "../chance.ts"
 import { awaitBusy, type Rhythm } from "../quiet.ts"
 import type { Stage } from "../Subject.ts"
 
@@ -52,6 +53,18 @@ const imageOf = (applied: Applied, partLength: number): ReadonlyArray<string> =>
   const count = Math.ceil(image.length / partLength)
   return Array.from({ length: count }, (_, part) => image.slice(part * partLength, (part + 1) * partLength))
 }
+
+/** The share of a client's turns that are bursts, and the most requests in one. */
+const [burstShare, maxBurst] = [0.04, 24]
+
+/** The decided slots from one on, by way of `follow`. */
+const followed = (log: ReplicatedLogService, from: Slot.Slot): ReturnType<ReplicatedLogService["decidedSlots"]> =>
+  Stream.callback((queue) =>
+    Effect.catchCause(
+      log.follow(from, (decided) => Queue.offerUnsafe(queue, decided) && decided.slot % 3 > 0),
+      (cause) => Queue.failCause(queue, cause),
+    )
+  )
 
 const outcomes: { readonly [Tag in string]?: (typeof situations)[number] } = {
   NoLeader: "a proposal refused because there was no leader",
@@ -133,12 +146,24 @@ export class LogClients implements LogHistory.LogHistory {
     )
   }
 
-  /** Proposes or reads at a node from time to time, over all its lives, without waiting for answers. */
+  /**
+   * Proposes or reads at a node from time to time, over all its lives, without waiting for answers. Some requests come in
+   * bursts, which fill batches and windows, and overtake each other.
+   */
   client(node: NodeId): Effect.Effect<never> {
     const { rhythm, thinkMs } = this.#habits
-    const think = Effect.andThen(awaitBusy(rhythm), Effect.flatMap(Random.nextBetween(0, 2 * thinkMs), Effect.sleep))
+    const pause = (meanMs: number) => Effect.flatMap(Random.nextBetween(0, 2 * meanMs), Effect.sleep)
     const ask = Effect.flatMap(Random.nextBoolean, (reads) => reads ? this.readIndex(node) : this.propose(node))
-    return Effect.forever(Effect.andThen(think, Effect.forkChild(ask)))
+    return Effect.forever(Effect.gen(function* () {
+      const count = (yield* Random.next) < burstShare ? yield* between(2, maxBurst) : 1
+      yield* awaitBusy(rhythm)
+      yield* pause(thinkMs * Math.sqrt(count))
+      const gapMs = count === 1 ? 0 : yield* oneOf(0, 3)
+      for (let asked = 0; asked < count; asked++) {
+        yield* Effect.forkChild(ask)
+        if (gapMs > 0) yield* pause(gapMs)
+      }
+    }))
   }
 
   /**
@@ -180,7 +205,7 @@ export class LogClients implements LogHistory.LogHistory {
         const count = received.length
         return log.compact({ end, parts: imageOf({ count, digest: this.#digest(count) }, this.#habits.partLength) })
       }
-      const all = Stream.runForEach(log.decidedSlots(end), takeSlot)
+      const all = Stream.runForEach((yield* Random.nextBoolean) ? log.decidedSlots(end) : followed(log, end), takeSlot)
       const again = Effect.andThen(Effect.sleep(1), this.#read(node, log))
       yield* Effect.catch(all, (error) => error._tag === "Compacted" ? again : Effect.fail(error))
     })

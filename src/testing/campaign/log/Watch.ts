@@ -11,19 +11,14 @@ import * as Quorum from "../../../model/Quorum.ts"
 import type { TraceEvent } from "../../../model/Trace.ts"
 import type { Event } from "../../../protocols/log/Action.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
-import type { Internal as OfMultiPaxos } from "../../../protocols/multipaxos/Action.ts"
 import { multiPaxos } from "../../../protocols/multipaxos/layer.ts"
-import type { Internal as OfRaft } from "../../../protocols/raft/election.ts"
-import type { Internal as OfViewstamped } from "../../../protocols/viewstamped/viewChange.ts"
 import { Entry } from "../../../protocols/log/Entry.ts"
 import type { Snapshotted } from "../../../protocols/log/events.ts"
 import * as Image from "../../../protocols/log/Image.ts"
 import type { Contents } from "../../../storage/Storage.ts"
 import type { Stage } from "../Subject.ts"
-import { unplannedCrash, type Watcher } from "../watchedCluster.ts"
-
-/** The messages between replicas. */
-type Internal = OfMultiPaxos | OfRaft | OfViewstamped
+import { unplannedCrash } from "../watchedCluster.ts"
+import { isEmpty, ofRound, ReplicaWatcher, type Said, votes } from "./ReplicaWatcher.ts"
 
 /** What a node has claimed to others, over all its lives. */
 class Claims {
@@ -49,7 +44,7 @@ class Claims {
  * The messages that only a leader sends. It must not send them after a handover, when its peers no longer rely on it
  * (handover.ts).
  */
-const ofLeaders: ReadonlySet<Internal["_tag"]> = new Set([
+const ofLeaders: ReadonlySet<Said["_tag"]> = new Set([
   "Accept",
   "Append",
   "Heartbeat",
@@ -58,23 +53,9 @@ const ofLeaders: ReadonlySet<Internal["_tag"]> = new Set([
   "Part",
 ])
 
-/** The messages by which a node supports a candidate. */
-const votes: ReadonlySet<Internal["_tag"]> = new Set(["Promise", "Vote", "DoViewChange"])
-
 const decodeBallot = Schema.decodeUnknownSync(Ballot.Ballot)
 const decodeImage = Schema.decodeUnknownSync(Image.Image)
 const decodeEntry = Schema.decodeUnknownSync(Entry)
-
-/** The leadership of a round that has one leader. */
-const ofRound = (round: number): Ballot.Ballot => ({ ...Ballot.zero, round })
-
-/** The leadership in which the sender of a message takes part. */
-const ballotOf = (message: Internal): Ballot.Ballot | undefined => {
-  if ("ballot" in message) return message.ballot
-  if ("promised" in message) return message.promised
-  if ("term" in message) return ofRound(message.term)
-  return "view" in message ? ofRound(message.view) : undefined
-}
 
 /**
  * Checks the invariants of a protocol at every event:
@@ -84,8 +65,7 @@ const ballotOf = (message: Internal): Ballot.Ballot | undefined => {
  * - a slot has one decision, for ever, and nodes decide the slots in order;
  * - snapshots of the same slots are equal.
  */
-export class Watch implements Watcher {
-  readonly #stage: Stage
+export class Watch extends ReplicaWatcher {
   readonly #claims = new Map<NodeId, Claims>()
   /** The leader of each ballot. */
   readonly #leaders = new Map<string, NodeId>()
@@ -95,64 +75,37 @@ export class Watch implements Watcher {
   /** The ballot in which each slot was last proposed. */
   readonly #proposed = new Map<number, Ballot.Ballot>()
 
-  /** The name of the role. A node may have other roles, such as a failure detector. */
-  readonly #replica: string
-  readonly #protocol: LogProtocol
   readonly #quorums: Quorum.Quorums
 
   constructor(stage: Stage, protocol: LogProtocol = multiPaxos, quorums: Quorum.Quorums = Quorum.majority(1)) {
+    super(stage, protocol)
     this.#quorums = quorums
-    this.#stage = stage
-    this.#protocol = protocol
-    this.#replica = protocol.latest.slice(0, protocol.latest.indexOf("."))
   }
 
-  /** A leadership without the name of its leader, unless leaders of the same round differ by their names. */
-  #rank(ballot: Ballot.Ballot): Ballot.Ballot {
-    return this.#protocol.name === multiPaxos.name ? ballot : ofRound(ballot.round)
-  }
-
-  observe(event: TraceEvent): void {
+  override observe(event: TraceEvent): void {
     const crash = unplannedCrash(event)
     if (crash !== undefined) this.#violated(crash)
-    switch (event._tag) {
-      case "Started":
-        return this.#begins(event.node)
-      case "Restarted":
-        if (event.self.role === this.#replica) this.#begins(event.self.node)
-        return
-      case "Sent":
-        // Replicas send each other only these messages. Answers to clients go to endpoints.
-        if (event.from.role === this.#replica && event.to.role === this.#replica) {
-          this.#sent(event.from.node, event.message as Internal)
-        }
-        return
-      case "Received":
-        if (event.from.role === this.#replica && event.to.role === this.#replica) {
-          this.#received(event.to.node, event.from.node, event.message as Internal)
-        }
-        return
-      case "Emitted":
-        // A replica emits only these events.
-        if (event.self.role === this.#replica) this.#emitted(event.self.node, event.event as Event)
-    }
+    if (event._tag === "Started") this.#begins(event.node)
+    else if (event._tag === "Restarted" && event.self.role === this.replica) this.#begins(event.self.node)
+    super.observe(event)
   }
 
   /** Checks that the disk holds everything that a node has claimed. A node with an empty disk starts without claims. */
-  loaded(node: NodeId, { cells, logs }: Contents, isFirst: boolean): void {
+  override loaded(node: NodeId, found: Contents, isFirst: boolean): void {
     // When a later role starts, such as a failure detector, the replica may have claimed more since the disk was read.
     if (!isFirst) return
-    if (cells.size === 0 && logs.size === 0) this.#claims.delete(node)
+    const { cells, logs } = found
+    if (isEmpty(found)) this.#claims.delete(node)
     const claims = this.#claimsOf(node)
-    const cell = cells.get(this.#protocol.latest) ?? 0
+    const cell = cells.get(this.protocol.latest) ?? 0
     const promised = typeof cell === "number" ? ofRound(cell) : decodeBallot(cell)
     if (Ballot.isLessThan(promised, claims.promised)) {
       this.#violated(
         `${node} promised ${Ballot.format(claims.promised)}, but its disk has ${Ballot.format(promised)}`,
       )
     }
-    const log = logs.get(`${this.#replica}.log/`)
-    const snapshot = cells.get(`${this.#replica}.snapshot/`)
+    const log = logs.get(`${this.replica}.log/`)
+    const snapshot = cells.get(`${this.replica}.snapshot/`)
     const { end } = snapshot === undefined ? Image.none : decodeImage(snapshot)
     if (log !== undefined && log.firstIndex > end) {
       this.#violated(`${node} has a log from slot ${log.firstIndex} on, but a snapshot only of the slots below ${end}`)
@@ -180,10 +133,9 @@ export class Watch implements Watcher {
     claims.leads = undefined
   }
 
-  #sent(node: NodeId, message: Internal): void {
-    const shown = ballotOf(message)
-    if (shown === undefined) return
-    const ballot = this.#rank(shown)
+  protected override sent(node: NodeId, _to: NodeId, message: Said): void {
+    const ballot = this.ballotOf(message)
+    if (ballot === undefined) return
     const claims = this.#claimsOf(node)
     if (Ballot.isLessThan(ballot, claims.promised)) {
       this.#violated(`${node} promised ${Ballot.format(claims.promised)}, but then sent ${JSON.stringify(message)}`)
@@ -191,7 +143,7 @@ export class Watch implements Watcher {
     claims.promised = Ballot.max(claims.promised, ballot)
     if (message._tag === "Accepted") claims.accepted.set(message.slot, message.ballot)
     if (message._tag === "Handover") {
-      if (!Ballot.equals(ballot, claims.handedOver)) this.#stage.situations.reached("a leader that hands over")
+      if (!Ballot.equals(ballot, claims.handedOver)) this.stage.situations.reached("a leader that hands over")
       claims.handedOver = ballot
     } else if (ofLeaders.has(message._tag) && Ballot.equals(ballot, claims.handedOver)) {
       this.#violated(`${node} handed over ${Ballot.format(ballot)}, but then sent ${JSON.stringify(message)}`)
@@ -202,34 +154,34 @@ export class Watch implements Watcher {
     }
   }
 
-  #received(node: NodeId, from: NodeId, message: Internal): void {
-    const shown = ballotOf(message)
-    if (shown === undefined || from === node) return
+  protected override received(from: NodeId, node: NodeId, message: Said): void {
+    const ballot = this.ballotOf(message)
+    if (ballot === undefined || from === node) return
     const { acceptors, voters } = this.#claimsOf(node)
     const add = (all: Map<string, Set<NodeId>>, key: string) =>
       all.set(key, (all.get(key) ?? new Set<NodeId>()).add(from))
-    if (votes.has(message._tag)) add(voters, Ballot.format(this.#rank(shown)))
-    if (message._tag === "Accepted") add(acceptors, `${Ballot.format(shown)} ${message.slot}`)
+    if (votes.has(message._tag)) add(voters, Ballot.format(ballot))
+    if (message._tag === "Accepted") add(acceptors, `${Ballot.format(ballot)} ${message.slot}`)
   }
 
   #proposes(slot: number, ballot: Ballot.Ballot): void {
     const before = this.#proposed.get(slot)
     this.#proposed.set(slot, ballot)
     if (before !== undefined && Ballot.isLessThan(before, ballot)) {
-      this.#stage.situations.reached("a slot proposed again in a higher ballot")
+      this.stage.situations.reached("a slot proposed again in a higher ballot")
     }
   }
 
-  #emitted(node: NodeId, event: Event): void {
+  protected override emitted(node: NodeId, event: Event): void {
     switch (event._tag) {
       case "Leading":
         return this.#leads(node, event.ballot)
       case "Leaderless":
       case "Following": {
         const claims = this.#claimsOf(node)
-        const isDeposed = claims.leads !== undefined && !Ballot.equals(this.#rank(claims.leads), claims.handedOver)
+        const isDeposed = claims.leads !== undefined && !Ballot.equals(this.rank(claims.leads), claims.handedOver)
         if (isDeposed && event._tag === "Leaderless") {
-          this.#stage.situations.reached("a leader that steps down before another takes over")
+          this.stage.situations.reached("a leader that steps down before another takes over")
         }
         claims.leads = undefined
         return
@@ -241,14 +193,14 @@ export class Watch implements Watcher {
       case "SnapshotRefused":
         return this.#violated(`${node} received parts of different snapshots`)
       case "VoteRegained":
-        return this.#stage.situations.reached("a vote lost with a disk and regained")
+        return this.stage.situations.reached("a vote lost with a disk and regained")
     }
   }
 
   #snapshotted(node: NodeId, { end, first, parts }: Snapshotted): void {
     const claims = this.#claimsOf(node)
     if (first > claims.nextSlot && claims.nextSlot > 0) {
-      this.#stage.situations.reached("a snapshot installed by a replica that was behind")
+      this.stage.situations.reached("a snapshot installed by a replica that was behind")
     }
     claims.nextSlot = Math.max(claims.nextSlot, first)
     claims.snapshotEnd = end
@@ -261,11 +213,11 @@ export class Watch implements Watcher {
   }
 
   #leads(node: NodeId, led: Ballot.Ballot): void {
-    const ballot = Ballot.format(this.#rank(led))
+    const ballot = Ballot.format(this.rank(led))
     const leader = this.#leaders.get(ballot) ?? node
     const isFirst = this.#leaders.size === 0
     if (!this.#leaders.has(ballot) && !isFirst && this.#proposed.size > this.#log.length) {
-      this.#stage.situations.reached("a new leader while slots are in flight")
+      this.stage.situations.reached("a new leader while slots are in flight")
     }
     this.#leaders.set(ballot, leader)
     this.#claimsOf(node).leads = led
@@ -282,7 +234,7 @@ export class Watch implements Watcher {
     const claims = this.#claimsOf(node)
     if (slot !== claims.nextSlot) this.#violated(`${node} decides slot ${slot} instead of ${claims.nextSlot}`)
     claims.nextSlot = slot + 1
-    if (claims.leads !== undefined && this.#protocol.name === multiPaxos.name) {
+    if (claims.leads !== undefined && this.protocol.name === multiPaxos.name) {
       const count = 1 + (claims.acceptors.get(`${Ballot.format(claims.leads)} ${slot}`)?.size ?? 0)
       const { phase2 } = this.#quorums
       if (count < phase2) this.#violated(`${node} takes slot ${slot} as chosen with ${count} of ${phase2} acceptances`)
@@ -303,6 +255,6 @@ export class Watch implements Watcher {
   }
 
   #violated(violation: string): void {
-    this.#stage.violated(violation)
+    this.stage.violated(violation)
   }
 }

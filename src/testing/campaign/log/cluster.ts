@@ -3,7 +3,8 @@
  *
  * @module
  */
-import type { Effect, Layer, Scope } from "effect"
+import { Clock, Effect, type Layer, type Scope } from "effect"
+import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import type { Network } from "../../../network/Network.ts"
 import { heartbeat, phiAccrual } from "../../../protocols/failure-detector/mod.ts"
@@ -16,8 +17,11 @@ import { calm } from "../chance.ts"
 import type { Stage } from "../Subject.ts"
 import type { Tampering } from "../Tampering.ts"
 import type { Traffic } from "../Traffic.ts"
-import { names, watchedCluster } from "../watchedCluster.ts"
+import { names, together, watchedCluster } from "../watchedCluster.ts"
+import { Confirmations } from "./Confirmations.ts"
+import { Copies } from "./Copies.ts"
 import { electionTimeoutMs, type Mix } from "./Mix.ts"
+import { Votes } from "./Votes.ts"
 import { Watch } from "./Watch.ts"
 
 /** Nodes keep running, however often their roles crash. */
@@ -39,30 +43,37 @@ export type Node<R, E> = (
   log: Layer.Layer<ReplicatedLog, Refused, Network | Storage>,
 ) => Layer.Layer<R, E, Network | Storage>
 
-/** Starts the nodes of a mix, with a watch that checks the protocol. */
+/** Starts the nodes of a mix, with watchers that check the protocol. */
 export const startCluster = <R, E>(
   protocol: LogProtocol,
-  mix: Mix,
+  mix: Mix & Pick<Options, "founds">,
   node: Node<R, E>,
   stage: Stage,
   tampering?: Tampering,
   traffic?: Traffic,
 ): Effect.Effect<Cluster.Cluster<R, E>, E | Cluster.NodeDown, Scope.Scope> => {
-  const { defects, pace, quorums, syncMs: syncTime } = mix
+  const { defects, founds = false, pace, quorums, syncMs: syncTime } = mix
   const members = names(mix.nodes)
   const options = {
     members,
     quorums,
     pace,
+    founds,
     ...lease(mix),
     ...detectors[mix.detector],
     timeout: electionTimeoutMs,
     restarts,
   }
-  const layer = (id: NodeId, isReplaced: boolean) => node(id, protocol.layer({ ...options, id, rejoin: isReplaced }))
-  return watchedCluster(
-    { nodes: members, layer, links: calm, syncTime, defects, traffic },
-    new Watch(stage, protocol, quorums),
-    tampering,
-  )
+  // A founder that has lost its disk starts as a founder again.
+  const layer = (id: NodeId, isReplaced: boolean) =>
+    node(id, protocol.layer({ ...options, id, rejoin: isReplaced && !founds }))
+  return Effect.flatMap(Clock.Clock, (clock) => {
+    const watcher = together(
+      new Watch(stage, protocol, quorums),
+      new Copies(stage, protocol, options),
+      new Votes(stage, protocol, options),
+      new Confirmations(stage, protocol, { ...mix, nowMs: () => monotonicMs(clock) }),
+    )
+    return watchedCluster({ nodes: members, layer, links: calm, syncTime, defects, traffic }, watcher, tampering)
+  })
 }

@@ -16,6 +16,7 @@ import { Traffic } from "../Traffic.ts"
 import { names } from "../watchedCluster.ts"
 import { checkCalm } from "./calming.ts"
 import { startCluster } from "./cluster.ts"
+import { awaitFounding, foundAgain } from "./founding.ts"
 import { boundMs, canLose, drawFor, electionTimeoutMs } from "./Mix.ts"
 import * as Operator from "./operator.ts"
 import { logSituations as situations } from "../claims.ts"
@@ -30,9 +31,9 @@ const drawMix = Effect.fnUntraced(function* (protocol: LogProtocol) {
   })
   // With one slot per message, a fault can come between any two slots. A long log would take too long to send that way.
   const isOneByOne = habits.compactEvery < 1_000_000 && (yield* Random.nextBoolean)
-  // A follower gets undecided slots that it has missed at about two messages per heartbeat, so few may be in flight.
-  const oneByOne = { ...drawn.pace, maxTransfer: 1, window: Math.min(drawn.pace.window, 3) }
-  return { ...drawn, ...habits, pace: isOneByOne ? oneByOne : drawn.pace }
+  // If a single node can form a quorum, it cannot wait for the other founders.
+  const founds = Math.min(drawn.quorums.phase1, drawn.quorums.phase2) > 1 && (yield* Random.nextBoolean)
+  return { ...drawn, ...habits, founds, pace: isOneByOne ? { ...drawn.pace, maxTransfer: 1 } : drawn.pace }
 })
 
 /** Multi-Paxos as a subject. `tampering` can plant a bug. */
@@ -52,10 +53,13 @@ export const ofProtocol = (protocol: LogProtocol, tampering?: Tampering): Subjec
   situations: [...situations, ...LogClients.situations],
   draw: Effect.gen(function* () {
     const mix = yield* drawMix(protocol)
-    const { maxDown, maxDrift, minority, nodes } = mix
+    const { founds, maxDown, maxDrift, minority, nodes } = mix
     const canLoseDisks = mix.canLoseDisks && protocol.disksThatMayBeLost(nodes) > 0
     // One of two members may lose its disk, but the other cannot go on without it.
-    const losses = { canLose: canLoseDisks ? 1 : canLose(mix), canLoseForEver: canLose(mix) > 0, canLoseDisks }
+    const usual = { canLose: canLoseDisks ? 1 : canLose(mix), canLoseForEver: canLose(mix) > 0, canLoseDisks }
+    // Founders need each other. So faults may strike before they have their votes only if every node comes back whole.
+    const strikesFounders = founds && minority === "recovers too" && !canLoseDisks
+    const losses = strikesFounders ? { ...usual, canLose: 0 } : usual
     return {
       mix,
       nodes: names(nodes),
@@ -67,6 +71,7 @@ export const ofProtocol = (protocol: LogProtocol, tampering?: Tampering): Subjec
         const traffic = new Traffic()
         const cluster = yield* startCluster(protocol, mix, (_, log) => log, stage, tampering, traffic)
         const logClients = new LogClients.LogClients(cluster, mix, stage)
+        if (founds && !strikesFounders) yield* awaitFounding(cluster.nodes, (node) => logClients.votes(node))
         for (const node of cluster.nodes) yield* Effect.forkScoped(logClients.reader(node))
         const clients = yield* Effect.forEach(cluster.nodes, (node) => Effect.forkScoped(logClients.client(node)))
         const operators = yield* Operator.start(cluster, mix.resignEveryMs)
@@ -78,7 +83,7 @@ export const ofProtocol = (protocol: LogProtocol, tampering?: Tampering): Subjec
           votes: (node) => logClients.votes(node),
           rest: Effect.andThen(Fiber.interruptAll([...clients, ...operators]), checkCalm(traffic, nodes, stage)),
           settle: Effect.asVoid(Effect.repeat(Effect.sleep(electionTimeoutMs / 10), { until: isOver })),
-          verdict: Effect.sync(() => LogHistory.violations(logClients)),
+          verdict: Effect.map(founds ? foundAgain(cluster) : Effect.void, () => LogHistory.violations(logClients)),
         }
       }),
     }

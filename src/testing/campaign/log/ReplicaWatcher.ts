@@ -1,0 +1,99 @@
+/**
+ * The base of the checks on the replicas of a log. It picks their events out of a day, and gives them types.
+ *
+ * @module
+ */
+import * as Ballot from "../../../model/Ballot.ts"
+import type { NodeId } from "../../../model/NodeId.ts"
+import type { TraceEvent } from "../../../model/Trace.ts"
+import type { Answer, Event } from "../../../protocols/log/Action.ts"
+import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
+import type { Replaceable } from "../../../protocols/log/restore.ts"
+import type { Internal as OfMultiPaxos } from "../../../protocols/multipaxos/Action.ts"
+import { multiPaxos } from "../../../protocols/multipaxos/layer.ts"
+import type { Internal as OfRaft } from "../../../protocols/raft/election.ts"
+import type { Internal as OfViewstamped } from "../../../protocols/viewstamped/viewChange.ts"
+import type { Contents } from "../../../storage/Storage.ts"
+import type { Stage } from "../Subject.ts"
+import type { Watcher } from "../watchedCluster.ts"
+
+/** The messages that replicas send and receive. */
+export type Said = OfMultiPaxos | OfRaft | OfViewstamped | Answer
+
+/** The messages by which a node supports a candidate. */
+export const votes: ReadonlySet<Said["_tag"]> = new Set(["Promise", "Vote", "DoViewChange"])
+
+/** The leadership of a round that has one leader. */
+export const ofRound = (round: number): Ballot.Ballot => ({ ...Ballot.zero, round })
+
+/** Whether a disk is new. */
+export const isEmpty = ({ cells, logs }: Contents): boolean => cells.size === 0 && logs.size === 0
+
+/** A check overrides the methods for the events that it needs. */
+export abstract class ReplicaWatcher implements Watcher {
+  protected readonly stage: Stage
+  protected readonly protocol: LogProtocol
+  /** The name of the role. A node may have other roles, such as a failure detector. */
+  protected readonly replica: string
+  #hasReported = false
+
+  constructor(stage: Stage, protocol: LogProtocol) {
+    this.stage = stage
+    this.protocol = protocol
+    this.replica = protocol.latest.slice(0, protocol.latest.indexOf("."))
+  }
+
+  /** A replica or one of its clients sends a message. */
+  protected sent(_from: NodeId, _to: NodeId, _message: Said): void {}
+
+  /** A replica receives a message from another. */
+  protected received(_from: NodeId, _to: NodeId, _message: Said): void {}
+
+  protected emitted(_node: NodeId, _event: Event): void {}
+
+  /** A replica has started, or has changed its state. The state may not be on its disk yet. */
+  protected changed(_node: NodeId, _state: Replaceable): void {}
+
+  loaded(_node: NodeId, _found: Contents, _isFirst: boolean): void {}
+
+  // The role of a replica has only these messages, events and states.
+  observe(event: TraceEvent): void {
+    const { replica } = this
+    switch (event._tag) {
+      case "Sent": {
+        const { from, message, to } = event
+        if (from.role === replica || to.role === replica) this.sent(from.node, to.node, message as Said)
+        return
+      }
+      case "Received": {
+        const { from, message, to } = event
+        if (from.role === replica && to.role === replica) this.received(from.node, to.node, message as Said)
+        return
+      }
+      case "Emitted":
+        if (event.self.role === replica) this.emitted(event.self.node, event.event as Event)
+        return
+      case "Changed":
+        if (event.self.role === replica) this.changed(event.self.node, event.state as Replaceable)
+    }
+  }
+
+  /** A leadership without the name of its leader, unless leaders of the same round differ by their names. */
+  protected rank(ballot: Ballot.Ballot): Ballot.Ballot {
+    return this.protocol.name === multiPaxos.name ? ballot : ofRound(ballot.round)
+  }
+
+  /** The rank of the leadership in which the sender of a message takes part. */
+  protected ballotOf(message: Said): Ballot.Ballot | undefined {
+    if ("ballot" in message) return this.rank(message.ballot)
+    if ("promised" in message) return this.rank(message.promised)
+    if ("term" in message) return ofRound(message.term)
+    return "view" in message ? ofRound(message.view) : undefined
+  }
+
+  /** Reports a violation, unless this check has reported one already. The others mostly follow from the first. */
+  protected violatedOnce(violation: string): void {
+    if (!this.#hasReported) this.stage.violated(violation)
+    this.#hasReported = true
+  }
+}
