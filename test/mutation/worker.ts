@@ -2,14 +2,13 @@
 import process from "node:process"
 import { createInterface } from "node:readline"
 import { Effect, Schema } from "effect"
-import { Subjects } from "../../src/cli/subjects.ts"
 import { live } from "../../src/testing/campaign/Day.ts"
-import { Team, Verdict } from "../../src/testing/campaign/mod.ts"
+import { multiPaxos, raft, Team, Verdict, views, viewstamped } from "../../src/testing/campaign/mod.ts"
 import { plan } from "../../src/testing/campaign/Plan.ts"
 import { type Answer, type Day, Task } from "./messages.ts"
 import { none, turnOn } from "./probe.ts"
 
-const subjects = Effect.runSync(Subjects)
+const subjects = [multiPaxos(), raft(), viewstamped(), views()]
 const decode = Schema.decodeSync(Schema.fromJsonString(Task))
 const whileLoading = [...turnOn(none).changes.keys()]
 
