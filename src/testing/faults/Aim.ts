@@ -51,7 +51,7 @@ const episode = (dice: Dice, nodes: ReadonlyArray<NodeId>, faulty: ReadonlyArray
   const deposing = dice.oneOf(partition, partition, partition, partition, crash, pause)(atLeader(dice))
   const disturbing: ReadonlyArray<readonly [likelihood: number, fault: Fault]> = [
     [0.5, dice.oneOf(partition, partition, partition, crash)(atElected(dice))],
-    [0.3, { _tag: "CrashOnCue", ...atNews(dice, shortMs(dice)), among: faulty, disk: "lost" }],
+    [0.6, { _tag: "CrashOnCue", ...atNews(dice, shortMs(dice)), among: faulty, disk: "lost" }],
     [0.5, crash(atNews(dice, shortMs(dice)))],
     [0.2, dice.oneOf(partition, pause)(atNews(dice, dice.spread(20, 2000)))],
     [0.4, { _tag: "Collide", likelihood: dice.oneOf(0.5, 1), lastsMs: dice.spread(100, 700) }],

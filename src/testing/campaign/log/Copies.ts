@@ -13,11 +13,13 @@ import { type Entry, hasSameCommands } from "../../../protocols/log/Entry.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import type { Replaceable } from "../../../protocols/log/restore.ts"
 import type { Stage } from "../Subject.ts"
-import { ReplicaWatcher } from "./ReplicaWatcher.ts"
+import { ReplicaWatcher, type Said } from "./ReplicaWatcher.ts"
 
 /** The commands of a slot, and a round in which they were decided already. */
 interface Decision extends Pick<Entry, "commands"> {
   readonly round: number
+  /** Whether the entry is of that round too. Then every log that ends later holds it. */
+  readonly isOfRound: boolean
 }
 
 /** The first slot at which a log no longer has the entry that it had. */
@@ -32,7 +34,9 @@ const firstLost = (before: Replaceable["log"], after: Replaceable["log"]): numbe
  * - a quorum holds each decided slot, at all times. A replica without a vote counts, until it votes again;
  * - when a leader decides a slot, that quorum holds an entry of the leader's round there or behind it. Otherwise an
  *   election could prefer another log (Ongaro and Ousterhout 2014, section 5.4.2);
- * - a new leader holds everything that was decided in earlier rounds.
+ * - a new leader holds everything that was decided in earlier rounds;
+ * - where a vote compares logs, a replica that holds a decided slot votes for no candidate that lacks it;
+ * - in an ordered log, no entry of an earlier round stays behind a snapshot.
  */
 export class Copies extends ReplicaWatcher {
   readonly #configuration: Pick<Configuration, "members" | "quorums">
@@ -50,6 +54,7 @@ export class Copies extends ReplicaWatcher {
   protected override changed(node: NodeId, state: Replaceable): void {
     const before = this.#states.get(node)
     this.#states.set(node, state)
+    if (before?.snapshot !== state.snapshot) this.#checkSnapshot(node, state)
     if (before === undefined || !state.whole || (before.whole && before.log === state.log)) return
     const [first, end] = before.whole
       ? [firstLost(before.log, state.log), Log.endIndex(before.log)]
@@ -59,15 +64,36 @@ export class Copies extends ReplicaWatcher {
     }
   }
 
+  protected override sent(from: NodeId, to: NodeId, { _tag }: Said): void {
+    if (_tag !== "Vote") return
+    const [voter, candidate] = [this.#states.get(from), this.#states.get(to)]
+    if (voter === undefined || candidate?.mode._tag !== "Candidate") return
+    for (let slot: number = candidate.chosen; slot < Log.endIndex(voter.log); slot++) {
+      const decision = this.#decisions.get(slot)
+      if (!decision?.isOfRound || this.#holds(candidate, slot) || !this.#holds(voter, slot)) continue
+      // An empty entry of another round looks like the decided one.
+      if (slot >= voter.snapshot.end && Log.get(voter.log, slot)?.ballot.round !== decision.round) continue
+      this.violatedOnce(`${from} holds the decided slot ${slot}, but votes for ${to}, which lacks it`)
+    }
+  }
+
   protected override emitted(node: NodeId, event: Event): void {
     if (event._tag === "Leading") this.#beginsToLead(node, event.ballot)
     else if (event._tag === "Leaderless" || event._tag === "Following") this.#leads.delete(node)
     else if (event._tag === "Decided" && !this.#decisions.has(event.slot)) {
       const { commands, slot } = event
       const round = this.#leads.get(node)
-      this.#decisions.set(slot, { commands, round: round ?? this.#latestRound })
+      const log = this.#states.get(node)?.log
+      const isOfRound = log !== undefined && round !== undefined && Log.get(log, slot)?.ballot.round === round
+      this.#decisions.set(slot, { commands, round: round ?? this.#latestRound, isOfRound })
       this.#count(slot, round ?? 0)
     }
+  }
+
+  #checkSnapshot(node: NodeId, { log, snapshot: { end, round = 0 } }: Replaceable): void {
+    const next = Log.get(log, end)?.ballot.round
+    if (next === undefined || next >= round) return
+    this.violatedOnce(`${node} keeps an entry of round ${next} behind a snapshot that ends in round ${round}`)
   }
 
   #beginsToLead(node: NodeId, ballot: Ballot.Ballot): void {

@@ -115,8 +115,8 @@ export class LogClients implements LogHistory.LogHistory {
     })
   }
 
-  /** Asks a node for a read index, which must cover every slot that was decided before. */
-  readIndex(node: NodeId): Effect.Effect<void> {
+  /** Asks a node for a read index, which must cover every slot that was decided before. Returns whether it gave one. */
+  readIndex(node: NodeId): Effect.Effect<boolean> {
     return Effect.suspend(() => {
       const end = this.#end
       const read = this.#on(node)(Effect.flatMap(ReplicatedLog, ({ readIndex }) => readIndex))
@@ -126,8 +126,9 @@ export class LogClients implements LogHistory.LogHistory {
           if (slot < end) {
             this.#stage.violated(`a read at ${node} returned slot ${slot} after ${end} slots were decided`)
           }
+          return true
         },
-        onFailure: () => {},
+        onFailure: () => false,
       })
     })
   }
@@ -138,12 +139,11 @@ export class LogClients implements LogHistory.LogHistory {
     return Effect.match(status, { onSuccess: ({ votes }) => votes, onFailure: () => false })
   }
 
-  /** Proposes at a node until a command is acknowledged. */
+  /** Proposes at a node until a command is acknowledged, and then reads there until that succeeds too. */
   insist(node: NodeId): Effect.Effect<void> {
-    return Effect.flatMap(
-      this.propose(node),
-      (isDone) => isDone ? Effect.void : Effect.andThen(Effect.sleep(1), this.insist(node)),
-    )
+    const until = (ask: Effect.Effect<boolean>): Effect.Effect<void> =>
+      Effect.flatMap(ask, (isDone) => isDone ? Effect.void : Effect.delay(until(ask), 1))
+    return Effect.andThen(until(this.propose(node)), until(this.readIndex(node)))
   }
 
   /**
@@ -168,10 +168,12 @@ export class LogClients implements LogHistory.LogHistory {
 
   /**
    * Reads the log at a node, starting from its snapshot if the beginning is gone. Starts again in each of the node's
-   * lives.
+   * lives, with a stream or with `follow`.
    */
   reader(node: NodeId): Effect.Effect<never> {
-    const life = this.#on(node)(Effect.flatMap(ReplicatedLog, (log) => this.#read(node, log)))
+    const life = this.#on(node)(Effect.gen({ self: this }, function* () {
+      yield* this.#read(node, yield* ReplicatedLog, yield* Random.nextBoolean)
+    }))
     return Effect.forever(Effect.andThen(Effect.ignore(life), Effect.sleep(10)))
   }
 
@@ -185,7 +187,7 @@ export class LogClients implements LogHistory.LogHistory {
     return received.length === this.#log.length && this.acknowledged.every(({ slot }) => slot <= last)
   }
 
-  #read(node: NodeId, log: ReplicatedLogService): Effect.Effect<void, NodeFailed> {
+  #read(node: NodeId, log: ReplicatedLogService, follows: boolean): Effect.Effect<void, NodeFailed> {
     return Effect.gen({ self: this }, function* () {
       const snapshot = Option.getOrUndefined(yield* log.snapshot)
       const end = snapshot?.end ?? Slot.Slot.make(0)
@@ -205,8 +207,8 @@ export class LogClients implements LogHistory.LogHistory {
         const count = received.length
         return log.compact({ end, parts: imageOf({ count, digest: this.#digest(count) }, this.#habits.partLength) })
       }
-      const all = Stream.runForEach((yield* Random.nextBoolean) ? log.decidedSlots(end) : followed(log, end), takeSlot)
-      const again = Effect.andThen(Effect.sleep(1), this.#read(node, log))
+      const all = Stream.runForEach(follows ? followed(log, end) : log.decidedSlots(end), takeSlot)
+      const again = Effect.andThen(Effect.sleep(1), this.#read(node, log, follows))
       yield* Effect.catch(all, (error) => error._tag === "Compacted" ? again : Effect.fail(error))
     })
   }

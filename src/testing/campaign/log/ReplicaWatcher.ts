@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { Schema } from "effect"
 import * as Ballot from "../../../model/Ballot.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import type { TraceEvent } from "../../../model/Trace.ts"
@@ -25,6 +26,12 @@ export const votes: ReadonlySet<Said["_tag"]> = new Set(["Promise", "Vote", "DoV
 
 /** The leadership of a round that has one leader. */
 export const ofRound = (round: number): Ballot.Ballot => ({ ...Ballot.zero, round })
+
+const decodeBallot = Schema.decodeUnknownSync(Ballot.Ballot)
+
+/** A leadership as a replica keeps it: a round, or a ballot. */
+export const ofStored = (stored: unknown): Ballot.Ballot =>
+  typeof stored === "number" ? ofRound(stored) : decodeBallot(stored)
 
 /** Whether a disk is new. */
 export const isEmpty = ({ cells, logs }: Contents): boolean => cells.size === 0 && logs.size === 0
@@ -89,6 +96,11 @@ export abstract class ReplicaWatcher implements Watcher {
     if ("promised" in message) return this.rank(message.promised)
     if ("term" in message) return ofRound(message.term)
     return "view" in message ? ofRound(message.view) : undefined
+  }
+
+  /** The rank of the latest leadership in which a replica takes part. */
+  protected latestOf(state: Replaceable): Ballot.Ballot {
+    return this.rank(ofStored(Reflect.get(state, this.protocol.latest.slice(this.replica.length + 1, -1))))
   }
 
   /** Reports a violation, unless this check has reported one already. The others mostly follow from the first. */

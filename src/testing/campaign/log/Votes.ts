@@ -8,6 +8,7 @@ import type { Configuration } from "../../../model/Configuration.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import type { Event } from "../../../protocols/log/Action.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
+import type { Replaceable } from "../../../protocols/log/restore.ts"
 import type { Contents } from "../../../storage/Storage.ts"
 import type { Stage } from "../Subject.ts"
 import { isEmpty, ReplicaWatcher, type Said, votes } from "./ReplicaWatcher.ts"
@@ -23,6 +24,10 @@ class Voter {
   voted: { readonly ballot: Ballot.Ballot; readonly node: NodeId } | undefined
   /** While it has no vote: the members that have answered it since its disk was new. */
   answers: Set<NodeId> | undefined
+  /** Whether its last state had a vote. */
+  isWhole = true
+  /** Whether it has read its disk since its last state. */
+  isStarting = false
 }
 
 /**
@@ -40,12 +45,16 @@ export class Votes extends ReplicaWatcher {
 
   override loaded(node: NodeId, found: Contents, isFirst: boolean): void {
     const voter = this.#voterOf(node)
+    if (isFirst) voter.isStarting = true
     const hasRun = voter.supported.round > 0 || voter.answers !== undefined
     if (isFirst && hasRun && isEmpty(found)) voter.answers = new Set()
   }
 
   protected override sent(from: NodeId, to: NodeId, message: Said): void {
-    if (message._tag === "Rejoined" || message._tag === "Blank") this.#voterOf(to).answers?.add(from)
+    // An empty disk cannot tell a node what it has voted for.
+    const isAnswer = message._tag === "Rejoined" ||
+      (message._tag === "Blank" && this.#voterOf(to).supported.round === 0)
+    if (isAnswer) this.#voterOf(to).answers?.add(from)
     const ballot = counting.has(message._tag) ? this.ballotOf(message) : undefined
     const voter = this.#voterOf(from)
     if (ballot === undefined || (this.#members.length === 2 && voter.answers !== undefined)) return
@@ -68,6 +77,22 @@ export class Votes extends ReplicaWatcher {
     } else if (event._tag === "Leading") {
       if (this.#isWaiting(node)) this.violatedOnce(`${node} has no vote, but leads`)
       this.#elects(node, node, this.rank(event.ballot))
+    }
+  }
+
+  protected override changed(node: NodeId, state: Replaceable): void {
+    const voter = this.#voterOf(node)
+    const regains = state.whole && !voter.isWhole
+    const { isStarting } = voter
+    voter.isWhole = state.whole
+    voter.isStarting = false
+    if (!regains) return
+    if (isStarting) return this.violatedOnce(`${node} had no vote, but has one after a restart`)
+    const latest = this.latestOf(state)
+    if (Ballot.isLessThan(latest, voter.supported)) {
+      this.violatedOnce(
+        `${node} took part in round ${voter.supported.round}, but votes again from round ${latest.round}`,
+      )
     }
   }
 

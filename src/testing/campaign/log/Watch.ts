@@ -18,7 +18,7 @@ import * as Image from "../../../protocols/log/Image.ts"
 import type { Contents } from "../../../storage/Storage.ts"
 import type { Stage } from "../Subject.ts"
 import { unplannedCrash } from "../watchedCluster.ts"
-import { isEmpty, ofRound, ReplicaWatcher, type Said, votes } from "./ReplicaWatcher.ts"
+import { isEmpty, ofStored, ReplicaWatcher, type Said, votes } from "./ReplicaWatcher.ts"
 
 /** What a node has claimed to others, over all its lives. */
 class Claims {
@@ -53,7 +53,6 @@ const ofLeaders: ReadonlySet<Said["_tag"]> = new Set([
   "Part",
 ])
 
-const decodeBallot = Schema.decodeUnknownSync(Ballot.Ballot)
 const decodeImage = Schema.decodeUnknownSync(Image.Image)
 const decodeEntry = Schema.decodeUnknownSync(Entry)
 
@@ -97,8 +96,7 @@ export class Watch extends ReplicaWatcher {
     const { cells, logs } = found
     if (isEmpty(found)) this.#claims.delete(node)
     const claims = this.#claimsOf(node)
-    const cell = cells.get(this.protocol.latest) ?? 0
-    const promised = typeof cell === "number" ? ofRound(cell) : decodeBallot(cell)
+    const promised = ofStored(cells.get(this.protocol.latest) ?? 0)
     if (Ballot.isLessThan(promised, claims.promised)) {
       this.#violated(
         `${node} promised ${Ballot.format(claims.promised)}, but its disk has ${Ballot.format(promised)}`,

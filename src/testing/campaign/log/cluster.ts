@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Clock, Effect, type Layer, type Scope } from "effect"
+import { Clock, Effect, Layer, type Scope } from "effect"
 import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import type { Network } from "../../../network/Network.ts"
@@ -37,6 +37,16 @@ const detectors = {
   "phi-accrual": { detector: phiAccrual({ every: 100, threshold: 2 }) },
 } as const satisfies Record<Mix["detector"], Partial<Options>>
 
+/** A monotonic clock that starts this many hours ahead. Real ones count from the boot, so no two agree. */
+const clockAhead = (hours: number): Layer.Layer<never> =>
+  Layer.effect(
+    Clock.Clock,
+    Effect.map(Clock.Clock, (clock) => {
+      const monotonicTimeNanosUnsafe = () => clock.monotonicTimeNanosUnsafe() + BigInt(hours * 3600e9)
+      return { ...clock, monotonicTimeNanosUnsafe, monotonicTimeNanos: Effect.sync(monotonicTimeNanosUnsafe) }
+    }),
+  )
+
 /** Builds a node on top of its log. */
 export type Node<R, E> = (
   id: NodeId,
@@ -65,8 +75,10 @@ export const startCluster = <R, E>(
     restarts,
   }
   // A founder that has lost its disk starts as a founder again.
-  const layer = (id: NodeId, isReplaced: boolean) =>
-    node(id, protocol.layer({ ...options, id, rejoin: isReplaced && !founds }))
+  const layer = (id: NodeId, isReplaced: boolean) => {
+    const log = protocol.layer({ ...options, id, rejoin: isReplaced && !founds })
+    return node(id, Layer.provide(log, clockAhead(members.indexOf(id))))
+  }
   return Effect.flatMap(Clock.Clock, (clock) => {
     const watcher = together(
       new Watch(stage, protocol, quorums),

@@ -31,9 +31,16 @@ const drawMix = Effect.fnUntraced(function* (protocol: LogProtocol) {
   })
   // With one slot per message, a fault can come between any two slots. A long log would take too long to send that way.
   const isOneByOne = habits.compactEvery < 1_000_000 && (yield* Random.nextBoolean)
-  // If a single node can form a quorum, it cannot wait for the other founders.
-  const founds = Math.min(drawn.quorums.phase1, drawn.quorums.phase2) > 1 && (yield* Random.nextBoolean)
-  return { ...drawn, ...habits, founds, pace: isOneByOne ? { ...drawn.pace, maxTransfer: 1 } : drawn.pace }
+  const canWaitForOthers = Math.min(drawn.quorums.phase1, drawn.quorums.phase2) > 1
+  return {
+    ...drawn,
+    ...habits,
+    pace: isOneByOne ? { ...drawn.pace, maxTransfer: 1 } : drawn.pace,
+    founds: canWaitForOthers && (yield* Random.nextBoolean),
+    // Most mistakes in a recovery show only if a disk is lost while other nodes fail too.
+    canLoseDisks: drawn.canLoseDisks || (canWaitForOthers && (yield* Random.nextBoolean)),
+    maxDown: yield* oneOf(drawn.maxDown, drawn.nodes),
+  }
 })
 
 /** Multi-Paxos as a subject. `tampering` can plant a bug. */
