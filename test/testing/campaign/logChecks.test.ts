@@ -46,7 +46,7 @@ describe("The copies of a decided slot", () => {
   /** A log with entries of these rounds. */
   const holds = (node: NodeId, rounds: ReadonlyArray<number>, whole = true): TraceEvent => {
     const log = Log.fromIterable(rounds.map((round) => ({ ballot: { round, node: a }, commands: ["x"] })))
-    return { _tag: "Changed", self: at(node), state: { ...nothing, log, whole } }
+    return { _tag: "Changed", self: at(node), state: { ...nothing, log, whole, term: 3 } }
   }
   const decides = emits(a, Decided({ slot, commands: ["x"] }))
   const decided = [holds(a, [1]), holds(b, [1]), holds(c, []), leads(a, 1), decides]
