@@ -36,7 +36,7 @@ export const byPromise = (
   const promiseOf = ({ changes, cpuMs, name }: Original): number => {
     const luck = 1 + (crc32.str(`${keyOf(mutant)} ${name}`) >>> 0) / 2 ** 32
     const reach = (1 + (changes.get(mutant.id) ?? 0)) ** 0.4 * changes.size ** 2
-    return luck * Math.sqrt(1 + (weights.get(name) ?? 0)) * reach / Math.sqrt(cpuMs + 200)
+    return luck * Math.sqrt(1 + (weights.get(name) ?? 0)) * reach / (cpuMs + 100) ** 1.2
   }
   return days.map((day) => ({ day, promise: promiseOf(day) })).sort((a, b) => b.promise - a.promise).map(({ day }) =>
     day

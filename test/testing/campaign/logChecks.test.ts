@@ -102,15 +102,21 @@ describe("A confirmation", () => {
     ...says(a, b, Confirm({ ballot, chosen: slot, round: 0 })),
     ...says(b, a, Confirmed({ ballot, round: 0 })),
   ]
-  const asks = says(a, a, ReadIndex({ client: at(a), request: 7, askedMs: 0 }))
-  const answers = says(a, a, ReadAt({ slot, requests: [7] }))
+  const client = Address.make(a, "ReplicatedLog")
+  const asks: TraceEvent = {
+    _tag: "Sent",
+    from: client,
+    to: at(a),
+    message: ReadIndex({ client, request: 7, askedMs: 0 }),
+  }
+  const answers: TraceEvent = { _tag: "Sent", from: at(a), to: client, message: ReadAt({ slot, requests: [7] }) }
   const unconfirmed = ["a answers a read with 1 of 2 confirmations"]
 
   it("serves reads that began before it, or within a lease after it", () => {
-    expect(violationsOf([leads(a, 1), ...asks, 1, ...confirmed, ...answers])).toEqual([])
-    expect(violationsOf([leads(a, 1), ...confirmed, 1, ...asks, ...answers])).toEqual(unconfirmed)
-    expect(violationsOf([leads(a, 1), ...confirmed, 499, ...asks, ...answers], 500)).toEqual([])
-    expect(violationsOf([leads(a, 1), ...confirmed, 501, ...asks, ...answers], 500)).toEqual(unconfirmed)
+    expect(violationsOf([leads(a, 1), asks, 1, ...confirmed, answers])).toEqual([])
+    expect(violationsOf([leads(a, 1), ...confirmed, 1, asks, answers])).toEqual(unconfirmed)
+    expect(violationsOf([leads(a, 1), ...confirmed, 499, asks, answers], 500)).toEqual([])
+    expect(violationsOf([leads(a, 1), ...confirmed, 501, asks, answers], 500)).toEqual(unconfirmed)
   })
 
   it("binds a follower for a lease, unless the leader hands over", () => {

@@ -51,17 +51,20 @@ export class Confirmations extends ReplicaWatcher {
     this.#timing = timing
   }
 
-  protected override sent(from: NodeId, to: NodeId, message: Said): void {
-    const nowMs = this.#timing.nowMs()
+  protected override served(from: NodeId, to: NodeId, message: Said): void {
+    if (message._tag === "ReadIndex") this.#readAtMs.set(`${from} ${message.request}`, this.#timing.nowMs())
+    else if (message._tag === "ReadAt") {
+      for (const request of message.requests) {
+        this.#answers(from, `${to} ${request}`)
+      }
+    }
+  }
+
+  protected override sent(from: NodeId, _to: NodeId, message: Said): void {
     const ballot = this.ballotOf(message)
-    if (message._tag === "ReadIndex") {
-      const read = `${message.client.node} ${message.request}`
-      if (!this.#readAtMs.has(read)) this.#readAtMs.set(read, nowMs)
-    } else if (message._tag === "ReadAt") {
-      for (const request of message.requests) this.#answers(from, `${to} ${request}`)
-    } else if (message._tag === "Confirmed") {
+    if (message._tag === "Confirmed") {
       const confirming = this.#confirmingOf(message.ballot, from)
-      confirming.sentAtMs = nowMs
+      confirming.sentAtMs = this.#timing.nowMs()
       confirming.boundAtMs = Math.max(confirming.boundAtMs, confirming.askedAtMs.get(questionOf(message)) ?? -Infinity)
     } else if (ballot !== undefined && electing.has(message._tag)) this.#elects(from, ballot)
     else if (message._tag === "Handover" && Ballot.equals(this.rank(message.ballot), this.#latest.ballot)) {

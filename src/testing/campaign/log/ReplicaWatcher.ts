@@ -50,8 +50,11 @@ export abstract class ReplicaWatcher implements Watcher {
     this.replica = protocol.latest.slice(0, protocol.latest.indexOf("."))
   }
 
-  /** A replica or one of its clients sends a message. */
+  /** A replica sends a message to another. */
   protected sent(_from: NodeId, _to: NodeId, _message: Said): void {}
+
+  /** A client asks a replica, or a replica answers a client. */
+  protected served(_from: NodeId, _to: NodeId, _message: Said): void {}
 
   /** A replica receives a message from another. */
   protected received(_from: NodeId, _to: NodeId, _message: Said): void {}
@@ -69,7 +72,8 @@ export abstract class ReplicaWatcher implements Watcher {
     switch (event._tag) {
       case "Sent": {
         const { from, message, to } = event
-        if (from.role === replica || to.role === replica) this.sent(from.node, to.node, message as Said)
+        if (from.role === replica && to.role === replica) this.sent(from.node, to.node, message as Said)
+        else if (from.role === replica || to.role === replica) this.served(from.node, to.node, message as Said)
         return
       }
       case "Received": {
