@@ -22,12 +22,12 @@ let seen: Seen = { changes: new Map(), calls: 0 }
 export const turnOn = (mutant: number, original?: Pick<Seen, "calls">): Seen => {
   const before = seen
   active = mutant
-  maxCalls = original === undefined ? Infinity : 20 * original.calls + 2_000_000
+  maxCalls = original === undefined ? Infinity : 10 * original.calls + 500_000
   seen = { changes: new Map(), calls: 0 }
   return before
 }
 
-/** The exit code of a process that has hung: it has made twenty times the calls of the original program. */
+/** The exit code of a process that has hung: it has made ten times the calls of the original program. */
 export const hungCode = 3
 
 /** The original value, or the mutated one if this mutant is turned on. */

@@ -13,6 +13,10 @@ export interface Result extends Outcome {
 
 const survives = ({ fate }: Result): boolean => fate === "survived" || fate === "unreached"
 
+/** The list decides. A mutant without an entry counts as unsafe, unless the day that found it saw no violation of safety. */
+const isUnsafe = ({ detail, excuse, fate }: Result): boolean =>
+  excuse === undefined ? fate !== "found" || detail.includes("(safety)") : !isSafe(excuse)
+
 /** Whether the mutant survives without an entry in the list. */
 export const isUnexplained = (result: Result): boolean => survives(result) && result.excuse === undefined
 
@@ -40,10 +44,8 @@ export const report = (results: ReadonlyArray<Result>): string => {
   ]
   const rows = Array.from(Map.groupBy(results, ({ mutant }) => mutant.file), ([file, some]) => row(file, some))
   const found = results.filter(({ fate }) => fate === "found")
-  const share = (isLeftOut: typeof isSafe) =>
-    `${found.length} of the ${
-      found.length + results.filter((result) => survives(result) && !isLeftOut(result.excuse)).length
-    }`
+  const share = (counts: (result: Result) => boolean) =>
+    `${found.filter(counts).length} of the ${[...found, ...results.filter(survives)].filter(counts).length}`
   const cpuMinutes = results.reduce((sum, { cpuMs }) => sum + cpuMs, 0) / 60_000
   const section = (title: string, some: ReadonlyArray<Result>) =>
     some.length === 0 ? [] : [`${title}:\n${some.map(formatResult).join("\n")}`]
@@ -51,8 +53,8 @@ export const report = (results: ReadonlyArray<Result>): string => {
     ...section("Survivors without an entry in survivors/", results.filter(isUnexplained)),
     ...section("Found, but listed as harmless", found.filter(({ excuse }) => isHarmless(excuse))),
     markdownTable([["file", ...Object.keys(columns)], ...rows, row("all", results)]),
-    `Simulated days found ${share(isSafe)} mutants that may be unsafe, and ${
-      share(isHarmless)
+    `Simulated days found ${share(isUnsafe)} unsafe mutants, and ${
+      share(({ excuse }) => !isHarmless(excuse))
     } that are not known to ` +
     `be harmless. The days took ${cpuMinutes.toFixed(1)} minutes of CPU time.`,
   ].join("\n\n")

@@ -19,8 +19,8 @@ const aimedShare = 2 / 3
 
 const [shortestEpisodeMs, longestEpisodeMs] = [5000, 15_000]
 
-/** Long enough for the other nodes to elect a leader, at usual timeouts. */
-const longMs = (dice: Dice): number => dice.spread(1200, 4000)
+/** Long enough for the other nodes to begin an election, at usual timeouts. Mostly they finish it too. */
+const longMs = (dice: Dice): number => dice.spread(600, 4000)
 
 /** Short enough for a node to come back in the middle of the same exchange. */
 const shortMs = (dice: Dice): number => dice.spread(1, 30)

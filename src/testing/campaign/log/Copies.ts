@@ -31,12 +31,13 @@ const firstLost = (before: Replaceable["log"], after: Replaceable["log"]): numbe
 /**
  * Looks into the state of every replica:
  *
- * - a quorum holds each decided slot, at all times. A replica without a vote counts, until it votes again;
+ * - a quorum holds each decided slot, at all times. A replica without a vote counts, and has caught up when it votes again;
  * - when a leader decides a slot, that quorum holds an entry of the leader's round there or behind it. Otherwise an
  *   election could prefer another log (Ongaro and Ousterhout 2014, section 5.4.2);
  * - a new leader holds everything that was decided in earlier rounds;
  * - where a vote compares logs, a replica that holds a decided slot votes for no candidate that lacks it;
- * - in an ordered log, no entry of an earlier round stays behind a snapshot.
+ * - the snapshot of an ordered log, and of no other, names its last round. No entry of an earlier round stays behind it;
+ * - a read index covers only decided slots.
  */
 export class Copies extends ReplicaWatcher {
   readonly #configuration: Pick<Configuration, "members" | "quorums">
@@ -44,6 +45,8 @@ export class Copies extends ReplicaWatcher {
   readonly #decisions = new Map<number, Decision>()
   /** The round in which each node leads. */
   readonly #leads = new Map<NodeId, number>()
+  /** How many slots were decided when each node last began to wait for its vote. */
+  readonly #owed = new Map<NodeId, number>()
   #latestRound = 0
 
   constructor(stage: Stage, protocol: LogProtocol, configuration: Pick<Configuration, "members" | "quorums">) {
@@ -55,12 +58,17 @@ export class Copies extends ReplicaWatcher {
     const before = this.#states.get(node)
     this.#states.set(node, state)
     if (before?.snapshot !== state.snapshot) this.#checkSnapshot(node, state)
+    if (!state.whole && before?.whole !== false) this.#owed.set(node, this.#decisions.size)
     if (before === undefined || !state.whole || (before.whole && before.log === state.log)) return
     const [first, end] = before.whole
       ? [firstLost(before.log, state.log), Log.endIndex(before.log)]
       : [0, this.#decisions.size]
     for (let slot = Math.max(first, state.snapshot.end); slot < end; slot++) {
-      if (!this.#holds(state, slot)) this.#count(slot, 0)
+      if (this.#holds(state, slot)) continue
+      this.#count(slot, 0)
+      if (!before.whole && slot < (this.#owed.get(node) ?? 0)) {
+        this.violatedOnce(`${node} votes again without slot ${slot}, which was decided before it lost its disk`)
+      }
     }
   }
 
@@ -77,6 +85,12 @@ export class Copies extends ReplicaWatcher {
     }
   }
 
+  protected override served(from: NodeId, _to: NodeId, message: Said): void {
+    const { size } = this.#decisions
+    if (message._tag !== "ReadAt" || message.slot <= size) return
+    this.violatedOnce(`${from} gives the read index ${message.slot}, but only ${size} slots are decided`)
+  }
+
   protected override emitted(node: NodeId, event: Event): void {
     if (event._tag === "Leading") this.#beginsToLead(node, event.ballot)
     else if (event._tag === "Leaderless" || event._tag === "Following") this.#leads.delete(node)
@@ -90,9 +104,14 @@ export class Copies extends ReplicaWatcher {
     }
   }
 
-  #checkSnapshot(node: NodeId, { log, snapshot: { end, round = 0 } }: Replaceable): void {
-    const next = Log.get(log, end)?.ballot.round
-    if (next === undefined || next >= round) return
+  #checkSnapshot(node: NodeId, state: Replaceable): void {
+    const { end, round } = state.snapshot
+    const isOrdered = "matched" in state
+    if (end > 0 && isOrdered !== (round !== undefined)) {
+      this.violatedOnce(`the snapshot of ${node} ${isOrdered ? "lacks its last round" : "is that of an ordered log"}`)
+    }
+    const next = Log.get(state.log, end)?.ballot.round
+    if (next === undefined || round === undefined || next >= round) return
     this.violatedOnce(`${node} keeps an entry of round ${next} behind a snapshot that ends in round ${round}`)
   }
 

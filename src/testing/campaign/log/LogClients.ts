@@ -9,6 +9,7 @@ import type { LogHistory } from "../../checking/mod.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import * as Slot from "../../../model/Slot.ts"
 import {
+  type Compacted,
   type DecidedSlot,
   type NodeFailed,
   ReplicatedLog,
@@ -45,11 +46,13 @@ interface Applied {
   readonly digest: number
 }
 
-/** The length of a snapshot grows with the log, up to this many characters. */
-const maxLength = 4000
+/** The length of a snapshot grows with the log, up to about this many characters. */
+const maxLength = 3900
 
 const imageOf = (applied: Applied, partLength: number): ReadonlyArray<string> => {
-  const image = JSON.stringify(applied).padEnd(Math.min(20 * applied.count, maxLength))
+  // No two snapshots have a part in common, so a mixture of them has a wrong checksum.
+  const filling = "".padEnd(Math.min(20 * applied.count, maxLength), `${applied.digest} `)
+  const image = JSON.stringify({ ...applied, filling })
   const count = Math.ceil(image.length / partLength)
   return Array.from({ length: count }, (_, part) => image.slice(part * partLength, (part + 1) * partLength))
 }
@@ -196,8 +199,10 @@ export class LogClients implements LogHistory.LogHistory {
       this.readings.push(reading)
       this.#latest.set(node, reading)
       let compacted: number = end
+      let next: number = end
       const takeSlot = ({ commands, slot }: DecidedSlot<Schema.Json>): Effect.Effect<void, NodeFailed> => {
         const end = Slot.advance(slot)
+        next = end
         this.#end = Math.max(this.#end, end)
         for (const [index, command] of commands.entries()) {
           this.#receive(received, { slot, index, command: String(command) })
@@ -208,8 +213,11 @@ export class LogClients implements LogHistory.LogHistory {
         return log.compact({ end, parts: imageOf({ count, digest: this.#digest(count) }, this.#habits.partLength) })
       }
       const all = Stream.runForEach(follows ? followed(log, end) : log.decidedSlots(end), takeSlot)
-      const again = Effect.andThen(Effect.sleep(1), this.#read(node, log, follows))
-      yield* Effect.catch(all, (error) => error._tag === "Compacted" ? again : Effect.fail(error))
+      const again = ({ first }: Compacted) => {
+        if (first <= next) this.#stage.violated(`${node} refuses to read slot ${next}, but its log begins at ${first}`)
+        return Effect.delay(this.#read(node, log, follows), 1)
+      }
+      yield* Effect.catch(all, (error) => error._tag === "Compacted" ? again(error) : Effect.fail(error))
     })
   }
 

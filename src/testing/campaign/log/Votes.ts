@@ -11,7 +11,7 @@ import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import type { Replaceable } from "../../../protocols/log/restore.ts"
 import type { Contents } from "../../../storage/Storage.ts"
 import type { Stage } from "../Subject.ts"
-import { isEmpty, ReplicaWatcher, type Said, votes } from "./ReplicaWatcher.ts"
+import { isEmpty, ofRound, ReplicaWatcher, type Said, votes } from "./ReplicaWatcher.ts"
 
 /** The messages that count towards a quorum. */
 const counting: ReadonlySet<Said["_tag"]> = new Set([...votes, "Accepted", "Appended", "Confirmed"])
@@ -22,8 +22,8 @@ class Voter {
   supported = Ballot.zero
   /** Its last vote for another node. */
   voted: { readonly ballot: Ballot.Ballot; readonly node: NodeId } | undefined
-  /** While it has no vote: the members that have answered it since its disk was new. */
-  answers: Set<NodeId> | undefined
+  /** While it has no vote: the members that have answered it since its disk was new, and where each stood then. */
+  answers: Map<NodeId, Ballot.Ballot> | undefined
   /** Whether its last state had a vote. */
   isWhole = true
   /** Whether it has read its disk since its last state. */
@@ -47,14 +47,17 @@ export class Votes extends ReplicaWatcher {
     const voter = this.#voterOf(node)
     if (isFirst) voter.isStarting = true
     const hasRun = voter.supported.round > 0 || voter.answers !== undefined
-    if (isFirst && hasRun && isEmpty(found)) voter.answers = new Set()
+    if (isFirst && hasRun && isEmpty(found)) voter.answers = new Map()
   }
 
   protected override sent(from: NodeId, to: NodeId, message: Said): void {
-    // An empty disk cannot tell a node what it has voted for.
-    const isAnswer = message._tag === "Rejoined" ||
-      (message._tag === "Blank" && this.#voterOf(to).supported.round === 0)
-    if (isAnswer) this.#voterOf(to).answers?.add(from)
+    const { answers, supported } = this.#voterOf(to)
+    if (answers !== undefined && !answers.has(from)) {
+      if (message._tag === "Rejoined") {
+        answers.set(from, "latest" in message ? ofRound(message.latest) : message.promised)
+      } // An empty disk cannot tell a node what it has voted for.
+      else if (message._tag === "Blank" && supported.round === 0) answers.set(from, Ballot.zero)
+    }
     const ballot = counting.has(message._tag) ? this.ballotOf(message) : undefined
     const voter = this.#voterOf(from)
     if (ballot === undefined || (this.#members.length === 2 && voter.answers !== undefined)) return
@@ -70,7 +73,7 @@ export class Votes extends ReplicaWatcher {
 
   protected override emitted(node: NodeId, event: Event): void {
     const voter = this.#voterOf(node)
-    if (event._tag === "VoteLost") voter.answers ??= new Set()
+    if (event._tag === "VoteLost") voter.answers ??= new Map()
     else if (event._tag === "VoteRegained") {
       if (this.#isWaiting(node)) this.violatedOnce(`${node} votes again before all others have answered it`)
       voter.answers = undefined
@@ -89,10 +92,9 @@ export class Votes extends ReplicaWatcher {
     if (!regains) return
     if (isStarting) return this.violatedOnce(`${node} had no vote, but has one after a restart`)
     const latest = this.latestOf(state)
-    if (Ballot.isLessThan(latest, voter.supported)) {
-      this.violatedOnce(
-        `${node} took part in round ${voter.supported.round}, but votes again from round ${latest.round}`,
-      )
+    const least = [...voter.answers?.values() ?? []].reduce((a, b) => Ballot.max(a, b), voter.supported)
+    if (Ballot.isLessThan(latest, least)) {
+      this.violatedOnce(`${node} may have voted in round ${least.round}, but votes again from round ${latest.round}`)
     }
   }
 

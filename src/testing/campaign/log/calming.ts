@@ -20,7 +20,7 @@ export const checkCalm: (traffic: Traffic, nodes: number, stage: Stage) => Effec
     traffic.begin()
     yield* Effect.sleep(idleSeconds * 1000)
     for (const excess of [ofData, traffic.excessWhileIdle(nodes, idleSeconds)]) {
-      if (excess !== undefined) violated(excess)
+      if (excess !== undefined) violated(excess, "liveness")
     }
   },
 )

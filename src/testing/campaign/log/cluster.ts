@@ -68,15 +68,15 @@ export const startCluster = <R, E>(
     members,
     quorums,
     pace,
-    founds,
     ...lease(mix),
     ...detectors[mix.detector],
     timeout: electionTimeoutMs,
     restarts,
   }
-  // A founder that has lost its disk starts as a founder again.
   const layer = (id: NodeId, isReplaced: boolean) => {
-    const log = protocol.layer({ ...options, id, rejoin: isReplaced && !founds })
+    // After a lost disk, the first founder is told so. The others start as founders again.
+    const rejoin = isReplaced && (!founds || id === members[0])
+    const log = protocol.layer({ ...options, id, rejoin, founds: founds && !rejoin })
     return node(id, Layer.provide(log, clockAhead(members.indexOf(id))))
   }
   return Effect.flatMap(Clock.Clock, (clock) => {

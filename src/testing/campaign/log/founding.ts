@@ -19,12 +19,15 @@ export const awaitFounding = (
   )
 
 /**
- * Starts all nodes but one as founders on empty disks, as a careless operator may. The watchers report it if they then
- * overrule the node that still holds the data. This ends a day, because the cluster cannot serve afterwards.
+ * Starts all nodes but the first as founders on empty disks, as a careless operator may. Then it empties the first disk
+ * too, whose node knows that it had one. The watchers report it if the founders overrule that node either time. This
+ * ends a day, because the cluster cannot serve afterwards.
  */
 export const foundAgain = ({ loseDisk, nodes, restart }: Nemesis.Target<unknown>): Effect.Effect<void> =>
   Effect.gen(function* () {
-    yield* Effect.forEach(nodes.slice(1), loseDisk)
-    yield* Effect.orDie(Effect.forEach(nodes.slice(1), restart))
-    yield* Effect.sleep(electionTimeoutMs)
+    for (const emptied of [nodes.slice(1), nodes]) {
+      yield* Effect.forEach(emptied, loseDisk)
+      yield* Effect.orDie(Effect.forEach(emptied, restart))
+      yield* Effect.sleep(electionTimeoutMs)
+    }
   })
