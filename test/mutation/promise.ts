@@ -33,10 +33,12 @@ export const byPromise = (
 ): ReadonlyArray<Original> => {
   const weights = new Map<string, number>()
   for (const find of finds) weights.set(find.day, (weights.get(find.day) ?? 0) + weightOf(find, keyOf(mutant)))
-  const promiseOf = ({ changes, cpuMs, name }: Original): number => {
+  const promiseOf = ({ changes, cpuMs, day, name }: Original): number => {
+    // The days of views run the logs too, but check them less closely.
+    const closeness = day.subject === "views" ? 0.02 : 1
     const luck = 1 + (crc32.str(`${keyOf(mutant)} ${name}`) >>> 0) / 2 ** 32
     const reach = (1 + (changes.get(mutant.id) ?? 0)) ** 0.4 * changes.size ** 2
-    return luck * Math.sqrt(1 + (weights.get(name) ?? 0)) * reach / (cpuMs + 100) ** 1.2
+    return closeness * luck * Math.sqrt(1 + (weights.get(name) ?? 0)) * reach / (cpuMs + 100) ** 1.2
   }
   return days.map((day) => ({ day, promise: promiseOf(day) })).sort((a, b) => b.promise - a.promise).map(({ day }) =>
     day
