@@ -52,8 +52,8 @@ export interface Leader extends Lead {
   /** The slots in phase 2: from `chosen` to the end of the log. */
   readonly inFlight: Log.Log<InFlight>
   /**
-   * The members that get an Accept first: those that had accepted the slot decided last. After a heartbeat, all members. In
-   * the order of the members.
+   * The members that get an Accept first: those that had accepted the slot decided last. After a heartbeat, the other
+   * members follow them. The leader hands over to the first.
    */
   readonly quorum: ReadonlyArray<NodeId>
   /** Slots below this one were sent before the heartbeat of the probe. */

@@ -32,7 +32,9 @@ export function* beat(state: InMode<Leader>, situation: Situation, rules: Rules)
   })
   const leading = yield* Heartbeat.beat(repaired, situation, rules)
   // Ask all members first again. Otherwise a slow member, not slow enough for others to step in, would stay in the quorum for ever.
-  return { ...leading, mode: { ...leading.mode, quorum: situation.members } }
+  // The last quorum stays in front, because the leader hands over to the first of them.
+  const quorum = [...new Set([...leading.mode.quorum, ...situation.members])]
+  return { ...leading, mode: { ...leading.mode, quorum } }
 }
 
 /** Tells a follower what was chosen, as much as one message holds, or sends the snapshot if the log begins later. */

@@ -24,6 +24,19 @@ it.effect("ReplicatedLog: a leader that resigns is replaced within a few message
     )
   })))
 
+it.effect("ReplicatedLog: a leader hands over to a member that took part in its last decision, also after a quiet time", () =>
+  simulate(Effect.gen(function* () {
+    const [a, b, c] = yield* startAll(machines(["a", "b", "c"]))
+    yield* elected([a, b, c] as const)
+    yield* Effect.andThen(a.machine.crash, Effect.sleep(10 * electionTimeoutMs))
+    const [leader, other] = yield* elected([b, c] as const)
+    yield* Effect.andThen(leader.log.propose("x"), Effect.sleep("1 second"))
+    const [waited] = yield* Effect.timed(leader.log.resign)
+    // Four message delays, and no election timeout.
+    expect(Duration.toMillis(waited)).toBeLessThanOrEqual(40)
+    expect(yield* leader.log.leader).toEqual(Option.some(other.machine.id))
+  })))
+
 it.effect("ReplicatedLog: a node that resigns waits for nobody if it is alone, and at most 300 ms for others", () =>
   simulate(Effect.gen(function* () {
     const [alone] = yield* Effect.flatMap(startAll(machines(["a"])), elected)
