@@ -8,7 +8,7 @@ import { markdownTable } from "markdown-table"
 import { counted } from "../internal/counted.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { majority } from "../model/Quorum.ts"
-import { type Change, type Health, missingMajority, noMajority, type Roster } from "../model/Reconfiguration.ts"
+import { Change, type Health, missingMajority, noMajority, type Roster } from "../model/Reconfiguration.ts"
 import * as View from "../model/View.ts"
 import * as Members from "../replicated/client/Members.ts"
 import { print } from "./output.ts"
@@ -47,13 +47,35 @@ export const list = Effect.flatMap(Members.list, (roster) =>
     return [table, "", ...[...problems, summaryOf(roster)].map(part)].join("\n")
   }))
 
-const NoMajorityBase: TaggedErrorClass<NoMajority, "NoMajority", { readonly problem: Schema.String }> = Schema
-  .TaggedError<NoMajority>()("NoMajority", { problem: Schema.String })
+const ChangeUnconfirmedBase: TaggedErrorClass<ChangeUnconfirmed, "ChangeUnconfirmed", {
+  readonly change: typeof Change
+  readonly problem: Schema.String
+}> = Schema.TaggedError<ChangeUnconfirmed>()("ChangeUnconfirmed", { change: Change, problem: Schema.String })
 
-/** A change found no majority that could decide it. */
-export class NoMajority extends NoMajorityBase {
+const howToUndo = (change: Change): string => {
+  switch (change._tag) {
+    case "Add":
+      return `run synod members remove ${change.node}`
+    case "Remove":
+      return `keep ${change.node} running, and run synod members add ${change.node}=ADDRESS`
+    case "Replace":
+      return `keep ${change.old} running, and see "Correct a command" in docs/members.md`
+    case "Move":
+      return `move ${change.node} back to its old address`
+    case "Protocol":
+      return "run synod protocol with the old name"
+  }
+}
+
+/** A node may have proposed a change, but no majority has confirmed it in time. */
+export class ChangeUnconfirmed extends ChangeUnconfirmedBase {
   override get message(): string {
-    return `the change is not done, because there is ${this.problem}. ${cureOfNoMajority}`
+    const { change, problem } = this
+    const cause = problem.includes(noMajority)
+      ? `For now ${problem}. ${cureOfNoMajority}`
+      : `The cluster has not answered in time (${problem}).`
+    return `the change is not confirmed, but may still take effect. ${cause} Once a majority answers, synod members ` +
+      `shows whether it has. To finish it, repeat the command. To undo it, ${howToUndo(change)}.`
   }
 }
 
@@ -64,8 +86,8 @@ export const change = (asked: Change) =>
     return print(progress, ({ part }) => isDone ? `done, in view ${view}: ${part(note)}` : part(note))
   }).pipe(
     Effect.mapError((error) =>
-      error._tag === "Unavailable" && error.problem.startsWith(noMajority)
-        ? new NoMajority({ problem: error.problem })
+      error._tag === "Unavailable" && error.mayTakeEffect === true
+        ? new ChangeUnconfirmed({ change: asked, problem: error.problem })
         : error
     ),
   )

@@ -6,6 +6,7 @@ import * as Members from "../../src/cli/members.ts"
 import { MemoryNetwork } from "../../src/network/mod.ts"
 import { ReplicatedLog, Views } from "../../src/protocols/mod.ts"
 import { ReplicatedClient } from "../../src/replicated/mod.ts"
+import type { Transport } from "../../src/replicated/client/Transport.ts"
 import * as Replica from "../../src/replicated/replica/make.ts"
 import { id } from "../protocols/log/machines.ts"
 import { cluster, contact } from "../protocols/reconfiguration/cluster.ts"
@@ -73,6 +74,28 @@ describe("synod members remove", () => {
         `waiting for a majority: ${why}`,
         expect.stringContaining(`there is no majority: ${why}. Start the members that are down`),
       ])
+    })))
+
+  it.effect("says that a change may still take effect, if the majority goes away after it was proposed", () =>
+    simulate(Effect.gen(function* () {
+      const synod = yield* split("abc")
+      const network = yield* MemoryNetwork
+      const removing = yield* Effect.forkChild(synod("abc", removeC))
+      // The survey has asked all nodes by then, and waits for c.
+      yield* network.partition([[id("a"), id("b")], [id("c")]])
+      yield* Effect.delay(network.partition([[id("a")], [id("b")], [id("c")]]), 100)
+      expect((yield* Fiber.join(removing)).at(-1)).toMatch(
+        /^the change is not confirmed, but may still take effect.*keep c running.*synod members add c=/,
+      )
+    })))
+
+  it.effect("says that nothing was done only if it has reached no node", () =>
+    simulate(Effect.gen(function* () {
+      const down: Transport = { address: "down", connect: ({ lost }) => (lost("connection refused"), () => {}) }
+      const { message } = yield* Effect.flip(
+        Effect.provide(removeC, [ReplicatedClient.layer([down]), Stdio.layerTest({})]),
+      )
+      expect(message).toContain("never will be")
     })))
 
   it.effect("goes on to the majority if it first asks a node that is cut off", () =>

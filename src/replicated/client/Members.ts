@@ -65,36 +65,47 @@ export const list: Effect.Effect<Roster, QueryError, ReplicatedClient> = Effect.
 /** A step takes less than this, unless it finds no majority. */
 const slowStep = "1 second"
 
-/** Takes one step. If that waits for a majority, it tells `onStall`, and names that cause if it fails. */
-const step = Effect.fnUntraced(function* (change: Change, onStall: (progress: Progress) => Effect.Effect<unknown>) {
-  let missing: string | undefined
-  const diagnose = Effect.flatMap(rosterOf(null), (roster) => {
-    missing = missingMajority(roster)
-    const note = `waiting for a majority: ${missing}`
-    return missing === undefined ? Effect.void : onStall({ isDone: false, view: roster.view.number, note })
-  })
-  // A failed diagnosis changes nothing: the step reports its own error.
-  yield* Effect.forkScoped(Effect.forever(Effect.delay(Effect.ignore(diagnose), slowStep)))
-  return yield* Effect.catchTag(
-    ask("Advance", Wire.change.encode(change), Wire.progress),
-    "Unavailable",
-    (error) => missing === undefined ? error : new Unavailable({ problem: `${noMajority}: ${missing}` }),
-  )
-}, Effect.scoped)
+/**
+ * Takes one step. If that waits for a majority, it tells `onStall`, and names that cause if it fails. An earlier step may
+ * have proposed a view that is not decided yet.
+ */
+const step = Effect.fnUntraced(
+  function* (change: Change, isFirst: boolean, onStall: (progress: Progress) => Effect.Effect<unknown>) {
+    let missing: string | undefined
+    const diagnose = Effect.flatMap(rosterOf(null), (roster) => {
+      missing = missingMajority(roster)
+      const note = `waiting for a majority: ${missing}`
+      return missing === undefined ? Effect.void : onStall({ isDone: false, view: roster.view.number, note })
+    })
+    // A failed diagnosis changes nothing: the step reports its own error.
+    yield* Effect.forkScoped(Effect.forever(Effect.delay(Effect.ignore(diagnose), slowStep)))
+    return yield* Effect.catchTag(
+      ask("Advance", Wire.change.encode(change), Wire.progress),
+      "Unavailable",
+      ({ mayTakeEffect = !isFirst, problem }) =>
+        new Unavailable({
+          problem: missing === undefined ? problem : `there is ${noMajority}: ${missing}`,
+          mayTakeEffect,
+        }),
+    )
+  },
+  Effect.scoped,
+)
 
 /** Takes one step towards a change. After `Unavailable` the step may have been taken; it is safe to ask again. */
 export const advance = (change: Change): Effect.Effect<Progress, ChangeRefused | QueryError, ReplicatedClient> =>
-  step(change, () => Effect.void)
+  step(change, true, () => Effect.void)
 
 /**
  * Carries out a change, and reports each new stage. The stream ends when the change is done. It fails with
- * `ChangeRefused` if a later change overrules this one.
+ * `ChangeRefused` if a later change overrules this one. After `Unavailable`, see its `mayTakeEffect`.
  */
 export const progress = (change: Change): Stream.Stream<Progress, ChangeRefused | QueryError, ReplicatedClient> =>
   Stream.callback<Progress, ChangeRefused | QueryError, ReplicatedClient>((stages) => {
-    let asked = change
+    let [asked, isFirst] = [change, true]
     const next = Effect.gen(function* () {
-      const stage = yield* step(asked, (stalled) => Queue.offer(stages, stalled))
+      const stage = yield* step(asked, isFirst, (stalled) => Queue.offer(stages, stalled))
+      isFirst = false
       if (stage.isBegun === true && "address" in change) asked = { ...change, isBegun: true }
       yield* Queue.offer(stages, stage)
       return stage

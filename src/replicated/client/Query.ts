@@ -5,6 +5,7 @@
  */
 import { Effect } from "effect"
 import * as JsonLength from "../../model/JsonLength.ts"
+import * as Members from "../wire/members.ts"
 import type { Answered, Query as QueryMessage, Request } from "../wire/messages.ts"
 import type { Procedure } from "./Command.ts"
 import { type QueryError, Rejected, Unavailable } from "./errors.ts"
@@ -23,6 +24,7 @@ export class Query extends Waiting<Answered, QueryError> {
   private readonly procedure: Procedure
   private readonly consistency: Consistency
   private readonly route: Route
+  private isSent = false
 
   constructor(
     procedure: Procedure,
@@ -42,6 +44,7 @@ export class Query extends Waiting<Answered, QueryError> {
   }
 
   request(id: number): Request {
+    this.isSent = true
     const { payload, procedure, service } = this.procedure
     return { _tag: "Query", id, service, procedure, payload, consistency: this.consistency }
   }
@@ -55,6 +58,9 @@ export class Query extends Waiting<Answered, QueryError> {
   }
 
   protected giveUp(): void {
-    this.finish(Effect.fail(new Unavailable({ problem: this.route.problem })))
+    const { isSent, procedure: { procedure, service }, route: { problem } } = this
+    // A change of the members travels as a query, because it is safe to repeat.
+    const mayTakeEffect = isSent && service === Members.service && procedure === "Advance"
+    this.finish(Effect.fail(new Unavailable({ problem, ...mayTakeEffect && { mayTakeEffect } })))
   }
 }

@@ -7,14 +7,26 @@ import { Schema } from "effect"
 import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { Position } from "../wire/Position.ts"
 
-const UnavailableBase: TaggedErrorClass<Unavailable, "Unavailable", { readonly problem: Schema.String }> = Schema
-  .TaggedError<Unavailable>()("Unavailable", { problem: Schema.String })
+const UnavailableBase: TaggedErrorClass<Unavailable, "Unavailable", {
+  readonly problem: Schema.String
+  readonly mayTakeEffect: Schema.optionalKey<Schema.Boolean>
+}> = Schema.TaggedError<Unavailable>()("Unavailable", {
+  problem: Schema.String,
+  mayTakeEffect: Schema.optionalKey(Schema.Boolean),
+})
 
 /**
  * No replica did it in time, and none will do it later, so you can safely try again. `problem` is the latest obstacle.
+ *
+ * The one exception is a change of the members or the protocol that a node may have received. Then `mayTakeEffect` is
+ * true. It is safe to try that again too.
  */
 export class Unavailable extends UnavailableBase {
   override get message(): string {
+    if (this.mayTakeEffect === true) {
+      return "the change is not confirmed, but may still take effect. Once a majority answers, the list of members shows " +
+        `whether it has: then repeat the change, or ask for the opposite (${this.problem})`
+    }
     return "the call was not carried out in time and never will be: try again later, or at other nodes " +
       `(option "urls"; synod: SYNOD_NODES or --nodes) (${this.problem})`
   }

@@ -5,14 +5,14 @@ import { Members } from "../../../src/mod.ts"
 import { ofCluster } from "../../../src/services/http/problems.ts"
 import { founder, id, ids, machines, simulate } from "../../serve/simulated.ts"
 
-it.effect("A change that finds no majority says what it waits for", () =>
+it.effect("A change that finds no majority says so, and that it may still take effect", () =>
   simulate(Effect.gen(function* () {
     const { on, site } = yield* machines({ a: founder("a"), b: founder("b"), c: founder("c") })
     yield* Effect.forEach(ids("bc"), site.crash)
     const error = yield* Effect.flip(on("a")(Members.advance({ _tag: "Remove", node: id("c") })))
     expect(Schema.encodeUnknownSync(Schema.Union(ofCluster))(error)).toMatchObject({
       status: 503,
-      detail: "the change waits, because there is no majority: the cluster needs the votes of 2 of its 3 members, " +
-        "and a does not reach b, c. Start the members that are down, and repeat the request",
+      detail: expect.stringMatching(/may still take effect.*no majority: .* and a does not reach b, c/),
+      error: { mayTakeEffect: true },
     })
   })))
