@@ -47,6 +47,9 @@ const cures = {
   toPlain: "write its URL with http: or ws:, or give it a certificate and a key",
 }
 
+const redacted = (secret: string | Redacted.Redacted<string>): Redacted.Redacted<string> =>
+  typeof secret === "string" ? Redacted.make(secret) : secret
+
 const isSecure = (url: string): boolean => /^(http|ws)s:/i.test(url)
 
 const problemWith = (urls: ReadonlyArray<string>): string | undefined => {
@@ -63,9 +66,11 @@ const problemWith = (urls: ReadonlyArray<string>): string | undefined => {
 export const connector: (
   options: Pick<Options, "tls" | "token">,
 ) => Effect.Effect<(url: string) => Transport, InvalidUrls> = Effect.fnUntraced(
-  function* ({ tls = {}, token: given }) {
+  function* ({ tls: { key, ...certificates } = {}, token: secret = "" }) {
+    const tls = { ...certificates, ...key !== undefined && { key: redacted(key) } }
+    const given = Token.trimmed(redacted(secret))
     // An empty token counts as no token. Nodes without a token serve clients that send one.
-    const token = given === undefined || Redacted.value(given).trim() === "" ? undefined : Token.trimmed(given)
+    const token = Redacted.value(given) === "" ? undefined : given
     const problem = problemWithTls(tls) ?? (token && Token.problemWith(token))
     if (problem !== undefined) return yield* new InvalidUrls({ problem })
     const timers = yield* Timers

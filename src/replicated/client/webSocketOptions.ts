@@ -13,7 +13,7 @@ export interface Tls {
   readonly authority?: string
   /** The client's own certificate. Nodes may require one. */
   readonly certificate?: string
-  readonly key?: Redacted.Redacted<string>
+  readonly key?: string | Redacted.Redacted<string>
   /**
    * Whether to connect without TLS to a node that has none, even if its URL asks for TLS. The token then travels in
    * clear text. Use this only while a cluster turns TLS on or off node by node. Default: false.
@@ -28,8 +28,8 @@ export interface Options extends ClientOptions {
    * same.
    */
   readonly urls: ReadonlyArray<string>
-  /** The token of the nodes, if they require one. */
-  readonly token?: Redacted.Redacted<string>
+  /** The token of the nodes, if they require one. `Redacted` keeps it out of logs. */
+  readonly token?: string | Redacted.Redacted<string>
   readonly tls?: Tls
 }
 

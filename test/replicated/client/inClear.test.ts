@@ -84,6 +84,16 @@ it("a client sends its token without TLS only after the node has answered withou
     expect(others.join("")).toContain(`Bearer ${secret}`)
   })))
 
+it("a client takes its token and its key as plain text too", () =>
+  run(Effect.gen(function* () {
+    const url = yield* serve(yield* FakeCluster.make("a"), NodeId.make("a"), { token: Redacted.make(secret) })
+    const { certificate, key } = yield* Effect.promise(async () => makeIdentity("localhost", await makeAuthority()))
+    const client = WebSocketClient.layer({ urls: [url], token: secret, tls: { certificate, key } })
+    expect(yield* Effect.provide(Effect.flatMap(Counter.client, ({ Increment }) => Increment({ by: 1 })), client)).toBe(
+      1,
+    )
+  })))
+
 it("a client with a token does not blame TLS if it was given a port for peers", () =>
   run(Effect.gen(function* () {
     const { url } = yield* node("a")
