@@ -171,6 +171,11 @@ describe("Two nodes that have run", () => {
     expect(Membership.conflictWith(a, b.node, Membership.introduce(b, a.node))).toBeUndefined()
   })
 
+  it("do not take each other for the stray if their clusters have other ids, since each may be it", () => {
+    const { problems } = connect(ran("a", cluster("one")), ran("b", cluster("other")))
+    expect(problems).toEqual(both("Either node may be the stray, so empty no directory yet: synod status"))
+  })
+
   it("talk if only one knows the id yet, and then both do", () => {
     const { acceptor, problems } = connect(ran("a", cluster("one")), ran("b", {}))
     expect(problems).toEqual([undefined, undefined])

@@ -24,6 +24,13 @@ export const rolledBack = (node: NodeId, witness: NodeId): string =>
   `${node} runs on an older copy of its disk: ${witness} has met it on a later one. It may have forgotten votes and ` +
   `acknowledged writes. Move its directory away, and start ${node} on an empty one with --disk replaced`
 
+/** Explains that a peer has another cluster id. Two nodes cannot tell which of them is in the wrong place. */
+export const otherCluster = (peer: NodeId, theirs: string, own: string): string =>
+  `${peer} belongs to another cluster of the same name (id ${theirs}, not ${own}). Either node may be the stray, so ` +
+  "empty no directory yet: synod status, with the addresses of all members, shows which cluster most of them belong to. " +
+  "Then correct the address or the directory of the stray. If it should be a member but has no disk of that cluster, " +
+  "move its directory away, and start it on an empty one with --disk replaced"
+
 /**
  * Why this node must not run, if a peer shows that. Either its disk went back in time. Or it has started a second cluster of the same
  * name: the peer's cluster has run with this node, on another disk and with other members.

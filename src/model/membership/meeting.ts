@@ -5,7 +5,7 @@
  */
 import type { NodeId } from "../NodeId.ts"
 import * as Starts from "../Starts.ts"
-import { isBehind, isPeerBehind, rolledBack } from "./conflict.ts"
+import { isBehind, isPeerBehind, otherCluster, rolledBack } from "./conflict.ts"
 import { awaitsMembers, type Introduction, type Past, type Self } from "./introduction.ts"
 import { type Disk, diskOf, isSame, list, manual, type Membership, noteDisk, noteMark, noteRules } from "./record.ts"
 
@@ -28,8 +28,7 @@ const stranger = ({ membership, past }: Self, peer: NodeId, told: Introduction |
   }
   if (told === undefined) return undefined
   if (cluster !== undefined && told.cluster !== undefined && cluster.id !== told.cluster.id) {
-    return `${peer} belongs to another cluster of the same name (id ${told.cluster.id}, not ${cluster.id}). Correct ` +
-      `its address. If it should be a member here, start it on an empty directory with --disk replaced`
+    return otherCluster(peer, told.cluster.id, cluster.id)
   }
   const haveData = [past, told.past].every((past) => past === "run" || past === "restored")
   if (source !== undefined && told.source !== undefined && source.contents !== told.source.contents) {

@@ -57,6 +57,11 @@ const howToStart =
   'If the node has never run, start it as "new" (synod serve --disk new). If it has, its disk is elsewhere or lost: give ' +
   'the right directory, or start the node as "replaced" (--disk replaced), and it recovers from the others'
 
+/** The peers of a node that has run refuse a disk that it made as a new one, however the node starts on it. */
+const howToReplace =
+  '. If the node lost its disk and was started here as "new" by mistake, or its peers refuse this data, move the ' +
+  'directory away, and then start the node as "replaced" (--disk replaced)'
+
 const ownerOf = ({ cluster, node }: { readonly cluster: string; readonly node: string }): string =>
   JSON.stringify([cluster, node])
 
@@ -201,7 +206,8 @@ const openLocked = (files: Files, options: Options, refuse: Refuse): Omit<Direct
   if (!empty && start !== "existing") {
     throw refuse(
       "NotEmpty",
-      `it already holds data, and "${start}" is for an empty one; start the node as "existing", which is the default`,
+      `it already holds data, and "${start}" is for an empty one; start the node as "existing", which is the default` +
+        (start === "replaced" ? howToReplace : ""),
     )
   }
   if (empty) create(files, options)

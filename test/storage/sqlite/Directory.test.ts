@@ -135,6 +135,15 @@ describe("SqliteStorage: first start, restart, and a lost disk", () => {
       }),
   )
 
+  it.effect("says how to start as replaced after a start as new by mistake", () =>
+    Effect.gen(function* () {
+      const directory = yield* temporaryDirectory
+      using(optionsFor(directory, "new"), () => {})
+      expect((yield* refusal(optionsFor(directory, "replaced"))).problem).toMatch(
+        /"new" by mistake.*move the directory away/,
+      )
+    }))
+
   it.effect.each(["lock", "unfinished.db", "synced"])(
     "starts again if creating the directory was interrupted after the file %s",
     (last) =>
