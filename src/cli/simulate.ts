@@ -6,6 +6,7 @@
 import { availableParallelism } from "node:os"
 import { Effect, Option, Schema, Stdio } from "effect"
 import { Campaign, Coverage, Finding, Plan, shrink, Team, Verdict, withNodeCount } from "../testing/campaign/mod.ts"
+import { endOf, isIdle } from "../testing/campaign/shrink.ts"
 import { Schedule } from "../testing/faults/Schedule.ts"
 import { counted } from "../internal/counted.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
@@ -13,7 +14,7 @@ import { write } from "../internal/files.ts"
 import { print } from "./output.ts"
 import * as Progress from "./progress.ts"
 import * as Self from "./self.ts"
-import { nameOn, Subjects } from "./subjects.ts"
+import { nameOn, subjectName, Subjects } from "./subjects.ts"
 
 /** How long to search for the smallest schedule. A day may take many seconds, and the search tries some hundreds. */
 const searchMs = 180_000
@@ -70,7 +71,7 @@ export const checkTogether = (
 
 const chosen = Effect.fnUntraced(function* ({ nodes, protocol, service, trace }: Options) {
   const all = yield* Subjects
-  const onProtocol = Option.map(service, (name) => nameOn(name, Option.getOrUndefined(protocol)))
+  const onProtocol = Option.map(service, (name) => subjectName(nameOn(name, Option.getOrUndefined(protocol)), all))
   const named = Object.entries({ protocol, service: onProtocol }).flatMap(([kind, name]) =>
     Option.isSome(name) ? [Team.find(all.filter((subject) => subject.kind === kind), name.value)] : []
   )
@@ -137,13 +138,18 @@ const report = Effect.fnUntraced(
     })
     const commit = yield* Self.commit
     const again = Finding.command(Self.typed(), subject, verdict, file)
+    const { schedule } = verdict
+    const faults = { ...schedule, strikes: schedule.strikes.filter((strike) => !isIdle(strike)) }
     const words = [
       `${name}, commit ${commit}, failed:`,
       Finding.violations(verdict),
-      `${verdict.schedule.strikes.length} of ${counted(failed.schedule.strikes.length, "fault")} are enough, as ${
+      `${faults.strikes.length} of ${counted(failed.schedule.strikes.length, "fault")} are enough, as ${
         counted(trials, "more day")
       } showed:`,
-      Finding.schedule(verdict),
+      Finding.schedule({ ...verdict, schedule: faults }),
+      ...schedule.strikes.filter(isIdle).map(({ atMs }) =>
+        `  but the day must go on until ${atMs} ms: the schedule below has a strike for that, which disturbs nothing`
+      ),
       `settings: ${JSON.stringify(verdict.mix)}`,
       `Again:   ${again}`,
       untold === undefined ? `Picture: ${picture(file)}` : `No trace: ${untold}`,
@@ -180,14 +186,21 @@ export const campaign = Effect.fnUntraced(function* (options: CampaignOptions) {
   return failures.length === 0
 }, Effect.scoped)
 
-const wordsOf = (verdict: Verdict.Verdict, picture: Option.Option<string>): string => {
+/** A day with few faults is short, and may pass for that reason alone. */
+const lengthOf = (schedule: Schedule): string =>
+  `  The schedule ends at ${endOf(schedule)} ms, and the day winds down from there, whatever --duration says`
+
+const wordsOf = (verdict: Verdict.Verdict, picture: Option.Option<string>, isGiven: boolean): string => {
   const { digest, recoveryMs, restartMs, schedule, seed, simulatedMs, subject } = verdict
   const isWell = Verdict.isPassed(verdict)
   return [
-    `${subject}, seed ${seed}, ${counted(schedule.strikes.length, "fault")}: ${isWell ? "passed" : "failed:"}`,
+    `${subject}, seed ${seed}, ${counted(schedule.strikes.filter((strike) => !isIdle(strike)).length, "fault")}: ${
+      isWell ? "passed" : "failed:"
+    }`,
     ...(isWell ? [] : [Finding.violations(verdict)]),
     `  ${Math.round(simulatedMs / 1000)} s simulated, digest ${digest >>> 0}; ` +
     `recovered in ${recoveryMs} ms, and in ${restartMs} ms after a restart of all nodes`,
+    ...isGiven && isWell ? [lengthOf(schedule)] : [],
     ...Option.match(picture, { onNone: () => [], onSome: (command) => [`Picture: ${command}`] }),
   ].join("\n")
 }
@@ -203,7 +216,7 @@ export const day = Effect.fnUntraced(function* (options: DayOptions) {
       ? yield* traced(trace.value, plan)
       : yield* Team.alone([subject]).live({ ...given, subject: subject.name, seed })
     isWell &&= Verdict.isPassed(verdict)
-    yield* print(verdict, wordsOf(verdict, Option.map(trace, picture)))
+    yield* print(verdict, wordsOf(verdict, Option.map(trace, picture), Option.isSome(schedule)))
   }
   return isWell
 })

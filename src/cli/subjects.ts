@@ -26,6 +26,15 @@ import { Extensions } from "./Extensions.ts"
 /** The protocols besides the default one, on which services are tested too: as in `key-value-raft`. */
 const others = Protocols.names.filter((name) => name !== Protocols.defaultName).map((name) => Protocols.byName[name])
 
+/** A name without its case and hyphens. The subject of the service `KeyValue` is `key-value`. */
+const plain = (name: string): string => name.replaceAll("-", "").toLowerCase()
+
+/** The name of the subject that is meant, if this is its service's declared name. Any other name stays as it is. */
+export const subjectName = (name: string, subjects: ReadonlyArray<Subject>): string => {
+  const [only, ...more] = subjects.filter((subject) => plain(subject.name) === plain(name))
+  return only === undefined || more.length > 0 ? name : only.name
+}
+
 /** The name of the subject that tests a service on a protocol. */
 export const nameOn = (service: string, protocol: string | undefined): string =>
   others.some(({ name }) => name === protocol) ? `${service}-${protocol}` : service

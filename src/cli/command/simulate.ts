@@ -28,7 +28,11 @@ export const simulateCommand = Command.make(
   {
     protocol: text("protocol", "NAME", "Only this protocol, such as raft. With --service: also that service on it")
       .pipe(Flag.optional),
-    service: text("service", "NAME", "Only this service, such as key-value (default: every protocol and service)").pipe(
+    service: text(
+      "service",
+      "NAME",
+      "Only this service, such as key-value or KeyValue (default: every protocol and service)",
+    ).pipe(
       Flag.optional,
     ),
     nodes: count("nodes", "COUNT", "How many nodes each day has (default: the seed draws 1 to 5)").pipe(Flag.optional),
@@ -51,7 +55,11 @@ export const simulateCommand = Command.make(
       Flag.withDescription("Repeat only the day of this seed"),
       Flag.optional,
     ),
-    schedule: text("schedule", "JSON", "With --seed: use these faults instead of those that the seed draws").pipe(
+    schedule: text(
+      "schedule",
+      "JSON",
+      "With --seed: use these faults instead of those that the seed draws. The day winds down after the last one",
+    ).pipe(
       Flag.mapEffect(parseSchedule),
       Flag.optional,
     ),

@@ -4,7 +4,7 @@
  * @module
  */
 import { Clock, Effect } from "effect"
-import { Shrink } from "../faults/mod.ts"
+import { Schedule, Shrink } from "../faults/mod.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import type { Failure, Team } from "./Team.ts"
 import type { Verdict } from "./Verdict.ts"
@@ -19,6 +19,37 @@ export interface Shrunk {
 
 /** The kind of the first violation. A day that fails with another kind is a different finding. */
 const kindOf = ({ violations }: Verdict): string | undefined => violations[0]?.kind
+
+/** A strike that disturbs no message. A day heals its nodes after its last strike, so this one only sets that time. */
+const idleAt = (atMs: number): Schedule.Strike => ({
+  atMs,
+  forMs: 0,
+  fault: { _tag: "Disturb", directions: [], minDelayMs: 0, maxDelayMs: 0, loss: 0, duplication: 0, reordering: 0 },
+})
+
+/** Whether a strike does nothing but keep the day going. */
+export const isIdle = ({ fault }: Schedule.Strike): boolean =>
+  fault._tag === "Disturb" && fault.directions !== "all" && fault.directions.length === 0
+
+/** When the last fault of a schedule begins or ends. */
+export const endOf = (schedule: Schedule.Schedule): number => Schedule.moments(schedule).at(-1)?.atMs ?? 0
+
+/**
+ * Shrinks a schedule. The strike that ends last may then be needed only because it makes the day long enough. If so, an idle
+ * one takes its place, as early as the day allows.
+ */
+function* shrinkDay(schedule: Schedule.Schedule): Shrink.Search {
+  const least = yield* Shrink.shrink(schedule)
+  const endMs = endOf(least)
+  const last = least.strikes.findLast((strike) => endOf({ ...least, strikes: [strike] }) === endMs)
+  if (last === undefined) return least
+  const others = least.strikes.filter((strike) => strike !== last)
+  const until = (atMs: number) => ({ ...least, strikes: [...others, idleAt(atMs)].toSorted((a, b) => a.atMs - b.atMs) })
+  if (!isIdle(last) && !(yield until(endMs))) return least
+  let untilMs = endMs
+  while (untilMs > 1 && (yield until(Math.floor(untilMs / 2)))) untilMs = Math.floor(untilMs / 2)
+  return isIdle(last) && untilMs === endMs ? least : yield* shrinkDay(until(untilMs))
+}
 
 /** The limits of the search. */
 export interface ShrinkOptions<E = never, R = never> {
@@ -42,7 +73,7 @@ export const shrink: <E = never, R = never>(
   const endsAtMs = monotonicMs(clock) + withinMs
   const { nodes, schedule, seed, subject } = failed
   const day = { subject, seed, durationMs, ...nodes === undefined ? {} : { nodes } }
-  const search = Shrink.shrink(schedule)
+  const search = shrinkDay(schedule)
   let verdict = failed
   let trials = 0
   for (let step = search.next(); step.done !== true && trials < maxTrials; trials++) {

@@ -2,6 +2,8 @@ import { describe, expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { shrink, Team, Verdict } from "../../../src/testing/campaign/mod.ts"
+import { isIdle } from "../../../src/testing/campaign/shrink.ts"
+import { Schedule } from "../../../src/testing/faults/mod.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
 import { teamOf, verdict, wrong } from "./fixture.ts"
 import { hastyMultiPaxos } from "./planted.ts"
@@ -13,7 +15,7 @@ describe("shrink", () => {
     Effect.gen(function* () {
       const strikes = Array.from({ length: 20 }, (_, index) => pause(index))
       const { tasks, team } = teamOf(({ schedule }) => {
-        const at = schedule?.strikes.map(({ atMs }) => atMs) ?? []
+        const at = schedule?.strikes.filter((strike) => !isIdle(strike)).map(({ atMs }) => atMs) ?? []
         if (at.includes(3) && at.includes(12)) return { violations: [wrong] }
         return at.length < 5 ? { violations: [{ ...wrong, kind: "liveness" }] } : {}
       })
@@ -22,6 +24,21 @@ describe("shrink", () => {
       expect(least.schedule.strikes).toEqual([pause(3), pause(12)])
       expect(trials).toBe(tasks.length)
       expect(new Set(tasks.map(({ durationMs, seed, subject }) => `${subject} ${seed} ${durationMs}`)).size).toBe(1)
+    }))
+
+  it.effect("keeps no fault only because it makes the day long enough", () =>
+    Effect.gen(function* () {
+      const { team } = teamOf(({ schedule }) => {
+        const moments = schedule === undefined ? [] : Schedule.moments(schedule).map(({ atMs }) => atMs)
+        return moments.includes(3) && moments.some((atMs) => atMs > 900) ? { violations: [wrong] } : {}
+      })
+      const failed = verdict({
+        schedule: { faulty: [], strikes: [pause(3), pause(40), { ...pause(59_000), forMs: 1 }] },
+        violations: [wrong],
+      })
+      const { strikes } = (yield* shrink(failed, 60_000, team)).verdict.schedule
+      expect(strikes.filter((strike) => !isIdle(strike))).toEqual([pause(3)])
+      expect(strikes.filter(isIdle).map(({ atMs }) => atMs)).toEqual([921])
     }))
 
   it.effect("stops after `maxTrials` days, with the smallest schedule so far", () =>
