@@ -10,6 +10,13 @@ import { survey } from "./survey.ts"
 import type { Transport } from "./Transport.ts"
 import { type Judge, vetted } from "./vetted.ts"
 
+/** A name does not tell clusters apart that share it. */
+const howToChoose = (cluster: Identity.Identity, rivals: ReadonlyArray<Identity.Identity>): string => {
+  if (rivals.every(({ name }) => name !== cluster.name)) return `name it (option "cluster"; synod: --cluster)`
+  const flags = new Set([cluster, ...rivals].map(({ id, name }) => `--cluster ${id ?? name}`))
+  return `its id, since they have the same name (option "cluster"; synod: ${[...flags].join(" or ")})`
+}
+
 /**
  * Chooses the client's cluster, and refuses the nodes of all others. Before it chooses, it looks at all addresses. It
  * moves to a cluster that was restored from the chosen one only if no address answers for the chosen one any more.
@@ -20,12 +27,24 @@ export class ClusterGuard {
   private readonly transports = new Map<string, Transport>()
   /** The addresses of nodes that were refused only because they do not know their cluster's id yet. */
   private readonly undecided = new Set<string>()
+  /** The addresses at which the latest connection found a node that runs, but was refused by either side. */
+  private readonly refused = new Set<string>()
   private readonly wanted: string | undefined
   private readonly after: Timers["after"]
   private readonly addresses: () => ReadonlyArray<string>
+  private readonly onRestore: () => void
 
-  /** `wanted` is the name or the id of the cluster, if the user gave one. `addresses` are those that the client uses now. */
-  constructor(wanted: string | undefined, after: Timers["after"], addresses: () => ReadonlyArray<string>) {
+  /**
+   * `wanted` is the name or the id of the cluster, if the user gave one. `addresses` are those that the client uses now.
+   * `onRestore` is called when the client moves to a restored cluster.
+   */
+  constructor(
+    wanted: string | undefined,
+    after: Timers["after"],
+    addresses: () => ReadonlyArray<string>,
+    onRestore: () => void,
+  ) {
+    this.onRestore = onRestore
     this.wanted = wanted
     this.after = after
     this.addresses = addresses
@@ -41,8 +60,22 @@ export class ClusterGuard {
       }))
     return {
       address,
-      connect: (listener) => connect({ ...listener, lost: (problem) => listener.lost(this.explain(address, problem)) }),
+      connect: (listener) => {
+        this.refused.delete(address)
+        return connect({
+          ...listener,
+          lost: (problem) => {
+            if (typeof problem !== "string") this.refused.add(address)
+            listener.lost(this.explain(address, problem))
+          },
+        })
+      },
     }
+  }
+
+  /** Whether a node runs at this address, but is of another cluster or does not take the client's token. */
+  isRefused(address: string): boolean {
+    return this.refused.has(address)
   }
 
   /** The unguarded transport to a node that may well be of the client's cluster. Use it only to show the node's status. */
@@ -52,6 +85,7 @@ export class ClusterGuard {
 
   private note(address: string, cluster: Identity.Identity | undefined, problem: string | undefined): void {
     this.refusal = problem === undefined ? undefined : { address, problem }
+    if (problem !== undefined) this.refused.add(address)
     if (problem !== undefined && cluster?.id === null && cluster.name === this.chosen?.name) this.undecided.add(address)
     else this.undecided.delete(address)
   }
@@ -111,6 +145,7 @@ export class ClusterGuard {
     const rivals = [...seen].filter(([, other]) => !Identity.mayBeSame(cluster, other))
     if (chosen !== undefined && chosen.id !== null) {
       if (rivals.some(([, { id }]) => id === chosen.id)) return Identity.mismatch(chosen, cluster)
+      this.onRestore()
     } else if (rivals.length > 0) {
       const isRelated = rivals.some(([, other]) =>
         Identity.descendsFrom(cluster, other) || Identity.descendsFrom(other, cluster)
@@ -118,8 +153,8 @@ export class ClusterGuard {
       const count = [...seen.values()].filter(({ id }) => id !== null && id === cluster.id).length
       if (isRelated || 2 * count <= addresses) {
         const list = rivals.map(([address, other]) => `${address} to ${Identity.describe(other)}`).join(", ")
-        return `it belongs to ${Identity.describe(cluster)}, but ${list}: give the addresses of one cluster, or name ` +
-          `it (option "cluster"; synod: --cluster)`
+        return `it belongs to ${Identity.describe(cluster)}, but ${list}: give the addresses of one cluster, or ` +
+          howToChoose(cluster, rivals.map(([, other]) => other))
       }
     }
     this.chosen = cluster

@@ -64,6 +64,11 @@ export class Discovery implements Asker {
     for (const link of gone) link.drop("it has left the cluster")
   }
 
+  /** Forgets the number of the latest view. A restored cluster counts its views from 1. */
+  startOver(): void {
+    this.view = 1
+  }
+
   /** Whether this is a discovered link to a node that the client also reaches by an address that it was given. */
   isAlias(link: Link): boolean {
     const { discovered, links } = this

@@ -62,6 +62,11 @@ export class Link {
     return this.send !== undefined
   }
 
+  /** Another link to the same address, which nobody listens to yet. */
+  twin(): Link {
+    return new Link(this.transport, this.after)
+  }
+
   /** Reports the state of the link to an asker, until the returned function is called. */
   tell(asker: Asker): () => void {
     this.askers.add(asker)

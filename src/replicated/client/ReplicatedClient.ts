@@ -69,7 +69,8 @@ export const make: (
     const clock = yield* Clock.Clock
     const { after } = yield* Timers
     const fork = Effect.runForkWith(yield* Effect.context<never>())
-    const guard = new ClusterGuard(cluster, after, () => links.map(({ address }) => address))
+    const addresses = () => links.map(({ address }) => address)
+    const guard: ClusterGuard = new ClusterGuard(cluster, after, addresses, () => discovery?.startOver())
     const links: Array<Link> = transports.map((transport) => new Link(guard.guarded(transport), after))
     const first = isFirstNearest ? 0 : yield* Random.nextIntBetween(0, links.length, { halfOpen: true })
     const [leader, any] = [new Route(fork, links, first, "leader"), new Route(fork, links, first, "any")]
@@ -133,7 +134,7 @@ export const make: (
             ? Stream.fail(isOver)
             : watch(options?.atLeader ? nearLeader() : any, { ...options, service, from }, watches)
         ),
-      status: probeAll(links, ask, askAnyway, discovery),
+      status: probeAll(links, { ask, askAnyway, isRefused: ({ address }) => guard.isRefused(address) }, discovery),
       outage: SubscriptionRef.changes(outage),
     }
     return metrics ? yield* measured(client) : client

@@ -14,6 +14,8 @@ import type { WatchOptions } from "./Watching.ts"
 export interface NodeStatus {
   readonly address: string
   readonly status: Result.Result<Status, Unavailable>
+  /** True if a node runs there, but is of another cluster or does not take the client's token. */
+  readonly isRefused?: boolean
 }
 
 /** Calls, queries and watches in JSON. */
@@ -30,7 +32,7 @@ export interface ReplicatedClientService {
     from: number | null,
     options?: WatchOptions,
   ) => Stream.Stream<Changed, WatchError>
-  /** The status of every node. */
+  /** The status of every node. A node that the cluster has left is listed only until the client has learned that. */
   readonly status: Effect.Effect<ReadonlyArray<NodeStatus>>
   /**
    * The reason why no node can be reached, now and whenever it changes. It is `undefined` while a node can be reached,

@@ -32,7 +32,9 @@ export type Fork = (effect: Effect.Effect<void>) => Fiber.Fiber<void>
  */
 export class Route implements Asker {
   /** The latest problem since the last answer. */
-  problem = unexplained
+  private latest = unexplained
+  /** The leader that a node has named last, since the last answer. */
+  private referral: { readonly by: Link; readonly leader: NodeId } | undefined
   private readonly links: ReadonlyArray<Link>
   private here: Link | undefined
   private waiting: Array<Inquiry> = []
@@ -92,6 +94,19 @@ export class Route implements Asker {
     for (const inquiry of asked) this.retry(inquiry)
   }
 
+  /** Why no answer comes. A node that is down must not hide that the leader is at none of the addresses. */
+  get problem(): string {
+    const { latest, links, referral } = this
+    if (referral === undefined || !referral.by.isOpen) return latest
+    const { by, leader } = referral
+    if (links.some(({ isOpen, node }) => isOpen && node === leader)) return latest
+    const claim = `${by.address}: "${leader}" leads, it says`
+    return links.every(({ node }) => node !== undefined && node !== leader)
+      ? `${claim}, and is none of the nodes given: add its URL`
+      : `${claim}, and answers at none of the URLs given: if it runs at another one, add its URL` +
+        (latest === claim || latest === unexplained ? "" : `; ${latest}`)
+  }
+
   /** Whether an inquiry would leave at once. */
   get isOpen(): boolean {
     return this.pausing === undefined && this.here?.isOpen === true
@@ -122,6 +137,7 @@ export class Route implements Asker {
   take(link: Link, inquiry: Inquiry, response: Response): void {
     switch (response._tag) {
       case "NotLeader":
+        this.referral = response.leader === null ? undefined : { by: link, leader: response.leader }
         this.redirect(link, response.leader)
         return this.ask(inquiry)
       case "Unavailable":
@@ -133,7 +149,8 @@ export class Route implements Asker {
         return this.retry(inquiry)
       default:
         this.moves = 0
-        if (this.problem !== unexplained) this.recover()
+        this.referral = undefined
+        if (this.latest !== unexplained) this.recover()
         if (link === this.here) this.companion?.join(link)
         inquiry.answer(response)
     }
@@ -141,7 +158,7 @@ export class Route implements Asker {
 
   /** An answer came after a problem, so the search for a node is over. */
   private recover(): void {
-    this.problem = unexplained
+    this.latest = unexplained
     this.pauses.reset()
     this.leaderWatch?.end()
     this.told = undefined
@@ -174,7 +191,7 @@ export class Route implements Asker {
       for (const inquiry of asked) this.retry(inquiry)
       return
     }
-    this.problem = problem
+    this.latest = problem
     this.unheard = link
     this.leaderWatch.look(link)
     this.connectAfter(link)
@@ -211,7 +228,7 @@ export class Route implements Asker {
   /** Moves to the next node after a pause, or at once to another leader if one is known. A busy node may still lead. */
   private leave(link: Link, problem: string, state: "leaderless" | "busy" = "leaderless"): void {
     if (link !== this.here || this.pausing !== undefined) return
-    this.problem = problem
+    this.latest = problem
     this.moves = 0
     const { told } = this
     this.told = undefined
@@ -242,9 +259,7 @@ export class Route implements Asker {
     if (link !== this.here || this.pausing !== undefined) return
     if (leader === null) return this.leave(link, `${link.address}: no leader is known`)
     if (this.moves >= this.links.length) {
-      const isAbsent = this.links.every(({ node }) => node !== undefined && node !== leader)
-      const cure = isAbsent ? ", and is none of the nodes given: add its URL" : ""
-      this.leave(link, `${link.address}: "${leader}" leads, it says${cure}`)
+      this.leave(link, `${link.address}: "${leader}" leads, it says`)
       // The named leader is not believed again until an answer comes, or another problem.
       this.moves = this.links.length
       return

@@ -47,26 +47,55 @@ export const probe = (link: Link, deadlines: Deadlines<Limited>, isPeer = false)
     return Effect.sync(stop)
   })
 
-/**
- * The status of every node, including those that the answers reveal. If `ask` fails, `askAnyway` may still get the status
- * of a node that the client must not learn from.
- */
+/** How long to wait for a node that the cluster has left. Its machine may well be gone. */
+const formerNodeTimeout = "1 second"
+
+/** The ways in which a client asks its nodes. */
+export interface Prober {
+  readonly ask: (link: Link) => Effect.Effect<Status, Unavailable>
+  /** If `ask` fails, this may still get the status of a node that the client must not learn from. */
+  readonly askAnyway: (link: Link) => Effect.Effect<Status, Unavailable> | undefined
+  readonly isRefused: (link: Link) => boolean
+}
+
+/** The status of a node whose link was dropped, if it still runs. */
+const probeFormer = (link: Link, { ask }: Prober): Effect.Effect<ReadonlyArray<NodeStatus>> => {
+  const twin = link.twin()
+  return ask(twin).pipe(
+    Effect.timeout(formerNodeTimeout),
+    Effect.match({
+      onSuccess: (status) => [{ address: link.address, status: Result.succeed(status) }],
+      onFailure: () => [],
+    }),
+    Effect.ensuring(Effect.sync(() => twin.close())),
+  )
+}
+
+/** The status of every node, including those that the answers reveal, and those that turn out to have left but still run. */
 export const probeAll = (
   links: ReadonlyArray<Link>,
-  ask: (link: Link) => Effect.Effect<Status, Unavailable>,
-  askAnyway: (link: Link) => Effect.Effect<Status, Unavailable> | undefined,
+  prober: Prober,
   discovery: Discovery | undefined,
 ): Effect.Effect<ReadonlyArray<NodeStatus>> =>
   Effect.gen(function* () {
+    const { ask, askAnyway, isRefused } = prober
     const found = new Map<Link, NodeStatus>()
     const missing = () => links.filter((link) => !found.has(link))
     const note = Effect.fnUntraced(function* (link: Link) {
       const status = yield* Effect.result(ask(link))
       const again = Result.isFailure(status) ? askAnyway(link) : undefined
-      found.set(link, { address: link.address, status: again === undefined ? status : yield* Effect.result(again) })
+      const shown = again === undefined ? status : yield* Effect.result(again)
+      found.set(link, {
+        address: link.address,
+        status: shown,
+        ...Result.isFailure(shown) && isRefused(link) && { isRefused: true },
+      })
       const view = Result.getOrUndefined(status)?.view
       if (view !== undefined) discovery?.hear(view)
     })
     while (missing().length > 0) yield* Effect.forEach(missing(), note, { concurrency: "unbounded" })
-    return links.flatMap((link) => discovery?.isAlias(link) ? [] : found.get(link) ?? [])
+    const current = links.flatMap((link) => discovery?.isAlias(link) ? [] : found.get(link) ?? [])
+    const dropped = [...found.keys()].filter((link) => !links.includes(link))
+    const former = yield* Effect.forEach(dropped, (link) => probeFormer(link, prober), { concurrency: "unbounded" })
+    return [...current, ...former.flat()]
   })

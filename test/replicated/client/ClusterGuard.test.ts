@@ -16,7 +16,7 @@ const guarding = (answers: Array<Answer>, wanted?: string) => {
   const open = new Set<Listener>()
   const sent: Array<Request> = []
   const after = (ms: number, fire: () => void) => (timers.set(fire, ms), () => void timers.delete(fire))
-  const guard = new ClusterGuard(wanted, after, () => answers.map((_, index) => `${index}`))
+  const guard = new ClusterGuard(wanted, after, () => answers.map((_, index) => `${index}`), () => {})
   const transports = answers.map((_, index) =>
     guard.guarded({
       address: `${index}`,
@@ -79,7 +79,12 @@ describe("A new client", () => {
     ["one was restored from the other", [live, live, restored]],
   ])("refuses two clusters if %s", (_, answers) => {
     const { connect } = guarding(answers)
-    for (const index of [0, 1]) expect(connect(index)).toEqual(refused('name it (option "cluster"'))
+    for (const index of [0, 1]) expect(connect(index)).toEqual(refused("give the addresses of one cluster"))
+  })
+
+  it("asks for an id if two clusters have one name, and for a name otherwise", () => {
+    expect(guarding([live, other], "synod").connect(0)).toEqual(refused("--cluster live or --cluster other"))
+    expect(guarding([live, { ...other, name: "test" }]).connect(0)).toEqual(refused('name it (option "cluster"'))
   })
 
   it.each(["staging", "other"])("takes only the cluster that it is told: %s", (wanted) => {

@@ -291,6 +291,16 @@ it.effect("Client: if it was given only followers, names the leader whose URL it
       )
     }), { leader: "b" }))
 
+it.effect("Client: names the leader whose URL it lacks, although it knew that name at an address that is dead now", () =>
+  withCluster((cluster) =>
+    Effect.gen(function* () {
+      yield* increment
+      for (const node of [b, c]) cluster.crash(node)
+      for (let attempt = 0; attempt < 4; attempt++) {
+        expect((yield* Effect.flip(increment)).message).toMatch(/fake:\/\/a: "b" leads, it says, .*add its URL/)
+      }
+    }), { leader: "b", timeout: 700 }))
+
 it.effect("Client: does not retry a call that the service refuses", () =>
   withCluster((cluster) =>
     Effect.gen(function* () {

@@ -1,0 +1,41 @@
+/** Which nodes a client learns of. */
+import { expect, it } from "@effect/vitest"
+import { Effect } from "effect"
+import type { Identity } from "../../../src/model/Identity.ts"
+import { NodeId } from "../../../src/model/NodeId.ts"
+import * as View from "../../../src/model/View.ts"
+import * as ReplicatedClient from "../../../src/replicated/client/ReplicatedClient.ts"
+import type { Transport } from "../../../src/replicated/client/Transport.ts"
+import type { Status } from "../../../src/replicated/wire/messages.ts"
+
+const viewOf = (members: string, number: number): View.View => ({
+  ...View.first(Array.from(members, (name) => ({ node: NodeId.make(name), address: name })), "raft"),
+  number,
+})
+
+it.effect("A client follows the views of a restored cluster, whose numbers begin again", () =>
+  Effect.gen(function* () {
+    let cluster: Identity = { name: "old", id: "old", ancestors: [] }
+    let view = viewOf("ab", 5)
+    const breaks: Array<() => void> = []
+    const transportTo = ({ address }: { readonly address: string }): Transport => ({
+      address,
+      connect: ({ lost, opened, responded }) => {
+        if (!View.lists(view, NodeId.make(address))) return (lost("it is down"), () => {})
+        breaks.push(() => lost("it has stopped"))
+        opened(NodeId.make(address), (request) => {
+          if (request._tag !== "AskStatus" || (request.afterView ?? 0) >= view.number) return
+          responded({ _tag: "Status", id: request.id, view } as Status)
+        }, cluster)
+        return () => {}
+      },
+    })
+    const { status } = yield* ReplicatedClient.make([transportTo({ address: "a" })], { transportTo })
+    const addresses = Effect.map(status, (nodes) => nodes.map(({ address }) => address))
+    expect(yield* addresses).toEqual(["a", "b"])
+
+    cluster = { name: "new", id: "new", ancestors: ["old"] }
+    view = viewOf("ac", 2)
+    for (const stop of breaks.splice(0)) stop()
+    expect(yield* addresses).toEqual(["a", "c"])
+  }))
