@@ -10,6 +10,7 @@ import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { readText } from "../internal/text.ts"
 import { monotonicMs } from "../internal/time/monotonicMs.ts"
 import * as Identity from "../model/Identity.ts"
+import * as View from "../model/View.ts"
 import { withoutSecrets } from "../replicated/client/inClear.ts"
 import * as Members from "../replicated/client/Members.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
@@ -54,6 +55,8 @@ const bestFirst = (latest: number): Order.Order<Status> =>
     Order.mapInput(Order.Boolean, ({ leader, node }: Status) => node === leader),
   ])
 
+const isRemoved = ({ node, view }: Status): boolean => view !== undefined && !View.lists(view, node)
+
 /**
  * The nodes that answer, best first. Their status also shows that it is safe to send them the token: the client never
  * sends it in clear to a node that talks TLS.
@@ -64,7 +67,9 @@ const sourcesOf = Effect.fnUntraced(function* ({ nodes }: Reach) {
     client.status,
     (all) =>
       all.flatMap(({ address, status }): ReadonlyArray<Source> =>
-        Result.isSuccess(status) ? [{ url: withSecrets(address, nodes), status: status.success }] : []
+        Result.isSuccess(status) && !isRemoved(status.success)
+          ? [{ url: withSecrets(address, nodes), status: status.success }]
+          : []
       ),
   )
   const atOnce = yield* answering

@@ -6,17 +6,22 @@
 import { Console, Effect, Result, Schema, Struct } from "effect"
 import { markdownTable } from "markdown-table"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
+import * as View from "../model/View.ts"
 import type { NodeStatus } from "../replicated/client/ReplicatedClientService.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import { print } from "./output.ts"
 import { adviceOnVotes } from "./votes.ts"
 
-const NoNodeAnswersBase: TaggedErrorClass<NoNodeAnswers, "NoNodeAnswers", { readonly nodes: Schema.Natural }> = Schema
-  .TaggedError<NoNodeAnswers>()("NoNodeAnswers", { nodes: Schema.Natural })
+const NoNodeAnswersBase: TaggedErrorClass<NoNodeAnswers, "NoNodeAnswers", {
+  readonly nodes: Schema.Natural
+  readonly refused: Schema.Natural
+}> = Schema.TaggedError<NoNodeAnswers>()("NoNodeAnswers", { nodes: Schema.Natural, refused: Schema.Natural })
 
-/** None of the nodes answered. */
+/** None of the nodes reported its status. The `refused` ones run, but are of another cluster or do not take the token. */
 export class NoNodeAnswers extends NoNodeAnswersBase {
   override get message(): string {
+    if (this.refused === 1) return "one node runs, but cannot be used, for the reason above"
+    if (this.refused > 1) return `${this.refused} nodes run, but none can be used, for the reasons above`
     return `none of the ${this.nodes} nodes answered, for the reasons above: start them, or give their addresses by --nodes (SYNOD_NODES)`
   }
 }
@@ -43,8 +48,8 @@ const head = [
 const mebibytes = (bytes: number): string => `${(bytes / 1024 / 1024).toFixed(1)} MiB`
 
 /** The row of a node. `lag` is the number of slots that are decided somewhere but not applied here. */
-const rowOf = ({ address, status }: NodeStatus, decided: number): ReadonlyArray<string> => {
-  if (Result.isFailure(status)) return ["no answer", address, status.failure.problem]
+const rowOf = ({ address, isRefused, status }: NodeStatus, decided: number): ReadonlyArray<string> => {
+  if (Result.isFailure(status)) return [isRefused === true ? "refused" : "no answer", address, status.failure.problem]
   const { applied, diskBytes, first, keptBytes, leader, mostBytes, node, reign, sessions } = status.success
   const { cluster, formats, rules, snapshotEnd, snapshotLength, version, view, votes } = status.success
   return [
@@ -52,7 +57,7 @@ const rowOf = ({ address, status }: NodeStatus, decided: number): ReadonlyArray<
     address,
     leader ?? "none known",
     reign,
-    votes ? "yes" : "not yet",
+    view !== undefined && !View.lists(view, node) ? "removed" : votes ? "yes" : "not yet",
     `${first} to ${status.success.decided}`,
     `${applied}`,
     `${decided - applied}`,
@@ -90,7 +95,9 @@ export const status = Effect.gen(function* () {
   }
   const advice = adviceOnVotes(answers)
   if (advice !== undefined) yield* Console.error(advice)
-  if (nodes.every(({ status }) => Result.isFailure(status))) return yield* new NoNodeAnswers({ nodes: nodes.length })
+  if (nodes.every(({ status }) => Result.isFailure(status))) {
+    return yield* new NoNodeAnswers({ nodes: nodes.length, refused: nodes.filter(({ isRefused }) => isRefused).length })
+  }
   const differ = nodes.some(({ status }) => Result.isSuccess(status) && status.success.divergences?.[0] !== undefined)
   return differ ? replicasDiffer : 0
 })

@@ -11,14 +11,16 @@ import type { Status } from "../replicated/wire/messages.ts"
 export const adviceOnVotes = (
   answers: ReadonlyArray<Pick<Status, "node" | "view" | "votes" | "warnings">>,
 ): string | undefined => {
-  // A node that its peers refuse has no vote either. Its warning names the cure for that.
-  if (answers.some(({ votes, warnings }) => !votes && warnings.length > 0)) return undefined
   // A node on an empty disk may know only the first view.
   const [latest] = answers.flatMap(({ view }) => view === undefined ? [] : [view]).toSorted((a, b) =>
     b.number - a.number
   )
   if (latest === undefined) return undefined
   const members = View.namesOf(latest.members)
+  // A member that its peers refuse has no vote either. Its warning names the cure for that.
+  if (answers.some(({ node, votes, warnings }) => members.includes(node) && !votes && warnings.length > 0)) {
+    return undefined
+  }
   const waiting = members.filter((member) => answers.some(({ node, votes }) => node === member && !votes))
   const names = waiting.join(", ")
   if (waiting.length === 0) return undefined

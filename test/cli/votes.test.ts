@@ -31,6 +31,13 @@ it("adds nothing to the warning of a member without a vote", () => {
   expect(adviceOnVotes(answers(viewOf("abc"), "bc", false, "a belongs to another cluster"))).toBeUndefined()
 })
 
+it("is not put off by the warning of a node that was removed", () => {
+  const view = viewOf("abc")
+  expect(adviceOnVotes([...answers(view, "c", false), ...answers(view, "d", false, "it was removed")])).toMatch(
+    /^c has/,
+  )
+})
+
 it("goes by the latest view that any node knows", () => {
   const latest = { ...viewOf("ab"), number: 2 }
   expect(adviceOnVotes([...answers(viewOf("abc"), "c", false), ...answers(latest, "a", true)])).toBeUndefined()

@@ -6,7 +6,7 @@
 import { Effect, Layer, Stream } from "effect"
 import * as Location from "../../model/Location.ts"
 import type { NodeId } from "../../model/NodeId.ts"
-import { type Change, ChangeRefused, type Health, type Roster } from "../../model/Reconfiguration.ts"
+import { type Change, ChangeRefused, type Health, type Progress, type Roster } from "../../model/Reconfiguration.ts"
 import * as View from "../../model/View.ts"
 import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import { Views } from "../../protocols/Views.ts"
@@ -38,6 +38,21 @@ const checkUpgrade = (change: Change, outdated: ReadonlyArray<NodeId>): Effect.E
   return new ChangeRefused({ problem: `the cluster has nodes of a version whose members are fixed. ${cure}` })
 }
 
+/**
+ * Says so if a removal found nothing to do. It still succeeds, so that scripts may repeat it. The views refuse a likely
+ * typo, but take short names such as `d` and `dd` for different ones.
+ */
+const withHint = (progress: Progress, name: NodeId, view: View.View): Progress => {
+  const wasListed = View.lists(view, name) || view.founders.includes(name) ||
+    View.find(view.vacated, name) !== undefined
+  if (!progress.isDone || wasListed) return progress
+  const close = View.namesOf(View.nodesOf(view)).filter((node) =>
+    Math.abs(node.length - name.length) === 1 && (node.includes(name) || name.includes(node))
+  )
+  const hint = close.length === 0 ? "" : `. Did you mean ${close.join(" or ")}?`
+  return { ...progress, note: `${progress.note}. No node ${name} was listed, so nothing was removed${hint}` }
+}
+
 const describe = ({ learners, members, number, protocol }: View.View): string =>
   `view ${number}: ${protocol}, members ${View.namesOf(members).join(", ")}` +
   (learners.length === 0 ? "" : `; learners ${View.namesOf(learners).join(", ")}`)
@@ -64,20 +79,27 @@ export const layer: Layer.Layer<Views, never, Views | Members | ReplicatedLog> =
       if ((yield* outdated).length > 0) yield* readIndex
       yield* checkUpgrade(change, yield* outdated)
       const progress = yield* views.advance(change)
+      if (change._tag === "Remove") return withHint(progress, change.node, book.view)
       if (progress.isBegun !== true || !("node" in change)) return progress
       const refusal = yield* refusalOf(change.node)
       return refusal === undefined
         ? progress
         : { ...progress, note: `waiting for ${change.node} to be admitted: ${refusal}` }
     })
-    const explained = Effect.fnUntraced(function* (health: Health): Effect.fn.Return<Health> {
+    const explained = Effect.fnUntraced(function* (health: Health, { leader }: Roster): Effect.fn.Return<Health> {
       if ((yield* outdated).includes(health.node)) return { ...health, state: "not upgraded" }
+      // Without a leader, nobody knows how much such a node lacks. It may be empty.
+      if (health.state === "in sync" && !health.votes && leader === null) return { ...health, state: "catching up" }
       const problem = health.state === "away" ? yield* refusalOf(health.node) : undefined
       return problem === undefined ? health : { ...health, problem }
     })
     const roster = Effect.flatMap(
       views.roster,
-      (roster) => Effect.map(Effect.forEach(roster.nodes, explained), (nodes): Roster => ({ ...roster, nodes })),
+      (roster) =>
+        Effect.map(
+          Effect.forEach(roster.nodes, (health) => explained(health, roster)),
+          (nodes): Roster => ({ ...roster, nodes }),
+        ),
     )
     return { ...views, advance, roster }
   }),

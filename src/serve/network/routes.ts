@@ -3,10 +3,12 @@
  *
  * @module
  */
-import { type Context, Effect, Exit, Option } from "effect"
+import { Context, Effect, Exit, Option } from "effect"
 import * as PrometheusMetrics from "effect/observability/PrometheusMetrics"
 import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
 import type { ReplicaService } from "../../replicated/mod.ts"
+import * as View from "../../model/View.ts"
+import { Members, removal } from "../membership/Members.ts"
 import { observe } from "../observability/gauges.ts"
 
 /** Answers a request. */
@@ -38,12 +40,15 @@ export const routes = (
   const run = Effect.runPromiseWith(context)
   const runExit = Effect.runPromiseExitWith(context)
   const ready = Effect.timeout(log.readIndex, readyTimeout)
+  const members = Context.getOption(context, Members)
+  const isRemoved = () => Option.exists(members, ({ book, self }) => !View.lists(book.view, self.id))
   return async (request) => {
     const { pathname, searchParams } = new URL(request.url)
     switch (pathname) {
       case "/health":
         return text("running\n")
       case "/ready": {
+        if (isRemoved()) return text(`${removal}\n`, 503)
         const { leader, votes } = await run(log.status)
         if (!votes && Option.isNone(leader)) {
           return text("this node has no vote yet and knows no leader: synod status says why\n", 503)

@@ -1,8 +1,10 @@
 import { expect, it } from "@effect/vitest"
 import { Context, Effect, Layer, Option } from "effect"
-import { NodeId, Slot } from "../../../src/model/mod.ts"
+import { NodeId, Slot, View } from "../../../src/model/mod.ts"
 import { ReplicatedLog } from "../../../src/protocols/mod.ts"
 import { Replica } from "../../../src/replicated/mod.ts"
+import { AddressBook } from "../../../src/serve/membership/AddressBook.ts"
+import { Members, type MembersService } from "../../../src/serve/membership/Members.ts"
 import { routes } from "../../../src/serve/network/routes.ts"
 
 const slot = Slot.Slot.make(0)
@@ -35,3 +37,20 @@ it.effect.each(
     const answer = routes(yield* ReplicatedLog, yield* Replica, Context.empty(), () => expect.unreachable())
     expect((yield* Effect.promise(() => answer(new Request(`http://localhost${path}`)))).status).toBe(status)
   }).pipe(Effect.provide(follower(vote === "with"))))
+
+it.effect("/ready at a node that was removed says so", () =>
+  Effect.gen(function* () {
+    const view = View.first([{ node: NodeId.NodeId.make("a"), address: "h:1:2" }], "raft")
+    const members = { book: new AddressBook(view, []), self: { id: NodeId.NodeId.make("b") } } as MembersService
+    const answer = routes(yield* ReplicatedLog, yield* Replica, Context.make(Members, members), () =>
+      expect.unreachable())
+    const response = yield* Effect.promise(() =>
+      answer(new Request("http://localhost/ready"))
+    )
+    expect([
+      response.status,
+      yield* Effect.promise(() =>
+        response.text()
+      ),
+    ]).toEqual([503, expect.stringContaining("was removed")])
+  }).pipe(Effect.provide(follower(false))))
