@@ -57,9 +57,9 @@ const howToUndo = (change: Change): string => {
     case "Add":
       return `run synod members remove ${change.node}`
     case "Remove":
-      return `keep ${change.node} running, and run synod members add ${change.node}=ADDRESS`
+      return `keep node ${change.node} running, and run synod members add ${change.node}=ADDRESS`
     case "Replace":
-      return `keep ${change.old} running, and see "Correct a command" in docs/members.md`
+      return `keep node ${change.old} running, and see "Correct a command" in docs/members.md`
     case "Move":
       return `move ${change.node} back to its old address`
     case "Protocol":

@@ -85,7 +85,7 @@ describe("synod members remove", () => {
       yield* network.partition([[id("a"), id("b")], [id("c")]])
       yield* Effect.delay(network.partition([[id("a")], [id("b")], [id("c")]]), 100)
       expect((yield* Fiber.join(removing)).at(-1)).toMatch(
-        /^the change is not confirmed, but may still take effect.*keep c running.*synod members add c=/,
+        /^the change is not confirmed, but may still take effect.*keep node c running.*synod members add c=/,
       )
     })))
 

@@ -18,6 +18,7 @@ import { problemWithTls } from "../../network/websocket/problemWithTls.ts"
 import * as Heartbeat from "../../network/websocket/Heartbeat.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import { Invalid, type Request } from "../wire/messages.ts"
+import { redacted } from "../wire/redacted.ts"
 import * as Token from "../wire/token.ts"
 import { atClientPort } from "./Discovery.ts"
 import { TokenRefused } from "./errors.ts"
@@ -46,9 +47,6 @@ const cures = {
   toTls: "write its URL with https: or wss:",
   toPlain: "write its URL with http: or ws:, or give it a certificate and a key",
 }
-
-const redacted = (secret: string | Redacted.Redacted<string>): Redacted.Redacted<string> =>
-  typeof secret === "string" ? Redacted.make(secret) : secret
 
 const isSecure = (url: string): boolean => /^(http|ws)s:/i.test(url)
 

@@ -8,6 +8,7 @@ import type { NodeId } from "../../model/NodeId.ts"
 import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { problemWithTls } from "../../network/websocket/problemWithTls.ts"
 import { frameLength } from "../wire/frames.ts"
+import { redacted } from "../wire/redacted.ts"
 import * as Token from "../wire/token.ts"
 import { originOf } from "./pages.ts"
 
@@ -42,7 +43,7 @@ export interface Limits {
 /** Certificates and keys as PEM text. With them, clients connect to `wss:` and `https:`. */
 export interface Tls {
   readonly certificate: string
-  readonly key: Redacted.Redacted<string>
+  readonly key: string | Redacted.Redacted<string>
   /** The authorities that sign the certificates of clients. Default: clients need no certificate. */
   readonly authority?: string
   /**
@@ -59,12 +60,12 @@ export interface Options {
   /** The address for clients, which is not the one for peers. Port 0 takes any free port. */
   readonly listen: { readonly hostname: string; readonly port: number }
   /** The token that clients must send in the header `Authorization: Bearer`. Default: none. */
-  readonly token?: Redacted.Redacted<string>
+  readonly token?: string | Redacted.Redacted<string>
   /**
    * The only token that may change members and protocol, and use `operatorPaths`. It also allows all that `token` does.
    * Default: none, and every client may.
    */
-  readonly operatorToken?: Redacted.Redacted<string>
+  readonly operatorToken?: string | Redacted.Redacted<string>
   /** The routes that need `operatorToken`, by the beginning of their paths in lower case. Default: none. */
   readonly operatorPaths?: ReadonlyArray<string>
   /**
@@ -91,7 +92,7 @@ export interface Settings extends Pick<Options, "node" | "listen"> {
   readonly operatorPaths: ReadonlyArray<string>
   readonly names: ReadonlySet<string>
   readonly origins: ReadonlySet<string>
-  readonly tls: Tls | undefined
+  readonly tls: Tls & { readonly key: Redacted.Redacted<string> } | undefined
   readonly routes: (request: Request) => Promise<Response>
   readonly connections: number
   readonly frameBytes: number
@@ -152,12 +153,12 @@ export const settle: (options: Options) => Effect.Effect<Settings, InvalidServer
     const settings: Settings = {
       node,
       listen,
-      token: token && Token.trimmed(token),
-      operatorToken: operatorToken && Token.trimmed(operatorToken),
+      token: token === undefined ? undefined : Token.trimmed(redacted(token)),
+      operatorToken: operatorToken === undefined ? undefined : Token.trimmed(redacted(operatorToken)),
       operatorPaths,
       names: new Set(["localhost", listen.hostname, ...names].map((name) => name.toLowerCase())),
       origins: new Set(origins.map((origin) => originOf(origin) ?? origin)),
-      tls,
+      tls: tls && { ...tls, key: redacted(tls.key) },
       routes,
       connections: limits.connections ?? mostConnections,
       frameBytes,

@@ -84,10 +84,13 @@ it("a client sends its token without TLS only after the node has answered withou
     expect(others.join("")).toContain(`Bearer ${secret}`)
   })))
 
-it("a client takes its token and its key as plain text too", () =>
+it("a client and a server take tokens and keys as plain text too", () =>
   run(Effect.gen(function* () {
-    const url = yield* serve(yield* FakeCluster.make("a"), NodeId.make("a"), { token: Redacted.make(secret) })
+    const [cluster, a] = [yield* FakeCluster.make("a"), NodeId.make("a")]
+    expect((yield* Effect.flip(serve(cluster, a, { token: "" }))).message).toContain("the token is empty")
     const { certificate, key } = yield* Effect.promise(async () => makeIdentity("localhost", await makeAuthority()))
+    const url = yield* serve(cluster, a, { token: secret, operatorToken: `${secret}!` })
+    yield* serve(cluster, a, { tls: { certificate, key } })
     const client = WebSocketClient.layer({ urls: [url], token: secret, tls: { certificate, key } })
     expect(yield* Effect.provide(Effect.flatMap(Counter.client, ({ Increment }) => Increment({ by: 1 })), client)).toBe(
       1,

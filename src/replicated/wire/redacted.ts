@@ -1,0 +1,10 @@
+/**
+ * Secrets in the options of clients and servers.
+ *
+ * @module
+ */
+import { Redacted } from "effect"
+
+/** Hides a secret that was given as text, so that no log shows it. */
+export const redacted = (secret: string | Redacted.Redacted<string>): Redacted.Redacted<string> =>
+  typeof secret === "string" ? Redacted.make(secret) : secret
