@@ -148,7 +148,7 @@ const report = Effect.fnUntraced(
       } showed:`,
       Finding.schedule({ ...verdict, schedule: faults }),
       ...schedule.strikes.filter(isIdle).map(({ atMs }) =>
-        `  but the day must go on until ${atMs} ms: the schedule below has a strike for that, which disturbs nothing`
+        `  but a short day passes: the schedule below has an idle strike that keeps it going until ${atMs} ms`
       ),
       `settings: ${JSON.stringify(verdict.mix)}`,
       `Again:   ${again}`,

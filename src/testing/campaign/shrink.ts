@@ -36,7 +36,7 @@ export const endOf = (schedule: Schedule.Schedule): number => Schedule.moments(s
 
 /**
  * Shrinks a schedule. The strike that ends last may then be needed only because it makes the day long enough. If so, an idle
- * one takes its place, as early as the day allows.
+ * one takes its place, and its time is halved for as long as the day still fails.
  */
 function* shrinkDay(schedule: Schedule.Schedule): Shrink.Search {
   const least = yield* Shrink.shrink(schedule)
