@@ -5,7 +5,7 @@ import { CatchUp, Compact, Part } from "../../../src/protocols/log/messages.ts"
 import { Learn } from "../../../src/protocols/multipaxos/messages.ts"
 import * as Raft from "../../../src/protocols/raft/mod.ts"
 import { ballot, Cluster, slot, withoutC } from "../multipaxos/Cluster.ts"
-import { among, Replicas } from "./Replicas.ts"
+import { among, Replicas, to } from "./Replicas.ts"
 
 const leadership = ballot(1, "a")
 
@@ -73,4 +73,14 @@ it("Raft: a deposed leader that gets a snapshot drops its own entries behind it,
   cluster.deliver()
   expect(cluster.state("a").snapshot.end).toBe(1)
   expect(cluster.log("a")).toEqual([])
+})
+
+it("Raft: a follower that gets a snapshot keeps the entries behind it, which it may have acknowledged", () => {
+  const cluster = new Replicas<Raft.RaftState, Raft.Internal>(Raft.makeReplica, "abc", { maxBatch: 1 })
+  cluster.elect("a")
+  cluster.propose("a", "x", "y")
+  cluster.deliver(to("b"))
+  cluster.receive("b", "a", { ...part(1, ["x"], 0), image: { ...Image.of(slot(1), ["x"]), round: 1 } })
+  expect(cluster.state("b").snapshot.end).toBe(1)
+  expect(cluster.log("b")).toEqual(["1:y"])
 })
