@@ -44,8 +44,15 @@ const refusal = (value: unknown, expected: string): NotStorable =>
     `is ${shown(value)}, which its Schema refuses (${expected}); return another value, or change the Schema`,
   )
 
-const refused = (value: unknown, cause: Cause.Cause<unknown>): NotStorable =>
-  refusal(value, Cause.prettyErrors(cause)[0]?.message.split("\n")[0] ?? "")
+/** Whether the stack has overflowed. If that happens within one of Effect's parsers, it wraps the error. */
+const isOverflow = (error: unknown): boolean =>
+  Cause.isCause(error) ? isOverflow(Cause.squash(error)) : error instanceof Error &&
+    (error instanceof RangeError && /call stack/.test(error.message) || isOverflow(error.cause))
+
+const refused = (value: unknown, cause: Cause.Cause<unknown>): Error =>
+  isOverflow(cause)
+    ? new Error("the stack has overflowed", { cause })
+    : refusal(value, Cause.prettyErrors(cause)[0]?.message.split("\n")[0] ?? "")
 
 /** Converts a value as writing and parsing JSON text would. */
 const inText = (json: unknown): unknown => typeof json === "object" ? JSON.parse(JSON.stringify(json)) : json
@@ -329,8 +336,7 @@ export const make = <A>(
       // The result is the value itself, or another value of the same Schema.
       return keep(now, before) as A
     } catch (error) {
-      // The stack has overflowed.
-      if (!(error instanceof RangeError)) throw error
+      if (!(error instanceof RangeError || isOverflow(error))) throw error
       throw new NotStorable("contains itself, or is nested too deeply; return a state that JSON can hold")
     }
   }

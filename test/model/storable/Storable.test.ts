@@ -194,6 +194,14 @@ it("a state that contains itself is refused, and the error says so", () => {
   expect(() => Storable.make(Tree)(tree)).toThrow("state contains itself")
 })
 
+it("the error is the same if the stack overflows within one of Effect's checks", () => {
+  const endless = (): boolean => !endless()
+  for (const [schema, value] of [[Schema.Number, 1], [Schema.BigInt, 1n]] as const) {
+    const checked = (schema as Schema.Codec<unknown, unknown>).check(Schema.makeFilter(endless))
+    expect(() => Storable.make(checked)(value)).toThrow("state contains itself")
+  }
+})
+
 it("the error for a large value stays short", () => {
   const record = Object.fromEntries(Array.from({ length: 5000 }, (_, index) => [`key ${index}`, index]))
   const few = Schema.Record(Schema.String, Schema.Int).check(Schema.isMaxProperties(4000))
