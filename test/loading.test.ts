@@ -42,6 +42,7 @@ it("a node loads a server, but no test tool and no native package", () => {
   expect(loaded(/^src\/testing\/|ffi-rs/)).toEqual([])
 })
 
-it("Effect's stores load only the claims of their simulated days", () => {
-  expect(loadedBy("src/effect/mod.ts")(/^src\/(testing|cli)\//)).toEqual(["src/testing/campaign/claims.ts"])
+it("Effect's stores load only the claims and the situations of their simulated days", () => {
+  const files = ["Situations.ts", "claims.ts", "node/situations.ts"].map((file) => `src/testing/campaign/${file}`)
+  expect(loadedBy("src/effect/mod.ts")(/^src\/(testing|cli)\//)).toEqual(files)
 })

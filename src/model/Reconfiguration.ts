@@ -84,7 +84,7 @@ export const Roster: Schema.Codec<Roster, unknown> = Schema.Struct({
   })),
 })
 
-/** How the `problem` of an error begins if a change has found no majority. */
+/** The `problem` of an error contains this if a change has found no majority. */
 export const noMajority = "no majority"
 
 /** Why the node that answers finds no majority of members that vote; `undefined` if it finds one, or may. */

@@ -6,7 +6,7 @@
 import { Schema, SchemaTransformation } from "effect"
 import * as ProblemDetails from "effect/http/ProblemDetails"
 import * as HttpApiSchema from "effect/http-api/HttpApiSchema"
-import { ChangeRefused, noMajority } from "../../model/Reconfiguration.ts"
+import { ChangeRefused } from "../../model/Reconfiguration.ts"
 import * as client from "../../replicated/client/errors.ts"
 import { LeaseLost } from "../claims/handlers.ts"
 import * as keyvalue from "../keyvalue/errors.ts"
@@ -25,7 +25,6 @@ const problem = <E extends Described>(
   tag: E["_tag"],
   status: number,
   title: string,
-  detailOf = ({ message }: E): string => message,
 ) => {
   const fixed = { type: `urn:synod:problem:${tag}`, title, status }
   return Schema.Struct({
@@ -39,7 +38,7 @@ const problem = <E extends Described>(
       Schema.toType(error),
       SchemaTransformation.transform({
         decode: ({ error }) => error,
-        encode: (error: E) => ({ ...fixed, detail: detailOf(error), error }),
+        encode: (error: E) => ({ ...fixed, detail: error.message, error }),
       }),
     ),
     HttpApiSchema.status(status),
@@ -59,16 +58,11 @@ export const compareFailed = problem(keyvalue.CompareFailed, "CompareFailed", 41
 /** The errors of writes. */
 export const ofWrites = [limitExceeded, keyWrittenTwice, leaseNotFound] as const
 
-const whyUnavailable = ({ message, problem }: client.Unavailable): string =>
-  problem.startsWith(noMajority)
-    ? `the change waits, because there is ${problem}. Start the members that are down, and repeat the request`
-    : message
-
 /** The errors of all requests, from the connection between a node and the cluster. */
 export const ofCluster = [
   problem(client.Rejected, "Rejected", 500, "Client and replicas do not fit"),
   problem(client.TokenRefused, "TokenRefused", 502, "The nodes have different tokens"),
-  problem(client.Unavailable, "Unavailable", 503, "Nothing was done", whyUnavailable),
+  problem(client.Unavailable, "Unavailable", 503, "Nothing was done"),
   problem(client.OutcomeUnknown, "OutcomeUnknown", 504, "It may have been done"),
   problem(client.SessionExpired, "SessionExpired", 504, "It may have been done"),
 ] as const
