@@ -7,19 +7,7 @@
  *
  * @module
  */
-export { conflictWith } from "./membership/conflict.ts"
-export { introduce, Introduction, type Past, pastOf, type Self } from "./membership/introduction.ts"
-export { meet, type Meeting } from "./membership/meeting.ts"
-export {
-  among,
-  Disk,
-  isSame,
-  isUnmet,
-  list,
-  make,
-  manual,
-  Membership,
-  noteProgress,
-  restored,
-  type Source,
-} from "./membership/record.ts"
+export * from "./membership/conflict.ts"
+export * from "./membership/introduction.ts"
+export * from "./membership/meeting.ts"
+export * from "./membership/record.ts"
