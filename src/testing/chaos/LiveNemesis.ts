@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Clock, Effect, Fiber, type Scope } from "effect"
+import { Clock, Effect, type Scope } from "effect"
 import { Fault, type Schedule } from "../faults/mod.ts"
 import { beginnings } from "../faults/Schedule.ts"
 import type { NodeId } from "../../model/NodeId.ts"
@@ -116,18 +116,18 @@ export const make: (target: Target) => Effect.Effect<LiveNemesis, never, Scope.S
         const times = timesOf(schedule)
         const beganMs = monotonicMs(clock)
         const until = (ms: number) => Effect.sleep(Math.max(0, beganMs + ms - monotonicMs(clock)))
-        const fibers = yield* Effect.forEach(
+        yield* Effect.forEach(
           times,
           ({ atMs, fault, forMs }) =>
-            Effect.forkChild(Effect.gen(function* () {
+            Effect.gen(function* () {
               yield* until(atMs)
               const end = yield* strike(fault)
               if (forMs === Infinity) return
               yield* until(atMs + forMs)
               yield* end
-            })),
+            }),
+          { concurrency: "unbounded", discard: true },
         )
-        yield* Effect.forEach(fibers, Fiber.join, { discard: true })
       }),
       heal: Effect.suspend(() =>
         Effect.forEach([...active], (end) => end, { concurrency: "unbounded", discard: true })
