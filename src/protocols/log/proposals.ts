@@ -21,22 +21,36 @@ import {
 import type { ReplicaOptions } from "./ReplicaOptions.ts"
 import { type Asker, leaderOf, type LogState } from "./state.ts"
 
+/**
+ * Passes a request on to the leader. Each step leads to a later leadership, so a request cannot go round in a circle,
+ * except through a replica that has lost its disk: that one may follow a leader whom it once replaced. So it passes on only
+ * the requests of its own node.
+ */
+export function* passOn(
+  { whole = true }: LogState & { readonly whole?: boolean },
+  request: Propose | ReadIndex,
+  leader: NodeId,
+  { from, self }: Situation,
+): Action<void> {
+  if (whole || from.node === self.node) yield* send(Address.make(leader, self.role, self.instance), request)
+}
+
 /** Passes a proposal on to the leader. Without a leader, or at the leader itself, the proposal waits. */
 export function* propose<State extends LogState>(
   state: State,
   proposal: Propose,
-  { from, self }: Situation,
+  situation: Situation,
   { maxPending }: ReplicaOptions,
 ): Action<State> {
   const { mode, pending } = state
   const leader = leaderOf(state)
   if (leader !== null) {
-    yield* send(Address.make(leader, self.role, self.instance), proposal)
+    yield* passOn(state, proposal, leader, situation)
     return state
   }
   if (Log.length(pending) < maxPending) return { ...state, pending: Log.append(pending, proposal) }
   // The network may have delivered a forwarded proposal twice. Only one that comes from the client itself is surely not proposed.
-  if (Address.equals(proposal.client, from)) {
+  if (Address.equals(proposal.client, situation.from)) {
     const reason = mode._tag === "Leader" ? "Overloaded" : "NoLeader"
     yield* send(proposal.client, ProposalRefused({ request: proposal.request, reason }))
   }

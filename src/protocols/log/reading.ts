@@ -4,7 +4,6 @@
  *
  * @module
  */
-import * as Address from "../../model/Address.ts"
 import * as Log from "../../model/Log.ts"
 import * as Slot from "../../model/Slot.ts"
 import { broadcastToPeers, reply, send } from "../../role/Command.ts"
@@ -14,7 +13,7 @@ import type { Action, Rules } from "./Action.ts"
 import { hear, heartbeat } from "./heartbeat.ts"
 import * as Lease from "./lease.ts"
 import { Confirm, Confirmed, ReadAt, type ReadIndex, ReadRefused } from "./messages.ts"
-import { askersOf } from "./proposals.ts"
+import { askersOf, passOn } from "./proposals.ts"
 import type { ReplicaOptions } from "./ReplicaOptions.ts"
 import { noteAnswer, numbered } from "./resending.ts"
 import { include, leaderOf, type Leads, type LogState } from "./state.ts"
@@ -23,13 +22,13 @@ import { include, leaderOf, type Leads, type LogState } from "./state.ts"
 export function* read<State extends LogState>(
   state: State,
   asked: ReadIndex,
-  { self }: Situation,
+  situation: Situation,
   { maxPending }: ReplicaOptions,
 ): Action<State> {
   const { reads } = state
   const leader = leaderOf(state)
   if (leader !== null) {
-    yield* send(Address.make(leader, self.role, self.instance), asked)
+    yield* passOn(state, asked, leader, situation)
     return state
   }
   if (Log.length(reads) < maxPending) return { ...state, reads: Log.append(reads, asked) }

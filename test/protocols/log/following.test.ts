@@ -1,7 +1,7 @@
 /** Replicas between two leaders, step by step. */
 import { expect, it } from "vitest"
 import * as Address from "../../../src/model/Address.ts"
-import { Handover } from "../../../src/protocols/log/messages.ts"
+import { Handover, Heartbeat, Propose, ReadIndex } from "../../../src/protocols/log/messages.ts"
 import { isPair } from "../../../src/protocols/log/pair.ts"
 import { Prepare } from "../../../src/protocols/multipaxos/messages.ts"
 import { ballot, Cluster, id, options, slot } from "../multipaxos/Cluster.ts"
@@ -20,6 +20,28 @@ it("a replica that is asking for pre-votes goes on when it hears that its old le
   cluster.fire("b", "Election")
   cluster.receive("b", "a", Handover({ ballot: ballot(1, "a"), to: id("c") }))
   expect(cluster.state("b").mode._tag).toBe("PreCandidate")
+})
+
+it("a follower with a vote passes on what another node has passed to it", () => {
+  const cluster = new Cluster("abc")
+  cluster.elect("a")
+  const proposal = Propose({ client: Address.make(id("c"), "Client"), request: 1, command: "x" })
+  cluster.receive("b", "c", proposal)
+  expect(cluster.flying).toContainEqual({ from: "b", to: "a", message: proposal })
+})
+
+it("a replica without a vote passes on only its own node's requests, since its leader may be following it", () => {
+  const cluster = new Cluster("abc", { rejoin: true })
+  cluster.receive("b", "a", Heartbeat({ ballot: ballot(1, "a"), chosen: slot(0) }))
+  const passedOn = (from: string) => {
+    const client = Address.make(id(from), "Client")
+    const before = cluster.flying.length
+    cluster.receive("b", from, Propose({ client, request: 1, command: "x" }))
+    cluster.receive("b", from, ReadIndex({ client, request: 2, askedMs: 0 }))
+    return cluster.flying.slice(before).map(({ message }) => message._tag)
+  }
+  expect(passedOn("b")).toEqual(["Propose", "ReadIndex"])
+  expect(passedOn("a")).toEqual([])
 })
 
 it("a founder that needs no other vote waits for no pre-votes, even in the first election", () => {
