@@ -1,7 +1,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { type LogProtocol, Raft } from "@synod/synod/protocols"
-import { Day, Plan } from "../../../src/testing/campaign/mod.ts"
+import { Day, ofProtocol, Plan } from "../../../src/testing/campaign/mod.ts"
 import { keyValue } from "../../../src/testing/campaign/services/keyValue.ts"
 
 /** Raft that votes at once on an empty disk, which a deployed node refuses. */
@@ -18,4 +18,18 @@ it.effect("a service is simulated on a protocol that no node would deploy", () =
       const { verdict } = yield* Day.live(yield* Plan.plan(keyValue({ protocol: hasty }), seed, { durationMs: 3000 }))
       expect(verdict.violations).toEqual([])
     }
+  }))
+
+it.effect("the days of a log start founders without a vote only if its replicas can be without one", () =>
+  Effect.gen(function* () {
+    const forgetful: LogProtocol.LogProtocol = {
+      ...Raft.raft,
+      makeReplica: (options) => ({ ...Raft.raft.makeReplica(options), durable: ["term", "log"] }),
+    }
+    const hasFounders = (protocol: LogProtocol.LogProtocol) =>
+      Effect.map(
+        Effect.forEach([0, 1, 2, 3, 4, 5, 6, 7], (seed) => Plan.plan(ofProtocol(protocol), seed)),
+        (plans) => plans.some(({ setup: { mix } }) => Reflect.get(Object(mix), "founds") === true),
+      )
+    expect(yield* Effect.forEach([Raft.raft, forgetful, hasty], hasFounders)).toEqual([true, false, false])
   }))

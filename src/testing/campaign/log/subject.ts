@@ -6,6 +6,7 @@
 import { Effect, Fiber, Random } from "effect"
 import { LogHistory } from "../../checking/mod.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
+import { settle } from "../../../protocols/log/settings.ts"
 import * as MultiPaxos from "../../../protocols/multipaxos/layer.ts"
 import * as Raft from "../../../protocols/raft/layer.ts"
 import * as Viewstamped from "../../../protocols/viewstamped/layer.ts"
@@ -17,10 +18,17 @@ import { names } from "../watchedCluster.ts"
 import { checkCalm } from "./calming.ts"
 import { startCluster } from "./cluster.ts"
 import { awaitFounding, foundAgain } from "./founding.ts"
-import { boundMs, canLose, drawFor, electionTimeoutMs } from "./Mix.ts"
+import { boundMs, canLose, drawFor, electionTimeoutMs, type Mix } from "./Mix.ts"
 import * as Operator from "./operator.ts"
 import { logSituations as situations } from "../claims.ts"
 import * as LogClients from "./LogClients.ts"
+
+/** Whether replicas can wait for their vote on an empty disk. One that can must remember that it waits. */
+const canWaitForVote = (protocol: LogProtocol, { nodes, quorums }: Mix): Effect.Effect<boolean> =>
+  Effect.map(
+    Effect.orDie(settle(quorums)),
+    (options) => protocol.disksThatMayBeLost(nodes) > 0 && protocol.makeReplica(options).durable.includes("whole"),
+  )
 
 const drawMix = Effect.fnUntraced(function* (protocol: LogProtocol) {
   const drawn = yield* drawFor(protocol)
@@ -39,7 +47,7 @@ const drawMix = Effect.fnUntraced(function* (protocol: LogProtocol) {
     ...habits,
     partLength: isHasty ? 2000 : habits.partLength,
     pace: isOneByOne ? { ...drawn.pace, maxTransfer: 1 } : drawn.pace,
-    founds: canWaitForOthers && (yield* Random.nextBoolean),
+    founds: canWaitForOthers && (yield* Random.nextBoolean) && (yield* canWaitForVote(protocol, drawn)),
     // Most mistakes in a recovery show only if a disk is lost while other nodes fail too.
     canLoseDisks: drawn.canLoseDisks || (canWaitForOthers && (yield* Random.nextBoolean)),
     maxDown: yield* oneOf(drawn.maxDown, drawn.nodes),
