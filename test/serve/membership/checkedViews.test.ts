@@ -53,6 +53,7 @@ const knowing = ({ isCutOff = false, outdated = [], refusal, view: number = 1 }:
         adopted: unused,
         disk: unused,
         retire: unused,
+        quota: 0,
       },
       admission: { introduce: () => Effect.never, meet: () => Effect.never },
       outdated: Effect.succeed(outdated),
