@@ -10,8 +10,8 @@ import * as Starts from "../Starts.ts"
 import { View } from "../View.ts"
 
 /**
- * A member's disk. `id` is random. `number` puts the disks that a member has had in order: the first has 1, and one that takes the
- * place of a lost disk has the time at which it was made. 0 stands for a disk of format 4, which has no identity.
+ * A member's disk. Its `id` is random, and its `number` orders the member's disks. The first disk has number 1. A
+ * replacement has the time at which it was made. Number 0 means a disk of format 4, which has no identity.
  */
 export interface Disk {
   readonly number: number

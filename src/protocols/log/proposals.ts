@@ -22,9 +22,8 @@ import type { ReplicaOptions } from "./ReplicaOptions.ts"
 import { type Asker, leaderOf, type LogState } from "./state.ts"
 
 /**
- * Passes a request on to the leader. Each step leads to a later leadership, so a request cannot go round in a circle,
- * except through a replica that has lost its disk: that one may follow a leader whom it once replaced. So it passes on only
- * the requests of its own node.
+ * Passes a request on to the leader. Each hop leads to a later leadership, so requests cannot loop. But a replica that
+ * has lost its disk may follow a leader that it once replaced. So it passes on only its own node's requests.
  */
 export function* passOn(
   { whole = true }: LogState & { readonly whole?: boolean },

@@ -5,7 +5,7 @@ import * as Table from "../../../src/model/Table.ts"
 import * as ReplicatedService from "../../../src/replicated/ReplicatedService.ts"
 import { Bench } from "../Bench.ts"
 
-/** What a node says about a service after 40 calls, each of which changes its state. */
+/** A node's advice on a service after 40 calls that change its state. */
 const adviceOn = <State>(
   state: Schema.Codec<State, unknown>,
   initial: NoInfer<State>,

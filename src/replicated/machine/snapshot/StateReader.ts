@@ -22,7 +22,7 @@ const rowsPerStep = 256
 
 type Decode = (json: unknown) => Exit.Exit<unknown, Schema.SchemaError>
 
-/** What is needed to build the tables of one Schema. */
+/** The functions that build the tables of one Schema. */
 interface Kind {
   readonly definition: Definition
   readonly decodeRows: Decode
@@ -89,6 +89,7 @@ export class StateReader {
     try {
       decoded = yield* this.inSteps(decodeState, json)
     } catch {
+      // The whole decoder reads an older form, or reports the fault with its full path.
       return this.whole(json)
     }
     return Exit.isSuccess(decoded) ? decoded : this.whole(json)

@@ -18,7 +18,7 @@ export type Replace = (definition: Definition, rows: AST) => (value: unknown) =>
 const isPassedThrough = ({ transformation }: SchemaAST.Link): boolean =>
   transformation._tag === "Transformation" && transformation.encode === SchemaGetter.passthrough()
 
-/** It keeps whether a key is optional. */
+/** A Schema for any value. An optional key stays optional. */
 const anyFor = ({ context }: AST): AST => new SchemaAST.Any(undefined, undefined, undefined, context)
 
 /** The new encoding of a table; `undefined` if a user's transformation looks at its rows. A default does not. */

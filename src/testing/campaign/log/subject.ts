@@ -23,7 +23,7 @@ import * as Operator from "./operator.ts"
 import { logSituations as situations } from "../claims.ts"
 import * as LogClients from "./LogClients.ts"
 
-/** Whether replicas can wait for their vote on an empty disk. One that can must remember that it waits. */
+/** Whether replicas can wait for their vote on an empty disk. Such replicas keep the field `whole` on disk. */
 const canWaitForVote = (protocol: LogProtocol, { nodes, quorums }: Mix): Effect.Effect<boolean> =>
   Effect.map(
     Effect.orDie(settle(quorums)),
