@@ -157,7 +157,8 @@ export class ChangeHistory {
       for (const topic of about) links.push({ topic, place, before: latest.replace(topic, next, topicsLength) })
       place++
     }
-    return links
+    // An array that has grown has room for 17 elements, and this one is kept.
+    return links.slice()
   }
 
   /** Finds the indexes of one topic by following its links. The topics of all changes since `from` must be known. */
