@@ -298,6 +298,7 @@ export class ServiceInstance {
       const advice = this.bulk.adviceOn(state, this.state.value)
       if (advice !== undefined) this.onSlowState(this.service.name, advice)
       this.state.become(state)
+      if (this.digests.isDueAfterChange()) this.digest()
       this.schedule()
     }
     if (encoded.length === 0) return

@@ -114,10 +114,9 @@ export class Applier {
   }
 
   private apply({ commands, slot }: DecidedSlot<unknown>): boolean {
-    const before = this.sincePause
     for (const [index, command] of commands.entries()) this.applyBatch(command, slot, index)
     this.end = Slot.advance(slot)
-    this.with.checkpoints?.applied(this.end, this.sincePause - before)
+    this.with.checkpoints?.applied(this.end)
     this.with.compactor.compactIfDue(this.end)
     this.with.onProgress()
     if (++this.sincePause < (slot < this.replayEnd ? replayedAtOnce : entriesAtOnce)) return true

@@ -10,9 +10,6 @@ import type { Checkpoint } from "../wire/Digests.ts"
 /** Peers ask every few seconds, so they see each checkpoint several times. */
 const kept = 12
 
-/** The digests of states are brought up to date after this many entries, while the processor's cache still has their rows. */
-const entriesAtOnce = 128
-
 const secondOf = ({ nowMs }: StateMachine): number => Math.floor(nowMs / 1000)
 
 /** The latest checkpoints of a replica. */
@@ -21,7 +18,6 @@ export class Checkpoints {
   private from = 0
   private end = 0
   private second = 0
-  private entries = 0
   private readonly machine: StateMachine
 
   constructor(machine: StateMachine) {
@@ -33,16 +29,11 @@ export class Checkpoints {
     return this.end === this.taken.at(-1)?.end ? this.taken : [...this.taken, this.present]
   }
 
-  /** Notes that the slots below `end` are applied, and how many entries the last of them had. */
-  applied(end: number, entries: number): void {
+  /** Notes that the slots below `end` are applied. */
+  applied(end: number): void {
     this.end = end
-    this.entries += entries
-    const second = secondOf(this.machine)
-    if (second === this.second && this.entries < entriesAtOnce) return
-    this.entries = 0
-    const { present } = this
-    if (second === this.second) return
-    this.taken = [...this.taken, present].slice(-kept)
+    if (secondOf(this.machine) === this.second) return
+    this.taken = [...this.taken, this.present].slice(-kept)
     this.begin()
   }
 

@@ -16,6 +16,9 @@ import { ofJson } from "./differences.ts"
  */
 const sampledRuns = 32
 
+/** The digest of a state is brought up to date after so many changes, while the processor's cache still has their rows. */
+const changesAtOnce = 8
+
 /** The wording of errors and defects may change from version to version. */
 const essenceOf = (exit: Exit): Schema.Json =>
   exit._tag === "Success"
@@ -29,6 +32,7 @@ export class ServiceDigests {
   /** The state whose digest was taken last. */
   private known: unknown
   private state = 0
+  private changes = 0
   private outputs = 0
   private readonly runs = new Map<string | undefined, number>()
   private readonly service: Compiled
@@ -53,11 +57,17 @@ export class ServiceDigests {
     this.outputs = chain(this.outputs, ofJson(changes, undefined))
   }
 
+  /** Notes a change of the state. Returns whether its digest should be taken now. It never is until somebody asks for one. */
+  isDueAfterChange(): boolean {
+    return this.known !== undefined && ++this.changes >= changesAtOnce
+  }
+
   /** The digests, with that of this state if it is frozen. The cost follows the change since the last call. */
   of(state: { readonly frozen: unknown } | undefined): ServiceDigest {
     const { difference, name, schemas } = this.service
     this.state = this.state + difference(state?.frozen, this.known) | 0
     this.known = state?.frozen
+    this.changes = 0
     return { name, schemas, state: state === undefined ? null : this.state, outputs: this.outputs }
   }
 

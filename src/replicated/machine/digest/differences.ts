@@ -19,15 +19,15 @@ export const ofLeaves = (hash: (value: unknown) => number): Difference => (now, 
   now === before ? 0 : (now === undefined ? 0 : hash(now)) - (before === undefined ? 0 : hash(before)) | 0
 
 /** A bigint counts as its digits, since both have the same JSON. */
-export const ofPrimitives: Difference = ofLeaves((value) =>
-  typeof value === "string"
-    ? ofText(value)
-    : typeof value === "number"
-    ? ofNumber(value)
-    : typeof value === "bigint"
-    ? ofText(`${value}`)
-    : ~ofText(String(value))
-)
+const ofPrimitive = (value: unknown): number => {
+  if (typeof value === "string") return ofText(value)
+  if (typeof value === "number") return (value | 0) === value ? mix(value + 0x9e3779b9 | 0) : ofNumber(value)
+  if (value === undefined) return 0
+  return typeof value === "bigint" ? ofText(`${value}`) : ~ofText(String(value))
+}
+
+/** For primitives. With `ofLeaves`, V8 could not inline their hash. */
+export const ofPrimitives: Difference = (now, before) => now === before ? 0 : ofPrimitive(now) - ofPrimitive(before) | 0
 
 /** A container counts even if it is empty. */
 const presence = (now: unknown, before: unknown): number => Number(now !== undefined) - Number(before !== undefined)

@@ -10,7 +10,7 @@ import { nameOf } from "../../../model/storable/names.ts"
 import { partsOf, reachableFrom } from "../parts.ts"
 
 /** Raise it with every change to the way in which digests are taken. Nodes then compare only with their own kind. */
-const method = 2
+const method = 3
 
 const describe = (ast: SchemaAST.AST): string => {
   const details = SchemaAST.isObjects(ast)
