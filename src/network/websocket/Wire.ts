@@ -9,6 +9,7 @@
  */
 import { Schema } from "effect"
 import type * as Address from "../../model/Address.ts"
+import * as JsonText from "../../model/JsonText.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import type { Envelope } from "../contract.ts"
 
@@ -82,7 +83,7 @@ export class Encoder {
   /** The JSON of a datagram. Throws if the message has none, which is a bug in the sender. */
   encode({ from, message, to }: Envelope): string {
     if (message !== this.message || typeof message !== "object") {
-      this.text = JSON.stringify(message)
+      this.text = JsonText.stringify(message)
       this.message = message
     }
     if (!isNamedAs(from, this.from) || !isNamedAs(to, this.to)) {

@@ -7,6 +7,7 @@ import { Clock, Duration, Effect, Option, Random, type Schema, type Scope, Strea
 import * as Ballot from "../../model/Ballot.ts"
 import * as Configuration from "../../model/Configuration.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
+import * as JsonText from "../../model/JsonText.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { InvalidQuorums, type Quorums } from "../../model/Quorum.ts"
 import type { Network, NodeIdTaken } from "../../network/Network.ts"
@@ -330,10 +331,17 @@ export const run: (
         Command.check(command)
         const length = JsonLength.of(command)
         if (length > maxLength) return resume(Effect.fail(new CommandTooLong({ length, maxLength })))
-        const request = proposals.open(resume)
+        JsonText.remember(command, length)
+        const request = proposals.open((outcome) => {
+          JsonText.forget(command)
+          resume(outcome)
+        })
         const isTaken = client.send(replica.name, "", Propose({ client: client.address, request, command }))
         if (!isTaken) proposals.close(request, refusals.Overloaded)
-        return Effect.sync(() => proposals.drop(request))
+        return Effect.sync(() => {
+          JsonText.forget(command)
+          proposals.drop(request)
+        })
       })
     const compact = (snapshot: Snapshot.Snapshot): Effect.Effect<void, Node.NodeFailed> =>
       Effect.andThen(

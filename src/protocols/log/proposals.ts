@@ -6,6 +6,7 @@
 import type { NodeId } from "../../model/NodeId.ts"
 import * as Address from "../../model/Address.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
+import * as JsonText from "../../model/JsonText.ts"
 import * as Log from "../../model/Log.ts"
 import { send } from "../../role/Command.ts"
 import type { Situation } from "../../role/Step.ts"
@@ -85,7 +86,7 @@ export function* reportUnresolved({ mode: { inFlight = Log.empty() } }: LogState
   }
 }
 
-const lengthOf = ({ command }: Propose): number => JsonLength.of(command)
+const lengthOf = ({ command }: Propose): number => JsonText.lengthOf(command)
 
 /** The waiting proposals that the next slot takes, as many as it may hold, and those that go on waiting. */
 export const nextBatch = (

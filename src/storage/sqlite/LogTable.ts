@@ -4,6 +4,7 @@
  * @module
  */
 import type { DatabaseSync, StatementSync } from "node:sqlite"
+import * as JsonText from "../../model/JsonText.ts"
 import type { Write } from "../contract.ts"
 import * as Checksums from "./checksums.ts"
 import { Damage } from "./failures.ts"
@@ -83,7 +84,7 @@ export class LogTable {
   grow(entries: ReadonlyArray<Entry>, before: number, trailer: (sum: number) => SyncTrailer): number {
     let sum = before
     for (const [i, { index, value }] of entries.entries()) {
-      const text = JSON.stringify(value)
+      const text = JsonText.stringify(value)
       sum = this.write(index, i < entries.length - 1 ? text : withTrailer(text, trailer(sum)), sum)
     }
     this.endIndex += entries.length
