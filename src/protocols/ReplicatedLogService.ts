@@ -81,6 +81,7 @@ export interface TypedReplicatedLog<A, E = never> {
   /**
    * Stores a snapshot of decided slots. It is durable on return. The node may then drop the slots below its end, and
    * sends the snapshot to nodes that lag behind. A snapshot that does not go beyond the latest one changes nothing.
+   * While another node copies the last snapshot, this waits for it, so a reader should fork it.
    */
   readonly compact: (snapshot: Snapshot) => Effect.Effect<void, NodeFailed>
   readonly status: Effect.Effect<LogStatus>

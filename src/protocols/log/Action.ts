@@ -12,6 +12,7 @@ import type {
   Following,
   Leaderless,
   Leading,
+  Served,
   SnapshotRefused,
   Snapshotted,
   VoteLost,
@@ -62,7 +63,16 @@ export type Common =
 export type Answer = ProposalsDecided | ProposalsUnresolved | ProposalRefused | ReadAt | ReadRefused
 
 /** The events that a replica emits. */
-export type Event = Decided | Leading | Following | Leaderless | Snapshotted | SnapshotRefused | VoteLost | VoteRegained
+export type Event =
+  | Decided
+  | Leading
+  | Following
+  | Leaderless
+  | Snapshotted
+  | SnapshotRefused
+  | Served
+  | VoteLost
+  | VoteRegained
 
 /** A shared action. `Own` are the messages that the protocol sends besides the common ones. */
 export type Action<State, Own = never> = Program<

@@ -6,8 +6,10 @@
 import { Schema } from "effect"
 import { Ballot } from "../../model/Ballot.ts"
 import { CheckedJson } from "../../model/CheckedJson.ts"
+import { NodeId } from "../../model/NodeId.ts"
 import { Slot } from "../../model/Slot.ts"
 import * as Message from "../../role/Message.ts"
+import { Received } from "./messages.ts"
 
 /**
  * The replica has a snapshot of all slots below `end`, made of these parts (none if `end` is 0). Its log begins at `first`,
@@ -31,6 +33,23 @@ export interface SnapshotRefused {
   readonly end: Slot
 }
 export const SnapshotRefused: Message.Message<SnapshotRefused> = Message.make("SnapshotRefused", { end: Slot })
+
+/** The replica has answered a node that lacks the slots from `first` on: with those slots, or with parts of its snapshot. */
+export interface Served {
+  readonly _tag: "Served"
+  readonly node: NodeId
+  readonly first: Slot
+  /** The snapshot, and how many of its parts the node had; `null` for slots. */
+  readonly received: Received | null
+  /** Whether the node has no need to ask again. */
+  readonly isLast: boolean
+}
+export const Served: Message.Message<Served> = Message.make("Served", {
+  node: NodeId,
+  first: Slot,
+  received: Schema.NullOr(Received),
+  isLast: Schema.Boolean,
+})
 
 /**
  * The slot holds these commands for ever. A replica reports each slot once and in order; only a new snapshot skips some.

@@ -11,7 +11,7 @@ import * as JsonText from "../../model/JsonText.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { InvalidQuorums, type Quorums } from "../../model/Quorum.ts"
 import type { Network, NodeIdTaken } from "../../network/Network.ts"
-import type * as Message from "../../role/Message.ts"
+import * as Message from "../../role/Message.ts"
 import type { Role } from "../../role/Role.ts"
 import * as Node from "../../runtime/Node.ts"
 import { Storage, StorageError, type StorageService } from "../../storage/Storage.ts"
@@ -35,13 +35,16 @@ import type { Event } from "./Action.ts"
 import * as Command from "./client/Command.ts"
 import { Feed } from "./client/Feed.ts"
 import { OpenReads } from "./client/OpenReads.ts"
+import { Receivers } from "./client/Receivers.ts"
 import { Requests } from "./client/Requests.ts"
 import * as Snapshot from "./client/Snapshot.ts"
+import { Served } from "./events.ts"
 import { answers } from "./handlers.ts"
 import * as Image from "./Image.ts"
 import { Compact, Propose, ReadIndex, Resign, Suspect, Withdraw } from "./messages.ts"
 import type { ReplicaOptions } from "./ReplicaOptions.ts"
 import { type InvalidPace, type LeaseOptions, type Pace, settle } from "./settings.ts"
+import { maxWait } from "./transfer.ts"
 
 /** The replicas of a protocol, as a node runs them. */
 export interface Protocol {
@@ -181,15 +184,19 @@ const compactAgain = Duration.seconds(1)
 const partsAtOnce = 16
 
 /** Gives a replica a snapshot to write, a few parts at a time. It takes the old one's place with the last of them. */
-const handIn = Effect.fnUntraced(function* ({ end, parts }: Snapshot.Snapshot, send: (message: Compact) => void) {
-  let { checksum } = Image.none
-  for (let upTo = partsAtOnce;; upTo += partsAtOnce) {
-    checksum = parts.slice(upTo - partsAtOnce, upTo).reduce(Image.extend, checksum)
-    if (upTo >= parts.length) return send(Compact({ end, parts, checksum }))
-    send(Compact({ end, parts, upTo }))
-    yield* rest
-  }
-})
+const handIn = Effect.fnUntraced(
+  function* ({ end, parts }: Snapshot.Snapshot, send: (message: Compact) => void, beforeSwitch: Effect.Effect<void>) {
+    let { checksum } = Image.none
+    for (let upTo = partsAtOnce;; upTo += partsAtOnce) {
+      checksum = parts.slice(upTo - partsAtOnce, upTo).reduce(Image.extend, checksum)
+      if (upTo >= parts.length) break
+      send(Compact({ end, parts, upTo }))
+      yield* rest
+    }
+    yield* beforeSwitch
+    send(Compact({ end, parts, checksum }))
+  },
+)
 
 /** How long a node that is about to stop waits for another leader. The other nodes may be stopping too. */
 const resignTimeout = Duration.millis(300)
@@ -266,6 +273,12 @@ export const run: (
     )
     const detecting = yield* Effect.transposeOption(Option.fromUndefinedOr(detector))
     const feed = new Feed<Node.NodeFailed>()
+    const receivers = new Receivers(feed, {
+      nowMs: readClock,
+      checkMs: settings.heartbeatMs,
+      maxWaitMs: maxWait * settings.electionTimeout.minMs,
+      maxMessageLength: settings.maxMessageLength,
+    })
     const isOther = (leader: Option.Option<NodeId>) => Option.exists(leader, (id) => id !== options.id)
     const openReads = () =>
       new OpenReads(first, {
@@ -291,6 +304,7 @@ export const run: (
           // `tell` ignores events that only some replicas have.
           tell(feed, logs, event as Event, options)
           if (event._tag === "Leading" || event._tag === "Following") reads.askAgain()
+          if (Message.is(Served, event)) receivers.note(event)
         },
       },
     }).pipe(Effect.provideService(Storage, ownDisk(yield* Storage, replica)))
@@ -345,7 +359,7 @@ export const run: (
       })
     const compact = (snapshot: Snapshot.Snapshot): Effect.Effect<void, Node.NodeFailed> =>
       Effect.andThen(
-        handIn(snapshot, (message) => client.send(replica.name, "", message)),
+        handIn(snapshot, (message) => client.send(replica.name, "", message), receivers.letFinish(snapshot.end)),
         Effect.timeoutOrElse(feed.kept(snapshot.end), { duration: compactAgain, orElse: () => compact(snapshot) }),
       )
     const resign = Effect.suspend(() => {

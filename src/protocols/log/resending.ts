@@ -24,7 +24,7 @@ export const numbered = (beat: number = 0): { readonly beat?: number } => beat =
 export const nextBeat = ({ beats }: Lead, { nonces }: ReplicaOptions): number => Math.min(beats + 1, nonces - 1)
 
 /** The first part of the leader's snapshot that a follower lacks. */
-export const nextPart = ({ snapshot }: Leads, received: Received | null): number =>
+export const nextPart = ({ snapshot }: Image.Snapshots, received: Received | null): number =>
   received !== null && Image.equals(received.image, snapshot) ? received.length : 0
 
 /** Whether the follower asks for something that the leader has sent, and that may still arrive. */

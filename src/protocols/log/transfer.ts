@@ -6,37 +6,66 @@
  */
 import * as Ballot from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
+import * as Slot from "../../model/Slot.ts"
 import { emit, reply } from "../../role/Command.ts"
 import { invariant } from "../../role/invariant.ts"
 import type { Situation } from "../../role/Step.ts"
 import type { Action, Rules } from "./Action.ts"
 import { tellOfSnapshot } from "./compacting.ts"
-import { SnapshotRefused } from "./events.ts"
+import { Served, SnapshotRefused } from "./events.ts"
 import { follow } from "./following.ts"
 import * as Image from "./Image.ts"
 import { CatchUp, Part, type Received } from "./messages.ts"
+import type { ReplicaOptions } from "./ReplicaOptions.ts"
 import { nextPart, noteSent } from "./resending.ts"
 import type { Leads, LogState } from "./state.ts"
+
+/** The longest time that one message of a transfer may take, in shortest election timeouts. */
+export const maxWait = 32
 
 /** Says how much of a snapshot a follower has received, so that any leader can continue the transfer. */
 export const received = (state: LogState): Received | null =>
   state.incoming === null ? null : { image: state.incoming.image, length: Image.arrived(state) }
 
-/** Sends the next parts of the snapshot, up to a multiple of `maxParts`. There the follower asks for more. */
+/** A request for the slots from `first` on, by a node that has `received` part of a snapshot. */
+type Request = Pick<CatchUp, "first" | "received">
+
+/** The parts that answer a request, up to a multiple of `maxParts`. There the node asks for more. */
+export function* serveParts(
+  state: LogState,
+  { first, received }: Request,
+  { from }: Situation,
+  { maxParts }: ReplicaOptions,
+): Action<{ readonly image: Image.Image; readonly index: number; readonly parts: ReadonlyArray<string> }> {
+  const { snapshot: image } = state
+  const index = nextPart(state, received)
+  yield* emit(Served({ node: from.node, first, received: { image, length: index }, isLast: false }))
+  return { image, index, parts: Image.partsOf(state, index, index - index % maxParts + maxParts) }
+}
+
+/** Sends a follower the next parts of the snapshot. */
 export function* sendParts<State extends LogState, Leading extends State & Leads>(
   state: Leading,
-  received: Received | null,
+  request: Request,
   situation: Situation,
   rules: Rules<State>,
 ): Action<Leading> {
-  const { snapshot: image } = state
   const ballot = rules.ballotOf(state, situation)
-  const from = nextPart(state, received)
-  const to = from - from % rules.maxParts + rules.maxParts
-  for (const [offset, part] of Image.partsOf(state, from, to).entries()) {
-    yield* reply(Part({ ballot, image, index: from + offset, part }))
-  }
-  return noteSent(state, { end: image.end, parts: to }, situation, rules)
+  const { image, index, parts } = yield* serveParts(state, request, situation, rules)
+  for (const [offset, part] of parts.entries()) yield* reply(Part({ ballot, image, index: index + offset, part }))
+  return noteSent(state, { end: image.end, parts: index + parts.length }, situation, rules)
+}
+
+/** Notes that a follower has been sent `count` slots from `first` on. */
+export function* sentSlots<Leading extends Leads>(
+  state: Leading,
+  { count, first }: { readonly first: Slot.Slot; readonly count: number },
+  situation: Situation,
+  options: ReplicaOptions,
+): Action<Leading> {
+  const end = Slot.advance(first, count)
+  yield* emit(Served({ node: situation.from.node, first, received: null, isLast: end >= state.chosen }))
+  return noteSent(state, { end, parts: null }, situation, options)
 }
 
 /** Takes a part of the leader's snapshot if it is the next one. Then it asks for more, or installs the complete snapshot. */

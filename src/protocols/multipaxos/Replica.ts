@@ -10,9 +10,8 @@ import * as Role from "../../role/Role.ts"
 import * as Event from "../log/events.ts"
 import * as Shared from "../log/handlers.ts"
 import { resign } from "../log/handover.ts"
-import { heartbeat } from "../log/heartbeat.ts"
 import { isPair } from "../log/pair.ts"
-import { confirm, serveReads } from "../log/reading.ts"
+import { serveReads } from "../log/reading.ts"
 import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
 import { Follower, followsAny, nothing } from "../log/state.ts"
 import * as Acceptor from "./acceptor.ts"
@@ -88,8 +87,7 @@ export const makeReplica = (options: ReplicaOptions): Role.Role<ReplicaState, In
             isPair(situation, rules) ? Acceptor.prepare(state, message, rules) : Role.ignore(state),
           Accept: (state, message, situation) =>
             isPair(situation, rules) ? Acceptor.accept(state, message, situation, rules) : Role.ignore(state),
-          Confirm: (state, message, situation) =>
-            (isPair(situation, rules) ? confirm : heartbeat)(state, message, situation, rules),
+          Confirm: (state, message, situation) => Rejoining.hearLeader(state, message, situation, rules),
           Rejoin: (state, message) => Rejoining.answerBlank(state, message, options),
           Rejoined: (state, message, situation) => Rejoining.answered(state, message, situation, rules),
           Blank: (state, message, situation) => Rejoining.answeredBlank(state, message, situation, rules),

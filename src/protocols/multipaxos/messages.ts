@@ -104,8 +104,14 @@ export interface Rejoin {
   /** Drawn anew each time that the member starts. */
   readonly nonce: number
   readonly first: Slot
+  /** The member has a leader to learn from, so the answer may leave out chosen slots. */
+  readonly learns?: true
 }
-export const Rejoin: Message.Message<Rejoin> = Message.make("Rejoin", { nonce: Schema.Int, first: Slot })
+export const Rejoin: Message.Message<Rejoin> = Message.make("Rejoin", {
+  nonce: Schema.Int,
+  first: Slot,
+  learns: Schema.optionalKey(Schema.Literal(true)),
+})
 
 /** The sender reports its promise, and its entries in the slots from `first` on. If it `hasMore`, the member asks again. */
 export interface Rejoined {

@@ -13,30 +13,38 @@ import * as Ballot from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
 import * as Slot from "../../model/Slot.ts"
 import { become, cancelTimer, emit, randomInt, reply, send, setTimer } from "../../role/Command.ts"
+import { invariant } from "../../role/invariant.ts"
 import type { Delay, Situation } from "../../role/Step.ts"
 import { Leaderless, VoteRegained } from "../log/events.ts"
 import { stepDownAndWait } from "../log/following.ts"
+import { heartbeat } from "../log/heartbeat.ts"
+import type { Confirm } from "../log/messages.ts"
+import { isPair } from "../log/pair.ts"
+import { confirm } from "../log/reading.ts"
 import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
 import { Follower, hasAllOthers, include } from "../log/state.ts"
 import { putHighest } from "./accepted.ts"
 import { lags, report, restOf } from "./acceptor.ts"
-import type { Action, Rules } from "./Action.ts"
+import type { Action, Internal, Rules } from "./Action.ts"
 import { Blank, Rejoin, Rejoined } from "./messages.ts"
 import { type InMode, Rejoining, type ReplicaState } from "./state.ts"
 
 /** These actions also set the timer `Rejoin`. */
 type Rejoins = Action<ReplicaState, "Rejoin">
 
+const unanswered = ({ chosen }: ReplicaState, { leader, nonce }: Pick<Rejoining, "leader" | "nonce">): Rejoining =>
+  Rejoining({ leader, nonce, answered: [], blank: [], promised: Ballot.zero, reported: Log.empty(chosen) })
+
+/** Whether answers have left out chosen slots that the replica has yet to learn. */
+const mustLearn = ({ chosen, mode }: InMode<Rejoining>): boolean => chosen < Log.firstIndex(mode.reported)
+
+/** No leader can supply more slots. If the answers so far leave out some, the replica needs new ones. */
+const learnNoMore = (state: InMode<Rejoining>): InMode<Rejoining> =>
+  mustLearn(state) ? { ...state, mode: unanswered(state, state.mode) } : state
+
 /** Begins without a vote, also after a crash on the way. The new nonce tells answers from those to earlier lives. */
 export function* begin(state: ReplicaState, situation: Situation, options: ReplicaOptions): Rejoins {
-  const mode = Rejoining({
-    leader: null,
-    nonce: yield* randomInt(options.nonces),
-    answered: [],
-    blank: [],
-    promised: Ballot.zero,
-    reported: Log.empty(state.chosen),
-  })
+  const mode = unanswered(state, { leader: null, nonce: yield* randomInt(options.nonces) })
   const rejoining = yield* become({ ...state, whole: false }, mode)
   return yield* ask({ ...rejoining, mode }, situation, options)
 }
@@ -45,26 +53,31 @@ export function* begin(state: ReplicaState, situation: Situation, options: Repli
 const askAgainAfter = ({ electionTimeout, founds, heartbeatMs }: ReplicaOptions): Delay =>
   founds ? { minMs: heartbeatMs, maxMs: heartbeatMs } : electionTimeout
 
+const question = ({ leader, nonce }: Rejoining, first: Slot.Slot): Rejoin =>
+  Rejoin(leader === null ? { nonce, first } : { nonce, first, learns: true })
+
 /**
  * Asks the members that have not answered yet what this one may have promised and accepted. It learns what is chosen as any
  * follower does.
  */
-export function* ask(state: InMode<Rejoining>, { members, self }: Situation, options: ReplicaOptions): Rejoins {
-  const { answered, continued = {}, nonce } = state.mode
+export function* ask(old: InMode<Rejoining>, { members, self }: Situation, options: ReplicaOptions): Rejoins {
+  const state = old.mode.leader === null ? learnNoMore(old) : old
+  const { answered, continued = {} } = state.mode
   yield* setTimer("Rejoin", askAgainAfter(options))
   for (const member of members) {
     if (member === self.node || answered.includes(member)) continue
     const first = Slot.Slot.make(Math.max(state.chosen, restOf(continued, member)))
-    yield* send(Address.make(member, self.role, self.instance), Rejoin({ nonce, first }))
+    yield* send(Address.make(member, self.role, self.instance), question(state.mode, first))
   }
   return state
 }
 
 /** Reports the promise of this replica, and the entries from a slot on. Replicas without a vote do not answer. */
-export function* answer(state: ReplicaState, { first, nonce }: Rejoin, options: ReplicaOptions): Rejoins {
-  // There is too much to tell, or it was dropped. The member asks again when it has learned more chosen slots.
-  if (lags(state, first, options)) return state
-  yield* reply(Rejoined({ nonce, promised: state.promised, ...report(state, first, options) }))
+export function* answer(state: ReplicaState, { first, learns, nonce }: Rejoin, options: ReplicaOptions): Rejoins {
+  // There is too much to tell, or it was dropped. The member has to learn these chosen slots from a leader.
+  const isLate = lags(state, first, options)
+  if (isLate && !learns) return state
+  yield* reply(Rejoined({ nonce, promised: state.promised, ...report(state, isLate ? state.chosen : first, options) }))
   return state
 }
 
@@ -90,8 +103,9 @@ export function* answered(
   const next = Slot.advance(first, entries.length)
   if (hasMore) {
     yield* setTimer("Rejoin", rules.electionTimeout)
-    yield* reply(Rejoin({ nonce, first: next }))
+    yield* reply(question(state.mode, next))
   }
+  const skipped = first > restOf(continued, node) ? first : 0
   const mode = Rejoining({
     ...state.mode,
     ...hasMore
@@ -99,7 +113,7 @@ export function* answered(
       : { answered: include(members, state.mode.answered, node) },
     blank: state.mode.blank.filter((other) => other !== node),
     promised: Ballot.max(state.mode.promised, promised),
-    reported: putHighest(state.mode.reported, first, entries),
+    reported: putHighest(Log.dropBefore(state.mode.reported, skipped), first, entries),
   })
   return yield* voteIfAllHaveAnswered({ ...state, mode }, situation, rules)
 }
@@ -121,7 +135,7 @@ export function* answeredBlank(
 /** After the last answer the replica is whole: its promise and its log take the highest ballots from the answers. */
 function* voteIfAllHaveAnswered(state: InMode<Rejoining>, situation: Situation, rules: Rules): Rejoins {
   const { mode } = state
-  if (!hasAllOthers([...mode.answered, ...mode.blank], situation)) return state
+  if (!hasAllOthers([...mode.answered, ...mode.blank], situation) || mustLearn(state)) return state
   const isFirst = hasPromisedNothing(state) && Ballot.equals(mode.promised, Ballot.zero)
   // Some disks are empty although members have voted. The lost disks may have held the only copies.
   if (mode.blank.length > 0 && !isFirst) return state
@@ -134,6 +148,21 @@ function* voteIfAllHaveAnswered(state: InMode<Rejoining>, situation: Situation, 
   return Ballot.isGreaterThan(mode.promised, state.promised)
     ? yield* stepDownAndWait(whole, mode.promised, rules)
     : whole
+}
+
+/** Hears a heartbeat. The replica must not confirm the leader, since it may have promised a later one, except in a pair. */
+export function* hearLeader(state: InMode<Rejoining>, message: Confirm, situation: Situation, rules: Rules): Rejoins {
+  const follower = yield* (isPair(situation, rules) ? confirm : heartbeat)<ReplicaState, Internal>(
+    state,
+    message,
+    situation,
+    rules,
+  )
+  const { chosen, mode } = follower
+  invariant(mode._tag === "Rejoining", "a heartbeat has given the replica a vote")
+  const rejoining = { ...follower, mode }
+  const hasLearnedAll = chosen >= message.chosen && Ballot.equals(message.ballot, follower.promised)
+  return yield* voteIfAllHaveAnswered(hasLearnedAll ? learnNoMore(rejoining) : rejoining, situation, rules)
 }
 
 /** The leader is silent. The replica cannot stand in its place. */

@@ -79,7 +79,7 @@ export interface Rejoining {
   readonly blank: ReadonlyArray<NodeId>
   /** The highest ballot that the members in `answered` have promised. */
   readonly promised: Ballot
-  /** For each slot, the entry with the highest ballot that they have accepted. */
+  /** For each slot, the entry with the highest ballot that they have accepted. The replica must learn all earlier slots. */
   readonly reported: Log.Log<Entry>
   /** Default: none. */
   readonly continued?: Continued

@@ -12,8 +12,8 @@ import * as Entry from "../log/Entry.ts"
 import { stepDownAndWait } from "../log/following.ts"
 import * as Heartbeat from "../log/heartbeat.ts"
 import type { CatchUp } from "../log/messages.ts"
-import { isOnItsWay, noteSent, resendLost } from "../log/resending.ts"
-import { sendParts } from "../log/transfer.ts"
+import { isOnItsWay, resendLost } from "../log/resending.ts"
+import { sendParts, sentSlots } from "../log/transfer.ts"
 import type { Action, Rules } from "./Action.ts"
 import { Accept, Learn } from "./messages.ts"
 import type { InMode, Leader } from "./state.ts"
@@ -45,10 +45,10 @@ export function* answerCatchUp(
   rules: Rules,
 ): Action {
   const { chosen, log, promised: ballot } = state
-  const { first, received } = request
+  const { first } = request
   if (first >= chosen || isOnItsWay(state, request, situation)) return state
-  if (first < Log.firstIndex(log)) return yield* sendParts(state, received, situation, rules)
+  if (first < Log.firstIndex(log)) return yield* sendParts(state, request, situation, rules)
   const slots = Entry.fitting(log, first, chosen, rules).map(({ commands }) => commands)
   yield* reply(Learn({ ballot, first, slots, chosen }))
-  return noteSent(state, { end: Slot.advance(first, slots.length), parts: null }, situation, rules)
+  return yield* sentSlots(state, { first, count: slots.length }, situation, rules)
 }

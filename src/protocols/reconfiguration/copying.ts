@@ -17,9 +17,10 @@ import { invariant } from "../../role/invariant.ts"
 import type { Situation } from "../../role/Step.ts"
 import { tellOfSnapshot } from "../log/compacting.ts"
 import { fitting } from "../log/Entry.ts"
-import { SnapshotRefused } from "../log/events.ts"
+import { Served, SnapshotRefused } from "../log/events.ts"
 import * as Image from "../log/Image.ts"
 import { reportUnresolved } from "../log/proposals.ts"
+import { maxWait, serveParts } from "../log/transfer.ts"
 import { announce, sendTo } from "./gossip.ts"
 import { type Announce, Fetch, FetchedParts, FetchedSlots } from "./messages.ts"
 import type { Setup } from "./Setup.ts"
@@ -30,9 +31,6 @@ const isLearner = ({ current }: State, { self }: Situation): boolean =>
   current !== null && View.find(current.learners, self.node) !== undefined
 
 const isComplete = ({ image, parts }: CopiedSnapshot): boolean => Log.length(parts) === image.length
-
-/** The longest wait for an answer, in shortest election timeouts. */
-const maxBackoff = 32
 
 /** Another source may have another snapshot, so a node that holds part of one keeps to its source up to this backoff. */
 const loyalBackoff = 8
@@ -74,7 +72,7 @@ export function* catchUp(state: State, situation: Situation, setup: Setup): Acti
 export function* timeOut(state: State, situation: Situation, setup: Setup): Action {
   if (state.copy === null) return state
   const { backoff, snapshot, source } = state.copy
-  const copy = { ...state.copy, source: null, backoff: Math.min(2 * backoff, maxBackoff) }
+  const copy = { ...state.copy, source: null, backoff: Math.min(2 * backoff, maxWait) }
   const isLoyal = source !== null && snapshot !== null && !isComplete(snapshot) && backoff < loyalBackoff
   return isLoyal ? yield* ask(state, copy, source, situation, setup) : { ...state, copy }
 }
@@ -90,17 +88,18 @@ export function* announced(state: State, told: Announce, situation: Situation, s
 }
 
 /** Sends decided slots, or parts of the snapshot if the log no longer has them. */
-export function* serve(state: State, { first, received }: Fetch, situation: Situation, setup: Setup): Action {
-  const { chosen, current: view, log, snapshot: image } = state
+export function* serve(state: State, request: Fetch, situation: Situation, setup: Setup): Action {
+  const { chosen, current: view, log } = state
+  const { first } = request
   if (view === null || first > chosen) return state
   if (first >= Log.firstIndex(log)) {
     const entries = fitting(log, first, chosen, setup)
     // A view that has decided nothing may be in its first election, which the receiver should join from the start.
     const leadership = chosen > view.start ? { ballot: setup.stageOf(state).engine.ballotOf(state, situation) } : {}
     yield* reply(FetchedSlots({ view, chosen, first, entries, ...leadership }))
+    yield* emit(Served({ node: situation.from.node, first, received: null, isLast: first === chosen }))
   } else {
-    const index = received !== null && Image.equals(received.image, image) ? received.length : 0
-    yield* reply(FetchedParts({ image, index, parts: Image.partsOf(state, index, index + setup.maxParts) }))
+    yield* reply(FetchedParts(yield* serveParts(state, request, situation, setup)))
   }
   return state
 }

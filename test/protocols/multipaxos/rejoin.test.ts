@@ -109,7 +109,7 @@ it("a repeated answer counts once, and one to an earlier question or from a stra
   expect(cluster.state("c").whole).toBe(true)
 })
 
-it("a replica that lags far behind gets no answer: it learns first, and then asks again from there", () => {
+it("a replica that lags far behind and has no leader gets no answer: it learns first, and then asks again from there", () => {
   const cluster = wiped({ maxTransfer: 4 })
   cluster.deliver()
   expect(cluster.state("c").whole).toBe(false)
@@ -117,10 +117,49 @@ it("a replica that lags far behind gets no answer: it learns first, and then ask
   cluster.deliver()
   cluster.fire("c", "Rejoin")
   expect(cluster.flying.filter(to("b")).map(({ message }) => message)).toEqual([
-    Rejoin({ nonce: 0, first: slot(commands.length) }),
+    Rejoin({ nonce: 0, first: slot(commands.length), learns: true }),
   ])
   cluster.deliver()
   expect(cluster.state("c")).toMatchObject({ whole: true, chosen: commands.length })
+})
+
+/** Replica c follows a, and has learned nothing. Both answers have left out all chosen slots. */
+const answeredEarly = (): Cluster => {
+  const cluster = wiped({ maxTransfer: 4 })
+  cluster.fire("a", "Heartbeat")
+  cluster.deliver(tagged("Confirm"))
+  cluster.lose(() => true)
+  cluster.fire("c", "Rejoin")
+  cluster.deliver()
+  expect(cluster.state("c")).toMatchObject({ whole: false, chosen: 0, mode: { answered: ["a", "b"] } })
+  return cluster
+}
+
+const heartbeatOf = (chosen: number, round = 1) =>
+  Confirm({ ballot: ballot(round, "a"), chosen: slot(chosen), round: -1 })
+
+it("a replica whose answers leave out chosen slots votes once it has learned them, although more are chosen by then", () => {
+  const cluster = answeredEarly()
+  cluster.receive("c", "a", heartbeatOf(commands.length))
+  expect(cluster.state("c").whole).toBe(false)
+  cluster.deliver()
+  cluster.receive("c", "a", heartbeatOf(commands.length + 50))
+  expect(cluster.state("c")).toMatchObject({ whole: true, chosen: commands.length })
+})
+
+it.each([
+  ["is gone", ["a", "b"], (cluster: Cluster) => cluster.fire("c", "Election")],
+  [
+    "does not know those slots to be chosen",
+    ["a", "b"],
+    (cluster: Cluster) => cluster.receive("c", "a", heartbeatOf(0)),
+  ],
+  ["has more for it", [], (cluster: Cluster) => cluster.receive("c", "a", heartbeatOf(1), heartbeatOf(0, 0))],
+])("such a replica whose leader %s asks %j again", (_, asked, happen) => {
+  const cluster = answeredEarly()
+  happen(cluster)
+  cluster.fire("c", "Rejoin")
+  expect(cluster.flying.filter(tagged("Rejoin")).map(({ to }) => to)).toEqual(asked)
 })
 
 it("a replica that crashes before it has rejoined still has no vote after the restart", () => {

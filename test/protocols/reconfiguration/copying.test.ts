@@ -6,6 +6,7 @@ import { Link, MemoryNetwork } from "../../../src/network/mod.ts"
 import { makeDisk } from "../../../src/storage/mod.ts"
 import { delayMs, simulate } from "../../support/simulate.ts"
 import { id } from "../log/machines.ts"
+import { parts, slowDown, writeAndCompact } from "../log/steadily.ts"
 import { cluster, contact, type Node, protocols } from "./cluster.ts"
 
 const pieces = 40
@@ -106,6 +107,27 @@ it.effect.each(protocols.flatMap(({ name }) => [[name, "its"], [name, "an empty"
       expect((yield* back.log.status).votes).toBe(true)
       expect(sent.count).toBeGreaterThanOrEqual(2 * pieces)
       expect(sent.count).toBeLessThanOrEqual(2 * pieces * 1.1)
+    })))
+  },
+)
+
+it.effect.each(protocols.map(({ name }) => name))(
+  "a learner of %s on a slow link gets one snapshot and becomes a member, under steady writes and snapshots",
+  (protocol) => {
+    const { record, sent } = counter("d")
+    return simulate(record(Effect.gen(function* () {
+      const start = cluster("abc", protocol)
+      const found = (name: string) => start(name, makeDisk(), { pace: { keep: 0, maxParts: 1 } })
+      const [a, b, c] = [yield* found("a"), yield* found("b"), yield* found("c")]
+      yield* Effect.andThen(a.log.readIndex, writeAndCompact([a.log, b.log, c.log]))
+      yield* slowDown("d", 200)
+      const d = yield* found("d")
+      yield* Effect.forkChild(Effect.retry(a.change({ _tag: "Add", ...contact("d") }), { times: 100 }))
+      const poll = <A, E>(read: Effect.Effect<A, E>, until: (value: A) => boolean) =>
+        Effect.timeout(Effect.repeat(Effect.delay(read, 50), { until }), "15 seconds")
+      yield* poll(d.log.status, ({ decided }) => decided > 0)
+      expect(sent.count).toBe(parts)
+      yield* poll(d.members, (members) => members === "abcd")
     })))
   },
 )

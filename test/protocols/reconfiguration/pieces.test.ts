@@ -37,7 +37,7 @@ describe("a node with the slots below 6 and a snapshot of those below 4", () => 
     ["says that there is no more", fetch(6), [slotsOf(view, 6, 6)]],
     ["does not answer a node that holds more, since that may be of a later view", fetch(7), []],
     ["serves the snapshot in place of earlier slots", fetch(3), [early.piece(0, 2)]],
-    ["continues that snapshot", fetch(0, { image: early.image, length: 1 }), [early.piece(1, 3)]],
+    ["continues that snapshot", fetch(0, { image: early.image, length: 1 }), [early.piece(1, 2)]],
     ["does not continue another one", fetch(0, { image: late.image, length: 1 }), [early.piece(0, 2)]],
   ])("%s", (_, question, answers) => {
     const nodes = new Nodes().join("b", view)

@@ -19,9 +19,9 @@ import * as Heartbeats from "../heartbeat.ts"
 import { type CatchUp, Heartbeat } from "../messages.ts"
 import { askersOf, nextBatch } from "../proposals.ts"
 import type { ReplicaOptions } from "../ReplicaOptions.ts"
-import { isOnItsWay, noteSent, resendLost } from "../resending.ts"
+import { isOnItsWay, resendLost } from "../resending.ts"
 import { type Askers, type LogState, newLead } from "../state.ts"
-import { sendParts } from "../transfer.ts"
+import { sendParts, sentSlots } from "../transfer.ts"
 import { Append, type Appended } from "./messages.ts"
 import { Leader, type Leading, noMatch, type OrderedRules, type OrderedState, roundBefore } from "./state.ts"
 
@@ -183,12 +183,12 @@ export function* answerCatchUp<State extends OrderedState>(
   situation: Situation,
   rules: OrderedRules<State>,
 ): Action<Leading<State>, Append> {
-  const { first, received } = request
+  const { first } = request
   if (first >= Log.endIndex(state.log) || isOnItsWay(state, request, situation)) return state
-  if (first < Log.firstIndex(state.log)) return yield* sendParts(state, received, situation, rules)
+  if (first < Log.firstIndex(state.log)) return yield* sendParts(state, request, situation, rules)
   const message = appendFrom(state, first, rules.ballotOf(state, situation), rules)
   yield* reply(message)
-  return noteSent(state, { end: Slot.advance(first, message.entries.length), parts: null }, situation, rules)
+  return yield* sentSlots(state, { first, count: message.entries.length }, situation, rules)
 }
 
 /** The members in the order in which they should take over: longest log first. */

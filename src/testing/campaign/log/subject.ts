@@ -39,13 +39,10 @@ const drawMix = Effect.fnUntraced(function* (protocol: LogProtocol) {
   })
   // With one slot per message, a fault can come between any two slots. A long log would take too long to send that way.
   const isOneByOne = habits.compactEvery < 1_000_000 && (yield* Random.nextBoolean)
-  // Each new snapshot restarts a transfer. One that takes longer than the time between two snapshots would never end.
-  const isHasty = habits.compactEvery <= 5 && drawn.thinkMs <= 100
   const canWaitForOthers = Math.min(drawn.quorums.phase1, drawn.quorums.phase2) > 1
   return {
     ...drawn,
     ...habits,
-    partLength: isHasty ? 2000 : habits.partLength,
     pace: isOneByOne ? { ...drawn.pace, maxTransfer: 1 } : drawn.pace,
     founds: canWaitForOthers && (yield* Random.nextBoolean) && (yield* canWaitForVote(protocol, drawn)),
     // Most mistakes in a recovery show only if a disk is lost while other nodes fail too.
