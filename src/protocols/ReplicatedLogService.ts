@@ -16,7 +16,7 @@ import type {
   Overloaded,
   ProposalTimeout,
 } from "./ReplicatedLogError.ts"
-import type { Snapshot } from "./log/client/Snapshot.ts"
+import type { Snapshot, SnapshotDraft } from "./log/client/Snapshot.ts"
 
 /** The state of the log on one node, for its operator. */
 export interface LogStatus {
@@ -84,6 +84,8 @@ export interface TypedReplicatedLog<A, E = never> {
    * While another node copies the last snapshot, this waits for it, so a reader should fork it.
    */
   readonly compact: (snapshot: Snapshot) => Effect.Effect<void, NodeFailed>
+  /** Begins a snapshot of the slots below `end`, which may be too long for memory. A log without a disk need not have it. */
+  readonly draft?: (end: Slot) => SnapshotDraft
   readonly status: Effect.Effect<LogStatus>
   /** The current leader, as far as this node knows. */
   readonly leader: Effect.Effect<Option.Option<NodeId>>

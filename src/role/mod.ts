@@ -12,4 +12,4 @@ export * from "./runStep.ts"
 export * from "./Step.ts"
 
 // The nouns of the field
-export { Address, Ballot, Configuration, Log, NodeId, Quorum, Slot, View } from "../model/mod.ts"
+export { Address, Ballot, Configuration, Log, NodeId, Quorum, Slot, Text, View } from "../model/mod.ts"

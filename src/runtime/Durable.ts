@@ -3,14 +3,15 @@
  *
  * @module
  */
-import { Effect, type Schema } from "effect"
+import { Effect, Exit, Schema } from "effect"
 import { freeze, isSolid } from "../model/storable/freeze.ts"
 import * as Storable from "../model/storable/Storable.ts"
 import { NotStorable } from "../model/storable/NotStorable.ts"
 import * as Log from "../model/Log.ts"
+import * as Text from "../model/Text.ts"
 import { isUnchecked } from "../role/isUnchecked.ts"
 import type { Role } from "../role/Role.ts"
-import { type Contents, StorageError, type Write } from "../storage/Storage.ts"
+import { type Contents, StorageError, type TextStorage, type Write } from "../storage/Storage.ts"
 import * as Edge from "./Edge.ts"
 
 type State = { readonly [field: string]: unknown }
@@ -25,6 +26,8 @@ export interface Durable {
   readonly changes: (instance: string, before: object, after: object) => ReadonlyArray<Write>
   /** The writes that take the disk from `before` to `after`, even if only lazy fields have changed. */
   readonly allChanges: (instance: string, before: object, after: object) => ReadonlyArray<Write>
+  /** Hands the long texts of a state over to the disk, which has just synced these writes. */
+  readonly synced: (state: object, writes: ReadonlyArray<Write>, texts: TextStorage) => void
   /**
    * The stored fields of each instance. Fails if the role has no such field, or if a value does not match its Schema.
    */
@@ -41,6 +44,25 @@ const partsOf = (role: string, key: string): { readonly field: string; readonly 
   const end = key.indexOf("/")
   return { field: key.slice(role.length + 1, end), instance: key.slice(end + 1) }
 }
+
+const isLogOfTexts = ({ fields }: Role, field: string): boolean => {
+  const schema = fields[field]
+  return schema !== undefined && Log.entrySchema(schema)?.ast === Text.schema.ast
+}
+
+/** Whether the log with this key is one of the role's, and holds texts. */
+export const holdsTexts = (role: Role, key: string): boolean => {
+  const named = partsOf(role.name, key)
+  return named !== undefined && isLogOfTexts(role, named.field)
+}
+
+const decodeStoredTexts = Schema.decodeUnknownExit(
+  Schema.Struct({ firstIndex: Schema.Natural, entries: Schema.Array(Text.schema) }),
+)
+
+/** A disk may give long texts as they are, and not as JSON. */
+const decodeTexts: Part["decode"] = (stored) =>
+  Exit.map(decodeStoredTexts(stored), ({ entries, firstIndex }) => Log.fromIterable(entries, firstIndex))
 
 /** A field of a role's state that is kept on disk. */
 interface Part {
@@ -75,7 +97,7 @@ const partOf = (role: Role, field: string, initial: unknown): Part => {
   return {
     field,
     isLog,
-    decode,
+    decode: isLogOfTexts(role, field) ? decodeTexts : decode,
     encode: (value, before) => {
       try {
         return encode(value, before)
@@ -98,6 +120,7 @@ export const make = (role: Role, initial: object): Durable => {
   const durable = role.durable.map(makePart)
   const lazy = role.lazy.map(makePart)
   const all = [...durable, ...lazy]
+  const textLogs = all.map(({ field }) => field).filter((field) => isLogOfTexts(role, field))
   const parts = new Map(all.map((part) => [part.field, part]))
   /** The stored JSON, by key, of values that can change without notice, such as byte arrays. */
   const unseen = new Map<string, string>()
@@ -167,6 +190,18 @@ export const make = (role: Role, initial: object): Durable => {
       return forced.length === 0 ? forced : [...forced, ...collect(lazy, instance, before as State, after as State)]
     },
     allChanges: (instance, before, after) => collect(all, instance, before as State, after as State),
+    synced: (state, writes, texts) => {
+      for (const write of writes) {
+        if (write._tag !== "ChangeLog") continue
+        const field = textLogs.find((field) => write.log.startsWith(keyOf(role.name, field, "")))
+        const log = field === undefined ? undefined : (state as State)[field]
+        if (!Log.isLog(log)) continue
+        for (const { index } of write.writes) {
+          const text = Log.get(log, index)
+          if (text instanceof Text.LongText) texts.hold(write.log, index, text)
+        }
+      }
+    },
     restore: Effect.fnUntraced(function* (contents) {
       const restored = new Map<string, Record<string, unknown>>()
       const kinds = [[contents.cells, "whole"], [contents.logs, "as a log"]] as const

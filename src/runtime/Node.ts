@@ -11,6 +11,7 @@ import { Network, type NodeIdTaken } from "../network/Network.ts"
 import type * as Message from "../role/Message.ts"
 import type { Role } from "../role/Role.ts"
 import { Storage } from "../storage/Storage.ts"
+import * as Durable from "./Durable.ts"
 import * as GroupCommit from "./GroupCommit.ts"
 import { Mailbox } from "./Mailbox.ts"
 import * as Router from "./Router.ts"
@@ -129,11 +130,20 @@ export const make: (
     const recorder = yield* Recorder
     const commit = yield* GroupCommit.make(storage)
     const router = yield* Router.make({ node: id, members, admitsAll, network, edge: options.edge ?? "checked" })
+    const { texts, write: note } = storage
+    const load = texts?.load((log) => options.roles.some((role) => Durable.holdsTexts(role, log))) ?? storage.load
     const roles = options.roles.map((role) => {
       const mailbox = new Mailbox(options.mailboxCapacity ?? defaultCapacity)
-      const note = storage.write
-      const host = { node: id, members, commit, note, spans: options.spans ?? false, ...router.open(role, mailbox) }
-      return supervise(role, mailbox, storage, options.restarts ?? RestartPolicy.standard, host)
+      const host = {
+        node: id,
+        members,
+        commit,
+        note,
+        texts,
+        spans: options.spans ?? false,
+        ...router.open(role, mailbox),
+      }
+      return supervise(role, mailbox, load, options.restarts ?? RestartPolicy.standard, host)
     })
 
     const outer = yield* Effect.scope

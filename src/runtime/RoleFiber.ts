@@ -13,7 +13,7 @@ import type * as Message from "../role/Message.ts"
 import type { Role, Stimulus } from "../role/Role.ts"
 import { type RoleDefect, runStep } from "../role/runStep.ts"
 import type { Output } from "../role/Step.ts"
-import type { Contents, StorageError, Write } from "../storage/Storage.ts"
+import type { Contents, StorageError, TextStorage, Write } from "../storage/Storage.ts"
 import { Timers } from "../internal/time/Timers.ts"
 import { RoleInstance } from "./RoleInstance.ts"
 import * as Durable from "./Durable.ts"
@@ -33,6 +33,8 @@ export interface Host {
   readonly commit: Commit
   /** Adds writes to the next sync, without causing one. */
   readonly note: (writes: ReadonlyArray<Write>) => void
+  /** Where synced texts go; `undefined` if they stay in memory. */
+  readonly texts: TextStorage | undefined
   /** Sends a message, or passes an event to its listeners. */
   readonly release: (self: Address.Address, output: Leaving) => void
   /** Counts a handled message. */
@@ -64,9 +66,9 @@ const traced = (role: Role, node: NodeId, turn: Turn): Turn => (batch) =>
 export const run: (
   role: Role,
   mailbox: Mailbox,
-  contents: Contents,
+  load: Effect.Effect<Contents, StorageError>,
   host: Host,
-) => Effect.Effect<never, StorageError> = Effect.fnUntraced(function* (role, mailbox, contents, host) {
+) => Effect.Effect<never, StorageError> = Effect.fnUntraced(function* (role, mailbox, load, host) {
   const timers = yield* Timers
   const recorder = yield* Recorder
   const context = yield* Effect.context<never>()
@@ -159,14 +161,20 @@ export const run: (
   /** Ends the batch: runs `onDrained`, syncs the changes, and then releases the outputs. */
   const settle = (): Effect.Effect<void, StorageError> => {
     if (role.handlesDrained) { for (const instance of touched) handle(instance, drained, instance.self) }
-    const writes: Array<Write> = []
-    for (const instance of touched) writes.push(...instance.takeChanges())
+    const changes = Array.from(touched, (instance) => ({ state: instance.current, writes: instance.takeChanges() }))
+    const writes = changes.flatMap(({ writes }) => writes)
     touched.clear()
     const outputs = held
     held = []
-    if (writes.length > 0) return Effect.map(host.commit(writes), () => release(outputs))
-    release(outputs)
-    return Effect.void
+    if (writes.length === 0) {
+      release(outputs)
+      return Effect.void
+    }
+    return Effect.map(host.commit(writes), () => {
+      const { texts } = host
+      if (texts !== undefined) { for (const { state, writes } of changes) durable.synced(state, writes, texts) }
+      release(outputs)
+    })
   }
   const turn: Turn = (batch) => {
     depth.updateUnsafe(batch.length, context)
@@ -174,13 +182,16 @@ export const run: (
     return settle()
   }
 
-  const work = Effect.gen(function* () {
-    const recovered = yield* durable.restore(contents)
-    begin("", recovered.get(""))
-    for (const [id, fields] of recovered) if (id !== "") begin(id, fields)
-    yield* settle()
-    return yield* mailbox.drain(host.spans ? traced(role, host.node, turn) : turn)
-  })
+  // In steps of its own, so that nothing holds on to what was loaded while the role runs.
+  const work = load.pipe(
+    Effect.flatMap(durable.restore),
+    Effect.flatMap((recovered) => {
+      begin("", recovered.get(""))
+      for (const [id, fields] of recovered) if (id !== "") begin(id, fields)
+      return settle()
+    }),
+    Effect.flatMap(() => mailbox.drain(host.spans ? traced(role, host.node, turn) : turn)),
+  )
   const cancelTimers = Effect.sync(() => {
     for (const instance of instances.values()) instance.timers.cancelAll()
   })

@@ -12,7 +12,7 @@ import { messageOf } from "../internal/messageOf.ts"
 import { InvariantViolation } from "../role/invariant.ts"
 import type { Role } from "../role/Role.ts"
 import { RoleDefect } from "../role/runStep.ts"
-import type { StorageError, StorageService } from "../storage/Storage.ts"
+import type { Contents, StorageError } from "../storage/Storage.ts"
 import type { Mailbox } from "./Mailbox.ts"
 import * as metrics from "./metrics.ts"
 import * as RestartPolicy from "./RestartPolicy.ts"
@@ -55,10 +55,10 @@ const cure =
 export const supervise: (
   role: Role,
   mailbox: Mailbox,
-  storage: StorageService,
+  load: Effect.Effect<Contents, StorageError>,
   policy: RestartPolicy.RestartPolicy,
   host: RoleFiber.Host,
-) => Effect.Effect<never, NodeFailed> = Effect.fnUntraced(function* (role, mailbox, storage, policy, host) {
+) => Effect.Effect<never, NodeFailed> = Effect.fnUntraced(function* (role, mailbox, load, policy, host) {
   const { node } = host
   const self = Address.make(node, role.name)
   const recorder = yield* Recorder
@@ -84,7 +84,7 @@ export const supervise: (
     // A crash loses the waiting messages, as the death of the process would.
     mailbox.clear()
   })
-  const life = Effect.flatMap(storage.load, (contents) => RoleFiber.run(role, mailbox, contents, host))
+  const life = RoleFiber.run(role, mailbox, load, host)
   while (true) {
     yield* Effect.catchCause(life, (cause) => Cause.hasInterruptsOnly(cause) ? Effect.interrupt : onCrash(cause))
   }

@@ -5,6 +5,7 @@
  */
 import { type Effect, Schema } from "effect"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
+import type { LongText } from "../model/Text.ts"
 
 /** A change to what is stored. Values are in their Schemas' JSON encoding. */
 export type Write =
@@ -43,6 +44,14 @@ export class StorageError extends StorageErrorBase {
   }
 }
 
+/** Lets long texts in logs stay on the disk. Such a text can be read until the disk is closed, even after its entry has gone. */
+export interface TextStorage {
+  /** Like `load`, but the long entries of the logs that hold texts are not read: each is a `LongText`. */
+  readonly load: (holdsTexts: (log: string) => boolean) => Effect.Effect<Contents, StorageError>
+  /** Takes a text out of memory. Its content must just have been synced as this entry. */
+  readonly hold: (log: string, index: number, text: LongText) => void
+}
+
 /** The guarantees of a node's disk. */
 export interface StorageService {
   /** Reads everything that was synced, with all writes applied in order. A torn or corrupt record is an error. */
@@ -54,4 +63,6 @@ export interface StorageService {
    * there.
    */
   readonly sync: Effect.Effect<void, StorageError>
+  /** Without it, all texts stay in memory. */
+  readonly texts?: TextStorage
 }

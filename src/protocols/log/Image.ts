@@ -8,6 +8,7 @@ import { Schema } from "effect"
 import { Ballot } from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
 import { Slot } from "../../model/Slot.ts"
+import * as Text from "../../model/Text.ts"
 
 /**
  * Names a snapshot. Replicas that apply the same slots make equal images, so one replica can continue a transfer that
@@ -76,20 +77,20 @@ export interface Snapshots {
   /** A later snapshot that is still arriving. */
   readonly incoming: Incoming | null
   /** The parts of the latest snapshot, followed by those of the incoming one. To install that, a replica drops the old parts. */
-  readonly parts: Log.Log<string>
+  readonly parts: Log.Log<Text.Text>
 }
 
 /** The index after the last part of the latest snapshot. */
 export const endOf = ({ parts, snapshot }: Snapshots): number => Log.firstIndex(parts) + snapshot.length
 
-/** The parts [from, to) of the latest snapshot, counted from 0. */
+/** The parts [from, to) of the latest snapshot, counted from 0. Each is read from the disk when it is used. */
 export const partsOf = (
   snapshots: Snapshots,
   from = 0,
   to: number = snapshots.snapshot.length,
 ): ReadonlyArray<string> => {
   const first = Log.firstIndex(snapshots.parts)
-  return Log.slice(snapshots.parts, first + from, Math.min(first + to, endOf(snapshots)))
+  return Text.lazily(Log.slice(snapshots.parts, first + from, Math.min(first + to, endOf(snapshots))))
 }
 
 /** How many parts of the incoming snapshot have arrived. */

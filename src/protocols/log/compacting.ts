@@ -6,10 +6,12 @@
 import * as JsonLength from "../../model/JsonLength.ts"
 import * as Log from "../../model/Log.ts"
 import * as Slot from "../../model/Slot.ts"
+import * as Text from "../../model/Text.ts"
 import { emit } from "../../role/Command.ts"
 import { invariant } from "../../role/invariant.ts"
 import type { Situation } from "../../role/Step.ts"
 import type { Action, Rules } from "./Action.ts"
+import { partsAtOnce } from "./Draft.ts"
 import { entryAt } from "./Entry.ts"
 import { Decided, Snapshotted } from "./events.ts"
 import * as Image from "./Image.ts"
@@ -50,7 +52,7 @@ const firstKept = (
   { end, parts }: Compact,
   { keep, maxMessageLength }: ReplicaOptions,
 ): number => {
-  const maxLength = Math.max(maxMessageLength, JsonLength.ofAll(parts))
+  const maxLength = Math.max(maxMessageLength, parts.reduce((sum, { length }) => sum + 1 + length, 0))
   const least = Math.max(Log.firstIndex(log), end - keep)
   let length = 0
   for (let slot: number = end; slot > least; slot--) {
@@ -59,6 +61,16 @@ const firstKept = (
   }
   return least
 }
+
+/** Puts parts behind those of the latest snapshot. The runtime writes only the ones that are not there yet. */
+const stage = (state: LogState, parts: Compact["parts"]): LogState["parts"] =>
+  parts.reduce((staged: LogState["parts"], part, offset) => {
+    const index = Image.endOf(state) + offset
+    return index < Log.endIndex(staged) ? Log.set(staged, index, part) : Log.append(staged, part)
+  }, state.parts)
+
+/** Whether parts of a snapshot that the replica needs are arriving. */
+const isReceiving = ({ chosen, incoming }: LogState): boolean => incoming !== null && incoming.image.end > chosen
 
 /** Keeps a snapshot that the service of this node has made, and drops the slots below it except for the last few. */
 export function* compact<State extends LogState>(
@@ -70,17 +82,18 @@ export function* compact<State extends LogState>(
   const { checksum, end, parts, upTo } = message
   // After a crash the replica may know fewer decided slots than its service, which will ask again.
   if (from.node !== self.node || end > state.chosen || end <= state.snapshot.end) return state
+  // A long snapshot and the incoming one would push each other out, again and again.
+  if (parts.length >= partsAtOnce && isReceiving(state)) return state
   const old = Image.endOf(state)
-  // The runtime writes only the parts that the disk does not hold yet.
-  const both = Log.appendAll(Log.truncateFrom(state.parts, old), parts.slice(0, upTo))
+  const both = stage(state, parts.slice(0, upTo))
   if (upTo !== undefined) return { ...state, incoming: null, parts: both }
-  const image = checksum === undefined ? Image.of(end, parts) : { end, length: parts.length, checksum }
+  const image = checksum === undefined ? Image.of(end, Text.lazily(parts)) : { end, length: parts.length, checksum }
   const last = entryAt(state.log, end - 1)
   return yield* tellOfSnapshot<State>({
     ...state,
     snapshot: { ...image, ...rules.isOrdered ? { round: last.ballot.round } : {} },
     incoming: null,
-    parts: Log.dropBefore(both, old),
+    parts: Log.dropBefore(Log.truncateFrom(both, old + parts.length), old),
     log: Log.dropBefore(state.log, firstKept(state.log, message, rules)),
   })
 }

@@ -14,9 +14,8 @@ import type { Network, NodeIdTaken } from "../../network/Network.ts"
 import * as Message from "../../role/Message.ts"
 import type { Role } from "../../role/Role.ts"
 import * as Node from "../../runtime/Node.ts"
-import { Storage, StorageError, type StorageService } from "../../storage/Storage.ts"
+import { type Contents, Storage, StorageError, type StorageService } from "../../storage/Storage.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
-import { rest } from "../../internal/time/rest.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import * as Detection from "../Suspicions.ts"
 import type { Detector, InvalidDetector } from "../DetectorRole.ts"
@@ -37,13 +36,12 @@ import { Feed } from "./client/Feed.ts"
 import { OpenReads } from "./client/OpenReads.ts"
 import { Receivers } from "./client/Receivers.ts"
 import { Requests } from "./client/Requests.ts"
-import * as Snapshot from "./client/Snapshot.ts"
 import { Served } from "./events.ts"
 import { answers } from "./handlers.ts"
-import * as Image from "./Image.ts"
-import { Compact, Propose, ReadIndex, Resign, Suspect, Withdraw } from "./messages.ts"
+import { Propose, ReadIndex, Resign, Suspect, Withdraw } from "./messages.ts"
 import type { ReplicaOptions } from "./ReplicaOptions.ts"
 import { type InvalidPace, type LeaseOptions, type Pace, settle } from "./settings.ts"
+import * as Snapshots from "./snapshotLayer.ts"
 import { maxWait } from "./transfer.ts"
 
 /** The replicas of a protocol, as a node runs them. */
@@ -126,15 +124,18 @@ const electsOne = (
 }
 
 /** A disk on which the node does not start if it holds the log of another protocol: the votes in it would be forgotten. */
-const ownDisk = ({ load, ...storage }: StorageService, { name }: Role): StorageService => ({
-  ...storage,
-  load: Effect.tap(load, ({ cells, logs }) => {
+const ownDisk = ({ load, texts, ...storage }: StorageService, { name }: Role): StorageService => {
+  const check = ({ cells, logs }: Contents) => {
     const roles = Array.from(logs.keys(), (log) => log.replace(/\.log\/$/, ""))
     const other = roles.find((role) => role !== name && cells.has(`${role}.chosen/`))
     const problem = `"${other}.log/" is the log of another protocol. Start the node with that protocol`
     return other === undefined ? Effect.void : Effect.fail(new StorageError({ operation: "load", problem }))
-  }),
-})
+  }
+  const own = { ...storage, load: Effect.tap(load, check) }
+  return texts === undefined
+    ? own
+    : { ...own, texts: { ...texts, load: (logs) => Effect.tap(texts.load(logs), check) } }
+}
 
 /** Writes a line to the log. */
 type Log = (message: string) => void
@@ -176,27 +177,6 @@ const tell = (
       return warn(`the snapshot of the slots below ${event.end} arrived damaged; this node asks for it again`)
   }
 }
-
-/** A replica that crashes may forget the request. So the node repeats it until the replica has kept the snapshot. */
-const compactAgain = Duration.seconds(1)
-
-/** How many parts of a snapshot one sync writes: a megabyte at most. */
-const partsAtOnce = 16
-
-/** Gives a replica a snapshot to write, a few parts at a time. It takes the old one's place with the last of them. */
-const handIn = Effect.fnUntraced(
-  function* ({ end, parts }: Snapshot.Snapshot, send: (message: Compact) => void, beforeSwitch: Effect.Effect<void>) {
-    let { checksum } = Image.none
-    for (let upTo = partsAtOnce;; upTo += partsAtOnce) {
-      checksum = parts.slice(upTo - partsAtOnce, upTo).reduce(Image.extend, checksum)
-      if (upTo >= parts.length) break
-      send(Compact({ end, parts, upTo }))
-      yield* rest
-    }
-    yield* beforeSwitch
-    send(Compact({ end, parts, checksum }))
-  },
-)
 
 /** How long a node that is about to stop waits for another leader. The other nodes may be stopping too. */
 const resignTimeout = Duration.millis(300)
@@ -357,11 +337,6 @@ export const run: (
           proposals.drop(request)
         })
       })
-    const compact = (snapshot: Snapshot.Snapshot): Effect.Effect<void, Node.NodeFailed> =>
-      Effect.andThen(
-        handIn(snapshot, (message) => client.send(replica.name, "", message), receivers.letFinish(snapshot.end)),
-        Effect.timeoutOrElse(feed.kept(snapshot.end), { duration: compactAgain, orElse: () => compact(snapshot) }),
-      )
     const resign = Effect.suspend(() => {
       if (isAlone()) return Effect.void
       client.send(replica.name, "", Resign({}))
@@ -376,11 +351,7 @@ export const run: (
       readIndex: Effect.callback((resume) => Effect.sync(reads.open(resume))),
       // A node that has failed has no snapshot to show.
       snapshot: Effect.catch(feed.snapshot, () => Effect.succeedNone),
-      compact: (snapshot) =>
-        Effect.suspend(() => {
-          Snapshot.check(snapshot, feed.decidedEnd)
-          return compact(snapshot)
-        }),
+      ...Snapshots.make(feed, receivers, (message) => client.send(replica.name, "", message)),
       status: Effect.map(Effect.ignore(feed.snapshot), () => feed.status),
       leader: Effect.sync(() => feed.leader),
       leaderChanges: feed.leaderChanges,

@@ -12,6 +12,7 @@ import { Ballot } from "../../model/Ballot.ts"
 import { CheckedJson } from "../../model/CheckedJson.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { Slot } from "../../model/Slot.ts"
+import * as Text from "../../model/Text.ts"
 import * as Message from "../../role/Message.ts"
 import { Image } from "./Image.ts"
 
@@ -181,7 +182,7 @@ export const Part: Message.Message<Part> = Message.make("Part", {
 export interface Compact {
   readonly _tag: "Compact"
   readonly end: Slot
-  readonly parts: ReadonlyArray<string>
+  readonly parts: ReadonlyArray<Text.Text>
   /** Only this many parts are written for now, so that no sync takes long. A message without it makes the switch. */
   readonly upTo?: number
   /** The checksum of all parts, if the sender has it. */
@@ -189,7 +190,7 @@ export interface Compact {
 }
 export const Compact: Message.Message<Compact> = Message.make("Compact", {
   end: Slot,
-  parts: Schema.NonEmptyArray(Schema.String),
+  parts: Schema.NonEmptyArray(Text.schema),
   upTo: Schema.optionalKey(Schema.Natural),
   checksum: Schema.optionalKey(Schema.Int),
 })

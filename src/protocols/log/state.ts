@@ -8,6 +8,7 @@ import { Address } from "../../model/Address.ts"
 import * as Log from "../../model/Log.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { Slot } from "../../model/Slot.ts"
+import * as Text from "../../model/Text.ts"
 import * as Message from "../../role/Message.ts"
 import type { Situation } from "../../role/Step.ts"
 import { Entry } from "./Entry.ts"
@@ -176,7 +177,7 @@ export const commonFields: { readonly [K in Exclude<keyof LogState, "mode">]: Sc
   log: Log.schema(Entry),
   snapshot: Image,
   incoming: Schema.NullOr(Incoming),
-  parts: Log.schema(Schema.String),
+  parts: Log.schema(Text.schema),
   chosen: Slot,
   pending: Log.schema(Propose.schema),
   reads: Log.schema(ReadIndex.schema),

@@ -22,6 +22,7 @@ import type { Compactor } from "./Compactor.ts"
 import type { Diverged } from "./Diverged.ts"
 import { inSlices } from "./inSlices.ts"
 import type { MemoryBudget } from "./MemoryBudget.ts"
+import { TextSize } from "./TextSize.ts"
 
 /** The reason why a replica cannot continue. */
 export type Failure = NodeFailed | ForeignCommand | UnsupportedEntry | Image.InvalidImage | Diverged
@@ -105,9 +106,10 @@ export class Applier {
   /** The machine stays as it is until the last step. */
   private *become(snapshot: Snapshot): Work<void> {
     const { checkpoints, compactor, machine, onProgress, onRestored } = this.with
-    yield* machine.restoring(yield* Image.reading(snapshot.parts))
+    const size = new TextSize()
+    yield* machine.restoring(yield* Image.reading(Iterator.from(snapshot.parts).map(size.count)))
     this.end = snapshot.end
-    compactor.restored(snapshot)
+    compactor.restored(snapshot.end, size)
     checkpoints?.restored(this.end)
     onRestored()
     onProgress()

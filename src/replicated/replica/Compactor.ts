@@ -5,13 +5,15 @@
  */
 import { Cause, Effect } from "effect"
 import * as Slot from "../../model/Slot.ts"
-import type { ReplicatedLogService, Snapshot } from "../../protocols/ReplicatedLog.ts"
+import type { ReplicatedLogService, Snapshot, SnapshotDraft } from "../../protocols/ReplicatedLog.ts"
 import type { Batch } from "../machine/Batch.ts"
 import type { OnDefect } from "../machine/Procedure.ts"
 import * as Image from "../machine/snapshot/Image.ts"
-import type { StateMachine } from "../machine/StateMachine.ts"
+import { finish, type Work } from "../machine/snapshot/Work.ts"
+import type { StateMachine, StateMachineImage } from "../machine/StateMachine.ts"
 import { inSlices } from "./inSlices.ts"
-import type { MemoryBudget } from "./MemoryBudget.ts"
+import type { Mark, MemoryBudget } from "./MemoryBudget.ts"
+import { TextSize } from "./TextSize.ts"
 
 /** The parts that a compactor works with. */
 export interface Dependencies {
@@ -30,6 +32,12 @@ export interface Dependencies {
 
 /** The length of an entry without its payload, roughly. */
 const entryLength = 150
+
+/** A draft that keeps its parts until the log gets them all. */
+const inMemory = (end: Slot.Slot): SnapshotDraft => {
+  const rest: Array<string> = []
+  return { add: (part) => rest.push(part), finish: (first) => ({ end, parts: [first, ...rest] }) }
+}
 
 /** Decides when a snapshot is due, and writes it while the machine goes on. */
 export class Compactor {
@@ -52,27 +60,24 @@ export class Compactor {
   }
 
   /** Notes a snapshot that has replaced the state. */
-  restored(snapshot: Snapshot): void {
-    this.with.budget.compacted(snapshot.parts)
+  restored(end: Slot.Slot, size: TextSize): void {
     this.sinceSnapshot = 0
-    this.note(snapshot)
+    this.note(end, size, this.with.budget.mark)
   }
 
   /** Begins a snapshot if one is due. The machine must have applied exactly the slots below `end`. */
   compactIfDue(end: Slot.Slot): void {
     const { budget, compactAfterLength, draw, fork, onDefect } = this.with
     const dueLength = Math.max(compactAfterLength, this.snapshotLength) * (1 - this.eagerness / 2)
-    if (this.isCompacting || this.sinceSnapshot < dueLength && !budget.isUncertain) return
+    const isDue = this.sinceSnapshot >= dueLength || budget.isTight || budget.isUncertain
+    if (this.isCompacting || !isDue) return
     this.sinceSnapshot = 0
     this.eagerness = draw()
     this.isCompacting = true
     const { mark } = budget
-    fork(Effect.matchEffect(this.write(), {
-      onSuccess: (parts) => {
-        // A later snapshot may have arrived meanwhile.
-        if (end >= this.snapshotEnd) budget.compacted(parts, mark)
-        return this.store({ end, parts })
-      },
+    const size = new TextSize()
+    fork(Effect.matchEffect(this.write(end, size), {
+      onSuccess: (snapshot) => this.store(snapshot, size, mark),
       // The services continue. The log grows until a snapshot succeeds.
       onFailure: (defect) =>
         Effect.sync(() => {
@@ -83,28 +88,36 @@ export class Compactor {
   }
 
   /** Takes the machine's image now, and returns the work that is left. */
-  private write(): Effect.Effect<Snapshot["parts"], unknown> {
-    const { machine } = this.with
+  private write(end: Slot.Slot, size: TextSize): Effect.Effect<Snapshot, unknown> {
+    const { log: { draft = inMemory }, machine } = this.with
+    const into = function* ({ add, finish }: SnapshotDraft, image: StateMachineImage): Work<Snapshot> {
+      return finish(size.count(yield* Image.writing(image, (part) => add(size.count(part)))))
+    }
     try {
-      return machine.isFrozen ? inSlices(Image.writing(machine.image)) : Effect.succeed(Image.encode(machine.image))
+      return machine.isFrozen
+        ? inSlices(into(draft(end), machine.image))
+        : Effect.succeed(finish(into(inMemory(end), machine.image)))
     } catch (defect) {
       return Effect.fail(defect)
     }
   }
 
-  private store(snapshot: Snapshot): Effect.Effect<void> {
+  /** The log keeps its slots until it takes the snapshot. That takes long while another node copies the last one. */
+  private store(snapshot: Snapshot, size: TextSize, mark: Mark): Effect.Effect<void> {
     const { log, onDefect } = this.with
     return Effect.matchCause(log.compact(snapshot), {
       onSuccess: () => {
         this.isCompacting = false
-        if (snapshot.end > this.snapshotEnd) this.note(snapshot)
+        // A later snapshot may have arrived meanwhile.
+        if (snapshot.end >= this.snapshotEnd) this.note(snapshot.end, size, mark)
       },
       onFailure: (cause) => onDefect("the log, when it received a snapshot", Cause.squash(cause)),
     })
   }
 
-  private note({ end, parts }: Snapshot): void {
+  private note(end: Slot.Slot, { bytes, length }: TextSize, mark: Mark): void {
     this.snapshotEnd = end
-    this.snapshotLength = parts.reduce((sum, { length }) => sum + length, 0)
+    this.snapshotLength = length
+    this.with.budget.compacted(bytes, mark)
   }
 }

@@ -8,9 +8,7 @@
  */
 import type { NodeId } from "../../model/NodeId.ts"
 import type { Fullness } from "../machine/Service.ts"
-
-/** V8 needs two bytes per character if any character is not in Latin-1. */
-const bytesOf = (text: string): number => /[^\0-\xff]/.test(text) ? 2 * text.length : text.length
+import { bytesOf } from "./TextSize.ts"
 
 /**
  * A full node makes a snapshot from time to time to find out how much deletes have freed. It waits this long between two, and
@@ -67,6 +65,12 @@ export class MemoryBudget {
       this.nowMs() - this.countedMs >= restMs + this.snapshotBytes / bytesPerMs
   }
 
+  /** Whether the log has taken half of the room that the last snapshot left. A snapshot then ends before a node is full. */
+  get isTight(): boolean {
+    return this.calls > 0 &&
+      this.logBytes >= Math.max((this.least.mostBytes - this.snapshotBytes) / 2, this.snapshotBytes / 8)
+  }
+
   /** Notes how much memory other nodes have; 0 means unknown. Nodes that do not answer keep their last figure, while they are listed. */
   hear(others: ReadonlyArray<Size>, isListed: (node: NodeId) => boolean = () => true): void {
     for (const { mostBytes, node } of others) if (mostBytes > 0) this.sizes.set(node, { mostBytes, node })
@@ -87,9 +91,9 @@ export class MemoryBudget {
     return { logBytes: this.logBytes, calls: this.calls }
   }
 
-  /** Notes that a snapshot with these parts has replaced the applied log, or the part of it up to a mark. */
-  compacted(parts: ReadonlyArray<string>, { calls, logBytes }: Mark = this.mark): void {
-    this.snapshotBytes = parts.reduce((sum, part) => sum + bytesOf(part), 0)
+  /** Notes that a snapshot of this size has replaced the applied log, or the part of it up to a mark. */
+  compacted(bytes: number, { calls, logBytes }: Mark = this.mark): void {
+    this.snapshotBytes = bytes
     this.logBytes -= logBytes
     this.calls -= calls
     this.countedMs = this.nowMs()

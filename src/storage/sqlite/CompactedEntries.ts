@@ -9,6 +9,7 @@ import type { DatabaseSync, StatementSync } from "node:sqlite"
 import * as Checksums from "./checksums.ts"
 import { numberOf } from "./rows.ts"
 import { run } from "./run.ts"
+import type { StoredTexts } from "./StoredTexts.ts"
 
 /**
  * Some are deleted each time that this much was written to the log, and not more often, because each changed page has a
@@ -37,8 +38,10 @@ export class CompactedEntries {
   private length = 0
   private readonly oldest: StatementSync
   private readonly drop: StatementSync
+  private readonly texts: StoredTexts
 
-  constructor(db: DatabaseSync, table: string, firstIndex: number) {
+  constructor(db: DatabaseSync, table: string, firstIndex: number, texts: StoredTexts) {
+    this.texts = texts
     this.oldest = db.prepare(
       `SELECT position, checksum, octet_length(value) AS length FROM ${table} ` +
         `WHERE position > ? AND position < ? ORDER BY position LIMIT ${readAtOnce}`,
@@ -88,7 +91,9 @@ export class CompactedEntries {
       }
       this.isEmpty = rows.length < readAtOnce && left > 0
     }
-    if (last !== none) run(this.drop, last)
+    if (last === none) return sum
+    this.texts.releaseAll(0, last + 1)
+    run(this.drop, last)
     return sum
   }
 }

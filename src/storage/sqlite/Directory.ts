@@ -182,7 +182,7 @@ const check = (files: Files, marker: Marker, { cluster, node }: Options, refuse:
     }
     checkStructure(db)
     // This also checks a directory of an older version, before its migration.
-    records.load()
+    records.check()
   })
 
 const openLocked = (files: Files, options: Options, refuse: Refuse): Omit<Directory, "close"> => {

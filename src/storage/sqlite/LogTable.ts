@@ -5,6 +5,7 @@
  */
 import type { DatabaseSync, StatementSync } from "node:sqlite"
 import * as JsonText from "../../model/JsonText.ts"
+import { longLength, type LongText, type Source } from "../../model/Text.ts"
 import type { Write } from "../contract.ts"
 import * as Checksums from "./checksums.ts"
 import { Damage } from "./failures.ts"
@@ -12,9 +13,15 @@ import { CompactedEntries } from "./CompactedEntries.ts"
 import { entryIn, type SyncTrailer, trailerIn, withTrailer } from "./SyncTrailer.ts"
 import { numberOf, type Row, textOf } from "./rows.ts"
 import { run } from "./run.ts"
+import { StoredTexts } from "./StoredTexts.ts"
 
 type ChangeLog = Extract<Write, { readonly _tag: "ChangeLog" }>
 type Entry = ChangeLog["writes"][number]
+
+/** Runs a read that takes place long after a load, and handles its failure. */
+export type Guard = (read: Source) => string
+
+const anyLength = Number.MAX_SAFE_INTEGER
 
 const tableOf = (id: number): string => `entries_${id}`
 
@@ -26,11 +33,13 @@ export class LogTable {
   private first: number
   private endIndex: number
   private readonly compacted: CompactedEntries
+  private readonly texts = new StoredTexts()
   private readonly seed: number
   private readonly put: StatementSync
   private readonly checksumAt: StatementSync
   private readonly sumOf: StatementSync
   private readonly drop: StatementSync
+  private readonly rowAt: StatementSync
   private readonly all: StatementSync
   private readonly last: StatementSync
 
@@ -48,11 +57,15 @@ export class LogTable {
       `SELECT coalesce(sum(checksum), 0) & 4294967295 AS sum FROM ${table} WHERE position >= ? AND position < ?`,
     )
     this.drop = db.prepare(`DELETE FROM ${table} WHERE position >= ? AND position < ?`)
-    this.all = db.prepare(`SELECT position, checksum, value FROM ${table} ORDER BY position`)
+    this.rowAt = db.prepare(`SELECT position, checksum, value FROM ${table} WHERE position = ?`)
+    // SQLite knows the length of a value without reading it.
+    this.all = db.prepare(
+      `SELECT position, checksum, iif(octet_length(value) < ?, value, NULL) AS value FROM ${table} ORDER BY position`,
+    )
     this.last = db.prepare(`SELECT position, checksum, value FROM ${table} ORDER BY position DESC LIMIT 1`)
     const last = this.last.get()?.position
     this.endIndex = typeof last === "number" && last >= firstIndex ? last + 1 : firstIndex
-    this.compacted = new CompactedEntries(db, table, firstIndex)
+    this.compacted = new CompactedEntries(db, table, firstIndex, this.texts)
   }
 
   /** Makes the table of a new log. */
@@ -116,24 +129,56 @@ export class LogTable {
     return this.compacted.dropSome(firstIndex, sum)
   }
 
-  /**
-   * Reads all entries in order, and adds their checksums to the sum, with those of compacted entries that are not
-   * deleted yet. If `iterate` misses a row, the sum reveals it.
-   */
-  read(before: number): { readonly entries: ReadonlyArray<unknown>; readonly sum: number } {
+  /** Checks all rows. Returns the sum with their checksums. */
+  check(before: number): number {
+    return this.scan(before, anyLength, (row) => this.checked(row))
+  }
+
+  /** Reads and checks all entries, and adds the checksums of all rows to the sum. With a guard, long texts stay on the disk. */
+  read(before: number, guard?: Guard): { readonly entries: ReadonlyArray<unknown>; readonly sum: number } {
     const entries: Array<unknown> = []
+    const sum = this.scan(before, guard === undefined ? anyLength : longLength, (row, position) => {
+      if (guard !== undefined && row.value === null) {
+        if (position >= this.first) entries.push(this.texts.at(position, this.sourceOf(position, guard)))
+        return
+      }
+      const { text } = this.checked(row)
+      if (position >= this.first) entries.push(JSON.parse(entryIn(text)))
+    })
+    return { entries, sum }
+  }
+
+  /** Lets a text depend on the entry that has its content. */
+  hold(index: number, text: LongText, guard: Guard): void {
+    this.texts.hold(index, text, this.sourceOf(index, guard))
+  }
+
+  private sourceOf(index: number, guard: Guard): Source {
+    return () =>
+      guard(() => {
+        const row = this.rowAt.get(index)
+        const content: unknown = row && JSON.parse(entryIn(this.checked(row).text))
+        if (typeof content !== "string") throw new Damage(`the log ${this.name} has no text at entry ${index}`)
+        return content
+      })
+  }
+
+  /**
+   * Visits all rows in order, even compacted ones that are not deleted yet, and adds their checksums to the sum. If
+   * `iterate` misses a row, the sum reveals it. Values of `tooLong` bytes or more are left out.
+   */
+  private scan(before: number, tooLong: number, visit: (row: Row, position: number) => void): number {
     let sum = before
     let index = this.first
-    for (const row of this.all.iterate()) {
-      const { checksum, position, text } = this.checked(row)
-      const isOfLog = position >= this.first
-      if (isOfLog && position !== index) throw new Damage(`the log ${this.name} has no entry ${index}`)
-      sum = Checksums.plus(sum, checksum)
-      if (!isOfLog) continue
-      entries.push(JSON.parse(entryIn(text)))
-      index++
+    for (const row of this.all.iterate(tooLong)) {
+      const position = numberOf(row, "position")
+      visit(row, position)
+      if (position >= this.first && position !== index++) {
+        throw new Damage(`the log ${this.name} has no entry ${index - 1}`)
+      }
+      sum = Checksums.plus(sum, numberOf(row, "checksum"))
     }
-    return { entries, sum }
+    return sum
   }
 
   private checked(row: Row): { readonly position: number; readonly checksum: number; readonly text: string } {
@@ -155,11 +200,13 @@ export class LogTable {
   private dropped(from: number, to: number, before: number): number {
     if (from >= to) return before
     const row = this.sumOf.get(from, to)
+    this.texts.releaseAll(from, to)
     run(this.drop, from, to)
     return row === undefined ? before : Checksums.minus(before, numberOf(row, "sum"))
   }
 
   private replaced(index: number): number {
+    this.texts.release(index)
     const row = this.checksumAt.get(index)
     if (row === undefined) throw new Damage(`the log ${this.name} has no entry ${index}`)
     return numberOf(row, "checksum")

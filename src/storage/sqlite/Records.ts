@@ -4,11 +4,12 @@
  * @module
  */
 import type { DatabaseSync, StatementSync } from "node:sqlite"
+import type { LongText } from "../../model/Text.ts"
 import type { Contents, Write } from "../contract.ts"
 import { CellTable } from "./CellTable.ts"
 import * as Checksums from "./checksums.ts"
 import { Damage } from "./failures.ts"
-import { LogTable } from "./LogTable.ts"
+import { type Guard, LogTable } from "./LogTable.ts"
 import * as Meta from "./Meta.ts"
 import { fitsTrailer, type TrailerCell } from "./SyncTrailer.ts"
 import { numberOf, textOf } from "./rows.ts"
@@ -94,18 +95,38 @@ export class Records {
     else this.syncGrowth(growth)
   }
 
-  /** Reads and checks everything. */
-  load(): Contents {
+  /** Checks everything, and keeps nothing. */
+  check(): void {
+    this.scan((log, sum) => log.check(sum))
+  }
+
+  /** Reads and checks everything, except for the long texts of the logs that `guardOf` has a guard for. */
+  load(guardOf: (log: string) => Guard | undefined = () => undefined): Contents {
+    const logs = new Map<string, Log>()
+    const cells = this.scan((log, before, name) => {
+      const { entries, sum } = log.read(before, guardOf(name))
+      logs.set(name, { firstIndex: log.firstIndex, entries })
+      return sum
+    })
+    return { cells, logs }
+  }
+
+  /** Lets a text depend on the entry that has its content. */
+  hold(name: string, index: number, text: LongText, guard: Guard): void {
+    const log = this.logs.get(name)
+    if (log === undefined) throw new Error(`the log "${name}" has not been synced`)
+    log.hold(index, text, guard)
+  }
+
+  /** Reads the cells, and checks the sum of all checksums. `add` adds those of a log's entries. */
+  private scan(add: (log: LogTable, sum: number, name: string) => number): Contents["cells"] {
     const { cells, sum: sumOfCells } = this.cells.read(0)
     let sum = sumOfCells
-    const logs = new Map<string, Log>()
     for (const [name, log] of this.logs) {
-      const read = log.read(Checksums.plus(sum, Checksums.ofLog(log.id, log.name, log.firstIndex)))
-      logs.set(name, { firstIndex: log.firstIndex, entries: read.entries })
-      sum = read.sum
+      sum = add(log, Checksums.plus(sum, Checksums.ofLog(log.id, log.name, log.firstIndex)), name)
     }
     if (sum !== this.meta.sum) throw new Damage("a record is missing, or older or newer than the rest")
-    return { cells, logs }
+    return cells
   }
 
   /** Returns the writes as the growth of one log, if they only append to it and the rest fits into a trailer. */

@@ -10,6 +10,7 @@ import { type Directory, open, type Options } from "./Directory.ts"
 import { DirectoryRefused } from "./DirectoryRefused.ts"
 import { cureOfDamageWhileRunning, explain } from "./failures.ts"
 import { sizeOf } from "./files.ts"
+import type { Guard } from "./LogTable.ts"
 import type { Change } from "./Meta.ts"
 import type { SqliteDiskService } from "./SqliteDisk.ts"
 
@@ -20,20 +21,32 @@ export interface OpenDisk {
 }
 
 /** Makes the services of an open directory. After the first failure every operation fails with the same error. */
-export const serve = ({ checkpoints, files, marker, records }: Directory): OpenDisk => {
+export const serve = ({ checkpoints, db, files, marker, records }: Directory): OpenDisk => {
   let waiting: Array<Write> = []
-  let failure: Effect.Effect<never, StorageError> | undefined
+  let failure: StorageError | undefined
+  const failed = (operation: "load" | "sync", cause: unknown): StorageError =>
+    failure ??= new StorageError({ operation, problem: explain(cause, files, cureOfDamageWhileRunning).problem })
   const orFail = <A>(operation: "load" | "sync", run: () => A): Effect.Effect<A, StorageError> =>
     Effect.suspend(() => {
-      if (failure !== undefined) return failure
+      if (failure !== undefined) return Effect.fail(failure)
       try {
         marker.check()
         return Effect.succeed(run())
       } catch (cause) {
-        const { problem } = explain(cause, files, cureOfDamageWhileRunning)
-        return failure = Effect.fail(new StorageError({ operation, problem }))
+        return Effect.fail(failed(operation, cause))
       }
     })
+  const guard: Guard = (read) => {
+    if (!db.isOpen) {
+      throw new StorageError({ operation: "load", problem: "it is closed; read texts while their node runs" })
+    }
+    if (failure !== undefined) throw failure
+    try {
+      return read()
+    } catch (cause) {
+      throw failed("load", cause)
+    }
+  }
   const sync = (change?: Change) => {
     const writes = waiting
     waiting = []
@@ -50,6 +63,10 @@ export const serve = ({ checkpoints, files, marker, records }: Directory): OpenD
       sync: orFail("sync", () => {
         if (waiting.length > 0) sync()
       }),
+      texts: {
+        load: (holdsTexts) => orFail("load", () => records.load((log) => holdsTexts(log) ? guard : undefined)),
+        hold: (log, index, text) => records.hold(log, index, text, guard),
+      },
     },
     disk: {
       isReplaced: Effect.sync(() => records.isReplaced),

@@ -142,11 +142,12 @@ describe("A snapshot in steps", () => {
     const bench = new Bench(Store)
     const session = bench.open()
     const before = Image.encode(bench.machine.image, 1000)
-    const work = Image.writing(bench.machine.image, 1000)
+    const rest: Array<string> = []
+    const work = Image.writing(bench.machine.image, (part) => rest.push(part), 1000)
     work.next()
     bench.call(session, "Store.Change")
     expect(Image.encode(bench.machine.image, 1000)).not.toEqual(before)
-    expect(finish(work)).toEqual(before)
+    expect([finish(work), ...rest]).toEqual(before)
   })
 
   it("leaves a machine as it is until it is read to its end", () => {

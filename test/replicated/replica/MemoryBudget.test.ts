@@ -24,7 +24,7 @@ describe("MemoryBudget", () => {
     const { budget } = make()
     budget.applied("x".repeat(1000), 1)
     expect(budget.full).toEqual({ node, keptBytes: 1002, mostBytes: 1000 })
-    budget.compacted(["x".repeat(300), "\u4e2d".repeat(100)])
+    budget.compacted(500)
     expect(budget.own.keptBytes).toBe(500)
     expect(budget.full).toBeUndefined()
   })
@@ -34,25 +34,40 @@ describe("MemoryBudget", () => {
     budget.applied("x".repeat(498), 1)
     const { mark } = budget
     budget.applied("x".repeat(98), 1)
-    budget.compacted(["x".repeat(300)], mark)
+    budget.compacted(300, mark)
     expect(budget.own.keptBytes).toBe(400)
   })
 
   it("asks for a snapshot at once if the log is at least a quarter of the last one, and after a pause otherwise", () => {
     const { clock, budget } = make()
-    budget.compacted(["x".repeat(950)])
+    budget.compacted(950)
     budget.applied("x".repeat(98), 1)
     expect(budget.isUncertain).toBe(false)
     clock.nowMs = 15_001
     expect(budget.isUncertain).toBe(true)
-    budget.compacted(["x".repeat(500)])
+    budget.compacted(500)
     budget.applied("x".repeat(498), 1)
     expect(budget.isUncertain).toBe(true)
   })
 
+  it("asks for a snapshot when the log has taken half of the room that is left, unless it is short", () => {
+    const isTight = (snapshotBytes: number, logBytes: number) => {
+      const { budget } = make()
+      budget.compacted(snapshotBytes)
+      budget.applied("x".repeat(logBytes - 2), 1)
+      return budget.isTight
+    }
+    expect([isTight(400, 299), isTight(400, 300), isTight(960, 119), isTight(960, 120)]).toEqual([
+      false,
+      true,
+      false,
+      true,
+    ])
+  })
+
   it("asks for no snapshot if no call was applied since the last one", () => {
     const { clock, budget } = make()
-    budget.compacted(["x".repeat(2000)])
+    budget.compacted(2000)
     budget.applied("keep alive", 0)
     clock.nowMs = 1_000_000
     expect(budget.isUncertain).toBe(false)

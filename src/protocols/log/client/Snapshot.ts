@@ -8,15 +8,29 @@ import type { Slot } from "../../../model/Slot.ts"
 /** The result of all commands in the slots below `end`. It replaces these slots. */
 export interface Snapshot {
   readonly end: Slot
-  /** The content, in one or more parts. Only the service that wrote them reads them. */
+  /**
+   * The content, in one or more parts. Only the service that wrote them reads them. A log may read each part from its disk
+   * when it is used, so read the parts while the node runs.
+   */
   readonly parts: ReadonlyArray<string>
+}
+
+/** A snapshot that is still being written. Its parts go to the disk as they come, so its text is never in memory as a whole. */
+export interface SnapshotDraft {
+  /** Adds the next part, from the second on. Let the node do its other work after every few parts. */
+  readonly add: (part: string) => void
+  /** Returns the snapshot for `compact`. The first part comes last, so that it can describe the others. */
+  readonly finish: (first: string) => Snapshot
 }
 
 /** The greatest length of a part of a snapshot, in UTF-16 units. One message carries one part. */
 export const maxPartLength = 65_536
 
 /** Throws a RangeError that names the fault, unless this can be a snapshot of a log that is decided up to `decidedEnd`. */
-export const check = ({ end, parts }: Snapshot, decidedEnd: Slot): void => {
+export const check = (
+  { end, parts }: { readonly end: Slot; readonly parts: ReadonlyArray<{ readonly length: number }> },
+  decidedEnd: Slot,
+): void => {
   if (end > decidedEnd) {
     throw new RangeError(
       `the snapshot covers the slots below ${end}, but the log is decided only up to ${decidedEnd}; cover fewer slots`,

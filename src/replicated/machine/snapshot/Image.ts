@@ -53,35 +53,44 @@ const usualLength = maxPartLength - 336
 /** A state sits two levels below the list of services, and its own lists and records one more. */
 const levelsOfService = 2
 
-/** Writes an image in parts of at most `partLength` UTF-16 units. */
-export function* writing(value: StateMachineImage, partLength: number = usualLength): Work<ReadonlyArray<string>> {
+/** Writes an image in parts of at most `partLength` UTF-16 units. Gives each to `add`, except for the first, which it returns. */
+export function* writing(
+  value: StateMachineImage,
+  add: (part: string) => void,
+  partLength: number = usualLength,
+): Work<string> {
   const services = new LazyJson(() => listed("[", value.services.map((one) => piecesOf(one, levelsOfService)), "]"))
-  const parts: Array<string> = []
   const hash = new Sha256()
   let length = 0
   for (const part of cut(piecesOf({ ...value, services }), partLength)) {
-    parts.push(part)
+    add(part)
     hash.add(part)
     length += part.length
     yield part.length
   }
-  const first = header.encode({ format: "synod services", version: versionOf(value), length, sha256: hash.hex() })
-  return [JSON.stringify(first), ...parts]
+  return JSON.stringify(
+    header.encode({ format: "synod services", version: versionOf(value), length, sha256: hash.hex() }),
+  )
 }
 
 /** Writes an image at once. */
-export const encode = (value: StateMachineImage, partLength?: number): ReadonlyArray<string> =>
-  finish(writing(value, partLength))
+export const encode = (value: StateMachineImage, partLength?: number): ReadonlyArray<string> => {
+  const rest: Array<string> = []
+  return [finish(writing(value, (part) => rest.push(part), partLength)), ...rest]
+}
 
 /** Reads an image at once. */
-export const decode = (parts: ReadonlyArray<string>): StateMachineImage => finish(reading(parts))
+export const decode = (parts: Iterable<string>): StateMachineImage => finish(reading(parts))
 
 /** Hashing a text takes about a quarter of the time of writing it. */
 const costOfHash = 0.25
 
-/** Reads an image from its parts. Throws an `InvalidImage` that says what is wrong with them. */
-export function* reading([first = "", ...rest]: ReadonlyArray<string>): Work<StateMachineImage> {
-  const head = header.decode(yield* parse([first], "its header is damaged"))
+/** Reads an image, and each of its parts only once. Throws an `InvalidImage` that says what is wrong with them. */
+export function* reading(all: Iterable<string>): Work<StateMachineImage> {
+  const parts = Iterator.from(all)
+  const first = yield* parse([parts.next().value ?? ""])
+  if (first === undefined) throw new InvalidImage({ problem: `its header is damaged; ${cure}` })
+  const head = header.decode(first)
   if (Exit.isFailure(head)) throw new InvalidImage({ problem: "it has no valid header, so no replica has written it" })
   const { length, sha256, version: written } = head.value
   if (written < 3 || written > version) {
@@ -90,15 +99,20 @@ export function* reading([first = "", ...rest]: ReadonlyArray<string>): Work<Sta
       : "run the older version that wrote it, and copy its data into a new cluster of this version"
     throw new InvalidImage({ problem: `it is of format ${written}, and this version reads ${version}: ${cure}` })
   }
-  const there = rest.reduce((sum, part) => sum + part.length, 0)
-  if (there !== length) throw new InvalidImage({ problem: `it has ${there} of ${length} characters; ${cure}` })
   const hash = new Sha256()
-  for (const part of rest) {
+  let there = 0
+  const rest = parts.map((part) => {
     hash.add(part)
-    yield costOfHash * part.length
-  }
+    there += part.length
+    return part
+  })
+  const json = yield* parse(rest)
+  // Damage may have ended the JSON early.
+  for (const part of rest) yield costOfHash * part.length
+  if (there !== length) throw new InvalidImage({ problem: `it has ${there} of ${length} characters; ${cure}` })
   if (hash.hex() !== sha256) throw new InvalidImage({ problem: `its checksum does not match; ${cure}` })
-  const decoded = image.decode(yield* parse(rest, "its JSON is damaged"))
+  if (json === undefined) throw new InvalidImage({ problem: `its JSON is damaged; ${cure}` })
+  const decoded = image.decode(json)
   if (Exit.isFailure(decoded)) {
     const fault = Cause.prettyErrors(decoded.cause)[0]?.message
     throw new InvalidImage({
@@ -110,10 +124,12 @@ export function* reading([first = "", ...rest]: ReadonlyArray<string>): Work<Sta
 
 const cure = "it is damaged: start this node with an empty disk, and another node will send it a new one"
 
-function* parse(parts: ReadonlyArray<string>, problem: string): Work<unknown> {
+/** The value of a text; `undefined` if it is not JSON. */
+function* parse(parts: Iterable<string>): Work<unknown> {
   try {
     return yield* read(parts)
-  } catch {
-    throw new InvalidImage({ problem: `${problem}; ${cure}` })
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined
+    throw error
   }
 }

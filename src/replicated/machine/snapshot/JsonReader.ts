@@ -9,10 +9,8 @@ import type { Work } from "./Work.ts"
 const windowLength = 1_048_576
 
 /** Returns the same value as `JSON.parse` of the joined parts. There must be no white space between the tokens. */
-export function* read(parts: ReadonlyArray<string>, window: number = windowLength): Work<unknown> {
-  const length = parts.reduce((sum, part) => sum + part.length, 0)
-  return length <= window ? JSON.parse(parts.join("")) : yield* new Reader(parts, window).value()
-}
+export const read = (parts: Iterable<string>, window: number = windowLength): Work<unknown> =>
+  new Reader(parts[Symbol.iterator](), window).whole()
 
 const quote = 0x22
 const comma = 0x2c
@@ -74,22 +72,27 @@ const endOfValues = (text: string, from: number): number => {
 }
 
 class Reader {
-  private readonly parts: ReadonlyArray<string>
+  private readonly parts: Iterator<string>
   private readonly window: number
-  private nextPart = 0
+  private hasAllParts = false
   /** The text taken from the parts so far, and the start of its unread rest. */
   private text = ""
   private at = 0
 
-  constructor(parts: ReadonlyArray<string>, window: number) {
+  constructor(parts: Iterator<string>, window: number) {
     this.parts = parts
     this.window = window
   }
 
-  *value(): Work<unknown> {
+  *whole(): Work<unknown> {
+    this.look(this.window + 1)
+    return this.hasAllParts ? JSON.parse(this.text) : yield* this.value()
+  }
+
+  private *value(): Work<unknown> {
     for (let ahead = this.window / 4;; ahead *= 2) {
       this.look(ahead)
-      const end = endOfValue(this.text, this.at) ?? (this.nextPart === this.parts.length ? this.text.length : undefined)
+      const end = endOfValue(this.text, this.at) ?? (this.hasAllParts ? this.text.length : undefined)
       if (end !== undefined) return yield* this.parse(this.take(end))
       const first = this.text.charCodeAt(this.at)
       if (first === bracket) return yield* this.array()
@@ -156,15 +159,17 @@ class Reader {
   /** Makes sure that at least `least` characters are at hand, or all that remain. */
   private look(least: number): void {
     let ahead = this.text.length - this.at
-    if (ahead >= least || this.nextPart === this.parts.length) return
+    if (ahead >= least || this.hasAllParts) return
     const texts = [this.text.slice(this.at)]
     // Takes more than necessary, so that the rest is rarely copied.
     while (ahead < Math.max(least, this.window)) {
-      const part = this.parts[this.nextPart]
-      if (part === undefined) break
-      texts.push(part)
-      ahead += part.length
-      this.nextPart++
+      const next = this.parts.next()
+      if (next.done === true) {
+        this.hasAllParts = true
+        break
+      }
+      texts.push(next.value)
+      ahead += next.value.length
     }
     this.text = texts.join("")
     this.at = 0
