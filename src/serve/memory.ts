@@ -11,10 +11,10 @@ import { Context } from "effect"
 const baseBytes = 192 * 2 ** 20
 
 /**
- * Bytes of heap for each byte of data: the state, its latest snapshot, the next one while it is being made, the log,
- * and the parts of these that are read at a start.
+ * Bytes of heap for each byte of data: the state and the log, a second state while the node reads another's snapshot, and
+ * room for the garbage collector.
  */
-const heapPerByte = 5
+const heapPerByte = 4
 
 /** The most bytes of data for which a heap has room. */
 export const mostBytesIn = (heapBytes: number): number => Math.max(0, Math.floor((heapBytes - baseBytes) / heapPerByte))

@@ -35,7 +35,7 @@ describe("The memory for data", () => {
     limit.mockReturnValue(Number.MAX_SAFE_INTEGER)
     const unlimited = mostBytes()
     limit.mockReturnValue(292 * mebibyte)
-    expect(mostBytes()).toBe(20 * mebibyte)
+    expect(mostBytes()).toBe(25 * mebibyte)
     limit.mockReturnValue(0)
     expect(mostBytes()).toBe(unlimited)
   })

@@ -173,8 +173,8 @@ export const settings: { readonly [Name in keyof Settings]: Setting<Settings[Nam
     Config.schema(Schema.Int.check(Schema.isGreaterThan(0)), "snapshotBytes"),
   ),
   quota: otherwise(
-    48 * 1024 * 1024,
-    "50331648",
+    512 * 1024 * 1024,
+    "536870912",
     "How many characters the key-value store may hold. The leader's quota applies, so give all nodes the same",
     "CHARACTERS",
     Config.schema(Schema.Int.check(Schema.isGreaterThan(0)), "quota"),
