@@ -10,6 +10,7 @@ import * as View from "../model/View.ts"
 import type { NodeStatus } from "../replicated/client/ReplicatedClientService.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import { print } from "./output.ts"
+import { rowsOfVersions } from "./serviceVersions.ts"
 import { adviceOnVotes } from "./votes.ts"
 
 const NoNodeAnswersBase: TaggedErrorClass<NoNodeAnswers, "NoNodeAnswers", {
@@ -85,11 +86,13 @@ export const status = Effect.gen(function* () {
       ? { address, ...Struct.omit(status.success, ["_tag", "id"]), lag: decided - status.success.applied }
       : { address, problem: status.failure.problem }
   )
+  const answers = nodes.flatMap(({ status }) => Result.isSuccess(status) ? [status.success] : [])
+  const tables = [[head, ...nodes.map((node) => rowOf(node, decided))], rowsOfVersions(answers)]
   yield* print(
     data,
-    ({ part }) => markdownTable([head, ...nodes.map((node) => rowOf(node, decided).map(part))]),
+    ({ part }) =>
+      tables.flatMap((rows) => rows.length === 0 ? [] : [markdownTable(rows.map((row) => row.map(part)))]).join("\n\n"),
   )
-  const answers = nodes.flatMap(({ status }) => Result.isSuccess(status) ? [status.success] : [])
   for (const { node, warnings } of answers) {
     for (const warning of warnings) yield* Console.error(`${node}: ${warning}`)
   }

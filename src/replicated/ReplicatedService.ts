@@ -14,8 +14,8 @@ export type * from "./machine/Service.ts"
 /** A replicated service. A `Replica` runs it, and its clients call it. */
 export interface ReplicatedService<Rpcs extends Rpc.Any, State, Change = never>
   extends
-    Required<Omit<Definition<Rpcs, State, Change>, "deadlines" | "onDue" | "topics" | "whenFull">>,
-    Pick<Definition<Rpcs, State, Change>, "onDue">,
+    Required<Omit<Definition<Rpcs, State, Change>, "deadlines" | "onDue" | "topics" | "version" | "whenFull">>,
+    Pick<Definition<Rpcs, State, Change>, "onDue" | "version">,
     TypedClient.Clients<Rpcs, Change> {
   /** The name, unique among the services of a log. */
   readonly name: string

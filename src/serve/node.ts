@@ -8,6 +8,7 @@ import { Timers } from "../internal/time/Timers.ts"
 import { ReplicatedLog } from "../protocols/ReplicatedLog.ts"
 import { atClientPort } from "../replicated/client/Discovery.ts"
 import * as Transport from "../replicated/client/Transport.ts"
+import * as Catalogs from "../replicated/machine/catalog.ts"
 import { Replica, ReplicatedClient } from "../replicated/mod.ts"
 import { SqliteDisk } from "../storage/sqlite/SqliteDisk.ts"
 import { ServerDisk } from "./disk/ServerDisk.ts"
@@ -36,6 +37,8 @@ export interface Options {
   readonly spans: boolean
 }
 
+const catalogOf = (services: Services): number => Catalogs.digestOf(Catalogs.of(services))
+
 /** The ports for clients of the other nodes. */
 const othersOf = ({ book, self }: MembersService): ReadonlyArray<string> =>
   book.listed.flatMap(({ clientPort, host, id }) => id === self.id ? [] : [`${host}:${clientPort}`])
@@ -57,7 +60,11 @@ const replicaOf = ({ services, settings }: Options, reach: Reach) =>
     const { sizeBytes } = yield* SqliteDisk
     const members = yield* Members
     const { status } = yield* ReplicatedLog
-    const peers = yield* PeerStatus.make(() => othersOf(members), withinCluster(reach, members.identity))
+    const peers = yield* PeerStatus.make(
+      () => othersOf(members),
+      withinCluster(reach, members.identity),
+      catalogOf(services),
+    )
     return (yield* Parts).replica({
       id: settings.node,
       services,
@@ -116,7 +123,9 @@ export const layer = (options: Options) =>
       Layer.provide(awaitOldPeers(settings)),
       Layer.provideMerge(Log.layer(settings, protocols, spans)),
       Layer.provide(peers),
-      Layer.provideMerge(Members.layer(settings, { protocols, reach, newDiskId })),
+      Layer.provideMerge(
+        Members.layer(settings, { protocols, reach, newDiskId, catalog: catalogOf(options.services) }),
+      ),
       Layer.provide(yield* diskOf(settings, ports)),
     )
   }))

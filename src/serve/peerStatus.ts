@@ -19,8 +19,9 @@ const timeoutMs = 2000
 export const make: (
   addresses: () => ReadonlyArray<string>,
   reach: Reach,
+  catalog: number,
 ) => Effect.Effect<Effect.Effect<ReadonlyArray<Status>>, never, Scope.Scope> = Effect.fnUntraced(
-  function* (addresses, reach) {
+  function* (addresses, reach, catalog) {
     const clock = yield* Clock.Clock
     const { after } = yield* Timers
     const deadlines = new Deadlines(timeoutMs, { after, nowMs: () => monotonicMs(clock) }, expireAll)
@@ -38,7 +39,7 @@ export const make: (
     return Effect.suspend(() => {
       keepOnly(addresses())
       const ask = (link: Link) =>
-        Effect.match(probe(link, deadlines, true), { onFailure: () => [], onSuccess: (status) => [status] })
+        Effect.match(probe(link, deadlines, catalog), { onFailure: () => [], onSuccess: (status) => [status] })
       return Effect.map(Effect.forEach(links.values(), ask, { concurrency: "unbounded" }), (all) => all.flat())
     })
   },

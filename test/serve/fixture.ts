@@ -14,6 +14,7 @@ export const membersOf = (settings: Settings) =>
   Layer.unwrap(
     Effect.map(reachOf(settings), (reach) =>
       Members.layer(settings, {
+        catalog: 0,
         reach,
         protocols: builtIn,
         newDiskId: Effect.sync(() => crypto.randomUUID()),

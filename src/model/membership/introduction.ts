@@ -48,6 +48,8 @@ export interface Introduction {
   readonly yourMark?: Starts.Mark
   /** The latest rules for applying calls that the node knows. Absent up to rules 1. */
   readonly rules?: number
+  /** A digest of the versions of its services. Absent up to disk format 5. */
+  readonly catalog?: number
 }
 export const Introduction: Schema.Codec<Introduction, unknown> = Schema.Struct({
   members: Schema.Array(NodeId),
@@ -62,6 +64,7 @@ export const Introduction: Schema.Codec<Introduction, unknown> = Schema.Struct({
   starts: Schema.optionalKey(Starts.Starts),
   yourMark: Schema.optionalKey(Starts.Mark),
   rules: Schema.optionalKey(Schema.Natural),
+  catalog: Schema.optionalKey(Schema.Int),
 })
 
 /** The node that meets others. */

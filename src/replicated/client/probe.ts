@@ -13,10 +13,17 @@ import type { Asker, Link } from "./Link.ts"
 import type { NodeStatus } from "./ReplicatedClientService.ts"
 import type { Limited } from "./Turns.ts"
 
-/** The status of a link's node. Fails as soon as the link turns out to be broken. */
-export const probe = (link: Link, deadlines: Deadlines<Limited>, isPeer = false): Effect.Effect<Status, Unavailable> =>
+/** The status of a link's node. Fails as soon as the link turns out to be broken. A peer gives the digest of its catalog. */
+export const probe = (
+  link: Link,
+  deadlines: Deadlines<Limited>,
+  catalog?: number,
+): Effect.Effect<Status, Unavailable> =>
   Effect.callback((resume) => {
-    const question = new Question((id) => AskStatus({ id, ...isPeer && { isPeer } }), () => {})
+    const question = new Question(
+      (id) => AskStatus({ id, ...catalog !== undefined && { isPeer: true, catalog } }),
+      () => {},
+    )
     const stop = () => {
       question.end()
       deadlines.stop(limited)

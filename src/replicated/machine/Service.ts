@@ -97,6 +97,8 @@ export interface Deadlines<State, Change> {
 export interface Definition<Rpcs extends Rpc.Any, State, Change> {
   /** The procedures. Annotate the read-only ones with `ReadOnly`. */
   readonly rpcs: RpcGroup.RpcGroup<Rpcs>
+  /** A name for this version of the service, such as "1.4". `synod status` shows it beside a digest of the Schemas. */
+  readonly version?: string | undefined
   /**
    * The state. Snapshots store it in the JSON of its Schema. So a call dies if the Schema would refuse its new state,
    * or not store it completely. The state is frozen, and its records have no prototype.
@@ -131,6 +133,7 @@ export interface Definition<Rpcs extends Rpc.Any, State, Change> {
 /** Any replicated service. */
 export interface Any {
   readonly name: string
+  readonly version?: string | undefined
   readonly rpcs: { readonly requests: ReadonlyMap<string, Rpc.Any> }
   readonly state: Schema.Codec<unknown, unknown>
   readonly initial: unknown

@@ -7,8 +7,9 @@ import { Cause, Effect, Exit, type Schema } from "effect"
 import * as JsonLength from "../../model/JsonLength.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { NodeId } from "../../model/NodeId.ts"
-import { Close, type Entry, KeepAlive, Open } from "../machine/Batch.ts"
+import { type Call, Close, type Entry, KeepAlive, Open } from "../machine/Batch.ts"
 import { isWithin } from "../wire/Depth.ts"
+import type { Refusal } from "./CommonServices.ts"
 import type { Identification } from "./Identification.ts"
 import type { Leaders, Waiter } from "./Leaders.ts"
 import type { Located, StateMachine } from "../machine/StateMachine.ts"
@@ -33,6 +34,8 @@ export interface Dependencies {
   readonly fork: (effect: Effect.Effect<void>) => void
   /** The longest payload, in UTF-16 units of JSON, roughly. */
   readonly maxPayloadLength: number
+  /** Why another node could not apply a call, if this node leads and knows of one. */
+  readonly refusalOf: (call: Call) => Refusal | undefined
   /** A node without memory for more data, if this node leads and knows of one. */
   readonly full: () => Fullness | undefined
   readonly seed: () => number
@@ -135,7 +138,10 @@ export class ClientConnection implements Connection {
     }
     const refusal = this.refusalOfGrowth(call, checked)
     if (refusal !== undefined) return this.respond(refusal)
-    this.propose(id, { _tag: "Call", session, request, settled, service, procedure, payload: json }, length)
+    const entry: Call = { _tag: "Call", session, request, settled, service, procedure, payload: json }
+    const misfit = this.with.refusalOf(entry)
+    if (misfit !== undefined) return this.respond(messages.Unavailable({ id, ...misfit }))
+    this.propose(id, entry, length)
   }
 
   /**

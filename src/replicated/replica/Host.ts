@@ -5,6 +5,7 @@
  */
 import type { Effect } from "effect"
 import type { Identity, Lineage } from "../../model/Identity.ts"
+import type { NodeId } from "../../model/NodeId.ts"
 import type { Founding } from "../machine/Batch.ts"
 import type { Status } from "../wire/messages.ts"
 
@@ -25,6 +26,8 @@ export interface Host {
   readonly commonRules: () => number
   /** Takes rules that the log has adopted. From then on, the node refuses peers that do not know them. */
   readonly adopted: (rules: number) => void
+  /** The digest of each peer's catalog, as it said when it last connected. */
+  readonly catalogs: ReadonlyMap<NodeId, number>
   /** The quota that the node sets when it leads. */
   readonly quota: number
   /** How far the node's disk has come. */

@@ -1,5 +1,5 @@
 /**
- * Asks the other nodes every two seconds how much memory they have, which rules they know, and what they have computed.
+ * Asks the other nodes every two seconds how much memory they have, which rules and services they know, and what they have computed.
  *
  * @module
  */
@@ -7,8 +7,10 @@ import { Effect, Schedule } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
 import * as View from "../../model/View.ts"
 import type { Fullness } from "../machine/Service.ts"
+import type { Catalog } from "../wire/Catalog.ts"
 import type { Digests } from "../wire/Digests.ts"
 import type { CommonRules } from "./CommonRules.ts"
+import type { CommonServices } from "./CommonServices.ts"
 import type { Comparison } from "./Comparison.ts"
 import { Diverged, warningOf } from "./Diverged.ts"
 import type { MemoryBudget } from "./MemoryBudget.ts"
@@ -20,6 +22,7 @@ import type { MemoryBudget } from "./MemoryBudget.ts"
  */
 export interface Peer extends Fullness {
   readonly rules: number
+  readonly services?: Catalog | undefined
   readonly digests?: Digests | undefined
 }
 
@@ -28,6 +31,7 @@ export interface Dependencies {
   readonly self: NodeId
   readonly budget: MemoryBudget
   readonly rules: CommonRules
+  readonly services: CommonServices
   readonly comparison: Comparison
   /** Runs at the start of each round. */
   readonly prepare: () => void
@@ -71,7 +75,7 @@ const compare = Effect.fnUntraced(function* (
 
 /** Runs until this replica turns out to differ from a majority. */
 export const watch = (dependencies: Dependencies): Effect.Effect<void, Diverged> => {
-  const { budget, others, prepare, rules, view } = dependencies
+  const { budget, others, prepare, rules, services, view } = dependencies
   const logFullness = fullnessLog(budget)
   const round = Effect.gen(function* () {
     prepare()
@@ -79,6 +83,7 @@ export const watch = (dependencies: Dependencies): Effect.Effect<void, Diverged>
     const present = view()
     const isListed = (node: NodeId) => present === undefined || View.lists(present, node)
     rules.hear(peers, isListed)
+    services.hear(peers, isListed)
     budget.hear(peers, isListed)
     yield* logFullness
     yield* compare(dependencies, peers)

@@ -15,12 +15,15 @@ import { Checkpoints } from "./Checkpoints.ts"
 import { ClientConnection } from "./ClientConnection.ts"
 import { CommonRules } from "./CommonRules.ts"
 import { Compactor } from "./Compactor.ts"
+import { CommonServices } from "./CommonServices.ts"
 import { Comparison } from "./Comparison.ts"
 import type { Diverged } from "./Diverged.ts"
 import { Identification } from "./Identification.ts"
 import * as Defects from "./Defects.ts"
 import { Applier, type Failure } from "./Applier.ts"
 import type { InvalidImage } from "../machine/snapshot/Image.ts"
+import type { Call } from "../machine/Batch.ts"
+import * as Catalogs from "../machine/catalog.ts"
 import * as Rules from "../machine/Rules.ts"
 import { StateMachine } from "../machine/StateMachine.ts"
 import type { ReplicaService } from "../wire/Connection.ts"
@@ -193,6 +196,12 @@ export const make: (
     )
 
     const viewRequests = yield* followViews(id, watches)
+    const common = new CommonServices({
+      own: Catalogs.of(options.services),
+      digests: host === undefined ? new Map() : host.catalogs,
+      view: () => viewRequests.view,
+      nowMs: () => monotonicMs(clock),
+    })
 
     if (mostBytes < Infinity || options.others !== undefined) {
       /** Stops serving at once, and fails after the peers have had time to see why. */
@@ -210,6 +219,7 @@ export const make: (
         self: id,
         budget,
         rules,
+        services: common,
         comparison,
         prepare: () => {
           // A full node may have freed memory.
@@ -237,6 +247,7 @@ export const make: (
       identification,
       fork,
       maxPayloadLength,
+      refusalOf: (call: Call) => isLeader ? common.refusalOf(call) : undefined,
       full: () => isLeader ? budget.full : undefined,
       seed,
       askStatus,

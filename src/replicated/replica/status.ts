@@ -5,6 +5,7 @@
  */
 import { Effect, Option } from "effect"
 import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
+import * as Catalogs from "../machine/catalog.ts"
 import { version as imageFormat } from "../machine/snapshot/Image.ts"
 import * as Rules from "../machine/Rules.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
@@ -35,17 +36,25 @@ export interface Parts {
 
 /** Makes a function that answers a request for the status. */
 export const make = (
-  { diskBytes = Effect.succeed(0), diskFormat = 0, host, id: node, version = "", warnings = Effect.succeed([]) }:
-    Options,
+  {
+    diskBytes = Effect.succeed(0),
+    diskFormat = 0,
+    host,
+    id: node,
+    services,
+    version = "",
+    warnings = Effect.succeed([]),
+  }: Options,
   { applier, budget, compactor, comparison, digests, log, machine, retired, viewRequests }: Parts,
 ) =>
-({ id, isPeer = false }: AskStatus): Effect.Effect<Status> =>
+({ catalog, id, isPeer = false }: AskStatus): Effect.Effect<Status> =>
   Effect.map(
     Effect.all([log.status, diskBytes, warnings]),
     ([{ decided, first, leader, reign, votes }, bytes, warnings]) => {
       const { keptBytes, mostBytes } = budget.own
       const divergences = comparison?.divergences
       const why = retired()
+      const own = Catalogs.of(services)
       return Status({
         id,
         node,
@@ -66,6 +75,7 @@ export const make = (
         rules: Rules.latest,
         formats: { disk: diskFormat, image: imageFormat },
         warnings: [...why === undefined ? divergences?.map(warningOf) ?? [] : [why], ...warnings],
+        services: catalog === undefined || catalog === Catalogs.digestOf(own) ? Catalogs.versionsOf(own) : own,
         ...host && { cluster: host.identity() },
         ...divergences && { divergences },
         ...isPeer && { digests: digests(), disk: host?.disk() },

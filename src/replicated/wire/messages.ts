@@ -11,6 +11,7 @@ import { NodeId } from "../../model/NodeId.ts"
 import { Mark } from "../../model/Starts.ts"
 import { View } from "../../model/View.ts"
 import * as Message from "../../role/Message.ts"
+import { Catalog } from "./Catalog.ts"
 import { Digests, Divergence } from "./Digests.ts"
 import { Topics } from "./Topics.ts"
 
@@ -136,12 +137,15 @@ export interface AskStatus {
   readonly afterView?: number | undefined
   readonly onceIdentified?: boolean | undefined
   readonly isPeer?: boolean | undefined
+  /** The digest of a peer's catalog. If the node has another, its answer describes the payloads too. */
+  readonly catalog?: number | undefined
 }
 export const AskStatus: Message.Message<AskStatus> = Message.make("AskStatus", {
   id: Count,
   afterView: added.count,
   onceIdentified: added.flag,
   isPeer: added.flag,
+  catalog: Schema.optional(Schema.Int),
 })
 
 /** A request of a client. */
@@ -340,6 +344,8 @@ export interface Status {
   readonly cluster?: Identity | undefined
   /** The differences that the node has found between replicas. Absent if it does not compare them. */
   readonly divergences?: ReadonlyArray<Divergence> | undefined
+  /** The versions of its services. Older nodes do not send them. */
+  readonly services?: Catalog | undefined
   /** For peers only: what the node has computed, and how far its disk has come. */
   readonly digests?: Digests | undefined
   readonly disk?: { readonly id: string; readonly mark: Mark } | undefined
@@ -368,6 +374,7 @@ export const Status: Message.Message<Status> = Message.make("Status", {
   view: Schema.optional(View),
   cluster: Schema.optional(Identity),
   divergences: Schema.optional(Schema.Array(Divergence)),
+  services: Schema.optional(Catalog),
   digests: Schema.optional(Digests),
   disk: Schema.optional(Schema.Struct({ id: Schema.String, mark: Mark })),
 })

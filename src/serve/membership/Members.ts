@@ -62,6 +62,8 @@ export interface Dependencies {
   readonly reach: Reach
   /** Draws an id that no other disk, start or cluster has. */
   readonly newDiskId: Effect.Effect<string>
+  /** The digest of the catalog of the node's services. */
+  readonly catalog: number
 }
 
 const MembersBase: Context.ServiceClass<Members, "@synod/synod/serve/Members", MembersService> = Context.Service<
@@ -134,7 +136,8 @@ const make = Effect.fnUntraced(function* (settings: Settings, dependencies: Depe
   const refusals = new Refusals(() => monotonicMs(clock))
   const pastOf = (membership: Membership.Membership) =>
     Effect.map(read, ({ ballot }) => Membership.pastOf(membership, ballot.round > 0, isReplaced))
-  const host = yield* Host.make(settings, record, book, unique)
+  const catalogs = new Map<NodeId, number>()
+  const host = yield* Host.make(settings, record, book, unique, catalogs)
   const noteMarks = Host.markNoter(record)
   const isRemoved = (peer: NodeId) => !View.lists(book.view, peer) && View.find(book.view.vacated, peer) !== undefined
   return {
@@ -149,7 +152,7 @@ const make = Effect.fnUntraced(function* (settings: Settings, dependencies: Depe
     outdated: Effect.sync(() =>
       record.current().others.flatMap(({ node, number }) => number === 0 && View.lists(book.view, node) ? [node] : [])
     ),
-    admission: Admissions.make({ own: self, book, record, refusals, pastOf }),
+    admission: Admissions.make({ own: self, book, record, refusals, pastOf, catalog: dependencies.catalog, catalogs }),
     conflict: record.failure,
     refusalOf: (peer: NodeId) => Effect.sync(() => refusals.of(peer)),
     warnings: Effect.sync(() =>

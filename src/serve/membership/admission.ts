@@ -23,6 +23,9 @@ export interface Dependencies {
   readonly book: AddressBook
   readonly record: MembershipRecord
   readonly refusals: Refusals
+  /** The digest of this node's catalog of services, and those of its peers. */
+  readonly catalog: number
+  readonly catalogs: Map<NodeId, number>
   readonly pastOf: (membership: Membership.Membership) => Effect.Effect<Membership.Past, StorageError>
 }
 
@@ -55,7 +58,7 @@ const judge = (
   return [membership, { _tag: "Admitted", hasLaterDisk: before !== undefined && before !== now }]
 }
 
-export const make = ({ book, own, pastOf, record, refusals }: Dependencies): Admission => {
+export const make = ({ book, catalog, catalogs, own, pastOf, record, refusals }: Dependencies): Admission => {
   const selfOf = (membership: Membership.Membership) =>
     Effect.map(pastOf(membership), (past): Membership.Self => ({ node: own.id, membership, past }))
   return {
@@ -66,6 +69,7 @@ export const make = ({ book, own, pastOf, record, refusals }: Dependencies): Adm
         protocol: book.view.protocol,
         view: book.view.number,
         rules: Rules.latest,
+        catalog,
         address: Location.format(book.find(own.id) ?? own),
       }))),
     meet: Effect.fnUntraced(function* (peer, told) {
@@ -75,6 +79,8 @@ export const make = ({ book, own, pastOf, record, refusals }: Dependencies): Adm
       )
       if (verdict._tag === "Admitted") {
         refusals.forget(peer)
+        if (told?.catalog === undefined) catalogs.delete(peer)
+        else catalogs.set(peer, told.catalog)
         book.meet(peer, told?.view ?? 1, told?.address ?? "")
         return verdict.hasLaterDisk
       }

@@ -22,8 +22,9 @@ export const make: (
   record: MembershipRecord,
   book: AddressBook,
   newId: string,
+  catalogs: Host["catalogs"],
 ) => Effect.Effect<Host, never, Scope.Scope> = Effect.fnUntraced(
-  function* ({ cluster: name, node: self, quota }, { current, modify }, book, newId) {
+  function* ({ cluster: name, node: self, quota }, { current, modify }, book, newId, catalogs) {
     const fork = yield* FiberSet.makeRuntime()
     /** It holds from the moment of the decision, while the disk still syncs it. */
     let decided: Lineage | undefined
@@ -36,6 +37,7 @@ export const make: (
       node === self ? Rules.latest : current().others.find((other) => other.node === node)?.rules ?? Rules.assumed
     return {
       quota,
+      catalogs,
       identity: () => ({ name, ...current().cluster ?? decided ?? { id: null, ancestors: [] } }),
       source: () => current().source?.contents ?? null,
       proposedId: () => current().cluster?.id ?? (areAllUpgraded() ? newId : undefined),

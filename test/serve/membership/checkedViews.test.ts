@@ -50,6 +50,7 @@ const knowing = ({ isCutOff = false, outdated = [], refusal, view: number = 1 }:
         proposedId: unused,
         identified: unused,
         commonRules: unused,
+        catalogs: new Map(),
         adopted: unused,
         disk: unused,
         retire: unused,

@@ -1,0 +1,28 @@
+/**
+ * Shows which nodes run which version of each service.
+ *
+ * @module
+ */
+import { Array } from "effect"
+import type { Status } from "../replicated/wire/messages.ts"
+
+/** The rows of a table, with its head. There are none if no node has named its services. */
+export const rowsOfVersions = (
+  nodes: ReadonlyArray<Pick<Status, "node" | "services">>,
+): ReadonlyArray<ReadonlyArray<string>> => {
+  const names = Array.dedupe(nodes.flatMap(({ services = [] }) => services.map(({ name }) => name))).sort()
+  const rows = names.flatMap((service) => {
+    const running = nodes.map(({ node, services }) => ({
+      node,
+      version: services === undefined
+        ? "unknown"
+        : services.find(({ name }) => name === service)?.version ?? "not installed",
+    }))
+    return Array.dedupe(running.map(({ version }) => version)).map((version) => [
+      service,
+      version,
+      running.flatMap((one) => one.version === version ? [one.node] : []).join(", "),
+    ])
+  })
+  return rows.length === 0 ? [] : [["service", "version", "nodes"], ...rows]
+}

@@ -1,0 +1,89 @@
+/**
+ * Describes services, so that a node can tell which calls another version of them would apply.
+ *
+ * @module
+ */
+import {
+  Cause,
+  Context,
+  Exit,
+  type JsonSchema,
+  Predicate,
+  Result,
+  Schema,
+  SchemaAST,
+  SchemaRepresentation,
+} from "effect"
+import type * as Rpc from "effect/rpc/Rpc"
+import { ofText } from "../../model/digest/hash.ts"
+import type { Catalog, ServiceVersion } from "../wire/Catalog.ts"
+import { ReadOnly } from "./ReadOnly.ts"
+import type * as Service from "./Service.ts"
+
+/** Replicas refuse properties that their Schemas do not name; see `Exact.ts`. */
+const exact = { onExcessProperty: "error" } as const
+
+const noFields = Schema.Record(Schema.String, Schema.Never)
+
+const hasNoFields = ({ ast }: Schema.Constraint): boolean => {
+  const encoded = SchemaAST.toEncoded(ast)
+  return SchemaAST.isObjects(encoded) && encoded.propertySignatures.length + encoded.indexSignatures.length === 0
+}
+
+/** `null` if JSON Schema cannot express it. */
+const textOf = (schema: Schema.Constraint): string | null =>
+  Result.getOrNull(
+    Result.try(() => JSON.stringify(Schema.toJsonSchemaDocument(hasNoFields(schema) ? noFields : schema, exact))),
+  )
+
+const described = new WeakMap<Service.Any, ServiceVersion>()
+
+const describe = (service: Service.Any): ServiceVersion => {
+  const known = described.get(service)
+  if (known !== undefined) return known
+  const { changes, name, rpcs, state, version: label } = service
+  // The types of `ReplicatedService.make` ensure these properties.
+  const procedures = Array.from(rpcs.requests.values() as Iterable<Rpc.AnyWithProps>)
+    .sort((a, b) => a._tag < b._tag ? -1 : 1)
+  const payloads = Object.fromEntries(
+    procedures.flatMap(({ _tag, annotations, payloadSchema }) =>
+      Context.get(annotations, ReadOnly) ? [] : [[_tag, textOf(payloadSchema)] as const]
+    ),
+  )
+  const answers = procedures.map(({ _tag, successSchema }) => [_tag, textOf(successSchema)])
+  const digest = ofText(JSON.stringify([textOf(state), textOf(changes), payloads, answers]))
+  const hex = (digest >>> 0).toString(16).padStart(8, "0")
+  const found = { name, version: label === undefined ? hex : `${label} (${hex})`, payloads }
+  described.set(service, found)
+  return found
+}
+
+/** The catalog of these services, with their payloads. */
+export const of = (services: ReadonlyArray<Service.Any>): Catalog =>
+  services.map(describe).sort((a, b) => a.name < b.name ? -1 : 1)
+
+/** A catalog without its payloads. */
+export const versionsOf = (catalog: Catalog): Catalog => catalog.map(({ name, version }) => ({ name, version }))
+
+/** Equal for nodes that run the same versions of the same services. */
+export const digestOf = (catalog: Catalog): number => ofText(JSON.stringify(versionsOf(catalog)))
+
+/** Says why a payload does not match, or returns `undefined`. */
+export type PayloadCheck = (payload: Schema.Json) => string | undefined
+
+/** Effect writes a struct without fields as "anything but null", and does not read that. */
+const withoutNegation = (schema: JsonSchema.JsonSchema): JsonSchema.JsonSchema =>
+  Predicate.hasProperty(schema.not, "type") ? {} : schema
+
+/** Reads the description of a payload. If Effect cannot, the check passes every payload. */
+export const checkOf = (text: string): PayloadCheck => {
+  const schema = Result.try(() =>
+    SchemaRepresentation.fromJsonSchemaDocument(JSON.parse(text), { patterns: "apply", onEnter: withoutNegation })
+  )
+  if (Result.isFailure(schema)) return () => undefined
+  const decode = Schema.decodeUnknownExit(Schema.make<Schema.Codec<unknown, unknown>>(schema.success.ast), exact)
+  return (payload) => {
+    const decoded = decode(payload)
+    return Exit.isSuccess(decoded) ? undefined : `${Cause.prettyErrors(decoded.cause)[0]?.message}`
+  }
+}

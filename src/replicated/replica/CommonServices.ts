@@ -1,0 +1,90 @@
+/**
+ * Keeps calls out of the log that some node could not apply, while a new version of the services is deployed node by
+ * node. Such a call would stop that node.
+ *
+ * @module
+ */
+import type { NodeId } from "../../model/NodeId.ts"
+import * as View from "../../model/View.ts"
+import type { Call } from "../machine/Batch.ts"
+import * as Catalogs from "../machine/catalog.ts"
+import type { Catalog } from "../wire/Catalog.ts"
+import type { Unavailable } from "../wire/messages.ts"
+
+/** Why a call must not go into the log. */
+export type Refusal = Pick<Unavailable, "why" | "isFinal">
+
+/** The parts that the check works with. */
+export interface Dependencies {
+  readonly own: Catalog
+  /** The digest of each peer's catalog, from the moment that it connects. */
+  readonly digests: ReadonlyMap<NodeId, number>
+  readonly view: () => View.View | undefined
+  readonly nowMs: () => number
+}
+
+/** Calls wait so long for the catalog of a member. If it has failed since it connected, it must not hold them up. */
+const patienceMs = 5000
+
+/** The services of the other nodes, as far as they differ from this node's. */
+export class CommonServices {
+  private readonly digest: number
+  private readonly heard = new Map<NodeId, Catalog>()
+  private readonly awaitedSince = new Map<NodeId, number>()
+  private readonly checks = new Map<string, Catalogs.PayloadCheck>()
+  private readonly with: Dependencies
+
+  constructor(dependencies: Dependencies) {
+    this.with = dependencies
+    this.digest = Catalogs.digestOf(dependencies.own)
+  }
+
+  /** Notes the catalogs of other nodes. Those that do not answer keep their last one, while they are listed. */
+  hear(
+    others: ReadonlyArray<{ readonly node: NodeId; readonly services?: Catalog | undefined }>,
+    isListed: (node: NodeId) => boolean,
+  ): void {
+    for (const { node, services } of others) if (services !== undefined) this.heard.set(node, services)
+    for (const node of this.heard.keys()) if (!isListed(node)) this.heard.delete(node)
+  }
+
+  /** Refuses a call that a member or a learner could not apply. */
+  refusalOf(call: Call): Refusal | undefined {
+    for (const [node, digest] of this.with.digests) {
+      const view = digest === this.digest ? undefined : this.with.view()
+      if (view === undefined || !View.lists(view, node)) continue
+      const catalog = this.heard.get(node)
+      const lack = catalog && this.lackOf(catalog, call)
+      if (lack !== undefined) {
+        const cure = `Deploy the version of this node on "${node}" first, or remove "${node}" from the cluster`
+        return { why: `node "${node}" could not apply this call: ${lack}. ${cure}`, isFinal: true }
+      }
+      if (catalog === undefined && View.find(view.members, node) !== undefined && this.awaits(node)) {
+        return { why: `node "${node}" runs other versions of the services, and has not yet said which` }
+      }
+    }
+    return undefined
+  }
+
+  private awaits(node: NodeId): boolean {
+    const nowMs = this.with.nowMs()
+    const since = this.awaitedSince.get(node) ?? nowMs
+    this.awaitedSince.set(node, since)
+    return nowMs - since < patienceMs
+  }
+
+  private lackOf(catalog: Catalog, { payload, procedure, service }: Call): string | undefined {
+    const [theirs, own] = [catalog, this.with.own].map((services) => services.find(({ name }) => name === service))
+    if (theirs === undefined) return `it has no service "${service}"`
+    const { payloads, version } = theirs
+    if (payloads === undefined) return undefined
+    const what = `version ${version} of "${service}"`
+    const text = Object.hasOwn(payloads, procedure) ? payloads[procedure] : undefined
+    if (text === undefined) return `it runs ${what}, which has no procedure "${procedure}" that writes`
+    if (text === null || text === own?.payloads?.[procedure]) return undefined
+    const check = this.checks.get(text) ?? Catalogs.checkOf(text)
+    this.checks.set(text, check)
+    const problem = check(payload)
+    return problem && `it runs ${what}, which refuses the payload of "${procedure}" (${problem.replace(/\s+/g, " ")})`
+  }
+}

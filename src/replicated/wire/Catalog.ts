@@ -1,0 +1,26 @@
+/**
+ * What a node says about its services.
+ *
+ * @module
+ */
+import { Schema } from "effect"
+
+/** A service as a node runs it. */
+export interface ServiceVersion {
+  readonly name: string
+  /** A digest of its procedures and Schemas, after the service's own `version` if it has one. */
+  readonly version: string
+  /**
+   * For each procedure whose calls go into the log, the JSON Schema of its payload as text; `null` if it has none. Only
+   * peers with other versions get these.
+   */
+  readonly payloads?: { readonly [procedure: string]: string | null }
+}
+
+/** The services of a node, sorted by name. */
+export type Catalog = ReadonlyArray<ServiceVersion>
+export const Catalog: Schema.Codec<Catalog, unknown> = Schema.Array(Schema.Struct({
+  name: Schema.String,
+  version: Schema.String,
+  payloads: Schema.optionalKey(Schema.Record(Schema.String, Schema.NullOr(Schema.String))),
+}))

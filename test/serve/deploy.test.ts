@@ -1,0 +1,143 @@
+/** A cluster whose nodes run different versions of a service. */
+import { describe, expect, it } from "@effect/vitest"
+import { Effect, Schema } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { ReplicatedService } from "@synod/synod"
+import { rowsOfVersions } from "../../src/cli/serviceVersions.ts"
+import * as View from "../../src/model/View.ts"
+import { Call } from "../../src/replicated/machine/Batch.ts"
+import { CommonServices } from "../../src/replicated/replica/CommonServices.ts"
+import * as Catalogs from "../../src/replicated/machine/catalog.ts"
+import { founder, id, ids, machines, simulate } from "./simulated.ts"
+
+const success = Schema.Int
+const counter = { state: Schema.Int, initial: 0 }
+function* Add(sum: number, { by }: { readonly by: number }) {
+  return [sum + by, sum + by] as const
+}
+
+const Old = ReplicatedService.make("Tally", {
+  ...counter,
+  rpcs: RpcGroup.make(Rpc.make("Add", { payload: { by: Schema.Literals([1, 2]) }, success })),
+  handlers: { Add },
+})
+
+const New = ReplicatedService.make("Tally", {
+  ...counter,
+  version: "2",
+  rpcs: RpcGroup.make(
+    Rpc.make("Add", { payload: { by: Schema.Literals([1, 2, 3]), note: Schema.optionalKey(Schema.String) }, success }),
+    Rpc.make("Reset"),
+  ),
+  handlers: {
+    Add,
+    *Reset() {
+      return [0, undefined]
+    },
+  },
+})
+
+const Extra = ReplicatedService.make("Extra", { ...counter, rpcs: Old.rpcs, handlers: { Add } })
+
+const old = (node: string) => founder(node, "abc", { services: [Old] })
+const upgraded = (node: string) => founder(node, "abc", { services: [New, Extra] })
+
+/** Only a has the new version, and it leads. */
+const halfway = Effect.gen(function* () {
+  const programs = { a: upgraded("a"), b: old("b"), c: old("c") }
+  const cluster = yield* machines(programs)
+  for (let leader; (leader = (yield* cluster.status("a")).leader) !== "a";) yield* cluster.restart(`${leader}`)
+  const tally = yield* cluster.on("a")(New.client)
+  return { ...cluster, programs, tally }
+})
+
+describe("During a deploy", () => {
+  it.effect("the leader refuses each call that a member could not apply, names it, and takes all others", () =>
+    simulate(Effect.gen(function* () {
+      const { failures, on, tally } = yield* halfway
+      const extra = yield* on("a")(Extra.client)
+      for (
+        const [call, why] of [
+          [tally.Reset(), `has no procedure "Reset"`],
+          [tally.Add({ by: 3 }), `refuses the payload of "Add"`],
+          [tally.Add({ by: 1, note: "new" }), `["note"]`],
+          [extra.Add({ by: 1 }), `has no service "Extra"`],
+        ] as const
+      ) {
+        const { _tag, message } = yield* Effect.flip<unknown, Error & { _tag: string }, never>(call)
+        expect(_tag).toBe("Unavailable")
+        expect(message).toMatch(/node "[bc]" could not apply this call/)
+        expect(message).toContain(why)
+      }
+      expect(yield* tally.Add({ by: 2 })).toBe(2)
+      yield* Effect.sleep("5 seconds")
+      expect(failures).toEqual(new Map())
+    })))
+
+  it.effect("a member that is down still counts, until it comes back with the new version", () =>
+    simulate(Effect.gen(function* () {
+      const { failures, programs, restart, site, tally } = yield* halfway
+      programs.b = upgraded("b")
+      yield* restart("b")
+      yield* site.crash(id("c"))
+      yield* Effect.sleep("10 seconds")
+      expect((yield* Effect.flip(tally.Reset())).message).toContain(`node "c" could not`)
+      programs.c = upgraded("c")
+      yield* restart("c")
+      expect(yield* tally.Add({ by: 3 })).toBe(3)
+      expect(failures).toEqual(new Map())
+    })))
+
+  it("calls wait for the catalog of a member with other services, but only for five seconds", () => {
+    let nowMs = 0
+    const own = Catalogs.of([New])
+    const digests = new Map([[id("b"), Catalogs.digestOf(own)]])
+    const view = View.first(ids("abc").map((node) => ({ node, address: "" })), "raft")
+    const common = new CommonServices({ own, digests, view: () => view, nowMs: () => nowMs })
+    const call = Call({ session: "s", request: 0, settled: 0, service: "Tally", procedure: "Reset", payload: null })
+    expect(common.refusalOf(call)).toBeUndefined()
+    digests.set(id("c"), Catalogs.digestOf(Catalogs.of([Old])))
+    expect(common.refusalOf(call)).toEqual({ why: expect.stringMatching(/"c" runs other versions/) })
+    nowMs = 5000
+    expect(common.refusalOf(call)).toBeUndefined()
+    common.hear([{ node: id("c"), services: Catalogs.of([Old]) }], () => true)
+    expect(common.refusalOf(call)).toMatchObject({ isFinal: true })
+  })
+
+  it.effect("status shows which nodes run which version", () =>
+    simulate(Effect.gen(function* () {
+      const { status } = yield* halfway
+      const rows = rowsOfVersions([...yield* Effect.forEach("abc", status), { node: id("d") }])
+      expect(rows.filter(([service]) => service === "Tally" || service === "Extra")).toEqual([
+        ["Extra", expect.stringMatching(/^[0-9a-f]{8}$/), "a"],
+        ["Extra", "not installed", "b, c"],
+        ["Extra", "unknown", "d"],
+        ["Tally", expect.stringMatching(/^2 \([0-9a-f]{8}\)$/), "a"],
+        ["Tally", expect.stringMatching(/^[0-9a-f]{8}$/), "b, c"],
+        ["Tally", "unknown", "d"],
+      ])
+    })))
+})
+
+interface Tree {
+  readonly children: ReadonlyArray<Tree>
+}
+const Tree = Schema.Struct({ children: Schema.Array(Schema.suspend((): Schema.Codec<Tree> => Tree)) })
+
+describe("The description of a payload", () => {
+  it.each([
+    ["no payload", Schema.Void, null, {}],
+    ["no fields", Schema.Struct({}), {}, { a: 1 }],
+    ["a nested field", Schema.Struct({ a: Schema.Struct({ b: Schema.Struct({}) }) }), { a: { b: {} } }, {
+      a: { b: {}, c: 1 },
+    }],
+    ["an optional field", Schema.Struct({ a: Schema.optional(Schema.Date) }), { a: null }, { a: 1 }],
+    ["a bound", Schema.Int.check(Schema.isLessThan(5)), 4, 5],
+    ["a pattern", Schema.String.check(Schema.isPattern(/^a+$/u)), "aa", "ab"],
+    ["a recursive type", Tree, { children: [{ children: [] }] }, { children: [{ children: [], name: "" }] }],
+  ])("with %s accepts what the Schema does, and no more", (_, payload, good, bad) => {
+    const [service] = Catalogs.of([{ ...Old, rpcs: RpcGroup.make(Rpc.make("Add", { payload })) }])
+    const check = Catalogs.checkOf(`${service?.payloads?.Add}`)
+    expect([check(good), check(bad)]).toEqual([undefined, expect.any(String)])
+  })
+})
