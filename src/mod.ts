@@ -6,6 +6,7 @@
 
 // Defining a service
 export * as ReplicatedService from "./replicated/ReplicatedService.ts"
+export * as Invariant from "./replicated/Invariant.ts"
 export * as Table from "./model/Table.ts"
 export { ReadOnly } from "./replicated/machine/ReadOnly.ts"
 

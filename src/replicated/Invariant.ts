@@ -1,0 +1,40 @@
+/**
+ * Rules about the states of services, which `simulate` checks after every entry of the log.
+ *
+ * @module
+ */
+import type { Any } from "./machine/Service.ts"
+
+/** A rule that the states of some services must always keep. */
+export interface Invariant {
+  readonly name: string
+  readonly services: ReadonlyArray<Any>
+  /** Takes the state of each of the services, in their order. */
+  readonly holds: (states: ReadonlyArray<unknown>) => boolean
+}
+
+/** The state of each service. */
+export type States<Services extends ReadonlyArray<Any>> = {
+  readonly [Index in keyof Services]: Services[Index]["state"]["Type"]
+}
+
+/**
+ * States an invariant. `holds` gets the state of each service, and may throw to explain a violation, as `assert` does.
+ * Pass invariants to `main`. A deployed node never runs them, so they may visit the whole state.
+ *
+ * @example
+ * ```ts
+ * import { Invariant, type ReplicatedService } from "@synod/synod"
+ * import type { Schema } from "effect"
+ *
+ * type Counting = ReplicatedService.Any & { readonly state: Schema.Codec<number> }
+ * declare const Sold: Counting, Paid: Counting
+ *
+ * const paid = Invariant.make("every sale is paid", [Sold, Paid], (sold, paid) => sold === paid)
+ * ```
+ */
+export const make = <const Services extends readonly [Any, ...ReadonlyArray<Any>]>(
+  name: string,
+  services: Services,
+  holds: (...states: States<Services>) => boolean,
+): Invariant => ({ name, services, holds: (states) => Reflect.apply(holds, undefined, states) })
