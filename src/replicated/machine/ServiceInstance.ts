@@ -125,6 +125,11 @@ export class ServiceInstance {
     }
   }
 
+  /** The state, as handlers receive it. */
+  get value(): unknown {
+    return this.state.value
+  }
+
   /** Whether no handler can change the state in place. */
   get isFrozen(): boolean {
     return this.state.kept !== undefined

@@ -112,7 +112,7 @@ export class StateMachine {
   /** By name, and sorted by name. */
   readonly services: ReadonlyMap<string, ServiceInstance>
   /** Counts runs of handlers and new sessions. It makes their random numbers and names differ. */
-  private ordinal = 0
+  protected ordinal = 0
   private readonly context = new EntryContext()
 
   constructor(
@@ -283,7 +283,7 @@ export class StateMachine {
     return { _tag: "Answered", exit: kept.exit, ageMs: 0 }
   }
 
-  private run({ payload, procedure: name, request, service: serviceName }: Call, seed: number): Kept {
+  protected run({ payload, procedure: name, request, service: serviceName }: Call, seed: number): Kept {
     const found = this.find(serviceName, name)
     if (typeof found === "string") throw new UnsupportedEntry({ problem: found })
     const { procedure, service } = found

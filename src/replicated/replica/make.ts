@@ -25,12 +25,12 @@ import type { InvalidImage } from "../machine/snapshot/Image.ts"
 import type { Call } from "../machine/Batch.ts"
 import * as Catalogs from "../machine/catalog.ts"
 import * as Rules from "../machine/Rules.ts"
-import { StateMachine } from "../machine/StateMachine.ts"
 import type { ReplicaService } from "../wire/Connection.ts"
 import type * as messages from "../wire/messages.ts"
 import { compileAll, type InvalidReplica, type Options, settle } from "./options.ts"
 import { Proposer } from "./Proposer.ts"
 import { Reads } from "./Reads.ts"
+import { Machine } from "./Machine.ts"
 import { MemoryBudget } from "./MemoryBudget.ts"
 import * as PeerMonitor from "./PeerMonitor.ts"
 import { Leaders } from "./Leaders.ts"
@@ -97,6 +97,7 @@ export const make: (
     }
     const onSlowState = (service: string, advice: string) =>
       fork(Effect.logWarning(`service "${service}" is slow: ${advice}`))
+    const StateMachine = yield* Machine
     const machine = new StateMachine(services, onDefect, (...change) => watches.changed(...change), onCopy, onSlowState)
     const serviceClock = new ServiceClock(clock)
     const origin = Math.abs(seed()).toString(36)
