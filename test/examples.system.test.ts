@@ -29,6 +29,7 @@ const tells: Readonly<Record<string, RegExp>> = {
     /A follower may stop: every property holds[^]*The sequencer may stop: violated: .*"a node leads without a"/,
   "flexible-paxos.ts": /two to promise and 3 to choose: every property holds in every behaviour/,
   "moving-to-a-table.ts": /^After row B, 12 seats are booked\nAfter row C, 18 seats are booked$/m,
+  "outbox.ts": /takes the desk\n.* ignores the desk: it has it already\n.* takes the lamp\n0 orders are left$/m,
   "place-an-order.ts":
     /order-2.* aborted\n {2}free: 20 chairs, 500 euros, 4 places[^]*200 held[^]*16 chairs, 300 euros, 3 places$/m,
   "primary-backup.ts": /^view 3: primary \w, backup \w\n"milk" is in slot 1$[^]*"biscuits" fails with ProposalTimeout/m,

@@ -4,11 +4,12 @@
  * @module
  */
 import { Context } from "effect"
+import type { Application } from "../serve/application/Application.ts"
 import type { Services } from "../serve/services.ts"
 import type { Subject } from "../testing/campaign/Subject.ts"
 
-/** A program's own services, and its own subjects for `simulate`. */
-export interface Extensions {
+/** A program's own services, background work and routes, and its own subjects for `simulate`. */
+export interface Extensions extends Application {
   readonly services: Services
   readonly subjects: ReadonlyArray<Subject>
 }

@@ -19,6 +19,7 @@ import { run } from "./command.ts"
 import { refuse } from "./command/ending.ts"
 import { stopAtHangup } from "./hangup.ts"
 import { isInvoked } from "./invocation.ts"
+import type { Application } from "../serve/application/Application.ts"
 import type { Services } from "../serve/services.ts"
 import { Extensions } from "./Extensions.ts"
 
@@ -29,7 +30,7 @@ const platform = Layer.provideMerge(
 )
 
 /** The options of a program. */
-export interface Options {
+export interface Options extends Application {
   /**
    * Services for every node, besides the ready-made ones. They must be the same in the programs of all nodes. Default:
    * none.
@@ -62,9 +63,9 @@ export interface Options {
  */
 export const main = (options: Options = {}): void => {
   if (!isInvoked()) return
-  const { services = [], subjects = [] } = options
+  const { openRoutes, routes, services = [], singletons, subjects = [] } = options
   // Only a warning, because programs that pass further fields have always run.
-  const unknown = unknownOptionIn(options, ["services", "subjects"])
+  const unknown = unknownOptionIn(options, ["services", "subjects", "singletons", "routes", "openRoutes"])
   if (unknown !== undefined) process.stderr.write(`main: ${unknown}\n`)
   // The fibers of a node live for as long as it does.
   leaveAsyncContext()
@@ -72,7 +73,7 @@ export const main = (options: Options = {}): void => {
   const problem = problemWithArguments(process.argv.slice(2))
   const ran = problem === undefined ? run(process.argv.slice(2)) : refuse(problem)
   ran.pipe(
-    Effect.provideService(Extensions, { services, subjects }),
+    Effect.provideService(Extensions, { services, subjects, singletons, routes, openRoutes }),
     Effect.provide(platform),
     NodeRuntime.runMain,
   )

@@ -29,10 +29,10 @@ const version = Effect.map(Self.commit, (commit) => commit === "unknown" ? relea
 
 const run = Effect.fnUntraced(function* (settings: Server.Settings, { variables, warnings }: OpenTelemetry) {
   for (const warning of warnings) yield* Effect.logWarning(warning)
-  const { services } = yield* Extensions
+  const { subjects: _, ...own } = yield* Extensions
   const failure = yield* Deferred.make<never, Server.ServerFailed>()
   const onFailure = (error: Server.ServerFailed) => Effect.asVoid(Deferred.fail(failure, error))
-  const node = Server.layer({ settings, services, spans: isTraced(variables), onFailure }).pipe(
+  const node = Server.layer({ ...own, settings, spans: isTraced(variables), onFailure }).pipe(
     Layer.provide([ServerNetwork.layerWebSocket, ServerDisk.layerSqlite, Layer.effect(Version, version)]),
   )
   return yield* Effect.provide(Deferred.await(failure), node)

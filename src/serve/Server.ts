@@ -12,6 +12,7 @@ import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import { ReplicatedClient, type ReplicatedService } from "../replicated/mod.ts"
 import { check as checkServices } from "../replicated/replica/options.ts"
+import * as Application from "./application/Application.ts"
 import type { ServerDisk } from "./disk/ServerDisk.ts"
 import { Members } from "./membership/Members.ts"
 import type { ServerNetwork } from "./network/ServerNetwork.ts"
@@ -43,7 +44,7 @@ export class ServerFailed extends ServerFailedBase {
 export type Settings = { readonly [name in keyof Checked]?: unknown }
 
 /** What a node runs. */
-export interface Options {
+export interface Options extends Application.Application {
   /** The node's settings. It reads no others: use `readSettings` for the environment and for a file. */
   readonly settings: Settings
   /** Services besides the ready-made ones. They must be the same on every node. Default: none. */
@@ -88,11 +89,20 @@ const start = Effect.fnUntraced(
 )
 
 const problemWith = (options: Options): string | undefined => {
-  const unknown = unknownOptionIn(options, ["settings", "services", "protocols", "spans", "onFailure"])
+  const unknown = unknownOptionIn(options, [
+    "settings",
+    "services",
+    "protocols",
+    "spans",
+    "onFailure",
+    ...Application.names,
+  ])
   if (unknown !== undefined) return unknown
   if (!Predicate.isObject(options.settings)) return `the option "settings" must be an object, such as { node: "a", … }`
   const single = (["services", "protocols"] as const).find((name) => !Array.isArray(options[name] ?? []))
-  return single === undefined ? undefined : `the option "${single}" must be an array, even for one`
+  return single === undefined
+    ? Application.problemWith(options)
+    : `the option "${single}" must be an array, even for one`
 }
 
 const make = Effect.fnUntraced(function* (options: Options) {
@@ -103,7 +113,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
   const protocols = yield* Protocols.including(ownProtocols)
   const services = [...readyMade, ...ownServices]
   yield* checkServices({ id: settings.node, services })
-  return yield* start({ settings, protocols, services, spans }, onFailure).pipe(withFormat(settings))
+  return yield* start({ ...options, settings, protocols, services, spans }, onFailure).pipe(withFormat(settings))
 }, Effect.mapError(failed))
 
 /**

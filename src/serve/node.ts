@@ -1,5 +1,5 @@
 /**
- * Puts a node together, from its disk up to its port for clients.
+ * Puts a node together, from its disk up to its port for clients and its author's background work.
  *
  * @module
  */
@@ -11,6 +11,9 @@ import * as Transport from "../replicated/client/Transport.ts"
 import * as Catalogs from "../replicated/machine/catalog.ts"
 import { Replica, ReplicatedClient } from "../replicated/mod.ts"
 import { SqliteDisk } from "../storage/sqlite/SqliteDisk.ts"
+import type { Application } from "./application/Application.ts"
+import * as Router from "./application/router.ts"
+import * as Singletons from "./application/singletons.ts"
 import { ServerDisk } from "./disk/ServerDisk.ts"
 import * as Log from "./log.ts"
 import { AddressBook } from "./membership/AddressBook.ts"
@@ -20,6 +23,7 @@ import { withinCluster } from "./membership/withinCluster.ts"
 import { MostBytes } from "./memory.ts"
 import type { Ports } from "./network/contract.ts"
 import { reconnectMs } from "./network/peers.ts"
+import { OwnRoutes } from "./network/routes.ts"
 import { ServerNetwork } from "./network/ServerNetwork.ts"
 import { Parts } from "./Parts.ts"
 import * as PeerStatus from "./peerStatus.ts"
@@ -30,7 +34,7 @@ import type { Settings } from "./settings/settings.ts"
 import { Version } from "./version.ts"
 
 /** Everything that a node runs. */
-export interface Options {
+export interface Options extends Application {
   readonly settings: Settings
   readonly services: Services
   readonly protocols: Protocols
@@ -108,6 +112,14 @@ const awaitOldPeers = ({ disk, join, members }: Settings) =>
     yield* Effect.raceFirst(waited, conflict)
   }))
 
+/** The author's routes. */
+const routesOf = (options: Options) =>
+  (options.routes ?? options.openRoutes) === undefined ? Layer.empty : Layer.effect(OwnRoutes, Router.make(options))
+
+/** The author's background work. It starts last, and stops first. */
+const singletonsOf = ({ settings, singletons }: Options) =>
+  singletons === undefined ? Layer.empty : Layer.effectDiscard(Singletons.run(singletons, settings.node))
+
 /** Starts a node. All settings are checked before the disk is created, because a disk is new only once. */
 export const layer = (options: Options) =>
   Layer.unwrap(Effect.gen(function* () {
@@ -117,7 +129,9 @@ export const layer = (options: Options) =>
     const ports = yield* (yield* ServerNetwork).portsOf(settings)
     const { clients, peers, reach } = ports
     yield* Log.check(settings, protocols)
-    return clients.pipe(
+    return singletonsOf(options).pipe(
+      Layer.provide(clients),
+      Layer.provide(routesOf(options)),
       Layer.provideMerge(clientOf(settings, reach)),
       Layer.provideMerge(replicaOf(options, reach)),
       Layer.provide(awaitOldPeers(settings)),

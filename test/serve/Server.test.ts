@@ -98,6 +98,8 @@ it.effect.each<readonly [string, Server.Settings, Partial<Server.Options>, strin
   ["an unknown protocol", { protocol: "zab" }, {}, `there is no protocol "zab"`],
   ["a misspelled option", {}, JSON.parse(`{ "service": [] }`), `there is no option "service": use settings, services`],
   ["one service in place of a list", {}, JSON.parse(`{ "services": {} }`), `the option "services" must be an array`],
+  ["an Effect as a singleton", {}, JSON.parse(`{ "singletons": { "a": {} } }`), `the singleton "a" must be a function`],
+  ["a list of routes", {}, JSON.parse(`{ "routes": [] }`), `the option "routes" must be one Layer`],
   ["no settings", {}, JSON.parse(`{ "settings": null }`), `the option "settings" must be an object`],
   ["two services of one name", {}, { services: [KeyValue] }, `two services are named "KeyValue"`],
 ])(

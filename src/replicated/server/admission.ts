@@ -30,6 +30,11 @@ export interface Admission {
  */
 const isOpenToAll = new Set(["/health", "/ready", "/ready?vote", "/docs", "/openapi.json"])
 
+const isOpenRoute = (incoming: IncomingMessage, { isOpen }: Settings): boolean => {
+  const url = URL.parse(urlOf(incoming))
+  return url !== null && !wantsWebSocket(incoming) && isOpen(incoming.method ?? "GET", url)
+}
+
 const isAddress = (hostname: string): boolean => isIP(hostname.replace(/^\[(.*)\]$/, "$1")) > 0
 
 /** Refuses a body that is longer than this. */
@@ -59,7 +64,9 @@ const onRequest = (incoming: IncomingMessage, settings: Settings, guesses: Guess
     return { why: "Malformed", status: 400, problem: "the target of the request is neither a path nor a URL" }
   }
   if (isOpenToAll.has(url) || isPreflight(incoming)) return undefined
-  if (token !== undefined) return onClient(credentialsOf(incoming), settings, guesses)
+  if (token !== undefined) {
+    return isOpenRoute(incoming, settings) ? undefined : onClient(credentialsOf(incoming), settings, guesses)
+  }
   // A web page can make its own site's name resolve to this node (DNS rebinding), and its browser then treats the node
   // as part of that site. With a token or TLS that is harmless: the page does not know the token, and the browser
   // refuses the certificate. Otherwise only known names and IP addresses are accepted.

@@ -82,6 +82,8 @@ export interface Options {
   readonly tls?: Tls
   /** Answers all other HTTP requests: an API, health and metrics. Default: 404. */
   readonly routes?: (request: Request) => Promise<Response>
+  /** Whether a request for `routes` needs no token. Default: none is open. */
+  readonly isOpen?: (method: string, url: URL) => boolean
   readonly limits?: Limits
 }
 
@@ -94,6 +96,7 @@ export interface Settings extends Pick<Options, "node" | "listen"> {
   readonly origins: ReadonlySet<string>
   readonly tls: Tls & { readonly key: Redacted.Redacted<string> } | undefined
   readonly routes: (request: Request) => Promise<Response>
+  readonly isOpen: (method: string, url: URL) => boolean
   readonly connections: number
   readonly frameBytes: number
   readonly bodyBytes: number
@@ -148,7 +151,7 @@ const nothing = () => Promise.resolve(new Response("not found\n", { status: 404 
 /** Fills in the defaults, and checks the settings. */
 export const settle: (options: Options) => Effect.Effect<Settings, InvalidServer> = Effect.fnUntraced(
   function* ({ limits = {}, listen, names = [], node, origins = [], routes = nothing, tls, ...access }) {
-    const { operatorPaths = [], operatorToken, token } = access
+    const { isOpen = () => false, operatorPaths = [], operatorToken, token } = access
     const { frameBytes = 2 ** 20 } = limits
     const settings: Settings = {
       node,
@@ -160,6 +163,7 @@ export const settle: (options: Options) => Effect.Effect<Settings, InvalidServer
       origins: new Set(origins.map((origin) => originOf(origin) ?? origin)),
       tls: tls && { ...tls, key: redacted(tls.key) },
       routes,
+      isOpen,
       connections: limits.connections ?? mostConnections,
       frameBytes,
       bodyBytes: frameBytes - bytesBesideBody,

@@ -143,7 +143,9 @@ export const send = async (
   outgoing: ServerResponse,
   onUnread: (bytes: number) => void,
 ): Promise<void> => {
-  outgoing.writeHead(status, Object.fromEntries(headers))
+  // The only header whose values cannot be joined.
+  const cookies = headers.has("set-cookie") ? { "set-cookie": headers.getSetCookie() } : {}
+  outgoing.writeHead(status, { ...Object.fromEntries(headers), ...cookies })
   if (body === null) outgoing.end()
   else if (body instanceof Uint8Array) await sendWhole(body, outgoing, onUnread)
   else await sendStream(body, outgoing, onUnread)

@@ -16,7 +16,7 @@ import { Version } from "../version.ts"
 import * as Certificates from "./certificates.ts"
 import { roomForClients } from "./openFiles.ts"
 import * as OwnCertificates from "./ownCertificates.ts"
-import { routes } from "./routes.ts"
+import { OwnRoutes, routes } from "./routes.ts"
 
 /** The options of the node's port for clients, except for its address. */
 const optionsOf = Effect.fnUntraced(function* (settings: Settings) {
@@ -60,7 +60,9 @@ export const portOf = (settings: Settings) =>
       const { book, self } = yield* Members
       const names = [...settings.members, ...book.listed].map(({ host }) => host)
       const listen = { hostname: settings.listen, port: self.clientPort }
-      const { url } = yield* Server.make({ ...options, listen, names, routes: yield* makeRoutes(settings) })
+      const findOwn = yield* OwnRoutes
+      const isOpen = (method: string, url: URL) => findOwn(method, url)?.isOpen === true
+      const { url } = yield* Server.make({ ...options, listen, names, isOpen, routes: yield* makeRoutes(settings) })
       yield* Effect.logInfo(
         `serves clients at ${url.replace(/^ws/, "http")}, peers at port ${self.peerPort}; version ${yield* Version}`,
       )

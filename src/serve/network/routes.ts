@@ -1,5 +1,5 @@
 /**
- * The HTTP routes of a node besides its services: its health and its metrics.
+ * The HTTP routes of a node besides its services: its health, its metrics, and those of its author.
  *
  * @module
  */
@@ -14,6 +14,35 @@ import { observe } from "../observability/gauges.ts"
 /** Answers a request. */
 export type Handler = (request: Request) => Promise<Response>
 
+/** The paths that belong to the node, now or in a later version, with everything below them. */
+export const reserved: ReadonlyArray<string> = [
+  "/v1",
+  "/synod",
+  "/health",
+  "/ready",
+  "/metrics",
+  "/docs",
+  "/openapi.json",
+]
+
+/** Whether a path belongs to the node. Routers ignore case and repeated slashes. */
+export const isReserved = (path: string): boolean => reserved.includes(`/${path.split(/\/+/, 2)[1]?.toLowerCase()}`)
+
+/** A route of the node's author. */
+export interface OwnRoute {
+  /** Whether it needs no token. */
+  readonly isOpen: boolean
+  readonly handler: Handler
+}
+
+/** Finds the author's route for a request. */
+export type OwnRoutes = (method: string, url: URL) => OwnRoute | undefined
+
+/** The routes of this node's author. Default: none. */
+export const OwnRoutes: Context.Reference<OwnRoutes> = Context.Reference<OwnRoutes>("@synod/synod/serve/OwnRoutes", {
+  defaultValue: () => () => undefined,
+})
+
 /** A response with text. It states its length, because the server sends such a body much faster. */
 const text = (body: string, status = 200, type = "text/plain; charset=utf-8"): Response => {
   const bytes = new TextEncoder().encode(body)
@@ -24,7 +53,7 @@ const text = (body: string, status = 200, type = "text/plain; charset=utf-8"): R
 const readyTimeout = "2 seconds"
 
 /**
- * Answers these paths, and passes all other requests to `services`.
+ * Answers these paths, and passes all other requests to the author's routes or to `services`.
  *
  * - `/health` is 200 while the node runs.
  * - `/ready` is 200 if a leader and a quorum have just confirmed that the node can serve. Otherwise it is 503.
@@ -42,8 +71,10 @@ export const routes = (
   const ready = Effect.timeout(log.readIndex, readyTimeout)
   const members = Context.getOption(context, Members)
   const isRemoved = () => Option.exists(members, ({ book, self }) => !View.lists(book.view, self.id))
+  const findOwn = Context.get(context, OwnRoutes)
   return async (request) => {
-    const { pathname, searchParams } = new URL(request.url)
+    const url = new URL(request.url)
+    const { pathname, searchParams } = url
     switch (pathname) {
       case "/health":
         return text("running\n")
@@ -61,7 +92,7 @@ export const routes = (
         await run(observe(replica))
         return text(PrometheusMetrics.formatUnsafe(context), 200, "text/plain; version=0.0.4; charset=utf-8")
       default:
-        return services(request)
+        return (findOwn(request.method, url)?.handler ?? services)(request)
     }
   }
 }

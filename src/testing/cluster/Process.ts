@@ -20,7 +20,8 @@ import { ProcessDisk } from "./disk.ts"
 import * as Peers from "./peers.ts"
 
 /** What a machine runs. */
-export interface Program extends Pick<Server.Options, "protocols" | "services"> {
+export interface Program
+  extends Pick<Server.Options, "protocols" | "services" | "singletons" | "routes" | "openRoutes"> {
   readonly node: NodeId
   /** The other settings, apart from the secret, the directory and the kind of disk. */
   readonly settings: Server.Settings

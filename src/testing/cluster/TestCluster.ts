@@ -13,7 +13,7 @@ import type { Cluster } from "../simulation/mod.ts"
 import * as Site from "./Site.ts"
 
 /** What the nodes of a test cluster run. */
-export interface TestClusterOptions extends Pick<Server.Options, "protocols" | "services"> {
+export interface TestClusterOptions extends Pick<Server.Options, "protocols" | "services" | "singletons"> {
   /** The name of the protocol by which they agree. Default: "multi-paxos". */
   readonly protocol?: string
 }
@@ -37,7 +37,7 @@ const nodes = names.map((name) => NodeId.make(name))
 const references = Context.make(References.MinimumLogLevel, "Warn")
 
 const make = Effect.fnUntraced(function* (given: TestClusterOptions) {
-  const unknown = unknownOptionIn(given, ["services", "protocols", "protocol"])
+  const unknown = unknownOptionIn(given, ["services", "protocols", "protocol", "singletons"])
   if (unknown !== undefined) return yield* new Server.ServerFailed({ cause: new Error(unknown) })
   const { protocol = defaultName, ...options } = given
   let failure: Server.ServerFailed | undefined
