@@ -7,6 +7,7 @@ import { emit, setTimer } from "../../role/Command.ts"
 import { ignore } from "../../role/Role.ts"
 import type { Situation } from "../../role/Step.ts"
 import type { Action, Common, Rules } from "./Action.ts"
+import { takePart } from "./catchUp.ts"
 import { compact, tellAgain } from "./compacting.ts"
 import * as Event from "./events.ts"
 import { takeOver } from "./handover.ts"
@@ -17,7 +18,6 @@ import * as PreVoting from "./prevote.ts"
 import { propose, withdraw } from "./proposals.ts"
 import * as Reading from "./reading.ts"
 import type { Leads, LogState, PreCandidate } from "./state.ts"
-import { takePart } from "./transfer.ts"
 
 /** The kinds of messages that every replica receives. */
 export const received = [

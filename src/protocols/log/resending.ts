@@ -12,20 +12,16 @@ import * as Log from "../../model/Log.ts"
 import * as Slot from "../../model/Slot.ts"
 import type { Situation } from "../../role/Step.ts"
 import type { Action } from "./Action.ts"
-import * as Image from "./Image.ts"
-import type { CatchUp, Confirmed, Received } from "./messages.ts"
+import type { CatchUp, Confirmed } from "./messages.ts"
 import type { ReplicaOptions } from "./ReplicaOptions.ts"
 import { include, type Lead, type Leads, type Transfer } from "./state.ts"
+import { nextPart } from "./transfer.ts"
 
 /** The field `beat` of a message. It is absent until the leader has sent its first numbered heartbeat. */
 export const numbered = (beat: number = 0): { readonly beat?: number } => beat === 0 ? {} : { beat }
 
 /** The number of the next heartbeat. */
 export const nextBeat = ({ beats }: Lead, { nonces }: ReplicaOptions): number => Math.min(beats + 1, nonces - 1)
-
-/** The first part of the leader's snapshot that a follower lacks. */
-export const nextPart = ({ snapshot }: Image.Snapshots, received: Received | null): number =>
-  received !== null && Image.equals(received.image, snapshot) ? received.length : 0
 
 /** Whether the follower asks for something that the leader has sent, and that may still arrive. */
 export const isOnItsWay = (

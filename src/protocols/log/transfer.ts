@@ -1,111 +1,99 @@
 /**
- * Snapshots on their way to followers. A follower that misses slots which its leader has dropped gets the leader's snapshot,
- * a few parts at a time.
+ * The transfer of a snapshot to a node that lacks slots which its source has dropped, a few parts at a time.
+ *
+ * The receiver stores the parts behind those of its own snapshot, and says in each request how many it has. Followers
+ * get them from their leader (catchUp.ts). Learners fetch them from any node that is ahead (reconfiguration/copying.ts).
  *
  * @module
  */
-import * as Ballot from "../../model/Ballot.ts"
+import type { Ballot } from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
-import * as Slot from "../../model/Slot.ts"
-import { emit, reply } from "../../role/Command.ts"
+import { emit } from "../../role/Command.ts"
 import { invariant } from "../../role/invariant.ts"
 import type { Situation } from "../../role/Step.ts"
-import type { Action, Rules } from "./Action.ts"
+import type { Action } from "./Action.ts"
 import { tellOfSnapshot } from "./compacting.ts"
 import { Served, SnapshotRefused } from "./events.ts"
-import { follow } from "./following.ts"
 import * as Image from "./Image.ts"
-import { CatchUp, Part, type Received } from "./messages.ts"
+import type { CatchUp, Received } from "./messages.ts"
 import type { ReplicaOptions } from "./ReplicaOptions.ts"
-import { nextPart, noteSent } from "./resending.ts"
-import type { Leads, LogState } from "./state.ts"
+import type { LogState } from "./state.ts"
+
+/** Parts of a snapshot, from `index` on. */
+export interface Parts {
+  readonly image: Image.Image
+  readonly index: number
+  readonly parts: ReadonlyArray<string>
+}
 
 /** The longest time that one message of a transfer may take, in shortest election timeouts. */
 export const maxWait = 32
 
-/** Says how much of a snapshot a follower has received, so that any leader can continue the transfer. */
-export const received = (state: LogState): Received | null =>
-  state.incoming === null ? null : { image: state.incoming.image, length: Image.arrived(state) }
+/** The incoming snapshot, if all of it has arrived and it covers slots that the node lacks. */
+export const complete = (state: LogState): Image.Image | null => {
+  const image = state.incoming?.image
+  return image?.length === Image.arrived(state) && image.end > state.chosen ? image : null
+}
 
-/** A request for the slots from `first` on, by a node that has `received` part of a snapshot. */
-type Request = Pick<CatchUp, "first" | "received">
+/** How much of an unfinished snapshot the node has, so that any source with the same one can continue. */
+export const received = (state: LogState): Received | null => {
+  const length = Image.arrived(state)
+  return state.incoming !== null && length < state.incoming.image.length
+    ? { image: state.incoming.image, length }
+    : null
+}
 
-/** The parts that answer a request, up to a multiple of `maxParts`. There the node asks for more. */
-export function* serveParts(
+/** The first part of this node's snapshot that a receiver lacks. */
+export const nextPart = ({ snapshot }: LogState, received: Received | null): number =>
+  received !== null && Image.equals(received.image, snapshot) ? received.length : 0
+
+/** The parts that answer a request, up to a multiple of `maxParts`. There the receiver asks for more. */
+export function* serve(
   state: LogState,
-  { first, received }: Request,
+  { first, received }: Pick<CatchUp, "first" | "received">,
   { from }: Situation,
   { maxParts }: ReplicaOptions,
-): Action<{ readonly image: Image.Image; readonly index: number; readonly parts: ReadonlyArray<string> }> {
+): Action<Parts> {
   const { snapshot: image } = state
   const index = nextPart(state, received)
   yield* emit(Served({ node: from.node, first, received: { image, length: index }, isLast: false }))
-  return { image, index, parts: Image.partsOf(state, index, index - index % maxParts + maxParts) }
+  return { image, index, parts: [...Image.partsOf(state, index, index - index % maxParts + maxParts)] }
 }
 
-/** Sends a follower the next parts of the snapshot. */
-export function* sendParts<State extends LogState, Leading extends State & Leads>(
-  state: Leading,
-  request: Request,
-  situation: Situation,
-  rules: Rules<State>,
-): Action<Leading> {
-  const ballot = rules.ballotOf(state, situation)
-  const { image, index, parts } = yield* serveParts(state, request, situation, rules)
-  for (const [offset, part] of parts.entries()) yield* reply(Part({ ballot, image, index: index + offset, part }))
-  return noteSent(state, { end: image.end, parts: index + parts.length }, situation, rules)
-}
+/** Whether this is the snapshot that is arriving. */
+export const expects = ({ incoming }: LogState, image: Image.Image): boolean =>
+  incoming !== null && Image.equals(incoming.image, image)
 
-/** Notes that a follower has been sent `count` slots from `first` on. */
-export function* sentSlots<Leading extends Leads>(
-  state: Leading,
-  { count, first }: { readonly first: Slot.Slot; readonly count: number },
-  situation: Situation,
-  options: ReplicaOptions,
-): Action<Leading> {
-  const end = Slot.advance(first, count)
-  yield* emit(Served({ node: situation.from.node, first, received: null, isLast: end >= state.chosen }))
-  return noteSent(state, { end, parts: null }, situation, options)
-}
-
-/** Takes a part of the leader's snapshot if it is the next one. Then it asks for more, or installs the complete snapshot. */
-export function* takePart<State extends LogState>(
-  state: State,
-  { ballot, image, index, part }: Part,
-  situation: Situation,
-  rules: Rules<State>,
-): Action<State> {
-  if (rules.compare(ballot, state) < 0) return state
-  const follower = makeReady(yield* follow(state, ballot, situation, rules), ballot, image)
-  const { incoming } = follower
-  if (incoming === null || !Image.equals(incoming.image, image) || Image.arrived(follower) !== index) return follower
-  const checksum = Image.extend(incoming.checksum, part)
-  const longer: State = { ...follower, incoming: { image, ballot, checksum }, parts: Log.append(follower.parts, part) }
-  if (index + 1 === image.length) {
-    return yield* checksum === image.checksum ? install(longer, image) : refuse(longer, image)
-  }
-  if ((index + 1) % rules.maxParts === 0) yield* reply(CatchUp({ first: longer.chosen, received: received(longer) }))
-  return longer
-}
-
-/**
- * The follower, ready for parts of this snapshot if it is a later one than the incoming one, or comes from a later leader.
- * Parts of an earlier snapshot that arrive late change nothing. An incoming snapshot goes once the follower has learned all
- * that it covers.
- */
-const makeReady = <State extends LogState>(state: State, ballot: Ballot.Ballot, image: Image.Image): State => {
-  const { chosen, incoming } = state
-  if (image.end <= chosen) return incoming !== null && incoming.image.end <= chosen ? withoutIncoming(state) : state
-  const isNext = incoming === null || image.end > incoming.image.end ||
-    !Image.equals(image, incoming.image) && Ballot.isGreaterThan(ballot, incoming.ballot)
-  return isNext ? { ...withoutIncoming(state), incoming: { image, ballot, checksum: Image.none.checksum } } : state
-}
-
-const withoutIncoming = <State extends LogState>(state: State): State => ({
+/** Drops the incoming snapshot. */
+export const abandon = <State extends LogState>(state: State): State => ({
   ...state,
   incoming: null,
   parts: Log.truncateFrom(state.parts, Image.endOf(state)),
 })
+
+/** Begins to receive a snapshot, in place of the incoming one. */
+export const begin = <State extends LogState>(state: State, image: Image.Image, ballot: Ballot): State => ({
+  ...abandon(state),
+  incoming: { image, ballot, checksum: Image.none.checksum },
+})
+
+/**
+ * Stores parts if they are the next ones of the incoming snapshot, and otherwise returns the same state. A snapshot with a wrong
+ * checksum is dropped, and the next request begins again.
+ */
+export function* take<State extends LogState>(
+  state: State,
+  { image, index, parts }: Parts,
+  ballot: Ballot,
+): Action<State> {
+  if (state.incoming === null || !expects(state, image) || index !== Image.arrived(state)) return state
+  const checksum = parts.reduce(Image.extend, state.incoming.checksum)
+  if (index + parts.length < image.length || checksum === image.checksum) {
+    return { ...state, incoming: { image, ballot, checksum }, parts: Log.appendAll(state.parts, parts) }
+  }
+  yield* emit(SnapshotRefused({ end: image.end }))
+  return abandon(state)
+}
 
 /**
  * The part of the log that stays above a snapshot. In an ordered log entries are worth something only behind the same last entry that
@@ -114,10 +102,10 @@ const withoutIncoming = <State extends LogState>(state: State): State => ({
 const above = ({ log }: LogState, { end, round }: Image.Image): LogState["log"] =>
   round === undefined || Log.get(log, end - 1)?.ballot.round === round ? Log.dropBefore(log, end) : Log.empty(end)
 
-/** Replaces all slots below the end of the snapshot, whatever the replica held there: some of it may never have been chosen. */
-function* install<State extends LogState>(state: State, snapshot: Image.Image): Action<State> {
+/** Replaces all slots below the end of the complete snapshot, whatever the node held there: some of it may never have been chosen. */
+export function* install<State extends LogState>(state: State, snapshot: Image.Image): Action<State> {
   invariant(snapshot.end > state.chosen, () => `a snapshot that ends at ${snapshot.end} would undo decided slots`)
-  const installed = yield* tellOfSnapshot<State>({
+  return yield* tellOfSnapshot<State>({
     ...state,
     snapshot,
     incoming: null,
@@ -125,12 +113,4 @@ function* install<State extends LogState>(state: State, snapshot: Image.Image): 
     log: above(state, snapshot),
     chosen: snapshot.end,
   })
-  yield* reply(CatchUp({ first: snapshot.end, received: null }))
-  return installed
-}
-
-/** Drops a snapshot with a wrong checksum. The next heartbeat shows that slots are missing, and the transfer begins again. */
-function* refuse<State extends LogState>(state: State, { end }: Image.Image): Action<State> {
-  yield* emit(SnapshotRefused({ end }))
-  return withoutIncoming(state)
 }

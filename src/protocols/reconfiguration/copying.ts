@@ -1,9 +1,8 @@
 /**
  * Copies decided slots from any node that is ahead: to a learner, and to a node that has missed the end of its view.
  *
- * The copy stays apart from the node's own log until it has caught up with its source. Until then a member goes
- * on voting in its old view. If the only node that knows the seal dies midway, the others need that vote to decide the
- * seal again.
+ * The copy stays apart from the node's own log until it reaches the view of its source. Until then a member goes on voting
+ * in its old view. If the only node that knows the seal dies midway, the others need that vote to decide the seal again.
  *
  * @module
  */
@@ -15,38 +14,30 @@ import * as View from "../../model/View.ts"
 import { cancelTimer, emit, reply, setTimer } from "../../role/Command.ts"
 import { invariant } from "../../role/invariant.ts"
 import type { Situation } from "../../role/Step.ts"
-import { tellOfSnapshot } from "../log/compacting.ts"
 import { fitting } from "../log/Entry.ts"
-import { Served, SnapshotRefused } from "../log/events.ts"
-import * as Image from "../log/Image.ts"
+import { Served } from "../log/events.ts"
 import { reportUnresolved } from "../log/proposals.ts"
-import { maxWait, serveParts } from "../log/transfer.ts"
+import { leaderOf } from "../log/state.ts"
+import * as Transfer from "../log/transfer.ts"
 import { announce, sendTo } from "./gossip.ts"
 import { type Announce, Fetch, FetchedParts, FetchedSlots } from "./messages.ts"
 import type { Setup } from "./Setup.ts"
-import type { Action, CopiedSnapshot, Copy, State } from "./state.ts"
+import type { Action, Copy, State } from "./state.ts"
 import { enter, tell } from "./succession.ts"
 
 const isLearner = ({ current }: State, { self }: Situation): boolean =>
   current !== null && View.find(current.learners, self.node) !== undefined
 
-const isComplete = ({ image, parts }: CopiedSnapshot): boolean => Log.length(parts) === image.length
-
 /** Another source may have another snapshot, so a node that holds part of one keeps to its source up to this backoff. */
 const loyalBackoff = 8
 
-const nothingAfter = ({ chosen }: State): Copy => ({
-  source: null,
-  snapshot: null,
-  log: Log.empty(chosen),
-  backoff: 1,
-  isSlow: false,
-})
+/** The slots of a copy that has none yet. */
+const noSlots = (state: State): Copy["log"] => Log.empty(Transfer.complete(state)?.end ?? state.chosen)
 
 /** Asks a node for the next piece of the copy. */
 function* ask(state: State, copy: Copy, source: NodeId, situation: Situation, setup: Setup): Action {
-  const { backoff, log, snapshot } = copy
-  const received = snapshot && { image: snapshot.image, length: Log.length(snapshot.parts) }
+  const { backoff, log } = copy
+  const received = Transfer.received(state)
   yield* sendTo(source, Fetch({ first: Slot.Slot.make(Log.endIndex(log)), received }), situation)
   yield* setTimer("Fetch", setup.electionTimeout.minMs * backoff)
   return { ...state, copy: { ...copy, source } }
@@ -64,17 +55,31 @@ const dropPiece = (state: State, copy: Copy): State =>
 
 /** Copies from the sender of the message, unless the node already waits for an answer. */
 export function* catchUp(state: State, situation: Situation, setup: Setup): Action {
-  const copy = state.copy ?? nothingAfter(state)
+  const copy = state.copy ?? { source: null, log: noSlots(state), backoff: 1, isSlow: false }
   return copy.source === null ? yield* ask(state, copy, situation.from.node, situation, setup) : state
 }
 
-/** The source is silent. The copy asks it again, or goes on with the next node that is heard to be ahead. */
+/**
+ * The source is silent. The copy asks it again, or goes on with the next node that is heard to be ahead. A member of the source's
+ * view gets the rest from its leader.
+ */
 export function* timeOut(state: State, situation: Situation, setup: Setup): Action {
   if (state.copy === null) return state
-  const { backoff, snapshot, source } = state.copy
-  const copy = { ...state.copy, source: null, backoff: Math.min(2 * backoff, maxWait) }
-  const isLoyal = source !== null && snapshot !== null && !isComplete(snapshot) && backoff < loyalBackoff
-  return isLoyal ? yield* ask(state, copy, source, situation, setup) : { ...state, copy }
+  const { backoff, source } = state.copy
+  const copy = { ...state.copy, source: null, backoff: Math.min(2 * backoff, Transfer.maxWait) }
+  const isLoyal = source !== null && Transfer.received(state) !== null && backoff < loyalBackoff
+  if (isLoyal) return yield* ask(state, copy, source, situation, setup)
+  return isWaiting(state, situation, setup) ? yield* startVoting(state, situation, setup) : { ...state, copy }
+}
+
+/** Whether the node is a member that has not started its replica, because it copies. */
+const isWaiting = (state: State, { self }: Situation, setup: Setup): boolean =>
+  state.mode._tag === "Standby" && setup.stageOf(state).members.includes(self.node)
+
+/** Ends the copy of such a member. */
+const startVoting = (state: State, situation: Situation, setup: Setup): Action => {
+  const { engine, view } = setup.stageOf(state)
+  return enter({ ...state, copy: null }, view, situation, setup, engine.ballotOf(state, situation))
 }
 
 /** Copies from a node that is ahead, and tells one that is behind. A node that knows it was removed copies no more. */
@@ -99,86 +104,74 @@ export function* serve(state: State, request: Fetch, situation: Situation, setup
     yield* reply(FetchedSlots({ view, chosen, first, entries, ...leadership }))
     yield* emit(Served({ node: situation.from.node, first, received: null, isLast: first === chosen }))
   } else {
-    yield* reply(FetchedParts(yield* serveParts(state, request, situation, setup)))
+    yield* reply(FetchedParts(yield* Transfer.serve(state, request, situation, setup)))
   }
   return state
 }
 
-/** Takes the next parts of a snapshot. A different snapshot starts the copy again. */
+/** Takes the next parts of a snapshot. A different snapshot of the source starts the copy again. */
 export function* takeParts(state: State, fetched: FetchedParts, situation: Situation, setup: Setup): Action {
-  const { copy } = state
-  const { image, index, parts } = fetched
+  const { copy, incoming } = state
+  const { image, index } = fetched
   if (copy === null) return state
-  if (image.end <= Log.endIndex(copy.log)) return dropPiece(state, copy)
-  const held = copy.snapshot !== null && Image.equals(copy.snapshot.image, image)
-    ? copy.snapshot
-    : { image, parts: Log.empty<string>(), checksum: Image.none.checksum }
-  // Late answers of other nodes must not start the copy again and again.
-  const isLate = held !== copy.snapshot && copy.snapshot !== null && copy.source !== situation.from.node
-  if (isLate || index !== Log.length(held.parts)) return dropPiece(state, copy)
-  const checksum = parts.reduce(Image.extend, held.checksum)
-  const snapshot = { image, parts: Log.appendAll(held.parts, parts), checksum }
-  if (isComplete(snapshot) && checksum !== image.checksum) {
-    yield* emit(SnapshotRefused({ end: image.end }))
-    return { ...state, copy: null }
-  }
-  const log = Log.empty(isComplete(snapshot) ? image.end : state.chosen)
-  return yield* askOn(writeAhead(state, snapshot), { ...copy, snapshot, log }, situation, setup)
+  if (image.end <= Math.max(state.chosen, Log.endIndex(copy.log))) return dropPiece(state, copy)
+  // Late answers of other nodes must not start the copy again and again. Nor may it push out the snapshot of the node's leader.
+  const isOfLeader = incoming !== null && incoming.ballot.round > 0 && leaderOf(state) !== null
+  const mayBegin = index === 0 && (incoming === null || copy.source === situation.from.node && !isOfLeader)
+  const ready = mayBegin && !Transfer.expects(state, image) ? Transfer.begin(state, image, Ballot.zero) : state
+  const taken = yield* Transfer.take(ready, fetched, Ballot.zero)
+  if (taken === state) return dropPiece(state, copy)
+  return taken.incoming === null ? taken : yield* askOn(taken, { ...copy, log: noSlots(taken) }, situation, setup)
 }
 
 /**
- * Stores the copied parts behind the node's own snapshot, so that installing them needs no long sync. A running replica
- * keeps its leader's parts in that place, so only a node on standby does this.
+ * Takes the next slots. Once the copy reaches the view of its source, the node enters that view, and installs each piece as it
+ * comes. A new node has no view to stay in, so it does that from the first piece.
  */
-const writeAhead = (state: State, { parts }: CopiedSnapshot): State =>
-  state.mode._tag !== "Standby"
-    ? state
-    : { ...state, incoming: null, parts: Log.appendAll(Log.truncateFrom(state.parts, Image.endOf(state)), parts) }
-
-/** Takes the next slots. Once the copy has caught up with its source, the node installs it and enters the source's view. */
 export function* takeSlots(state: State, fetched: FetchedSlots, situation: Situation, setup: Setup): Action {
   const { ballot = Ballot.zero, chosen, entries, first, view } = fetched
+  const isStandby = state.mode._tag === "Standby"
   const isLater = view.number > setup.stageOf(state).view.number
-  const isWanted = isLater || (view.number === state.current?.number && isLearner(state, situation))
+  const isWanted = isLater || (view.number === state.current?.number && isStandby)
   if (!isWanted || state.copy === null) return state
   if (first !== Log.endIndex(state.copy.log)) return dropPiece(state, state.copy)
-  const copy = { ...state.copy, log: Log.appendAll(state.copy.log, entries) }
-  if (Log.endIndex(copy.log) < chosen) return yield* askOn(state, copy, situation, setup)
+  // Another snapshot may have taken the place of the one before these slots.
+  const isBroken = Log.firstIndex(state.copy.log) > Log.firstIndex(noSlots(state))
+  const copy = { ...state.copy, log: isBroken ? noSlots(state) : Log.appendAll(state.copy.log, entries) }
+  const end = Log.endIndex(copy.log)
+  const isNew = isStandby && state.current === null
+  if (isBroken || end < view.start && !isNew) return yield* askOn(state, copy, situation, setup)
   yield* cancelTimer("Fetch")
   yield* reportUnresolved(state)
-  const installed = yield* install(state, copy)
-  const next = isLater
+  // A learner keeps asking while the log grows, so little is left to copy when it becomes a member.
+  const goesOn = end < chosen || entries.length > 0 && View.find(view.learners, situation.self.node) !== undefined
+  const rest = { ...copy, log: Log.empty(end) }
+  const installed: State = { ...yield* install(state, copy), copy: goesOn ? rest : null }
+  const next = end < view.start
+    ? installed
+    : isLater
     ? yield* enter(installed, view, situation, setup, ballot)
     : keepUp(installed, ballot, situation, setup)
-  // A learner keeps asking while the log grows, so little is left to copy when it becomes a member.
-  if (!isLearner(next, situation) || entries.length === 0) return next
-  return yield* askOn(next, { ...copy, snapshot: null, log: Log.empty(next.chosen) }, situation, setup)
+  if (goesOn) return yield* askOn(next, rest, situation, setup)
+  return isWaiting(next, situation, setup) ? yield* startVoting(next, situation, setup) : next
 }
 
-/** A learner notes the leadership of its source, since a member may copy from it in turn. */
-const keepUp = (state: State, ballot: Ballot.Ballot, situation: Situation, setup: Setup): State => {
+/** A node on standby notes the leadership of its source, or of its last entry. It may vote later, or be a source in turn. */
+const keepUp = (state: State, ofSource: Ballot.Ballot, situation: Situation, setup: Setup): State => {
   const { engine } = setup.stageOf(state)
+  const ballot = Ballot.max(ofSource, Log.last(state.log)?.ballot ?? Ballot.zero)
   const isLater = Ballot.isGreaterThan(ballot, engine.ballotOf(state, situation))
   return isLater ? { ...state, ...engine.enter(state, ballot) } : state
 }
 
 /** Replaces everything from `chosen` on with the copy. */
-function* install(old: State, { log, snapshot }: Copy): Action {
-  const isAhead = snapshot !== null && isComplete(snapshot) && snapshot.image.end > old.chosen
-  const state = isAhead ? yield* tellOfSnapshot(withSnapshot(old, snapshot)) : old
+function* install(old: State, { log }: Copy): Action {
+  const snapshot = Transfer.complete(old)
+  const state = snapshot === null ? old : yield* Transfer.install(old, snapshot)
   const chosen = Slot.Slot.make(Log.endIndex(log))
   const longer = Log.appendAll(Log.truncateFrom(state.log, state.chosen), Log.slice(log, state.chosen, chosen))
   invariant(Log.endIndex(longer) === chosen, `a copy up to slot ${chosen} does not continue the log at ${state.chosen}`)
-  const installed: State = { ...state, log: longer, chosen, copy: null }
+  const installed: State = { ...state.incoming === null ? state : Transfer.abandon(state), log: longer, chosen }
   yield* tell(installed, state.chosen)
   return installed
 }
-
-const withSnapshot = (state: State, { image, parts }: CopiedSnapshot): State => ({
-  ...state,
-  snapshot: image,
-  incoming: null,
-  parts: Log.fromIterable(parts, Image.endOf(state)),
-  log: Log.empty(image.end),
-  chosen: image.end,
-})

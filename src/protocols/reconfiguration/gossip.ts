@@ -4,12 +4,12 @@
  * @module
  */
 import * as Address from "../../model/Address.ts"
-import * as Log from "../../model/Log.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import * as View from "../../model/View.ts"
 import { send, setTimer } from "../../role/Command.ts"
 import type * as Message from "../../role/Message.ts"
 import type { Situation } from "../../role/Step.ts"
+import * as Image from "../log/Image.ts"
 import { Announce, type Poll, Report } from "./messages.ts"
 import type { Setup } from "./Setup.ts"
 import type { Action, State } from "./state.ts"
@@ -43,13 +43,12 @@ export function* gossip(state: State, leads: boolean, situation: Situation, setu
 
 /** Reports to the client. If the client is on this node, asks all other nodes of the view to report too. */
 export function* report(state: State, poll: Poll, situation: Situation, setup: Setup): Action {
-  const { chosen, copy, disk, mode, whole } = state
+  const { chosen, disk, incoming, mode, whole } = state
   const { view } = setup.stageOf(state)
   if (situation.from.node === situation.self.node) {
     for (const { node } of View.nodesOf(view)) yield* sendTo(node, poll, situation)
   }
-  const snapshot = copy?.snapshot ?? null
-  const copied = snapshot && Math.floor(100 * Log.length(snapshot.parts) / snapshot.image.length)
+  const copied = incoming && Math.floor(100 * Image.arrived(state) / incoming.image.length)
   const votes = whole && mode._tag !== "Standby"
   const { address } = setup
   yield* send(poll.client, Report({ nonce: poll.nonce, view: view.number, chosen, disk, votes, address, copied }))

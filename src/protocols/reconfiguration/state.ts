@@ -13,30 +13,20 @@ import * as Message from "../../role/Message.ts"
 import type { Fields } from "../../role/Role.ts"
 import type { AnyProgram } from "../../role/Step.ts"
 import { Entry } from "../log/Entry.ts"
-import { Image } from "../log/Image.ts"
 import type { Replaceable } from "../log/restore.ts"
 import type { InView } from "./messages.ts"
 
-/** The node runs no replica: it is a learner, or the view does not list it. */
+/** The node runs no replica: it is a learner, the view does not list it, or it still copies slots of that view. */
 export interface Standby {
   readonly _tag: "Standby"
 }
 export const Standby: Message.Message<Standby> = Message.make("Standby", {})
 
-/** A snapshot, as far as it has arrived. */
-export interface CopiedSnapshot {
-  readonly image: Image
-  readonly parts: Log.Log<string>
-  /** The checksum of these parts. */
-  readonly checksum: number
-}
-
 /** Decided slots on their way from another node. */
 export interface Copy {
   /** The node that was asked; `null` once it has fallen silent. */
   readonly source: NodeId | null
-  readonly snapshot: CopiedSnapshot | null
-  /** The slots after the complete snapshot, or else after those that the node had. */
+  /** The slots that are not installed yet. They follow the complete incoming snapshot, or else the decided slots. */
   readonly log: Log.Log<Entry>
   /** The wait for an answer, in shortest election timeouts. Each timeout doubles it, and each answer shortens it. */
   readonly backoff: number
@@ -76,7 +66,6 @@ export const fieldsOf = (message: Schema.Codec<InView, unknown>): Fields => ({
   disk: Schema.Natural,
   copy: Schema.NullOr(Schema.Struct({
     source: Schema.NullOr(NodeId),
-    snapshot: Schema.NullOr(Schema.Struct({ image: Image, parts: Log.schema(Schema.String), checksum: Schema.Int })),
     log: Log.schema(Entry),
     backoff: Schema.Finite,
     isSlow: Schema.Boolean,

@@ -61,7 +61,7 @@ const firstBallot = ({ candidate, members, number }: View.View): Ballot.Ballot =
 const sealed = (state: State, next: View.View): State => {
   const slot = next.start - 1
   const seal = { ballot: firstBallot(next), commands: Seal.commandsAt(state, slot) }
-  return { ...state, chosen: next.start, log: Log.append(Log.truncateFrom(state.log, slot), seal) }
+  return { ...state, chosen: next.start, log: Log.append(Log.truncateFrom(state.log, slot), seal), copy: null }
 }
 
 /** The replica has decided a seal. Proposals in void slots go into the next log. */
@@ -98,7 +98,8 @@ function* drawDisk({ nonces }: Setup): Action<number> {
 
 /**
  * Enters a later view. The log must reach the start of that view, and hold only decided slots. If some are of that view, the
- * node refuses leaders before `decidedBy`: they may hold other entries there.
+ * node refuses leaders before `decidedBy`: they may hold other entries there. A member that goes on copying stays on standby, and
+ * enters the view again when the copy ends.
  */
 export function* enter(
   old: State,
@@ -110,7 +111,8 @@ export function* enter(
   const { chosen, log, parts, pending, snapshot } = old
   const { self } = situation
   const [left, { engine, members }] = [setup.stageOf(old), setup.stageOf({ current: view })]
-  invariant(view.number > left.view.number, `view ${view.number} does not follow view ${left.view.number}`)
+  const isAgain = view.number === left.view.number && old.mode._tag === "Standby"
+  invariant(view.number > left.view.number || isAgain, `view ${view.number} does not follow view ${left.view.number}`)
   invariant(chosen >= view.start, `view ${view.number} starts at slot ${view.start}, but slot ${chosen} is not decided`)
   invariant(Log.endIndex(log) === chosen, `the log does not end at slot ${chosen} as view ${view.number} is entered`)
   for (const timer of [...left.engine.role.timers, "Fetch"]) yield* cancelTimer(timer)
@@ -122,7 +124,7 @@ export function* enter(
   const latest = Log.last(log)?.ballot ?? { round: snapshot.round ?? 0, node: ballot.node }
   const fresh = engine.enter(engine.role.initial({ self, members }), Ballot.max(ballot, Ballot.max(latest, decidedBy)))
   const kept = { chosen, log, snapshot, parts: Log.truncateFrom(parts, Log.firstIndex(parts) + snapshot.length) }
-  let state: State = { ...old, ...fresh, ...kept, pending, whole, disk, current: view, copy: null, early: [] }
+  let state: State = { ...old, ...fresh, ...kept, pending, whole, disk, current: view, early: [] }
   yield* announce(state, View.namesOf(View.nodesOf(left.view)).filter((node) => !View.lists(view, node)), situation)
   state = yield* begin(state, situation, setup)
   state = yield* deliver(state, Handover({ ballot, to: ballot.node }), { ...situation, from: self }, setup)
@@ -133,14 +135,18 @@ export function* enter(
   return state.mode._tag === "Leader" ? yield* run(state, { _tag: "Drained" }, situation, setup) : state
 }
 
-/** Starts the replica of the current view if this node is a member. */
+/** Starts the replica of the current view if this node is a member, and copies no more. */
 function* begin(state: State, situation: Situation, setup: Setup): Action {
   const stage = setup.stageOf(state)
   const { engine, members, view } = stage
   const { chosen, log, pending } = state
-  yield* emit(Entered({ view }))
-  yield* gossip(state, view.candidate === situation.self.node, situation, setup)
-  if (!members.includes(situation.self.node)) {
+  const isMember = members.includes(situation.self.node)
+  const isWaiting = isMember && state.copy !== null
+  if (!isWaiting) {
+    yield* emit(Entered({ view }))
+    yield* gossip(state, view.candidate === situation.self.node, situation, setup)
+  }
+  if (!isMember || isWaiting) {
     yield* emit(Leaderless({}))
     for (const { client, request } of pending) yield* send(client, ProposalsUnresolved({ requests: [request] }))
     return yield* become({ ...state, pending: Log.empty() }, Standby({}))
@@ -180,8 +186,8 @@ export function* start(stored: State, situation: Situation, setup: Setup): Actio
     throw new Error(`the disk is in view 1 of ${firstProtocol}: start the node with that protocol`)
   }
   const state: State = { ...stored, disk, firstProtocol, chosen: Slot.Slot.make(chosen) }
-  // A program without views may have gone on beyond a seal.
-  const next = Seal.successorOf(view, state, 0)
+  // A program without views may have gone on beyond a seal. A new node may have copied the seals of any views.
+  const next = isMember ? Seal.successorOf(view, state, 0) : undefined
   const valid = next === undefined ? state : sealed(state, next)
   yield* tell(yield* tellOfSnapshot(valid), Log.firstIndex(valid.log))
   return yield* next === undefined ? begin(valid, situation, setup) : enter(valid, next, situation, setup)

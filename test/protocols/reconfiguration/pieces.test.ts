@@ -2,8 +2,9 @@
 import { describe, expect, it } from "vitest"
 import * as Log from "../../../src/model/Log.ts"
 import * as Image from "../../../src/protocols/log/Image.ts"
-import { Compact, type Received } from "../../../src/protocols/log/messages.ts"
+import { CatchUp, Compact, Heartbeat, Part, type Received } from "../../../src/protocols/log/messages.ts"
 import { Fetch, FetchedParts, FetchedSlots } from "../../../src/protocols/reconfiguration/messages.ts"
+import * as Seal from "../../../src/protocols/reconfiguration/seal.ts"
 import type * as Message from "../../../src/role/Message.ts"
 import { among, ballot, slot } from "../log/Replicas.ts"
 import { announcing, brief, entriesOf, Nodes, slotsOf, viewOf } from "./Nodes.ts"
@@ -51,7 +52,7 @@ it("a node in view 1 serves nothing", () => {
 })
 
 describe("a copy of slots", () => {
-  it("counts only once it has caught up with its source", () => {
+  it("counts for a member only once it reaches the view of its source", () => {
     const nodes = asking("c")
     expect(answersOf(nodes, "c", "a", slotsOf(view, 0, 5, 6))).toEqual([fetch(5)])
     expect([nodes.view("c"), nodes.state("c").chosen]).toEqual([1, 0])
@@ -86,6 +87,56 @@ describe("a copy of slots", () => {
     expect([current?.number, Log.last(log)?.commands, Log.endIndex(log) > chosen]).toEqual([2, ["x"], true])
     nodes.hear("b", "c", announcing(3, 9), slotsOf(second, chosen, chosen))
     expect(nodes.state("b").log).toBe(log)
+  })
+})
+
+describe("a member whose copy has reached the view, but not its source", () => {
+  const copying = () => asking("c", FetchedSlots({ ...slotsOf(view, 0, 7, 9), ballot: ballot(30, "a") }))
+  const stands = (nodes: Nodes) => {
+    const { chosen, mode } = nodes.state("c")
+    return [nodes.view("c"), chosen, mode._tag, nodes.told("c").filter((tag) => tag === "Entered").length]
+  }
+
+  it("installs each piece as it comes, and starts its replica after the last", () => {
+    const nodes = copying()
+    expect(stands(nodes)).toEqual([2, 7, "Standby", 0])
+    expect(answersOf(nodes, "c", "a", slotsOf(view, 7, 8, 9))).toEqual([fetch(8)])
+    expect(stands(nodes)).toEqual([2, 8, "Standby", 0])
+    nodes.hear("c", "a", slotsOf(view, 8, 9))
+    expect(stands(nodes)).toEqual([2, 9, "Follower", 1])
+  })
+
+  it.each([
+    ["its source falls silent", (nodes: Nodes) => nodes.fire("c", "Fetch")],
+    ["it crashes", (nodes: Nodes) => nodes.crash("c")],
+  ])("starts its replica if %s, in the leadership of that source", (_, happen) => {
+    const nodes = copying()
+    happen(nodes)
+    expect(stands(nodes)).toEqual([2, 7, "Follower", 1])
+    expect(nodes.state("c")).toMatchObject({ term: 30 })
+  })
+
+  it("takes the leadership of the last entry from a source of an earlier release, which names none", () => {
+    const nodes = copying()
+    const entries = [{ ballot: ballot(40, "b"), commands: [] }]
+    nodes.hear("c", "a", FetchedSlots({ ...slotsOf(view, 7, 8, 9), entries }))
+    expect(nodes.state("c")).toMatchObject({ term: 40 })
+  })
+})
+
+describe("a new node", () => {
+  it("installs each piece as it comes, and enters the view when it reaches it", () => {
+    const nodes = asking("d", slotsOf(view, 0, 3, 6))
+    expect([nodes.view("d"), nodes.state("d").chosen]).toEqual([1, 3])
+    nodes.hear("d", "a", slotsOf(view, 3, 6))
+    expect([nodes.view("d"), nodes.state("d").chosen]).toEqual([2, 6])
+  })
+
+  it("does not act on a copied seal after a crash: an earlier one, in the snapshot, may have won", () => {
+    const entries = [{ ballot: ballot(1, "a"), commands: [Seal.make(viewOf(2, 0, "d"))] }]
+    const nodes = asking("d", early.piece(0), FetchedSlots({ ...slotsOf(view, 4, 5, 6), entries }))
+    nodes.crash("d")
+    expect([nodes.view("d"), nodes.state("d").chosen]).toEqual([1, 5])
   })
 })
 
@@ -157,9 +208,61 @@ describe("a copy of a snapshot", () => {
     expect([nodes.view("c"), partsAt(nodes, "c")]).toEqual([2, ""])
   })
 
-  it("is written as it arrives, except by a member, whose leader may be sending parts too", () => {
-    const writtenBy = (name: string) => [...asking(name, early.piece(0, 2)).state(name).parts].join("")
-    expect([writtenBy("d"), writtenBy("c")]).toEqual(["wx", ""])
+  it.each(["c", "d"])("is written as it arrives, and %s continues it after a crash", (name) => {
+    const nodes = asking(name, early.piece(0, 2))
+    nodes.crash(name)
+    expect(answersOf(nodes, name, "b", announcing(2, 6))).toEqual([fetch(0, { image: early.image, length: 2 })])
+  })
+
+  it("is not fetched again after a crash once it is complete", () => {
+    const nodes = asking("c", early.piece(0))
+    nodes.crash("c")
+    expect(answersOf(nodes, "c", "b", announcing(2, 6))).toEqual([fetch(4)])
+  })
+
+  it("does not start again with a piece from the middle of another one", () => {
+    const nodes = asking("d", early.piece(0, 2), late.piece(2), early.piece(2), slotsOf(view, 4, 6))
+    expect(partsAt(nodes, "d")).toBe("wxyz")
+  })
+
+  describe("beside the leader of a member's old view", () => {
+    const ofLeader = snapshotOf(2, "pq").image
+    const part = (image: Image.Image, text: string) => Part({ ballot: ballot(1, "b"), image, index: 0, part: text })
+    const arriving = (nodes: Nodes) => nodes.state("c").incoming?.image.end
+
+    it("gives way to the leader's snapshot, until that leader is silent", () => {
+      const nodes = asking("c", early.piece(0, 2))
+      nodes.hear("c", "b", part(ofLeader, "p"))
+      nodes.hear("c", "a", early.piece(0, 2))
+      expect(arriving(nodes)).toBe(2)
+      nodes.fire("c", "Election")
+      nodes.hear("c", "a", early.piece(0, 2))
+      expect(arriving(nodes)).toBe(4)
+    })
+
+    it("starts again with a new snapshot of its source while the leader sends none", () => {
+      const nodes = asking("c", early.piece(0, 2))
+      nodes.hear("c", "b", Heartbeat({ ballot: ballot(1, "b"), chosen: slot(0) }))
+      nodes.hear("c", "a", late.piece(0, 2))
+      expect(arriving(nodes)).toBe(5)
+    })
+
+    it("starts again if it was complete, and the leader's has taken its place", () => {
+      const nodes = asking("c", early.piece(0))
+      nodes.hear("c", "b", part(ofLeader, "p"))
+      expect(answersOf(nodes, "c", "a", slotsOf(view, 4, 6))).toEqual([fetch(0, { image: ofLeader, length: 1 })])
+      expect(nodes.view("c")).toBe(1)
+    })
+
+    it("is not installed for a part of another snapshot, but for one of the same", () => {
+      const nodes = asking("c", early.piece(0))
+      nodes.hear("c", "b", part(Image.of(slot(0), ["none"]), "none"))
+      expect(partsAt(nodes, "c")).toBe("")
+      const heartbeat = Heartbeat({ ballot: ballot(1, "b"), chosen: slot(4) })
+      expect(answersOf(nodes, "c", "b", heartbeat)).toEqual([CatchUp({ first: slot(0), received: null })])
+      nodes.hear("c", "b", part(early.image, "w"))
+      expect(partsAt(nodes, "c")).toBe("wxyz")
+    })
   })
 })
 

@@ -57,10 +57,12 @@ export class Leaders {
     } else if (leader !== null && !this.#leaderships.has(`${number} ${round} ${leader}`)) {
       violated(`${self.node} follows ${leader}, which has not led view ${number} in round ${round}`)
     }
+    // A new node holds slots of later views, and follows nobody. It is checked from the step in which it enters one.
+    const isNew = number === 1 && !members.includes(self.node)
     const decidedIn = chosen > start ? this.#decidedIn.get(chosen - 1) : undefined
     if (decidedIn === undefined && chosen > this.#start) {
       violated(`${self.node} takes slot ${chosen - 1} for decided, but no leader has decided it`)
-    } else if (decidedIn !== undefined && round < decidedIn) {
+    } else if (decidedIn !== undefined && round < decidedIn && !isNew) {
       violated(`${self.node} holds slot ${chosen - 1}, decided in round ${decidedIn}, but would follow round ${round}`)
     }
   }

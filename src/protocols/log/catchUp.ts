@@ -1,0 +1,78 @@
+/**
+ * How a leader answers a follower that lacks slots, and how that follower takes its snapshot.
+ *
+ * @module
+ */
+import * as Ballot from "../../model/Ballot.ts"
+import * as Slot from "../../model/Slot.ts"
+import { emit, reply } from "../../role/Command.ts"
+import type { Situation } from "../../role/Step.ts"
+import type { Action, Rules } from "./Action.ts"
+import { Served } from "./events.ts"
+import { follow } from "./following.ts"
+import type { Image } from "./Image.ts"
+import { CatchUp, Part } from "./messages.ts"
+import type { ReplicaOptions } from "./ReplicaOptions.ts"
+import { noteSent } from "./resending.ts"
+import type { Leads, LogState } from "./state.ts"
+import * as Transfer from "./transfer.ts"
+
+/** Sends a follower the next parts of the snapshot. */
+export function* sendParts<State extends LogState, Leading extends State & Leads>(
+  state: Leading,
+  request: CatchUp,
+  situation: Situation,
+  rules: Rules<State>,
+): Action<Leading> {
+  const ballot = rules.ballotOf(state, situation)
+  const { image, index, parts } = yield* Transfer.serve(state, request, situation, rules)
+  for (const [offset, part] of parts.entries()) yield* reply(Part({ ballot, image, index: index + offset, part }))
+  return noteSent(state, { end: image.end, parts: index + parts.length }, situation, rules)
+}
+
+/** Notes that a follower has been sent `count` slots from `first` on. */
+export function* sentSlots<Leading extends Leads>(
+  state: Leading,
+  { count, first }: { readonly first: Slot.Slot; readonly count: number },
+  situation: Situation,
+  options: ReplicaOptions,
+): Action<Leading> {
+  const end = Slot.advance(first, count)
+  yield* emit(Served({ node: situation.from.node, first, received: null, isLast: end >= state.chosen }))
+  return noteSent(state, { end, parts: null }, situation, options)
+}
+
+/** Takes a part of the leader's snapshot. Then the follower asks for more, or installs the complete snapshot. */
+export function* takePart<State extends LogState>(
+  state: State,
+  { ballot, image, index, part }: Part,
+  situation: Situation,
+  rules: Rules<State>,
+): Action<State> {
+  if (rules.compare(ballot, state) < 0) return state
+  const follower = makeReady(yield* follow(state, ballot, situation, rules), ballot, image)
+  const taken = yield* Transfer.take(follower, { image, index, parts: [part] }, ballot)
+  if (Transfer.expects(taken, image) && Transfer.complete(taken) !== null) {
+    const installed = yield* Transfer.install(taken, image)
+    yield* reply(CatchUp({ first: image.end, received: null }))
+    return installed
+  }
+  const received = Transfer.received(taken)
+  if (taken !== follower && received !== null && received.length % rules.maxParts === 0) {
+    yield* reply(CatchUp({ first: taken.chosen, received }))
+  }
+  return taken
+}
+
+/**
+ * The follower, ready for parts of this snapshot if it is a later one than the incoming one, or comes from a later leader.
+ * Parts of an earlier snapshot that arrive late change nothing. An incoming snapshot goes once the follower has learned all
+ * that it covers.
+ */
+const makeReady = <State extends LogState>(state: State, ballot: Ballot.Ballot, image: Image): State => {
+  const { chosen, incoming } = state
+  if (image.end <= chosen) return incoming !== null && incoming.image.end <= chosen ? Transfer.abandon(state) : state
+  const isNext = incoming === null || image.end > incoming.image.end ||
+    !Transfer.expects(state, image) && Ballot.isGreaterThan(ballot, incoming.ballot)
+  return isNext ? Transfer.begin(state, image, ballot) : state
+}
