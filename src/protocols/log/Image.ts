@@ -61,6 +61,8 @@ export interface Incoming {
   readonly ballot: Ballot
   /** The checksum of the parts that have arrived. */
   readonly checksum: number
+  /** How many parts have arrived. Earlier releases did not store it: there, all parts behind the latest snapshot count. */
+  readonly arrived?: number
 }
 
 /** Decodes and checks what is known of an incoming snapshot. */
@@ -68,6 +70,7 @@ export const Incoming: Schema.Codec<Incoming, unknown> = Schema.Struct({
   image: Image,
   ballot: Ballot,
   checksum: Schema.Int,
+  arrived: Schema.optionalKey(Schema.Natural),
 })
 
 /** The snapshots of a replica. */
@@ -94,7 +97,22 @@ export const partsOf = (
 }
 
 /** How many parts of the incoming snapshot have arrived. */
-export const arrived = (snapshots: Snapshots): number => Log.endIndex(snapshots.parts) - endOf(snapshots)
+export const arrived = (snapshots: Snapshots): number =>
+  snapshots.incoming?.arrived ?? Log.endIndex(snapshots.parts) - endOf(snapshots)
+
+/**
+ * The parts, with these as those of the next snapshot from `from` on. Leftovers of an abandoned snapshot are overwritten as
+ * their turn comes, because dropping them all would take long. The runtime writes only the parts that differ.
+ */
+export const stage = (snapshots: Snapshots, from: number, parts: ReadonlyArray<Text.Text>): Snapshots["parts"] =>
+  parts.reduce((staged: Snapshots["parts"], part, offset) => {
+    const index = endOf(snapshots) + from + offset
+    return index < Log.endIndex(staged) ? Log.set(staged, index, part) : Log.append(staged, part)
+  }, snapshots.parts)
+
+/** Only the parts of the next snapshot, which has `length` of them. */
+export const ofNext = (snapshots: Snapshots, length: number): Snapshots["parts"] =>
+  Log.dropBefore(Log.truncateFrom(snapshots.parts, endOf(snapshots) + length), endOf(snapshots))
 
 /** @deprecated Use `Snapshots`. */
 export type Album = Snapshots

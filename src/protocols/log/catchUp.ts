@@ -71,7 +71,9 @@ export function* takePart<State extends LogState>(
  */
 const makeReady = <State extends LogState>(state: State, ballot: Ballot.Ballot, image: Image): State => {
   const { chosen, incoming } = state
-  if (image.end <= chosen) return incoming !== null && incoming.image.end <= chosen ? Transfer.abandon(state) : state
+  if (image.end <= chosen) {
+    return incoming !== null && incoming.image.end <= chosen ? { ...state, incoming: null } : state
+  }
   const isNext = incoming === null || image.end > incoming.image.end ||
     !Transfer.expects(state, image) && Ballot.isGreaterThan(ballot, incoming.ballot)
   return isNext ? Transfer.begin(state, image, ballot) : state

@@ -62,13 +62,6 @@ const firstKept = (
   return least
 }
 
-/** Puts parts behind those of the latest snapshot. The runtime writes only the ones that are not there yet. */
-const stage = (state: LogState, parts: Compact["parts"]): LogState["parts"] =>
-  parts.reduce((staged: LogState["parts"], part, offset) => {
-    const index = Image.endOf(state) + offset
-    return index < Log.endIndex(staged) ? Log.set(staged, index, part) : Log.append(staged, part)
-  }, state.parts)
-
 /** Whether parts of a snapshot that the replica needs are arriving. */
 const isReceiving = ({ chosen, incoming }: LogState): boolean => incoming !== null && incoming.image.end > chosen
 
@@ -84,8 +77,7 @@ export function* compact<State extends LogState>(
   if (from.node !== self.node || end > state.chosen || end <= state.snapshot.end) return state
   // A long snapshot and the incoming one would push each other out, again and again.
   if (parts.length >= partsAtOnce && isReceiving(state)) return state
-  const old = Image.endOf(state)
-  const both = stage(state, parts.slice(0, upTo))
+  const both = Image.stage(state, 0, parts.slice(0, upTo))
   if (upTo !== undefined) return { ...state, incoming: null, parts: both }
   const image = checksum === undefined ? Image.of(end, Text.lazily(parts)) : { end, length: parts.length, checksum }
   const last = entryAt(state.log, end - 1)
@@ -93,7 +85,7 @@ export function* compact<State extends LogState>(
     ...state,
     snapshot: { ...image, ...rules.isOrdered ? { round: last.ballot.round } : {} },
     incoming: null,
-    parts: Log.dropBefore(Log.truncateFrom(both, old + parts.length), old),
+    parts: Image.ofNext({ ...state, parts: both }, parts.length),
     log: Log.dropBefore(state.log, firstKept(state.log, message, rules)),
   })
 }

@@ -8,6 +8,7 @@
  */
 import type { Ballot } from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
+import * as Text from "../../model/Text.ts"
 import { emit } from "../../role/Command.ts"
 import { invariant } from "../../role/invariant.ts"
 import type { Situation } from "../../role/Step.ts"
@@ -64,17 +65,10 @@ export function* serve(
 export const expects = ({ incoming }: LogState, image: Image.Image): boolean =>
   incoming !== null && Image.equals(incoming.image, image)
 
-/** Drops the incoming snapshot. */
-export const abandon = <State extends LogState>(state: State): State => ({
-  ...state,
-  incoming: null,
-  parts: Log.truncateFrom(state.parts, Image.endOf(state)),
-})
-
 /** Begins to receive a snapshot, in place of the incoming one. */
 export const begin = <State extends LogState>(state: State, image: Image.Image, ballot: Ballot): State => ({
-  ...abandon(state),
-  incoming: { image, ballot, checksum: Image.none.checksum },
+  ...state,
+  incoming: { image, ballot, checksum: Image.none.checksum, arrived: 0 },
 })
 
 /**
@@ -88,11 +82,16 @@ export function* take<State extends LogState>(
 ): Action<State> {
   if (state.incoming === null || !expects(state, image) || index !== Image.arrived(state)) return state
   const checksum = parts.reduce(Image.extend, state.incoming.checksum)
-  if (index + parts.length < image.length || checksum === image.checksum) {
-    return { ...state, incoming: { image, ballot, checksum }, parts: Log.appendAll(state.parts, parts) }
+  const arrived = index + parts.length
+  if (arrived < image.length || checksum === image.checksum) {
+    return {
+      ...state,
+      incoming: { image, ballot, checksum, arrived },
+      parts: Image.stage(state, index, parts.map(Text.of)),
+    }
   }
   yield* emit(SnapshotRefused({ end: image.end }))
-  return abandon(state)
+  return { ...state, incoming: null }
 }
 
 /**
@@ -109,7 +108,7 @@ export function* install<State extends LogState>(state: State, snapshot: Image.I
     ...state,
     snapshot,
     incoming: null,
-    parts: Log.dropBefore(state.parts, Image.endOf(state)),
+    parts: Image.ofNext(state, snapshot.length),
     log: above(state, snapshot),
     chosen: snapshot.end,
   })

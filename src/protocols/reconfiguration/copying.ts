@@ -171,7 +171,7 @@ function* install(old: State, { log }: Copy): Action {
   const chosen = Slot.Slot.make(Log.endIndex(log))
   const longer = Log.appendAll(Log.truncateFrom(state.log, state.chosen), Log.slice(log, state.chosen, chosen))
   invariant(Log.endIndex(longer) === chosen, `a copy up to slot ${chosen} does not continue the log at ${state.chosen}`)
-  const installed: State = { ...state.incoming === null ? state : Transfer.abandon(state), log: longer, chosen }
+  const installed: State = { ...state, incoming: null, log: longer, chosen }
   yield* tell(installed, state.chosen)
   return installed
 }

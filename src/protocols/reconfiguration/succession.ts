@@ -123,7 +123,7 @@ export function* enter(
   const ballot = firstBallot(view)
   const latest = Log.last(log)?.ballot ?? { round: snapshot.round ?? 0, node: ballot.node }
   const fresh = engine.enter(engine.role.initial({ self, members }), Ballot.max(ballot, Ballot.max(latest, decidedBy)))
-  const kept = { chosen, log, snapshot, parts: Log.truncateFrom(parts, Log.firstIndex(parts) + snapshot.length) }
+  const kept = { chosen, log, snapshot, parts }
   let state: State = { ...old, ...fresh, ...kept, pending, whole, disk, current: view, early: [] }
   yield* announce(state, View.namesOf(View.nodesOf(left.view)).filter((node) => !View.lists(view, node)), situation)
   state = yield* begin(state, situation, setup)

@@ -1,5 +1,6 @@
 /** Parts of several snapshots that cross each other on their way to a follower, step by step. */
 import { expect, it } from "vitest"
+import * as Text from "../../../src/model/Text.ts"
 import * as Image from "../../../src/protocols/log/Image.ts"
 import { CatchUp, Compact, Part } from "../../../src/protocols/log/messages.ts"
 import { Learn } from "../../../src/protocols/multipaxos/messages.ts"
@@ -83,4 +84,28 @@ it("Raft: a follower that gets a snapshot keeps the entries behind it, which it 
   cluster.receive("b", "a", { ...part(1, ["x"], 0), image: { ...Image.of(slot(1), ["x"]), round: 1 } })
   expect(cluster.state("b").snapshot.end).toBe(1)
   expect(cluster.log("b")).toEqual(["1:y"])
+})
+
+it("a transfer that starts over changes one stored part per step, and the snapshot keeps none of the old ones", () => {
+  const cluster = new Cluster("abc")
+  cluster.receive("c", "a", ...[0, 1, 2].map((index) => part(3, ["n", "o", "p", "q"], index)))
+  cluster.receive("c", "a", part(4, ["x", "y"], 0))
+  expect([...cluster.state("c").parts]).toEqual(["x", "o", "p"])
+  cluster.crash("c")
+  cluster.receive("c", "a", part(4, ["x", "y"], 1))
+  expect([...cluster.state("c").parts]).toEqual(["x", "y"])
+})
+
+it("a follower continues a transfer on the disk of an earlier release, which does not count the parts", () => {
+  const cluster = receiving(0)
+  const incoming = { image: Image.of(slot(3), ["p", "q"]), ballot: leadership, checksum: Image.extend(0, "p") }
+  cluster.found({ ...cluster.state("c"), incoming })
+  cluster.receive("c", "a", part(3, ["p", "q"], 1))
+  expect(Image.partsOf(cluster.state("c"))).toEqual(["p", "q"])
+})
+
+it("a follower keeps long parts as texts that can leave its memory", () => {
+  const cluster = new Cluster("abc")
+  cluster.receive("c", "a", part(3, ["p".repeat(Text.longLength), "q"], 0))
+  expect([...cluster.state("c").parts]).toEqual([expect.any(Text.LongText)])
 })

@@ -141,7 +141,8 @@ it("a later image, or one from a later leader, replaces the one that is arriving
   const cluster = new Cluster("abc")
   const arrived = (...parts: ReadonlyArray<Part>) => {
     cluster.receive("c", "a", ...parts)
-    return [cluster.state("c").incoming?.image.end, ...cluster.state("c").parts]
+    const state = cluster.state("c")
+    return [state.incoming?.image.end, ...Log.slice(state.parts, 0, Image.endOf(state) + Image.arrived(state))]
   }
   expect(arrived(part(0), part(1))).toEqual([10, "p", "q"])
   expect(arrived(part(0, older, "older"))).toEqual([10, "p", "q"])
@@ -158,7 +159,6 @@ it("a snapshot with a wrong checksum is refused, reported, and requested again",
   cluster.receive("c", "a", part(0, two, "good"), part(1, two, "bad parts"))
   expect(cluster.events("c").slice(-1)).toEqual([{ _tag: "SnapshotRefused", end: 2 }])
   expect(cluster.state("c")).toMatchObject({ incoming: null, chosen: 0, snapshot: Image.none })
-  expect(Log.length(cluster.state("c").parts)).toBe(0)
   cluster.fire("a", "Heartbeat")
   cluster.deliver()
   expect(cluster.state("c").snapshot).toEqual(image)
