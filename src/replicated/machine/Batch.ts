@@ -84,6 +84,8 @@ export interface Batch {
   readonly founding?: Founding
   /** The length of the entries' JSON in UTF-16 units, roughly. */
   readonly length: number
+  /** About the memory that the batch takes, so that only its proposer measures it. Older versions leave it out. */
+  readonly bytes?: number
   readonly entries: ReadonlyArray<Entry>
 }
 export const Batch: Schema.Codec<Batch, unknown> = Schema.Struct({
@@ -95,5 +97,6 @@ export const Batch: Schema.Codec<Batch, unknown> = Schema.Struct({
   rules: Schema.optionalKey(Schema.Natural),
   founding: Schema.optionalKey(Schema.Struct({ id: Schema.String, source: Schema.NullOr(Schema.String) })),
   length: Schema.Natural,
+  bytes: Schema.optionalKey(Schema.Natural),
   entries: Schema.Array(Message.union([Open, Call, KeepAlive, Close, Configure])),
 })

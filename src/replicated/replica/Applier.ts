@@ -22,7 +22,7 @@ import type { Compactor } from "./Compactor.ts"
 import type { Diverged } from "./Diverged.ts"
 import { inSlices } from "./inSlices.ts"
 import type { MemoryBudget } from "./MemoryBudget.ts"
-import { TextSize } from "./TextSize.ts"
+import { bytesIn, TextSize } from "./TextSize.ts"
 
 /** The reason why a replica cannot continue. */
 export type Failure = NodeFailed | ForeignCommand | UnsupportedEntry | Image.InvalidImage | Diverged
@@ -135,9 +135,9 @@ export class Applier {
     }
     const answers = machine.apply(batch.value)
     onApplied(batch.value, answers)
-    const { entries } = batch.value
+    const { bytes = bytesIn(command), entries } = batch.value
     compactor.applied(batch.value)
     this.sincePause += entries.length + (answers === undefined ? 0 : machine.handledRows)
-    budget.applied(command, entries.filter(({ _tag }) => _tag === "Call").length)
+    budget.applied(bytes, entries.filter(({ _tag }) => _tag === "Call").length)
   }
 }

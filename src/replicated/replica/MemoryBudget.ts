@@ -8,7 +8,6 @@
  */
 import type { NodeId } from "../../model/NodeId.ts"
 import type { Fullness } from "../machine/Service.ts"
-import { bytesOf } from "./TextSize.ts"
 
 /**
  * A full node makes a snapshot from time to time to find out how much deletes have freed. It waits this long between two, and
@@ -78,11 +77,9 @@ export class MemoryBudget {
     this.least = [...this.sizes.values()].reduce((a, b) => b.mostBytes < a.mostBytes ? b : a, this.self)
   }
 
-  /** Notes that a command with this many calls has been applied. */
-  applied(command: unknown, calls: number): void {
-    // Measuring takes time, which a node without a limit can save.
-    if (this.self.mostBytes === Infinity) return
-    this.logBytes += bytesOf(JSON.stringify(command))
+  /** Notes that a command of this size, with this many calls, has been applied. */
+  applied(bytes: number, calls: number): void {
+    this.logBytes += bytes
     this.calls += calls
   }
 

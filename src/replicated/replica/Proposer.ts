@@ -14,6 +14,7 @@ import type { NotLeader, Unknown } from "../wire/messages.ts"
 import type { CommonRules } from "./CommonRules.ts"
 import type { Identification } from "./Identification.ts"
 import type { ServiceClock } from "./ServiceClock.ts"
+import { bytesIn } from "./TextSize.ts"
 
 /** The outcome of a request. */
 export type Outcome = Answer | Omit<NotLeader, "id"> | Omit<Unknown, "id">
@@ -51,6 +52,9 @@ interface Request {
 /** A batch is full when it has this many entries, or this length in UTF-16 units. */
 const maxEntries = 256
 const enoughLength = 131_072
+
+/** The memory of a batch without entries, roughly. */
+const batchBytes = 150
 
 /** The most requests that may wait for their outcome. */
 const maxWaiting = 65_536
@@ -167,6 +171,7 @@ export class Proposer {
     const requests = isConfigured ? asked : [configure, ...asked]
     const number = this.lastNumber++
     this.proposed.set(number, requests)
+    const entries = requests.map(({ entry }) => entry)
     const command = edge.encode({
       origin,
       number,
@@ -176,7 +181,8 @@ export class Proposer {
       rules,
       ...founding && { founding },
       length: requests.reduce((sum, { length }) => sum + length, 0),
-      entries: requests.map(({ entry }) => entry),
+      bytes: batchBytes + bytesIn(entries),
+      entries,
     })
     return Effect.matchCause(log.propose(command), {
       onSuccess: () => {},

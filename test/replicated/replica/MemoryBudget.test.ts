@@ -1,6 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { NodeId } from "../../../src/model/NodeId.ts"
 import { MemoryBudget } from "../../../src/replicated/replica/MemoryBudget.ts"
+import { bytesIn } from "../../../src/replicated/replica/TextSize.ts"
 
 const node = NodeId.make("a")
 const other = NodeId.make("b")
@@ -12,17 +13,15 @@ const make = () => {
 }
 
 describe("MemoryBudget", () => {
-  it("counts commands as they are written: six bytes per control character, two per Chinese character", () => {
-    const { budget } = make()
-    budget.applied("\x01".repeat(10), 1)
-    expect(budget.own.keptBytes).toBe(62)
-    budget.applied("\u4e2d".repeat(10), 1)
-    expect(budget.own.keptBytes).toBe(62 + 24)
+  it("takes a command to need a byte per character, and two in a text with a Chinese one", () => {
+    const command = (value: string) => ({ entries: [{ request: 12345678, payload: { value } }] })
+    expect(bytesIn(command("x".repeat(1000)))).toBeCloseTo(JSON.stringify(command("x".repeat(1000))).length, -1)
+    expect(bytesIn(command("\u4e2d".repeat(1000))) - bytesIn(command("x".repeat(1000)))).toBe(1000)
   })
 
   it("counts a snapshot instead of the commands that it replaces", () => {
     const { budget } = make()
-    budget.applied("x".repeat(1000), 1)
+    budget.applied(1002, 1)
     expect(budget.full).toEqual({ node, keptBytes: 1002, mostBytes: 1000 })
     budget.compacted(500)
     expect(budget.own.keptBytes).toBe(500)
@@ -31,9 +30,9 @@ describe("MemoryBudget", () => {
 
   it("still counts the commands that came while a snapshot was written", () => {
     const { budget } = make()
-    budget.applied("x".repeat(498), 1)
+    budget.applied(500, 1)
     const { mark } = budget
-    budget.applied("x".repeat(98), 1)
+    budget.applied(100, 1)
     budget.compacted(300, mark)
     expect(budget.own.keptBytes).toBe(400)
   })
@@ -41,12 +40,12 @@ describe("MemoryBudget", () => {
   it("asks for a snapshot at once if the log is at least a quarter of the last one, and after a pause otherwise", () => {
     const { clock, budget } = make()
     budget.compacted(950)
-    budget.applied("x".repeat(98), 1)
+    budget.applied(100, 1)
     expect(budget.isUncertain).toBe(false)
     clock.nowMs = 15_001
     expect(budget.isUncertain).toBe(true)
     budget.compacted(500)
-    budget.applied("x".repeat(498), 1)
+    budget.applied(500, 1)
     expect(budget.isUncertain).toBe(true)
   })
 
@@ -54,7 +53,7 @@ describe("MemoryBudget", () => {
     const isTight = (snapshotBytes: number, logBytes: number) => {
       const { budget } = make()
       budget.compacted(snapshotBytes)
-      budget.applied("x".repeat(logBytes - 2), 1)
+      budget.applied(logBytes, 1)
       return budget.isTight
     }
     expect([isTight(400, 299), isTight(400, 300), isTight(960, 119), isTight(960, 120)]).toEqual([
@@ -68,14 +67,14 @@ describe("MemoryBudget", () => {
   it("asks for no snapshot if no call was applied since the last one", () => {
     const { clock, budget } = make()
     budget.compacted(2000)
-    budget.applied("keep alive", 0)
+    budget.applied(12, 0)
     clock.nowMs = 1_000_000
     expect(budget.isUncertain).toBe(false)
   })
 
   it("is as large as the room of the smallest node, even while that node is silent", () => {
     const { budget } = make()
-    budget.applied("x".repeat(498), 1)
+    budget.applied(500, 1)
     budget.hear([{ node: other, mostBytes: 500 }])
     expect(budget.full).toEqual({ node: other, keptBytes: 500, mostBytes: 500 })
     budget.hear([])
