@@ -6,27 +6,71 @@
 import { Schema } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import * as TypedClient from "./client/TypedClient.ts"
-import type { Deadlines, Definition, WhenFull } from "./machine/Service.ts"
+import * as Local from "./machine/Local.ts"
+import { programOf } from "./machine/programOf.ts"
+import type {
+  Any,
+  Body,
+  Call,
+  Deadlines,
+  Definition,
+  DueOutcome,
+  Program,
+  Programs,
+  Using,
+  WhenFull,
+} from "./machine/Service.ts"
 
 export { ReadOnly } from "./machine/ReadOnly.ts"
+export type { Local } from "./machine/Local.ts"
 export type * from "./machine/Service.ts"
 
 /** A replicated service. A `Replica` runs it, and its clients call it. */
-export interface ReplicatedService<Rpcs extends Rpc.Any, State, Change = never>
-  extends
-    Required<Omit<Definition<Rpcs, State, Change>, "deadlines" | "onDue" | "topics" | "version" | "whenFull">>,
-    Pick<Definition<Rpcs, State, Change>, "onDue" | "version">,
-    TypedClient.Clients<Rpcs, Change> {
+export interface ReplicatedService<
+  Rpcs extends Rpc.Any,
+  State,
+  Change = never,
+  Name extends string = string,
+  Used extends string = never,
+> extends
+  Required<Pick<Definition<Rpcs, State, Change>, "changes" | "initial" | "rpcs" | "state">>,
+  Pick<Definition<Rpcs, State, Change, Used>, "onDue" | "version">,
+  TypedClient.Clients<Rpcs, Change> {
   /** The name, unique among the services of a log. */
-  readonly name: string
+  readonly name: Name
+  readonly uses: ReadonlyArray<Any & { readonly name: Used }>
+  /** Calls the procedures from a handler of another service, which must list this one in `uses`. */
+  readonly local: Local.Local<Rpcs, Name>
+  readonly handlers: Programs<Rpcs, State, Change, Used>
   readonly topics: ((change: Change) => ReadonlyArray<string>) | undefined
-  readonly deadlines: Deadlines<State, Change> | undefined
+  readonly deadlines:
+    | (Omit<Deadlines<State, Change>, "onDue"> & {
+      readonly onDue: (state: State, call: Call) => Program<DueOutcome<State, Change>, never, Using<Used>>
+    })
+    | undefined
   readonly whenFull: WhenFull<Rpcs>
 }
 
+const programsOf = <Rpcs extends Rpc.Any, State, Change, Used extends string>(
+  handlers: object,
+  rpcs: Any["rpcs"],
+): Programs<Rpcs, State, Change, Used> => {
+  // Each handler keeps its own types. A missing one is refused when a node starts.
+  const byTag = handlers as {
+    readonly [tag: string]:
+      | ((state: State, payload: unknown, call: Call) => Body<unknown, unknown, unknown>)
+      | undefined
+  }
+  const programs = Array.from(rpcs.requests.keys(), (tag) => {
+    const handle = byTag[tag]
+    return [tag, handle && ((state: State, payload: unknown, call: Call) => programOf(handle(state, payload, call)))]
+  })
+  return Object.fromEntries(programs)
+}
+
 /**
- * Defines a service. It does not compile if a handler fails with an error that its procedure does not declare, or
- * requires a service.
+ * Defines a service. It does not compile if a handler fails with an error that its procedure does not declare, calls a
+ * service that is not in `uses`, or requires an Effect service that no middleware of its procedure provides.
  *
  * @example
  * ```ts
@@ -46,10 +90,27 @@ export interface ReplicatedService<Rpcs extends Rpc.Any, State, Change = never>
  * })
  * ```
  */
-export const make = <Rpcs extends Rpc.Any, State, Change = never>(
-  name: string,
-  definition: Definition<Rpcs, State, Change>,
-): ReplicatedService<Rpcs, State, Change> => {
-  const whole = { changes: Schema.Never, topics: undefined, deadlines: undefined, whenFull: {}, ...definition, name }
-  return { ...whole, ...TypedClient.make(whole) }
+export const make = <
+  Rpcs extends Rpc.Any,
+  State,
+  Change = never,
+  Name extends string = string,
+  Used extends string = never,
+>(
+  name: Name,
+  definition: Definition<Rpcs, State, Change, Used>,
+): ReplicatedService<Rpcs, State, Change, Name, Used> => {
+  const { deadlines, rpcs } = definition
+  const whole = { changes: Schema.Never, topics: undefined, uses: [], whenFull: {}, ...definition, name }
+  return {
+    ...whole,
+    ...TypedClient.make(whole),
+    local: Local.make<Rpcs, Name>(name, rpcs),
+    handlers: programsOf<Rpcs, State, Change, Used>(definition.handlers, rpcs),
+    deadlines: deadlines && {
+      ...deadlines,
+      next: (state) => deadlines.next(state),
+      onDue: (state, call) => programOf(deadlines.onDue(state, call)),
+    },
+  }
 }

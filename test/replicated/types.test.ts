@@ -13,6 +13,13 @@ class Other extends Schema.TaggedError<Other>()("Other", {}) {}
 class Database extends Context.Service<Database, { readonly read: Effect.Effect<number> }>()("Database") {}
 const Add = Rpc.make("Add", { payload: { by: Schema.Int }, success: Schema.Int, error: TooMuch })
 const Get = Rpc.make("Get", { success: Schema.Int }).annotate(ReadOnly, true)
+const bank = <Name extends string>(name: Name) => ReplicatedService.make(name, {
+  rpcs: RpcGroup.make(Rpc.make("Pay", { payload: { cents: Schema.Int }, success: Schema.Int, error: Other })),
+  state: Schema.Int,
+  initial: 0,
+  handlers: { Pay: (sum, { cents }) => Effect.succeed([sum + cents, sum]) },
+})
+const [Bank, Mint] = [bank("Bank"), bank("Mint")]
 `
 
 /** The parts of a definition that compiles. Each case replaces one of them. */
@@ -40,6 +47,14 @@ const add = (body: string): string => service({ add: `*Add(state, { by }, call) 
 const deadlines = (body: string): string =>
   service({ more: `deadlines: { next: ({ count }) => count, *onDue(state, call) { ${body} } },` })
 
+/** The same as an `Effect.fn`. */
+const addFn = (body: string): string =>
+  service({ add: `Add: Effect.fn("Add")(function* (state, { by }) { ${body} }),` })
+
+/** The same in a service that uses these others. */
+const using = (uses: string, body: string): string =>
+  service({ add: `*Add(state, { by }) { ${body} },`, more: `uses: [${uses}],` })
+
 const legal: ReadonlyArray<readonly [what: string, source: string]> = [
   ["a service", service({})],
   ["a service without changes", service({ changes: `` })],
@@ -60,6 +75,20 @@ const legal: ReadonlyArray<readonly [what: string, source: string]> = [
     "a handler that fails with the error of its procedure",
     add(`if (by > 9) return yield* new TooMuch({ by })\nreturn [state, by]`),
   ],
+  ["an Effect.fn", addFn(`if (by > 9) return yield* new TooMuch({ by })\nreturn [state, by, [{ by }]]`)],
+  [
+    "a function that returns an Effect",
+    service({
+      add: `Add: (state, { by }) => Effect.gen(function* () { return [state, by + (yield* Random.nextInt)] }),`,
+    }),
+  ],
+  [
+    "a handler that calls the services that it uses",
+    using(
+      "Bank, Mint",
+      `return [state, yield* Effect.orDie(Effect.andThen(Bank.local.Pay({ cents: by }), Mint.local.Pay({ cents: by })))]`,
+    ),
+  ],
   ["deadlines", deadlines(`return [{ count: call.index }, [{ by: yield* Clock.currentTimeMillis }]]`)],
 ]
 
@@ -78,6 +107,26 @@ const refused: ReadonlyArray<readonly [what: string, source: string, because: Re
     "a handler that fails with an error that its procedure does not declare",
     add(`return yield* new Other({})`),
     /Other.+TooMuch/,
+  ],
+  [
+    "an Effect.fn that fails with an error that is not declared",
+    addFn(`return yield* new Other({})`),
+    /type 'Other'.+type 'TooMuch'/i,
+  ],
+  [
+    "an Effect.fn that needs a service",
+    addFn(`return [state, yield* (yield* Database).read]`),
+    /^Type 'Database' is not/,
+  ],
+  [
+    "a handler that passes on an error of its callee that is not declared",
+    using("Bank", `return [state, yield* Bank.local.Pay({ cents: by })]`),
+    /type 'Other'.+type 'TooMuch'/i,
+  ],
+  [
+    "a call of a service that is not in uses",
+    using("Bank", `return [state, yield* Effect.orDie(Mint.local.Pay({ cents: by }))]`),
+    /Uses<"Mint">/,
   ],
   [
     "a handler that fails although its procedure declares no error",

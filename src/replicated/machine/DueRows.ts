@@ -10,7 +10,7 @@ import { dueIndex } from "../../model/table/Definition.ts"
 import type { Key } from "../../model/table/Key.ts"
 import { Cursor } from "../../model/table/Range.ts"
 import { TableValue } from "../../model/table/value.ts"
-import type { Any, Call, DueHandler, DueOutcome, Program } from "./Service.ts"
+import type { Any, Body, Call, DueHandler, DueOutcome } from "./Service.ts"
 
 /** A table of a state, and the handler of its due rows. */
 export interface DueTable {
@@ -75,7 +75,7 @@ export class DueRow {
   }
 
   /** Runs the handler. It gets the row from the state that it gets, which may be a copy. */
-  handle(state: unknown, call: Call): Program<DueOutcome<unknown, unknown>> {
+  handle(state: unknown, call: Call): Body<DueOutcome<unknown, unknown>> {
     const { handle, path } = this.table
     const rows = partAt(state, path)
     if (!hasDueRows(rows)) throw new Error(`${nameOf("state", path)} is no longer a table`)

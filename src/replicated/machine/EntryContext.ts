@@ -6,9 +6,14 @@
 import { Clock, Context, Effect, Exit, Random } from "effect"
 import { complete, sealed } from "../../role/complete.ts"
 import { Chance } from "./Chance.ts"
-import type { Program } from "./Service.ts"
+import { Dispatch } from "./Local.ts"
+import { programOf } from "./programOf.ts"
+import type { Body } from "./Service.ts"
 
 const waits = "it suspended; a handler runs to completion by itself and waits for nothing"
+
+const perform = <A, E>(effect: Effect.Effect<A, E>, services: Context.Context<never>): Exit.Exit<A, E> =>
+  Exit.isExit(effect) ? effect as Exit.Exit<A, E> : complete(effect, services) ?? Exit.die(new Error(waits))
 
 /**
  * The only services that handlers have: Effect's `Clock` and `Random`, with values from the log. The clock stands still
@@ -21,6 +26,7 @@ export class EntryContext {
   private isSeeded = false
   private readonly chance = new Chance()
   private readonly world: Context.Context<never>
+  private provided: Context.Context<never> | undefined
 
   constructor() {
     const millis = () => this.nowMs
@@ -49,8 +55,9 @@ export class EntryContext {
     )
   }
 
-  /** Sets the time, in milliseconds since 1970, and the seed. See `Chance.reseed`. */
-  set(nowMs: number, seed: number, ordinal: number): void {
+  /** Sets the time, in milliseconds since 1970, and the seed. See `Chance.reseed`. `provided` comes from middleware. */
+  set(nowMs: number, seed: number, ordinal: number, provided?: Context.Context<never>): void {
+    this.provided = provided
     this.nowMs = nowMs
     this.seed = seed
     this.ordinal = ordinal
@@ -59,14 +66,18 @@ export class EntryContext {
   /**
    * Runs a handler's program to its end. Every program that runs in the same context draws the same random numbers. A
    * program that yields nothing, or only exits, needs no fiber.
+   *
+   * A handler that another one has called `inherits` its services, and draws the next of its random numbers.
    */
-  run<A, E>(begin: () => Program<A, E>): Exit.Exit<A, E> {
-    this.isSeeded = false
+  run<A, E>(begin: () => Body<A, E>, dispatch?: Dispatch, inherits?: Context.Context<never>): Exit.Exit<A, E> {
+    if (inherits === undefined) this.isSeeded = false
+    const own = inherits ?? (this.provided === undefined ? this.world : Context.merge(this.provided, this.world))
+    const services = dispatch === undefined ? own : Context.add(own, Dispatch, dispatch)
     try {
-      const program = begin()
+      const program = programOf(begin())
       let result = program.next()
       while (result.done !== true) {
-        const exit = this.perform(result.value)
+        const exit = perform(result.value, services)
         if (Exit.isFailure(exit)) return Exit.failCause(exit.cause)
         result = program.next(exit.value)
       }
@@ -74,9 +85,5 @@ export class EntryContext {
     } catch (defect) {
       return Exit.die(defect)
     }
-  }
-
-  private perform<A, E>(effect: Effect.Effect<A, E>): Exit.Exit<A, E> {
-    return Exit.isExit(effect) ? effect as Exit.Exit<A, E> : complete(effect, this.world) ?? Exit.die(new Error(waits))
   }
 }

@@ -47,6 +47,8 @@ export interface Procedure {
 export interface Compiled {
   readonly name: string
   readonly procedures: ReadonlyMap<string, Procedure>
+  /** The services that its handlers may call, by name, with the procedures that it knows of them. */
+  readonly uses: ReadonlyMap<string, ReadonlyArray<string>>
   readonly state: Edge.JsonEdge<unknown>
   /** Encode and decode the state for snapshots. */
   readonly writer: StateWriter
@@ -133,6 +135,16 @@ const timedOf = (service: Any, refuse: Refuse): Timed | undefined => {
   return ofState === undefined && ofRows.length === 0 ? undefined : { ofState, ofRows }
 }
 
+const usesOf = ({ uses = [] }: Any, refuse: Refuse): Compiled["uses"] => {
+  // A module that is still loading gives `undefined`.
+  if (!uses.every((used) => typeof used?.name === "string")) {
+    throw refuse(`its option "uses" has an item that is not a service; list results of ReplicatedService.make`)
+  }
+  // The order of the list must not matter: it would decide whose due work runs first.
+  const sorted = uses.toSorted((a, b) => a.name < b.name ? -1 : 1)
+  return new Map(sorted.map(({ name, rpcs }) => [name, [...rpcs.requests.keys()]]))
+}
+
 /** Prepares a service for running. Throws if it is invalid. */
 export const compile = (service: Any): Compiled => {
   const { changes, initial, name, rpcs } = service
@@ -157,6 +169,7 @@ export const compile = (service: Any): Compiled => {
   return {
     name,
     procedures,
+    uses: usesOf(service, refuse),
     state,
     writer: new StateWriter(service.state),
     reader: new StateReader(service.state, state.decode),

@@ -28,22 +28,48 @@ export type Outcome<State, Result, Change> =
   | readonly [state: State, result: Result]
   | readonly [state: State, result: Result, changes: ReadonlyArray<Change>]
 
-/** The program of a handler. It can only use Effect's `Clock` and `Random`, and their values come with the call. */
-export type Program<A, E = never> = Generator<Effect.Effect<unknown, E>, A, unknown>
+/** The program of a handler. The values of Effect's `Clock` and `Random` come with the call. */
+export type Program<A, E = never, R = never> = Generator<Effect.Effect<unknown, E, R>, A, unknown>
+
+/** What a handler returns: it is a generator function, an `Effect.fn`, or any function that returns an Effect. */
+export type Body<A, E = never, R = never> = Program<A, E, R> | Effect.Effect<A, E, R>
+
+/** Required by a call of the service with this name. A service meets the requirement by listing it in `uses`. */
+export interface Uses<out Name extends string> {
+  readonly "~uses": Name
+}
+
+/** The requirements that a service meets by listing these names. */
+export type Using<Name extends string> = Name extends string ? Uses<Name> : never
+
+/** The Effect services that the middleware of a procedure provides. */
+export type Provided<R extends Rpc.Any> = Rpc.ExtractProvides<R, R["_tag"]>
 
 /**
  * Handles a procedure. Every replica runs the handler, with the same state, clock and random numbers, and it must do
  * the same everywhere. A handler that suspends is a defect. If a handler fails or dies, the state does not change.
  */
-export type Handler<State, R extends Rpc.Any, Change> = (
+export type Handler<State, R extends Rpc.Any, Change, Used extends string = never> = (
   state: State,
   payload: Rpc.Payload<R>,
   call: Call,
-) => Program<Outcome<State, Rpc.Success<R>, Change>, Rpc.Error<R>>
+) => Body<Outcome<State, Rpc.Success<R>, Change>, Rpc.Error<R>, Provided<R> | Using<Used>>
 
 /** One handler per procedure. */
-export type Handlers<Rpcs extends Rpc.Any, State, Change> = {
-  readonly [R in Rpcs as R["_tag"]]: Handler<State, R, Change>
+export type Handlers<Rpcs extends Rpc.Any, State, Change, Used extends string = never> = {
+  readonly [
+    // With an `as` clause, or `NoInfer` around it all, TypeScript would not infer the parameters of an `Effect.fn`.
+    Tag in Rpcs["_tag"]
+  ]: NoInfer<Handler<State, Extract<Rpcs, { readonly _tag: Tag }>, Change, Used>>
+}
+
+/** The handlers of a service, each as a generator function, in whichever form they were written. */
+export type Programs<Rpcs extends Rpc.Any, State, Change, Used extends string = never> = {
+  readonly [R in Rpcs as R["_tag"]]: (
+    state: State,
+    payload: Rpc.Payload<R>,
+    call: Call,
+  ) => Program<Outcome<State, Rpc.Success<R>, Change>, Rpc.Error<R>, Provided<R> | Using<Used>>
 }
 
 /** The data that a node keeps in memory, and the most that it has room for. */
@@ -65,27 +91,31 @@ export type DueOutcome<State, Change> =
   | readonly [state: State, changes: ReadonlyArray<Change>]
 
 /** Handles a row that is due. It must remove the row, or change when it is due. */
-export type DueHandler<State, Row, Change> = (state: State, row: Row, call: Call) => Program<DueOutcome<State, Change>>
+export type DueHandler<State, Row, Change, Used extends string = never> = (
+  state: State,
+  row: Row,
+  call: Call,
+) => Body<DueOutcome<State, Change>, never, Using<Used>>
 
 /**
  * The handlers of due rows, in the shape of the state: a handler if the state is a table, or an object with handlers
  * under the names of the state's tables.
  */
-export type OnDue<State, Change, Part = State> = Part extends Table<infer Row, Key, { readonly due: number }>
-  ? DueHandler<State, Row, Change>
+export type OnDue<State, Change, Used extends string = never, Part = State> = Part extends
+  Table<infer Row, Key, { readonly due: number }> ? DueHandler<State, Row, Change, Used>
   : Part extends Iterable<unknown> ? never
-  : Part extends object ? { readonly [Name in keyof Part]?: OnDue<State, Change, Part[Name]> }
+  : Part extends object ? { readonly [Name in keyof Part]?: OnDue<State, Change, Used, Part[Name]> }
   : never
 
 /** Runs a service at set times without a call. For times that belong to rows, use `onDue` instead. */
-export interface Deadlines<State, Change> {
+export interface Deadlines<State, Change, Used extends string = never> {
   /**
    * The time when something is next due, in milliseconds since 1970 by the service's clock; `undefined` if nothing is
    * due.
    */
   readonly next: (state: State) => number | undefined
   /** Runs when that time has passed, before any call. So no handler sees overdue work. */
-  readonly onDue: (state: State, call: Call) => Program<DueOutcome<State, Change>>
+  readonly onDue: (state: State, call: Call) => Body<DueOutcome<State, Change>, never, Using<Used>>
   /**
    * Whether the service's `onDue` has taken over this work with rules 2. The deadlines then run only in entries under
    * older rules, in place of `onDue`, so those entries keep their outcome. Default: false.
@@ -94,7 +124,7 @@ export interface Deadlines<State, Change> {
 }
 
 /** The definition of a service. */
-export interface Definition<Rpcs extends Rpc.Any, State, Change> {
+export interface Definition<Rpcs extends Rpc.Any, State, Change, Used extends string = never> {
   /** The procedures. Annotate the read-only ones with `ReadOnly`. */
   readonly rpcs: RpcGroup.RpcGroup<Rpcs>
   /** A name for this version of the service, such as "1.4". `synod status` shows it beside a digest of the Schemas. */
@@ -116,13 +146,18 @@ export interface Definition<Rpcs extends Rpc.Any, State, Change> {
    * other changes. Without this, nodes send every change to every watch.
    */
   readonly topics?: (change: NoInfer<Change>) => ReadonlyArray<string>
-  readonly handlers: NoInfer<Handlers<Rpcs, State, Change>>
+  /**
+   * The services that the handlers call, as in `yield* Inventory.local.Sell(goods)`. A handler and its calls take effect
+   * together or not at all. A node that lacks one of these services does not start. Default: none.
+   */
+  readonly uses?: ReadonlyArray<Any & { readonly name: Used }>
+  readonly handlers: Handlers<Rpcs, State, Change, Used>
   /**
    * Handles the rows of tables when they are due, the earliest first. Each entry of the log handles up to 256 rows before
    * its calls. If more are due, further entries follow at once, and calls in between see the rows that still wait.
    */
-  readonly onDue?: NoInfer<OnDue<State, Change>>
-  readonly deadlines?: NoInfer<Deadlines<State, Change>>
+  readonly onDue?: NoInfer<OnDue<State, Change, Used>>
+  readonly deadlines?: NoInfer<Deadlines<State, Change, Used>>
   /**
    * Decides about calls while a node has no memory for more data. Let in the calls that delete, or nobody can make room. Calls
    * of procedures that are missing here fail with `Unavailable`.
@@ -138,6 +173,7 @@ export interface Any {
   readonly state: Schema.Codec<unknown, unknown>
   readonly initial: unknown
   readonly changes: Schema.Codec<unknown, unknown>
+  readonly uses?: ReadonlyArray<Any>
   // Typed loosely, because replicas pass these functions only states, payloads and changes of their own service.
   readonly handlers: object
   readonly topics: object | undefined

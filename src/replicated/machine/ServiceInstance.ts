@@ -10,13 +10,14 @@ import { type DueRow, DueRows, Skipped } from "./DueRows.ts"
 import type { Limits } from "./Limits.ts"
 import type { ServiceDigest } from "../wire/Digests.ts"
 import type * as messages from "../wire/messages.ts"
-import type { EntryContext } from "./EntryContext.ts"
+import type { Frame } from "./Frame.ts"
+import type { Step } from "./Pending.ts"
 import type { Compiled, OnDefect, Procedure } from "./Procedure.ts"
 import { ServiceDigests } from "./digest/ServiceDigests.ts"
 import * as Rules from "./Rules.ts"
-import type { Call, DueOutcome, Program } from "./Service.ts"
+import type { Body, Call, DueOutcome } from "./Service.ts"
 import type { Work } from "./snapshot/Work.ts"
-import { imageFields, State, type StateImage } from "./State.ts"
+import { type Handled, imageFields, State, type StateImage } from "./State.ts"
 import * as Subjects from "./Subjects.ts"
 
 /** Reports a handler that cannot work with a frozen state. It runs again on a copy, unless this function throws. */
@@ -187,8 +188,7 @@ export class ServiceInstance {
     procedure: Procedure,
     payload: unknown,
     payloadAnew: () => unknown,
-    context: EntryContext,
-    limits: Limits,
+    frame: Frame<ServiceInstance>,
     sealExit: (exit: messages.Exit) => Sealed,
   ): Sealed {
     const { error: errors, handle, isReadOnly, success } = procedure
@@ -199,10 +199,10 @@ export class ServiceInstance {
     }
     try {
       if (isReadOnly) this.state.settle()
-      const call = { index: this.history.next, quota: limits.quota }
-      const { exit, given } = this.state.run(
-        (state, isAgain) => context.run(() => handle(state, isAgain ? payloadAnew() : payload, call)),
-        (why) => this.onCopy(`${this.service.name}.${name}`, why),
+      const { exit, given } = this.run(
+        name,
+        frame,
+        (state, call, isAgain) => handle(state, isAgain ? payloadAnew() : payload, call),
       )
       if (Exit.isFailure(exit)) {
         const error = Cause.findErrorOption(exit.cause)
@@ -210,10 +210,13 @@ export class ServiceInstance {
         return seal({ _tag: "Failure", error: errors.encode(error.value) })
       }
       const [returned, result, changes = []] = exit.value
-      if (isReadOnly && (returned !== given || changes.length > 0)) throw new Error(isReading)
-      const state = isReadOnly ? this.state.value : this.state.keep(returned)
+      if (isReadOnly) {
+        if (returned !== given || changes.length > 0) throw new Error(isReading)
+        return seal({ _tag: "Success", value: success.encode(result) })
+      }
+      const state = this.state.keep(returned, this.stateIn(frame))
       const sealed = seal({ _tag: "Success", value: success.encode(result) })
-      this.commit(state, changes, limits, isSampled)
+      this.commit(state, changes, frame, isSampled)
       return sealed
     } catch (defect) {
       this.onDefect(`${this.service.name}.${name}`, defect)
@@ -222,14 +225,14 @@ export class ServiceInstance {
   }
 
   /** Runs all overdue deadlines, and handles as many due rows as the batch may. */
-  runDue(nowMs: number, next: () => EntryContext, limits: Limits): void {
-    this.runDeadlines(nowMs, next, limits)
+  runDue(nowMs: number, next: () => Frame<ServiceInstance>): void {
+    this.runDeadlines(nowMs, next)
     while (this.runsRows && this.handledRows < rowsPerBatch) {
       const row = this.dueRows.firstAt(nowMs)
       if (row === undefined) return
       this.handledRows++
-      this.runRow(row, nowMs, next(), limits)
-      this.runDeadlines(nowMs, next, limits)
+      this.runRow(row, nowMs, next())
+      this.runDeadlines(nowMs, next)
     }
   }
 
@@ -242,70 +245,116 @@ export class ServiceInstance {
   }
 
   /** After a defect no deadline is due until the state changes; otherwise the defect would repeat. */
-  private runDeadlines(nowMs: number, next: () => EntryContext, limits: Limits): void {
+  private runDeadlines(nowMs: number, next: () => Frame<ServiceInstance>): void {
     const deadlines = this.service.deadlines?.ofState
     if (deadlines === undefined || !this.runsDeadlines) return
-    const where = `${this.service.name}, what is due`
     let [runs, latest] = [0, -Infinity]
     while (this.deadline !== undefined && this.deadline <= nowMs) {
       try {
         runs = this.deadline > latest ? 0 : runs + 1
         latest = Math.max(latest, this.deadline)
         if (runs > maxRuns) throw new Error(endlessProblem)
-        const [returned, changes = []] = this.runTimed(
-          where,
-          next(),
-          limits,
-          (state, call) => deadlines.onDue(state, call),
-        )
+        const frame = next()
+        const [returned, changes = []] = this.runTimed(undefined, frame, (state, call) => deadlines.onDue(state, call))
         if (returned === this.state.value) throw new Error(unchangedProblem)
-        this.commit(this.state.keep(returned), changes, limits, this.digests.samples(undefined))
+        this.commit(this.state.keep(returned, this.state.value), changes, frame, this.digests.samples(undefined))
       } catch (defect) {
         this.deadline = undefined
-        this.onDefect(where, defect)
+        this.onDefect(this.whereIs(undefined), defect)
       }
     }
   }
 
-  private runRow(row: DueRow, nowMs: number, context: EntryContext, limits: Limits): void {
-    const where = `${this.service.name}.${row.table.name}`
+  private runRow(row: DueRow, nowMs: number, frame: Frame<ServiceInstance>): void {
+    const { name } = row.table
     try {
-      const [returned, changes = []] = this.runTimed(where, context, limits, (state, call) => row.handle(state, call))
-      const state = this.state.keep(returned)
+      const [returned, changes = []] = this.runTimed(name, frame, (state, call) => row.handle(state, call))
+      const state = this.state.keep(returned, this.state.value)
       if (row.isIn(state)) throw new Error(stillDueProblem)
-      this.commit(state, changes, limits, this.digests.samples(undefined))
+      this.commit(state, changes, frame, this.digests.samples(undefined))
     } catch (defect) {
       this.dueRows.skip(row, nowMs)
-      this.onDefect(where, new Error(`for the row ${JSON.stringify(row.key)}: ${described(defect)}`, { cause: defect }))
+      this.onDefect(
+        this.whereIs(name),
+        new Error(`for the row ${JSON.stringify(row.key)}: ${described(defect)}`, { cause: defect }),
+      )
     }
   }
 
   /** Runs a handler that nobody has called. Throws if it dies. */
   private runTimed(
-    where: string,
-    context: EntryContext,
-    { quota }: Limits,
-    handle: (state: unknown, call: Call) => Program<DueOutcome<unknown, unknown>>,
+    name: string | undefined,
+    frame: Frame<ServiceInstance>,
+    handle: (state: unknown, call: Call) => Body<DueOutcome<unknown, unknown>>,
   ): DueOutcome<unknown, unknown> {
-    const call = { index: this.history.next, quota }
-    const { exit } = this.state.run((state) => context.run(() => handle(state, call)), (why) => this.onCopy(where, why))
+    const { exit } = this.run(name, frame, (state, call) => handle(state, call))
     if (Exit.isFailure(exit)) throw Cause.squash(exit.cause)
     return exit.value
   }
 
+  /** Runs the handler with this name, or that of the deadlines. A second run begins without the calls of the first. */
+  private run<A, E>(
+    name: string | undefined,
+    frame: Frame<ServiceInstance>,
+    handle: (state: unknown, call: Call, isAgain: boolean) => Body<A, E>,
+  ): Handled<A, E> {
+    const { calls, context, inherits, limits } = frame
+    const call = { index: this.indexIn(frame), quota: limits.quota }
+    return this.state.run(
+      this.stateIn(frame),
+      (state, isAgain) => context.run(() => handle(state, call, isAgain), calls?.dispatch, inherits),
+      (why) => {
+        calls?.undo()
+        this.onCopy(this.whereIs(name), why)
+      },
+    )
+  }
+
+  private whereIs(name: string | undefined): string {
+    return name === undefined ? `${this.service.name}, what is due` : `${this.service.name}.${name}`
+  }
+
+  private stateIn({ calls }: Frame<ServiceInstance>): unknown {
+    const step = calls?.pending.latest(this)
+    return step === undefined ? this.state.value : step.state
+  }
+
+  private indexIn({ calls }: Frame<ServiceInstance>): number {
+    return calls?.pending.latest(this)?.nextIndex ?? this.history.next
+  }
+
   /**
-   * Replaces the state with one that is already kept. Throws, and changes nothing, if a change does not match its
-   * Schema.
+   * Replaces the state with one that is already kept, and commits the handler's calls too. If another handler has called
+   * this one, all that stays pending. Throws, and changes nothing, if a change does not match its Schema.
    */
-  private commit(state: unknown, changes: ReadonlyArray<unknown>, limits: Limits, isSampled: boolean): void {
+  private commit(
+    state: unknown,
+    changes: ReadonlyArray<unknown>,
+    frame: Frame<ServiceInstance>,
+    isSampled: boolean,
+  ): void {
+    const { calls, inherits, limits } = frame
     const encoded = changes.map((change) => this.service.change.encode(change))
-    if (state !== this.state.value) {
-      const advice = this.bulk.adviceOn(state, this.state.value)
-      if (advice !== undefined) this.onSlowState(this.service.name, advice)
-      this.state.become(state)
-      if (this.digests.isDueAfterChange()) this.digest()
-      this.schedule()
-    }
+    const nextIndex = this.indexIn(frame) + (encoded.length > 0 ? 1 : 0)
+    const step = { service: this, state, changes, encoded, nextIndex, isSampled }
+    calls?.pending.add(step)
+    if (inherits !== undefined) return
+    const steps = calls?.pending.steps ?? [step]
+    // No watch hears of a change before all states are in place.
+    for (const { service, state } of steps) service.become(state)
+    for (const step of steps) step.service.publish(step, limits)
+  }
+
+  private become(state: unknown): void {
+    if (state === this.state.value) return
+    const advice = this.bulk.adviceOn(state, this.state.value)
+    if (advice !== undefined) this.onSlowState(this.service.name, advice)
+    this.state.become(state)
+    if (this.digests.isDueAfterChange()) this.digest()
+    this.schedule()
+  }
+
+  private publish({ changes, encoded, isSampled }: Step<ServiceInstance>, limits: Limits): void {
     if (encoded.length === 0) return
     if (isSampled) this.digests.changed(encoded)
     const index = this.history.next
@@ -319,7 +368,11 @@ export class ServiceInstance {
     if (deadlines === undefined) return
     const where = `${this.service.name}, when it is due`
     try {
-      const { exit } = this.state.run((state) => attempt(() => deadlines.next(state)), (why) => this.onCopy(where, why))
+      const { exit } = this.state.run(
+        this.state.value,
+        (state) => attempt(() => deadlines.next(state)),
+        (why) => this.onCopy(where, why),
+      )
       if (Exit.isFailure(exit)) throw Cause.squash(exit.cause)
       this.deadline = exit.value
     } catch (defect) {

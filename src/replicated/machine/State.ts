@@ -146,19 +146,20 @@ export class State {
     if (this.rules === undefined) this.follow(Rules.latest)
   }
 
-  /** Runs a handler; see the function `run`. */
+  /** Runs a handler on the present value, or on a pending result of `keep`; see the function `run`. */
   run<A, E>(
+    last: unknown,
     handle: (state: unknown, isAgain: boolean) => Exit.Exit<A, E>,
     onCopy: (why: Error) => void,
   ): Handled<A, E> {
-    if (this.rules === Rules.first) return { exit: handle(this.value, false), given: this.value }
-    return run(this.service, this.value, handle, onCopy)
+    if (this.rules === Rules.first) return { exit: handle(last, false), given: last }
+    return run(this.service, last, handle, onCopy)
   }
 
-  /** Prepares the state that a handler returned; see the function `keep`. */
-  keep(returned: unknown): unknown {
-    if (returned === this.value || this.rules === Rules.first) return returned
-    return keep(this.service, returned, this.isKept ? this.value : undefined)
+  /** Prepares the state that a handler returned in place of `last`; see the function `keep`. */
+  keep(returned: unknown, last: unknown): unknown {
+    if (returned === last || this.rules === Rules.first) return returned
+    return keep(this.service, returned, this.isKept || last !== this.value ? last : undefined)
   }
 
   /** Replaces the state with a result of `keep`. */

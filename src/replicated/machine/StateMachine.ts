@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Cause, Exit, Schema } from "effect"
+import { Cause, type Context, Exit, Schema } from "effect"
 import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import type { Batch, Call, Entry } from "./Batch.ts"
 import * as History from "./History.ts"
@@ -19,6 +19,8 @@ import { Limits, standard } from "./Limits.ts"
 import type { Answered, NoSession, Opened, Unavailable } from "../wire/messages.ts"
 import type * as messages from "../wire/messages.ts"
 import { EntryContext } from "./EntryContext.ts"
+import type { Frame } from "./Frame.ts"
+import { InnerCalls } from "./InnerCalls.ts"
 import type { Compiled, OnDefect, Procedure } from "./Procedure.ts"
 import * as Rules from "./Rules.ts"
 import { type Kept, measured, SessionImage, Sessions } from "./Sessions.ts"
@@ -114,6 +116,7 @@ export class StateMachine {
   /** Counts runs of handlers and new sessions. It makes their random numbers and names differ. */
   protected ordinal = 0
   private readonly context = new EntryContext()
+  private readonly inner: InnerCalls
 
   constructor(
     services: ReadonlyArray<Compiled>,
@@ -126,6 +129,7 @@ export class StateMachine {
     this.services = new Map(
       sorted.map((service) => [service.name, new ServiceInstance(service, onDefect, onChanges, onCopy, onSlowState)]),
     )
+    this.inner = new InnerCalls(this.services)
   }
 
   /** When something is next due, or a session expires, if nothing happens before then. */
@@ -183,15 +187,22 @@ export class StateMachine {
     for (const service of this.services.values()) {
       service.history.enter(origin)
       service.follow(rules)
-      this.runDue(service, seed)
     }
+    for (const service of this.services.values()) this.runDue(service, seed)
     return entries.map((entry) => this.answer(entry, seed))
   }
 
   /** Runs a read-only procedure on a decoded payload. Its random numbers come from `seed`. */
-  query({ procedure, service }: Located, name: string, payload: unknown, seed: number): messages.Exit {
-    this.context.set(this.nowMs, seed, this.ordinal)
-    return service.call(name, procedure, payload, () => payload, this.context, this.limits, (exit) => exit)
+  query(
+    { procedure, service }: Located,
+    name: string,
+    payload: unknown,
+    seed: number,
+    provided?: Context.Context<never>,
+  ): messages.Exit {
+    this.context.set(this.nowMs, seed, this.ordinal, provided)
+    const frame = this.inner.frameOf(service, true, this.context, this.limits)
+    return service.call(name, procedure, payload, () => payload, frame, (exit) => exit)
   }
 
   /** Whether no handler can change a state in place. Only then does an image stay as it is while the machine goes on. */
@@ -298,17 +309,19 @@ export class StateMachine {
     // An earlier call of the batch may have made something due.
     this.runDue(service, seed)
     const seal = (exit: messages.Exit) => measured(request, exit, this.limits)
-    return service.call(name, procedure, decoded, decode, this.next(seed), this.limits, seal)
+    return service.call(name, procedure, decoded, decode, this.next(service, seed), seal)
   }
 
   private runDue(service: ServiceInstance, seed: number): void {
     if (service.due === undefined || service.due > this.nowMs) return
-    service.runDue(this.nowMs, () => this.next(seed), this.limits)
+    service.runDue(this.nowMs, () => this.next(service, seed))
   }
 
-  private next(seed: number): EntryContext {
-    this.context.set(this.nowMs, seed, this.ordinal++)
-    return this.context
+  /** Prepares the next run of a handler. The services that it may call do their due work first, each for itself. */
+  private next(service: ServiceInstance, seed: number, provided?: Context.Context<never>): Frame<ServiceInstance> {
+    if (service.service.uses.size > 0) { for (const used of this.inner.reachOf(service)) this.runDue(used, seed) }
+    this.context.set(this.nowMs, seed, this.ordinal++, provided)
+    return this.inner.frameOf(service, false, this.context, this.limits)
   }
 }
 

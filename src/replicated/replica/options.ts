@@ -10,6 +10,7 @@ import { NodeId } from "../../model/NodeId.ts"
 import * as Limits from "../machine/Limits.ts"
 import { compile, type Compiled } from "../machine/Procedure.ts"
 import type * as Service from "../machine/Service.ts"
+import { reachOf } from "../machine/uses.ts"
 import type { Host } from "./Host.ts"
 import type { Peer } from "./PeerMonitor.ts"
 
@@ -69,7 +70,9 @@ export const compileAll = ({ id, services }: Options): Result.Result<ReadonlyArr
   const twice = names.find((name, index) => names.indexOf(name) !== index)
   if (twice !== undefined) return refuse(`two services are named "${twice}"; give each a name of its own`)
   try {
-    return Result.succeed(services.map(compile))
+    const compiled = services.map(compile)
+    for (const service of compiled) reachOf(service, compiled)
+    return Result.succeed(compiled)
   } catch (error) {
     return refuse(messageOf(error))
   }

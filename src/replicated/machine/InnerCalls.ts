@@ -1,0 +1,88 @@
+/**
+ * Runs the calls that handlers make to other services. They nest like transactions (Moss, "Nested Transactions", 1981):
+ * a handler that fails undoes its own calls, and only the outermost one commits.
+ *
+ * @module
+ */
+import { Cause, type Context, Exit } from "effect"
+import type { EntryContext } from "./EntryContext.ts"
+import type { Frame } from "./Frame.ts"
+import type { Limits } from "./Limits.ts"
+import { type Dispatch, undeclared } from "./Local.ts"
+import { Pending } from "./Pending.ts"
+import type { ServiceInstance } from "./ServiceInstance.ts"
+import { reachOf } from "./uses.ts"
+
+/** What all handlers of one call share. */
+interface Shared {
+  readonly context: EntryContext
+  readonly limits: Limits
+  readonly pending: Pending<ServiceInstance>
+}
+
+/** The calls between the services of one state machine. */
+export class InnerCalls {
+  private readonly services: ReadonlyMap<string, ServiceInstance>
+  private readonly reaches = new Map<ServiceInstance, ReadonlyArray<ServiceInstance>>()
+
+  constructor(services: ReadonlyMap<string, ServiceInstance>) {
+    this.services = services
+  }
+
+  /** All services that the handlers of this one can reach, each before those that it uses. */
+  reachOf(caller: ServiceInstance): ReadonlyArray<ServiceInstance> {
+    const known = this.reaches.get(caller)
+    if (known !== undefined) return known
+    const all = Array.from(this.services.values(), ({ service }) => service)
+    const reach = reachOf(caller.service, all).map((name) => this.named(name))
+    this.reaches.set(caller, reach)
+    return reach
+  }
+
+  /** The frame of an outermost handler. */
+  frameOf(
+    service: ServiceInstance,
+    isReadOnly: boolean,
+    context: EntryContext,
+    limits: Limits,
+  ): Frame<ServiceInstance> {
+    if (service.service.uses.size === 0) return { context, limits, calls: undefined, inherits: undefined }
+    return this.nest(service, isReadOnly, { context, limits, pending: new Pending() }, undefined)
+  }
+
+  private nest(
+    caller: ServiceInstance,
+    isReadOnly: boolean,
+    shared: Shared,
+    inherits: Context.Context<never> | undefined,
+  ): Frame<ServiceInstance> {
+    const { context, limits, pending } = shared
+    const dispatch: Dispatch = (service, name, payload, services) => {
+      if (!caller.service.uses.has(service)) throw undeclared(service, name)
+      const callee = this.named(service)
+      const procedure = callee.service.procedures.get(name)
+      if (procedure === undefined) {
+        throw new Error(`service "${service}" has no procedure "${name}"; list the version that has it in "uses"`)
+      }
+      if (isReadOnly && !procedure.isReadOnly) {
+        throw new Error(`it is read-only, and called ${service}.${name}, which is not; call only read-only procedures`)
+      }
+      const decode = () => {
+        const decoded = procedure.payload.decode(payload)
+        if (Exit.isSuccess(decoded)) return decoded.value
+        throw new Error(`a payload does not match the Schema of ${service}.${name}: ${Cause.squash(decoded.cause)}`)
+      }
+      const frame = this.nest(callee, procedure.isReadOnly, shared, services)
+      const exit = callee.call(name, procedure, decode(), decode, frame, (exit) => exit)
+      if (exit._tag !== "Success") frame.calls?.undo()
+      return exit
+    }
+    return { context, limits, calls: { dispatch, pending, undo: pending.savepoint() }, inherits }
+  }
+
+  private named(name: string): ServiceInstance {
+    const service = this.services.get(name)
+    if (service === undefined) throw new Error(`there is no service "${name}"`)
+    return service
+  }
+}
