@@ -140,7 +140,7 @@ export function* takeSlots(state: State, fetched: FetchedSlots, situation: Situa
   const copy = { ...state.copy, log: isBroken ? noSlots(state) : Log.appendAll(state.copy.log, entries) }
   const end = Log.endIndex(copy.log)
   const isNew = isStandby && state.current === null
-  if (isBroken || end < view.start && !isNew) return yield* askOn(state, copy, situation, setup)
+  if (end < view.start && !isNew) return yield* askOn(state, copy, situation, setup)
   yield* cancelTimer("Fetch")
   yield* reportUnresolved(state)
   // A learner keeps asking while the log grows, so little is left to copy when it becomes a member.

@@ -109,3 +109,18 @@ it("a follower keeps long parts as texts that can leave its memory", () => {
   cluster.receive("c", "a", part(3, ["p".repeat(Text.longLength), "q"], 0))
   expect([...cluster.state("c").parts]).toEqual([expect.any(Text.LongText)])
 })
+
+it("a follower asks for more parts once, although the last one comes twice", () => {
+  const cluster = new Cluster("abc", { maxParts: 1 })
+  cluster.receive("c", "a", part(3, ["p", "q"], 0), part(3, ["p", "q"], 0))
+  expect(cluster.flying.map(({ message }) => message._tag)).toEqual(["CatchUp"])
+})
+
+it.each([[0, false], [1, true]])(
+  "a leader that sends two of three slots from %i on reports isLast: %s",
+  (first, isLast) => {
+    const cluster = withoutC(["x", "y", "z"], { maxTransfer: 2 })
+    cluster.receive("a", "c", CatchUp({ first: slot(first), received: null }))
+    expect(cluster.events("a").at(-1)).toEqual({ _tag: "Served", node: "c", first, received: null, isLast })
+  },
+)

@@ -234,3 +234,11 @@ it("a replica that rejoins keeps its leader if the answers name no higher ballot
   cluster.deliver()
   expect(cluster.state("c")).toMatchObject({ whole: true, mode: { _tag: "Follower", leader: "a" } })
 })
+
+it("a replica keeps the answers that leave out nothing, with or without a leader", () => {
+  const cluster = wiped({ maxTransfer: 99 })
+  cluster.deliver(among("a", "c"))
+  cluster.lose(() => true)
+  cluster.fire("c", "Rejoin")
+  expect(cluster.flying.map(({ to }) => to)).toEqual(["b"])
+})

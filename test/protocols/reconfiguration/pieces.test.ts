@@ -47,6 +47,12 @@ describe("a node with the slots below 6 and a snapshot of those below 4", () => 
   })
 })
 
+it.each([[5, false], [6, true]])("a node that is asked for slot %i of 6 reports isLast: %s", (first, isLast) => {
+  const nodes = new Nodes().join("b", view)
+  nodes.hear("b", "d", fetch(first))
+  expect(nodes.events("b").at(-1)).toEqual({ _tag: "Served", node: "d", first, received: null, isLast })
+})
+
 it("a node in view 1 serves nothing", () => {
   expect(new Nodes().hear("b", "d", fetch(0))).toEqual([])
 })
@@ -130,6 +136,7 @@ describe("a new node", () => {
     expect([nodes.view("d"), nodes.state("d").chosen]).toEqual([1, 3])
     nodes.hear("d", "a", slotsOf(view, 3, 6))
     expect([nodes.view("d"), nodes.state("d").chosen]).toEqual([2, 6])
+    expect(nodes.told("d")).toContain("Entered")
   })
 
   it("does not act on a copied seal after a crash: an earlier one, in the snapshot, may have won", () => {
@@ -146,6 +153,12 @@ describe("a learner", () => {
     expect(answersOf(nodes, "d", "a", slotsOf(view, 6, 8))).toEqual([fetch(8)])
     expect(answersOf(nodes, "d", "a", slotsOf(view, 8, 8))).toEqual([])
     expect(nodes.state("d").chosen).toBe(8)
+  })
+
+  it("installs no slots of a later view before it enters that view", () => {
+    const nodes = new Nodes().join("d", view)
+    nodes.hear("d", "a", slotsOf(viewOf(4, 12, "abc", "d"), 6, 10, 12))
+    expect([nodes.view("d"), nodes.state("d").chosen]).toEqual([2, 6])
   })
 
   it("passes on the latest leadership of its sources", () => {
@@ -218,6 +231,22 @@ describe("a copy of a snapshot", () => {
     const nodes = asking("c", early.piece(0))
     nodes.crash("c")
     expect(answersOf(nodes, "c", "b", announcing(2, 6))).toEqual([fetch(4)])
+  })
+
+  it("is not installed if the node has decided exactly its slots meanwhile", () => {
+    const nodes = asking("c", snapshotOf(1, "w").piece(0))
+    nodes.elect("a")
+    nodes.propose("a", "x")
+    nodes.deliver()
+    expect(nodes.state("c").chosen).toBe(1)
+    nodes.hear("c", "a", slotsOf(view, 1, 6))
+    expect([nodes.view("c"), partsAt(nodes, "c")]).toEqual([2, ""])
+  })
+
+  it("begins with a late answer too, if it has no parts yet", () => {
+    const nodes = asking("d")
+    nodes.fire("d", "Fetch")
+    expect(answersOf(nodes, "d", "a", early.piece(0, 2))).toEqual([fetch(0, { image: early.image, length: 2 })])
   })
 
   it("does not start again with a piece from the middle of another one", () => {
