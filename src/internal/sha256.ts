@@ -3,7 +3,10 @@
  *
  * @module
  */
-import { createHash, type Hash } from "node:crypto"
+import type { Hash } from "node:crypto"
+import { builtin } from "./builtin.ts"
+
+const { createHash } = builtin("node:crypto")
 
 /** The SHA-256 of a text in UTF-8, which may come in parts. */
 export class Sha256 {

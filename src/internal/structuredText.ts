@@ -3,8 +3,10 @@
  *
  * @module
  */
-import { Buffer } from "node:buffer"
-import { deserialize, serialize } from "node:v8"
+import { builtin } from "./builtin.ts"
+
+const { Buffer } = builtin("node:buffer")
+const { deserialize, serialize } = builtin("node:v8")
 
 /** Encodes a value as base64. Throws if it contains functions or symbols. */
 export const toText = (value: unknown): string => serialize(value).toString("base64")

@@ -4,15 +4,18 @@
  * @module
  */
 import { Deferred, Effect } from "effect"
-import { type Buffer, isUtf8 } from "node:buffer"
+import type { Buffer } from "node:buffer"
 import type { X509Certificate } from "node:crypto"
 import type { Writable } from "node:stream"
-import { TLSSocket } from "node:tls"
 // @ts-types="@types/ws"
 import type { WebSocket } from "ws"
+import { builtin } from "../../internal/builtin.ts"
 import { Closed, codes, type End, isMisfitCode, reasonOf } from "./Closed.ts"
 import type { Dialogue } from "./Handshake.ts"
 import { type Side, textFrame } from "./textFrame.ts"
+
+const { isUtf8 } = builtin("node:buffer")
+const { TLSSocket } = builtin("node:tls")
 
 /**
  * The options that a connection needs for its WebSocket:
@@ -31,6 +34,12 @@ export const socketOptions: {
   skipUTF8Validation: true,
   maxPendingAutoPongs: 0,
 }
+
+/**
+ * Makes a mask of zeros, which ws does not apply. That saves more than half the time that a long frame takes both ends.
+ * Masks keep browser scripts from speaking HTTP to proxies (RFC 6455, section 10.3), and no browser runs this code.
+ */
+export const withoutMask = (mask: Uint8Array): void => void mask.fill(0)
 
 /** The most texts that may wait to be read. A handshake never has more than one. */
 const maxUnread = 2

@@ -10,7 +10,7 @@ import { Clock, Effect, Metric, Schedule, type Scope } from "effect"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import { Closed, isMisfit, isRefusal } from "./Closed.ts"
-import { Connection, socketOptions } from "./Connection.ts"
+import { Connection, socketOptions, withoutMask } from "./Connection.ts"
 import { type Failure, isOfTls, isPlain, problemOf } from "./tlsFailures.ts"
 import * as Handshake from "./Handshake.ts"
 import { identify } from "./identify.ts"
@@ -24,12 +24,6 @@ import { ws } from "./ws.ts"
 
 /** The longest message that a peer may send back on this connection. It sends only its part of the handshake. */
 const answerBytes = 4096
-
-/**
- * Makes a mask of zeros, which ws does not apply. That saves more than half the time that a long frame takes both ends.
- * Masks keep browser scripts from speaking HTTP to proxies (RFC 6455, section 10.3), and no browser connects here.
- */
-export const withoutMask = (mask: Uint8Array): void => void mask.fill(0)
 
 const leaving = new Closed({ end: "Leaving", problem: "the node stops, or connects elsewhere" })
 

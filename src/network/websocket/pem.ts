@@ -8,7 +8,10 @@
  * @module
  */
 import { Redacted } from "effect"
-import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto"
+import type { KeyObject, X509Certificate } from "node:crypto"
+import { builtin } from "../../internal/builtin.ts"
+
+const crypto = builtin("node:crypto")
 
 const privateKey = "(?:[A-Z]+ )*PRIVATE KEY"
 
@@ -33,7 +36,7 @@ const missing = (pem: string, wanted: string): Error => {
 
 /** Reads all certificates. Throws if there is none, or if one cannot be read. */
 export const certificatesIn = (pem: string): readonly [X509Certificate, ...ReadonlyArray<X509Certificate>] => {
-  const [first, ...others] = blocksIn(pem, "CERTIFICATE").map((block) => new X509Certificate(block))
+  const [first, ...others] = blocksIn(pem, "CERTIFICATE").map((block) => new crypto.X509Certificate(block))
   if (first === undefined) throw missing(pem, "certificate")
   return [first, ...others]
 }
@@ -50,7 +53,7 @@ export const keyIn = (pem: string): KeyObject => {
       "it is encrypted: decrypt it (openssl pkey -in KEY -out NEW), and make the new file readable only by the node",
     )
   }
-  return createPrivateKey(block)
+  return crypto.createPrivateKey(block)
 }
 
 /**
@@ -59,7 +62,7 @@ export const keyIn = (pem: string): KeyObject => {
  */
 const chainIn = (pem: string, key: string): string => {
   const own = keyIn(key)
-  const isOwn = (block: string) => new X509Certificate(block).checkPrivateKey(own)
+  const isOwn = (block: string) => new crypto.X509Certificate(block).checkPrivateKey(own)
   const blocks = blocksIn(pem, "CERTIFICATE")
   return [...blocks.filter(isOwn), ...blocks.filter((block) => !isOwn(block))].join("")
 }

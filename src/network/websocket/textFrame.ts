@@ -10,7 +10,9 @@
  *
  * @module
  */
-import { Buffer } from "node:buffer"
+import { builtin } from "../../internal/builtin.ts"
+
+const { Buffer } = builtin("node:buffer")
 
 /** Which side of a connection this is. */
 export type Side = "connecting" | "accepting"

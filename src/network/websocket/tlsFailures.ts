@@ -7,9 +7,11 @@
  * @module
  */
 import type { Duplex } from "node:stream"
-import { TLSSocket } from "node:tls"
+import { builtin } from "../../internal/builtin.ts"
 import { certificateIn } from "./pem.ts"
 import { type Usage, usagesOf } from "./usages.ts"
+
+const { TLSSocket } = builtin("node:tls")
 
 /** An error of Node's modules about a connection that failed. */
 export interface Failure {

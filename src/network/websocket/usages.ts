@@ -3,8 +3,10 @@
  *
  * @module
  */
-import { Buffer } from "node:buffer"
 import type { X509Certificate } from "node:crypto"
+import { builtin } from "../../internal/builtin.ts"
+
+const { Buffer } = builtin("node:buffer")
 
 /** A side of TLS, by the name of its usage. */
 export type Usage = "serverAuth" | "clientAuth"

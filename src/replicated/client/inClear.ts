@@ -4,7 +4,9 @@
  *
  * @module
  */
-import { get } from "node:http"
+import { builtin } from "../../internal/builtin.ts"
+
+const { get } = builtin("node:http")
 
 /** Every node answers this without a token. */
 const harmless = "/health"

@@ -1,27 +1,21 @@
 /**
- * The client over WebSockets, for the root entry. Its sockets need modules of Node, so they load only when the Layer is
- * built. `package.json` keeps them out of bundles for browsers.
+ * The client over WebSockets, for the root entry. It loads only when the Layer is built, because the package ws takes
+ * time to load, and on Deno a permission.
  *
  * @module
  */
 import { Effect, Layer } from "effect"
 import { lazy } from "../../internal/lazy.ts"
 import type { ReplicatedClient } from "./ReplicatedClient.ts"
-import { InvalidUrls, type Options } from "./webSocketOptions.ts"
+import type { InvalidUrls, Options } from "./webSocketOptions.ts"
 
 export { InvalidUrls, type Options, type Tls } from "./webSocketOptions.ts"
 
 const Sockets = lazy<typeof import("./WebSocketClient.ts")>(() => import("./WebSocketClient.ts" satisfies string))
 
-interface Host {
-  readonly process?: { readonly versions?: { readonly node?: string } }
-}
-
-const hasNodeModules = ({ process }: Host): boolean => process?.versions?.node !== undefined
-
 /**
- * A client of nodes in other processes, on Deno or Node. It follows changes of the members, by TLS if any of its URLs
- * asks for that.
+ * A client of nodes in other processes, on Deno, on Node or in a browser. It follows changes of the members, by TLS if
+ * any of its URLs asks for that.
  *
  * @example
  * ```ts
@@ -34,9 +28,4 @@ const hasNodeModules = ({ process }: Host): boolean => process?.versions?.node !
  * ```
  */
 export const layer = (options: Options): Layer.Layer<ReplicatedClient, InvalidUrls> =>
-  Layer.unwrap(Effect.gen(function* () {
-    if (hasNodeModules(globalThis)) return (yield* Sockets).layer(options)
-    return yield* new InvalidUrls({
-      problem: "this client reaches them only from Deno or Node; in a browser, use the HTTP API",
-    })
-  }))
+  Layer.unwrap(Effect.map(Sockets, (sockets) => sockets.layer(options)))

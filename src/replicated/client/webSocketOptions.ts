@@ -30,6 +30,7 @@ export interface Options extends ClientOptions {
   readonly urls: ReadonlyArray<string>
   /** The token of the nodes, if they require one. `Redacted` keeps it out of logs. */
   readonly token?: string | Redacted.Redacted<string>
+  /** Not in a browser, which has its own settings for TLS. */
   readonly tls?: Tls
 }
 
@@ -42,3 +43,6 @@ export class InvalidUrls extends InvalidUrlsBase {
     return `the nodes of a client: ${this.problem}`
   }
 }
+
+/** Whether a URL asks for TLS. */
+export const isSecure = (url: string): boolean => /^(http|ws)s:/i.test(url)

@@ -5,7 +5,7 @@
  */
 import type { IncomingMessage } from "node:http"
 import * as Port from "../../network/websocket/port.ts"
-import { isShownBy } from "../wire/token.ts"
+import { headerIn, isShownBy } from "../wire/token.ts"
 import type { Guesses, TokenKind } from "./Guesses.ts"
 import type { Settings } from "./settings.ts"
 import type { Verdict } from "./Verdict.ts"
@@ -17,9 +17,9 @@ export interface Credentials {
 }
 
 /** The credentials of a request. */
-export const credentialsOf = ({ headers: { authorization = "" }, socket }: IncomingMessage): Credentials => ({
+export const credentialsOf = ({ headers, socket }: IncomingMessage): Credentials => ({
   address: Port.addressOf(socket),
-  authorization,
+  authorization: headers.authorization ?? headerIn(headers["sec-websocket-protocol"] ?? ""),
 })
 
 const tooMany: Verdict = {

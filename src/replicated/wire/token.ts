@@ -1,11 +1,14 @@
 /**
- * The token that clients show to nodes, in the header `Authorization: Bearer`.
+ * The token that clients show to nodes, in the header `Authorization: Bearer`. A browser cannot add that header to a
+ * WebSocket, so it offers the token as a subprotocol. Unlike a URL, that stays out of access logs.
  *
  * @module
  */
 import { Redacted } from "effect"
-import { Buffer } from "node:buffer"
-import { timingSafeEqual } from "node:crypto"
+import { builtin } from "../../internal/builtin.ts"
+
+const { Buffer } = builtin("node:buffer")
+const { timingSafeEqual } = builtin("node:crypto")
 
 /** A shorter token is easy to guess. */
 const safeLength = 16
@@ -31,13 +34,31 @@ export const riskOf = (token: Redacted.Redacted<string>, name = "token"): string
 
 const latin1 = /^[\0-\xff]*$/
 
+/** A text in UTF-8, with one character per byte. */
+const bytesOf = (text: string): string =>
+  Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join("")
+
 /**
  * The header that shows the token. Node writes each character as one byte, so text beyond Latin-1 is sent as its UTF-8
  * bytes.
  */
 export const headerOf = (token: Redacted.Redacted<string>): string => {
   const text = Redacted.value(token)
-  return `Bearer ${latin1.test(text) ? text : Buffer.from(text).toString("latin1")}`
+  return `Bearer ${latin1.test(text) ? text : bytesOf(text)}`
+}
+
+const bearer = "synod.bearer."
+
+/** The subprotocols that show the token. The node selects the first, so that it does not send the token back. */
+export const protocolsOf = (token: Redacted.Redacted<string>): Array<string> => {
+  const base64 = btoa(bytesOf(Redacted.value(token)))
+  return ["synod", bearer + base64.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "")]
+}
+
+/** The header that means the same as the offered subprotocols; empty if they show no token. */
+export const headerIn = (protocols: string): string => {
+  const shown = protocols.split(",").map((name) => name.trim()).find((name) => name.startsWith(bearer))
+  return shown === undefined ? "" : `Bearer ${Buffer.from(shown.slice(bearer.length), "base64url").toString("latin1")}`
 }
 
 const isEqual = (one: Uint8Array, other: Uint8Array): boolean =>

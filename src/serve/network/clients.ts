@@ -11,6 +11,7 @@ import * as Http from "../../services/http/mod.ts"
 import { path as backupPath } from "../backup/format.ts"
 import * as Backup from "../backup/route.ts"
 import { Members } from "../membership/Members.ts"
+import type { Member } from "../settings/Member.ts"
 import type { Settings } from "../settings/settings.ts"
 import { Version } from "../version.ts"
 import * as Certificates from "./certificates.ts"
@@ -36,6 +37,14 @@ const optionsOf = Effect.fnUntraced(function* (settings: Settings) {
   return options
 })
 
+/** The origins of pages that these members serve. Such a page must reach the other members when its own has failed. */
+const originsOf = (members: ReadonlyArray<Member>, { tls }: Server.Options): ReadonlyArray<string> =>
+  members.flatMap(({ clientPort, host }) =>
+    (host === "127.0.0.1" ? [host, "localhost"] : [host]).flatMap((name) =>
+      URL.parse(`${tls === undefined ? "http" : "https"}://${name}:${clientPort}`)?.origin ?? []
+    )
+  )
+
 /** The HTTP routes of the node. */
 const makeRoutes = Effect.fnUntraced(function* ({ node }: Settings) {
   const replica = yield* Replica
@@ -60,9 +69,11 @@ export const portOf = (settings: Settings) =>
       const { book, self } = yield* Members
       const names = [...settings.members, ...book.listed].map(({ host }) => host)
       const listen = { hostname: settings.listen, port: self.clientPort }
+      const origins = [...options.origins ?? [], ...originsOf([...settings.members, ...book.listed], options)]
       const findOwn = yield* OwnRoutes
       const isOpen = (method: string, url: URL) => findOwn(method, url)?.isOpen === true
-      const { url } = yield* Server.make({ ...options, listen, names, isOpen, routes: yield* makeRoutes(settings) })
+      const routes = yield* makeRoutes(settings)
+      const { url } = yield* Server.make({ ...options, listen, names, origins, isOpen, routes })
       yield* Effect.logInfo(
         `serves clients at ${url.replace(/^ws/, "http")}, peers at port ${self.peerPort}; version ${yield* Version}`,
       )

@@ -1,6 +1,7 @@
 /** What clients do, whichever transport carries their requests. */
 import { describe, expect, it } from "vitest"
-import { Effect, type Scope, Stream } from "effect"
+import { Effect, Redacted, type Scope, Stream } from "effect"
+import * as Browser from "../../../src/replicated/client/browserSockets.ts"
 import { ReplicatedClient } from "../../../src/replicated/client/ReplicatedClient.ts"
 import * as WebSocketClient from "../../../src/replicated/client/WebSocketClient.ts"
 import { serve } from "../server/fixture.ts"
@@ -17,9 +18,19 @@ const overWebSockets = (test: Test) =>
     return yield* Effect.provide(test(cluster), WebSocketClient.layer({ urls }))
   }))
 
+const token = Redacted.make("correct horse battery staple")
+
+const overStandardWebSockets = (test: Test) =>
+  Effect.scoped(Effect.gen(function* () {
+    const cluster = yield* FakeCluster.make("a", "b", "c")
+    const urls = yield* Effect.forEach(cluster.names, (node) => serve(cluster, node, { token }))
+    return yield* Effect.provide(test(cluster), ReplicatedClient.layer(urls.map(yield* Browser.connector(token))))
+  }))
+
 const carriers: Record<string, (test: Test) => Effect.Effect<void, unknown>> = {
   "in memory": (test) => withCluster(test),
   "over WebSockets": overWebSockets,
+  "over the WebSockets of browsers": overStandardWebSockets,
 }
 
 const increment = Effect.flatMap(Counter.client, ({ Increment }) => Increment({ by: 1 }))

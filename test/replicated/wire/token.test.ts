@@ -2,7 +2,15 @@
 import { expect, it } from "vitest"
 import { Redacted } from "effect"
 import { Buffer } from "node:buffer"
-import { headerOf, isShownBy, problemWith, riskOf, trimmed } from "../../../src/replicated/wire/token.ts"
+import {
+  headerIn,
+  headerOf,
+  isShownBy,
+  problemWith,
+  protocolsOf,
+  riskOf,
+  trimmed,
+} from "../../../src/replicated/wire/token.ts"
 
 const long = "correct horse battery staple"
 
@@ -27,6 +35,19 @@ it.each([long, "clé", "密码", `${"😀".repeat(9)}`])("Token: the header made
   expect(header).toMatch(/^[\x20-\xff]+$/)
   expect(isShownBy(header, Redacted.make(token))).toBe(true)
 })
+
+it.each([long, "clé", "密码", "a,b=c/d+e???>>>"])(
+  "Token: the subprotocols made of %j match it, and no other",
+  (token) => {
+    const protocols = protocolsOf(Redacted.make(token))
+    // Browsers refuse to send other characters.
+    expect(protocols.join("")).toMatch(/^[\w.-]+$/)
+    const header = headerIn(protocols.join(", "))
+    expect([token, `${token}x`].map((one) => isShownBy(header, Redacted.make(one)))).toEqual([true, false])
+  },
+)
+
+it("Token: other subprotocols show none", () => expect(headerIn("synod, chat")).toBe(""))
 
 it("Token: drops the whitespace around it, refuses what no header can hold, and warns if it can be guessed", () => {
   const faults = ["secret\n", "\uFEFFsecret\r\n", " \n", "one\ntwo"].map((text) => trimmed(Redacted.make(text)))

@@ -1,0 +1,147 @@
+/**
+ * A client's WebSockets in a browser. Those have neither headers nor pings, do not say why they failed, and show a frame
+ * only when it is complete.
+ *
+ * @module
+ */
+import { Clock, Effect, type Redacted } from "effect"
+import { messageOf } from "../../internal/messageOf.ts"
+import { monotonicMs } from "../../internal/time/monotonicMs.ts"
+import { Timers } from "../../internal/time/Timers.ts"
+import { path } from "../wire/frames.ts"
+import { AskStatus } from "../wire/messages.ts"
+import * as Token from "../wire/token.ts"
+import * as Dialogue from "./Dialogue.ts"
+import { TokenRefused } from "./errors.ts"
+import { withoutSecrets } from "./inClear.ts"
+import { Backoff } from "./Backoff.ts"
+import type { Listener, Transport } from "./Transport.ts"
+import { InvalidUrls, type Tls } from "./webSocketOptions.ts"
+
+type Secret = Redacted.Redacted<string> | undefined
+
+/** Every node answers this request at once. Links number theirs from 1. */
+const ping = AskStatus({ id: 0 })
+
+/** The only status from the standard that a page may close a WebSocket with. */
+const normalClosure = 1000
+
+/** Finds out by HTTP why a node has refused a WebSocket. */
+const diagnose = async (address: string, token: Secret): Promise<string | TokenRefused> => {
+  const ask = (path: string, init: RequestInit) =>
+    fetch(new URL(path, address.replace(/^ws/i, "http")), { ...init, signal: AbortSignal.timeout(Dialogue.welcomeMs) })
+  let problem = "it is down, or the browser does not let this page reach it"
+  try {
+    await ask("/health", { mode: "no-cors" })
+    problem = "it runs, but does not let this page connect: add the page's origin to its setting allowOrigin"
+    // Only the admission matters here, not the route.
+    const answer = await ask("/synod", { headers: token === undefined ? {} : { authorization: Token.headerOf(token) } })
+    const body = await answer.text()
+    if (answer.status === 401) return new TokenRefused({ address, isShown: token !== undefined })
+    return answer.ok || answer.status === 404
+      ? "it answers HTTP, but the WebSocket failed: a proxy must forward the header Upgrade"
+      : Dialogue.refusalOf(answer.status, body)
+  } catch {
+    // The browser tells a page no more than that the request has failed.
+    return problem
+  }
+}
+
+/** Handles an open socket. `lose` ends it. */
+const converse = (socket: WebSocket, listener: Listener, backoff: Backoff, lose: (problem: string) => void) => {
+  /** The welcome answers the first ping. */
+  let isPinged = true
+  let isLate = false
+  const dialogue = Dialogue.start(backoff, {
+    ...listener,
+    opened: (...welcome) => {
+      isPinged = false
+      listener.opened(...welcome)
+    },
+    responded: (response) => {
+      if (response.id === ping.id) isPinged = false
+      else listener.responded(response)
+    },
+    silent: () => {
+      isLate = true
+      listener.silent()
+    },
+  }, {
+    send: (frame) => socket.send(frame),
+    ping: () => {
+      if (!isPinged) socket.send(JSON.stringify([ping]))
+      isPinged = true
+    },
+    close: ({ end, problem }) => {
+      if (end === "Silent") backoff.grow()
+      lose(problem)
+    },
+  })
+  socket.onmessage = ({ data }) => {
+    if (typeof data !== "string") return lose("it sent a binary frame")
+    if (isLate) backoff.grow()
+    isLate = false
+    dialogue.heard()
+    dialogue.receive(data)
+  }
+  socket.onclose = ({ code, reason }) => lose(reason === "" ? `the connection ended with status ${code}` : reason)
+  return dialogue
+}
+
+const open = (address: string, token: Secret) =>
+  new WebSocket(new URL(path, address.replace(/^http/i, "ws")), token === undefined ? [] : Token.protocolsOf(token))
+
+const connect = (address: string, token: Secret, timers: Timers, backoff: Backoff, listener: Listener) => {
+  const socket = open(address, token)
+  let dialogue: Dialogue.Dialogue | undefined
+  let isOver = false
+  const close = () => {
+    isOver = true
+    hurry()
+    dialogue?.flush()
+    dialogue?.stop()
+    socket.onopen = socket.onmessage = socket.onclose = null
+    socket.close(normalClosure)
+  }
+  const lose = (problem: string | TokenRefused) => {
+    if (isOver) return
+    close()
+    listener.lost(problem)
+  }
+  const hurry = timers.after(Dialogue.welcomeMs, () => lose("no answer came in time"))
+  socket.onclose = () => {
+    hurry()
+    diagnose(address, token).then(lose)
+  }
+  socket.onopen = () => {
+    hurry()
+    dialogue = converse(socket, listener, backoff, lose)
+  }
+  return close
+}
+
+/** Makes a function that returns the transport for a URL. */
+export const connector: (token: Secret, tls?: Tls) => Effect.Effect<(url: string) => Transport, InvalidUrls> = Effect
+  .fnUntraced(function* (token, tls = {}) {
+    if (Object.keys(tls).length > 0) {
+      return yield* new InvalidUrls({ problem: `a browser has its own settings for TLS: remove the option "tls"` })
+    }
+    const [timers, clock] = [yield* Timers, yield* Clock.Clock]
+    const backoff = new Backoff(timers, () => monotonicMs(clock))
+    return (url) => {
+      const address = withoutSecrets(url)
+      const refuse = ({ lost }: Listener, problem: string) => timers.after(0, () => lost(problem))
+      return {
+        address,
+        connect: (listener) => {
+          if (address !== url) return refuse(listener, `a page sends no password in a URL: use the option "token"`)
+          try {
+            return connect(address, token, timers, backoff, listener)
+          } catch (refusal) {
+            // For example, a page with TLS may not connect without it.
+            return refuse(listener, messageOf(refusal))
+          }
+        },
+      }
+    }
+  })

@@ -1,0 +1,162 @@
+/**
+ * A client's WebSockets on Deno and Node. They come from the package ws, which offers TLS settings, headers and pings.
+ *
+ * @module
+ */
+import { Effect, type Redacted } from "effect"
+import type { IncomingMessage } from "node:http"
+import type { Readable } from "node:stream"
+// @ts-types="@types/ws"
+import { WebSocket } from "ws"
+import { Closed } from "../../network/websocket/Closed.ts"
+import { Connection, socketOptions, withoutMask } from "../../network/websocket/Connection.ts"
+import { type Failure, isPlain, problemOf } from "../../network/websocket/tlsFailures.ts"
+import { secured } from "../../network/websocket/pem.ts"
+import { problemWithTls } from "../../network/websocket/problemWithTls.ts"
+import { Timers } from "../../internal/time/Timers.ts"
+import { redacted } from "../wire/redacted.ts"
+import * as Token from "../wire/token.ts"
+import * as Dialogue from "./Dialogue.ts"
+import { TokenRefused } from "./errors.ts"
+import * as InClear from "./inClear.ts"
+import { InvalidUrls, isSecure, type Tls } from "./webSocketOptions.ts"
+import type { Listener, Transport } from "./Transport.ts"
+import { path } from "../wire/frames.ts"
+
+/** The longest message that a node may send, in bytes. */
+const maxPayload = 64 * 2 ** 20
+
+const leaving = new Closed({ end: "Leaving", problem: "the client leaves" })
+
+/** The scheme of a URL alone decides whether the client uses TLS. */
+const cures = {
+  toTls: "write its URL with https: or wss:",
+  toPlain: "write its URL with http: or ws:, or give it a certificate and a key",
+}
+
+/** Makes a function that returns the transport for a URL. */
+export const connector: (
+  token: Redacted.Redacted<string> | undefined,
+  tls?: Tls,
+) => Effect.Effect<(url: string) => Transport, InvalidUrls> = Effect.fnUntraced(
+  function* (token, { key, ...certificates } = {}) {
+    const tls = { ...certificates, ...key !== undefined && { key: redacted(key) } }
+    const problem = problemWithTls(tls)
+    if (problem !== undefined) return yield* new InvalidUrls({ problem })
+    const timers = yield* Timers
+    const runFork = Effect.runForkWith(yield* Effect.context<never>())
+    const options = {
+      ...socketOptions,
+      generateMask: withoutMask,
+      maxPayload,
+      handshakeTimeout: Dialogue.welcomeMs,
+      closeTimeout: 500,
+      headers: token === undefined ? {} : { authorization: Token.headerOf(token) },
+      ...secured(tls),
+    }
+
+    /** Handles an open connection until it ends. */
+    const converse = (
+      connection: Connection,
+      stream: Readable,
+      listener: Listener,
+    ): () => void => {
+      const dialogue = Dialogue.start(timers, listener, {
+        send: (frame) => connection.send(frame),
+        ping: () => connection.ping(),
+        close: (why) => connection.close(why),
+      })
+      // Each part of a frame counts as a sign of life. A long answer may take longer than several heartbeats, and would
+      // take as long again at another node.
+      stream.on("data", dialogue.heard)
+      connection.listen({ sign: () => {}, text: dialogue.receive })
+      const ended = runFork(Effect.flip(connection.ended))
+      let isOver = false
+      const end = () => {
+        isOver = true
+        dialogue.stop()
+      }
+      ended.addObserver((exit) => {
+        if (isOver) return
+        end()
+        listener.lost(exit._tag === "Success" ? exit.value.problem : "the client was interrupted")
+      })
+      return () => {
+        end()
+        dialogue.flush()
+        connection.close(leaving)
+      }
+    }
+
+    const explain = (failure: Failure, at: string) =>
+      problemOf(failure, { ...cures, isSecure: isSecure(at), certificate: tls.certificate })
+    return (url: string): Transport => {
+      const address = InClear.withoutSecrets(url)
+      let isWarned = false
+      const warn = (ends: InClear.Ends) => {
+        if (isWarned || !InClear.leavesMachine(ends)) return
+        isWarned = true
+        runFork(Effect.logWarning(
+          `the token goes to ${address} without TLS, so others on the network can read it: give the nodes certificates, ` +
+            "and write their URLs with https:",
+        ))
+      }
+
+      /**
+       * Connects, and returns a function that disconnects. Without TLS, the client sends no secret before the node has
+       * shown that it speaks plain HTTP.
+       */
+      const connect = (listener: Listener, at: string): () => void => {
+        const hasSecret = token !== undefined || address !== url
+        if (!hasSecret || isSecure(at)) return open(listener, at)
+        let close = InClear.ask(at, Dialogue.welcomeMs, {
+          plain: (ends) => {
+            warn(ends)
+            close = open(listener, at)
+          },
+          secured: (status) => listener.lost(`it answered ${status}, perhaps because it talks TLS: ${cures.toTls}`),
+          failed: (failure) => listener.lost(explain(failure, at)),
+        })
+        return () => close()
+      }
+
+      const open = (listener: Listener, at: string): () => void => {
+        const socket = new WebSocket(new URL(path, at), options)
+        let close = () => socket.terminate()
+        const failed = (failure: Failure) => {
+          if (tls.optional !== true || !isPlain(failure)) return listener.lost(explain(failure, at))
+          close = connect(listener, at.replace(/^(http|ws)s:/, "$1:"))
+        }
+        socket.on("error", failed)
+        socket.on("unexpected-response", (_, response) => {
+          const lose = (problem: string | TokenRefused) => {
+            // Ending the handshake is an error too, which the listener must not hear of.
+            socket.off("error", failed).on("error", () => {}).terminate()
+            listener.lost(problem)
+          }
+          if (response.statusCode === 401) return lose(new TokenRefused({ address, isShown: token !== undefined }))
+          textOf(response).then((text) => lose(Dialogue.refusalOf(response.statusCode, text)), failed)
+        })
+        socket.on("upgrade", ({ socket: stream }) => {
+          socket.on("open", () => {
+            socket.off("error", failed)
+            close = converse(new Connection(socket, stream, "connecting"), stream, listener)
+          })
+        })
+        return () => close()
+      }
+      return { address, connect: (listener) => connect(listener, url) }
+    }
+  },
+)
+
+/** Reads the start of an answer that explains why a connection was refused. */
+const textOf = async (response: IncomingMessage): Promise<string> => {
+  response.setEncoding("utf8")
+  let text = ""
+  for await (const part of response) {
+    text += part
+    if (text.length > Dialogue.problemLength) break
+  }
+  return text
+}
