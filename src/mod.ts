@@ -13,7 +13,14 @@ export { ReadOnly } from "./replicated/machine/ReadOnly.ts"
 // Calling services
 export { type Options as ClientOptions, ReplicatedClient } from "./replicated/client/ReplicatedClient.ts"
 export * as WebSocketClient from "./replicated/client/portable.ts"
-export type { Changes, Stale, StaleClient, TypedClient, WatchOptions } from "./replicated/client/TypedClient.ts"
+export type {
+  Changes,
+  LiveClient,
+  Stale,
+  StaleClient,
+  TypedClient,
+  WatchOptions,
+} from "./replicated/client/TypedClient.ts"
 export type { Position } from "./replicated/wire/Position.ts"
 export type { Topics } from "./replicated/wire/Topics.ts"
 export {

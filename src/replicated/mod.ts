@@ -34,6 +34,14 @@ export type { WatchOptions as ClientWatchOptions } from "./client/Watching.ts"
 export type { Listener, Transport } from "./client/Transport.ts"
 export type { Position } from "./wire/Position.ts"
 export type { TopicRange, Topics } from "./wire/Topics.ts"
-export type { Changes, Clients, Stale, StaleClient, TypedClient, WatchOptions } from "./client/TypedClient.ts"
+export type {
+  Changes,
+  Clients,
+  LiveClient,
+  Stale,
+  StaleClient,
+  TypedClient,
+  WatchOptions,
+} from "./client/TypedClient.ts"
 export type { TransportTo } from "./client/Discovery.ts"
 export * as Members from "./client/Members.ts"

@@ -33,7 +33,7 @@ export abstract class Inquiry {
   /** Notes that an attempt ended without a known outcome. */
   doubt(): void {}
   /** Makes the request that cancels this one at the node, if there is one. */
-  farewell?(id: number): Request
+  farewell?(id: number): Request | undefined
 
   /** Ends the inquiry: the client sends it no more, and drops its answer. */
   end(): void {

@@ -5,7 +5,8 @@
  */
 import type { NodeId } from "../../model/NodeId.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
-import type { Request, Response } from "../wire/messages.ts"
+import { isLast, isLive } from "../wire/live.ts"
+import { type Request, type Response, Unwatch } from "../wire/messages.ts"
 import type { TokenRefused } from "./errors.ts"
 import type { Inquiry } from "./Inquiry.ts"
 import type { Transport } from "./Transport.ts"
@@ -162,9 +163,9 @@ export class Link {
   private take(response: Response): void {
     const asked = this.asked.get(response.id)
     // The caller has given up.
-    if (asked === undefined) return
+    if (asked === undefined) return isLive(response) ? this.send?.(Unwatch({ id: response.id })) : undefined
     const { inquiry, asker } = asked
-    if (response._tag !== "Watching" && response._tag !== "Changed") {
+    if (isLast(response)) {
       this.asked.delete(response.id)
       inquiry.at = undefined
     }

@@ -8,12 +8,14 @@ import { NodeId } from "../../model/NodeId.ts"
 import { Deadlines } from "../../internal/time/Deadlines.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
+import { releaseAsyncResources } from "../../runtime/AsyncContext.ts"
 import type { ReplicaService } from "../wire/Connection.ts"
 import { ClusterGuard } from "./ClusterGuard.ts"
 import { Command } from "./Command.ts"
 import { Discovery, type TransportTo } from "./Discovery.ts"
 import { Unavailable } from "./errors.ts"
 import { Link } from "./Link.ts"
+import { live, type Reading } from "./LiveQuery.ts"
 import { measured } from "./metrics.ts"
 import { Outage } from "./Outage.ts"
 import { probe, probeAll } from "./probe.ts"
@@ -23,7 +25,7 @@ import { Route } from "./Route.ts"
 import { Sessions } from "./Sessions.ts"
 import { memory, type Transport } from "./Transport.ts"
 import { expireAll, Turns } from "./Turns.ts"
-import { watch, type Watching } from "./Watching.ts"
+import { watch } from "./Watching.ts"
 
 /** Settings of a client. */
 export interface Options {
@@ -66,6 +68,7 @@ export const make: (
     transports,
     { cluster, isFirstNearest = false, metrics = false, timeout = "10 seconds", transportTo } = {},
   ) {
+    releaseAsyncResources()
     const clock = yield* Clock.Clock
     const { after } = yield* Timers
     const fork = Effect.runForkWith(yield* Effect.context<never>())
@@ -90,7 +93,7 @@ export const make: (
       return link
     })
 
-    const watches = new Set<Watching>()
+    const watches = new Set<Reading>()
     let isClosed = false
     yield* Effect.addFinalizer(() => PubSub.shutdown(outage.pubsub))
     yield* Effect.addFinalizer(() =>
@@ -128,6 +131,7 @@ export const make: (
           turns.enter(query)
           return Effect.sync(() => query.end())
         }),
+      live: (procedure) => Stream.suspend(() => isClosed ? Stream.fail(isOver) : live(procedure, any, after, watches)),
       watch: (service, from, options) =>
         Stream.suspend(() =>
           isClosed

@@ -24,6 +24,8 @@ export interface ReplicatedClientService {
   readonly call: (procedure: Procedure) => Effect.Effect<Exit, CallError>
   /** Calls a read-only procedure: at the leader, or at any node if a stale answer is enough. */
   readonly query: (procedure: Procedure, consistency: Consistency) => Effect.Effect<Answered, QueryError>
+  /** The present answer to a query, and later ones that differ. It waits for a node as long as necessary. */
+  readonly live: (procedure: Procedure) => Stream.Stream<Exit, QueryError>
   /**
    * Watches the changes of a service from an index on, or only new ones (`null`). Each change comes once, and in order.
    */

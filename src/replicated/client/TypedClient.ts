@@ -42,6 +42,16 @@ export type StaleClient<Rpcs extends Rpc.Any> = {
   ) => Effect.Effect<Stale<Rpc.Success<R>>, Rpc.Error<R> | QueryError>
 }
 
+/**
+ * One function per read-only procedure. Its stream has the present answer, and a new one whenever that changes. Calling
+ * another procedure is a defect.
+ */
+export type LiveClient<Rpcs extends Rpc.Any> = {
+  readonly [R in Rpcs as R["_tag"]]: (
+    payload: Rpc.PayloadConstructor<R>,
+  ) => Stream.Stream<Rpc.Success<R>, Rpc.Error<R> | QueryError, ReplicatedClient>
+}
+
 /** The watched changes of one call, and the position of the watch after them. */
 export interface Changes<out Change> extends Position {
   readonly changes: ReadonlyArray<Change>
@@ -84,6 +94,11 @@ export interface Clients<Rpcs extends Rpc.Any, Change> {
   readonly client: Effect.Effect<TypedClient<Rpcs>, never, ReplicatedClient>
   /** A client for stale reads. They are cheaper, and work without a leader. */
   readonly stale: Effect.Effect<StaleClient<Rpcs>, never, ReplicatedClient>
+  /**
+   * Live queries. They continue when nodes fail, and never give an older answer after a newer one. If answers change
+   * quickly, they skip to the latest.
+   */
+  readonly live: LiveClient<Rpcs>
   /** Watches the changes of the service. Each change comes once, and in order, even if nodes fail. */
   readonly watch: (options?: WatchOptions) => Stream.Stream<Changes<Change>, WatchError, ReplicatedClient>
 }
@@ -94,7 +109,7 @@ export const make = <Rpcs extends Rpc.Any, Change>(
 ): Clients<Rpcs, Change> => {
   const procedures = Array.from(rpcs.requests.values(), (rpc) => compile(service, rpc))
   const several = Edge.make(Schema.Array(changes))
-  const each = (of: (procedure: Compiled) => (payload: unknown) => Effect.Effect<unknown, unknown>): object =>
+  const each = (of: (procedure: Compiled) => (payload: unknown) => unknown): object =>
     Object.fromEntries(procedures.map((procedure) => [procedure.name, of(procedure)]))
 
   // The Schemas of each procedure determine the types of its function.
@@ -124,6 +139,11 @@ export const make = <Rpcs extends Rpc.Any, Change>(
             : Effect.die(new Error(`${service}.${name} has no stale answer: it is not annotated as ReadOnly`))
         ) as StaleClient<Rpcs>,
     ),
+    live: each(({ decode, isReadOnly, name, prepare }) => (payload) =>
+      isReadOnly
+        ? Stream.mapEffect(Stream.unwrap(Effect.map(ReplicatedClient, ({ live }) => live(prepare(payload)))), decode)
+        : Stream.die(new Error(`${service}.${name} has no live answer: it is not annotated as ReadOnly`))
+    ) as LiveClient<Rpcs>,
     watch: ({ after, from, ...options } = {}) => {
       const { progress = false, topics } = options
       const start = after === undefined ? from ?? null : after.index + 1

@@ -8,6 +8,7 @@ import { Changed, type Request, Unwatch, Watch, type Watching as WatchingMessage
 import type { Topics } from "../wire/Topics.ts"
 import { ChangesCompacted, Rejected, Unavailable, type WatchError } from "./errors.ts"
 import { type Answer, Inquiry } from "./Inquiry.ts"
+import type { Reading } from "./LiveQuery.ts"
 import type { Route } from "./Route.ts"
 
 /**
@@ -146,7 +147,7 @@ export class Watching extends Inquiry {
 export const watch = (
   route: Route,
   watched: Watched,
-  open: Set<Watching>,
+  open: Set<Reading>,
 ): Stream.Stream<Changed, WatchError> => {
   const { from, service } = watched
   if (from !== null && !(Number.isSafeInteger(from) && from >= 0)) {

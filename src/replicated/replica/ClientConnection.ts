@@ -12,6 +12,7 @@ import { isWithin } from "../wire/Depth.ts"
 import type { Refusal } from "./CommonServices.ts"
 import type { Identification } from "./Identification.ts"
 import type { Leaders, Waiter } from "./Leaders.ts"
+import type { LiveQueries, LiveQuery } from "./LiveQueries.ts"
 import type { Located, StateMachine } from "../machine/StateMachine.ts"
 import * as messages from "../wire/messages.ts"
 import type { Proposer } from "./Proposer.ts"
@@ -28,6 +29,7 @@ export interface Dependencies {
   readonly proposer: Proposer
   readonly reads: Reads
   readonly watches: Watches
+  readonly liveQueries: LiveQueries
   readonly leaders: Leaders
   readonly viewRequests: ViewRequests
   readonly identification: Identification
@@ -46,8 +48,13 @@ export interface Dependencies {
   readonly idle: () => string | undefined
 }
 
-/** The most watches of a connection. Each takes about a kilobyte. */
+/** The most watches of a connection, and the most live queries. Each takes about a kilobyte. */
 const maxWatches = 16_384
+
+const tooMany = (id: number, what: string): messages.Response => {
+  const why = `this connection has ${maxWatches} ${what}, the most that it may have: end some, or use another client`
+  return messages.Unavailable({ id, why, isFinal: true })
+}
 
 /**
  * How deep a payload may nest. Recursive Schemas are decoded by recursion, and the available stack differs between
@@ -70,6 +77,7 @@ type Checked = Accepted | { readonly problem: string }
 export class ClientConnection implements Connection {
   private isClosed = false
   private readonly own = new Map<number, Watch>()
+  private readonly live = new Map<number, LiveQuery>()
   private readonly waiters = new Set<Waiter>()
   private readonly viewWaiters = new Set<ViewWaiter>()
   private stopAwaitingId: (() => void) | undefined
@@ -113,7 +121,7 @@ export class ClientConnection implements Connection {
 
   close(): void {
     this.isClosed = true
-    for (const id of this.own.keys()) this.unwatch(id)
+    for (const id of [...this.own.keys(), ...this.live.keys()]) this.unwatch(id)
     for (const waiter of this.waiters) this.with.leaders.forget(waiter)
     for (const waiter of this.viewWaiters) this.with.viewRequests.forget(waiter)
     this.stopAwaitingId?.()
@@ -164,14 +172,13 @@ export class ClientConnection implements Connection {
       : messages.Unavailable({ id, why: messageOf(error), isFinal: true })
   }
 
-  private query({ consistency, id, payload, procedure, service }: messages.Query): void {
+  private query({ consistency, id, isLive = false, payload, procedure, service }: messages.Query): void {
     const checked = this.check(service, procedure, payload, true)
     if (checked.problem !== undefined) return this.refuse(id, checked.problem)
     const { machine, reads, seed } = this.with
-    const answer = (ageMs: number) => {
-      const exit = machine.query(checked.located, procedure, checked.payload, seed())
-      this.respond(messages.Answered({ id, exit, ageMs }))
-    }
+    const run = () => machine.query(checked.located, procedure, checked.payload, seed())
+    const answer = (ageMs: number) =>
+      isLive ? this.answerLive(id, run, ageMs) : this.respond(messages.Answered({ id, exit: run(), ageMs }))
     if (consistency === "stale") return answer(reads.ageMs)
     reads.whenCurrent({
       onCurrent: () => answer(0),
@@ -179,15 +186,31 @@ export class ClientConnection implements Connection {
     })
   }
 
+  private answerLive(id: number, run: LiveQuery["run"], ageMs: number): void {
+    if (this.isClosed) return
+    if (this.live.size >= maxWatches) return this.respond(tooMany(id, "live queries"))
+    const end = (response: messages.Response) => {
+      this.live.delete(id)
+      this.respond(response)
+    }
+    const [query, exit] = [{ id, run, end }, run()]
+    this.endLive(id)
+    this.live.set(id, query)
+    this.with.liveQueries.add(query, exit)
+    this.respond(messages.Answered({ id, exit, ageMs, isLive: true }))
+  }
+
+  private endLive(id: number): void {
+    const query = this.live.get(id)
+    if (query !== undefined) this.with.liveQueries.delete(query)
+    this.live.delete(id)
+  }
+
   private watch({ epoch, from, id, service, topics }: messages.Watch): void {
     const found = this.with.machine.services.get(service)
     if (found === undefined) return this.refuse(id, `there is no service "${service}"`)
     if (this.own.has(id)) return this.refuse(id, `watch ${id} has not ended; give each request a number of its own`)
-    if (this.own.size >= maxWatches) {
-      const why =
-        `this connection has ${maxWatches} watches, the most that it may have: end some, or use another client`
-      return this.respond(messages.Unavailable({ id, why, isFinal: true }))
-    }
+    if (this.own.size >= maxWatches) return this.respond(tooMany(id, "watches"))
     const watch: Watch = { id, service, topics, respond: this.respond, onEnd: () => this.own.delete(id) }
     this.own.set(id, watch)
     const after = from === null ? null : { index: Math.max(from, 1) - 1, epoch }
@@ -205,6 +228,7 @@ export class ClientConnection implements Connection {
   }
 
   private unwatch(id: number): void {
+    this.endLive(id)
     const watch = this.own.get(id)
     if (watch === undefined) return
     this.own.delete(id)

@@ -34,6 +34,7 @@ import { Machine } from "./Machine.ts"
 import { MemoryBudget } from "./MemoryBudget.ts"
 import * as PeerMonitor from "./PeerMonitor.ts"
 import { Leaders } from "./Leaders.ts"
+import { LiveQueries } from "./LiveQueries.ts"
 import { ServiceClock } from "./ServiceClock.ts"
 import * as Status from "./status.ts"
 import { Ticker } from "./Ticker.ts"
@@ -47,7 +48,7 @@ export interface RunningReplica extends ReplicaService {
 }
 
 /** Follows the views of the log, if it has any. A node that is no longer a member sends its watches elsewhere. */
-const followViews = Effect.fnUntraced(function* (id: NodeId, watches: Watches) {
+const followViews = Effect.fnUntraced(function* (id: NodeId, ...watches: ReadonlyArray<Watches | LiveQueries>) {
   const views = Option.getOrUndefined(yield* Effect.serviceOption(Views))
   const viewRequests = new ViewRequests(id, views)
   if (views === undefined) return viewRequests
@@ -55,7 +56,8 @@ const followViews = Effect.fnUntraced(function* (id: NodeId, watches: Watches) {
   yield* Effect.forkScoped(Stream.runForEach(views.changes, (view) =>
     Effect.sync(() => {
       viewRequests.enter(view)
-      if (viewRequests.absence !== undefined) watches.dismiss(viewRequests.absence)
+      const { absence } = viewRequests
+      if (absence !== undefined) watches.forEach((some) => some.dismiss(absence))
     })))
   return viewRequests
 })
@@ -120,6 +122,7 @@ export const make: (
       forkSoon,
     })
     const reads = new Reads(log, clock, timers, forkSoon)
+    const liveQueries = new LiveQueries(reads, timers.after, () => monotonicMs(clock))
     const budget = new MemoryBudget(id, mostBytes, () => monotonicMs(clock))
     const ticker = new Ticker(machine, serviceClock, timers, () => proposer.tick())
     const observeTime = () => serviceClock.observe(machine.nowMs, machine.origin === origin ? "itself" : "another")
@@ -139,6 +142,7 @@ export const make: (
       },
       onProgress: () => {
         reads.applied(applier.end)
+        liveQueries.advanced()
         ticker.arm()
       },
       onRestored: () => {
@@ -159,6 +163,7 @@ export const make: (
       proposer.stop(why)
       reads.stop(why)
       watches.stop(why)
+      liveQueries.stop(why)
     }
     const stop = (why: string) => {
       stopped ??= why
@@ -196,7 +201,7 @@ export const make: (
       Effect.catchCause(work, (cause) => Cause.hasInterruptsOnly(cause) ? Effect.interrupt : fail(cause)),
     )
 
-    const viewRequests = yield* followViews(id, watches)
+    const viewRequests = yield* followViews(id, watches, liveQueries)
     const common = new CommonServices({
       own: Catalogs.of(options.services),
       digests: host === undefined ? new Map() : host.catalogs,
@@ -243,6 +248,7 @@ export const make: (
       proposer,
       reads,
       watches,
+      liveQueries,
       leaders,
       viewRequests,
       identification,

@@ -12,6 +12,7 @@ import * as Heartbeat from "../../network/websocket/Heartbeat.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
 import { decodeRequests, Outbox } from "../wire/frames.ts"
+import { isLast, isLive } from "../wire/live.ts"
 import { type Call, type Query, type Request, type Response, Unavailable } from "../wire/messages.ts"
 import type { ReplicaService } from "../wire/Connection.ts"
 import type { Flow, Job } from "./Flow.ts"
@@ -43,8 +44,6 @@ const heartbeatMs = 5000
 /** The client may read a frame of this length slowly. */
 const longFrame = 16_384
 
-const isLast = ({ _tag }: Response): boolean => _tag !== "Watching" && _tag !== "Changed"
-
 /**
  * Connects a client to the replica until the connection ends. Fails with the reason: the client left, fell silent, sent
  * something invalid, sent too much, or read too slowly.
@@ -60,7 +59,7 @@ export const serve = (
       connection.close(new Closed({ end, problem }))
     /** Requests without an answer. Calls and queries are jobs. */
     const open = new Map<number, Job | undefined>()
-    /** Watches. They may last for ever, so the replica limits them separately. */
+    /** Watches, and live queries that are answered. They may last for ever, so the replica limits them separately. */
     const watches = new Set<number>()
     const isWithinRate = limiter(framesPerSecond, () => monotonicMs(clock))
     const noteUnread = () => scheduler.setUnread(flow, connection.unsentBytes)
@@ -81,6 +80,7 @@ export const serve = (
       // The client has cancelled the request.
       if (!open.has(id) && !watches.has(id)) return
       if (isLast(response)) forget(id)
+      else if (isLive(response) && open.delete(id)) watches.add(id)
       const text = JSON.stringify(response)
       outbox.push(text)
       if (job !== undefined) scheduler.finish(flow, job, text.length)

@@ -10,6 +10,7 @@ import { NodeId } from "../../model/NodeId.ts"
 import * as Message from "../../role/Message.ts"
 import * as Edge from "../../runtime/Edge.ts"
 import { isWithin } from "./Depth.ts"
+import { Outdated } from "./live.ts"
 import * as messages from "./messages.ts"
 
 /**
@@ -43,6 +44,7 @@ const responses = Edge.make(Schema.Array(Message.union([
   messages.Answered,
   messages.Watching,
   messages.Changed,
+  Outdated,
   messages.ChangesCompacted,
   messages.NotLeader,
   messages.Leads,

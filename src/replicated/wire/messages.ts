@@ -4,16 +4,15 @@
  *
  * @module
  */
-import { Effect, Schema } from "effect"
+import { Schema } from "effect"
 import { CheckedJson } from "../../model/CheckedJson.ts"
-import { Identity } from "../../model/Identity.ts"
 import { NodeId } from "../../model/NodeId.ts"
-import { Mark } from "../../model/Starts.ts"
-import { View } from "../../model/View.ts"
 import * as Message from "../../role/Message.ts"
-import { Catalog } from "./Catalog.ts"
-import { Digests, Divergence } from "./Digests.ts"
+import type { Outdated } from "./live.ts"
+import type { Status } from "./Status.ts"
 import { Topics } from "./Topics.ts"
+
+export { Status } from "./Status.ts"
 
 const Count: Schema.Natural = Schema.Natural
 /** Optional fields, which older programs neither send nor read. */
@@ -64,6 +63,7 @@ export interface Query {
   readonly procedure: string
   readonly payload: Schema.Json
   readonly consistency: "linearizable" | "stale"
+  readonly isLive?: boolean | undefined
 }
 export const Query: Message.Message<Query> = Message.make("Query", {
   id: Count,
@@ -71,6 +71,7 @@ export const Query: Message.Message<Query> = Message.make("Query", {
   procedure: Schema.String,
   payload: CheckedJson,
   consistency: Schema.Literals(["linearizable", "stale"]),
+  isLive: added.flag,
 })
 
 /** Keeps a session from expiring. */
@@ -109,7 +110,7 @@ export const Watch: Message.Message<Watch> = Message.make("Watch", {
   topics: added.topics,
 })
 
-/** Ends a watch. */
+/** Ends a watch, or a live query (`live.ts`). */
 export interface Unwatch {
   readonly _tag: "Unwatch"
   readonly id: number
@@ -185,8 +186,14 @@ export interface Answered {
   readonly id: number
   readonly exit: Exit
   readonly ageMs: number
+  readonly isLive?: boolean | undefined
 }
-export const Answered: Message.Message<Answered> = Message.make("Answered", { id: Count, exit: Exit, ageMs: Count })
+export const Answered: Message.Message<Answered> = Message.make("Answered", {
+  id: Count,
+  exit: Exit,
+  ageMs: Count,
+  isLive: added.flag,
+})
 
 /**
  * Tells a watch that it has received all changes below `next`. The last of them belongs to `epoch`. This is the first
@@ -304,87 +311,13 @@ export interface Invalid {
 }
 export const Invalid: Message.Message<Invalid> = Message.make("Invalid", { id: Count, problem: Schema.String })
 
-/** The status of a node. */
-export interface Status {
-  readonly _tag: "Status"
-  readonly id: number
-  readonly node: NodeId
-  readonly leader: NodeId | null
-  /** Identifies the leadership in the protocol's words: a ballot, a term or a view. Released programs use this name. */
-  readonly reign: string
-  /** Whether the node votes. It does not while it recovers from a lost disk. */
-  readonly votes: boolean
-  /**
-   * Slots: the first one in the log, and the ends of the applied part, of the decided part, and of the latest snapshot.
-   */
-  readonly first: number
-  readonly applied: number
-  readonly decided: number
-  readonly snapshotEnd: number
-  readonly sessions: number
-  /** The service's time, in milliseconds since 1970. */
-  readonly timeMs: number
-  /** The length of the latest snapshot, and the size of the disk's contents; 0 if unknown. */
-  readonly snapshotLength: number
-  readonly diskBytes: number
-  /** The data that the node keeps in memory, and the most that it has room for; 0 if unknown or without a limit. */
-  readonly keptBytes: number
-  readonly mostBytes: number
-  /** The version of the node's program; empty if unknown, as for older nodes. */
-  readonly version: string
-  /** The latest rules for applying batches that the node knows. */
-  readonly rules: number
-  /** The latest formats of disks and images that the node reads; 0 if unknown. Older nodes do not send them. */
-  readonly formats?: { readonly disk: number; readonly image: number } | undefined
-  /** What the node's operator should know. */
-  readonly warnings: ReadonlyArray<string>
-  /** The view that the node is in. Absent if its members are fixed. */
-  readonly view?: View | undefined
-  /** The node's cluster. Absent if it is not a deployed node, or has disk format 5 or less. */
-  readonly cluster?: Identity | undefined
-  /** The differences that the node has found between replicas. Absent if it does not compare them. */
-  readonly divergences?: ReadonlyArray<Divergence> | undefined
-  /** The versions of its services. Older nodes do not send them. */
-  readonly services?: Catalog | undefined
-  /** For peers only: what the node has computed, and how far its disk has come. */
-  readonly digests?: Digests | undefined
-  readonly disk?: { readonly id: string; readonly mark: Mark } | undefined
-}
-const zero = Count.pipe(Schema.withDecodingDefaultKey(Effect.succeed(0)))
-export const Status: Message.Message<Status> = Message.make("Status", {
-  id: Count,
-  node: NodeId,
-  leader: Schema.NullOr(NodeId),
-  reign: Schema.String,
-  votes: Schema.Boolean,
-  first: Count,
-  applied: Count,
-  decided: Count,
-  snapshotEnd: Count,
-  sessions: Count,
-  timeMs: Count,
-  snapshotLength: Count,
-  diskBytes: Count,
-  keptBytes: zero,
-  mostBytes: zero,
-  version: Schema.String.pipe(Schema.withDecodingDefaultKey(Effect.succeed(""))),
-  rules: zero,
-  formats: Schema.optional(Schema.Struct({ disk: Count, image: Count })),
-  warnings: Schema.Array(Schema.String).pipe(Schema.withDecodingDefaultKey(Effect.succeed([]))),
-  view: Schema.optional(View),
-  cluster: Schema.optional(Identity),
-  divergences: Schema.optional(Schema.Array(Divergence)),
-  services: Schema.optional(Catalog),
-  digests: Schema.optional(Digests),
-  disk: Schema.optional(Schema.Struct({ id: Schema.String, mark: Mark })),
-})
-
 /** A response of a replica. */
 export type Response =
   | Opened
   | Answered
   | Watching
   | Changed
+  | Outdated
   | ChangesCompacted
   | NotLeader
   | Leads

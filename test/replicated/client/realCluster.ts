@@ -5,6 +5,7 @@ import { Link } from "../../../src/network/mod.ts"
 import * as MultiPaxos from "../../../src/protocols/multipaxos/mod.ts"
 import { ReplicatedLog } from "../../../src/protocols/mod.ts"
 import type { Request } from "../../../src/replicated/wire/messages.ts"
+import type { Any } from "../../../src/replicated/machine/Service.ts"
 import { Replica } from "../../../src/replicated/replica/Replica.ts"
 import type { Transport } from "../../../src/replicated/client/Transport.ts"
 import { Cluster } from "../../../src/testing/simulation/mod.ts"
@@ -14,18 +15,18 @@ import { Counter } from "./counter.ts"
 const names = ["a", "b", "c"].map((name) => NodeId.make(name))
 const delayMs = 2
 
-const layer = (id: NodeId) =>
-  Replica.layer({ id, services: [Counter], compactAfterLength: 20_000 }).pipe(
+const layerOf = (services: ReadonlyArray<Any>) => (id: NodeId) =>
+  Replica.layer({ id, services, compactAfterLength: 20_000 }).pipe(
     Layer.provideMerge(
       MultiPaxos.layer({ id, members: names, pace: { heartbeat: 20, electionTimeout: [100, 200] } }),
     ),
   )
 
-/** Starts the cluster. */
-export const make = Effect.gen(function* () {
+/** Starts a cluster with these services. */
+export const withServices = Effect.fnUntraced(function* (services: ReadonlyArray<Any>) {
   const cluster = yield* Cluster.make({
     nodes: names,
-    layer,
+    layer: layerOf(services),
     links: { ...Link.perfect, delay: Link.constant(delayMs) },
     syncTime: 1,
   })
@@ -90,5 +91,11 @@ export const make = Effect.gen(function* () {
         }),
       ),
     restart: cluster.restart,
+    names,
+    /** Cuts a node off from the others, but not from clients. */
+    isolate: (node: NodeId) => cluster.partition([[node], names.filter((other) => other !== node)]),
   }
 })
+
+/** Starts the cluster. */
+export const make = withServices([Counter])
