@@ -81,6 +81,11 @@ export interface Batch {
   readonly seed: number
   /** The rules for applying the batch. Batches of the first release have none. */
   readonly rules?: number
+  /**
+   * Keeps handlers from their node's environment, as `Rules.sealed` does. Set by replicas that have no host, since they
+   * never adopt those rules.
+   */
+  readonly isSealed?: boolean
   readonly founding?: Founding
   /** The length of the entries' JSON in UTF-16 units, roughly. */
   readonly length: number
@@ -95,6 +100,7 @@ export const Batch: Schema.Codec<Batch, unknown> = Schema.Struct({
   nowMs: Schema.Natural,
   seed: Schema.Int,
   rules: Schema.optionalKey(Schema.Natural),
+  isSealed: Schema.optionalKey(Schema.Boolean),
   founding: Schema.optionalKey(Schema.Struct({ id: Schema.String, source: Schema.NullOr(Schema.String) })),
   length: Schema.Natural,
   bytes: Schema.optionalKey(Schema.Natural),

@@ -3,64 +3,95 @@
  *
  * @module
  */
-import { Clock, Context, Effect, Exit, Random } from "effect"
-import { complete, sealed } from "../../role/complete.ts"
+import { Clock, ConfigProvider, Context, Effect, Exit, Metric, Random } from "effect"
+import { complete, forbidden, sealed } from "../../role/complete.ts"
 import { Chance } from "./Chance.ts"
 import { Dispatch } from "./Local.ts"
+import type { Outlet } from "./Outlet.ts"
 import { programOf } from "./programOf.ts"
 import type { Body } from "./Service.ts"
+import { standIns, type Tell, WriteOnlyMetrics } from "./telemetry.ts"
 
 const waits = "it suspended; a handler runs to completion by itself and waits for nothing"
+
+const configCure = "keep the value in the state, pass it in the payload, or let a middleware provide it"
+const noConfig = forbidden("Config, which may differ between nodes", configCure)
+const noReadings = forbidden("the value of a metric, which differs between nodes", "keep the number in the state")
 
 const perform = <A, E>(effect: Effect.Effect<A, E>, services: Context.Context<never>): Exit.Exit<A, E> =>
   Exit.isExit(effect) ? effect as Exit.Exit<A, E> : complete(effect, services) ?? Exit.die(new Error(waits))
 
+/** The environment, as the entries of older versions have read it. Warns the first time. */
+const environment = (outlet: Outlet | undefined): ConfigProvider.ConfigProvider => {
+  let hasWarned = false
+  return ConfigProvider.make((path) => {
+    const warning = `a handler reads ${
+      path.join("_")
+    } from Config, and will die once all nodes are upgraded; ${configCure}`
+    if (!hasWarned) outlet?.run(Effect.logWarning(warning))
+    hasWarned = true
+    return Context.get(Context.empty(), ConfigProvider.ConfigProvider).load(path)
+  })
+}
+
 /**
- * The only services that handlers have: Effect's `Clock` and `Random`, with values from the log. The clock stands still
- * while a handler runs.
+ * The default services of handlers. `Clock` and `Random` have values from the log, and the clock stands still while a
+ * handler runs. Logs, spans and metrics come out at one node: the one that has proposed the entry, or answers the read.
  */
 export class EntryContext {
+  /** Whether a handler has asked for the time since the last `set`. Logs and spans do not count. */
+  hasToldTime = false
   private nowMs = 0
   private seed = 0
   private ordinal = 0
-  private isSeeded = false
-  private readonly chance = new Chance()
-  private readonly world: Context.Context<never>
   private provided: Context.Context<never> | undefined
+  private isSeeded = false
+  private isOwnBatch = false
+  private isReading = false
+  private world: Context.Context<never>
+  private readonly sealedWorld: Context.Context<never>
+  private readonly olderWorld: Context.Context<never>
+  private readonly chance = new Chance()
+  private readonly outlet: Outlet | undefined
 
-  constructor() {
-    const millis = () => this.nowMs
-    const nanos = () => BigInt(this.nowMs) * 1_000_000n
-    const draw = () => {
-      if (!this.isSeeded) {
-        this.chance.reseed(this.seed, this.ordinal)
-        this.isSeeded = true
-      }
-      return this.chance.nextDouble()
+  /** Without an outlet, the logs, spans and metrics of handlers are dropped. */
+  constructor(outlet?: Outlet) {
+    this.outlet = outlet
+    const tell: Tell = (effect) => {
+      if (this.isOwnBatch || this.isReading) outlet?.run(effect)
     }
-    const integers = Number.MAX_SAFE_INTEGER - Number.MIN_SAFE_INTEGER
-    this.world = sealed(
-      Context.make(Clock.Clock, {
-        currentTimeMillisUnsafe: millis,
-        currentTimeNanosUnsafe: nanos,
-        monotonicTimeNanosUnsafe: nanos,
-        currentTimeMillis: Effect.sync(millis),
-        currentTimeNanos: Effect.sync(nanos),
-        monotonicTimeNanos: Effect.sync(nanos),
-        sleep: () => Effect.die(new Error(waits)),
-      }).pipe(Context.add(Random.Random, {
-        nextDoubleUnsafe: draw,
-        nextIntUnsafe: () => Math.floor(draw() * integers) + Number.MIN_SAFE_INTEGER,
-      })),
+    const common = sealed(standIns(tell)).pipe(
+      Context.add(Clock.Clock, this.makeClock()),
+      Context.add(Random.Random, this.makeRandom()),
     )
+    this.olderWorld = Context.add(common, ConfigProvider.ConfigProvider, environment(outlet))
+    this.sealedWorld = common.pipe(
+      Context.add(ConfigProvider.ConfigProvider, ConfigProvider.make(() => Effect.sync(noConfig))),
+      Context.add(Metric.MetricRegistry, new WriteOnlyMetrics(tell, noReadings)),
+    )
+    this.world = this.sealedWorld
+  }
+
+  /** Begins a batch. Unless it `isSealed`, handlers see the environment and the metrics of their process. */
+  enter(origin: string, isSealed: boolean): void {
+    this.isOwnBatch = origin === this.outlet?.origin
+    this.world = isSealed ? this.sealedWorld : this.olderWorld
   }
 
   /** Sets the time, in milliseconds since 1970, and the seed. See `Chance.reseed`. `provided` comes from middleware. */
   set(nowMs: number, seed: number, ordinal: number, provided?: Context.Context<never>): void {
-    this.provided = provided
     this.nowMs = nowMs
     this.seed = seed
     this.ordinal = ordinal
+    this.provided = provided
+    this.hasToldTime = false
+    this.isReading = false
+  }
+
+  /** The same for a read, which only this node runs. */
+  setForRead(nowMs: number, seed: number, ordinal: number, provided?: Context.Context<never>): void {
+    this.set(nowMs, seed, ordinal, provided)
+    this.isReading = true
   }
 
   /**
@@ -85,5 +116,36 @@ export class EntryContext {
     } catch (defect) {
       return Exit.die(defect)
     }
+  }
+
+  private makeClock(): Clock.Clock {
+    const millis = () => this.nowMs
+    const nanos = () => BigInt(this.nowMs) * 1_000_000n
+    const told = <A>(read: () => A) =>
+      Effect.sync(() => {
+        this.hasToldTime = true
+        return read()
+      })
+    return {
+      currentTimeMillisUnsafe: millis,
+      currentTimeNanosUnsafe: nanos,
+      monotonicTimeNanosUnsafe: nanos,
+      currentTimeMillis: told(millis),
+      currentTimeNanos: told(nanos),
+      monotonicTimeNanos: Effect.sync(nanos),
+      sleep: () => Effect.die(new Error(waits)),
+    }
+  }
+
+  private makeRandom(): Random.Random {
+    const draw = () => {
+      if (!this.isSeeded) {
+        this.chance.reseed(this.seed, this.ordinal)
+        this.isSeeded = true
+      }
+      return this.chance.nextDouble()
+    }
+    const integers = Number.MAX_SAFE_INTEGER - Number.MIN_SAFE_INTEGER
+    return { nextDoubleUnsafe: draw, nextIntUnsafe: () => Math.floor(draw() * integers) + Number.MIN_SAFE_INTEGER }
   }
 }

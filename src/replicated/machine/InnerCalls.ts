@@ -20,6 +20,8 @@ interface Shared {
   readonly pending: Pending<ServiceInstance>
 }
 
+const none: ReadonlyArray<ServiceInstance> = []
+
 /** The calls between the services of one state machine. */
 export class InnerCalls {
   private readonly services: ReadonlyMap<string, ServiceInstance>
@@ -31,7 +33,7 @@ export class InnerCalls {
 
   /** All services that the handlers of this one can reach, each before those that it uses. */
   reachOf(caller: ServiceInstance): ReadonlyArray<ServiceInstance> {
-    const known = this.reaches.get(caller)
+    const known = caller.service.uses.size === 0 ? none : this.reaches.get(caller)
     if (known !== undefined) return known
     const all = Array.from(this.services.values(), ({ service }) => service)
     const reach = reachOf(caller.service, all).map((name) => this.named(name))

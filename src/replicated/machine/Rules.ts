@@ -17,12 +17,16 @@ export const dueInPortions = 2
 /** From these rules on, the limits may have a quota. Older versions would drop it. */
 export const withQuota = 2
 
+/** From these rules on, a handler dies if it reads `Config` or the value of a metric; see also `Batch.isSealed`. */
+export const sealed = 2
+
 /**
  * The latest rules.
  *
  * 1: A call dies if the Schema would not store its new state completely. If a handler changes its state in place, it
  * changes a copy. Records in a state have no prototype.
  *
- * 2: The ready-made services handle what is due in portions. The limits have a quota.
+ * 2: The ready-made services handle what is due in portions. The limits have a quota. Handlers cannot read
+ * `Config` or metrics.
  */
 export const latest = 2

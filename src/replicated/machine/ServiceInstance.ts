@@ -61,7 +61,13 @@ const stillDueProblem = "it left its row due at the same time; remove the row, o
 /** The most due rows that a service handles in one batch. Old entries depend on it, so only new rules can change it. */
 const rowsPerBatch = 256
 
-const described = (defect: unknown): string => defect instanceof Error ? defect.message : Formatter.format(defect)
+const noService =
+  `handlers have none of their node's services; let a middleware provide it, and give it a Schema in "provided"`
+
+const described = (defect: unknown): string => {
+  if (!(defect instanceof Error)) return Formatter.format(defect)
+  return defect.message.startsWith("Service not found") ? `${defect.message}; ${noService}` : defect.message
+}
 
 const attempt = <A>(use: () => A): Exit.Exit<A> => {
   try {

@@ -21,6 +21,7 @@ import type * as messages from "../wire/messages.ts"
 import { EntryContext } from "./EntryContext.ts"
 import type { Frame } from "./Frame.ts"
 import { InnerCalls } from "./InnerCalls.ts"
+import type { Outlet } from "./Outlet.ts"
 import type { Compiled, OnDefect, Procedure } from "./Procedure.ts"
 import * as Rules from "./Rules.ts"
 import { type Kept, measured, SessionImage, Sessions } from "./Sessions.ts"
@@ -115,7 +116,7 @@ export class StateMachine {
   readonly services: ReadonlyMap<string, ServiceInstance>
   /** Counts runs of handlers and new sessions. It makes their random numbers and names differ. */
   protected ordinal = 0
-  private readonly context = new EntryContext()
+  private readonly context: EntryContext
   private readonly inner: InnerCalls
 
   constructor(
@@ -124,7 +125,9 @@ export class StateMachine {
     onChanges: OnChanges,
     onCopy: OnCopy = onDefect,
     onSlowState: OnSlowState = () => {},
+    outlet?: Outlet,
   ) {
+    this.context = new EntryContext(outlet)
     const sorted = [...services].sort((a, b) => a.name < b.name ? -1 : 1)
     this.services = new Map(
       sorted.map((service) => [service.name, new ServiceInstance(service, onDefect, onChanges, onCopy, onSlowState)]),
@@ -143,6 +146,18 @@ export class StateMachine {
     let next = Infinity
     for (const { due } of this.services.values()) if (due !== undefined && due < next) next = due
     return next
+  }
+
+  /** When a service, or one that it can reach, is next due; `Infinity` if none is. */
+  dueOf(service: ServiceInstance): number {
+    let next = service.due ?? Infinity
+    for (const { due = Infinity } of this.inner.reachOf(service)) next = Math.min(next, due)
+    return next
+  }
+
+  /** Whether the latest read has asked for the time. */
+  get hasToldTime(): boolean {
+    return this.context.hasToldTime
   }
 
   /** How many due rows the latest valid batch has handled. */
@@ -183,6 +198,7 @@ export class StateMachine {
     this.since = since
     this.history = History.after(this.history, batch, this.batches++)
     this.nowMs = Math.max(this.nowMs, nowMs)
+    this.context.enter(origin, rules >= Rules.sealed || batch.isSealed === true)
     this.sessions.expire(this.nowMs, this.limits)
     for (const service of this.services.values()) {
       service.history.enter(origin)
@@ -192,15 +208,16 @@ export class StateMachine {
     return entries.map((entry) => this.answer(entry, seed))
   }
 
-  /** Runs a read-only procedure on a decoded payload. Its random numbers come from `seed`. */
+  /** Runs a read-only procedure on a decoded payload. Its random numbers come from `seed`, and its clock shows `nowMs`. */
   query(
     { procedure, service }: Located,
     name: string,
     payload: unknown,
     seed: number,
     provided?: Context.Context<never>,
+    nowMs: number = this.nowMs,
   ): messages.Exit {
-    this.context.set(this.nowMs, seed, this.ordinal, provided)
+    this.context.setForRead(nowMs, seed, this.ordinal, provided)
     const frame = this.inner.frameOf(service, true, this.context, this.limits)
     return service.call(name, procedure, payload, () => payload, frame, (exit) => exit)
   }
@@ -319,7 +336,7 @@ export class StateMachine {
 
   /** Prepares the next run of a handler. The services that it may call do their due work first, each for itself. */
   private next(service: ServiceInstance, seed: number, provided?: Context.Context<never>): Frame<ServiceInstance> {
-    if (service.service.uses.size > 0) { for (const used of this.inner.reachOf(service)) this.runDue(used, seed) }
+    for (const used of this.inner.reachOf(service)) this.runDue(used, seed)
     this.context.set(this.nowMs, seed, this.ordinal++, provided)
     return this.inner.frameOf(service, false, this.context, this.limits)
   }

@@ -15,6 +15,7 @@ import type { Leaders, Waiter } from "./Leaders.ts"
 import type { LiveQueries, LiveQuery } from "./LiveQueries.ts"
 import type { Located, StateMachine } from "../machine/StateMachine.ts"
 import * as messages from "../wire/messages.ts"
+import type { Present } from "./Present.ts"
 import type { Proposer } from "./Proposer.ts"
 import type { Reads } from "./Reads.ts"
 import type { Fullness } from "../machine/Service.ts"
@@ -28,6 +29,7 @@ export interface Dependencies {
   readonly machine: StateMachine
   readonly proposer: Proposer
   readonly reads: Reads
+  readonly present: Present
   readonly watches: Watches
   readonly liveQueries: LiveQueries
   readonly leaders: Leaders
@@ -175,25 +177,31 @@ export class ClientConnection implements Connection {
   private query({ consistency, id, isLive = false, payload, procedure, service }: messages.Query): void {
     const checked = this.check(service, procedure, payload, true)
     if (checked.problem !== undefined) return this.refuse(id, checked.problem)
-    const { machine, reads, seed } = this.with
-    const run = () => machine.query(checked.located, procedure, checked.payload, seed())
-    const answer = (ageMs: number) =>
-      isLive ? this.answerLive(id, run, ageMs) : this.respond(messages.Answered({ id, exit: run(), ageMs }))
+    const { machine, present, reads, seed } = this.with
+    const { located } = checked
+    const run = () =>
+      machine.query(located, procedure, checked.payload, seed(), undefined, present.nowMsOf(located.service))
+    const answer = (ageMs: number) => {
+      const exit = run()
+      const referral = consistency === "stale" ? undefined : present.referral()
+      if (referral !== undefined) return this.respond({ ...referral, id })
+      return isLive ? this.answerLive(id, run, exit, ageMs) : this.respond(messages.Answered({ id, exit, ageMs }))
+    }
     if (consistency === "stale") return answer(reads.ageMs)
-    reads.whenCurrent({
+    reads.whenCurrent(present.onTime(located.service, {
       onCurrent: () => answer(0),
       onRefused: (why) => this.respond(messages.Unavailable({ id, why })),
-    })
+    }))
   }
 
-  private answerLive(id: number, run: LiveQuery["run"], ageMs: number): void {
+  private answerLive(id: number, run: LiveQuery["run"], exit: messages.Exit, ageMs: number): void {
     if (this.isClosed) return
     if (this.live.size >= maxWatches) return this.respond(tooMany(id, "live queries"))
     const end = (response: messages.Response) => {
       this.live.delete(id)
       this.respond(response)
     }
-    const [query, exit] = [{ id, run, end }, run()]
+    const query = { id, run, end }
     this.endLive(id)
     this.live.set(id, query)
     this.with.liveQueries.add(query, exit)

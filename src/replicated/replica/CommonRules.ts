@@ -39,6 +39,11 @@ export class CommonRules {
     return Math.max(common, adoptedRules)
   }
 
+  /** Whether later rules than `Rules.assumed` can ever be adopted. */
+  get canAdopt(): boolean {
+    return this.host !== undefined
+  }
+
   /** Notes which rules other replicas know. Those that do not answer keep their last ones, while they are listed. */
   hear(others: ReadonlyArray<Known>, isListed: (node: NodeId) => boolean): void {
     for (const { node, rules } of others) this.known.set(node, rules)

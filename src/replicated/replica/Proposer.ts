@@ -179,6 +179,7 @@ export class Proposer {
       nowMs: clock.nowMs,
       seed: seed(),
       rules,
+      ...!this.with.rules.canAdopt && { isSealed: true },
       ...founding && { founding },
       length: requests.reduce((sum, { length }) => sum + length, 0),
       bytes: batchBytes + bytesIn(entries),

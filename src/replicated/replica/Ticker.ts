@@ -7,6 +7,7 @@
 import type { Timers } from "../../internal/time/Timers.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
 import type { ServiceClock } from "./ServiceClock.ts"
+import type { SetAlarm } from "./testClock.ts"
 
 /** When to repeat a tick that may have been lost. */
 const retryMs = 100
@@ -36,12 +37,14 @@ export class Ticker {
   private readonly clock: ServiceClock
   private readonly timers: Timers
   private readonly tick: () => void
+  private readonly setAlarm: SetAlarm | undefined
 
-  constructor(machine: StateMachine, clock: ServiceClock, timers: Timers, tick: () => void) {
+  constructor(machine: StateMachine, clock: ServiceClock, timers: Timers, tick: () => void, setAlarm?: SetAlarm) {
     this.machine = machine
     this.clock = clock
     this.timers = timers
     this.tick = tick
+    this.setAlarm = setAlarm
   }
 
   lead(isLeading: boolean): void {
@@ -56,6 +59,7 @@ export class Ticker {
    * sets itself again.
    */
   arm(): void {
+    this.setAlarm?.(this.isLeading ? this.machine.serviceDue : Infinity)
     if (!this.isLeading) return
     const { nextMs } = this
     if (!(nextMs < this.armedMs)) return

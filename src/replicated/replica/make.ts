@@ -24,10 +24,13 @@ import { Applier, type Failure } from "./Applier.ts"
 import type { InvalidImage } from "../machine/snapshot/Image.ts"
 import type { Call } from "../machine/Batch.ts"
 import * as Catalogs from "../machine/catalog.ts"
+import type { OnChanges } from "../machine/ServiceInstance.ts"
+import * as Outlet from "../machine/Outlet.ts"
 import * as Rules from "../machine/Rules.ts"
 import type { ReplicaService } from "../wire/Connection.ts"
 import type * as messages from "../wire/messages.ts"
 import { compileAll, type InvalidReplica, type Options, settle } from "./options.ts"
+import { Present } from "./Present.ts"
 import { Proposer } from "./Proposer.ts"
 import { Reads } from "./Reads.ts"
 import { Machine } from "./Machine.ts"
@@ -37,6 +40,7 @@ import { Leaders } from "./Leaders.ts"
 import { LiveQueries } from "./LiveQueries.ts"
 import { ServiceClock } from "./ServiceClock.ts"
 import * as Status from "./status.ts"
+import { makeAlarm } from "./testClock.ts"
 import { Ticker } from "./Ticker.ts"
 import { ViewRequests } from "./ViewRequests.ts"
 import { Watches } from "./Watches.ts"
@@ -100,9 +104,10 @@ export const make: (
     const onSlowState = (service: string, advice: string) =>
       fork(Effect.logWarning(`service "${service}" is slow: ${advice}`))
     const StateMachine = yield* Machine
-    const machine = new StateMachine(services, onDefect, (...change) => watches.changed(...change), onCopy, onSlowState)
-    const serviceClock = new ServiceClock(clock)
     const origin = Math.abs(seed()).toString(36)
+    const onChanges: OnChanges = (...change) => watches.changed(...change)
+    const machine = new StateMachine(services, onDefect, onChanges, onCopy, onSlowState, Outlet.make(origin, context))
+    const serviceClock = new ServiceClock(clock)
     const rules = new CommonRules(host, machine)
     const identification = new Identification(host, machine)
     const checkpoints = options.others && new Checkpoints(machine)
@@ -124,7 +129,9 @@ export const make: (
     const reads = new Reads(log, clock, timers, forkSoon)
     const liveQueries = new LiveQueries(reads, timers.after, () => monotonicMs(clock))
     const budget = new MemoryBudget(id, mostBytes, () => monotonicMs(clock))
-    const ticker = new Ticker(machine, serviceClock, timers, () => proposer.tick())
+    const tick = () => proposer.tick()
+    const ticker = new Ticker(machine, serviceClock, timers, tick, yield* makeAlarm(clock, serviceClock, tick))
+    const present = new Present({ self: id, machine, clock: serviceClock, timers, tick })
     const observeTime = () => serviceClock.observe(machine.nowMs, machine.origin === origin ? "itself" : "another")
     const draw = () => random.nextDoubleUnsafe()
     const compactor = new Compactor({ log, machine, budget, compactAfterLength, draw, fork, onDefect })
@@ -141,6 +148,7 @@ export const make: (
         proposer.applied(batch, answers)
       },
       onProgress: () => {
+        present.applied()
         reads.applied(applier.end)
         liveQueries.advanced()
         ticker.arm()
@@ -162,6 +170,7 @@ export const make: (
       ticker.stop()
       proposer.stop(why)
       reads.stop(why)
+      present.stop(why)
       watches.stop(why)
       liveQueries.stop(why)
     }
@@ -188,6 +197,7 @@ export const make: (
       const leader = Option.getOrNull(known)
       isLeader = leader === id
       ticker.lead(isLeader)
+      present.follow(leader)
       leaders.changed(leader)
       proposeId()
       // Otherwise clients would wait in vain, although other nodes may serve them.
@@ -247,6 +257,7 @@ export const make: (
       machine,
       proposer,
       reads,
+      present,
       watches,
       liveQueries,
       leaders,

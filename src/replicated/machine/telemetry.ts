@@ -1,0 +1,140 @@
+/**
+ * Passes what handlers log, trace and count to their node. A handler sees the same stand-ins on every replica, so its
+ * outcome cannot depend on how a node is set up, or on an exporter that throws.
+ *
+ * @module
+ */
+import {
+  Clock,
+  Console,
+  Context,
+  Effect,
+  ErrorReporter,
+  type Exit,
+  Logger,
+  Metric,
+  Option,
+  References,
+  Tracer,
+} from "effect"
+
+/** Runs an effect at once with the node's own services, or drops it if another replica speaks for the handler. */
+export type Tell = (effect: Effect.Effect<unknown>) => void
+
+/** A span that the node's tracer records too, by the node's clock: that of a handler stands still. */
+class MirroredSpan extends Tracer.NativeSpan {
+  private mirror: Tracer.Span | undefined
+  private readonly tell: Tell
+
+  constructor(options: Parameters<Tracer.Tracer["span"]>[0], tell: Tell) {
+    super(options)
+    this.tell = tell
+    const { annotations, kind, links, name, parent, sampled } = options
+    const place = Option.match(parent, {
+      onNone: () => ({ root: true }),
+      onSome: (span) => ({ parent: MirroredSpan.atNode(span) }),
+    })
+    const made = Effect.makeSpan(name, {
+      ...place,
+      ...!sampled && { sampled },
+      annotations,
+      kind,
+      links: linksAtNode(links),
+    })
+    tell(Effect.map(made, (mirror) => this.mirror = mirror))
+  }
+
+  static atNode(span: Tracer.AnySpan): Tracer.AnySpan {
+    return span instanceof MirroredSpan && span.mirror !== undefined ? span.mirror : span
+  }
+
+  override attribute(key: string, value: unknown): void {
+    super.attribute(key, value)
+    this.repeat((mirror) => mirror.attribute(key, value))
+  }
+
+  override event(name: string, time: bigint, attributes?: Record<string, unknown>): void {
+    super.event(name, time, attributes)
+    this.repeat((mirror, now) => mirror.event(name, now, attributes))
+  }
+
+  override addLinks(links: ReadonlyArray<Tracer.SpanLink>): void {
+    super.addLinks(links)
+    this.repeat((mirror) => mirror.addLinks(linksAtNode(links)))
+  }
+
+  override end(time: bigint, exit: Exit.Exit<unknown, unknown>): void {
+    super.end(time, exit)
+    this.repeat((mirror, now) => mirror.end(now, exit))
+  }
+
+  private repeat(use: (mirror: Tracer.Span, now: bigint) => void): void {
+    const { mirror } = this
+    if (mirror !== undefined) this.tell(Effect.map(Clock.currentTimeNanos, (now) => use(mirror, now)))
+  }
+}
+
+const linksAtNode = (links: ReadonlyArray<Tracer.SpanLink>): ReadonlyArray<Tracer.SpanLink> =>
+  links.map((link) => ({ ...link, span: MirroredSpan.atNode(link.span) }))
+
+/** The node's own level filters the lines, unless the handler has set one. */
+const loggerOf = (tell: Tell): Logger.Logger<unknown, void> =>
+  Logger.make(({ cause, fiber, logLevel, message }) => {
+    if (logLevel === "All" || logLevel === "None") return
+    const least = fiber.getRef(References.MinimumLogLevel)
+    const span = Context.getOrUndefined(fiber.context, Tracer.ParentSpan)
+    let line = Effect.annotateLogs(
+      Effect.logWithLevel(logLevel)(...[message].flat(), cause),
+      fiber.getRef(References.CurrentLogAnnotations),
+    )
+    for (const [label] of fiber.getRef(References.CurrentLogSpans)) line = Effect.withLogSpan(line, label)
+    if (span !== undefined) line = Effect.withParentSpan(line, MirroredSpan.atNode(span))
+    tell(least === "All" ? line : Effect.provideService(line, References.MinimumLogLevel, least))
+  })
+
+const consoleOf = (tell: Tell): Console.Console =>
+  // No method of a console returns anything.
+  new Proxy({} as Console.Console, {
+    get: (_, method) => (...args: ReadonlyArray<unknown>) =>
+      tell(Effect.map(Console.Console, (own) => Reflect.apply(Reflect.get(own, method), own, args))),
+  })
+
+/** Stand-ins for Effect's loggers, tracer, console and error reporters. */
+export const standIns = (tell: Tell): Context.Context<never> =>
+  Context.empty().pipe(
+    Context.add(Logger.CurrentLoggers, new Set([loggerOf(tell)])),
+    Context.add(References.MinimumLogLevel, "All"),
+    Context.add(Tracer.Tracer, Tracer.make({ span: (options) => new MirroredSpan(options, tell) })),
+    Context.add(Console.Console, consoleOf(tell)),
+    Context.add(
+      ErrorReporter.CurrentErrorReporters,
+      new Set([ErrorReporter.make(({ cause }) => tell(ErrorReporter.report(cause)))]),
+    ),
+  )
+
+type Series = Metric.Metric.Metadata<unknown, unknown>
+
+/** A registry of metrics that passes updates to that of the node. Reading a metric calls `refuse`. */
+export class WriteOnlyMetrics extends Map<string, Series> {
+  private readonly tell: Tell
+  private readonly refuse: () => never
+
+  constructor(tell: Tell, refuse: () => never) {
+    super()
+    this.tell = tell
+    this.refuse = refuse
+  }
+
+  /** Effect goes on to use the object that it has registered, so its hooks are replaced in place. */
+  override set(key: string, series: Series): this {
+    const original = { ...series }
+    const pass = (hook: "update" | "modify") => (input: unknown, context: Context.Context<never>) =>
+      this.tell(Effect.map(Metric.MetricRegistry, (registry) => {
+        const own = registry.get(key) ?? original
+        registry.set(key, own)
+        own.hooks[hook](input, context)
+      }))
+    const hooks = { get: this.refuse, update: pass("update"), modify: pass("modify") }
+    return super.set(key, Object.assign(series, { hooks }))
+  }
+}
