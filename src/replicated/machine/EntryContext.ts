@@ -12,7 +12,8 @@ import { programOf } from "./programOf.ts"
 import type { Body } from "./Service.ts"
 import { standIns, type Tell, WriteOnlyMetrics } from "./telemetry.ts"
 
-const waits = "it suspended; a handler runs to completion by itself and waits for nothing"
+const waits =
+  "it suspended; a handler runs to completion by itself and waits for nothing, so leave that to a due row or a singleton"
 
 const configCure = "keep the value in the state, pass it in the payload, or let a middleware provide it"
 const noConfig = forbidden("Config, which may differ between nodes", configCure)

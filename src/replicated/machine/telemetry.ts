@@ -125,6 +125,16 @@ export class WriteOnlyMetrics extends Map<string, Series> {
     this.refuse = refuse
   }
 
+  /** `Metric.snapshot` reads these. Which of them exist depends on when the node started. */
+  override values(): never {
+    return this.refuse()
+  }
+
+  override delete(key: string): boolean {
+    this.tell(Effect.map(Metric.MetricRegistry, (registry) => registry.delete(key)))
+    return super.delete(key)
+  }
+
   /** Effect goes on to use the object that it has registered, so its hooks are replaced in place. */
   override set(key: string, series: Series): this {
     const original = { ...series }

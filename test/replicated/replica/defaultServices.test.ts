@@ -113,6 +113,11 @@ describe("what a handler tells its node", () => {
   })
 })
 
+it("a snapshot of metrics is refused, although this replica has none yet", () => {
+  const bench = new Bench(doing(Metric.snapshot))
+  expect(exitOf(bench.call(bench.open(), "S.Do"))).toEqual(died(/value of a metric/))
+})
+
 describe("Config", () => {
   const path = Effect.orDie(Config.withDefault(Config.String("PATH"), "none"))
 
