@@ -1,10 +1,7 @@
 /** An API that answers five requests per user and hour, whichever of its three processes is asked. */
 import { Config, Effect, Layer, ManagedRuntime } from "effect"
 import { RateLimiter } from "effect/persistence"
-import { leaveAsyncContext } from "@synod/synod"
 import * as Synod from "@synod/synod/effect"
-
-leaveAsyncContext()
 
 const Limiter = RateLimiter.layer.pipe(
   Layer.provide(Synod.RateLimiterStore.layer),

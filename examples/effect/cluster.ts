@@ -12,10 +12,7 @@ import {
   SocketRunner,
 } from "effect/cluster"
 import { Rpc, RpcSerialization } from "effect/rpc"
-import { leaveAsyncContext } from "@synod/synod"
 import * as Synod from "@synod/synod/effect"
-
-leaveAsyncContext()
 
 const Bell = Entity.make("Bell", [Rpc.make("Ring").annotate(ClusterSchema.Persisted, true)])
 

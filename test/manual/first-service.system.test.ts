@@ -1,7 +1,7 @@
 /** docs/first-service.md and the pages after it, followed in a project of its own: by the package's name, under Deno's own compiler options. */
 import { copyFileSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { expect, it } from "vitest"
-import { boot, output, temporaryDirectory } from "../cli/program.ts"
+import { boot, output, run, temporaryDirectory } from "../cli/program.ts"
 import { blocksOf, commandsOf } from "./page.ts"
 
 const page = "docs/first-service.md"
@@ -57,13 +57,18 @@ it("the service starts as a cluster, and a visitor sees what the page prints", a
   expect(commandsOf(page)).toEqual(expect.arrayContaining(["deno run -A theatre.ts start", "deno run -A visit.ts"]))
   const cluster = boot({}, `${directory}/theatre.ts`)
   await cluster.up()
-  const visit = readFileSync(`${directory}/visit.ts`, "utf8")
-  // By default, `start` takes the ports from 7100 on.
-  const moved = visit.replaceAll(/localhost:(\d+)/g, (_, port) => `127.0.0.1:${cluster.port + Number(port) - 7100}`)
-  expect(moved.match(/127\.0\.0\.1:\d+/g)?.join()).toBe(cluster.nodes)
-  writeFileSync(`${directory}/visit.ts`, moved)
+  for (const file of [`${directory}/visit.ts`, `${directory}/follow.ts`]) {
+    // By default, `start` takes the ports from 7100 on.
+    const moved = readFileSync(file, "utf8")
+      .replaceAll(/localhost:(\d+)/g, (_, port) => `127.0.0.1:${cluster.port + Number(port) - 7100}`)
+    expect(moved.match(/127\.0\.0\.1:\d+/g)?.join()).toBe(cluster.nodes)
+    writeFileSync(file, moved)
+  }
+  const follower = run([], {}, `${directory}/follow.ts`)
+  await follower.printed(/^Seats sold: 0$/)
   const { code, out } = await output(`${directory}/visit.ts`, [])
   expect({ code, out: `${out}\n` }).toEqual({ code: 0, out: blocksOf(page, "")[0] })
+  await follower.printed(/^Seats sold: 2$/)
 })
 
 it("the service runs inside a program, which logs for its node", async () => {

@@ -1,6 +1,6 @@
 /** What runs each command line of README and docs, or why no test can. */
 export const runners: ReadonlyArray<readonly [line: RegExp, runner: string]> = [
-  [/^deno (run|test) -A (theatre|visit|service\.test)\.ts\b/, "test/manual/first-service.system.test.ts"],
+  [/^deno (run|test) -A (theatre|visit|follow|service\.test)\.ts\b/, "test/manual/first-service.system.test.ts"],
   [/^(export SYNOD_|.*deno run -A examples\/effect\/|curl localhost:300)/, "test/effect/examples.system.test.ts"],
   [/^deno run examples\//, "test/examples.system.test.ts"],
   [/^deno task synod /, "test/manual/readme.test.ts"],
