@@ -6,6 +6,7 @@
 import { Console, Effect } from "effect"
 import { CliError, CliOutput, Command } from "effect/cli"
 import { backupCommand, restoreCommand } from "./command/backups.ts"
+import { callCommand } from "./command/call.ts"
 import { chaosCommand } from "./command/chaos.ts"
 import { benchCommand, lockCommand, statusCommand } from "./command/clients.ts"
 import { switches } from "./command/flags.ts"
@@ -27,7 +28,7 @@ export const synod = Command.make("synod").pipe(
       commands: [startCommand, serveCommand, membersCommand, protocolCommand, backupCommand, restoreCommand],
     },
     { group: "Tests", commands: [simulateCommand, chaosCommand, workerCommand, traceCommand] },
-    { group: "Clients", commands: [kvCommand, lockCommand, statusCommand, benchCommand] },
+    { group: "Clients", commands: [callCommand, kvCommand, lockCommand, statusCommand, benchCommand] },
   ]),
 )
 
@@ -35,6 +36,7 @@ const parse = Command.runWith(synod, { version: release })
 
 /** Hints for texts that begin with "-", by the command that takes them. */
 const hints: { readonly [command: string]: string } = {
+  call: 'Put a payload that begins with "-" after --, as in: synod call SERVICE PROCEDURE -- -1',
   kv: 'Put a key or a value that begins with "-" after --, as in: synod kv put -- KEY VALUE',
   lock: "Put the command to run after --, as in: synod lock NAME -- COMMAND",
   trace: 'Put a file whose name begins with "-" after --, as in: synod trace -- FILE',

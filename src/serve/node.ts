@@ -28,7 +28,7 @@ import { ServerNetwork } from "./network/ServerNetwork.ts"
 import { Parts } from "./Parts.ts"
 import * as PeerStatus from "./peerStatus.ts"
 import type { Protocols } from "./protocols.ts"
-import type { Services } from "./services.ts"
+import { NodeServices, type Services } from "./services.ts"
 import { selfOf } from "./settings/load.ts"
 import type { Settings } from "./settings/settings.ts"
 import { Version } from "./version.ts"
@@ -131,7 +131,7 @@ export const layer = (options: Options) =>
     yield* Log.check(settings, protocols)
     return singletonsOf(options).pipe(
       Layer.provide(clients),
-      Layer.provide(routesOf(options)),
+      Layer.provide([routesOf(options), Layer.succeed(NodeServices, options.services)]),
       Layer.provideMerge(clientOf(settings, reach)),
       Layer.provideMerge(replicaOf(options, reach)),
       Layer.provide(awaitOldPeers(settings)),

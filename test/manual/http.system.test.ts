@@ -10,22 +10,26 @@ import { needs } from "../support/programs.ts"
 needs("curl")
 
 it("a cluster starts, and answers the commands of the README and of the page on HTTP", async () => {
-  const cluster = boot()
+  const cluster = boot({}, new URL("../../examples/first-service/theatre.ts", import.meta.url).pathname)
   await cluster.up()
   const here = (line: string) => line.replace(":7201", `:${cluster.port + 100}`)
   const page = commandsOf("docs/http.md")
+  const [watching = ""] = page.filter((line) => line.startsWith("curl -N"))
   const said: Array<string> = []
-  for (const line of [...commands, ...page.slice(0, -1)]) {
-    said.push(await sh(here(line), { SYNOD_NODES: cluster.nodes }))
+  for (const line of [...commands, ...page.filter((line) => line !== watching)]) {
+    said.push(await sh(`${here(line)} || echo "exit $?"`, { SYNOD_NODES: cluster.nodes }))
   }
   expect(said).toEqual([
     ...answers,
     `{"revision":2}`,
     expect.stringContaining(`"key":"soup","value":"tomato"`),
     expect.stringMatching(/"token":\d+/),
+    "",
+    `[{"seat":"4A","guest":"Ada"}]`,
+    expect.stringMatching(/"_tag": "SeatTaken",\s+"by": "Ada"\s+}\s+exit 2$/),
   ])
 
-  const watch = spawn("sh", ["-c", `exec ${here(page.at(-1) ?? "")} --silent`], { stdio: ["ignore", "pipe", "pipe"] })
+  const watch = spawn("sh", ["-c", `exec ${here(watching)} --silent`], { stdio: ["ignore", "pipe", "pipe"] })
   await follow(watch).printed(/^data: .*"value":"tomato"/)
 
   const [, formats = "no formats"] = /such as `(disk [^`]+)`/.exec(readFileSync("docs/upgrading.md", "utf8")) ?? []

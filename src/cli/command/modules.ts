@@ -9,6 +9,7 @@ import { lazy } from "../../internal/lazy.ts"
 import { refuseInBundle } from "../bundled.ts"
 
 export const backup = lazy<typeof import("../backup.ts")>(() => import("../backup.ts" satisfies string))
+export const call = lazy<typeof import("../call.ts")>(() => import("../call.ts" satisfies string))
 export const chaos = lazy<typeof import("../chaos.ts")>(() => import("../chaos.ts" satisfies string))
 export const lock = Effect.andThen(
   refuseInBundle("lock"),

@@ -8,7 +8,7 @@ import * as JsonLength from "../../model/JsonLength.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { type Call, Close, type Entry, KeepAlive, Open } from "../machine/Batch.ts"
-import { isWithin } from "../wire/Depth.ts"
+import { isWithin, maxDepth } from "../wire/Depth.ts"
 import type { Refusal } from "./CommonServices.ts"
 import type { Identification } from "./Identification.ts"
 import type { Leaders, Waiter } from "./Leaders.ts"
@@ -57,12 +57,6 @@ const tooMany = (id: number, what: string): messages.Response => {
   const why = `this connection has ${maxWatches} ${what}, the most that it may have: end some, or use another client`
   return messages.Unavailable({ id, why, isFinal: true })
 }
-
-/**
- * How deep a payload may nest. Recursive Schemas are decoded by recursion, and the available stack differs between
- * replicas and over time. Without this limit, one replica could fail to decode what another can.
- */
-const maxDepth = 128
 
 /** A payload that matches its Schema, and its JSON. */
 interface Accepted {

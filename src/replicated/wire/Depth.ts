@@ -6,6 +6,12 @@
 import type { Schema } from "effect"
 import { isArray } from "../../model/Json.ts"
 
+/**
+ * How deep a payload may nest. Recursive Schemas are decoded by recursion, and the available stack differs between
+ * replicas and over time. Without this limit, one replica could fail to decode what another can.
+ */
+export const maxDepth = 128
+
 /** Whether arrays and objects nest at most `levels` deep. It looks no deeper than that. */
 export const isWithin = (json: Schema.Json, levels: number): boolean => {
   if (typeof json !== "object" || json === null) return true

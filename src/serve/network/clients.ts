@@ -11,6 +11,7 @@ import * as Http from "../../services/http/mod.ts"
 import { path as backupPath } from "../backup/format.ts"
 import * as Backup from "../backup/route.ts"
 import { Members } from "../membership/Members.ts"
+import { NodeServices, readyMade } from "../services.ts"
 import type { Member } from "../settings/Member.ts"
 import type { Settings } from "../settings/settings.ts"
 import { Version } from "../version.ts"
@@ -49,7 +50,8 @@ const originsOf = (members: ReadonlyArray<Member>, { tls }: Server.Options): Rea
 const makeRoutes = Effect.fnUntraced(function* ({ node }: Settings) {
   const replica = yield* Replica
   const context = yield* Effect.context<never>()
-  const services = yield* Http.handler
+  const own = (yield* NodeServices).filter((service) => !readyMade.includes(service))
+  const services = yield* Http.make({ readyMade, own })
   // The first description of the API blocks the node for about 50 ms. So make it now, while no client waits.
   yield* Effect.promise(async () => (await services(new Request("http://localhost/openapi.json"))).body?.cancel())
   const [log, members, program] = [yield* ReplicatedLog, yield* Members, yield* Version]

@@ -25,8 +25,8 @@ export const api = HttpApi.make("synod")
     title: "Synod",
     version: "1",
     description:
-      "A replicated key-value store, locks and elections. Errors are problem details (RFC 9457). After a 503, nothing " +
+      "Replicated services, a key-value store, locks and elections. Errors are problem details (RFC 9457). After a 503, nothing " +
       "was done; after a 504, the request may have taken effect or not. Nodes with a token answer 401 without it.\n\n" +
-      "You can send every example as it is. This page first creates the key, lease or claim that it needs, for one minute.",
+      "You can send every example for keys, locks and elections as it is. This page first creates the key, lease or claim that it needs, for one minute.",
     transform: describe,
   }))

@@ -1,15 +1,22 @@
 /**
- * Serves a page that describes the API and lets readers try it.
+ * Serves the description of the API: as OpenAPI, and as a page on which readers can try it.
  *
  * @module
  */
-import { Context, Effect, type Layer } from "effect"
+import { Array as Arr, Context, Effect, type Layer } from "effect"
 import * as HttpRouter from "effect/http/HttpRouter"
 import * as HttpServerRequest from "effect/http/HttpServerRequest"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
+import * as HttpApi from "effect/http-api/HttpApi"
+import type * as HttpApiGroup from "effect/http-api/HttpApiGroup"
 import * as HttpApiScalar from "effect/http-api/HttpApiScalar"
+import * as OpenApi from "effect/http-api/OpenApi"
+import { messageOf } from "../../internal/messageOf.ts"
+import type { Any } from "../../replicated/machine/Service.ts"
 import { api } from "./api.ts"
 import { prepare } from "./examples.ts"
+import { groupOf } from "./procedures/describe.ts"
+import * as Offer from "./procedures/Offer.ts"
 
 /**
  * The page may run its own scripts and styles and send requests to its own node, nothing else. No other page may frame
@@ -65,25 +72,49 @@ const scalar = {
 
 const path = "/docs"
 
+type Described = HttpApi.HttpApi<string, HttpApiGroup.Constraint>
+
+/** The API with these services. One that OpenAPI cannot describe is left out, and still answers. */
+const apiWith = Effect.fnUntraced(function* (services: ReadonlyArray<Any>) {
+  const groups: Array<HttpApiGroup.Constraint> = []
+  for (const service of services) {
+    try {
+      const group = groupOf(Offer.make(service))
+      OpenApi.fromApi(HttpApi.make(service.name).add(group))
+      groups.push(group)
+    } catch (error) {
+      yield* Effect.logWarning(`/docs and /openapi.json leave out the service "${service.name}": ${messageOf(error)}`)
+    }
+  }
+  const all = [...groups, ...Object.values(api.groups)]
+  const empty = HttpApi.make(api.identifier).annotateMerge(api.annotations)
+  return Arr.isArrayNonEmpty(all) ? empty.add(...all) : yield* Effect.die(new Error("the API has no groups"))
+})
+
 /** Effect offers the page only as a route, so this asks a router of its own for it. */
-const render = Effect.gen(function* () {
-  const answer = yield* HttpRouter.toHttpEffect(HttpApiScalar.layer(api, { path, scalar }))
-  // Loading the script and encoding the page both take a while. Let the node work between the two.
-  yield* Effect.yieldNow
-  const request = HttpServerRequest.fromWeb(new Request(`http://localhost${path}`))
-  const { body } = yield* Effect.provideService(answer, HttpServerRequest.HttpServerRequest, request)
-  return body._tag === "Uint8Array" ? body : yield* Effect.die(new Error(`the page has a body of kind ${body._tag}`))
-}).pipe(Effect.scoped, Effect.orDie)
+const render = (described: Described) =>
+  Effect.gen(function* () {
+    const answer = yield* HttpRouter.toHttpEffect(HttpApiScalar.layer(described, { path, scalar }))
+    // Loading the script and encoding the page both take a while. Let the node work between the two.
+    yield* Effect.yieldNow
+    const request = HttpServerRequest.fromWeb(new Request(`http://localhost${path}`))
+    const { body } = yield* Effect.provideService(answer, HttpServerRequest.HttpServerRequest, request)
+    return body._tag === "Uint8Array" ? body : yield* Effect.die(new Error(`the page has a body of kind ${body._tag}`))
+  }).pipe(Effect.scoped, Effect.orDie)
 
 /** The page is made for its first reader, because its script takes 40 MiB of memory that most nodes never need. */
-export const layer: Layer.Layer<never, never, HttpRouter.HttpRouter> = HttpRouter.use(
-  Effect.fnUntraced(function* (router) {
-    const page = yield* Effect.cached(Effect.setContext(render, Context.empty()))
-    const answer = Effect.map(
-      // A reader who leaves must not leave an interruption in the cache.
-      Effect.uninterruptible(page),
-      ({ body, contentType }) => HttpServerResponse.raw(streamOf(body), { contentType, headers }),
-    )
-    yield* router.add("GET", path, answer)
-  }),
-)
+export const layer = (services: ReadonlyArray<Any>): Layer.Layer<never, never, HttpRouter.HttpRouter> =>
+  HttpRouter.use(
+    Effect.fnUntraced(function* (router) {
+      const described = yield* apiWith(services)
+      const spec = yield* Effect.cached(Effect.sync(() => HttpServerResponse.jsonUnsafe(OpenApi.fromApi(described))))
+      yield* router.add("GET", "/openapi.json", Effect.uninterruptible(spec))
+      const page = yield* Effect.cached(Effect.setContext(render(described), Context.empty()))
+      const answer = Effect.map(
+        // A reader who leaves must not leave an interruption in the cache.
+        Effect.uninterruptible(page),
+        ({ body, contentType }) => HttpServerResponse.raw(streamOf(body), { contentType, headers }),
+      )
+      yield* router.add("GET", path, answer)
+    }),
+  )

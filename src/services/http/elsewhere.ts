@@ -11,26 +11,24 @@ import { HttpServerRequest } from "effect/http/HttpServerRequest"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as ProblemDetails from "effect/http/ProblemDetails"
 import { problemWithBody, problemWithUrl } from "./encoding.ts"
+import { blank } from "./problems.ts"
 
-const nothing = ProblemDetails.toResponse({
-  type: ProblemDetails.blankType,
-  title: "Not Found",
-  status: 404,
-  detail: "no endpoint has this method and path; /docs lists them all. " +
-    'Within a key, write "/" as %2F, ";" as %3B, and "%" as %25',
-})
+const respond = (status: number, detail: string) => ProblemDetails.toResponse(blank(status, detail))
 
-const malformed = (detail: string) =>
-  ProblemDetails.toResponse({ type: ProblemDetails.blankType, title: "Bad Request", status: 400, detail })
+const nothing = respond(
+  404,
+  'no endpoint has this method and path; /docs lists them all. Within a key, write "/" as %2F, ";" as %3B, and "%" as %25',
+)
 
-const unsupported = (detail: string) =>
-  ProblemDetails.toResponse({ type: ProblemDetails.blankType, title: "Unsupported Media Type", status: 415, detail })
-
-const noJson = unsupported("send the body as JSON, with the header content-type: application/json")
+/** The problem of a body that is not declared as JSON. */
+export const noJson: ProblemDetails.ProblemDetails = blank(
+  415,
+  "send the body as JSON, with the header content-type: application/json",
+)
 
 // The response must list the accepted codings (RFC 9110, 15.5.16).
 const encoded = HttpServerResponse.setHeader(
-  unsupported("send the body uncompressed, without the header content-encoding"),
+  respond(415, "send the body uncompressed, without the header content-encoding"),
   "accept-encoding",
   "identity",
 )
@@ -60,17 +58,19 @@ export const layer: Layer.Layer<never, never, HttpRouter.HttpRouter> = HttpRoute
     Effect.gen(function* () {
       const request = yield* HttpServerRequest
       const urlProblem = problemWithUrl(request.url)
-      if (urlProblem !== undefined) return malformed(urlProblem)
+      if (urlProblem !== undefined) return respond(400, urlProblem)
       if (isInexact(request.url)) return nothing
       if (isEncoded(request)) return encoded
       const bodyProblem = hasBody(request.method) ? yield* bodyProblemOf(request) : undefined
-      if (bodyProblem !== undefined) return unsupported(bodyProblem)
+      if (bodyProblem !== undefined) return respond(415, bodyProblem)
       const response = yield* Effect.catch(answer, (error) =>
         isHttpServerError(error) && error.reason._tag === "RouteNotFound"
           ? Effect.succeed(nothing)
           : Effect.fail(error))
       // Effect 4.2.1 answers this with plain text.
-      return response.status === noJson.status ? noJson : response
+      return response.status === noJson.status && response.headers["content-type"] !== ProblemDetails.contentType
+        ? ProblemDetails.toResponse(noJson)
+        : response
     }),
   { global: true },
 )

@@ -6,6 +6,8 @@
 import { Schema, Stream } from "effect"
 import * as Sse from "effect/encoding/Sse"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
+import type { ChangesCompacted } from "../../replicated/client/errors.ts"
+import * as EventId from "./EventId.ts"
 
 /** A part of a stream. Without an `event`, it is only an id, which a browser remembers without notifying the page. */
 export interface Part {
@@ -20,6 +22,21 @@ export const Ended = Schema.Struct({
   data: Schema.fromJsonString(Schema.Struct({ detail: Schema.String })),
 })
 const encodeEnded = Schema.encodeSync(Ended)
+
+/** The last event of a watch whose next changes are no longer kept. */
+export const Compacted = Schema.Struct({
+  event: Schema.Literal("compacted"),
+  id: Schema.optional(Schema.String),
+  data: Schema.fromJsonString(Schema.Struct({ first: Schema.Natural, detail: Schema.String })),
+})
+const encodeCompacted = Schema.encodeSync(Compacted)
+
+/** The event that tells a client to read the state again. After that, it can continue from the id. */
+export const compacted = ({ end, first, message }: ChangesCompacted): Part =>
+  encodeCompacted({ event: "compacted", id: end && EventId.of(end), data: { first, detail: message } })
+
+/** How long to wait for a node to start a watch. */
+export const startTimeout = "10 seconds"
 
 /** How often a stream sends something. Many proxies close a connection that is silent for 60 seconds. */
 const beat = "15 seconds"

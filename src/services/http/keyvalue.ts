@@ -12,7 +12,7 @@ import { Change, Entry, putFields } from "../keyvalue/model.ts"
 import { CompareAndSwap, Delete, Grant, KeepAlive, Put, Range, Revoke, Transact } from "../keyvalue/procedures.ts"
 import { rangeFields } from "../keyvalue/range.ts"
 import { EventId } from "./EventId.ts"
-import { Ended } from "./events.ts"
+import { Compacted, Ended } from "./events.ts"
 import { compareFailed, keyNotFound, leaseNotFound, limitExceeded, ofCluster, ofWrites } from "./problems.ts"
 
 const { key: _, ...value } = putFields
@@ -27,11 +27,7 @@ export const Watched = Schema.Union([
     id: Schema.String,
     data: Schema.fromJsonString(Schema.Struct({ revision: Schema.Natural, changes: Schema.Array(Change) })),
   }),
-  Schema.Struct({
-    event: Schema.Literal("compacted"),
-    id: Schema.optional(Schema.String),
-    data: Schema.fromJsonString(Schema.Struct({ first: Schema.Natural, detail: Schema.String })),
-  }),
+  Compacted,
   Ended,
 ])
 

@@ -4,17 +4,19 @@
  *
  * @module
  */
-import { Effect, Layer, type Scope } from "effect"
+import { Effect, Layer, Logger, type Scope } from "effect"
 import * as HttpRouter from "effect/http/HttpRouter"
 import * as HttpServer from "effect/http/HttpServer"
 import * as HttpApiBuilder from "effect/http-api/HttpApiBuilder"
 import { layerProblemDetails } from "effect/http-api/HttpApiMiddleware"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
+import type { Any } from "../../replicated/machine/Service.ts"
 import { api } from "./api.ts"
 import * as Docs from "./docs.ts"
 import * as Elsewhere from "./elsewhere.ts"
 import * as Exact from "./Exact.ts"
 import { handlers } from "./handlers.ts"
+import * as Procedures from "./procedures/routes.ts"
 
 /**
  * The maximum length of a percent-encoded name or key in a path. It exceeds what the server accepts as a request's
@@ -22,30 +24,43 @@ import { handlers } from "./handlers.ts"
  */
 const maxParamLength = 2 ** 14
 
-const routes = Layer.mergeAll(
-  HttpApiBuilder.layer(api, { openapiPath: "/openapi.json" }).pipe(
-    Layer.provide(handlers),
-    Layer.provide(Exact.layer),
-    Layer.provide(layerProblemDetails({ includeDetails: true })),
-  ),
-  Docs.layer,
-  Elsewhere.layer,
-).pipe(Layer.provide(HttpServer.layerServices))
+/** The services that the API offers under `/v1/services`. */
+export interface Options {
+  /** Services with endpoints of their own. The API's description does not list them a second time. */
+  readonly readyMade: ReadonlyArray<Any>
+  readonly own: ReadonlyArray<Any>
+}
+
+const routesOf = ({ own, readyMade }: Options) =>
+  Layer.mergeAll(
+    HttpApiBuilder.layer(api).pipe(
+      Layer.provide(handlers),
+      Layer.provide(Exact.layer),
+      Layer.provide(layerProblemDetails({ includeDetails: true })),
+    ),
+    Procedures.layer([...readyMade, ...own]),
+    Docs.layer(own),
+    Elsewhere.layer,
+  ).pipe(Layer.provide(HttpServer.layerServices))
+
+/** Handles a request. */
+export type Handler = (request: Request) => Promise<Response>
 
 /**
  * Handles HTTP requests with the client from the context until the scope closes. It accepts bodies of any length, so
  * the server in front of it must limit them. A node's server does.
  */
-export const handler: Effect.Effect<
-  (request: Request) => Promise<Response>,
-  never,
-  ReplicatedClient | Scope.Scope
-> = Effect.gen(function* () {
-  const client = Layer.succeed(ReplicatedClient, yield* ReplicatedClient)
-  const { dispose, handler } = HttpRouter.toWebHandler(Layer.provide(routes, client), {
-    disableLogger: true,
-    routerConfig: { maxParamLength, caseSensitive: true },
+export const make: (options: Options) => Effect.Effect<Handler, never, ReplicatedClient | Scope.Scope> = Effect
+  .fnUntraced(function* (options) {
+    const client = Layer.succeed(ReplicatedClient, yield* ReplicatedClient)
+    const loggers = Layer.succeed(Logger.CurrentLoggers, yield* Logger.CurrentLoggers)
+    const { dispose, handler } = HttpRouter.toWebHandler(Layer.provide(routesOf(options), [client, loggers]), {
+      disableLogger: true,
+      routerConfig: { maxParamLength, caseSensitive: true },
+    })
+    yield* Effect.addFinalizer(() => Effect.promise(dispose))
+    return (request) => handler(request)
   })
-  yield* Effect.addFinalizer(() => Effect.promise(dispose))
-  return (request) => handler(request)
-})
+
+/** The same with only the endpoints for keys, locks, elections and members. */
+export const handler: Effect.Effect<Handler, never, ReplicatedClient | Scope.Scope> = make({ readyMade: [], own: [] })

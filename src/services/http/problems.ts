@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { STATUS_CODES } from "node:http"
 import { Schema, SchemaTransformation } from "effect"
 import * as ProblemDetails from "effect/http/ProblemDetails"
 import * as HttpApiSchema from "effect/http-api/HttpApiSchema"
@@ -66,3 +67,18 @@ export const ofCluster = [
   problem(client.OutcomeUnknown, "OutcomeUnknown", 504, "It may have been done"),
   problem(client.SessionExpired, "SessionExpired", 504, "It may have been done"),
 ] as const
+
+const encodeOfCluster = Schema.encodeSync(Schema.toCodecJson(Schema.Union(ofCluster)))
+const asProblem = Schema.decodeUnknownSync(ProblemDetails.Schema)
+
+/** The problem for an error of the node's client. */
+export const clusterProblemOf = (error: client.CallError): ProblemDetails.ProblemDetails =>
+  asProblem(encodeOfCluster(error))
+
+/** A problem that has no type beyond its status. */
+export const blank = (status: number, detail: string): ProblemDetails.ProblemDetails => ({
+  type: ProblemDetails.blankType,
+  title: String(STATUS_CODES[status]),
+  status,
+  detail,
+})

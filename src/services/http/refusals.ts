@@ -7,6 +7,7 @@
 import { Record } from "effect"
 import * as ProblemDetails from "effect/http/ProblemDetails"
 import { withExample } from "./examples.ts"
+import { root } from "./procedures/Offer.ts"
 
 interface Described {
   readonly [key: string]: unknown
@@ -29,40 +30,54 @@ const Problem = {
   additionalProperties: false,
 }
 
-const refusal = (description: string): Described => ({
-  description,
-  content: { [ProblemDetails.contentType]: { schema: { $ref: "#/components/schemas/Problem" } } },
-})
-
 const ofAll = {
-  401: refusal("The nodes have a token, and the request does not contain it"),
-  403: refusal("The request needs the operator's token, or comes from a web page whose origin is not allowed"),
-  421: refusal(
+  401: "The nodes have a token, and the request does not contain it",
+  403: "The request needs the operator's token, or comes from a web page whose origin is not allowed",
+  421:
     "The header Synod-Cluster names another cluster. Or the node has neither a token nor TLS, and the request names another host",
-  ),
 }
 
 const ofBodies = {
-  413: refusal("The body is too long"),
-  415: refusal("The body is not declared as JSON, is compressed, or is not in UTF-8"),
+  413: "The body is too long",
+  415: "The body is not declared as JSON, is compressed, or is not in UTF-8",
 }
 
-const withRefusals = (operation: Described): Described => ({
-  ...operation,
-  security,
-  responses: { ...Object(operation["responses"]), ...ofAll, ..."requestBody" in operation ? ofBodies : {} },
-})
+/** The routes of a service check their requests themselves. */
+const ofServices = { 400: "The request is invalid", 500: "The handler died, and changed nothing" }
+
+/** A refusal. A service may have errors with the same status. */
+const refusal = (description: string, schema: Described, own: Described | undefined): Described => {
+  const ownSchema = Object(own?.["content"])[ProblemDetails.contentType]?.schema
+  return {
+    description: own === undefined ? description : `${own["description"]} | ${description}`,
+    content: { [ProblemDetails.contentType]: { schema: own === undefined ? schema : { anyOf: [ownSchema, schema] } } },
+  }
+}
+
+const withRefusals = (path: string, operation: Described, schema: Described): Described => {
+  const responses = Object(operation["responses"])
+  const all: Readonly<Record<string, string>> = {
+    ...ofAll,
+    ..."requestBody" in operation ? ofBodies : {},
+    ...path.startsWith(root) ? ofServices : {},
+  }
+  const refusals = Record.map(all, (description, status) => refusal(description, schema, responses[status]))
+  return { ...operation, security, responses: { ...responses, ...refusals } }
+}
 
 /** Adds the token and these responses to the API's description. */
-export const describe = ({ components, paths, ...spec }: Described): Described => ({
-  ...spec,
-  components: {
-    ...Object(components),
-    schemas: { ...Object(components).schemas, Problem },
-    securitySchemes: { token },
-  },
-  paths: Record.map(
-    Object(paths),
-    (methods: object) => Record.map(Object(methods), (operation: Described) => withExample(withRefusals(operation))),
-  ),
-})
+export const describe = ({ components, paths, ...spec }: Described): Described => {
+  const { schemas } = Object(components)
+  // A service may have a Schema of that name.
+  const name = "Problem" in schemas ? "synod.Problem" : "Problem"
+  const schema = { $ref: `#/components/schemas/${name}` }
+  return {
+    ...spec,
+    components: { ...Object(components), schemas: { ...schemas, [name]: Problem }, securitySchemes: { token } },
+    paths: Record.map(
+      Object(paths),
+      (methods: object, path: string) =>
+        Record.map(Object(methods), (operation: Described) => withExample(withRefusals(path, operation, schema))),
+    ),
+  }
+}

@@ -5,16 +5,13 @@
  */
 import { Effect, Option, Schema, Stream } from "effect"
 import type { HttpServerResponse } from "effect/http/HttpServerResponse"
-import { type ChangesCompacted, type QueryError, Unavailable } from "../../replicated/client/errors.ts"
+import { type QueryError, Unavailable } from "../../replicated/client/errors.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { Position } from "../../replicated/wire/Position.ts"
 import { type Revision, type WatchedKeys, watchRevisions } from "../keyvalue/watch.ts"
 import * as EventId from "./EventId.ts"
-import { type Part, respond } from "./events.ts"
+import { compacted, type Part, respond, startTimeout } from "./events.ts"
 import { Watched } from "./keyvalue.ts"
-
-/** How long to wait for a node that knows the latest revision. */
-const startTimeout = "10 seconds"
 
 const encode = Schema.encodeSync(Watched)
 
@@ -22,10 +19,6 @@ const partOf = ({ changes, epoch, revision }: Revision): Part => {
   const id = EventId.of({ index: revision, epoch })
   return changes.length === 0 ? { id } : encode({ event: "changes", id, data: { revision, changes } })
 }
-
-/** The event that tells a client to read the keys again. After that, it can continue from the id. */
-const compacted = ({ end, first, message }: ChangesCompacted): Part =>
-  encode({ event: "compacted", id: end && EventId.of(end), data: { first, detail: message } })
 
 /**
  * The position from which a watch of new changes starts. The response starts with it, so that a browser can always

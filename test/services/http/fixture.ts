@@ -1,13 +1,14 @@
 /** The services of one local replica by HTTP, called in process. */
-import { Effect, Layer, Schema, Stream } from "effect"
+import { Effect, Layer, References, Schema, Stream } from "effect"
 import { NodeId, View } from "../../../src/model/mod.ts"
 import { Network } from "../../../src/network/mod.ts"
+import { ReplicatedLog } from "../../../src/protocols/mod.ts"
 import { multiPaxos } from "../../../src/protocols/multipaxos/mod.ts"
 import * as Views from "../../../src/protocols/reconfiguration/mod.ts"
-import { Replica, ReplicatedClient } from "../../../src/replicated/mod.ts"
+import { Replica, ReplicatedClient, type ReplicatedService } from "../../../src/replicated/mod.ts"
 import { Storage } from "../../../src/storage/mod.ts"
 import { Election } from "../../../src/services/election/mod.ts"
-import { handler } from "../../../src/services/http/mod.ts"
+import { handler, make } from "../../../src/services/http/mod.ts"
 import { KeyValue } from "../../../src/services/keyvalue/mod.ts"
 import { LockServer } from "../../../src/services/lock/mod.ts"
 import { type LocalReplica, run } from "../LocalReplica.ts"
@@ -20,7 +21,7 @@ export interface Answer {
 }
 
 /** Sends a request such as `PUT /v1/kv/a`, with a JSON body if one is given. */
-export type Ask = (what: string, body?: unknown) => Effect.Effect<Answer>
+export type Ask = (what: string, body?: unknown, headers?: Record<string, string>) => Effect.Effect<Answer>
 
 const parse = Schema.decodeUnknownSync(Schema.fromJsonString(Schema.Json))
 
@@ -28,7 +29,7 @@ export const requestOf = (what: string, body?: unknown, headers: Record<string, 
   const [method = "", path = ""] = what.split(" ")
   return new Request(`http://synod${path}`, {
     method,
-    headers: { ...headers, ...body === undefined ? {} : { "content-type": "application/json" } },
+    headers: { ...body === undefined ? {} : { "content-type": "application/json" }, ...headers },
     ...body === undefined ? {} : { body: typeof body === "string" ? body : JSON.stringify(body) },
   })
 }
@@ -40,19 +41,43 @@ export interface Served {
   readonly replica: LocalReplica
 }
 
+const readyMade = [KeyValue, LockServer, Election]
+
+const askOf = (handle: Served["handle"]): Ask => (what, body, headers) =>
+  Effect.promise(async () => {
+    const response = await handle(requestOf(what, body, headers))
+    const text = await response.text()
+    const type = response.headers.get("content-type")
+    return { status: response.status, type, body: /json/.test(type ?? "") ? parse(text) : text }
+  })
+
 export const served = <A>(program: (served: Served) => Effect.Effect<A>): Effect.Effect<A> =>
-  run([KeyValue, LockServer, Election], (replica) =>
-    Effect.gen(function* () {
-      const handle = yield* handler
-      const ask: Ask = (what, body) =>
-        Effect.promise(async () => {
-          const response = await handle(requestOf(what, body))
-          const text = await response.text()
-          const type = response.headers.get("content-type")
-          return { status: response.status, type, body: /json/.test(type ?? "") ? parse(text) : text }
-        })
-      return yield* program({ ask, handle, replica })
-    }).pipe(Effect.scoped), { timeout: "100 millis" })
+  run(
+    readyMade,
+    (replica) => Effect.scoped(Effect.flatMap(handler, (handle) => program({ ask: askOf(handle), handle, replica }))),
+    { timeout: "100 millis" },
+  )
+
+/** A client of a real replica of these services, on a log in memory. It logs nothing. */
+export const alone = (services: ReadonlyArray<ReplicatedService.Any>) => {
+  const id = NodeId.NodeId.make("a")
+  return Layer.unwrap(Effect.map(Replica, (a) => ReplicatedClient.layerMemory({ a }))).pipe(
+    Layer.provide(Replica.layer({ id, services })),
+    Layer.provide(ReplicatedLog.layerMemory(id)),
+    Layer.provide(Layer.succeed(References.MinimumLogLevel, "None")),
+    Layer.orDie,
+  )
+}
+
+/** The API of such a replica. */
+export const servedWith = <A>(
+  own: ReadonlyArray<ReplicatedService.Any>,
+  program: (served: Omit<Served, "replica">) => Effect.Effect<A>,
+): Effect.Effect<A> =>
+  Effect.flatMap(make({ readyMade, own }), (handle) => program({ ask: askOf(handle), handle })).pipe(
+    Effect.scoped,
+    Effect.provide(alone([...readyMade, ...own])),
+  )
 
 /** The API of a real cluster of one node, which has views and no services. */
 export const servedWithViews = <A>(program: (served: Pick<Served, "handle">) => Effect.Effect<A>): Effect.Effect<A> => {

@@ -1,0 +1,31 @@
+/**
+ * Calls a procedure of any service, without knowing its code.
+ *
+ * @module
+ */
+import { Effect } from "effect"
+import type { Procedure } from "../replicated/client/Command.ts"
+import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
+import { escapeLines, print, printError } from "./output.ts"
+
+/** How nodes of every version refuse a query of a procedure that is not read-only. */
+const isCommand = (problem: string): boolean => problem.endsWith("may change things: call it")
+
+/** The exit code for a typed error. Any other failure has 1. */
+const failed = 2
+
+/** Prints the result or the typed error as JSON, and returns the exit code. */
+export const call = Effect.fnUntraced(function* (asked: Procedure) {
+  const client = yield* ReplicatedClient
+  // Only the nodes know which procedures are read-only. A query changes nothing, so it comes first.
+  const exit = yield* client.query(asked, "linearizable").pipe(
+    Effect.map(({ exit }) => exit),
+    Effect.catchTag("Rejected", (error) => isCommand(error.problem) ? client.call(asked) : Effect.fail(error)),
+  )
+  const name = `${asked.service}.${asked.procedure}`
+  if (exit._tag === "Died") return yield* Effect.fail(new Error(`${name} died and changed nothing: ${exit.defect}`))
+  const json = exit._tag === "Success" ? exit.value : exit.error
+  if (exit._tag === "Failure") yield* printError(`${name} failed with this error:`)
+  yield* print(json, escapeLines(JSON.stringify(json, undefined, 2)))
+  return exit._tag === "Success" ? 0 : failed
+})
