@@ -99,7 +99,7 @@ export const Skipped: Schema.Codec<Skipped, unknown> = Schema.Struct({
   after: Schema.Record(Schema.String, Cursor),
 })
 
-/** How long rows are skipped after the last defect. Old entries depend on it, so only new rules can change it. */
+/** How long rows are skipped after the first defect. Old entries depend on it, so only new rules can change it. */
 const skippedMs = 10_000
 
 /** The due rows of a running service. A row whose handler dies is skipped for a while, so that it holds up no others. */
@@ -127,18 +127,19 @@ export class DueRows {
     for (const { path } of this.tables) if (partAt(state, path) !== partAt(last, path)) return this.find()
   }
 
-  /** The row to handle at this time, if any. */
+  /** The row to handle at this time, if any. Skipped rows have their next turn only when no other row is due. */
   firstAt(nowMs: number): DueRow | undefined {
-    if (this.skipped !== undefined && this.skipped.untilMs <= nowMs) {
-      this.skipped = undefined
-      this.find()
-    }
-    return this.first !== undefined && this.first.atMs <= nowMs ? this.first : undefined
+    if (this.first !== undefined && this.first.atMs <= nowMs) return this.first
+    if (this.skipped === undefined || this.skipped.untilMs > nowMs) return undefined
+    this.skipped = undefined
+    this.find()
+    return this.firstAt(nowMs)
   }
 
   /** Goes on behind a row whose handler has died. */
   skip({ atMs, key, table }: DueRow, nowMs: number): void {
-    this.skipped = { untilMs: nowMs + skippedMs, after: { ...this.skipped?.after, [table.name]: [atMs, key] } }
+    const { after, untilMs } = this.skipped ?? { untilMs: nowMs + skippedMs, after: {} }
+    this.skipped = { untilMs, after: { ...after, [table.name]: [atMs, key] } }
     this.find()
   }
 

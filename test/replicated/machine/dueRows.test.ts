@@ -96,6 +96,13 @@ describe("Due rows", () => {
     expect([ringAt(10_010), bench.defects.length]).toEqual([["past"], 2])
   })
 
+  it("are not held up for ever by a stream of defects", () => {
+    const { bench, ringAt, session } = start([{ name: "throws", atMs: 10 }])
+    ringAt(10)
+    bench.call(session, "House.Set", { alarms: [{ name: "past", atMs: 0 }, { name: "stays", atMs: 5000 }] })
+    expect([ringAt(5000), ringAt(10_010)]).toEqual([[], ["past"]])
+  })
+
   it("are the same on a replica that starts from a snapshot, in the middle of the work and after a defect", () => {
     const { bench, ringAt } = start([{ name: "throws", atMs: 5 }, ...many(600, 10)])
     ringAt(10)
