@@ -31,7 +31,7 @@ describe("JsonText", () => {
   it("writes what JSON.stringify writes, whatever surrounds the command", () => {
     const { command, length } = counting()
     const others = [undefined, null, NaN, '"', () => 1, new Date(0), [], {}, [undefined], { a: undefined }, command]
-    const frames = [
+    const frames: Array<(a: unknown, b: unknown) => unknown> = [
       (a, b) => [a, b],
       (a, b) => [a, , b],
       (a, b) => ({ '"': a, 1: b }),

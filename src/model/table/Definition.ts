@@ -58,6 +58,9 @@ export class Definition {
   readonly weightOf: (row: unknown) => number
 
   constructor(row: SchemaAST.AST, { due, indexes = {}, key, unique = {}, weight = () => 1 }: Options) {
+    if (typeof indexes === "function" || typeof unique === "function") {
+      throw new TypeError(`an index has no name; write "indexes" and "unique" like { email: (row) => row.email }`)
+    }
     const named = [
       ...Object.entries(indexes).map(([name, keyOf]) => indexOf(name, keyOf, false)),
       ...Object.entries(unique).map(([name, keyOf]) => indexOf(name, keyOf, true)),

@@ -14,8 +14,13 @@ const DuplicateKeyBase: TaggedErrorClass<DuplicateKey, "DuplicateKey", {
 
 /** Another row has the same key in a unique index, or in the table itself if `index` is `null`. */
 export class DuplicateKey extends DuplicateKeyBase {
-  override get message(): string {
+  /** The fault, without a cure. */
+  get problem(): string {
     const where = this.index === null ? "" : ` in the unique index "${this.index}"`
-    return `another row has the key ${JSON.stringify(this.key)}${where}: use another key, or remove that row first`
+    return `another row has the key ${JSON.stringify(this.key)}${where}`
+  }
+
+  override get message(): string {
+    return `${this.problem}: use another key, or remove that row first`
   }
 }

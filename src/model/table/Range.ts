@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Schema } from "effect"
+import { Formatter, Schema } from "effect"
 import { checked, compare, compareLeading, Key, startsWith } from "./Key.ts"
 
 /** A key, or the first parts of one. */
@@ -58,12 +58,24 @@ const sides: Record<Condition, (key: Key, bound: Key) => number> = {
   lte: (key, bound) => compareLeading(key, bound) <= 0 ? 0 : 1,
 }
 
+const isCursor = Schema.is(Cursor)
+
+/** In the order of a table's own keys, both parts of a cursor are the same. */
+const checkedCursor = (after: Cursor, index: string | undefined): Cursor => {
+  if (isCursor(after) && (index !== undefined || compare(after[0], after[1]) === 0)) return after
+  throw new TypeError(
+    `"after" of a range is ${Formatter.format(after)}; use the cursor in "next" of a page of the same index, ` +
+      `without its Option, or "gt" for a key`,
+  )
+}
+
 const sideOfCursor = ([lastIndexKey, lastKey]: Cursor, direction: number): Side => (indexKey, key) =>
   direction * (compare(indexKey, lastIndexKey) || compare(key, lastKey)) > 0 ? 0 : -direction
 
 /** Where positions lie. If the conditions contradict each other, a position can be on both sides, and counts as below. */
 export const sideOf = (range: AnyRange): Side => {
-  const all: Array<Side> = range.after === undefined ? [] : [sideOfCursor(range.after, range.reverse ? -1 : 1)]
+  const { after, index, reverse } = range
+  const all: Array<Side> = after === undefined ? [] : [sideOfCursor(checkedCursor(after, index), reverse ? -1 : 1)]
   for (const condition of conditions) {
     const bound = range[condition]
     if (bound === undefined) continue

@@ -7,6 +7,7 @@ import { Effect, Schema, SchemaGetter, SchemaIssue, SchemaTransformation } from 
 import { messageOf } from "../../internal/messageOf.ts"
 import { type ChangedRows, rows } from "../digest/rows.ts"
 import { Definition, definitionMark, definitionOf, type Options as AnyOptions } from "./Definition.ts"
+import { DuplicateKey } from "./DuplicateKey.ts"
 import { type Key, textOf } from "./Key.ts"
 import { typed } from "./opening.ts"
 import type { Indexes, NoIndexes, Table } from "./type.ts"
@@ -66,7 +67,8 @@ const fromRows = <Row, K extends Key, I extends Indexes>(
     decode: (rows) =>
       Effect.try({
         try: () => typed<Row, K, I>(TableValue.of(definition, rows, "refused")),
-        catch: (error) => new SchemaIssue.InvalidValue({ message: messageOf(error) }),
+        catch: (error) =>
+          new SchemaIssue.InvalidValue({ message: error instanceof DuplicateKey ? error.problem : messageOf(error) }),
       }),
     encode: (table) => Effect.succeed(Array.from(table)),
   })

@@ -87,6 +87,7 @@ export const modify: {
   const before = table.get(checked(key, "the key"))
   if (before === undefined) return table
   const row = f(before)
+  if (row === undefined) throw new TypeError("the function of modify returned nothing; return the new row")
   const next = table.definition.keyOf(row)
   if (compare(next, key) === 0) return table.changed(next, row)
   const [from, to] = [JSON.stringify(key), JSON.stringify(next)]

@@ -207,6 +207,13 @@ describe("A table", () => {
     [/^a row is due at "soon"/, () => withOptions({ due: () => "soon" })],
     [/^the weight of a row is 0.5/, () => withOptions({ weight: () => 0.5 })],
     [/^the index "due" belongs to the option/, () => withOptions({ indexes: { due: () => 1 } })],
+    [/^an index has no name/, () => withOptions({ unique: () => 1 })],
+    [
+      /^the function of modify returned nothing/,
+      () => Table.modify(Table.make(Seats, ada), ["A", 10], () => undefined as never),
+    ],
+    [/^"after" of a range is \["A",10\]/, () => Table.first(Table.empty(Seats), { after: ["A", 10] })],
+    [/^"after" of a range is none/, () => Table.first(Table.empty(Seats), { after: Option.none() as never })],
     [/^"a" is both in/, () => withOptions({ indexes: { a: () => 1 }, unique: { a: () => 1 } })],
   ])("refuses misuse: %s", (message, misuse) => expect(misuse).toThrow(message))
 })
