@@ -35,6 +35,8 @@ export interface ServiceInstanceImage extends StateImage {
   /** The service's next deadline. Stored, because after a defect it differs from what the state says. */
   readonly due: number | null
   readonly skipped?: Skipped
+  /** Nothing has changed the service yet. So a node that lacks it, in the middle of a deploy, loses nothing. */
+  readonly isUnused?: true
   readonly changes: typeof ChangesImage.Type
 }
 export const ServiceInstanceImage: Schema.Codec<ServiceInstanceImage, unknown> = Schema.Struct({
@@ -42,6 +44,7 @@ export const ServiceInstanceImage: Schema.Codec<ServiceInstanceImage, unknown> =
   ...imageFields,
   due: Schema.NullOr(Schema.Number),
   skipped: Schema.optionalKey(Skipped),
+  isUnused: Schema.optionalKey(Schema.Literal(true)),
   changes: ChangesImage,
 })
 
@@ -84,6 +87,8 @@ export class ServiceInstance {
   readonly service: Compiled
   /** How many due rows the latest batch has handled. */
   handledRows = 0
+  /** Whether it still has its initial state, and no changes. */
+  private isUnused = true
   private state: State
   /** When `deadlines` next run, in milliseconds since 1970. */
   private deadline: number | undefined
@@ -128,6 +133,7 @@ export class ServiceInstance {
       ...this.state.image,
       due: this.deadline ?? null,
       ...skipped && { skipped },
+      ...this.isUnused && { isUnused: true },
       changes: this.history.image,
     }
   }
@@ -154,6 +160,7 @@ export class ServiceInstance {
   }
 
   private install(state: State, history: ChangeHistory, image: ServiceInstanceImage | undefined): void {
+    this.isUnused = image === undefined || image.isUnused === true
     this.history = history
     this.state = state
     this.digests = new ServiceDigests(this.service)
@@ -178,6 +185,8 @@ export class ServiceInstance {
   follow(rules: number): void {
     this.handledRows = 0
     this.rules = rules
+    // Under those rules a handler may change the state in place, unnoticed.
+    if (rules === Rules.first) this.isUnused = false
     const fault = this.state.follow(rules)
     if (fault !== undefined) this.onDefect(this.service.name, fault)
   }
@@ -355,6 +364,7 @@ export class ServiceInstance {
     if (state === this.state.value) return
     const advice = this.bulk.adviceOn(state, this.state.value)
     if (advice !== undefined) this.onSlowState(this.service.name, advice)
+    this.isUnused = false
     this.state.become(state)
     if (this.digests.isDueAfterChange()) this.digest()
     this.schedule()
@@ -362,6 +372,7 @@ export class ServiceInstance {
 
   private publish({ changes, encoded, isSampled }: Step<ServiceInstance>, limits: Limits): void {
     if (encoded.length === 0) return
+    this.isUnused = false
     if (isSampled) this.digests.changed(encoded)
     const index = this.history.next
     this.history.append(encoded, limits, changes)

@@ -255,7 +255,7 @@ export class StateMachine {
   *restoring(image: StateMachineImage): Work<void> {
     const { adoptedRules, batches, history, limits, nowMs, ordinal, origin, services, sessions, since } = image
     const images = new Map(services.map((image) => [image.name, image]))
-    const strange = services.find(({ name }) => !this.services.has(name))
+    const strange = services.find(({ isUnused, name }) => !this.services.has(name) && isUnused !== true)
     if (strange !== undefined) {
       throw new UnsupportedEntry({
         problem: `the snapshot has a state of service "${strange.name}", which this node lacks`,

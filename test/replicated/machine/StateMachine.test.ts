@@ -469,9 +469,15 @@ describe("StateMachine: images", () => {
     expect(other.query("Counter.Get")).toEqual({ _tag: "Success", value: 3 })
   })
 
-  it("an image with a service that this replica lacks is refused", () => {
+  it("an image with a service that this replica lacks is refused, once a call has changed that service", () => {
     const one = new Bench(Counter, Misfit)
-    expect(() => new Bench(Counter).machine.restore(Image.decode(one.image))).toThrow(/service "Misfit"/)
+    const session = one.open()
+    const other = new Bench(Misfit)
+    other.machine.restore(Image.decode(one.image))
+    expect(other.machine.sessions.size).toBe(1)
+    one.call(session, "Counter.Add", { by: 3 })
+    one.machine.restore(Image.decode(one.image))
+    expect(() => other.machine.restore(Image.decode(one.image))).toThrow(/service "Counter"/)
   })
 
   it("an image is cut into parts, but never within a character", () => {
