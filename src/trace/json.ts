@@ -5,6 +5,7 @@
  */
 import { Option, type Schema } from "effect"
 import * as Log from "../model/Log.ts"
+import { LongText } from "../model/Text.ts"
 
 /**
  * Longer texts are cut to this many characters. A state's image, for example, would fill the file and tell a reader
@@ -40,6 +41,8 @@ export const toJson = (value: unknown): Schema.Json => {
       return null
     case "object":
       if (value === null) return null
+      // It may lie on a disk.
+      if (value instanceof LongText) return "a long text"
       if (Log.isLog(value)) return { firstIndex: value.firstIndex, entries: Array.from(value, toJson) }
       if (Option.isOption(value)) {
         return Option.isSome(value) ? { _tag: "Some", value: toJson(value.value) } : { _tag: "None" }
