@@ -70,3 +70,13 @@ it("JSON: undefined is left out or written as null, as JSON.stringify does", () 
   const json = { a: undefined, b: [undefined, 1], c: { d: undefined }, e: Array.from({ length: 40 }, () => undefined) }
   expect(Array.from(piecesOf(json)).join("")).toBe(JSON.stringify(json))
 })
+
+it("JSON: what only looks like the border of two rows does not cut a list", () => {
+  const rows = [{ text: "},{" }, { inner: [{}, {}] }, {}, { a: 1 }, [{}, {}]]
+  for (const [first, last] of rows.flatMap((first) => rows.map((last) => [first, last]))) {
+    const text = JSON.stringify({ rows: [first, first, last, first], after: [[{}], [{}, {}]] })
+    for (let window = 8; window < text.length; window++) {
+      expect(JSON.stringify(finish(read([...text], window)))).toBe(text)
+    }
+  }
+})

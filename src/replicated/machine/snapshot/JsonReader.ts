@@ -6,7 +6,7 @@
 import type { Work } from "./Work.ts"
 
 /** How much text to read at a time. A longer value is read item by item. */
-const windowLength = 1_048_576
+const windowLength = 524_288
 
 /** Returns the same value as `JSON.parse` of the joined parts. There must be no white space between the tokens. */
 export const read = (parts: Iterable<string>, window: number = windowLength): Work<unknown> =>
@@ -107,9 +107,18 @@ class Reader {
 
   private *array(): Work<ReadonlyArray<unknown>> {
     const items: Array<unknown> = []
+    let isGuessing = true
     do {
       this.skip()
       this.look(this.window / 4)
+      const from = this.at
+      const guessed: ReadonlyArray<unknown> | undefined = isGuessing ? this.guess() : undefined
+      isGuessing = guessed !== undefined
+      if (guessed !== undefined) {
+        for (const item of guessed) items.push(item)
+        yield this.at - from
+        continue
+      }
       const end = endOfValues(this.text, this.at)
       if (end === this.at) {
         items.push(yield* this.value())
@@ -120,6 +129,23 @@ class Reader {
       }
     } while (this.isListGoingOn())
     return items
+  }
+
+  /**
+   * Takes the items of a list up to the last place that looks like the border of two objects. That saves a search, which takes
+   * as long as parsing. The text before any other place is not a list, and then it takes nothing.
+   */
+  private guess(): ReadonlyArray<unknown> | undefined {
+    const end = this.text.lastIndexOf("},{") + 1
+    if (end <= this.at) return undefined
+    try {
+      const items = JSON.parse(`[${this.text.slice(this.at, end)}]`)
+      this.at = end
+      return items
+    } catch (error) {
+      if (error instanceof SyntaxError) return undefined
+      throw error
+    }
   }
 
   private *object(): Work<object> {
