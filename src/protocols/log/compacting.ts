@@ -43,6 +43,9 @@ export function* tellAgain<State extends LogState>(state: State): Action<State> 
   return chosen === state.chosen ? state : { ...state, chosen }
 }
 
+/** Measuring more slots than this would stop the node. Earlier ones are taken to be as long as these, on average. */
+const measuredLength = 4_194_304
+
 /**
  * The slot at which the log begins after the snapshot: `keep` slots before `end`, or fewer if those are longer together than
  * one message and than the snapshot that could be sent instead.
@@ -58,6 +61,7 @@ const firstKept = (
   for (let slot: number = end; slot > least; slot--) {
     length += JsonLength.ofAll(entryAt(log, slot - 1).commands)
     if (length > maxLength) return slot
+    if (length > measuredLength) return Math.max(least, end - Math.floor((end - slot + 1) * maxLength / length))
   }
   return least
 }

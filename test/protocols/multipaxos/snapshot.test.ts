@@ -65,6 +65,12 @@ it("a replica that restarts reports its snapshot and where its log begins, and t
   ])
 })
 
+it("a replica keeps as many long slots as are as long as its snapshot", () => {
+  const cluster = withoutC(Array.from("0123456789", (digit) => digit.repeat(1_000_000)), { keep: 10 })
+  compact(cluster, "a", Array.from({ length: 110 }, () => "x".repeat(65_000)), 10)
+  expect(Log.firstIndex(cluster.state("a").log)).toBe(3)
+})
+
 it("a replica that lags a little learns the missing slots, and needs no snapshot", () => {
   const cluster = withoutC(commands, { keep: 10, maxTransfer: 99 })
   compact(cluster, "a")
