@@ -8,8 +8,8 @@ import * as Text from "../../model/Text.ts"
 import * as Checksum from "./Checksum.ts"
 import { Compact } from "./messages.ts"
 
-/** How many parts of a snapshot one sync writes: a megabyte at most. */
-export const partsAtOnce = 16
+/** How many parts of a snapshot one sync writes: half a million characters at most. */
+export const partsAtOnce = 8
 
 const isInMemory = (part: Text.Text): boolean => typeof part !== "string" && !part.isOnDisk
 

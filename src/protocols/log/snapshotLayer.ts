@@ -4,7 +4,7 @@
  * @module
  */
 import { Duration, Effect } from "effect"
-import { rest } from "../../internal/time/rest.ts"
+import { restAfterSync } from "../../internal/time/rest.ts"
 import type { Slot } from "../../model/Slot.ts"
 import * as Text from "../../model/Text.ts"
 import type { NodeFailed } from "../../runtime/Node.ts"
@@ -21,7 +21,7 @@ const compactAgain = Duration.seconds(1)
 /** Takes the parts of a snapshot that was made without a draft, with pauses for the replica to write them. */
 const fill = Effect.fnUntraced(function* (draft: Draft, [first = "", ...others]: Snapshot["parts"]) {
   draft.begin(first)
-  for (const part of others) if (draft.add(part)) yield* rest
+  for (const part of others) if (draft.add(part)) yield* restAfterSync
   return draft
 })
 
@@ -35,7 +35,7 @@ export const make = (
   const keep: (draft: Draft) => Effect.Effect<void, NodeFailed> = Effect.fnUntraced(function* (draft) {
     for (const message of draft.repeats()) {
       send(message)
-      yield* rest
+      yield* restAfterSync
     }
     yield* receivers.letFinish(draft.end)
     send(draft.whole)

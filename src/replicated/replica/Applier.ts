@@ -4,6 +4,7 @@
  * @module
  */
 import { Cause, Effect, Exit, Option } from "effect"
+import { rest } from "../../internal/time/rest.ts"
 import * as Slot from "../../model/Slot.ts"
 import {
   type DecidedSlot,
@@ -71,7 +72,7 @@ export class Applier {
   get restore(): Effect.Effect<void, Image.InvalidImage> {
     return Effect.flatMap(this.with.log.snapshot, (snapshot) => {
       if (Option.isNone(snapshot) || snapshot.value.end <= this.end) return Effect.void
-      return Effect.mapError(inSlices(this.become(snapshot.value)), Image.toInvalid)
+      return Effect.mapError(inSlices(this.become(snapshot.value), rest), Image.toInvalid)
     })
   }
 
@@ -119,7 +120,8 @@ export class Applier {
     for (const [index, command] of commands.entries()) this.applyBatch(command, slot, index)
     this.end = Slot.advance(slot)
     this.with.checkpoints?.applied(this.end)
-    this.with.compactor.compactIfDue(this.end)
+    // A snapshot would slow down the replay, and be out of date at its end.
+    if (this.end >= this.replayEnd) this.with.compactor.compactIfDue(this.end)
     this.with.onProgress()
     if (++this.sincePause < (slot < this.replayEnd ? replayedAtOnce : entriesAtOnce)) return true
     this.sincePause = 0

@@ -4,6 +4,7 @@
  * @module
  */
 import { Cause, Effect } from "effect"
+import { restAfterSync } from "../../internal/time/rest.ts"
 import * as Slot from "../../model/Slot.ts"
 import type { ReplicatedLogService, Snapshot, SnapshotDraft } from "../../protocols/ReplicatedLog.ts"
 import type { Batch } from "../machine/Batch.ts"
@@ -21,7 +22,8 @@ export interface Dependencies {
   readonly machine: StateMachine
   readonly budget: MemoryBudget
   /**
-   * A snapshot is due after this many applied UTF-16 units, or after the length of the last snapshot if that is more.
+   * A snapshot is due after this many applied UTF-16 units, or after half the length of the last snapshot if that is more. A
+   * restart takes about four times as long for a log as for a snapshot of the same length.
    */
   readonly compactAfterLength: number
   /** A random number from 0 to 1. It makes a snapshot up to half as early, so that not all replicas write theirs at once. */
@@ -68,7 +70,7 @@ export class Compactor {
   /** Begins a snapshot if one is due. The machine must have applied exactly the slots below `end`. */
   compactIfDue(end: Slot.Slot): void {
     const { budget, compactAfterLength, draw, fork, onDefect } = this.with
-    const dueLength = Math.max(compactAfterLength, this.snapshotLength) * (1 - this.eagerness / 2)
+    const dueLength = Math.max(compactAfterLength, this.snapshotLength / 2) * (1 - this.eagerness / 2)
     const isDue = this.sinceSnapshot >= dueLength || budget.isTight || budget.isUncertain
     if (this.isCompacting || !isDue) return
     this.sinceSnapshot = 0
@@ -95,7 +97,7 @@ export class Compactor {
     }
     try {
       return machine.isFrozen
-        ? inSlices(into(draft(end), machine.image))
+        ? inSlices(into(draft(end), machine.image), restAfterSync)
         : Effect.succeed(finish(into(inMemory(end), machine.image)))
     } catch (defect) {
       return Effect.fail(defect)

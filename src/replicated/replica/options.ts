@@ -25,8 +25,8 @@ export interface Options {
   /** The longest payload, in UTF-16 units of JSON, roughly. Default: 1,048,576. */
   readonly maxPayloadLength?: number
   /**
-   * Makes a snapshot after this many applied UTF-16 units, or after the length of the last snapshot if that is longer.
-   * It blocks the node for about 5 ms per megabyte, plus the time that the state's Schema takes. Default: 4,194,304.
+   * Makes a snapshot after this many applied UTF-16 units, or after half the length of the last snapshot if that is longer.
+   * Default: 4,194,304.
    */
   readonly compactAfterLength?: number
   /**

@@ -67,7 +67,7 @@ it.effect("a crash after any sync leaves the old snapshot or the new one, and a 
         expect(yield* latest(log)).toEqual(last)
         return { end: snapshot.end, parts: [...snapshot.parts] }
       })))
-    expect(found).toEqual([old, old, old, old, next])
+    expect(found).toEqual([...Array.from({ length: 8 }, () => old), next])
   }))))
 
 it.effect("a follower receives a drafted snapshot, and finds it on its disk after a restart", () =>

@@ -42,12 +42,12 @@ for (const protocol of [multiPaxos, raft, viewstamped]) {
 
   it.effect(`${protocol.name} writes each part once, and a few per sync`, () =>
     simulate(Effect.gen(function* () {
-      expect(yield* stored(Infinity)).toEqual({ syncs: [16, 16, 16, 16, 6], found: long })
+      expect(yield* stored(Infinity)).toEqual({ syncs: [8, 8, 8, 8, 8, 8, 8, 8, 6], found: long })
     })))
 
   it.effect(`${protocol.name} keeps the old snapshot if it crashes before the last sync`, () =>
     simulate(Effect.gen(function* () {
-      for (const syncs of [0, 1, 4]) expect((yield* stored(syncs)).found).toEqual(old)
+      for (const syncs of [0, 1, 8]) expect((yield* stored(syncs)).found).toEqual(old)
     })))
 
   it.effect(`${protocol.name} sends it to a follower, which accepts its checksum`, () =>

@@ -45,6 +45,17 @@ const add = (patron: Patron, session: string, from: number, to: number) =>
   )
 
 describe("Replica: snapshots", () => {
+  world("a replica that replays its log makes no snapshot before the end of it", (log) =>
+    Effect.gen(function* () {
+      const patron = yield* patronOn(log)
+      yield* add(patron, yield* patron.open, 0, 100)
+      const ends: Array<number> = []
+      const compact: typeof log.compact = ({ end }) => Effect.sync(() => void ends.push(end))
+      yield* replicaOn({ ...log, compact }, { compactAfterLength: 1000 })
+      yield* Effect.sleep(1)
+      expect(ends).toEqual([101])
+    }))
+
   world(
     "a replica that replays its log pauses often, so that its node can connect meanwhile",
     (log) =>
