@@ -3,8 +3,9 @@
  *
  * @module
  */
-import { Schema } from "effect"
+import { type Layer, Schema } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
+import type { ReplicatedClient } from "./client/ReplicatedClient.ts"
 import * as TypedClient from "./client/TypedClient.ts"
 import * as Local from "./machine/Local.ts"
 import { programOf } from "./machine/programOf.ts"
@@ -34,7 +35,7 @@ export interface ReplicatedService<
   Used extends string = never,
 > extends
   Required<Pick<Definition<Rpcs, State, Change>, "changes" | "initial" | "rpcs" | "state">>,
-  Pick<Definition<Rpcs, State, Change, Used>, "onDue" | "version">,
+  Pick<Definition<Rpcs, State, Change, Used>, "onDue" | "version" | "provided" | "watchMiddleware" | "open">,
   TypedClient.Clients<Rpcs, Change> {
   /** The name, unique among the services of a log. */
   readonly name: Name
@@ -49,6 +50,13 @@ export interface ReplicatedService<
     })
     | undefined
   readonly whenFull: WhenFull<Rpcs>
+  /**
+   * The same service with the implementation of its middleware, for a node to run. Each node builds the Layer when it
+   * starts. On a deployed node, the middleware may call the cluster through its `ReplicatedClient`.
+   */
+  readonly provide: (
+    middleware: Layer.Layer<Rpc.Middleware<Rpcs>, unknown, ReplicatedClient>,
+  ) => ReplicatedService<Rpcs, State, Change, Name, Used>
 }
 
 const programsOf = <Rpcs extends Rpc.Any, State, Change, Used extends string>(
@@ -102,8 +110,9 @@ export const make = <
 ): ReplicatedService<Rpcs, State, Change, Name, Used> => {
   const { deadlines, rpcs } = definition
   const whole = { changes: Schema.Never, topics: undefined, uses: [], whenFull: {}, ...definition, name }
-  return {
+  const service: ReplicatedService<Rpcs, State, Change, Name, Used> = {
     ...whole,
+    provide: (middleware) => ({ ...service, middleware }),
     ...TypedClient.make(whole),
     local: Local.make<Rpcs, Name>(name, rpcs),
     handlers: programsOf<Rpcs, State, Change, Used>(definition.handlers, rpcs),
@@ -113,4 +122,5 @@ export const make = <
       onDue: (state, call) => programOf(deadlines.onDue(state, call)),
     },
   }
+  return service
 }

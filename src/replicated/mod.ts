@@ -29,6 +29,8 @@ export {
 export type { Consistency } from "./client/Query.ts"
 export type { NodeStatus, ReplicatedClientService } from "./client/ReplicatedClientService.ts"
 export { type Options as ClientOptions, ReplicatedClient } from "./client/ReplicatedClient.ts"
+export type { CallOptions, ReadOptions } from "./client/Calling.ts"
+export type { Caller } from "./wire/Caller.ts"
 export type { Procedure } from "./client/Command.ts"
 export type { WatchOptions as ClientWatchOptions } from "./client/Watching.ts"
 export type { Listener, Transport } from "./client/Transport.ts"

@@ -21,6 +21,7 @@ import { awaitInvitation, type Reach } from "./membership/lookUp.ts"
 import { Members, type MembersService } from "./membership/Members.ts"
 import { withinCluster } from "./membership/withinCluster.ts"
 import { MostBytes } from "./memory.ts"
+import * as Middleware from "./middleware.ts"
 import type { Ports } from "./network/contract.ts"
 import { reconnectMs } from "./network/peers.ts"
 import { OwnRoutes } from "./network/routes.ts"
@@ -129,11 +130,13 @@ export const layer = (options: Options) =>
     const ports = yield* (yield* ServerNetwork).portsOf(settings)
     const { clients, peers, reach } = ports
     yield* Log.check(settings, protocols)
+    const { connect, services } = yield* Middleware.build(settings.node, options.services)
     return singletonsOf(options).pipe(
       Layer.provide(clients),
       Layer.provide([routesOf(options), Layer.succeed(NodeServices, options.services)]),
+      Layer.provide(connect),
       Layer.provideMerge(clientOf(settings, reach)),
-      Layer.provideMerge(replicaOf(options, reach)),
+      Layer.provideMerge(replicaOf({ ...options, services }, reach)),
       Layer.provide(awaitOldPeers(settings)),
       Layer.provideMerge(Log.layer(settings, protocols, spans)),
       Layer.provide(peers),

@@ -5,7 +5,8 @@
  */
 import { Effect, type Schema } from "effect"
 import * as JsonLength from "../../model/JsonLength.ts"
-import type { Exit, Request } from "../wire/messages.ts"
+import type { Caller } from "../wire/Caller.ts"
+import type { Call, Exit, Request } from "../wire/messages.ts"
 import { type CallError, OutcomeUnknown, Rejected, SessionExpired, Unavailable } from "./errors.ts"
 import { type Answer, Waiting } from "./Inquiry.ts"
 import type { Route } from "./Route.ts"
@@ -14,10 +15,15 @@ import type { Member, Sessions } from "./Sessions.ts"
 import type { Turns } from "./Turns.ts"
 
 /** A procedure, its service, and its payload. */
-export interface Procedure {
+export interface Procedure extends Caller {
   readonly service: string
   readonly procedure: string
   readonly payload: Schema.Json
+  /**
+   * Calls of one procedure and caller with the same key take effect once within an hour, whichever clients make them. A
+   * query needs none.
+   */
+  readonly idempotencyKey?: string | undefined
 }
 
 /** A call that is under way. */
@@ -52,19 +58,36 @@ export class Command extends Waiting<Exit, CallError> implements Member {
     this.number = session.number()
   }
 
-  refuse(problem: string): void {
+  refuse(problem: string, reason?: "KeyReused"): void {
     const { procedure, service } = this.procedure
     // Another node may have taken the call, because nodes of different versions accept different requests.
     this.finish(
-      Effect.fail(this.isInDoubt ? this.outcomeUnknown(problem) : new Rejected({ service, procedure, problem })),
+      Effect.fail(
+        this.isInDoubt
+          ? this.outcomeUnknown(problem)
+          : new Rejected({ service, procedure, problem, ...reason && { reason } }),
+      ),
     )
   }
 
   request(id: number): Request {
-    const { payload, procedure, service } = this.procedure
+    const { guest, headers, idempotencyKey, payload, procedure, service, span } = this.procedure
     const { name: session = "", settled = 0 } = this.session ?? {}
     const isFirst = !this.isInDoubt
-    return { _tag: "Call", id, session, request: this.number, settled, service, procedure, payload, isFirst }
+    const call: Call = {
+      _tag: "Call",
+      id,
+      session,
+      request: this.number,
+      settled,
+      service,
+      procedure,
+      payload,
+      isFirst,
+    }
+    return (guest ?? headers ?? idempotencyKey ?? span) === undefined
+      ? call
+      : { ...call, guest, headers, idempotencyKey, span }
   }
 
   protected take(answer: Answer): void {
@@ -78,7 +101,7 @@ export class Command extends Waiting<Exit, CallError> implements Member {
           Effect.fail(this.isInDoubt ? this.outcomeUnknown(answer.why) : new Unavailable({ problem: answer.why })),
         )
       case "Invalid":
-        return this.refuse(answer.problem)
+        return this.refuse(answer.problem, answer.reason === "KeyReused" ? answer.reason : undefined)
       case "TokenRefused":
         return this.finish(Effect.fail(this.isInDoubt ? this.outcomeUnknown(answer.message) : answer))
       default:

@@ -45,13 +45,13 @@ export class Query extends Waiting<Answered, QueryError> {
 
   request(id: number): Request {
     this.isSent = true
-    const { payload, procedure, service } = this.procedure
-    return { _tag: "Query", id, service, procedure, payload, consistency: this.consistency }
+    return { _tag: "Query", id, ...this.procedure, consistency: this.consistency }
   }
 
   protected take(answer: Answer): void {
     if (answer._tag === "Answered") return this.finish(Effect.succeed(answer))
     if (answer._tag === "TokenRefused") return this.finish(Effect.fail(answer))
+    if (answer._tag === "Unavailable") return this.finish(Effect.fail(new Unavailable({ problem: answer.why })))
     const { procedure, service } = this.procedure
     const problem = answer._tag === "Invalid" ? answer.problem : `it answered ${answer._tag} to a query`
     this.finish(Effect.fail(new Rejected({ service, procedure, problem })))

@@ -84,6 +84,8 @@ export const make: (
     // read.
     const [calls, queries, staleQueries] = [new Turns(deadlines), new Turns(deadlines), new Turns(deadlines)]
     const sessions = new Sessions(leader, after)
+    // A node passes on the requests of its guests. They must not hold up its other ones, or fill their session.
+    const [guestTurns, guestSessions] = [new Turns(deadlines), new Sessions(leader, after)]
     const outage = yield* SubscriptionRef.make<string | undefined>(undefined)
     const outages = new Outage(links, (problem) => fork(SubscriptionRef.set(outage, problem)))
     const discovery = transportTo && new Discovery(links, routes, transportTo, (transport) => {
@@ -98,11 +100,11 @@ export const make: (
     yield* Effect.addFinalizer(() => PubSub.shutdown(outage.pubsub))
     yield* Effect.addFinalizer(() =>
       Effect.andThen(
-        sessions.close,
+        Effect.andThen(guestSessions.close, sessions.close),
         Effect.sync(() => {
           isClosed = true
           for (const watching of watches) watching.fail(isOver)
-          for (const turns of [calls, queries, staleQueries]) turns.close()
+          for (const turns of [calls, queries, staleQueries, guestTurns]) turns.close()
           expireAll(deadlines.stopAll())
           for (const route of routes) route.close()
           for (const link of links) link.close()
@@ -119,14 +121,17 @@ export const make: (
       call: (procedure) =>
         Effect.callback((resume) => {
           if (isClosed) return resume(closed)
-          const command = new Command(procedure, sessions, leader, calls, resume)
-          calls.enter(command)
+          const isGuest = procedure.guest !== undefined
+          const turns = isGuest ? guestTurns : calls
+          const command = new Command(procedure, isGuest ? guestSessions : sessions, leader, turns, resume)
+          turns.enter(command)
           return Effect.sync(() => command.end())
         }),
       query: (procedure, consistency) =>
         Effect.callback((resume) => {
           if (isClosed) return resume(closed)
-          const [route, turns] = consistency === "stale" ? [any, staleQueries] : [leader, queries]
+          const [route, own] = consistency === "stale" ? [any, staleQueries] : [leader, queries]
+          const turns = procedure.guest === undefined ? own : guestTurns
           const query = new Query(procedure, consistency, route, turns, resume)
           turns.enter(query)
           return Effect.sync(() => query.end())

@@ -7,7 +7,7 @@ import { Effect, type Fiber } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
 import * as View from "../../model/View.ts"
 import type { Response } from "../wire/messages.ts"
-import type { TokenRefused } from "./errors.ts"
+import { TokenRefused } from "./errors.ts"
 import type { Inquiry } from "./Inquiry.ts"
 import type { Asker, Link } from "./Link.ts"
 import { LeaderWatch } from "./LeaderWatch.ts"
@@ -152,7 +152,11 @@ export class Route implements Asker {
         this.referral = undefined
         if (this.latest !== unexplained) this.recover()
         if (link === this.here) this.companion?.join(link)
-        inquiry.answer(response)
+        inquiry.answer(
+          response._tag === "Invalid" && response.reason === "Token"
+            ? new TokenRefused({ address: link.address, isShown: false })
+            : response,
+        )
     }
   }
 

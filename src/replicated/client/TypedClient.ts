@@ -3,18 +3,19 @@
  *
  * @module
  */
-import { Cause, Context, Duration, Effect, Exit, Schema, SchemaIssue, Stream } from "effect"
-import { messageOf } from "../../internal/messageOf.ts"
+import { Context, Duration, Effect, Schema, Stream } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Edge from "../../runtime/Edge.ts"
-import type * as messages from "../wire/messages.ts"
 import type { Position } from "../wire/Position.ts"
-import { ReadOnly } from "../machine/ReadOnly.ts"
+import * as Middleware from "../machine/Middleware.ts"
 import { concern, type Topics } from "../wire/Topics.ts"
+import type { CallOptions, ReadOptions } from "./Calling.ts"
 import type { CallError, QueryError, WatchError } from "./errors.ts"
 import type { Procedure } from "./Command.ts"
 import { ReplicatedClient } from "./ReplicatedClient.ts"
+import type { ReplicatedClientService } from "./ReplicatedClientService.ts"
+import * as Stub from "./Stub.ts"
 
 /**
  * One function per procedure. A read-only procedure sees everything that was acknowledged before it began, and fails
@@ -22,9 +23,21 @@ import { ReplicatedClient } from "./ReplicatedClient.ts"
  * is a defect at the replicas.
  */
 export type TypedClient<Rpcs extends Rpc.Any> = {
-  readonly [R in Rpcs as R["_tag"]]: (
-    payload: Rpc.PayloadConstructor<R>,
-  ) => Effect.Effect<Rpc.Success<R>, Rpc.Error<R> | CallError>
+  readonly [
+    // Two signatures, so that `Effect.forEach` still takes the function, although it passes an index too.
+    R in Rpcs as R["_tag"]
+  ]: {
+    <const Discard extends boolean = false>(
+      payload: Rpc.PayloadConstructor<R>,
+      options: CallOptions<Discard>,
+    ): Effect.Effect<
+      Discard extends true ? void : Rpc.Success<R>,
+      (Discard extends true ? Middleware.Denial<R> : Rpc.Error<R>) | Middleware.ClientError<R> | CallError
+    >
+    (
+      payload: Rpc.PayloadConstructor<R>,
+    ): Effect.Effect<Rpc.Success<R>, Rpc.Error<R> | Middleware.ClientError<R> | CallError>
+  }
 }
 
 /**
@@ -35,11 +48,18 @@ export interface Stale<out A> {
   readonly age: Duration.Duration
 }
 
+/** A read with options, or without them. */
+export interface Read<in Payload, out Result> {
+  (payload: Payload, options: ReadOptions): Result
+  (payload: Payload): Result
+}
+
 /** One function per read-only procedure, which any node answers at once. Calling another procedure is a defect. */
 export type StaleClient<Rpcs extends Rpc.Any> = {
-  readonly [R in Rpcs as R["_tag"]]: (
-    payload: Rpc.PayloadConstructor<R>,
-  ) => Effect.Effect<Stale<Rpc.Success<R>>, Rpc.Error<R> | QueryError>
+  readonly [R in Rpcs as R["_tag"]]: Read<
+    Rpc.PayloadConstructor<R>,
+    Effect.Effect<Stale<Rpc.Success<R>>, Rpc.Error<R> | Middleware.ClientError<R> | QueryError>
+  >
 }
 
 /**
@@ -47,9 +67,10 @@ export type StaleClient<Rpcs extends Rpc.Any> = {
  * another procedure is a defect.
  */
 export type LiveClient<Rpcs extends Rpc.Any> = {
-  readonly [R in Rpcs as R["_tag"]]: (
-    payload: Rpc.PayloadConstructor<R>,
-  ) => Stream.Stream<Rpc.Success<R>, Rpc.Error<R> | QueryError, ReplicatedClient>
+  readonly [R in Rpcs as R["_tag"]]: Read<
+    Rpc.PayloadConstructor<R>,
+    Stream.Stream<Rpc.Success<R>, Rpc.Error<R> | Middleware.ClientError<R> | QueryError, Needs<R>>
+  >
 }
 
 /** The watched changes of one call, and the position of the watch after them. */
@@ -58,7 +79,7 @@ export interface Changes<out Change> extends Position {
 }
 
 /** Selects the changes to watch. */
-export interface WatchOptions {
+export interface WatchOptions extends ReadOptions {
   /** The index of the first changes. Default: only new changes. */
   readonly from?: number | undefined
   /**
@@ -81,143 +102,122 @@ export interface WatchOptions {
 }
 
 /** The part of a service's definition that its clients need. */
-export interface Definition<Rpcs extends Rpc.Any, Change> {
+export interface Definition<Rpcs extends Rpc.Any, Change> extends Middleware.Guarded {
   readonly name: string
   readonly rpcs: RpcGroup.RpcGroup<Rpcs>
   readonly changes: Schema.Codec<Change, unknown>
   readonly topics?: ((change: Change) => ReadonlyArray<string>) | undefined
 }
 
+/** What the clients of these procedures require: a connection, and the middleware that is `requiredForClient`. */
+export type Needs<Rpcs> = ReplicatedClient | Rpc.MiddlewareClient<Rpcs>
+
 /** Clients of a service. */
 export interface Clients<Rpcs extends Rpc.Any, Change> {
   /** The typed client. It uses the `ReplicatedClient` of its context. */
-  readonly client: Effect.Effect<TypedClient<Rpcs>, never, ReplicatedClient>
+  readonly client: Effect.Effect<TypedClient<Rpcs>, never, Needs<Rpcs>>
   /** A client for stale reads. They are cheaper, and work without a leader. */
-  readonly stale: Effect.Effect<StaleClient<Rpcs>, never, ReplicatedClient>
+  readonly stale: Effect.Effect<StaleClient<Rpcs>, never, Needs<Rpcs>>
   /**
    * Live queries. They continue when nodes fail, and never give an older answer after a newer one. If answers change
    * quickly, they skip to the latest.
    */
   readonly live: LiveClient<Rpcs>
   /** Watches the changes of the service. Each change comes once, and in order, even if nodes fail. */
-  readonly watch: (options?: WatchOptions) => Stream.Stream<Changes<Change>, WatchError, ReplicatedClient>
+  readonly watch: (
+    options?: WatchOptions,
+  ) => Stream.Stream<Changes<Change>, WatchError | Middleware.Denial<Rpcs> | Middleware.ClientError<Rpcs>, Needs<Rpcs>>
 }
 
 /** Makes the clients of a service. */
-export const make = <Rpcs extends Rpc.Any, Change>(
-  { changes, name: service, rpcs, topics: topicsOf }: Definition<Rpcs, Change>,
-): Clients<Rpcs, Change> => {
-  const procedures = Array.from(rpcs.requests.values(), (rpc) => compile(service, rpc))
-  const several = Edge.make(Schema.Array(changes))
-  const each = (of: (procedure: Compiled) => (payload: unknown) => unknown): object =>
+export const make = <Rpcs extends Rpc.Any, Change>(definition: Definition<Rpcs, Change>): Clients<Rpcs, Change> => {
+  const { name: service, rpcs } = definition
+  const procedures = Array.from(rpcs.requests.values(), (rpc) => Stub.make(service, rpc))
+  const each = (of: (procedure: Stub.Stub) => (payload: unknown, options?: CallOptions) => unknown): object =>
     Object.fromEntries(procedures.map((procedure) => [procedure.name, of(procedure)]))
+  const notReadOnly = (name: string, kind: string) =>
+    new Error(`${service}.${name} has no ${kind} answer: it is not annotated as ReadOnly`)
 
-  // The Schemas of each procedure determine the types of its function.
+  // The Schemas and the middleware of each procedure determine the types of its function.
   return {
-    client: Effect.map(
-      ReplicatedClient,
-      (client) =>
-        each(({ decode, isReadOnly, prepare }) =>
-          isReadOnly
-            ? (payload) =>
-              Effect.flatMap(
-                Effect.suspend(() => client.query(prepare(payload), "linearizable")),
-                ({ exit }) => decode(exit),
-              )
-            : (payload) => Effect.flatMap(Effect.suspend(() => client.call(prepare(payload))), decode)
-        ) as TypedClient<Rpcs>,
+    client: withClient((client, context) =>
+      each(({ bind, decode, discard, isReadOnly }) => {
+        const send = bind(context)
+        const ask = (procedure: Procedure) =>
+          isReadOnly ? Effect.map(client.query(procedure, "linearizable"), ({ exit }) => exit) : client.call(procedure)
+        const answered = (procedure: Procedure) => Effect.flatMap(ask(procedure), decode)
+        const done = (procedure: Procedure) => Effect.flatMap(ask(procedure), discard)
+        return (payload, options) => send(payload, options, options?.discard === true ? done : answered)
+      }) as TypedClient<Rpcs>
     ),
-    stale: Effect.map(
-      ReplicatedClient,
-      (client) =>
-        each(({ decode, isReadOnly, name, prepare }) => (payload) =>
-          isReadOnly
-            ? Effect.flatMap(
-              Effect.suspend(() => client.query(prepare(payload), "stale")),
+    stale: withClient((client, context) =>
+      each(({ bind, decode, isReadOnly, name }) => {
+        if (!isReadOnly) return () => Effect.die(notReadOnly(name, "stale"))
+        const send = bind(context)
+        return (payload, options) =>
+          send(payload, options, (procedure) =>
+            Effect.flatMap(
+              client.query(procedure, "stale"),
               ({ ageMs, exit }) => Effect.map(decode(exit), (value) => ({ value, age: Duration.millis(ageMs) })),
-            )
-            : Effect.die(new Error(`${service}.${name} has no stale answer: it is not annotated as ReadOnly`))
-        ) as StaleClient<Rpcs>,
+            ))
+      }) as StaleClient<Rpcs>
     ),
-    live: each(({ decode, isReadOnly, name, prepare }) => (payload) =>
-      isReadOnly
-        ? Stream.mapEffect(Stream.unwrap(Effect.map(ReplicatedClient, ({ live }) => live(prepare(payload)))), decode)
-        : Stream.die(new Error(`${service}.${name} has no live answer: it is not annotated as ReadOnly`))
+    live: each((stub) => (payload, options) =>
+      stub.isReadOnly
+        ? Stream.mapEffect(opened(stub, payload, options, ({ live }, procedure) => live(procedure)), stub.decode)
+        : Stream.die(notReadOnly(stub.name, "live"))
     ) as LiveClient<Rpcs>,
-    watch: ({ after, from, ...options } = {}) => {
-      const { progress = false, topics } = options
-      const start = after === undefined ? from ?? null : after.index + 1
-      const concerns = (change: Change) => topics === undefined || concern(topics, topicsOf?.(change))
-      return Stream.unwrap(
-        Effect.map(ReplicatedClient, (client) => client.watch(service, start, { ...options, epoch: after?.epoch })),
-      ).pipe(
+    watch: watching(definition) as Clients<Rpcs, Change>["watch"],
+  }
+}
+
+const withClient = <A>(
+  use: (client: ReplicatedClientService, context: Context.Context<never>) => A,
+): Effect.Effect<A, never, ReplicatedClient> =>
+  Effect.contextWith((context: Context.Context<ReplicatedClient>) =>
+    Effect.succeed(use(Context.get(context, ReplicatedClient), context))
+  )
+
+/** A stream of responses. The client's middleware runs once, before it begins. */
+const opened = <A, E>(
+  { bind }: Stub.Stub,
+  payload: unknown,
+  options: ReadOptions | undefined,
+  open: (client: ReplicatedClientService, procedure: Procedure) => Stream.Stream<A, E>,
+): Stream.Stream<A, unknown, ReplicatedClient> =>
+  Stream.unwrap(
+    Effect.flatten(withClient((client, context) =>
+      bind(context)(payload, options, (procedure) => Effect.succeed(open(client, procedure)))
+    )),
+  )
+
+const watching = <Rpcs extends Rpc.Any, Change>(definition: Definition<Rpcs, Change>) => {
+  const { changes, name: service, topics: topicsOf } = definition
+  const stub = Stub.make(service, Middleware.watchOf(definition))
+  const several = Edge.make(Schema.Array(changes))
+  const typed = (error: WatchError): Effect.Effect<unknown, unknown> =>
+    error._tag === "Rejected" && error.denial !== undefined
+      ? Effect.flip(stub.decode({ _tag: "Failure", error: error.denial }))
+      : Effect.succeed(error)
+  return (
+    { after, from, headers, ...options }: WatchOptions = {},
+  ): Stream.Stream<Changes<Change>, unknown, ReplicatedClient> => {
+    const { progress = false, topics } = options
+    const start = after === undefined ? from ?? null : after.index + 1
+    const concerns = (change: Change) => topics === undefined || concern(topics, topicsOf?.(change))
+    return opened(stub, { topics }, { headers }, (client, { headers, span }) =>
+      Stream.catch(
+        client.watch(service, start, { ...options, epoch: after?.epoch, headers, span }),
+        (error) => Stream.fromEffect(Effect.flatMap(typed(error), Effect.fail)),
+      )).pipe(
         Stream.mapEffect(({ changes, epoch, index }) =>
           Effect.map(
-            understand(service, "watch", several.decode(changes)),
+            Stub.understand(service, "watch", several.decode(changes)),
             (all) => ({ index, ...progress ? { epoch } : {}, changes: all.filter(concerns) }),
           )
         ),
         // A node of an older version sends all changes.
         Stream.filter(({ changes }) => progress || changes.length > 0),
       )
-    },
   }
 }
-
-/** A procedure with its Schemas compiled and its types erased. */
-interface Compiled {
-  readonly name: string
-  readonly isReadOnly: boolean
-  readonly prepare: (payload: unknown) => Procedure
-  readonly decode: (exit: messages.Exit) => Effect.Effect<unknown, unknown>
-}
-
-/** A Schema's `make` throws an error that has its details only in its cause. */
-const detailOf = (error: unknown): string =>
-  error instanceof Error && SchemaIssue.isIssue(error.cause)
-    ? SchemaIssue.makeFormatterDefault()(error.cause)
-    : messageOf(error)
-
-const compile = (service: string, rpc: Rpc.Any): Compiled => {
-  // Every procedure of an RpcGroup has these properties.
-  const { _tag: procedure, annotations, errorSchema, payloadSchema, successSchema } = rpc as Rpc.AnyWithProps
-  const edge = (schema: Schema.Top) => Edge.make(schema as Schema.Codec<unknown, unknown>)
-  const [payloads, successes, errors] = [edge(payloadSchema), edge(successSchema), edge(errorSchema)]
-  const encode = (payload: unknown) => {
-    try {
-      return payloads.encode(payloadSchema.make(payload))
-    } catch (cause) {
-      const problem = `${service}.${procedure} was called with a payload that does not match its Schema`
-      throw new Error(`${problem}: ${detailOf(cause)}`)
-    }
-  }
-  return {
-    name: procedure,
-    isReadOnly: Context.get(annotations, ReadOnly),
-    prepare: (payload) => ({ service, procedure, payload: encode(payload) }),
-    decode: (exit) => {
-      switch (exit._tag) {
-        case "Success":
-          return understand(service, procedure, successes.decode(exit.value))
-        case "Failure":
-          return Effect.flatMap(understand(service, procedure, errors.decode(exit.error)), Effect.fail)
-        case "Died":
-          return Effect.die(new Error(`${service}.${procedure} died at the replicas: ${exit.defect}`))
-      }
-    },
-  }
-}
-
-/** An answer that does not match its Schema is a defect: the call took effect, and repeating it would not help. */
-const understand = <A>(
-  service: string,
-  procedure: string,
-  decoded: Exit.Exit<A, Schema.SchemaError>,
-): Effect.Effect<A> =>
-  Exit.isSuccess(decoded) ? Effect.succeed(decoded.value) : Effect.die(
-    new Error(
-      `${service}.${procedure} was answered, but the answer does not match the Schema here: ` +
-        `give clients and replicas the same version of the service`,
-      { cause: Cause.squash(decoded.cause) },
-    ),
-  )

@@ -4,6 +4,7 @@
  * @module
  */
 import { Array as Arr, Effect, Stream } from "effect"
+import type { Caller } from "../wire/Caller.ts"
 import { Changed, type Request, Unwatch, Watch, type Watching as WatchingMessage } from "../wire/messages.ts"
 import type { Topics } from "../wire/Topics.ts"
 import { ChangesCompacted, Rejected, Unavailable, type WatchError } from "./errors.ts"
@@ -17,7 +18,7 @@ import type { Route } from "./Route.ts"
 const capacity = 1024
 
 /** Options of a watch. */
-export interface WatchOptions {
+export interface WatchOptions extends Caller {
   /**
    * The epoch of the last change before the first one, if known. It lets a node notice that its cluster does not have
    * that change.
@@ -58,8 +59,8 @@ export class Watching extends Inquiry {
   }
 
   request(id: number): Request {
-    const { service, topics } = this.watched
-    return Watch({ id, service, from: this.next, epoch: this.epoch, topics })
+    const { guest, headers, service, span, topics } = this.watched
+    return Watch({ id, service, from: this.next, epoch: this.epoch, topics, guest, headers, span })
   }
 
   override farewell(id: number): Request {
@@ -84,6 +85,12 @@ export class Watching extends Inquiry {
             ...isTold ? { end: { index: next - 1, epoch } } : {},
           }),
         )
+      }
+      case "Answered": {
+        const { exit } = answer
+        const problem = exit._tag === "Died" ? exit.defect : "its middleware denied it"
+        const denial = exit._tag === "Failure" && { denial: exit.error }
+        return this.fail(new Rejected({ service, procedure: "watch", problem, ...denial }))
       }
       case "TokenRefused":
         return this.fail(answer)

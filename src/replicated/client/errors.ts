@@ -73,15 +73,22 @@ const RejectedBase: TaggedErrorClass<Rejected, "Rejected", {
   readonly service: Schema.String
   readonly procedure: Schema.String
   readonly problem: Schema.String
+  readonly reason: Schema.optionalKey<Schema.Literal<"KeyReused">>
+  readonly denial: Schema.optionalKey<typeof Schema.Json>
 }> = Schema.TaggedError<Rejected>()("Rejected", {
   service: Schema.String,
   procedure: Schema.String,
   problem: Schema.String,
+  reason: Schema.optionalKey(Schema.Literal("KeyReused")),
+  denial: Schema.optionalKey(Schema.Json),
 })
 
 /**
  * The replicas refuse the request, and nothing was done. Either they run another version of the service, without this
  * procedure or with another Schema for its payload, or the payload is too large.
+ *
+ * `reason` is "KeyReused" if the call's idempotency key belongs to another payload. If middleware denies a watch in JSON,
+ * `denial` is the JSON of its error; a service's own `watch` fails with that error instead.
  */
 export class Rejected extends RejectedBase {
   override get message(): string {

@@ -44,7 +44,9 @@ export const probe = (
           ? fail(problem)
           : finish(Effect.fail(new Unavailable({ problem: problem.message }))),
       take: (_link, _question, response: Response) =>
-        response._tag === "Status" ? finish(Effect.succeed(response)) : fail(`it answered ${response._tag}`),
+        response._tag === "Status"
+          ? finish(Effect.succeed(response))
+          : fail(response._tag === "Invalid" ? response.problem : `it answered ${response._tag}`),
       retry: () => {},
     }
     const ignore = link.tell(asker)

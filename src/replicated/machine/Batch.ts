@@ -7,13 +7,20 @@ import { Schema } from "effect"
 import { CheckedJson } from "../../model/CheckedJson.ts"
 import * as Message from "../../role/Message.ts"
 import { Limits } from "./Limits.ts"
+import * as Provided from "./Provided.ts"
+import { Key } from "./Remembered.ts"
 
 /** Opens a session. The nonce keeps its name unpredictable, and different from names in an earlier log. */
 export interface Open {
   readonly _tag: "Open"
   readonly nonce: string
+  /** The address of the guest whose session it is. */
+  readonly guest?: string | undefined
 }
-export const Open: Message.Message<Open> = Message.make("Open", { nonce: Schema.String })
+export const Open: Message.Message<Open> = Message.make("Open", {
+  nonce: Schema.String,
+  guest: Schema.optional(Schema.String),
+})
 
 /** A command in a session. See `Call` in `wire/messages.ts`. */
 export interface Call {
@@ -24,6 +31,10 @@ export interface Call {
   readonly service: string
   readonly procedure: string
   readonly payload: Schema.Json
+  /** What middleware has provided. Absent if the procedure has none. */
+  readonly provided?: Provided.Values | undefined
+  /** The key under which the answer is remembered. */
+  readonly key?: Key | undefined
 }
 export const Call: Message.Message<Call> = Message.make("Call", {
   session: Schema.String,
@@ -32,6 +43,8 @@ export const Call: Message.Message<Call> = Message.make("Call", {
   service: Schema.String,
   procedure: Schema.String,
   payload: CheckedJson,
+  provided: Schema.optional(Provided.Values),
+  key: Schema.optional(Key),
 })
 
 /** Keeps a session from expiring. */

@@ -3,20 +3,23 @@
  *
  * @module
  */
-import { Context, Schema } from "effect"
+import { Context, Result, Schema, type SchemaAST } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import { isStreamSchema } from "effect/rpc/RpcSchema"
 import * as Storable from "../../model/storable/Storable.ts"
 import { isAnyJson } from "../../model/storable/names.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import * as Edge from "../../runtime/Edge.ts"
+import { defectSchemaOf, parseOptionsOf } from "./annotations.ts"
 import { isAmbiguous } from "./Ambiguous.ts"
 import type { Difference } from "./digest/differences.ts"
 import { differenceOf } from "./digest/Digest.ts"
 import { shapeOf } from "./digest/shape.ts"
 import { type DueTable, dueTablesOf } from "./DueRows.ts"
 import * as Exact from "./Exact.ts"
+import { errorOf, watchOf } from "./Middleware.ts"
 import { partsOf } from "./parts.ts"
+import { Provided } from "./Provided.ts"
 import { ReadOnly } from "./ReadOnly.ts"
 import type { Any, Call, Deadlines, Fullness, Outcome, Program } from "./Service.ts"
 import { StateReader } from "./snapshot/StateReader.ts"
@@ -36,7 +39,10 @@ export interface Procedure {
   readonly isReadOnly: boolean
   readonly payload: Edge.JsonEdge<unknown>
   readonly success: Edge.JsonEdge<unknown>
+  /** Includes the errors of its middleware. */
   readonly error: Edge.JsonEdge<unknown>
+  /** Encodes a defect, if the procedure has a Schema for that, and the defect matches it. */
+  readonly defect: (defect: unknown) => { readonly value: Schema.Json } | undefined
   readonly handle: Handle
   readonly whenFull: WhenFull | undefined
   /** The Schema of `success`. */
@@ -49,6 +55,9 @@ export interface Compiled {
   readonly procedures: ReadonlyMap<string, Procedure>
   /** The services that its handlers may call, by name, with the procedures that it knows of them. */
   readonly uses: ReadonlyMap<string, ReadonlyArray<string>>
+  readonly provided: Provided
+  /** The errors of the middleware that guards its watches. */
+  readonly watchError: Edge.JsonEdge<unknown>
   readonly state: Edge.JsonEdge<unknown>
   /** Encode and decode the state for snapshots. */
   readonly writer: StateWriter
@@ -99,15 +108,22 @@ const edgeOf = (
  * Gives each handler its own copy of the payload. Without that, a Schema that accepts any JSON would share the payload
  * with the log.
  */
-const unshared = (schema: Schema.Codec<unknown, unknown>): Edge.JsonEdge<unknown> => {
-  const edge = Exact.make(schema)
+const unshared = (schema: Schema.Codec<unknown, unknown>, options?: SchemaAST.ParseOptions): Edge.JsonEdge<unknown> => {
+  // No other option may loosen the checks, or change how old entries are read.
+  const edge = Exact.make(schema, options?.errors && { errors: options.errors })
   const isShared = partsOf(Schema.toCodecJson(schema).ast).some(isAnyJson)
   return isShared ? { ...edge, decode: (input) => edge.decode(structuredClone(input)) } : edge
 }
 
+const defectOf = (rpc: Rpc.Any): Procedure["defect"] => {
+  const schema = defectSchemaOf(rpc)
+  const edge = schema && Edge.make(schema)
+  return (defect) => edge && Result.getOrUndefined(Result.try(() => ({ value: edge.encode(defect) })))
+}
+
 const procedureOf = (service: Any, rpc: Rpc.Any): Procedure => {
   // The types of `ReplicatedService.make` ensure these properties, and handlers that match the procedures.
-  const { annotations, errorSchema, payloadSchema, successSchema } = rpc as Rpc.AnyWithProps
+  const { annotations, payloadSchema, successSchema } = rpc as Rpc.AnyWithProps
   const handlers = service.handlers as { readonly [tag: string]: Handle | undefined }
   const whenFull = service.whenFull as { readonly [tag: string]: WhenFull | undefined }
   const refuse = (problem: string) => new Error(`service "${service.name}", procedure "${rpc._tag}": ${problem}`)
@@ -120,9 +136,10 @@ const procedureOf = (service: Any, rpc: Rpc.Any): Procedure => {
     edgeOf(schema as Schema.Codec<unknown, unknown>, what, refuse, make)
   return {
     isReadOnly: Context.get(annotations, ReadOnly),
-    payload: edge(payloadSchema, "its payload", unshared),
+    payload: edge(payloadSchema, "its payload", (schema) => unshared(schema, parseOptionsOf(rpc))),
     success: edge(successSchema, "its success"),
-    error: edge(errorSchema, "its error"),
+    error: edge(errorOf(rpc), "its error"),
+    defect: defectOf(rpc),
     handle,
     whenFull: whenFull[rpc._tag],
     schema: successSchema as Schema.Codec<unknown, unknown>,
@@ -170,6 +187,8 @@ export const compile = (service: Any): Compiled => {
     name,
     procedures,
     uses: usesOf(service, refuse),
+    provided: new Provided(service.provided ?? {}, (schema, what) => edgeOf(schema, what, refuse, unshared), refuse),
+    watchError: Edge.make(errorOf(watchOf(service))),
     state,
     writer: new StateWriter(service.state),
     reader: new StateReader(service.state, state.decode),

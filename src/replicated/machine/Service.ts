@@ -3,11 +3,14 @@
  *
  * @module
  */
-import type { Effect, Schema } from "effect"
+import type { Context, Effect, Schema } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
+import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
 import type { NodeId } from "../../model/NodeId.ts"
 import type { Key, Table } from "../../model/Table.ts"
+import type * as Middleware from "./Middleware.ts"
+import type { Schemas as ProvidedSchemas } from "./Provided.ts"
 
 /** Information for a handler besides the state and the payload. */
 export interface Call {
@@ -163,13 +166,25 @@ export interface Definition<Rpcs extends Rpc.Any, State, Change, Used extends st
    * of procedures that are missing here fail with `Unavailable`.
    */
   readonly whenFull?: NoInfer<WhenFull<Rpcs>>
+  /**
+   * The Schema of each service that middleware provides, by its key, as in `{ Caller: Schema.String }`. Its value goes
+   * through the log to the handler. With `null` it stays at the node, for other middleware. Default: none.
+   */
+  readonly provided?: NoInfer<ProvidedSchemas<Rpcs>>
+  /** The middleware that guards watches, the innermost first. Default: that of all procedures together. */
+  readonly watchMiddleware?: NoInfer<ReadonlyArray<Middleware.Of<Rpcs> & RpcMiddleware.AnyService>>
+  /**
+   * Whether callers without the node's token may use the service. Each procedure must then have middleware. Default:
+   * false.
+   */
+  readonly open?: boolean
 }
 
 /** Any replicated service. */
 export interface Any {
   readonly name: string
   readonly version?: string | undefined
-  readonly rpcs: { readonly requests: ReadonlyMap<string, Rpc.Any> }
+  readonly rpcs: { readonly requests: ReadonlyMap<string, Rpc.Any>; readonly annotations?: Context.Context<never> }
   readonly state: Schema.Codec<unknown, unknown>
   readonly initial: unknown
   readonly changes: Schema.Codec<unknown, unknown>
@@ -180,4 +195,9 @@ export interface Any {
   readonly onDue?: unknown
   readonly deadlines: object | undefined
   readonly whenFull: object
+  readonly provided?: object
+  readonly watchMiddleware?: ReadonlyArray<RpcMiddleware.AnyService>
+  readonly open?: boolean
+  /** The Layer that `provide` was given. */
+  readonly middleware?: object
 }

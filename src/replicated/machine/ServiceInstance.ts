@@ -235,7 +235,7 @@ export class ServiceInstance {
       return sealed
     } catch (defect) {
       this.onDefect(`${this.service.name}.${name}`, defect)
-      return seal({ _tag: "Died", defect: described(defect) })
+      return seal({ _tag: "Died", defect: described(defect), ...procedure.defect(defect) })
     }
   }
 

@@ -5,18 +5,24 @@
  * @module
  */
 import { Schema } from "effect"
+import type { Call } from "./Batch.ts"
+import { GuestSessions } from "./GuestSessions.ts"
 import type { Limits } from "./Limits.ts"
-import { Exit } from "../wire/messages.ts"
+import { Exit } from "../wire/Exit.ts"
 
 /** The answer to a request, kept in a session. */
 export interface Kept {
   readonly request: number
   readonly exit: Exit
+  /** Names the procedure and the caller, if middleware has let the call in. Nobody else gets the answer. */
+  readonly owner: string | undefined
   /** Its length in a snapshot, in UTF-16 units. */
   readonly length: number
 }
 
 interface Session {
+  /** The address of the guest whose session it is. */
+  readonly guest: string | undefined
   settled: number
   usedMs: number
   /** The length of its kept answers, in UTF-16 units. */
@@ -25,31 +31,47 @@ interface Session {
   readonly answers: Map<number, Kept>
 }
 
+type KeptImage = readonly [request: number, exit: Exit, owner?: string]
+
 /** The part of a snapshot for a session. */
 export interface SessionImage {
   readonly id: string
+  readonly guest?: string
   readonly settled: number
   readonly usedMs: number
-  readonly answers: ReadonlyArray<readonly [request: number, exit: Exit]>
+  readonly answers: ReadonlyArray<KeptImage>
 }
 export const SessionImage: Schema.Codec<SessionImage, unknown> = Schema.Struct({
   id: Schema.String,
+  guest: Schema.optionalKey(Schema.String),
   settled: Schema.Natural,
   usedMs: Schema.Natural,
-  answers: Schema.Array(Schema.Tuple([Schema.Natural, Exit])),
+  answers: Schema.Array(Schema.Tuple([Schema.Natural, Exit, Schema.optionalKey(Schema.String)])),
 })
 
-const measure = (request: number, exit: Exit): Kept => ({
+/** The owner of the answer to a call. */
+export const ownerOf = ({ procedure, provided, service }: Call): string | undefined =>
+  provided && JSON.stringify([service, procedure, provided])
+
+/** Leaves out the value of a defect. It may have a stack, which differs between replicas. */
+const imageOf = (request: number, exit: Exit, owner: string | undefined): KeptImage => {
+  const stored: Exit = exit._tag === "Died" ? { _tag: "Died", defect: exit.defect } : exit
+  return owner === undefined ? [request, stored] : [request, stored, owner]
+}
+
+/** Measures an answer. */
+export const measure = (request: number, exit: Exit, owner?: string): Kept => ({
   request,
   exit,
-  length: JSON.stringify([request, exit]).length + ",".length,
+  owner,
+  length: JSON.stringify(imageOf(request, exit, owner)).length + ",".length,
 })
 
 /**
  * Measures an answer. Throws if a single answer is longer than all answers together may be, unless it reports a defect.
  */
-export const measured = (request: number, exit: Exit, { answersLength }: Limits): Kept => {
-  const kept = measure(request, exit)
+export const measured = (request: number, exit: Exit, { answersLength }: Limits, owner?: string): Kept => {
+  const kept = measure(request, exit, owner)
   if (kept.length <= answersLength || exit._tag === "Died") return kept
   throw new Error(`its answer is ${kept.length} characters of JSON; at most ${answersLength} can be kept`)
 }
@@ -58,18 +80,19 @@ export const measured = (request: number, exit: Exit, { answersLength }: Limits)
  * The state of a request: its answer if it was applied, "new" if it must be applied now, or the reason why it must not
  * be.
  */
-export type Known = Exit | "new" | "no session" | "too many answers"
+export type Known = Exit | "new" | "no session" | "too many answers" | "another's"
 
 /** All open sessions, the least recently used first. That one also expires first, because the clock never goes back. */
 export class Sessions {
   private readonly open = new Map<string, Session>()
-  /** The length of all kept answers, in UTF-16 units. */
+  /** The length of all kept answers except those of guests, in UTF-16 units. */
   private length = 0
+  private readonly guests = new GuestSessions()
 
   constructor(images: ReadonlyArray<SessionImage> = []) {
-    for (const { answers, id, settled, usedMs } of images) {
-      this.open.set(id, { settled, usedMs, length: 0, answers: new Map() })
-      for (const [request, exit] of answers) this.keep(id, measure(request, exit))
+    for (const { answers, guest, id, settled, usedMs } of images) {
+      this.begin(id, usedMs, guest, settled)
+      for (const [request, exit, owner] of answers) this.keep(id, measure(request, exit, owner))
     }
   }
 
@@ -77,15 +100,28 @@ export class Sessions {
     return this.open.size
   }
 
-  begin(id: string, nowMs: number): void {
-    this.open.set(id, { settled: 0, usedMs: nowMs, length: 0, answers: new Map() })
+  /** Whether another session may begin. Those of guests do not count, and always may. */
+  hasRoom({ sessions }: Limits): boolean {
+    return this.open.size - this.guests.size < sessions
+  }
+
+  begin(id: string, nowMs: number, guest?: string, settled = 0): void {
+    this.open.set(id, { guest, settled, usedMs: nowMs, length: 0, answers: new Map() })
+    if (guest !== undefined) this.guests.begin(guest, id)
+  }
+
+  /** Ends sessions of guests until they fit their room, which is a quarter of that for the answers of all others. */
+  makeRoom({ answersLength }: Limits): void {
+    const room = answersLength / 4
+    for (let id = this.guests.surplus(room); id !== undefined; id = this.guests.surplus(room)) this.end(id)
   }
 
   /** Ends a session. Returns whether it was open. */
   end(id: string): boolean {
     const session = this.open.get(id)
     if (session === undefined) return false
-    this.length -= session.length
+    this.grow(session, -session.length)
+    if (session.guest !== undefined) this.guests.end(session.guest, id)
     return this.open.delete(id)
   }
 
@@ -101,15 +137,15 @@ export class Sessions {
    * Thresholds for Shared-Memory Packet Switches", 1998). So a single session that never settles its calls gets half of
    * the room, and two get a third each; the rest stays free for others.
    */
-  find(id: string, request: number, settled: number, nowMs: number, limits: Limits): Known {
+  find(id: string, request: number, settled: number, nowMs: number, limits: Limits, owner?: string): Known {
     const session = this.used(id, nowMs)
     if (session === undefined) return "no session"
     if (settled > session.settled) this.settle(session, settled)
     if (request < session.settled) return "no session"
     const known = session.answers.get(request)
-    if (known !== undefined) return known.exit
+    if (known !== undefined) return known.owner === undefined || known.owner === owner ? known.exit : "another's"
     const isFull = session.answers.size >= limits.answersPerSession ||
-      session.length >= limits.answersLength - this.length
+      (session.guest === undefined && session.length >= limits.answersLength - this.length)
     return isFull ? "too many answers" : "new"
   }
 
@@ -123,8 +159,7 @@ export class Sessions {
     const session = this.open.get(id)
     if (session === undefined) return
     session.answers.set(kept.request, kept)
-    session.length += kept.length
-    this.length += kept.length
+    this.grow(session, kept.length)
   }
 
   /** Ends all sessions that have expired. */
@@ -143,11 +178,12 @@ export class Sessions {
   get image(): ReadonlyArray<SessionImage> {
     return Array.from(
       this.open,
-      ([id, { answers, settled, usedMs }]) => ({
+      ([id, { answers, guest, settled, usedMs }]) => ({
         id,
+        ...guest !== undefined && { guest },
         settled,
         usedMs,
-        answers: Array.from(answers.values(), ({ exit, request }) => [request, exit] as const),
+        answers: Array.from(answers.values(), ({ exit, owner, request }) => imageOf(request, exit, owner)),
       }),
     )
   }
@@ -159,6 +195,7 @@ export class Sessions {
       session.usedMs = nowMs
       this.open.delete(id)
       this.open.set(id, session)
+      if (session.guest !== undefined) this.guests.use(session.guest, id)
     }
     return session
   }
@@ -175,9 +212,13 @@ export class Sessions {
   }
 
   private drop(session: Session, request: number): void {
-    const length = session.answers.get(request)?.length ?? 0
-    session.length -= length
-    this.length -= length
+    this.grow(session, -(session.answers.get(request)?.length ?? 0))
     session.answers.delete(request)
+  }
+
+  private grow(session: Session, length: number): void {
+    session.length += length
+    if (session.guest === undefined) this.length += length
+    else this.guests.grow(session.guest, length)
   }
 }

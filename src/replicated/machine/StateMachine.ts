@@ -6,6 +6,7 @@
  */
 import { Cause, type Context, Exit, Schema } from "effect"
 import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
+import { type Answer, done, refusals, tooManySessions } from "./answers.ts"
 import type { Batch, Call, Entry } from "./Batch.ts"
 import * as History from "./History.ts"
 import {
@@ -16,23 +17,18 @@ import {
   ServiceInstanceImage,
 } from "./ServiceInstance.ts"
 import { Limits, standard } from "./Limits.ts"
-import type { Answered, NoSession, Opened, Unavailable } from "../wire/messages.ts"
 import type * as messages from "../wire/messages.ts"
 import { EntryContext } from "./EntryContext.ts"
 import type { Frame } from "./Frame.ts"
 import { InnerCalls } from "./InnerCalls.ts"
 import type { Outlet } from "./Outlet.ts"
 import type { Compiled, OnDefect, Procedure } from "./Procedure.ts"
+import { Remembered } from "./Remembered.ts"
 import * as Rules from "./Rules.ts"
-import { type Kept, measured, SessionImage, Sessions } from "./Sessions.ts"
+import { type Kept, measure, measured, ownerOf, SessionImage, Sessions } from "./Sessions.ts"
 import { finish, type Work } from "./snapshot/Work.ts"
 
-/** The answer to an entry. */
-export type Answer =
-  | Omit<Opened, "id">
-  | Omit<Answered, "id">
-  | Omit<NoSession, "id">
-  | Omit<Unavailable, "id">
+export type { Answer }
 
 /** The contents of a snapshot: the whole state machine. */
 export interface StateMachineImage {
@@ -45,6 +41,8 @@ export interface StateMachineImage {
   readonly adoptedRules?: number
   readonly limits: Limits
   readonly sessions: ReadonlyArray<SessionImage>
+  /** Checked in slices, when it is restored. */
+  readonly remembered?: ReadonlyArray<unknown>
   readonly services: ReadonlyArray<ServiceInstanceImage>
 }
 export const StateMachineImage: Schema.Codec<StateMachineImage, unknown> = Schema.Struct({
@@ -57,6 +55,7 @@ export const StateMachineImage: Schema.Codec<StateMachineImage, unknown> = Schem
   adoptedRules: Schema.optionalKey(Schema.Natural),
   limits: Limits,
   sessions: Schema.Array(SessionImage),
+  remembered: Schema.optionalKey(Schema.Array(Schema.Any)),
   services: Schema.Array(ServiceInstanceImage),
 })
 
@@ -78,17 +77,6 @@ export class UnsupportedEntry extends UnsupportedEntryBase {
 export type StrangeEntry = UnsupportedEntry
 /** @deprecated Use `UnsupportedEntry`. */
 export const StrangeEntry: typeof UnsupportedEntry = UnsupportedEntry
-
-const done: Answer = { _tag: "Answered", exit: { _tag: "Success", value: null }, ageMs: 0 }
-const noSession: Answer = { _tag: "NoSession" }
-const tooManySessions: Answer = {
-  _tag: "Unavailable",
-  why: "too many sessions are open; try again when some have ended",
-}
-const tooManyAnswers: Answer = {
-  _tag: "Unavailable",
-  why: "too many answers of this session are kept; settle some requests, or try again later",
-}
 
 /** A procedure, and the running service that it belongs to. */
 export interface Located {
@@ -112,6 +100,7 @@ export class StateMachine {
   adoptedRules: number | undefined
   limits: Limits = standard
   sessions: Sessions = new Sessions()
+  remembered: Remembered = new Remembered()
   /** By name, and sorted by name. */
   readonly services: ReadonlyMap<string, ServiceInstance>
   /** Counts runs of handlers and new sessions. It makes their random numbers and names differ. */
@@ -200,6 +189,7 @@ export class StateMachine {
     this.nowMs = Math.max(this.nowMs, nowMs)
     this.context.enter(origin, rules >= Rules.sealed || batch.isSealed === true)
     this.sessions.expire(this.nowMs, this.limits)
+    this.remembered.expire(this.nowMs)
     for (const service of this.services.values()) {
       service.history.enter(origin)
       service.follow(rules)
@@ -239,6 +229,7 @@ export class StateMachine {
       ...this.adoptedRules !== undefined && { adoptedRules: this.adoptedRules },
       limits: this.limits,
       sessions: this.sessions.image,
+      ...!this.remembered.isEmpty && { remembered: this.remembered.image },
       services: Array.from(this.services.values(), ({ image }) => image),
     }
   }
@@ -266,6 +257,7 @@ export class StateMachine {
         problem: `the snapshot follows rules ${adoptedRules}, which this version does not know`,
       })
     }
+    const remembered = yield* Remembered.restoring(image.remembered)
     const installs: Array<() => void> = []
     for (const [name, service] of this.services) installs.push(yield* service.prepare(images.get(name)))
     this.adoptedRules = adoptedRules
@@ -277,23 +269,25 @@ export class StateMachine {
     this.history = history
     this.limits = limits
     this.sessions = new Sessions(sessions)
+    this.remembered = remembered
     for (const install of installs) install()
   }
 
   private answer(entry: Entry, seed: number): Answer {
     switch (entry._tag) {
       case "Open": {
-        if (this.sessions.size >= this.limits.sessions) return tooManySessions
+        if (entry.guest === undefined && !this.sessions.hasRoom(this.limits)) return tooManySessions
         const session = `${(this.ordinal++).toString(36)}-${entry.nonce}`
-        this.sessions.begin(session, this.nowMs)
+        this.sessions.begin(session, this.nowMs, entry.guest)
+        this.sessions.makeRoom(this.limits)
         return { _tag: "Opened", session, timeToLiveMs: this.limits.sessionTimeToLiveMs }
       }
       case "Call":
         return this.call(entry, seed)
       case "KeepAlive":
-        return this.sessions.use(entry.session, this.nowMs) ? done : noSession
+        return this.sessions.use(entry.session, this.nowMs) ? done : refusals["no session"]
       case "Close":
-        return this.sessions.end(entry.session) ? done : noSession
+        return this.sessions.end(entry.session) ? done : refusals["no session"]
       case "Configure":
         this.limits = entry.limits
         return done
@@ -301,17 +295,22 @@ export class StateMachine {
   }
 
   private call(entry: Call, seed: number): Answer {
-    const { request, session, settled } = entry
-    const known = this.sessions.find(session, request, settled, this.nowMs, this.limits)
-    if (known === "no session") return noSession
-    if (known === "too many answers") return tooManyAnswers
-    if (known !== "new") return { _tag: "Answered", exit: known, ageMs: 0 }
-    const kept = this.run(entry, seed)
+    const { key, request, session, settled } = entry
+    const owner = ownerOf(entry)
+    const known = this.sessions.find(session, request, settled, this.nowMs, this.limits, owner)
+    if (typeof known !== "string") return { _tag: "Answered", exit: known, ageMs: 0 }
+    if (known !== "new") return refusals[known]
+    const remembered = key === undefined ? "new" : this.remembered.find(key, this.nowMs, this.limits)
+    if (remembered === "reused" || remembered === "no room") return refusals[remembered]
+    const kept = remembered === "new" ? this.run(entry, seed) : measure(request, remembered, owner)
+    if (key !== undefined && remembered === "new") this.remembered.keep(key, kept.exit, kept.length, this.nowMs)
     this.sessions.keep(session, kept)
+    this.sessions.makeRoom(this.limits)
     return { _tag: "Answered", exit: kept.exit, ageMs: 0 }
   }
 
-  protected run({ payload, procedure: name, request, service: serviceName }: Call, seed: number): Kept {
+  protected run(entry: Call, seed: number): Kept {
+    const { payload, procedure: name, request, service: serviceName } = entry
     const found = this.find(serviceName, name)
     if (typeof found === "string") throw new UnsupportedEntry({ problem: found })
     const { procedure, service } = found
@@ -323,10 +322,12 @@ export class StateMachine {
       })
     }
     const decoded = decode()
+    const provided = entry.provided && service.service.provided.decode(entry.provided)
+    if (typeof provided === "string") throw new UnsupportedEntry({ problem: `in ${serviceName}.${name}, ${provided}` })
     // An earlier call of the batch may have made something due.
     this.runDue(service, seed)
-    const seal = (exit: messages.Exit) => measured(request, exit, this.limits)
-    return service.call(name, procedure, decoded, decode, this.next(service, seed), seal)
+    const seal = (exit: messages.Exit) => measured(request, exit, this.limits, ownerOf(entry))
+    return service.call(name, procedure, decoded, decode, this.next(service, seed, provided), seal)
   }
 
   private runDue(service: ServiceInstance, seed: number): void {

@@ -51,9 +51,13 @@ const describe = (service: Service.Any): ServiceVersion => {
     ),
   )
   const answers = procedures.map(({ _tag, successSchema }) => [_tag, textOf(successSchema)])
-  const digest = ofText(JSON.stringify([textOf(state), textOf(changes), payloads, answers]))
+  const provided = Object.fromEntries(
+    Object.entries(service.provided ?? {}).sort(([a], [b]) => a < b ? -1 : 1)
+      .flatMap(([key, schema]) => Schema.isSchema(schema) ? [[key, textOf(schema)] as const] : []),
+  )
+  const digest = ofText(JSON.stringify([textOf(state), textOf(changes), payloads, answers, provided]))
   const hex = (digest >>> 0).toString(16).padStart(8, "0")
-  const found = { name, version: label === undefined ? hex : `${label} (${hex})`, payloads }
+  const found = { name, version: label === undefined ? hex : `${label} (${hex})`, payloads, provided }
   described.set(service, found)
   return found
 }

@@ -3,12 +3,18 @@
  *
  * @module
  */
-import { Cause, Effect, Exit, type Schema } from "effect"
+import { Cause, type Context, Effect, Exit, type Schema } from "effect"
 import * as JsonLength from "../../model/JsonLength.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { type Call, Close, type Entry, KeepAlive, Open } from "../machine/Batch.ts"
+import type * as Provided from "../machine/Provided.ts"
+import type { Key } from "../machine/Remembered.ts"
+import * as Rules from "../machine/Rules.ts"
+import { nonceOf } from "../wire/Caller.ts"
 import { isWithin, maxDepth } from "../wire/Depth.ts"
+import type { CommonRules } from "./CommonRules.ts"
+import { keyOf } from "./gate/keys.ts"
 import type { Refusal } from "./CommonServices.ts"
 import type { Identification } from "./Identification.ts"
 import type { Leaders, Waiter } from "./Leaders.ts"
@@ -33,6 +39,7 @@ export interface Dependencies {
   readonly watches: Watches
   readonly liveQueries: LiveQueries
   readonly leaders: Leaders
+  readonly rules: CommonRules
   readonly viewRequests: ViewRequests
   readonly identification: Identification
   readonly fork: (effect: Effect.Effect<void>) => void
@@ -51,7 +58,7 @@ export interface Dependencies {
 }
 
 /** The most watches of a connection, and the most live queries. Each takes about a kilobyte. */
-const maxWatches = 16_384
+export const maxWatches = 16_384
 
 const tooMany = (id: number, what: string): messages.Response => {
   const why = `this connection has ${maxWatches} ${what}, the most that it may have: end some, or use another client`
@@ -69,7 +76,13 @@ interface Accepted {
 /** An accepted payload, or an error message. */
 type Checked = Accepted | { readonly problem: string }
 
-/** The requests of one connection. */
+/** What middleware has provided: for the log, and for the handler of a query. */
+export interface Pass {
+  readonly values: Provided.Values
+  readonly services: Context.Context<never>
+}
+
+/** The requests of one connection. They have passed its `Gate`. */
 export class ClientConnection implements Connection {
   private isClosed = false
   private readonly own = new Map<number, Watch>()
@@ -79,9 +92,11 @@ export class ClientConnection implements Connection {
   private stopAwaitingId: (() => void) | undefined
   private readonly with: Dependencies
   private readonly respond: (response: messages.Response) => void
+  private readonly pass: Pass | undefined
 
-  constructor(dependencies: Dependencies, respond: (response: messages.Response) => void) {
+  constructor(dependencies: Dependencies, respond: (response: messages.Response) => void, pass?: Pass) {
     this.with = dependencies
+    this.pass = pass
     this.respond = (response) => {
       if (!this.isClosed) respond(response)
     }
@@ -94,7 +109,7 @@ export class ClientConnection implements Connection {
     if (why !== undefined) return this.respond(messages.Unavailable({ id, why }))
     switch (request._tag) {
       case "Open":
-        return this.propose(id, Open({ nonce: Math.abs(this.with.seed()).toString(36) }))
+        return this.open(request)
       case "Call":
         return this.call(request)
       case "KeepAlive":
@@ -127,12 +142,19 @@ export class ClientConnection implements Connection {
     this.with.proposer.add(entry, length, (outcome) => this.respond({ ...outcome, id }))
   }
 
+  private open({ guest, id }: messages.Open): void {
+    if (guest === undefined) return this.propose(id, Open({ nonce: Math.abs(this.with.seed()).toString(36) }))
+    const why = this.with.rules.need(Rules.withCallers)
+    if (why !== undefined) return this.respond(messages.Unavailable({ id, why }))
+    this.propose(id, Open({ nonce: nonceOf(guest), guest: guest.address }))
+  }
+
   private call(call: messages.Call): void {
     const { id, payload, procedure, request, service, session, settled } = call
     const checked = this.check(service, procedure, payload, false)
     if (checked.problem !== undefined) return this.refuse(id, checked.problem)
     const { json } = checked
-    const length = JsonLength.of(json)
+    const length = JsonLength.of(json) + (this.pass === undefined ? 0 : JsonLength.of(this.pass.values))
     const { maxPayloadLength } = this.with
     if (length > maxPayloadLength) {
       return this.refuse(
@@ -140,12 +162,30 @@ export class ClientConnection implements Connection {
         `the payload is about ${length} characters of JSON; at most ${maxPayloadLength} are allowed`,
       )
     }
-    const refusal = this.refusalOfGrowth(call, checked)
+    const key = keyOf(call, checked, this.pass?.values)
+    if (typeof key === "string") return this.refuse(id, key)
+    const refusal = this.refusalOfGrowth(call, checked, key)
     if (refusal !== undefined) return this.respond(refusal)
-    const entry: Call = { _tag: "Call", session, request, settled, service, procedure, payload: json }
+    const plain: Call = { _tag: "Call", session, request, settled, service, procedure, payload: json }
+    const entry = key === undefined && this.pass === undefined ? plain : this.withCaller(plain, key, call)
+    if (typeof entry === "string") return this.respond(messages.Unavailable({ id, why: entry }))
     const misfit = this.with.refusalOf(entry)
     if (misfit !== undefined) return this.respond(messages.Unavailable({ id, ...misfit }))
     this.propose(id, entry, length)
+  }
+
+  /**
+   * Adds the key and the provided values to an entry, or says why the cluster cannot apply them yet. While a node of an
+   * older version is a member, a call that such a node would take goes into the log as that node would put it.
+   */
+  private withCaller(entry: Call, key: Key | undefined, { idempotencyKey }: messages.Call): Call | string {
+    const { rules } = this.with
+    const provided = this.pass?.values
+    const isOld = idempotencyKey === undefined && Object.keys(provided ?? {}).length === 0
+    if (isOld && rules.latest < Rules.withCallers && (key === undefined || rules.areUnknown(Rules.withCallers))) {
+      return entry
+    }
+    return rules.need(Rules.withCallers) ?? { ...entry, ...provided && { provided }, ...key && { key } }
   }
 
   /**
@@ -155,9 +195,13 @@ export class ClientConnection implements Connection {
   private refusalOfGrowth(
     { id, isFirst = false, request, session }: messages.Call,
     { located: { procedure }, payload }: Accepted,
+    key: Key | undefined,
   ): messages.Response | undefined {
     const full = this.with.full()
-    if (full === undefined || this.with.machine.sessions.knows(session, request)) return undefined
+    const { nowMs, remembered, sessions } = this.with.machine
+    if (full === undefined || sessions.knows(session, request) || (key && remembered.knows(key, nowMs))) {
+      return undefined
+    }
     if (procedure.whenFull === undefined) {
       return messages.Unavailable({ id, why: `node "${full.node}" has no memory for more`, isFinal: true })
     }
@@ -174,7 +218,7 @@ export class ClientConnection implements Connection {
     const { machine, present, reads, seed } = this.with
     const { located } = checked
     const run = () =>
-      machine.query(located, procedure, checked.payload, seed(), undefined, present.nowMsOf(located.service))
+      machine.query(located, procedure, checked.payload, seed(), this.pass?.services, present.nowMsOf(located.service))
     const answer = (ageMs: number) => {
       const exit = run()
       const referral = consistency === "stale" ? undefined : present.referral()
@@ -278,7 +322,7 @@ export class ClientConnection implements Connection {
    * Decodes the payload, and encodes it again for the log. Decoding may fill in values that depend on time or chance,
    * and these must be the same at every replica.
    */
-  private check(service: string, procedure: string, payload: Schema.Json, isQuery: boolean): Checked {
+  check(service: string, procedure: string, payload: Schema.Json, isQuery: boolean): Checked {
     const located = this.with.machine.find(service, procedure)
     if (typeof located === "string") return { problem: located }
     const { isReadOnly, payload: edge } = located.procedure

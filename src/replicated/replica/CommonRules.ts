@@ -22,10 +22,12 @@ interface Known {
 export class CommonRules {
   private readonly known = new Map<NodeId, number>()
   private adopted: number | undefined
+  /** The latest rules that an entry of this replica has needed. */
+  private needed = Rules.first
   private readonly host: Host | undefined
   private readonly machine: StateMachine
 
-  /** Without a host, nobody keeps older replicas out. So the replica adopts no rules. */
+  /** Without a host, nobody keeps older replicas out. So the replica adopts rules only if an entry needs them. */
   constructor(host: Host | undefined, machine: StateMachine) {
     this.host = host
     this.machine = machine
@@ -36,7 +38,25 @@ export class CommonRules {
     const { adoptedRules = Rules.first } = this.machine
     if (adoptedRules === Rules.latest) return adoptedRules
     const common = Math.min(Rules.latest, this.host?.commonRules() ?? Rules.assumed, ...this.known.values())
-    return Math.max(common, adoptedRules)
+    return Math.max(common, adoptedRules, this.needed)
+  }
+
+  /** Whether some node has said that it does not know these rules. */
+  areUnknown(rules: number): boolean {
+    return this.latest < rules && this.known.values().some((known) => known < rules)
+  }
+
+  /** Why no entry can depend on these rules yet; `undefined` if one can. */
+  obstacleTo(rules: number): string | undefined {
+    if (this.latest >= rules || (this.host === undefined && !this.areUnknown(rules))) return undefined
+    return "some member runs an older version of Synod, or has never been up; start this version on every member"
+  }
+
+  /** Makes new batches follow these rules, unless there is an obstacle. Returns that. */
+  need(rules: number): string | undefined {
+    const obstacle = this.obstacleTo(rules)
+    if (obstacle === undefined) this.needed = Math.max(this.needed, rules)
+    return obstacle
   }
 
   /** Whether later rules than `Rules.assumed` can ever be adopted. */

@@ -81,6 +81,10 @@ export class CommonServices {
     const what = `version ${version} of "${service}"`
     const text = Object.hasOwn(payloads, procedure) ? payloads[procedure] : undefined
     if (text === undefined) return `it runs ${what}, which has no procedure "${procedure}" that writes`
+    // Its handler may need a value that this node's middleware does not provide, or read it in another way.
+    if (JSON.stringify(theirs.provided) !== JSON.stringify(own?.provided)) {
+      return `it runs ${what}, whose middleware provides other values`
+    }
     if (text === null || text === own?.payloads?.[procedure]) return undefined
     const check = this.checks.get(text) ?? Catalogs.checkOf(text)
     this.checks.set(text, check)

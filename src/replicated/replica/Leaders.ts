@@ -15,7 +15,7 @@ export interface Waiter {
 
 /** The leader, as far as this replica knows, and the clients that wait for another one. */
 export class Leaders {
-  private leader: NodeId | null = null
+  leader: NodeId | null = null
   private waiters = new Set<Waiter>()
 
   /** Answers now if another leader is known, or else as soon as one is. */

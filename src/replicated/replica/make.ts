@@ -12,12 +12,13 @@ import { Views } from "../../protocols/Views.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import { Checkpoints } from "./Checkpoints.ts"
-import { ClientConnection } from "./ClientConnection.ts"
 import { CommonRules } from "./CommonRules.ts"
 import { Compactor } from "./Compactor.ts"
 import { CommonServices } from "./CommonServices.ts"
 import { Comparison } from "./Comparison.ts"
 import type { Diverged } from "./Diverged.ts"
+import { Gate } from "./gate/Gate.ts"
+import * as Guards from "./gate/Guards.ts"
 import { Identification } from "./Identification.ts"
 import * as Defects from "./Defects.ts"
 import { Applier, type Failure } from "./Applier.ts"
@@ -74,12 +75,14 @@ export const make: (
     const { compactAfterLength = 4_194_304, host, id, maxPayloadLength = 1_048_576, mostBytes = Infinity } = options
     const services = yield* Effect.fromResult(compileAll(options))
     const limits = yield* Effect.fromResult(settle(options))
+    const guards = yield* Guards.make(options)
+    yield* Guards.warnOfGroups(options.services)
     const withQuota = host === undefined ? limits : { ...limits, quota: host.quota }
     const log = yield* ReplicatedLog
     const clock = yield* Clock.Clock
     const timers = yield* Timers
     const random = yield* Random.Random
-    const runFork = yield* FiberSet.makeRuntime<never, void, never>()
+    const runFork = yield* FiberSet.makeRuntime()
     /** A part that dies stops the whole replica, so that everyone who waits for it learns of it. */
     const broken = yield* Deferred.make<never>()
     const fork = (effect: Effect.Effect<void>) => {
@@ -261,6 +264,7 @@ export const make: (
       watches,
       liveQueries,
       leaders,
+      rules,
       viewRequests,
       identification,
       fork,
@@ -272,8 +276,13 @@ export const make: (
       stopped: () => stopped,
       idle: () => retired ?? viewRequests.absence ?? idle,
     }
+    let clients = 0
+    const nextClient = () => ++clients
+    const gates = { self: id, parts: dependencies, guards, nextClient, after: timers.after, run: runFork, onDefect }
     return {
-      connect: (respond) => new ClientConnection(dependencies, respond),
+      connect: (respond) => new Gate(gates, respond),
+      isOpen: guards.values().some(({ isOpen }) => isOpen),
+      obstacle: () => rules.obstacleTo(Rules.withCallers),
       identity: host?.identity,
       failure: Deferred.await(failure),
     }

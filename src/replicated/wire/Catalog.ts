@@ -15,6 +15,8 @@ export interface ServiceVersion {
    * peers with other versions get these.
    */
   readonly payloads?: { readonly [procedure: string]: string | null }
+  /** The same for each service that its middleware provides to handlers. */
+  readonly provided?: { readonly [key: string]: string | null }
 }
 
 /** The services of a node, sorted by name. */
@@ -23,4 +25,5 @@ export const Catalog: Schema.Codec<Catalog, unknown> = Schema.Array(Schema.Struc
   name: Schema.String,
   version: Schema.String,
   payloads: Schema.optionalKey(Schema.Record(Schema.String, Schema.NullOr(Schema.String))),
+  provided: Schema.optionalKey(Schema.Record(Schema.String, Schema.NullOr(Schema.String))),
 }))

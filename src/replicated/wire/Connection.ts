@@ -23,4 +23,11 @@ export interface ReplicaService {
   readonly connect: (respond: (response: Response) => void) => Connection
   /** The cluster that the replica belongs to. Only that of a deployed node knows it. */
   readonly identity?: (() => Identity) | undefined
+  /** Whether one of its services is open to callers without the node's token. Default: no. */
+  readonly isOpen?: boolean | undefined
+  /**
+   * Why the cluster cannot serve such callers, or calls with a key; `undefined` if it can. A leader of an older version
+   * would skip the middleware, and ignore the key.
+   */
+  readonly obstacle?: (() => string | undefined) | undefined
 }

@@ -8,11 +8,13 @@ import { Schema } from "effect"
 import { CheckedJson } from "../../model/CheckedJson.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import * as Message from "../../role/Message.ts"
+import { type Caller, fields as caller, Guest } from "./Caller.ts"
+import { Exit } from "./Exit.ts"
 import type { Outdated } from "./live.ts"
-import type { Status } from "./Status.ts"
+import { Status } from "./Status.ts"
 import { Topics } from "./Topics.ts"
 
-export { Status } from "./Status.ts"
+export { Exit, Status }
 
 const Count: Schema.Natural = Schema.Natural
 /** Optional fields, which older programs neither send nor read. */
@@ -22,15 +24,17 @@ const added = { count: Schema.optional(Count), flag: Schema.optional(Schema.Bool
 export interface Open {
   readonly _tag: "Open"
   readonly id: number
+  readonly guest?: Guest | undefined
 }
-export const Open: Message.Message<Open> = Message.make("Open", { id: Count })
+export const Open: Message.Message<Open> = Message.make("Open", { id: Count, guest: Schema.optional(Guest) })
 
 /**
  * A command. It takes effect once, however often the client sends it. `request` numbers the commands of the session.
  * The client has settled all commands below `settled`: the replicas may forget their answers, and refuse late copies of
- * them. `isFirst` says that no earlier attempt can take effect.
+ * them. `isFirst` says that no earlier attempt can take effect. Calls with the same `idempotencyKey` take effect once,
+ * in whichever sessions they come.
  */
-export interface Call {
+export interface Call extends Caller {
   readonly _tag: "Call"
   readonly id: number
   readonly session: string
@@ -40,6 +44,7 @@ export interface Call {
   readonly procedure: string
   readonly payload: Schema.Json
   readonly isFirst?: boolean | undefined
+  readonly idempotencyKey?: string | undefined
 }
 export const Call: Message.Message<Call> = Message.make("Call", {
   id: Count,
@@ -50,13 +55,15 @@ export const Call: Message.Message<Call> = Message.make("Call", {
   procedure: Schema.String,
   payload: CheckedJson,
   isFirst: added.flag,
+  idempotencyKey: Schema.optional(Schema.String),
+  ...caller,
 })
 
 /**
  * A call of a read-only procedure. A `linearizable` query waits until the replica is up to date; a `stale` one is
  * answered at once.
  */
-export interface Query {
+export interface Query extends Caller {
   readonly _tag: "Query"
   readonly id: number
   readonly service: string
@@ -72,6 +79,7 @@ export const Query: Message.Message<Query> = Message.make("Query", {
   payload: CheckedJson,
   consistency: Schema.Literals(["linearizable", "stale"]),
   isLive: added.flag,
+  ...caller,
 })
 
 /** Keeps a session from expiring. */
@@ -94,7 +102,7 @@ export const Close: Message.Message<Close> = Message.make("Close", { id: Count, 
  * Asks for the changes of a service from an index on, or only for new ones (`null`). With `topics`, a node sends only
  * the changes about these topics; a node that knows only rules 0 sends all. `epoch` is the epoch of the last change before `from`.
  */
-export interface Watch {
+export interface Watch extends Caller {
   readonly _tag: "Watch"
   readonly id: number
   readonly service: string
@@ -108,6 +116,7 @@ export const Watch: Message.Message<Watch> = Message.make("Watch", {
   from: Schema.NullOr(Count),
   epoch: added.count,
   topics: added.topics,
+  ...caller,
 })
 
 /** Ends a watch, or a live query (`live.ts`). */
@@ -151,17 +160,6 @@ export const AskStatus: Message.Message<AskStatus> = Message.make("AskStatus", {
 
 /** A request of a client. */
 export type Request = Open | Call | Query | KeepAlive | Close | Watch | Unwatch | AwaitLeader | AskStatus
-
-/** The outcome of a procedure. Values and errors are in the JSON of their Schemas. */
-export type Exit =
-  | { readonly _tag: "Success"; readonly value: Schema.Json }
-  | { readonly _tag: "Failure"; readonly error: Schema.Json }
-  | { readonly _tag: "Died"; readonly defect: string }
-export const Exit: Schema.Codec<Exit, unknown> = Schema.Union([
-  Schema.TaggedStruct("Success", { value: CheckedJson }),
-  Schema.TaggedStruct("Failure", { error: CheckedJson }),
-  Schema.TaggedStruct("Died", { defect: Schema.String }),
-])
 
 /** The session is open. It expires if it is not used for `timeToLiveMs` of the service's time. */
 export interface Opened {
@@ -302,14 +300,23 @@ export const NoSession: Message.Message<NoSession> = Message.make("NoSession", {
 
 /**
  * The replica cannot understand the request: it has no such service or procedure, or the payload does not match its
- * Schema.
+ * Schema. Or the request needs the node's token, or its key belongs to another payload: then `reason` says so.
  */
 export interface Invalid {
   readonly _tag: "Invalid"
   readonly id: number
   readonly problem: string
+  readonly reason?: "Token" | "KeyReused" | undefined
 }
-export const Invalid: Message.Message<Invalid> = Message.make("Invalid", { id: Count, problem: Schema.String })
+export const Invalid: Message.Message<Invalid> = Message.make("Invalid", {
+  id: Count,
+  problem: Schema.String,
+  reason: Schema.optional(Schema.Literals(["Token", "KeyReused"])),
+})
+
+/** Refuses a guest. It does not say whether there is such a service. */
+export const needsToken = (id: number): Invalid =>
+  Invalid({ id, problem: "only open services can be used without the node's token", reason: "Token" })
 
 /** A response of a replica. */
 export type Response =

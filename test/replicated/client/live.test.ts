@@ -179,10 +179,14 @@ it.effect("it polls a node that does not know live queries, and fails when its c
       Effect.gen(function* () {
         const seen = yield* Queue.unbounded<number | Unavailable>()
         const answers = Stream.catchTag(Counter.live.Get(), "Unavailable", Stream.succeed)
-        yield* Effect.forkDetach(Stream.runForEach(answers, (answer) => Queue.offer(seen, answer)))
-        yield* Effect.sleep("2 seconds")
-        cluster.total = 7
-        yield* Effect.sleep("2 seconds")
+        const reader = yield* Effect.gen(function* () {
+          const reader = yield* Effect.forkDetach(Stream.runForEach(answers, (answer) => Queue.offer(seen, answer)))
+          yield* Effect.sleep("2 seconds")
+          cluster.total = 7
+          yield* Effect.sleep("2 seconds")
+          return reader
+        }).pipe(Effect.provide(ReplicatedClient.ReplicatedClient.layer(cluster.transports)))
+        yield* Fiber.join(reader)
         return seen
       }), { nodes: ["a"] })
     expect(yield* Queue.clear(seen)).toEqual([0, 7, new Unavailable({ problem: "the client is closed" })])

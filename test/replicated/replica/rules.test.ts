@@ -5,7 +5,9 @@ import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Rules from "../../../src/replicated/machine/Rules.ts"
 import * as ReplicatedService from "../../../src/replicated/ReplicatedService.ts"
+import { Call } from "../../../src/replicated/wire/messages.ts"
 import { other, patronOn, world } from "../fixture.ts"
+import { as, Till } from "../gate/till.ts"
 
 /** Its balance must not be negative, but the first rules do not check that. */
 const Account = ReplicatedService.make("Account", {
@@ -31,5 +33,22 @@ world(
       rules = Rules.latest
       yield* Effect.sleep("6 seconds")
       expect(yield* patron.call(session, 1, "Account.Withdraw")).toMatchObject({ exit: { _tag: "Died" } })
+    }),
+)
+
+world(
+  "Replica: no entry names its caller while a node would drop that",
+  (log) =>
+    Effect.gen(function* () {
+      let rules = Rules.assumed
+      const others = Effect.sync(() => [{ node: other, keptBytes: 0, mostBytes: 0, rules }])
+      const patron = yield* patronOn(log, { services: [Till], others })
+      const session = yield* patron.open
+      const call = { session, request: 0, settled: 0, service: "Till", procedure: "Pay", payload: { amount: 1 } }
+      const pay = patron.ask((id) => Call({ id, ...call, ...as("ann") }))
+      expect(yield* pay).toMatchObject({ _tag: "Unavailable", why: expect.stringContaining("older version") })
+      rules = Rules.latest
+      yield* Effect.sleep("6 seconds")
+      expect(yield* pay).toMatchObject({ exit: { value: "ann paid 1" } })
     }),
 )

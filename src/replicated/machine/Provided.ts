@@ -1,0 +1,88 @@
+/**
+ * The services that middleware provides to a handler, on their way through the log.
+ *
+ * @module
+ */
+import { Cause, Context, Exit, Schema } from "effect"
+import type * as Rpc from "effect/rpc/Rpc"
+import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
+import { messageOf } from "../../internal/messageOf.ts"
+import { CheckedJson } from "../../model/CheckedJson.ts"
+import type * as Edge from "../../runtime/Edge.ts"
+import { reachableFrom } from "./parts.ts"
+
+/** The Schema of each service that the middleware of these procedures provides, by the service's key. */
+export type Schemas<Rpcs> = {
+  readonly [
+    Service in Extract<
+      RpcMiddleware.Provides<Rpc.Middleware<Rpcs>>,
+      Context.ServiceClass.Shape<string, unknown>
+    > as Service["key"]
+  ]: Schema.Codec<Service["Service"], unknown> | null
+}
+
+/** Provided services in the JSON of their Schemas, by their keys. */
+export interface Values {
+  readonly [key: string]: Schema.Json
+}
+export const Values: Schema.Codec<Values, unknown> = Schema.Record(Schema.String, CheckedJson)
+
+type Codec = Schema.Codec<unknown, unknown>
+
+const hasSecret = (schema: Codec): boolean =>
+  reachableFrom(schema.ast).some(({ annotations }) => annotations?.["expected"] === "Redacted")
+
+/** Converts the provided services of one service. */
+export class Provided {
+  private readonly edges = new Map<string, Edge.JsonEdge<unknown>>()
+
+  /** Throws what `refuse` makes if a Schema is not fit for the log. */
+  constructor(
+    schemas: object,
+    edgeOf: (schema: Codec, what: string) => Edge.JsonEdge<unknown>,
+    refuse: (problem: string) => Error,
+  ) {
+    for (const [key, schema] of Object.entries(schemas)) {
+      if (schema === null) continue
+      const what = `the provided service "${key}"`
+      if (!Schema.isSchema(schema)) throw refuse(`${what} has no Schema; give it one, or null if no handler needs it`)
+      // The type of a definition's `provided` ensures that it needs no services.
+      const codec = schema as Codec
+      if (hasSecret(codec)) {
+        throw refuse(
+          `${what} contains a Redacted value, which the log would hold in clear; provide who the caller is, and ` +
+            "keep the credentials in a service whose Schema is null",
+        )
+      }
+      this.edges.set(key, edgeOf(codec, what))
+    }
+  }
+
+  /** Takes the provided services from the context of a middleware. Throws if one does not match its Schema. */
+  encode(context: Context.Context<never>): Values {
+    const values: Array<readonly [string, Schema.Json]> = []
+    for (const [key, { encode }] of this.edges) {
+      const service = Context.getOrUndefined(context, Context.Service<unknown>(key))
+      try {
+        if (service !== undefined) values.push([key, encode(service)])
+      } catch (cause) {
+        throw new Error(`the provided service "${key}" does not match its Schema: ${messageOf(cause)}`)
+      }
+    }
+    return Object.fromEntries(values)
+  }
+
+  /** The services for a handler, or an error message. Leaves out those that the service no longer names. */
+  decode(values: Values): Context.Context<never> | string {
+    const services = new Map<string, unknown>()
+    for (const [key, value] of Object.entries(values)) {
+      const decoded = this.edges.get(key)?.decode(value)
+      if (decoded === undefined) continue
+      if (Exit.isFailure(decoded)) {
+        return `the provided service "${key}" does not match its Schema: ${Cause.squash(decoded.cause)}`
+      }
+      services.set(key, decoded.value)
+    }
+    return Context.makeUnsafe(services)
+  }
+}

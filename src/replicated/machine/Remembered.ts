@@ -1,0 +1,136 @@
+/**
+ * Remembers the answers to calls with a key, so that such a call takes effect once, whichever client repeats it. The key
+ * is the `primaryKey` of a procedure, or the `Idempotency-Key` of an HTTP request.
+ *
+ * @module
+ */
+import { Cause, Exit as Outcome, Schema } from "effect"
+import { Sha256 } from "../../internal/sha256.ts"
+import * as Edge from "../../runtime/Edge.ts"
+import { Exit } from "../wire/Exit.ts"
+import type { Limits } from "./Limits.ts"
+import type { Work } from "./snapshot/Work.ts"
+
+/** How long an answer is remembered, in the service's time. Old entries depend on it, so only new rules can change it. */
+export const rememberedMs = 3_600_000
+
+/** The most old answers that one batch drops. That is four times what a batch can add. */
+const droppedAtOnce = 1024
+
+/** The key of a call. Its parts are digests, so they are short, and the log does not show what a client chose. */
+export interface Key {
+  readonly name: string
+  /** A repeated call must have this payload. If absent, any will do. */
+  readonly payload?: string
+  /** The address of the guest who calls. */
+  readonly guest?: string
+}
+const keyFields = {
+  name: Schema.String,
+  payload: Schema.optionalKey(Schema.String),
+  guest: Schema.optionalKey(Schema.String),
+}
+export const Key: Schema.Codec<Key, unknown> = Schema.Struct(keyFields)
+
+/** The first 128 bits of the SHA-256 of a value. */
+export const digestOf = (json: Schema.Json): string => {
+  const hash = new Sha256()
+  hash.add(JSON.stringify(json))
+  return hash.hex().slice(0, 32)
+}
+
+interface Row extends Key {
+  readonly untilMs: number
+  /** Its length in a snapshot, in UTF-16 units, roughly. */
+  readonly length: number
+  readonly exit: Exit
+}
+const rows = Edge.make<Row>(
+  Schema.Struct({ ...keyFields, untilMs: Schema.Natural, length: Schema.Natural, exit: Exit }),
+)
+
+/** The length of a row without its answer. */
+const keyLength = 128
+
+/** The state of a key: its answer, "new" if the call must be applied now, or the reason why it must not be. */
+export type Known = Exit | "new" | "reused" | "no room"
+
+/**
+ * The remembered answers. None is forgotten early: when there is no room, calls with new keys are refused. Guests have
+ * room of their own, and one address may take as much of it as all leave free.
+ */
+export class Remembered {
+  private readonly byName = new Map<string, Row>()
+  /** The oldest first, from the index `first` on. */
+  private queue: Array<Row> = []
+  private first = 0
+  private length = 0
+  private guestsLength = 0
+  private readonly byGuest = new Map<string, number>()
+
+  /** Reads the part of a snapshot. */
+  static *restoring(image: ReadonlyArray<unknown> = []): Work<Remembered> {
+    const remembered = new Remembered()
+    for (const json of image) {
+      const row = rows.decode(json)
+      if (Outcome.isFailure(row)) throw Cause.squash(row.cause)
+      remembered.add(row.value)
+      yield row.value.length
+    }
+    return remembered
+  }
+
+  get isEmpty(): boolean {
+    return this.queue.length === this.first
+  }
+
+  get image(): ReadonlyArray<unknown> {
+    return this.queue.slice(this.first)
+  }
+
+  knows({ name }: Key, nowMs: number): boolean {
+    return (this.byName.get(name)?.untilMs ?? 0) > nowMs
+  }
+
+  find({ guest, name, payload }: Key, nowMs: number, { answersLength }: Limits): Known {
+    const row = this.byName.get(name)
+    if (row !== undefined && row.untilMs > nowMs) return row.payload === payload ? row.exit : "reused"
+    const hasRoom = guest === undefined
+      ? this.length < answersLength
+      : (this.byGuest.get(guest) ?? 0) < answersLength / 4 - this.guestsLength
+    return hasRoom ? "new" : "no room"
+  }
+
+  /** Remembers an answer of this length. A call that died has changed nothing, and may be tried again. */
+  keep(key: Key, exit: Exit, length: number, nowMs: number): void {
+    if (exit._tag !== "Died") this.add({ ...key, untilMs: nowMs + rememberedMs, length: keyLength + length, exit })
+  }
+
+  /** Drops some of the answers whose time is over. */
+  expire(nowMs: number): void {
+    for (let dropped = 0; dropped < droppedAtOnce; dropped++) {
+      const row = this.queue[this.first]
+      if (row === undefined || row.untilMs > nowMs) break
+      this.first++
+      this.count(row, -row.length)
+      if (this.byName.get(row.name) === row) this.byName.delete(row.name)
+    }
+    if (2 * this.first <= this.queue.length) return
+    this.queue = this.queue.slice(this.first)
+    this.first = 0
+  }
+
+  private add(row: Row): void {
+    this.byName.set(row.name, row)
+    this.queue.push(row)
+    this.count(row, row.length)
+  }
+
+  private count({ guest }: Row, length: number): void {
+    if (guest === undefined) return void (this.length += length)
+    this.guestsLength += length
+    const own = (this.byGuest.get(guest) ?? 0) + length
+    if (own === 0) this.byGuest.delete(guest)
+    else this.byGuest.set(guest, own)
+  }
+}

@@ -1,0 +1,98 @@
+/**
+ * Builds the middleware of a replica's services, and refuses a service that would run without it.
+ *
+ * @module
+ */
+import { Context, Effect, Layer, type Scope } from "effect"
+import type * as Rpc from "effect/rpc/Rpc"
+import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
+import { messageOf } from "../../../internal/messageOf.ts"
+import { isTraced } from "../../machine/annotations.ts"
+import { propsOf, watchOf } from "../../machine/Middleware.ts"
+import { ReadOnly } from "../../machine/ReadOnly.ts"
+import type * as Service from "../../machine/Service.ts"
+import { InvalidReplica, type Options } from "../options.ts"
+
+/** What runs around a procedure, or around the watches of a service. */
+export interface Guard {
+  readonly rpc: Rpc.AnyWithProps
+  /** The innermost first. */
+  readonly middleware: ReadonlyArray<RpcMiddleware.Any>
+  /** The services that the middleware runs with. */
+  readonly context: Context.Context<never>
+}
+
+/** The guards of a service. A procedure that needs none has none. */
+export interface Guards {
+  readonly isOpen: boolean
+  readonly procedures: ReadonlyMap<string, Guard>
+  readonly watch: Guard | undefined
+  /** What the service's Layer has built. */
+  readonly context: Context.Context<never>
+}
+
+const unguarded = (rpc: Rpc.AnyWithProps, isWatch: boolean): string =>
+  `it is open to callers without the node's token, but ${
+    isWatch ? "its watches have" : `procedure "${rpc._tag}" has`
+  } no middleware; add one, which may let everybody in. A group's middleware covers only the procedures added before it`
+
+const guardsOf = Effect.fnUntraced(function* (service: Service.Any, memo: Layer.MemoMap) {
+  const { middleware: layer = Layer.empty, name, open: isOpen = false, rpcs } = service
+  if (typeof isOpen !== "boolean") return yield* Effect.fail('its option "open" must be true or false')
+  // The type of `provide` ensures a Layer. If the node lacks a service that it requires, the build dies.
+  const built = Layer.buildWithMemoMap(layer as Layer.Layer<never, unknown>, memo, yield* Effect.scope)
+  const context = yield* Effect.mapError(
+    Effect.catchDefect(built, Effect.fail),
+    (error) => `the Layer of its middleware failed: ${messageOf(error)}`,
+  )
+  const all = Context.merge(yield* Effect.context<never>(), context)
+  const watch = watchOf(service)
+  const guardOf = Effect.fnUntraced(function* (rpc: Rpc.AnyWithProps) {
+    if (isOpen && rpc.middlewares.size === 0) return yield* Effect.fail(unguarded(rpc, rpc === watch))
+    const middleware: Array<RpcMiddleware.Any> = []
+    for (const { key } of rpc.middlewares) {
+      const found = Context.getOrUndefined(all, Context.Service<RpcMiddleware.Any>(key))
+      if (typeof found !== "function") {
+        return yield* Effect.fail(
+          `its middleware "${key}" has no implementation; give the node ${name}.provide(layer) in place of ${name}, ` +
+            `with a Layer such as Layer.succeed(${key}, (effect, { headers }) => …)`,
+        )
+      }
+      middleware.push(found)
+    }
+    return middleware.length > 0 || isTraced(rpc, "server") ? { rpc, middleware, context } : undefined
+  })
+  const procedures = new Map<string, Guard>()
+  for (const [tag, rpc] of rpcs.requests) {
+    const guard = yield* guardOf(propsOf(rpc))
+    if (guard !== undefined) procedures.set(tag, guard)
+  }
+  return { isOpen, procedures, watch: yield* guardOf(watch), context }
+})
+
+/** Builds the guards of all services, by name. Services with the same Layer share what it builds. */
+export const make: (
+  options: Pick<Options, "id" | "services">,
+) => Effect.Effect<ReadonlyMap<string, Guards>, InvalidReplica, Scope.Scope> = Effect.fnUntraced(
+  function* ({ id: node, services }) {
+    const memo = yield* Layer.makeMemoMap
+    const guards = new Map<string, Guards>()
+    for (const service of services) {
+      const refuse = (problem: string) => new InvalidReplica({ node, problem: `service "${service.name}": ${problem}` })
+      guards.set(service.name, yield* Effect.mapError(guardsOf(service, memo), refuse))
+    }
+    return guards
+  },
+)
+
+/** Warns of `ReadOnly` on a whole group. Such a service answers rightly, but its reads go through the log. */
+export const warnOfGroups = (services: ReadonlyArray<Service.Any>): Effect.Effect<void> =>
+  Effect.forEach(
+    services.filter(({ rpcs: { annotations = Context.empty() } }) => Context.get(annotations, ReadOnly)),
+    ({ name }) =>
+      Effect.logWarning(
+        `service "${name}": ReadOnly annotates its group, and so none of its procedures; use annotateRpcs in place of ` +
+          "annotate",
+      ),
+    { discard: true },
+  )

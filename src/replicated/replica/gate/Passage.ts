@@ -1,0 +1,196 @@
+/**
+ * One request on its way through middleware.
+ *
+ * The effect that a middleware wraps is the rest of the request: for a call, its way through the log and its handler.
+ * That effect starts the request at most once. It is interrupted if the client must ask again, here or at another node.
+ *
+ * @module
+ */
+import { Cause, Deferred, Effect, Exit, type Fiber, Option, type Scope, Tracer } from "effect"
+import * as Headers from "effect/http/Headers"
+import type * as Rpc from "effect/rpc/Rpc"
+import type { RequestId } from "effect/rpc/RpcMessage"
+import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
+import type { Timers } from "../../../internal/time/Timers.ts"
+import { attributesOf, isTraced } from "../../machine/annotations.ts"
+import type { OnDefect, Procedure } from "../../machine/Procedure.ts"
+import type { Connection } from "../../wire/Connection.ts"
+import * as messages from "../../wire/messages.ts"
+import type { Guard } from "./Guards.ts"
+
+/** How long middleware may take to let a request in. It is half of a client's default timeout. */
+const patienceMs = 5000
+
+/** What all passages of a replica use. */
+export interface Dependencies {
+  readonly after: Timers["after"]
+  /** Runs an effect on its own fiber. It ends with the replica at the latest. */
+  readonly run: (effect: Effect.Effect<unknown, unknown>) => Fiber.Fiber<unknown, unknown>
+  readonly onDefect: OnDefect
+}
+
+/** A request, and what its passage needs to know of it. */
+export interface Traveller extends Pick<Procedure, "success" | "error"> {
+  readonly request: messages.Call | messages.Query | messages.Watch
+  readonly payload: unknown
+  readonly guard: Guard
+  readonly client: Rpc.ServerClient
+  /** Connects to the replica with what the middleware has provided in the fiber. Throws if that is invalid. */
+  readonly connect: (fiber: Fiber.Fiber<unknown, unknown>, respond: (response: messages.Response) => void) => Connection
+  readonly respond: (response: messages.Response) => void
+  /** Called once, when no further response will come. */
+  readonly onEnd: () => void
+}
+
+/** The replica's answer, and the same as middleware sees it. */
+interface Answer {
+  readonly message: messages.Answered
+  readonly exit: Exit.Exit<unknown, unknown>
+}
+
+/** The value of an exit, or the reason why it has none. */
+const contentOf = (exit: Exit.Exit<unknown, unknown>): unknown =>
+  Exit.isSuccess(exit) ? exit.value : Cause.squash(exit.cause)
+
+/** A request that passes middleware. */
+export class Passage {
+  private connection: Connection | undefined
+  private fiber: Fiber.Fiber<unknown, unknown> | undefined
+  private readonly answered = Deferred.makeUnsafe<unknown, unknown>()
+  private answer: Answer | undefined
+  /** A response after the answer, which must not overtake it. */
+  private held: messages.Response | undefined
+  private state: "passing" | "answered" | "over" = "passing"
+  private cancelTimeout: () => void = () => {}
+  private readonly traveller: Traveller
+  private readonly with: Dependencies
+
+  constructor(traveller: Traveller, dependencies: Dependencies) {
+    this.traveller = traveller
+    this.with = dependencies
+  }
+
+  begin(): void {
+    const { id } = this.traveller.request
+    const why = `the middleware of ${this.name} did not decide within ${patienceMs} ms`
+    this.cancelTimeout = this.with.after(patienceMs, () => this.last(messages.Unavailable({ id, why, isFinal: true })))
+    this.fiber = this.with.run(this.guarded())
+    if (this.state === "over") this.fiber.interruptUnsafe()
+    this.fiber.addObserver((exit) => this.finish(exit))
+  }
+
+  /** Interrupts the middleware, and ends a watch. A call that is on its way to the log continues. */
+  end(): void {
+    if (this.state === "over") return
+    this.state = "over"
+    this.cancelTimeout()
+    this.connection?.close()
+    this.fiber?.interruptUnsafe()
+    this.traveller.onEnd()
+  }
+
+  private get name(): string {
+    return `${this.traveller.request.service}.${this.traveller.guard.rpc._tag}`
+  }
+
+  /** The request inside its middleware. */
+  private guarded(): Effect.Effect<unknown, unknown> {
+    const { client, guard: { context, middleware, rpc }, payload, request: { headers, id, service, span } } =
+      this.traveller
+    const remoteParentSpan = span && Tracer.externalSpan(span)
+    // Effect gives such a number, and the result of a handler, types of their own that say nothing at run time.
+    const requestId = id as RequestId
+    const rest = Effect.withFiber((fiber) => this.enter(fiber)) as Effect.Effect<RpcMiddleware.SuccessValue, unknown>
+    const options = { client, requestId, remoteParentSpan, rpc, payload, headers: Headers.fromInput(headers) }
+    const wrapped = middleware.reduce<Effect.Effect<RpcMiddleware.SuccessValue, unknown, Scope.Scope>>(
+      (inner, wrap) => Effect.suspend(() => wrap(inner, options)),
+      rest,
+    )
+    const effect = Effect.provideContext(Effect.scoped(wrapped), context)
+    if (!isTraced(rpc, "server")) return effect
+    const method = `${service}/${rpc._tag}`
+    return Effect.withSpan(effect, method, {
+      kind: "server",
+      parent: remoteParentSpan,
+      attributes: attributesOf(method),
+    })
+  }
+
+  private enter(fiber: Fiber.Fiber<unknown, unknown>): Effect.Effect<unknown, unknown> {
+    // Middleware may ignore its interruption, or have left a fiber behind.
+    if (this.state === "over") return Effect.interrupt
+    if (this.connection === undefined) {
+      this.connection = this.traveller.connect(fiber, (response) => this.hear(response))
+      this.cancelTimeout()
+      this.connection.request(this.traveller.request)
+    }
+    return Deferred.await(this.answered)
+  }
+
+  private hear(response: messages.Response): void {
+    if (response._tag === "Watching" || response._tag === "Changed") return this.traveller.respond(response)
+    if (this.answer !== undefined && this.state === "passing") return void (this.held = response)
+    if (response._tag !== "Answered") return this.last(response)
+    this.answer = { message: response, exit: this.decode(response.exit) }
+    Deferred.doneUnsafe(this.answered, this.answer.exit)
+  }
+
+  private last(response: messages.Response): void {
+    if (this.state === "over") return
+    this.end()
+    this.traveller.respond(response)
+  }
+
+  private finish(exit: Exit.Exit<unknown, unknown>): void {
+    if (this.state === "over") return
+    const response = this.responseTo(exit)
+    if (response._tag !== "Answered" || response.isLive !== true) return this.last(response)
+    this.state = "answered"
+    this.traveller.respond(response)
+    if (this.held !== undefined) this.last(this.held)
+  }
+
+  private responseTo(outcome: Exit.Exit<unknown, unknown>): messages.Response {
+    const { answer, connection, traveller: { request } } = this
+    const { id } = request
+    const isInterrupted = Exit.hasInterrupts(outcome)
+    if (answer !== undefined) {
+      const isSame = outcome._tag === answer.exit._tag && contentOf(outcome) === contentOf(answer.exit)
+      return isSame || isInterrupted ? answer.message : { ...answer.message, exit: this.encode(outcome) }
+    }
+    // The middleware has given up on a call that may still take effect.
+    if (request._tag === "Call" && connection !== undefined) return messages.Unknown({ id })
+    if (isInterrupted || (request._tag === "Watch" && Exit.isSuccess(outcome))) {
+      return messages.Unavailable({ id, why: `the middleware of ${this.name} has ended the request` })
+    }
+    const exit = this.encode(outcome)
+    // A denial tells the caller that nothing was done. That is known only of a first attempt.
+    if (request._tag === "Call" && request.isFirst !== true && exit._tag !== "Success") {
+      const reason = exit._tag === "Died" ? exit.defect : JSON.stringify(exit.error)
+      return messages.Unavailable({ id, why: `its middleware denied a later attempt: ${reason}`, isFinal: true })
+    }
+    return messages.Answered({ id, exit: exit._tag === "Failure" ? { ...exit, isDenial: true } : exit, ageMs: 0 })
+  }
+
+  private decode(exit: messages.Exit): Exit.Exit<unknown, unknown> {
+    if (exit._tag === "Died") return Exit.die(new Error(exit.defect))
+    const { error, success } = this.traveller
+    const decoded = exit._tag === "Success" ? success.decode(exit.value) : error.decode(exit.error)
+    if (Exit.isFailure(decoded)) return Exit.die(Cause.squash(decoded.cause))
+    return exit._tag === "Success" ? decoded : Exit.fail(decoded.value)
+  }
+
+  /** The message of a defect may quote credentials, so only the node's log shows it. */
+  private encode(exit: Exit.Exit<unknown, unknown>): messages.Exit {
+    const { error, success } = this.traveller
+    try {
+      if (Exit.isSuccess(exit)) return { _tag: "Success", value: success.encode(exit.value) }
+      const failure = Cause.findErrorOption(exit.cause)
+      if (Option.isNone(failure)) throw Cause.squash(exit.cause)
+      return { _tag: "Failure", error: error.encode(failure.value) }
+    } catch (defect) {
+      this.with.onDefect(`the middleware of ${this.name}`, defect)
+      return { _tag: "Died", defect: "its middleware has a defect; the node's log says which" }
+    }
+  }
+}
