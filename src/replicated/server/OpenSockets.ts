@@ -28,18 +28,24 @@ export class OpenSockets {
 
   /** Admits a connection. Returns `undefined` if there is no room for it. */
   enter(socket: Socket, address: string): OpenSocket | undefined {
-    if (this.size >= this.most) {
-      const client = this.leastMissed(address)
-      if (client === undefined) return undefined
-      this.leave(client)
-      client.socket.destroy()
-    }
     const client = { address, socket, isIdle: true }
+    return this.add(client) ? client : undefined
+  }
+
+  /** Admits a connection that other sets may count too. Returns whether there is room for it. */
+  add(client: OpenSocket): boolean {
+    const { address } = client
+    if (this.size >= this.most) {
+      const other = this.leastMissed(address)
+      if (other === undefined) return false
+      this.leave(other)
+      other.socket.destroy()
+    }
     const neighbours = this.byAddress.get(address)
     if (neighbours === undefined) this.byAddress.set(address, new Set([client]))
     else neighbours.add(client)
     this.size++
-    return client
+    return true
   }
 
   /** Removes a connection that has ended. */

@@ -19,6 +19,7 @@ import { riskOf } from "../wire/token.ts"
 import { Scheduler } from "./Scheduler.ts"
 import { type Dependencies, serve } from "./serve.ts"
 import { type InvalidServer, type Options, settle } from "./settings.ts"
+import type { Visit } from "./Visit.ts"
 
 /** A running server. */
 export interface ReplicaServerService {
@@ -59,16 +60,19 @@ export const make: (
       metrics.refused(why).updateUnsafe(1, context)
       warn(why, `refused a client at ${from}: ${problem}`)
     }
-    const enter = Effect.fnUntraced(function* (connection: Connection, flow: Flow, isOperator: Guard) {
+    const enter = Effect.fnUntraced(function* (connection: Connection, flow: Flow, isOperator: Guard, visit?: Visit) {
       metrics.connected.modifyUnsafe(1, context)
       const replica = guarded(around.replica, isOperator)
-      const { end, problem } = yield* Effect.flip(serve(connection, flow, { ...around, replica }))
+      const { end, problem } = yield* Effect.flip(serve(connection, flow, { ...around, replica }, visit))
       metrics.connected.modifyUnsafe(-1, context)
       if (isRefusal(end)) refused(end, problem, flow.origin.address)
     })
     const fork = yield* FiberSet.makeRuntime()
+    const hasOpenService = around.replica.isOpen === true
     const url = yield* listen(settings, scheduler, {
-      enter: (connection, flow, isOperator) => fork(enter(connection, flow, isOperator)),
+      enter: (...client) => fork(enter(...client)),
+      hasOpenService,
+      obstacle: () => hasOpenService ? around.replica.obstacle?.() : undefined,
       identity: () => around.replica.identity?.(),
       refused,
       failed: (problem, cause) =>

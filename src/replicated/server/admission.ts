@@ -22,6 +22,10 @@ export interface Admission {
   readonly guesses: Guesses
   /** The node's cluster; `undefined` if its replica is not that of a deployed node. */
   readonly identity: () => Identity | undefined
+  /** Whether the replica has a service that is open to guests. */
+  readonly hasOpenService: boolean
+  /** The reason for refusing a guest; `undefined` if its connection has a place. */
+  readonly onGuest: (incoming: IncomingMessage) => Verdict | undefined
 }
 
 /**
@@ -30,9 +34,15 @@ export interface Admission {
  */
 const isOpenToAll = new Set(["/health", "/ready", "/ready?vote", "/docs", "/openapi.json"])
 
-const isOpenRoute = (incoming: IncomingMessage, { isOpen }: Settings): boolean => {
+/**
+ * Whether a request comes in as that of a guest. On an open route the token is not even compared: the header
+ * `Authorization` belongs to the middleware there, and nobody can try out tokens.
+ */
+export const isGuest = (incoming: IncomingMessage, { hasOpenService, settings }: Admission): boolean => {
+  if (settings.token === undefined) return false
+  if (wantsWebSocket(incoming)) return hasOpenService && credentialsOf(incoming).authorization === ""
   const url = URL.parse(urlOf(incoming))
-  return url !== null && !wantsWebSocket(incoming) && isOpen(incoming.method ?? "GET", url)
+  return url !== null && settings.isOpen(incoming.method ?? "GET", url)
 }
 
 const isAddress = (hostname: string): boolean => isIP(hostname.replace(/^\[(.*)\]$/, "$1")) > 0
@@ -44,7 +54,8 @@ export const tooLarge = (mostBytes: number): Verdict => ({
   problem: `a request has a body of at most ${mostBytes} bytes`,
 })
 
-const onRequest = (incoming: IncomingMessage, settings: Settings, guesses: Guesses): Verdict | undefined => {
+const onRequest = (incoming: IncomingMessage, admission: Admission): Verdict | undefined => {
+  const { guesses, onGuest, settings } = admission
   const { headers: { host, origin, ...headers }, httpVersion, url = "/" } = incoming
   const { bodyBytes, names, token } = settings
   if (host === undefined && httpVersion === "1.1") {
@@ -64,9 +75,8 @@ const onRequest = (incoming: IncomingMessage, settings: Settings, guesses: Guess
     return { why: "Malformed", status: 400, problem: "the target of the request is neither a path nor a URL" }
   }
   if (isOpenToAll.has(url) || isPreflight(incoming)) return undefined
-  if (token !== undefined) {
-    return isOpenRoute(incoming, settings) ? undefined : onClient(credentialsOf(incoming), settings, guesses)
-  }
+  if (isGuest(incoming, admission)) return onGuest(incoming)
+  if (token !== undefined) return onClient(credentialsOf(incoming), settings, guesses)
   // A web page can make its own site's name resolve to this node (DNS rebinding), and its browser then treats the node
   // as part of that site. With a token or TLS that is harmless: the page does not know the token, and the browser
   // refuses the certificate. Otherwise only known names and IP addresses are accepted.
@@ -103,7 +113,7 @@ const plainPathOf = (incoming: IncomingMessage): string | undefined =>
     .replace(/\/+/g, "/")
     .toLowerCase()
 
-const onOperatorPath = (incoming: IncomingMessage, settings: Settings, guesses: Guesses): Verdict | undefined => {
+const onOperatorPath = (incoming: IncomingMessage, { guesses, settings }: Admission): Verdict | undefined => {
   if (settings.operatorToken === undefined || isPreflight(incoming)) return undefined
   const asked = plainPathOf(incoming)
   const isReserved = settings.operatorPaths.some((reserved) => asked?.startsWith(reserved))
@@ -111,7 +121,7 @@ const onOperatorPath = (incoming: IncomingMessage, settings: Settings, guesses: 
 }
 
 /** The reason for refusing a request; `undefined` if it is accepted. */
-export const verdictOn = (incoming: IncomingMessage, { guesses, identity, settings }: Admission): Verdict | undefined =>
+export const verdictOn = (incoming: IncomingMessage, admission: Admission): Verdict | undefined =>
   // The cluster comes first, because a client of another one also has another token.
-  onCluster(incoming, identity()) ?? onRequest(incoming, settings, guesses) ?? onPath(incoming) ??
-    onOperatorPath(incoming, settings, guesses)
+  onCluster(incoming, admission.identity()) ?? onRequest(incoming, admission) ?? onPath(incoming) ??
+    onOperatorPath(incoming, admission)

@@ -4,10 +4,11 @@
  * @module
  */
 import type { IncomingMessage, ServerResponse } from "node:http"
-import { type Admission, tooLarge, verdictOn } from "./admission.ts"
+import { type Admission, isGuest, tooLarge, verdictOn } from "./admission.ts"
 import type { OpenSocket } from "./OpenSockets.ts"
 import type { Deadlines } from "./Deadlines.ts"
 import type { Flow, Job } from "./Flow.ts"
+import { type Guests, nameOf } from "./Guests.ts"
 import type { Refusal } from "./metrics.ts"
 import { answerPreflight, isPreflight, share } from "./pages.ts"
 import type { Scheduler } from "./Scheduler.ts"
@@ -20,6 +21,7 @@ export interface Dependencies extends Admission {
   readonly scheduler: Scheduler
   readonly deadlines: Deadlines<OpenSocket>
   readonly unread: Unread<OpenSocket>
+  readonly guests: Guests
   /** Reports a refused request. */
   readonly refused: (why: Refusal, problem: string, from: string) => void
   /** Reports a route that threw. */
@@ -53,8 +55,10 @@ export const answer = (
   outgoing: ServerResponse,
   client: OpenSocket,
   flow: Flow,
-  { deadlines, failed, guesses, identity, refused, scheduler, settings, unread }: Dependencies,
+  dependencies: Dependencies,
 ): void => {
+  const { deadlines, failed, guesses, guests, refused, scheduler, settings, unread } = dependencies
+  const guest = isGuest(incoming, dependencies) ? nameOf(client.address) : undefined
   const { bodyBytes, handshakeMs, origins, routes } = settings
   const { address, socket } = client
   const expect = (ms: number, problem: string) =>
@@ -64,6 +68,7 @@ export const answer = (
     })
   const noteUnread = (bytes: number) => {
     scheduler.setUnread(flow, bytes)
+    if (guest !== undefined) guests.hold(client, bytes)
     for (const slow of unread.note(client, bytes)) {
       refused("Backlog", "it reads its answer too slowly, and other clients need the memory", slow.address)
       slow.socket.destroy()
@@ -89,13 +94,13 @@ export const answer = (
     else say()
   }
   share(incoming, outgoing, origins)
-  const verdict = verdictOn(incoming, { settings, guesses, identity })
+  const verdict = verdictOn(incoming, dependencies)
   if (verdict !== undefined) return refuse(verdict)
   if (isPreflight(incoming)) return answerPreflight(incoming, outgoing)
 
   const bounds = { bodyBytes, tooLong: () => refuse(tooLarge(bodyBytes)) }
   const respond = async (request: Request): Promise<readonly [Response, Body]> => {
-    const response = await routes(request)
+    const response = await routes(request, guest)
     return [response, await bodyOf(response, incoming.method)]
   }
   const run = async (job: Job) => {
@@ -117,6 +122,7 @@ export const answer = (
     }
   }
   const length = Number(incoming.headers["content-length"] ?? 0)
+  if (guest !== undefined && hasBody(incoming)) guests.hold(client, length > 0 ? length : bodyBytes)
   const job: Job = { kind: kindOf(incoming), likelyLength: 0, length, start: () => void run(job) }
   if (!scheduler.submit(flow, job)) refuse(noMemory)
 }

@@ -13,7 +13,7 @@ import * as Port from "../../network/websocket/port.ts"
 import { closeTimeoutMs, WebSocketPort } from "../../network/websocket/WebSocketPort.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
-import { verdictOn, wantsWebSocket } from "./admission.ts"
+import { isGuest, verdictOn, wantsWebSocket } from "./admission.ts"
 import { answer, type Dependencies } from "./answering.ts"
 import * as Cluster from "./cluster.ts"
 import { Conversation } from "./Conversation.ts"
@@ -22,16 +22,21 @@ import { Deadlines } from "./Deadlines.ts"
 import type { Flow } from "./Flow.ts"
 import type { Guard } from "./guarded.ts"
 import { Guesses } from "./Guesses.ts"
+import { Guests } from "./Guests.ts"
 import { answerByProblems } from "./malformed.ts"
 import type { Scheduler } from "./Scheduler.ts"
 import type { Settings } from "./settings.ts"
 import { type Credentials, credentialsOf, onOperator } from "./tokens.ts"
 import { Unread } from "./Unread.ts"
+import type { Verdict } from "./Verdict.ts"
+import { Visit } from "./Visit.ts"
 import { sendProblem, setHeaders } from "./web.ts"
 
 /** Receives the events of the port. */
-export interface Door extends Pick<Dependencies, "identity" | "refused"> {
-  readonly enter: (connection: Connection, flow: Flow, isOperator: Guard) => void
+export interface Door extends Pick<Dependencies, "identity" | "refused" | "hasOpenService"> {
+  readonly enter: (connection: Connection, flow: Flow, isOperator: Guard, visit: Visit | undefined) => void
+  /** Why the open services cannot serve guests yet; `undefined` if they can. */
+  readonly obstacle: () => string | undefined
   /** The port itself has failed, or a route threw. */
   readonly failed: (problem: string, cause?: unknown) => void
 }
@@ -66,6 +71,12 @@ const guardOf = (client: Credentials, { guesses, refused, settings }: Dependenci
   return false
 }
 
+const manyGuests: Verdict = {
+  why: "Crowd",
+  status: 503,
+  problem: "callers without the node's token have all the connections that they may: try again later, or another node",
+}
+
 /** Listens until the scope closes, and returns the URL. */
 export const listen: (
   settings: Settings,
@@ -78,10 +89,26 @@ export const listen: (
     const nowMs = () => monotonicMs(clock)
     const deadlines = new Deadlines<OpenSocket>(nowMs, timers.after, handshakeMs)
     const guesses = new Guesses(nowMs, timers.after)
-    const around: Dependencies = { settings, scheduler, deadlines, guesses, unread: new Unread(), ...door }
     const sockets = new OpenSockets(most)
     /** By the address of the other end. With TLS, a request has another socket than its connection. */
     const clients = new Map<string, OpenSocket>()
+    const guests = new Guests(most, ({ address }) => door.refused("Backlog", "guests hold too much memory", address))
+    const onGuest = ({ socket }: IncomingMessage): Verdict | undefined => {
+      const problem = door.obstacle()
+      if (problem !== undefined) return { why: "Token", status: 503, problem }
+      const client = clients.get(Port.nameOf(socket))
+      return client !== undefined && guests.enter(client) ? undefined : manyGuests
+    }
+    const around: Dependencies = {
+      settings,
+      scheduler,
+      deadlines,
+      guesses,
+      guests,
+      onGuest,
+      unread: new Unread(),
+      ...door,
+    }
     const talks = new WeakMap<Duplex, Talk>()
     const refused = new Set<Socket>()
     const crowded =
@@ -173,13 +200,14 @@ export const listen: (
     server.on("upgrade", (request, socket: Socket, head) => {
       webSocketPort.accept(request, socket, head, (connection, webSocket) => {
         const client = clients.get(Port.nameOf(socket))
-        if (client !== undefined) {
-          client.isIdle = false
-          deadlines.clear(client)
-        }
+        if (client === undefined) return webSocket.terminate()
+        client.isIdle = false
+        deadlines.clear(client)
+        const visit = isGuest(request, around) ? new Visit(guests, client) : undefined
+        if (visit !== undefined) socket.prependListener("data", ({ length }: Uint8Array) => visit.receives(length))
         const flow = scheduler.connect(Port.addressOf(socket))
         webSocket.on("close", () => scheduler.disconnect(flow))
-        door.enter(connection, flow, guardOf(credentialsOf(request), around))
+        door.enter(connection, flow, guardOf(credentialsOf(request), around), visit)
       })
     })
 

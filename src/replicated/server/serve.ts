@@ -18,6 +18,7 @@ import type { ReplicaService } from "../wire/Connection.ts"
 import type { Flow, Job } from "./Flow.ts"
 import type { Scheduler } from "./Scheduler.ts"
 import type { Settings } from "./settings.ts"
+import type { Visit } from "./Visit.ts"
 
 /** The common parts of all connections of a server. */
 export interface Dependencies {
@@ -52,6 +53,7 @@ export const serve = (
   connection: Connection,
   flow: Flow,
   { clock, context, count, replica, scheduler, settings, timers }: Dependencies,
+  visit?: Visit,
 ): Effect.Effect<never, Closed> =>
   Effect.suspend(() => {
     const { frameBytes, framesPerSecond, inFlight, node, unsentBytes } = settings
@@ -62,18 +64,25 @@ export const serve = (
     /** Watches, and live queries that are answered. They may last for ever, so the replica limits them separately. */
     const watches = new Set<number>()
     const isWithinRate = limiter(framesPerSecond, () => monotonicMs(clock))
-    const noteUnread = () => scheduler.setUnread(flow, connection.unsentBytes)
+    const noteUnread = () => {
+      scheduler.setUnread(flow, connection.unsentBytes)
+      visit?.keeps(flow.kept)
+    }
     const outbox = new Outbox((frame) => {
       count.framesOut.updateUnsafe(1, context)
       count.bytesOut.updateUnsafe(frame.length, context)
-      connection.send(frame, frame.length < longFrame ? undefined : noteUnread)
-      if (frame.length >= longFrame) noteUnread()
+      const isCounted = frame.length >= longFrame || visit !== undefined
+      connection.send(frame, isCounted ? noteUnread : undefined)
+      if (isCounted) noteUnread()
       if (connection.unsentBytes > unsentBytes) {
         end("Backlog", `more than ${unsentBytes} bytes wait to be read: connect again and continue from there`)
       }
     })
     const forget = (id: number) => open.delete(id) || watches.delete(id)
-    const respond = (response: Response) => outbox.push(JSON.stringify(response))
+    const respond = (response: Response) => {
+      visit?.answered(response)
+      outbox.push(JSON.stringify(response))
+    }
     const client = replica.connect((response) => {
       const { id } = response
       const job = open.get(id)
@@ -81,24 +90,36 @@ export const serve = (
       if (!open.has(id) && !watches.has(id)) return
       if (isLast(response)) forget(id)
       else if (isLive(response) && open.delete(id)) watches.add(id)
+      visit?.answered(response)
       const text = JSON.stringify(response)
       outbox.push(text)
       if (job !== undefined) scheduler.finish(flow, job, text.length)
     })
     const start = (request: Call | Query) => {
-      const { id, payload, procedure } = request
-      const job: Job = { kind: procedure, length: JsonLength.of(payload), start: () => client.request(request) }
+      const { headers, id, payload, procedure } = request
+      const length = JsonLength.of(payload) + (headers === undefined ? 0 : JsonLength.of(headers))
+      const job: Job = { kind: procedure, length, start: () => client.request(request) }
       open.set(id, job)
       if (scheduler.submit(flow, job)) return
       open.delete(id)
       respond(Unavailable({ id, why: "this client's requests and unread responses fill its share of the memory" }))
     }
+    const check = (request: Request) => {
+      const { _tag, id } = request
+      if (_tag !== "Unwatch" && (open.has(id) || watches.has(id))) {
+        return end("Malformed", `request ${id} still waits for its answer: use a new number for each request`)
+      }
+      // A request that waits for its answer keeps its place until then, so it cannot be ended.
+      if (open.has(id)) return
+      const refusal = visit?.refusalOf(request)
+      if (refusal === undefined) take(visit?.marked(request) ?? request)
+      else respond(refusal)
+    }
     const take = (request: Request) => {
       const { _tag, id } = request
       if (_tag === "Unwatch") {
-        forget(id)
-      } else if (open.has(id) || watches.has(id)) {
-        return end("Malformed", `request ${id} still waits for its answer: use a new number for each request`)
+        watches.delete(id)
+        visit?.unwatched(id)
       } else if (_tag === "Watch") {
         watches.add(id)
       } else if (open.size >= inFlight) {
@@ -124,7 +145,9 @@ export const serve = (
         count.bytesIn.updateUnsafe(bytes, context)
         const requests = decodeRequests(text)
         if (typeof requests === "string") return end("Malformed", requests)
-        requests.forEach(take)
+        visit?.received()
+        requests.forEach(check)
+        visit?.keeps(flow.kept)
       },
     })
     connection.send(JSON.stringify({ node, frameBytes, cluster: replica.identity?.() }))
@@ -133,6 +156,7 @@ export const serve = (
       watches.clear()
       heartbeat.stop()
       client.close()
+      visit?.end()
     })
     return Effect.ensuring(connection.ended, over)
   })
