@@ -16,9 +16,9 @@ import type { Installation } from "../Deployment.ts"
 import type { Accident } from "../Mix.ts"
 import type { Operator } from "../Operator.ts"
 
-/** The latest rules for batches that the release knows, and the fields of its batches. */
+/** The latest rules for batches that the release knows, and the fields of its batches. It may safely ignore `bytes`. */
 const rules = 1
-const batchFields = ["origin", "number", "seen", "nowMs", "seed", "rules", "length", "entries"]
+const batchFields = ["origin", "number", "seen", "nowMs", "seed", "rules", "length", "bytes", "entries"]
 
 const asReleased = ({ address, disk, members, past, protocol, view, yours }: Introduction): Introduction => ({
   ...{ members, disk, past, yours },
@@ -31,9 +31,14 @@ const isUnderstood = (batch: Schema.Json): boolean =>
   Predicate.isObject(batch) && Object.keys(batch).every((field) => batchFields.includes(field)) &&
   Number(batch.rules) <= rules
 
-/** A log that reports the batches which the release would apply differently. */
+/** Today's replica names fields that the release never wrote. */
+const asProposed = (batch: Schema.Json): Schema.Json =>
+  Object.fromEntries(Object.entries<Schema.Json>(Object(batch)).filter(([field]) => batchFields.includes(field)))
+
+/** A log that proposes batches in the release's form, and reports those which the release would apply differently. */
 const checked = (log: ReplicatedLogService, node: NodeId, { violated }: Stage): ReplicatedLogService => ({
   ...log,
+  propose: (batch) => log.propose(asProposed(batch)),
   follow: (from, take) =>
     log.follow(from, (decided) => {
       const batch = decided.commands.find((batch) => !isUnderstood(batch))
