@@ -21,9 +21,11 @@ export const call = Effect.fnUntraced(function* (asked: Procedure) {
   const exit = yield* client.query(asked, "linearizable").pipe(
     Effect.map(({ exit }) => exit),
     Effect.catchTag("Rejected", (error) => isCommand(error.problem) ? client.call(asked) : Effect.fail(error)),
+    // A Schema reports its faults on several lines.
+    Effect.catchTag("Rejected", ({ message }) => Effect.fail(new Error(message.replace(/\n\s*/g, " ")))),
   )
   const name = `${asked.service}.${asked.procedure}`
-  if (exit._tag === "Died") return yield* Effect.fail(new Error(`${name} died and changed nothing: ${exit.defect}`))
+  if (exit._tag === "Died") return yield* Effect.fail(new Error(`${name} died at the replicas: ${exit.defect}`))
   const json = exit._tag === "Success" ? exit.value : exit.error
   if (exit._tag === "Failure") yield* printError(`${name} failed with this error:`)
   yield* print(json, escapeLines(JSON.stringify(json, undefined, 2)))

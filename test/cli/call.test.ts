@@ -9,8 +9,8 @@ import { Theatre } from "../services/http/theatre.ts"
 import { command } from "./inProcess.ts"
 
 /** The exit code or the error, and what was printed. */
-const synod = (procedure: string, payload: Schema.Json = null) =>
-  call({ service: "Theatre", procedure, payload }).pipe(
+const synod = (procedure: string, payload: Schema.Json = null, idempotencyKey?: string) =>
+  call({ service: "Theatre", procedure, payload, idempotencyKey }).pipe(
     Effect.catch(({ message }) => Effect.succeed(message)),
     Effect.flatMap((code) => Effect.map(TestConsole.logLines, (lines) => [code, ...lines])),
     Effect.provideService(Json, true),
@@ -26,8 +26,9 @@ it.live("It finds out whether a procedure only reads, and prints its result or i
     expect(yield* synod("Book", { seat: "4A" })).toEqual([
       expect.stringMatching(/does not match its Schema[^]*guest/),
     ])
+    for (const _ of [1, 2]) expect(yield* synod("Donate", { cents: "5" }, "key")).toEqual([0, `"5"`])
     expect(yield* synod("Cook")).toEqual([expect.stringContaining(`"Cook"`)])
-    expect(yield* synod("Burn")).toEqual([expect.stringContaining("Theatre.Burn died and changed nothing")])
+    expect(yield* synod("Burn")).toEqual([expect.stringContaining("Theatre.Burn died at the replicas")])
   }).pipe(Effect.provide(alone([Theatre]))))
 
 it("A payload that is not JSON is refused with an example", async () => {

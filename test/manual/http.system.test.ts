@@ -27,7 +27,13 @@ it("a cluster starts, and answers the commands of the README and of the page on 
     "",
     `[{"seat":"4A","guest":"Ada"}]`,
     expect.stringMatching(/"_tag": "SeatTaken",\s+"by": "Ada"\s+}\s+exit 2$/),
+    expect.stringContaining(`"lease":`),
   ])
+
+  // The last command has an Idempotency-Key.
+  for (const other of [101, 102]) {
+    expect(await sh(`${page.at(-1)}`.replace(":7201", `:${cluster.port + other}`), {})).toBe(said.at(-1))
+  }
 
   const watch = spawn("sh", ["-c", `exec ${here(watching)} --silent`], { stdio: ["ignore", "pipe", "pipe"] })
   await follow(watch).printed(/^data: .*"value":"tomato"/)

@@ -3,17 +3,28 @@
  *
  * @module
  */
-import { Effect, Schema } from "effect"
-import { Argument, Command } from "effect/cli"
+import { Effect, Option, Schema } from "effect"
+import { Argument, Command, Flag } from "effect/cli"
 import { asClient, client } from "./asClient.ts"
 import { exitWith } from "./ending.ts"
+import { text } from "./flags.ts"
 import { withJson } from "./json.ts"
 import * as Modules from "./modules.ts"
+
+const headerOf = (line: string): Option.Option<readonly [name: string, value: string]> => {
+  const [, name, value = ""] = /^([\w!#$%&'*+.^`|~-]+):(.*)$/.exec(line) ?? []
+  return name === undefined ? Option.none() : Option.some([name.toLowerCase(), value.trim()])
+}
 
 export const callCommand = Command.make(
   "call",
   {
     ...client,
+    headers: text("header", "'NAME: VALUE'", "A header for the service's middleware. Repeat the flag for more").pipe(
+      Flag.filterMap(headerOf, () => "a name, a colon and a value, such as 'x-user: ada'"),
+      Flag.atLeast(0),
+    ),
+    key: text("idempotency-key", "KEY", "Calls with the same key take effect once within an hour").pipe(Flag.optional),
     service: Argument.String("service").pipe(Argument.withDescription("The name of the service")),
     procedure: Argument.String("procedure").pipe(Argument.withDescription("The name of the procedure")),
     payload: Argument.String("payload").pipe(
@@ -25,11 +36,14 @@ export const callCommand = Command.make(
       Argument.withDefault(null),
     ),
   },
-  ({ payload, procedure, service, ...at }) =>
-    asClient(
-      at,
-      Effect.flatMap(Modules.call, ({ call }) => Effect.map(call({ service, procedure, payload }), exitWith)),
-    ),
+  ({ headers, key, payload, procedure, service, ...at }) => {
+    const more = {
+      headers: headers.length === 0 ? undefined : Object.fromEntries(headers),
+      idempotencyKey: Option.getOrUndefined(key),
+    }
+    const called = Effect.flatMap(Modules.call, ({ call }) => call({ service, procedure, payload, ...more }))
+    return asClient(at, Effect.map(called, exitWith))
+  },
 ).pipe(
   withJson,
   Command.withShortDescription("Calls a procedure of a service"),

@@ -14,6 +14,9 @@ import type { Work } from "./snapshot/Work.ts"
 /** How long an answer is remembered, in the service's time. Old entries depend on it, so only new rules can change it. */
 export const rememberedMs = 3_600_000
 
+/** The longest key that a caller may choose. */
+export const maxKeyLength = 255
+
 /** The most old answers that one batch drops. That is four times what a batch can add. */
 const droppedAtOnce = 1024
 

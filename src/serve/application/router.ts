@@ -15,7 +15,7 @@ import * as HttpRouter from "effect/http/HttpRouter"
 import * as HttpServerError from "effect/http/HttpServerError"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
-import { type Handler, isReserved, type OwnRoute, type OwnRoutes, reserved } from "../network/routes.ts"
+import { isReserved, type OwnRoute, type OwnRoutes, reserved } from "../network/routes.ts"
 import type { Application, Routes } from "./Application.ts"
 
 const platform = Layer.mergeAll(HttpPlatform.layer, NodePath.layer, Etag.layerWeak).pipe(
@@ -61,7 +61,7 @@ const build = Effect.fnUntraced(function* (routes: Routes) {
   )
   const answer = Effect.tapCause(router.asHttpEffect(), logFailure)
   const all = Context.merge(services, provided)
-  const handler: Handler = HttpEffect.toWebHandlerWith<never, HttpRouter.GlobalProvided>(all)(answer)
+  const handler: OwnRoute["handler"] = HttpEffect.toWebHandlerWith<never, HttpRouter.GlobalProvided>(all)(answer)
   return { addresses, handler }
 })
 

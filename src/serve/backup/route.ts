@@ -10,7 +10,7 @@ import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
 import { capture } from "./capture.ts"
 import { encode, type Origin, path } from "./format.ts"
 
-type Handler = (request: Request) => Promise<Response>
+type Handler = (request: Request, guest?: string) => Promise<Response>
 
 /** How long a node may take to confirm that it is current, and to catch up. */
 const timeout = "4 seconds"
@@ -52,9 +52,9 @@ export const route: (
   const run = Effect.runPromiseWith(yield* Effect.context<never>())
   /** The signal of the latest request. It aborts when the response is sent, or its client has left. */
   let sending = AbortSignal.abort()
-  return async (request) => {
+  return async (request, guest) => {
     const { method, signal, url } = request
-    if (new URL(url).pathname !== path) return await others(request)
+    if (new URL(url).pathname !== path) return await others(request, guest)
     if (method !== "GET") return problem(405, `ask for a backup with GET ${path}`, { allow: "GET" })
     if (!sending.aborted) return unavailable("this node is sending another backup")
     sending = signal

@@ -18,7 +18,7 @@ import { Version } from "../version.ts"
 import * as Certificates from "./certificates.ts"
 import { roomForClients } from "./openFiles.ts"
 import * as OwnCertificates from "./ownCertificates.ts"
-import { OwnRoutes, routes } from "./routes.ts"
+import { type Handler, OwnRoutes, routes } from "./routes.ts"
 
 /** The options of the node's port for clients, except for its address. */
 const optionsOf = Effect.fnUntraced(function* (settings: Settings) {
@@ -47,11 +47,13 @@ const originsOf = (members: ReadonlyArray<Member>, { tls }: Server.Options): Rea
   )
 
 /** The HTTP routes of the node. */
-const makeRoutes = Effect.fnUntraced(function* ({ node }: Settings) {
+const makeRoutes = Effect.fnUntraced(function* ({ node, token }: Settings) {
   const replica = yield* Replica
   const context = yield* Effect.context<never>()
   const own = (yield* NodeServices).filter((service) => !readyMade.includes(service))
-  const services = yield* Http.make({ readyMade, own })
+  const api = yield* Http.make({ readyMade, own, obstacle: replica.obstacle })
+  const services: Handler = (request, guest) =>
+    api(request, { guest, showsToken: Option.isSome(token) && guest === undefined })
   // The first description of the API blocks the node for about 50 ms. So make it now, while no client waits.
   yield* Effect.promise(async () => (await services(new Request("http://localhost/openapi.json"))).body?.cancel())
   const [log, members, program] = [yield* ReplicatedLog, yield* Members, yield* Version]
@@ -72,8 +74,8 @@ export const portOf = (settings: Settings) =>
       const names = [...settings.members, ...book.listed].map(({ host }) => host)
       const listen = { hostname: settings.listen, port: self.clientPort }
       const origins = [...options.origins ?? [], ...originsOf([...settings.members, ...book.listed], options)]
-      const findOwn = yield* OwnRoutes
-      const isOpen = (method: string, url: URL) => findOwn(method, url)?.isOpen === true
+      const [findOwn, services] = [yield* OwnRoutes, yield* NodeServices]
+      const isOpen = (method: string, url: URL) => findOwn(method, url)?.isOpen ?? Http.isOpen(services, url.pathname)
       const routes = yield* makeRoutes(settings)
       const { url } = yield* Server.make({ ...options, listen, names, origins, isOpen, routes })
       yield* Effect.logInfo(

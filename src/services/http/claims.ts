@@ -12,7 +12,7 @@ import { Standing } from "../claims/Claims.ts"
 import { Master, Observe } from "../election/service.ts"
 import { Inspect } from "../lock/service.ts"
 import { Ended } from "./events.ts"
-import { leaseLost, limitExceeded, lockBusy, ofCluster } from "./problems.ts"
+import { leaseLost, limitExceeded, lockBusy, ofCalls, ofCluster } from "./problems.ts"
 
 const lock = { name: Schema.String }
 const claimOnLock = { ...lock, claim: Schema.String }
@@ -37,7 +37,7 @@ export const LocksGroup = HttpApiGroup.make("locks").add(
       claim: optional,
     }),
     success: Standing,
-    error: [lockBusy, limitExceeded, ...ofCluster],
+    error: [lockBusy, limitExceeded, ...ofCalls],
   }).annotateMerge(
     described(
       "Claim a lock",
@@ -48,11 +48,11 @@ export const LocksGroup = HttpApiGroup.make("locks").add(
   HttpApiEndpoint.post("keepAlive", "/v1/locks/:name/claims/:claim/keepalive", {
     params: claimOnLock,
     success: Standing,
-    error: [leaseLost, ...ofCluster],
+    error: [leaseLost, ...ofCalls],
   }).annotateMerge(described("Keep a claim alive", "Restarts the lease of a claim, and returns its position.")),
   HttpApiEndpoint.delete("release", "/v1/locks/:name/claims/:claim", {
     params: claimOnLock,
-    error: [leaseLost, ...ofCluster],
+    error: [leaseLost, ...ofCalls],
   }).annotateMerge(described("Release a lock", "Gives up a claim, whether it holds the lock or still waits.")),
 ).annotateMerge(OpenApi.annotations({ title: "Locks" }))
 
@@ -78,7 +78,7 @@ export const ElectionsGroup = HttpApiGroup.make("elections").add(
     params: election,
     payload: Schema.Struct({ candidate: Schema.String, timeToLiveMs: Schema.Int, claim: optional }),
     success: Standing,
-    error: [limitExceeded, ...ofCluster],
+    error: [limitExceeded, ...ofCalls],
   }).annotateMerge(
     described(
       "Stand for election",
@@ -88,10 +88,10 @@ export const ElectionsGroup = HttpApiGroup.make("elections").add(
   HttpApiEndpoint.post("keepAlive", "/v1/elections/:election/candidates/:claim/keepalive", {
     params: candidacy,
     success: Standing,
-    error: [leaseLost, ...ofCluster],
+    error: [leaseLost, ...ofCalls],
   }).annotateMerge(described("Keep a candidacy alive", "Restarts the lease of a candidacy, and returns its position.")),
   HttpApiEndpoint.delete("resign", "/v1/elections/:election/candidates/:claim", {
     params: candidacy,
-    error: [leaseLost, ...ofCluster],
+    error: [leaseLost, ...ofCalls],
   }).annotateMerge(described("Resign", "Ends a candidacy, whether it is the master's or still waiting.")),
 ).annotateMerge(OpenApi.annotations({ title: "Elections" }))

@@ -63,6 +63,7 @@ const scalar = {
   hideClientButton: true,
   showDeveloperTools: "never",
   telemetry: false,
+  agent: { disabled: true },
   favicon: "data:image/svg+xml,<svg xmlns='http://www.w3.org/2000/svg'/>",
 
   defaultOpenAllTags: true,

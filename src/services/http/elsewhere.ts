@@ -11,6 +11,7 @@ import { HttpServerRequest } from "effect/http/HttpServerRequest"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as ProblemDetails from "effect/http/ProblemDetails"
 import { problemWithBody, problemWithUrl } from "./encoding.ts"
+import { problemWithKey } from "./idempotency.ts"
 import { blank } from "./problems.ts"
 
 const respond = (status: number, detail: string) => ProblemDetails.toResponse(blank(status, detail))
@@ -50,15 +51,15 @@ const bodyProblemOf = ({ arrayBuffer, headers }: HttpServerRequest) =>
 const isInexact = (url: string): boolean => /^[^?]*([;#]|\/\/|\/(\?|$))/.test(url)
 
 /**
- * Answers requests that no endpoint can handle: the method or path is unknown, the path is escaped incorrectly, or the
+ * Answers requests that no endpoint can handle: the method or path is unknown, the path is escaped incorrectly, the key is invalid, or the
  * body is not JSON, is compressed or has another encoding.
  */
 export const layer: Layer.Layer<never, never, HttpRouter.HttpRouter> = HttpRouter.middleware(
   (answer) =>
     Effect.gen(function* () {
       const request = yield* HttpServerRequest
-      const urlProblem = problemWithUrl(request.url)
-      if (urlProblem !== undefined) return respond(400, urlProblem)
+      const problem = problemWithUrl(request.url) ?? problemWithKey(request)
+      if (problem !== undefined) return respond(400, problem)
       if (isInexact(request.url)) return nothing
       if (isEncoded(request)) return encoded
       const bodyProblem = hasBody(request.method) ? yield* bodyProblemOf(request) : undefined

@@ -13,7 +13,7 @@ import { CompareAndSwap, Delete, Grant, KeepAlive, Put, Range, Revoke, Transact 
 import { rangeFields } from "../keyvalue/range.ts"
 import { EventId } from "./EventId.ts"
 import { Compacted, Ended } from "./events.ts"
-import { compareFailed, keyNotFound, leaseNotFound, limitExceeded, ofCluster, ofWrites } from "./problems.ts"
+import { compareFailed, keyNotFound, leaseNotFound, limitExceeded, ofCalls, ofCluster, ofWrites } from "./problems.ts"
 
 const { key: _, ...value } = putFields
 const { limit: __, ...keys } = rangeFields
@@ -45,14 +45,14 @@ export const KeyValueGroup = HttpApiGroup.make("keyvalue").add(
     params: key,
     payload: Schema.Struct(value),
     success: Put.successSchema,
-    error: [...ofWrites, ...ofCluster],
+    error: [...ofWrites, ...ofCalls],
   }).annotateMerge(
     described("Write a key", "Writes a value. If you name a lease, the key is deleted when the lease ends."),
   ),
   HttpApiEndpoint.delete("delete", "/v1/kv/:key", {
     params: key,
     success: Delete.successSchema,
-    error: ofCluster,
+    error: ofCalls,
   }).annotateMerge(described("Delete a key", "Deletes a key, if it exists.")),
   HttpApiEndpoint.get("range", "/v1/kv", {
     query: rangeFields,
@@ -67,7 +67,7 @@ export const KeyValueGroup = HttpApiGroup.make("keyvalue").add(
   HttpApiEndpoint.post("compareAndSwap", "/v1/kv/cas", {
     payload: CompareAndSwap.payloadSchema,
     success: CompareAndSwap.successSchema,
-    error: [compareFailed, ...ofWrites, ...ofCluster],
+    error: [compareFailed, ...ofWrites, ...ofCalls],
   }).annotateMerge(
     described(
       "Compare and swap",
@@ -77,7 +77,7 @@ export const KeyValueGroup = HttpApiGroup.make("keyvalue").add(
   HttpApiEndpoint.post("transact", "/v1/kv/txn", {
     payload: Transact.payloadSchema,
     success: Transact.successSchema,
-    error: [...ofWrites, ...ofCluster],
+    error: [...ofWrites, ...ofCalls],
   }).annotateMerge(
     described(
       "Run a transaction",
@@ -100,18 +100,18 @@ export const KeyValueGroup = HttpApiGroup.make("keyvalue").add(
   HttpApiEndpoint.post("grant", "/v1/leases", {
     payload: Grant.payloadSchema,
     success: Grant.successSchema,
-    error: [limitExceeded, ...ofCluster],
+    error: [limitExceeded, ...ofCalls],
   }).annotateMerge(
     described("Grant a lease", "Grants a lease. Keys that are written with it are deleted when it ends."),
   ),
   HttpApiEndpoint.post("keepAlive", "/v1/leases/:lease/keepalive", {
     params: lease,
     success: KeepAlive.successSchema,
-    error: [leaseNotFound, ...ofCluster],
+    error: [leaseNotFound, ...ofCalls],
   }).annotateMerge(described("Keep a lease alive", "Restarts the time of a lease.")),
   HttpApiEndpoint.delete("revoke", "/v1/leases/:lease", {
     params: lease,
     success: Revoke.successSchema,
-    error: [leaseNotFound, ...ofCluster],
+    error: [leaseNotFound, ...ofCalls],
   }).annotateMerge(described("Revoke a lease", "Ends a lease, and deletes its keys.")),
 ).annotateMerge(OpenApi.annotations({ title: "Keys and values" }))

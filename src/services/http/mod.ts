@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Effect, Layer, Logger, type Scope } from "effect"
+import { Context, Effect, Layer, Logger, type Scope } from "effect"
 import * as HttpRouter from "effect/http/HttpRouter"
 import * as HttpServer from "effect/http/HttpServer"
 import * as HttpApiBuilder from "effect/http-api/HttpApiBuilder"
@@ -16,7 +16,11 @@ import * as Docs from "./docs.ts"
 import * as Elsewhere from "./elsewhere.ts"
 import * as Exact from "./Exact.ts"
 import { handlers } from "./handlers.ts"
+import { keyed } from "./idempotency.ts"
+import { Access } from "./procedures/Access.ts"
 import * as Procedures from "./procedures/routes.ts"
+
+export { type Access, isOpen } from "./procedures/Access.ts"
 
 /**
  * The maximum length of a percent-encoded name or key in a path. It exceeds what the server accepts as a request's
@@ -29,6 +33,8 @@ export interface Options {
   /** Services with endpoints of their own. The API's description does not list them a second time. */
   readonly readyMade: ReadonlyArray<Any>
   readonly own: ReadonlyArray<Any>
+  /** Why the cluster cannot take calls with a key, as the replica says. Default: it can. */
+  readonly obstacle?: (() => string | undefined) | undefined
 }
 
 const routesOf = ({ own, readyMade }: Options) =>
@@ -44,7 +50,7 @@ const routesOf = ({ own, readyMade }: Options) =>
   ).pipe(Layer.provide(HttpServer.layerServices))
 
 /** Handles a request. */
-export type Handler = (request: Request) => Promise<Response>
+export type Handler = (request: Request, access?: Access) => Promise<Response>
 
 /**
  * Handles HTTP requests with the client from the context until the scope closes. It accepts bodies of any length, so
@@ -52,14 +58,15 @@ export type Handler = (request: Request) => Promise<Response>
  */
 export const make: (options: Options) => Effect.Effect<Handler, never, ReplicatedClient | Scope.Scope> = Effect
   .fnUntraced(function* (options) {
-    const client = Layer.succeed(ReplicatedClient, yield* ReplicatedClient)
+    const { obstacle = () => undefined } = options
+    const client = Layer.succeed(ReplicatedClient, keyed(yield* ReplicatedClient, obstacle))
     const loggers = Layer.succeed(Logger.CurrentLoggers, yield* Logger.CurrentLoggers)
     const { dispose, handler } = HttpRouter.toWebHandler(Layer.provide(routesOf(options), [client, loggers]), {
       disableLogger: true,
       routerConfig: { maxParamLength, caseSensitive: true },
     })
     yield* Effect.addFinalizer(() => Effect.promise(dispose))
-    return (request) => handler(request)
+    return (request, access = {}) => handler(request, Context.make(Access, access))
   })
 
 /** The same with only the endpoints for keys, locks, elections and members. */

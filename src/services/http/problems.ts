@@ -23,18 +23,18 @@ interface Described {
 /** A problem that describes an error and contains it. Clients may match its title, so a title never changes. */
 const problem = <E extends Described>(
   error: Schema.Codec<E, unknown>,
-  tag: E["_tag"],
+  name: E["_tag"] | "KeyReused",
   status: number,
   title: string,
 ) => {
-  const fixed = { type: `urn:synod:problem:${tag}`, title, status }
+  const fixed = { type: `urn:synod:problem:${name}`, title, status }
   return Schema.Struct({
     type: Schema.Literal(fixed.type),
     title: Schema.Literal(title),
     status: Schema.Literal(status),
     detail: Schema.String,
     error,
-  }).annotate({ identifier: `${tag}Problem` }).pipe(
+  }).annotate({ identifier: `${name}Problem` }).pipe(
     Schema.decodeTo(
       Schema.toType(error),
       SchemaTransformation.transform({
@@ -68,7 +68,15 @@ export const ofCluster = [
   problem(client.SessionExpired, "SessionExpired", 504, "It may have been done"),
 ] as const
 
-const encodeOfCluster = Schema.encodeSync(Schema.toCodecJson(Schema.Union(ofCluster)))
+const KeyReused = client.Rejected.check(Schema.makeFilter(({ reason }) => reason === "KeyReused"))
+
+/** The same for requests that make a call, which may have an `Idempotency-Key`. The first that matches counts. */
+export const ofCalls = [
+  problem(KeyReused, "KeyReused", 422, "The key belongs to another request"),
+  ...ofCluster,
+] as const
+
+const encodeOfCluster = Schema.encodeSync(Schema.toCodecJson(Schema.Union(ofCalls)))
 const asProblem = Schema.decodeUnknownSync(ProblemDetails.Schema)
 
 /** The problem for an error of the node's client. */

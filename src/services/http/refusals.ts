@@ -7,6 +7,7 @@
 import { Record } from "effect"
 import * as ProblemDetails from "effect/http/ProblemDetails"
 import { withExample } from "./examples.ts"
+import * as Idempotency from "./idempotency.ts"
 import { root } from "./procedures/Offer.ts"
 
 interface Described {
@@ -43,7 +44,7 @@ const ofBodies = {
 }
 
 /** The routes of a service check their requests themselves. */
-const ofServices = { 400: "The request is invalid", 500: "The handler died, and changed nothing" }
+const ofServices = { 400: "The request is invalid", 500: "The handler or its middleware died" }
 
 /** A refusal. A service may have errors with the same status. */
 const refusal = (description: string, schema: Described, own: Described | undefined): Described => {
@@ -62,7 +63,10 @@ const withRefusals = (path: string, operation: Described, schema: Described): De
     ...path.startsWith(root) ? ofServices : {},
   }
   const refusals = Record.map(all, (description, status) => refusal(description, schema, responses[status]))
-  return { ...operation, security, responses: { ...responses, ...refusals } }
+  // Only a request that takes the header can reuse a key.
+  const takesKey = JSON.stringify(responses[422] ?? null).includes("/KeyReusedProblem")
+  const parameters = [...Object(operation["parameters"]), ...takesKey ? [Idempotency.parameter] : []]
+  return { ...operation, parameters, security, responses: { ...responses, ...refusals } }
 }
 
 /** Adds the token and these responses to the API's description. */

@@ -33,10 +33,10 @@ it.live("/openapi.json describes every operation with all its statuses", () =>
       )
       expect(Object.fromEntries(operations)).toMatchInlineSnapshot(`
         {
-          "DELETE /v1/elections/{election}/candidates/{claim}": "204 400 401 403 410 421 500 502 503 504",
-          "DELETE /v1/kv/{key}": "200 400 401 403 421 500 502 503 504",
-          "DELETE /v1/leases/{lease}": "200 400 401 403 404 421 500 502 503 504",
-          "DELETE /v1/locks/{name}/claims/{claim}": "204 400 401 403 410 421 500 502 503 504",
+          "DELETE /v1/elections/{election}/candidates/{claim}": "204 400 401 403 410 421 422 500 502 503 504",
+          "DELETE /v1/kv/{key}": "200 400 401 403 421 422 500 502 503 504",
+          "DELETE /v1/leases/{lease}": "200 400 401 403 404 421 422 500 502 503 504",
+          "DELETE /v1/locks/{name}/claims/{claim}": "204 400 401 403 410 421 422 500 502 503 504",
           "GET /v1/elections/{election}": "200 400 401 403 421 500 502 503 504",
           "GET /v1/elections/{election}/watch": "200 400 401 403 421 500",
           "GET /v1/kv": "200 400 401 403 421 500 502 503 504",
@@ -44,16 +44,16 @@ it.live("/openapi.json describes every operation with all its statuses", () =>
           "GET /v1/locks/{name}": "200 400 401 403 421 500 502 503 504",
           "GET /v1/members": "200 400 401 403 421 500 502 503 504",
           "GET /v1/watch": "200 400 401 403 421 500 502 503 504",
-          "POST /v1/elections/{election}/candidates": "200 400 401 403 413 415 421 500 502 503 504",
-          "POST /v1/elections/{election}/candidates/{claim}/keepalive": "200 400 401 403 410 421 500 502 503 504",
-          "POST /v1/kv/cas": "200 400 401 403 404 412 413 415 421 500 502 503 504",
-          "POST /v1/kv/txn": "200 400 401 403 404 413 415 421 500 502 503 504",
-          "POST /v1/leases": "200 400 401 403 413 415 421 500 502 503 504",
-          "POST /v1/leases/{lease}/keepalive": "200 400 401 403 404 421 500 502 503 504",
-          "POST /v1/locks/{name}/claims": "200 400 401 403 409 413 415 421 500 502 503 504",
-          "POST /v1/locks/{name}/claims/{claim}/keepalive": "200 400 401 403 410 421 500 502 503 504",
+          "POST /v1/elections/{election}/candidates": "200 400 401 403 413 415 421 422 500 502 503 504",
+          "POST /v1/elections/{election}/candidates/{claim}/keepalive": "200 400 401 403 410 421 422 500 502 503 504",
+          "POST /v1/kv/cas": "200 400 401 403 404 412 413 415 421 422 500 502 503 504",
+          "POST /v1/kv/txn": "200 400 401 403 404 413 415 421 422 500 502 503 504",
+          "POST /v1/leases": "200 400 401 403 413 415 421 422 500 502 503 504",
+          "POST /v1/leases/{lease}/keepalive": "200 400 401 403 404 421 422 500 502 503 504",
+          "POST /v1/locks/{name}/claims": "200 400 401 403 409 413 415 421 422 500 502 503 504",
+          "POST /v1/locks/{name}/claims/{claim}/keepalive": "200 400 401 403 410 421 422 500 502 503 504",
           "POST /v1/members/changes": "200 400 401 403 409 413 415 421 500 502 503 504",
-          "PUT /v1/kv/{key}": "200 400 401 403 404 413 415 421 500 502 503 504",
+          "PUT /v1/kv/{key}": "200 400 401 403 404 413 415 421 422 500 502 503 504",
         }
       `)
     })

@@ -3,7 +3,8 @@ import { expect, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { ReplicatedService } from "../../../src/mod.ts"
-import { eventsOf, servedWith } from "./fixture.ts"
+import { make } from "../../../src/services/http/mod.ts"
+import { alone, eventsOf, requestOf, servedWith } from "./fixture.ts"
 import { Theatre } from "./theatre.ts"
 
 const theatre = (program: Parameters<typeof servedWith>[1]) => servedWith([Theatre], program)
@@ -41,7 +42,7 @@ it.live("a handler that dies gives 500, and the caller does not learn the defect
   theatre(Effect.fnUntraced(function* ({ ask }) {
     expect(yield* ask(`${at}/Burn`)).toMatchObject({
       status: 500,
-      body: { detail: "Theatre.Burn died and changed nothing: the log says why" },
+      body: { detail: "Theatre.Burn died: the log says why" },
     })
   })))
 
@@ -73,6 +74,31 @@ it.live("a wrong request is refused with its fault, and changes nothing", () =>
     expect((yield* ask(`${at}/Seated`)).body).toEqual([])
   })))
 
+it.live("a request with an Idempotency-Key takes effect once, and its key fits no other payload", () =>
+  theatre(Effect.fnUntraced(function* ({ ask }) {
+    const key = (key: string) => ({ "idempotency-key": key })
+    const donate = (cents: string, headers = {}) => ask(`${at}/Donate`, { cents }, headers)
+    const answers = yield* Effect.all([donate("5", key("a")), donate("5", key("a")), donate("5", key(`"a"`))], {
+      concurrency: 3,
+    })
+    expect(answers.map(({ body }) => body)).toEqual(["5", "5", "5"])
+    expect(yield* donate("6", key("a"))).toMatchObject({ status: 422, body: { type: "urn:synod:problem:KeyReused" } })
+    for (const wrong of ["", "x".repeat(256)]) expect((yield* donate("5", key(wrong))).status).toBe(400)
+    expect([(yield* donate("5", key("b"))).body, (yield* donate("5")).body]).toEqual(["10", "15"])
+
+    const put = (value: string) => ask("PUT /v1/kv/soup", { value }, key("a"))
+    expect([(yield* put("leek")).body, (yield* put("leek")).body]).toEqual([{ revision: 1 }, { revision: 1 }])
+    expect(yield* put("pea")).toMatchObject({ status: 422, body: { type: "urn:synod:problem:KeyReused" } })
+  })))
+
+it.live("a request with a key is refused while a leader might ignore the key", () =>
+  Effect.gen(function* () {
+    const handle = yield* make({ readyMade: [], own: [Theatre], obstacle: () => "c is old" })
+    const statusOf = (headers: Record<string, string>) =>
+      Effect.promise(async () => (await handle(requestOf(`${at}/Book`, ada, headers))).status)
+    expect([yield* statusOf({ "idempotency-key": "a" }), yield* statusOf({})]).toEqual([503, 204])
+  }).pipe(Effect.provide(alone([Theatre]))))
+
 it.live("changes are a stream of events, which takes topics and continues after its last id", () =>
   theatre(Effect.fnUntraced(function* ({ ask, handle }) {
     const bookings = ["4A", "5A", "4B"].map((seat) => ({ ...ada, seat }))
@@ -94,10 +120,11 @@ it.live("/openapi.json describes each procedure with its payload, its result and
     expect(tags[0]).toEqual({ name: "Theatre" })
     expect(Object.keys(paths).filter((path) => path.startsWith("/v1/services/")))
       .toEqual(["Book", "Donate", "Seated", "Burn", "watch"].map((name) => `/v1/services/Theatre/${name}`))
-    const { description, requestBody, responses } = paths["/v1/services/Theatre/Book"].post
+    const { description, parameters, requestBody, responses } = paths["/v1/services/Theatre/Book"].post
     expect(description).toBe("Books a free seat.")
+    expect(parameters).toMatchObject([{ name: "Idempotency-Key", in: "header" }])
     expect(requestBody.content["application/json"].schema.required).toEqual(["seat", "guest"])
-    expect(Object.keys(responses).join(" ")).toBe("204 400 401 403 404 409 413 415 421 500 502 503 504")
+    expect(Object.keys(responses).join(" ")).toBe("204 400 401 403 404 409 413 415 421 422 500 502 503 504")
     expect(responses[409].content[problem].schema.properties.title.enum).toEqual(["SeatTaken"])
     expect(paths["/v1/services/Theatre/Donate"].post.responses[200].content["application/json"].schema.type).toBe(
       "string",

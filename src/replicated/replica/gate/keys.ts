@@ -6,10 +6,8 @@
 import { Predicate, PrimaryKey, type Schema } from "effect"
 import { messageOf } from "../../../internal/messageOf.ts"
 import type * as Provided from "../../machine/Provided.ts"
-import { digestOf, type Key } from "../../machine/Remembered.ts"
+import { digestOf, type Key, maxKeyLength } from "../../machine/Remembered.ts"
 import type { Call } from "../../wire/messages.ts"
-
-const maxKeyLength = 255
 
 /** A payload that any JSON matches may have a property of that name too. */
 const hasPrimaryKey = (payload: unknown): payload is PrimaryKey.PrimaryKey =>

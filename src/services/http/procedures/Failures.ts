@@ -49,6 +49,9 @@ export const of = (service: string, errors: Schema.Top, otherwise: number): Read
 /** The status of a procedure's errors, unless their Schemas ask for another. */
 export const conflict = 409
 
+/** The same for the errors of middleware. */
+export const forbidden = 403
+
 /** The problem for an error in JSON. A node with another version of the service may send one of an unknown kind. */
 export const problemOf = (service: string, failures: ReadonlyArray<Failure>, error: Schema.Json): ProblemDetails => {
   const plain = `${service} refused the request: the field "error" says why`

@@ -3,10 +3,10 @@
  *
  * @module
  */
-import { Context, type Schema, SchemaAST } from "effect"
+import { type Schema, SchemaAST } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
-import * as Exact from "../../../replicated/machine/Exact.ts"
-import { ReadOnly } from "../../../replicated/machine/ReadOnly.ts"
+import { propsOf, watchOf } from "../../../replicated/machine/Middleware.ts"
+import { compile, type Procedure } from "../../../replicated/machine/Procedure.ts"
 import type { Any } from "../../../replicated/machine/Service.ts"
 import type { Edge } from "../../../runtime/Edge.ts"
 import * as Failures from "./Failures.ts"
@@ -20,13 +20,16 @@ export interface Endpoint {
   /** The status of a success. */
   readonly status: number
   readonly failures: ReadonlyArray<Failures.Failure>
+  /** The errors of its middleware. */
+  readonly denials: ReadonlyArray<Failures.Failure>
 }
 
 /** A service and its endpoints. */
 export interface Offer {
   readonly service: Any
   readonly endpoints: ReadonlyMap<string, Endpoint>
-  readonly hasChanges: boolean
+  /** Its watch; `undefined` if it has no changes. */
+  readonly watch: Pick<Endpoint, "rpc" | "denials"> | undefined
 }
 
 /** The path below which all services are. */
@@ -41,22 +44,27 @@ const statusOf = ({ ast }: Schema.Top): number => {
   return asked === 201 || asked === 202 ? asked : 200
 }
 
-const endpointOf = (service: Any, any: Rpc.Any): Endpoint => {
-  // Every procedure of an RpcGroup has these properties, and its Schemas need no services.
-  const rpc = any as Rpc.AnyWithProps
-  const payload = rpc.payloadSchema as Schema.Codec<unknown, unknown>
-  return {
-    rpc,
-    isReadOnly: Context.get(rpc.annotations, ReadOnly),
-    decode: SchemaAST.isVoid(payload.ast) ? undefined : Exact.make(payload).decode,
-    status: statusOf(rpc.successSchema),
-    failures: Failures.of(service.name, rpc.errorSchema, Failures.conflict),
-  }
-}
+const guardedOf = (service: string, rpc: Rpc.AnyWithProps): Pick<Endpoint, "rpc" | "denials"> => ({
+  rpc,
+  denials: [...rpc.middlewares].flatMap(({ error }) => Failures.of(service, error, Failures.forbidden)),
+})
+
+const endpointOf = (service: string, rpc: Rpc.AnyWithProps, { isReadOnly, payload }: Procedure): Endpoint => ({
+  ...guardedOf(service, rpc),
+  isReadOnly,
+  decode: SchemaAST.isVoid(rpc.payloadSchema.ast) ? undefined : payload.decode,
+  status: statusOf(rpc.successSchema),
+  failures: Failures.of(service, rpc.errorSchema, Failures.conflict),
+})
 
 /** Prepares a service. */
-export const make = (service: Any): Offer => ({
-  service,
-  endpoints: new Map(Array.from(service.rpcs.requests, ([name, rpc]) => [name, endpointOf(service, rpc)])),
-  hasChanges: !SchemaAST.isNever(service.changes.ast),
-})
+export const make = (service: Any): Offer => {
+  const { changes, name, rpcs } = service
+  const endpoints = new Map<string, Endpoint>()
+  for (const [tag, procedure] of compile(service).procedures) {
+    const rpc = rpcs.requests.get(tag)
+    if (rpc === undefined) throw new Error(`${name}.${tag} was compiled, but is not declared`)
+    endpoints.set(tag, endpointOf(name, propsOf(rpc), procedure))
+  }
+  return { service, endpoints, watch: SchemaAST.isNever(changes.ast) ? undefined : guardedOf(name, watchOf(service)) }
+}

@@ -6,12 +6,13 @@
 import { Cause, Effect, Exit, Predicate, type Schema } from "effect"
 import { HttpServerRequest, ParsedSearchParams } from "effect/http/HttpServerRequest"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
-import * as ProblemDetails from "effect/http/ProblemDetails"
+import type * as ProblemDetails from "effect/http/ProblemDetails"
 import { messageOf } from "../../../internal/messageOf.ts"
 import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import { isWithin, maxDepth } from "../../../replicated/wire/Depth.ts"
 import { noJson } from "../elsewhere.ts"
 import { blank, clusterProblemOf } from "../problems.ts"
+import { callerOf } from "./Access.ts"
 import * as Failures from "./Failures.ts"
 import { type Endpoint, noContent, type Offer } from "./Offer.ts"
 
@@ -50,9 +51,10 @@ const payloadFor = Effect.fnUntraced(function* ({ decode }: Endpoint) {
 
 /** Calls the procedure with the request's payload, and answers with its result. */
 export const call = Effect.fnUntraced(function* ({ service: { name: service } }: Offer, endpoint: Endpoint) {
-  const { failures, isReadOnly, rpc: { _tag: procedure }, status } = endpoint
+  const { denials, failures, isReadOnly, rpc, status } = endpoint
+  const { _tag: procedure } = rpc
   const client = yield* ReplicatedClient
-  const asked = { service, procedure, payload: yield* payloadFor(endpoint) }
+  const asked = { service, procedure, payload: yield* payloadFor(endpoint), ...yield* callerOf(rpc) }
   const exit = yield* Effect.mapError(
     isReadOnly ? Effect.map(client.query(asked, "linearizable"), ({ exit }) => exit) : client.call(asked),
     clusterProblemOf,
@@ -61,9 +63,9 @@ export const call = Effect.fnUntraced(function* ({ service: { name: service } }:
     case "Success":
       return status === noContent ? HttpServerResponse.empty() : HttpServerResponse.jsonUnsafe(exit.value, { status })
     case "Failure":
-      return ProblemDetails.toResponse(Failures.problemOf(service, failures, exit.error))
+      return yield* Effect.fail(Failures.problemOf(service, exit.isDenial ? denials : failures, exit.error))
     case "Died":
       // The defect may show data that is not meant for this caller.
-      return ProblemDetails.toResponse(blank(500, `${service}.${procedure} died and changed nothing: the log says why`))
+      return yield* Effect.fail(blank(500, `${service}.${procedure} died: the log says why`))
   }
 })

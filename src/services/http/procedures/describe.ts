@@ -10,7 +10,7 @@ import * as HttpApiGroup from "effect/http-api/HttpApiGroup"
 import * as HttpApiSchema from "effect/http-api/HttpApiSchema"
 import * as OpenApi from "effect/http-api/OpenApi"
 import { Compacted, Ended } from "../events.ts"
-import { ofCluster } from "../problems.ts"
+import { ofCalls, ofCluster } from "../problems.ts"
 import type { Failure } from "./Failures.ts"
 import { type Endpoint, noContent, type Offer, root } from "./Offer.ts"
 import * as Watch from "./watch.ts"
@@ -30,14 +30,19 @@ const problemOf = ({ schema, status, title, type }: Failure) =>
     HttpApiSchema.asJson({ contentType: ProblemDetails.contentType }),
   )
 
+const errorsOf = (
+  own: ReadonlyArray<Failure>,
+  common: ReadonlyArray<Schema.Top>,
+): ReadonlyArray<Schema.Top> => [...own.map(problemOf), ...common]
+
 /** The author's own annotations of the procedure, such as `OpenApi.Description`, come last and win. */
-const ofProcedure = (service: string, { decode, failures, isReadOnly, rpc, status }: Endpoint) =>
+const ofProcedure = (service: string, { decode, denials, failures, isReadOnly, rpc, status }: Endpoint) =>
   HttpApiEndpoint.post(rpc._tag, pathOf(service, rpc._tag), {
     ...decode === undefined ? {} : { payload: HttpApiSchema.asJson()(rpc.payloadSchema) },
     success: status === noContent
-      ? HttpApiSchema.NoContent
+      ? HttpApiSchema.NoContent.annotate({ description: "Success" })
       : rpc.successSchema.pipe(HttpApiSchema.asJson(), HttpApiSchema.status(status)),
-    error: [...failures.map(problemOf), ...ofCluster],
+    error: errorsOf([...failures, ...denials], isReadOnly ? ofCluster : ofCalls),
   }).annotateMerge(Context.merge(
     OpenApi.annotations({
       summary: rpc._tag,
@@ -48,19 +53,19 @@ const ofProcedure = (service: string, { decode, failures, isReadOnly, rpc, statu
     rpc.annotations,
   ))
 
-const ofChanges = ({ service: { changes, name, topics } }: Offer) => {
+const ofChanges = ({ changes, name, topics }: Offer["service"], denials: ReadonlyArray<Failure>) => {
   const data = Schema.toCodecJson(Schema.Struct({ index: Schema.Natural, changes: Schema.Array(changes) }))
   const Changes = Schema.Struct({
     event: Schema.Literal("changes"),
     id: Schema.String,
     data: Schema.fromJsonString(data),
   })
-  // No procedure has an empty name in a path, so this identifier is free.
+  // A procedure may be called "watch" too.
   return HttpApiEndpoint.get("/watch", pathOf(name, "watch"), {
     query: topics === undefined ? { index: Watch.query.index } : Watch.query,
     headers: Watch.headers,
     success: HttpApiSchema.StreamSse({ events: Schema.Union([Changes, Compacted, Ended]) }),
-    error: ofCluster,
+    error: errorsOf(denials, ofCluster),
   }).annotateMerge(OpenApi.annotations({
     identifier: `services.${name}.changes.watch`,
     summary: "Watch the changes",
@@ -71,11 +76,11 @@ const ofChanges = ({ service: { changes, name, topics } }: Offer) => {
 }
 
 /** The endpoints of a service, under its name. */
-export const groupOf = (offer: Offer): HttpApiGroup.Constraint => {
-  const { endpoints, hasChanges, service: { name } } = offer
+export const groupOf = ({ endpoints, service, watch }: Offer): HttpApiGroup.Constraint => {
+  const { name } = service
   const all = [
     ...Array.from(endpoints.values(), (one) => ofProcedure(name, one)),
-    ...hasChanges ? [ofChanges(offer)] : [],
+    ...watch === undefined ? [] : [ofChanges(service, watch.denials)],
   ]
   const group = HttpApiGroup.make(`services.${name}`).annotate(OpenApi.Title, name)
   const [first, ...rest] = all

@@ -11,6 +11,8 @@ import type { Changed } from "../../../replicated/wire/messages.ts"
 import * as EventId from "../EventId.ts"
 import { compacted, type Part, respond, startTimeout } from "../events.ts"
 import { blank, clusterProblemOf } from "../problems.ts"
+import { callerOf } from "./Access.ts"
+import * as Failures from "./Failures.ts"
 import type { Offer } from "./Offer.ts"
 
 const text = Schema.optional(Schema.String)
@@ -34,8 +36,7 @@ const partOf = ({ changes, epoch, index }: Changed): Part => {
 }
 
 /** What the request asks to watch. */
-const askedOf = Effect.fnUntraced(function* ({ hasChanges, service }: Offer) {
-  if (!hasChanges) return yield* Effect.fail(blank(404, `${service.name} declares no changes to watch`))
+const askedOf = Effect.fnUntraced(function* (service: Offer["service"]) {
   const { index, topic, ...range } = yield* Effect.mapError(decodeQuery(yield* ParsedSearchParams), malformed)
   const { "last-event-id": last } = yield* Effect.mapError(decodeHeaders((yield* HttpServerRequest).headers), malformed)
   const hasRange = Object.keys(range).length > 0
@@ -48,9 +49,11 @@ const askedOf = Effect.fnUntraced(function* ({ hasChanges, service }: Offer) {
 })
 
 /** Streams the changes after an event, from an index on, or from now on. */
-export const watch = Effect.fnUntraced(function* (offer: Offer) {
-  const { from, ...options } = yield* askedOf(offer)
-  const pull = yield* (yield* ReplicatedClient).watch(offer.service.name, from, { ...options, progress: true }).pipe(
+export const watch = Effect.fnUntraced(function* ({ service, watch }: Offer) {
+  if (watch === undefined) return yield* Effect.fail(blank(404, `${service.name} declares no changes to watch`))
+  const { from, ...asked } = yield* askedOf(service)
+  const options = { ...asked, ...yield* callerOf(watch.rpc), progress: true }
+  const pull = yield* (yield* ReplicatedClient).watch(service.name, from, options).pipe(
     Stream.map(partOf),
     Stream.catchTag("ChangesCompacted", (error) => Stream.succeed(compacted(error))),
     Stream.toPull,
@@ -62,7 +65,11 @@ export const watch = Effect.fnUntraced(function* (offer: Offer) {
       duration: startTimeout,
       orElse: () => Effect.fail(new Unavailable({ problem: "no node started the watch in time" })),
     }),
-    Effect.mapError(clusterProblemOf),
+    Effect.mapError((error) =>
+      error._tag === "Rejected" && error.denial !== undefined
+        ? Failures.problemOf(service.name, watch.denials, error.denial)
+        : clusterProblemOf(error)
+    ),
   )
   return respond(Stream.concat(Stream.fromArray(first), Stream.fromPull(Effect.succeed(pull))))
 })
