@@ -55,7 +55,7 @@ export const noRoom = ({ keptBytes, mostBytes, node }: Fullness): LimitExceeded 
     given: keptBytes,
     least: 0,
     most: mostBytes,
-    cure: "delete keys that are no longer needed, or give the node more memory",
+    cure: "delete keys that are no longer needed, or give the node more memory (--max-old-space-size)",
   })
 
 /** The limit for names of locks, elections and claims. */

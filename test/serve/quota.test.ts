@@ -3,7 +3,8 @@ import { Effect } from "effect"
 import { KeyValue } from "@synod/synod"
 import { founder, machines, simulate } from "./simulated.ts"
 
-const withQuota = (node: string, quota: number, founders = "abc") => founder(node, founders, { settings: { quota } })
+const withQuota = (node: string, quota: number | string, founders = "abc") =>
+  founder(node, founders, { settings: { quota } })
 
 describe("The quota of the key-value store", () => {
   it.effect("refuses growth, and can be raised and lowered without changing what old entries did", () =>
@@ -16,7 +17,7 @@ describe("The quota of the key-value store", () => {
         "the length of the whole store, in UTF-16 units, must be 0 to 1000, not 1480: " +
           `delete keys that are no longer needed, or raise the setting "quota"`,
       )
-      programs.a = withQuota("a", 2000, "a")
+      programs.a = withQuota("a", "2Ki", "a")
       yield* restart("a")
       expect(yield* has("a", "refused")).toBe(false)
       yield* put("a", "second", value)
@@ -40,6 +41,10 @@ describe("The quota of the key-value store", () => {
       yield* put("b", "key", "x".repeat((most ?? 0) - 200))
       yield* Effect.sleep("5 seconds")
       expect(yield* status("a")).toMatchObject({ divergences: [] })
+      for (const [node, own] of Object.entries(quotas)) {
+        const warning = `its "quota" is ${own}, but the cluster has ${most} from its leader: give all nodes the same`
+        expect((yield* status(node)).warnings).toEqual(own === most ? [] : [warning])
+      }
     })))
 })
 

@@ -98,7 +98,11 @@ export class Command extends Waiting<Exit, CallError> implements Member {
         return this.leaveSession()
       case "Unavailable":
         return this.finish(
-          Effect.fail(this.isInDoubt ? this.outcomeUnknown(answer.why) : new Unavailable({ problem: answer.why })),
+          Effect.fail(
+            this.isInDoubt
+              ? this.outcomeUnknown(answer.why)
+              : new Unavailable({ problem: answer.why, isRefused: true }),
+          ),
         )
       case "Invalid":
         return this.refuse(answer.problem, answer.reason === "KeyReused" ? answer.reason : undefined)

@@ -87,7 +87,7 @@ const sender = (
   const mostBytes = 3 * text.length
   const bytes = mostBytes < frameBytes ? mostBytes : new TextEncoder().encode(text).length + 2
   if (bytes <= frameBytes) return outbox.push(text)
-  const problem = `it takes ${bytes} bytes to send, and node "${node}" takes ${frameBytes}`
+  const problem = `it takes ${bytes} bytes to send, and node "${node}" takes ${frameBytes}; split it into several calls`
   responded(Invalid({ id: request.id, problem }))
 }
 

@@ -10,9 +10,12 @@ import { Position } from "../wire/Position.ts"
 const UnavailableBase: TaggedErrorClass<Unavailable, "Unavailable", {
   readonly problem: Schema.String
   readonly mayTakeEffect: Schema.optionalKey<Schema.Boolean>
+  /** The cluster has refused the call for now, and other nodes would too. */
+  readonly isRefused: Schema.optionalKey<Schema.Boolean>
 }> = Schema.TaggedError<Unavailable>()("Unavailable", {
   problem: Schema.String,
   mayTakeEffect: Schema.optionalKey(Schema.Boolean),
+  isRefused: Schema.optionalKey(Schema.Boolean),
 })
 
 /**
@@ -27,6 +30,7 @@ export class Unavailable extends UnavailableBase {
       return "the change is not confirmed, but may still take effect. Once a majority answers, the list of members shows " +
         `whether it has: then repeat the change, or ask for the opposite (${this.problem})`
     }
+    if (this.isRefused === true) return `the call was refused, and nothing was done: ${this.problem}`
     return "the call was not carried out in time and never will be: try again later, or at other nodes " +
       `(option "urls"; synod: SYNOD_NODES or --nodes) (${this.problem})`
   }

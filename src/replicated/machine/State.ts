@@ -115,7 +115,8 @@ export class State {
     const decoded = yield* this.service.reader.decode(state)
     if (Exit.isFailure(decoded)) {
       const fault = Cause.prettyErrors(decoded.cause)[0]?.message
-      const cure = "start this node with the version of the service that wrote it"
+      const cure =
+        "start this node with the version of the service that wrote it, or let the Schema decode the old form too (docs/changing-a-service.md)"
       throw new Error(`the state of service "${this.service.name}" does not match its Schema: ${fault}; ${cure}`)
     }
     this.value = decoded.value

@@ -9,6 +9,7 @@ import * as Slot from "../../model/Slot.ts"
 import {
   type DecidedSlot,
   ForeignCommand,
+  maxPartLength,
   type NodeFailed,
   type ReplicatedLogService,
   type Snapshot,
@@ -55,6 +56,20 @@ const replayedAtOnce = 32
 
 const edge = Edge.make(Batch)
 
+const mebibytes = (bytes: number): string => `${Math.round(bytes / 2 ** 20)} MiB`
+
+/** The node tries anyway, since the budget leaves a margin. But a process that runs out of memory cannot say why. */
+const warnIfTooLong = ({ parts }: Snapshot, { own: { mostBytes } }: MemoryBudget): Effect.Effect<void> => {
+  // The first part and the last are short.
+  const bytes = (parts.length - 2) * maxPartLength
+  return bytes <= mostBytes ? Effect.void : Effect.logWarning(
+    `the snapshot has about ${mebibytes(bytes)} of data, and this node has room for ${
+      mebibytes(mostBytes)
+    }. It may run out ` +
+      "of memory now: raise --max-old-space-size (docs/capacity.md)",
+  )
+}
+
 /** Applies the log to the state machine. */
 export class Applier {
   /** All slots below are applied. */
@@ -72,7 +87,8 @@ export class Applier {
   get restore(): Effect.Effect<void, Image.InvalidImage> {
     return Effect.flatMap(this.with.log.snapshot, (snapshot) => {
       if (Option.isNone(snapshot) || snapshot.value.end <= this.end) return Effect.void
-      return Effect.mapError(inSlices(this.become(snapshot.value), rest), Image.toInvalid)
+      const restore = Effect.mapError(inSlices(this.become(snapshot.value), rest), Image.toInvalid)
+      return Effect.andThen(warnIfTooLong(snapshot.value, this.with.budget), restore)
     })
   }
 

@@ -159,7 +159,7 @@ export class ClientConnection implements Connection {
     if (length > maxPayloadLength) {
       return this.refuse(
         id,
-        `the payload is about ${length} characters of JSON; at most ${maxPayloadLength} are allowed`,
+        `the payload is about ${length} characters of JSON; at most ${maxPayloadLength} are allowed, so split it`,
       )
     }
     const key = keyOf(call, checked, this.pass?.values)

@@ -34,6 +34,12 @@ export interface Parts {
   readonly retired: () => string | undefined
 }
 
+/** Warns if this node would change the quota by becoming the leader. */
+const otherQuota = (own: number | undefined, present: number | undefined): ReadonlyArray<string> =>
+  own === undefined || present === undefined || own === present
+    ? []
+    : [`its "quota" is ${own}, but the cluster has ${present} from its leader: give all nodes the same`]
+
 /** Makes a function that answers a request for the status. */
 export const make = (
   {
@@ -54,6 +60,7 @@ export const make = (
       const { keptBytes, mostBytes } = budget.own
       const divergences = comparison?.divergences
       const why = retired()
+      const ofQuota = Option.contains(leader, node) ? [] : otherQuota(host?.quota, machine.limits.quota)
       const own = Catalogs.of(services)
       return Status({
         id,
@@ -74,7 +81,7 @@ export const make = (
         version,
         rules: Rules.latest,
         formats: { disk: diskFormat, image: imageFormat },
-        warnings: [...why === undefined ? divergences?.map(warningOf) ?? [] : [why], ...warnings],
+        warnings: [...why === undefined ? divergences?.map(warningOf) ?? [] : [why], ...warnings, ...ofQuota],
         services: catalog === undefined || catalog === Catalogs.digestOf(own) ? Catalogs.versionsOf(own) : own,
         ...host && { cluster: host.identity() },
         ...divergences && { divergences },

@@ -51,7 +51,7 @@ const isAddress = (hostname: string): boolean => isIP(hostname.replace(/^\[(.*)\
 export const tooLarge = (mostBytes: number): Verdict => ({
   why: "TooLarge",
   status: 413,
-  problem: `a request has a body of at most ${mostBytes} bytes`,
+  problem: `a request has a body of at most ${mostBytes} bytes; split it into several requests`,
 })
 
 const onRequest = (incoming: IncomingMessage, admission: Admission): Verdict | undefined => {

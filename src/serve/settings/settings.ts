@@ -5,6 +5,7 @@
  */
 import { Config, Duration, type Option, type Redacted, Schema } from "effect"
 import { NodeId } from "../../model/NodeId.ts"
+import { Amount } from "./amount.ts"
 import { DurationInWords } from "./duration.ts"
 import { ClientPorts, ListenHost, type Member, Members } from "./Member.ts"
 import * as Protocols from "./protocolNames.ts"
@@ -170,14 +171,14 @@ export const settings: { readonly [Name in keyof Settings]: Setting<Settings[Nam
     "67108864",
     "How many bytes of log to keep before a snapshot replaces them; more if the snapshot is larger",
     "BYTES",
-    Config.schema(Schema.Int.check(Schema.isGreaterThan(0)), "snapshotBytes"),
+    Config.schema(Amount, "snapshotBytes"),
   ),
   quota: otherwise(
     512 * 1024 * 1024,
-    "536870912",
+    "512Mi",
     "How many characters the key-value store may hold. The leader's quota applies, so give all nodes the same",
     "CHARACTERS",
-    Config.schema(Schema.Int.check(Schema.isGreaterThan(0)), "quota"),
+    Config.schema(Amount, "quota"),
   ),
   peerCertificate: optional(
     "no TLS",

@@ -519,7 +519,7 @@ describe("StateMachine: images", () => {
     const services = image.services.map((service) => ({ ...service, state: "three" }))
     expect(() => new Bench(Counter).machine.restore({ ...image, services }))
       .toThrow(
-        /^the state of service "Counter" does not match its Schema: .+; start this node with the version .+ that wrote it$/,
+        /^the state of service "Counter" does not match its Schema: .+; start this node with the version .+ that wrote it, or let the Schema decode/,
       )
   })
 

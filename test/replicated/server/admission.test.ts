@@ -409,7 +409,11 @@ it("an HTTP body that is too long is refused, whether or not the request states 
     const refusal = {
       status: 413,
       type: "application/problem+json",
-      text: problem(413, "Payload Too Large", `a request has a body of at most ${most} bytes`),
+      text: problem(
+        413,
+        "Payload Too Large",
+        `a request has a body of at most ${most} bytes; split it into several requests`,
+      ),
     }
     expect((yield* post("x".repeat(most))).status).toBe(200)
     expect(yield* post("x".repeat(most + 1))).toEqual(refusal)

@@ -102,7 +102,7 @@ describe("the settings of a node", () => {
     ],
     [{ heartbeat: "0 seconds" }, `"0 seconds" is not a duration; write a number above 0`],
     [{ lease: "-1 seconds" }, `"-1 seconds" is not a duration; write a number above 0`],
-    [{ snapshotBytes: "-5" }, `greater than 0 (setting "snapshotBytes"`],
+    [{ snapshotBytes: "-5" }, `above 0, such as 1000000 or 512Mi (setting "snapshotBytes"`],
     [
       { electionTimeoutMin: "soon" },
       `(setting "electionTimeoutMin": --election-timeout-min, SYNOD_ELECTION_TIMEOUT_MIN`,
