@@ -3,13 +3,22 @@
  *
  * @module
  */
-import { Effect } from "effect"
+import { Effect, Result } from "effect"
 import type { Procedure } from "../replicated/client/Command.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
+import * as Rules from "../replicated/machine/Rules.ts"
 import { escapeLines, print, printError } from "./output.ts"
 
 /** How nodes of every version refuse a query of a procedure that is not read-only. */
 const isCommand = (problem: string): boolean => problem.endsWith("may change things: call it")
+
+/** A leader of an older version would ignore the key, and carry the call out again. */
+const checkTakesKeys = Effect.gen(function* () {
+  const nodes = yield* (yield* ReplicatedClient).status
+  const old = nodes.find(({ status }) => Result.isSuccess(status) && status.success.rules < Rules.withCallers)
+  if (old === undefined) return
+  return yield* Effect.fail(new Error(`${old.address} is too old for --idempotency-key: upgrade every node first`))
+})
 
 /** The exit code for a typed error. Any other failure has 1. */
 const failed = 2
@@ -17,6 +26,7 @@ const failed = 2
 /** Prints the result or the typed error as JSON, and returns the exit code. */
 export const call = Effect.fnUntraced(function* (asked: Procedure) {
   const client = yield* ReplicatedClient
+  if (asked.idempotencyKey !== undefined) yield* checkTakesKeys
   // Only the nodes know which procedures are read-only. A query changes nothing, so it comes first.
   const exit = yield* client.query(asked, "linearizable").pipe(
     Effect.map(({ exit }) => exit),

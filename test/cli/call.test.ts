@@ -1,9 +1,10 @@
 /** `synod call`, which knows nothing of the service that it calls. */
 import { expect, it } from "@effect/vitest"
-import { Effect, type Schema, Stdio } from "effect"
+import { Effect, Result, type Schema, Stdio } from "effect"
 import { TestConsole } from "effect/testing"
 import { call } from "../../src/cli/call.ts"
 import { Json } from "../../src/cli/output.ts"
+import { ReplicatedClient } from "../../src/mod.ts"
 import { alone } from "../services/http/fixture.ts"
 import { Theatre } from "../services/http/theatre.ts"
 import { command } from "./inProcess.ts"
@@ -29,6 +30,19 @@ it.live("It finds out whether a procedure only reads, and prints its result or i
     for (const _ of [1, 2]) expect(yield* synod("Donate", { cents: "5" }, "key")).toEqual([0, `"5"`])
     expect(yield* synod("Cook")).toEqual([expect.stringContaining(`"Cook"`)])
     expect(yield* synod("Burn")).toEqual([expect.stringContaining("Theatre.Burn died at the replicas")])
+  }).pipe(Effect.provide(alone([Theatre]))))
+
+it.live("It sends no call with a key while a node would ignore the key", () =>
+  Effect.gen(function* () {
+    const client = yield* ReplicatedClient
+    const status = Effect.map(client.status, (nodes) =>
+      nodes.map((node) => ({ ...node, status: Result.map(node.status, (status) => ({ ...status, rules: 1 })) })))
+    const said = yield* Effect.provideService(synod("Donate", { cents: "5" }, "key"), ReplicatedClient, {
+      ...client,
+      status,
+    })
+    expect(said).toEqual([expect.stringContaining("too old for --idempotency-key")])
+    expect(yield* synod("Donate", { cents: "1" })).toEqual([0, `"1"`])
   }).pipe(Effect.provide(alone([Theatre]))))
 
 it("A payload that is not JSON is refused with an example", async () => {

@@ -2,10 +2,11 @@
 import { fileURLToPath } from "node:url"
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { expect, it } from "@effect/vitest"
-import { Effect, FileSystem, Layer, Logger } from "effect"
+import { Effect, FileSystem, Layer, Logger, Schema } from "effect"
 import * as HttpRouter from "effect/http/HttpRouter"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as HttpStaticServer from "effect/http/HttpStaticServer"
+import { HttpApi, HttpApiBuilder, HttpApiEndpoint, HttpApiGroup } from "effect/http-api"
 import { KeyValue, ReplicatedClient } from "../../../src/mod.ts"
 import * as Router from "../../../src/serve/application/router.ts"
 import type { Application } from "../../../src/serve/mod.ts"
@@ -15,7 +16,18 @@ import { deployed } from "../fixture.ts"
 const { text } = HttpServerResponse
 const token = "a token that is long enough"
 
+const api = HttpApi.make("shop").add(
+  HttpApiGroup.make("keys").add(HttpApiEndpoint.get("count", "/api/count", { success: Schema.Int })),
+)
+const count = Effect.flatMap(KeyValue.client, ({ Range }) => Effect.orDie(Range({})))
+const keys = HttpApiBuilder.group(
+  api,
+  "keys",
+  (group) => group.handle("count", () => Effect.map(count, ({ entries }) => entries.length)),
+)
+
 const routes = Layer.mergeAll(
+  Layer.provide(HttpApiBuilder.layer(api), keys),
   HttpRouter.add(
     "POST",
     "/admin/:key",
@@ -54,6 +66,7 @@ it.live("A node serves guarded and open routes beside its own, and only the open
       expect(await (await send("/reports", { headers })).text()).toBe("secret")
       expect(await (await send("/admin/colour", { method: "POST", headers })).text()).toBe("done")
       expect(await (await send("/v1/kv/colour", { headers })).json()).toMatchObject({ value: "set by a route" })
+      expect(await (await send("/api/count", { headers })).json()).toBe(1)
       expect((await send("/broken")).status).toBe(500)
     })
     expect(logged).toContainEqual(["a route failed"])

@@ -1,8 +1,10 @@
 /** Background work runs on one node at a time, whatever happens to it or to its node. */
+import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { expect, it } from "@effect/vitest"
-import { Clock, Effect } from "effect"
-import { KeyValue } from "../../../src/mod.ts"
+import { Clock, Deferred, Effect, FileSystem, References } from "effect"
+import { Election, KeyValue } from "../../../src/mod.ts"
 import type { Run, Singleton } from "../../../src/serve/mod.ts"
+import { deployed } from "../fixture.ts"
 import { founder, id, machines, simulate } from "../simulated.ts"
 
 /** Starts three nodes with one singleton, and records its runs. */
@@ -86,3 +88,18 @@ it.effect("Work that ignores its interruption delays the end of its node by thre
     yield* site.crash(only().node)
     expect((yield* Clock.currentTimeMillis) - before).toBeLessThan(5000)
   })))
+
+it.live("A node that stops lets the work's finalizers use its client, and then resigns", () =>
+  Effect.gen(function* () {
+    const directory = yield* (yield* FileSystem.FileSystem).makeTempDirectoryScoped()
+    const settings = { node: "a", members: "a=127.0.0.1:0:0", secret: "x".repeat(32), directory }
+    const started = yield* Deferred.make<void>()
+    const farewell = Effect.flatMap(KeyValue.client, ({ Put }) => Effect.orDie(Put({ key: "last", value: "goodbye" })))
+    const work: Singleton = () =>
+      Effect.andThen(Effect.addFinalizer(() => farewell), Deferred.succeed(started, undefined))
+    yield* Effect.provide(Deferred.await(started), deployed({ ...settings, disk: "new" }, { singletons: { work } }))
+    yield* Effect.gen(function* () {
+      expect(yield* (yield* KeyValue.client).Get({ key: "last" })).toMatchObject({ value: "goodbye" })
+      expect(yield* (yield* Election.client).Observe({ election: "singleton/work" })).toMatchObject({ master: null })
+    }).pipe(Effect.provide(deployed(settings)))
+  }).pipe(Effect.provideService(References.MinimumLogLevel, "None"), Effect.provide(NodeFileSystem.layer)))
