@@ -1,8 +1,8 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { Effect, Option } from "effect"
-import { type ReplicatedClient, Table } from "@synod/synod"
-import { Simulation, TestCluster } from "@synod/synod/testing"
+import { Effect } from "effect"
+import { Table } from "@synod/synod"
+import { TestCluster } from "@synod/synod/testing"
 import { BoxOffice } from "./holds.ts"
 import { Theatre } from "./theatre.ts"
 
@@ -20,32 +20,26 @@ test("a guest does not get a taken seat", () => {
   assert.equal(Effect.runSync(Effect.flip(book(bookings))).by, "Edsger")
 })
 
-/** Runs a client of both services on three nodes, in virtual time. */
-const simulate = async <A, E>(visit: Effect.Effect<A, E, ReplicatedClient | TestCluster>) => {
-  const program = Effect.provide(visit, TestCluster.layer({ services: [Theatre, BoxOffice] }))
-  const { value } = await Effect.runPromise(Simulation.run(program, { seed: 1 }))
-  return Option.getOrThrow(value)
-}
+const cluster = TestCluster.layer({ services: [Theatre, BoxOffice] })
 
-test("a held seat is free again after 15 minutes", async () => {
-  const visit = Effect.gen(function* () {
+test("a held seat is free again after 15 minutes", () =>
+  Effect.gen(function* () {
     const office = yield* BoxOffice.client
     yield* office.Hold({ seat: "1A", guest: "Edsger" })
     const refused = yield* Effect.flip(office.Hold({ seat: "1A", guest: "Tony" }))
+    assert.equal(refused._tag, "SeatTaken")
     yield* Effect.sleep("15 minutes")
     yield* office.Hold({ seat: "1A", guest: "Tony" })
-    return refused._tag
-  })
-  assert.equal(await simulate(visit), "SeatTaken")
-})
+  }).pipe(Effect.provide(cluster), Effect.runPromise))
 
-test("a booking survives a crash of every node", async () => {
-  const visit = Effect.gen(function* () {
-    const [theatre, cluster] = [yield* Theatre.client, yield* TestCluster]
+test("a booking survives a partition, and a crash of every node", () =>
+  Effect.gen(function* () {
+    const theatre = yield* Theatre.client
+    const { crash, heal, leader, nodes, partition, restart } = yield* TestCluster
+    yield* partition([yield* leader])
     yield* theatre.Book({ seat: "1A", guest: "Edsger" })
-    yield* Effect.forEach(cluster.nodes, cluster.crash)
-    yield* Effect.forEach(cluster.nodes, cluster.restart)
-    return (yield* theatre.Seated())[0]?.guest
-  })
-  assert.equal(await simulate(visit), "Edsger")
-})
+    yield* heal
+    yield* Effect.forEach(nodes, crash)
+    yield* Effect.forEach(nodes, restart)
+    assert.deepEqual(yield* theatre.Seated(), [{ seat: "1A", guest: "Edsger" }])
+  }).pipe(Effect.provide(cluster), Effect.runPromise))

@@ -13,6 +13,7 @@ import type { Reach } from "../../serve/membership/lookUp.ts"
 import { Members } from "../../serve/membership/Members.ts"
 import { MostBytes } from "../../serve/memory.ts"
 import { Server, ServerDisk, ServerNetwork } from "../../serve/mod.ts"
+import { OwnRoutes } from "../../serve/network/routes.ts"
 import type { Settings } from "../../serve/settings/settings.ts"
 import { Storage } from "../../storage/mod.ts"
 import { NodeDown } from "../simulation/Cluster.ts"
@@ -92,7 +93,10 @@ const serve = Effect.fnUntraced(
         ({ admission: judge, book }) =>
           Peers.make({ ...host, node, cluster, book, admission: admission(judge), onDefect }, wire, switchboard),
       )
-    const served = Effect.map(Effect.context<Services>(), Context.pick(Replica, ReplicatedClient, ReplicatedLog))
+    const served = Effect.map(
+      Effect.context<Services>(),
+      Context.pick(Replica, ReplicatedClient, ReplicatedLog, OwnRoutes),
+    )
     const clients = Layer.effectDiscard(Effect.map(served, serves))
     const portsOf = (checked: Settings) =>
       Effect.succeed({ peers: Layer.effect(Network, peersOf(checked)), clients, reach, checkFree: () => Effect.void })

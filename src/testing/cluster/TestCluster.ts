@@ -1,33 +1,52 @@
 /**
- * A cluster for tests: the nodes that you deploy, on a network and on disks in memory.
+ * A cluster for tests: the nodes that you deploy, on a network and on disks in memory, in virtual time.
  *
  * @module
  */
-import { Context, Effect, Layer, References } from "effect"
+import { Clock, Context, Effect, Layer, Random, References, Schedule, Scheduler } from "effect"
 import { unknownOptionIn } from "../../internal/options.ts"
 import { NodeId } from "../../model/NodeId.ts"
+import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import { make as makeClient, ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import { Server } from "../../serve/mod.ts"
+import { OwnRoutes } from "../../serve/network/routes.ts"
 import { defaultName } from "../../serve/protocols.ts"
+import { Events } from "../simulation/Events.ts"
+import * as FreeRun from "../simulation/FreeRun.ts"
 import type { Cluster } from "../simulation/mod.ts"
+import type { Program } from "./Process.ts"
 import * as Site from "./Site.ts"
 
 /** What the nodes of a test cluster run. */
-export interface TestClusterOptions extends Pick<Server.Options, "protocols" | "services" | "singletons"> {
+export interface TestClusterOptions
+  extends Pick<Program, "protocols" | "services" | "singletons" | "routes" | "openRoutes"> {
   /** The name of the protocol by which they agree. Default: "multi-paxos". */
   readonly protocol?: string
+  /** Decides how fibers interleave, and what `Random` draws. Default: 1. Inside `Simulation.run`, that seed decides. */
+  readonly seed?: number | string
 }
 
 /** The name of a node of a test cluster. */
 export type TestNode = "a" | "b" | "c"
 
-/** The faults that a test can cause. */
+/** What a test can do to the nodes. */
 export interface TestClusterService {
   readonly nodes: ReadonlyArray<TestNode>
+  /** The node that a majority follows. Dies if there is none for a minute. */
+  readonly leader: Effect.Effect<TestNode>
   /** Kills a node. It loses everything that it has not synced. */
   readonly crash: (node: TestNode) => Effect.Effect<void>
   /** Starts a node from its disk, after killing it if it runs. */
   readonly restart: (node: TestNode) => Effect.Effect<void, Server.ServerFailed | Cluster.NodeDown>
+  /**
+   * Cuts each group off from all other nodes, in place of an earlier partition. The nodes in no group stay together. The
+   * client still reaches every node.
+   */
+  readonly partition: (...groups: ReadonlyArray<ReadonlyArray<TestNode>>) => Effect.Effect<void>
+  /** Ends the partition. */
+  readonly heal: Effect.Effect<void>
+  /** Asks one of your own routes at a node, as a caller with the nodes' token. Any other path gives 404. */
+  readonly fetch: (node: TestNode, path: string, init?: RequestInit) => Effect.Effect<Response, Cluster.NodeDown>
 }
 
 const names: ReadonlyArray<TestNode> = ["a", "b", "c"]
@@ -36,10 +55,40 @@ const nodes = names.map((name) => NodeId.make(name))
 /** In a test, a node that is crashed or restarted is no news. */
 const references = Context.make(References.MinimumLogLevel, "Warn")
 
-const make = Effect.fnUntraced(function* (given: TestClusterOptions) {
-  const unknown = unknownOptionIn(given, ["services", "protocols", "protocol", "singletons"])
-  if (unknown !== undefined) return yield* new Server.ServerFailed({ cause: new Error(unknown) })
-  const { protocol = defaultName, ...options } = given
+const refused = (problem: string) => new Server.ServerFailed({ cause: new Error(problem) })
+
+/** The groups of a partition, and the other nodes as one more. */
+const sidesOf = (groups: ReadonlyArray<ReadonlyArray<TestNode>>): ReadonlyArray<ReadonlyArray<TestNode>> => {
+  const named = groups.flat()
+  const sides = [...groups, names.filter((name) => !named.includes(name))].filter((side) => side.length > 0)
+  if (groups.every(Array.isArray) && sides.length > 1 && sides.flat().length === names.length) return sides
+  throw new Error(
+    `${JSON.stringify(groups)} does not divide the nodes a, b and c; name each at most once, as in partition(["a"])`,
+  )
+}
+
+/** Nodes that are cut off from their leader still name it for a moment, so it must confirm a read. */
+const leaderOf = (site: Site.Site): Effect.Effect<TestNode> => {
+  const leads = Effect.fnUntraced(function* (name: TestNode) {
+    const node = NodeId.make(name)
+    if ((yield* site.statusOf(node))?.leader !== node) return false
+    const confirmed = ReplicatedLog.use(({ readIndex }) => Effect.timeout(readIndex, "1 second"))
+    return (yield* Effect.isSuccess(site.on(node)(confirmed))) && (yield* site.statusOf(node))?.leader === node
+  })
+  return Effect.findFirst(names, leads).pipe(
+    Effect.flatMap(Effect.fromOption),
+    Effect.retry(Schedule.spaced("100 millis")),
+    Effect.timeout("1 minute"),
+    Effect.catch(() => Effect.die(new Error("the test cluster has no leader; restart a node, or heal the partition"))),
+  )
+}
+
+const answer = Effect.fnUntraced(function* (request: Request) {
+  const route = (yield* OwnRoutes)(request.method, new URL(request.url))
+  return route === undefined ? new Response(null, { status: 404 }) : yield* Effect.promise(() => route.handler(request))
+})
+
+const start = Effect.fnUntraced(function* ({ protocol = defaultName, ...options }: Omit<TestClusterOptions, "seed">) {
   let failure: Server.ServerFailed | undefined
   yield* Effect.addFinalizer(() => failure === undefined ? Effect.void : Effect.die(failure))
   const site = yield* Site.make({
@@ -50,11 +99,40 @@ const make = Effect.fnUntraced(function* (given: TestClusterOptions) {
   yield* Effect.forEach(nodes, site.started).pipe(Effect.catchTag("NodeDown", Effect.die))
   // A new cluster needs all its founders once. Afterwards a test may crash any of them.
   yield* Effect.timeoutOption(site.until(() => nodes, Site.isFounded), "1 minute")
+  // A node that restarts must see what it saw at its first start, and nothing that the test provides.
+  const context = yield* Effect.context<never>()
+  const restart = (node: NodeId) => Effect.setContext(Effect.andThen(site.restart(node), site.started(node)), context)
   return Context.make(ReplicatedClient, yield* makeClient(nodes.map(site.reach))).pipe(Context.add(TestCluster, {
     nodes: names,
+    leader: leaderOf(site),
     crash: (node) => site.crash(NodeId.make(node)),
-    restart: (node) => Effect.andThen(site.restart(NodeId.make(node)), site.started(NodeId.make(node))),
+    restart: (node) => restart(NodeId.make(node)),
+    partition: (...groups) =>
+      Effect.suspend(() => site.partition(sidesOf(groups).map((side) => side.map((name) => NodeId.make(name))))),
+    heal: site.heal,
+    fetch: (node, path, init) =>
+      site.on(NodeId.make(node))(Effect.suspend(() => answer(new Request(new URL(path, `http://${node}`), init)))),
   }))
+})
+
+const make = Effect.fnUntraced(function* (given: TestClusterOptions) {
+  const unknown = unknownOptionIn(given, [
+    "services",
+    "singletons",
+    "routes",
+    "openRoutes",
+    "protocols",
+    "protocol",
+    "seed",
+  ])
+  if (unknown !== undefined) return yield* refused(unknown)
+  const { seed, ...options } = given
+  if ((yield* Events) !== undefined) {
+    return yield* seed === undefined ? start(options) : refused(`inside Simulation.run, pass "seed" to the simulation`)
+  }
+  const world = FreeRun.start(seed ?? 1)
+  const cluster = yield* Effect.provideContext(start(options), world)
+  return Context.merge(cluster, Context.pick(Clock.Clock, Scheduler.Scheduler, Random.Random)(world))
 })
 
 const TestClusterBase: Context.ServiceClass<TestCluster, "@synod/synod/testing/TestCluster", TestClusterService> =
@@ -63,8 +141,25 @@ const TestClusterBase: Context.ServiceClass<TestCluster, "@synod/synod/testing/T
 /** Three nodes in this process. */
 export class TestCluster extends TestClusterBase {
   /**
-   * Starts the nodes, and provides a client that follows their restarts. Inside `Simulation.run`, they run in virtual
-   * time. If a node fails by itself, the layer dies with that error when its scope closes.
+   * Starts the nodes, and provides a client that follows their restarts. If a node fails by itself, the layer dies with
+   * that error when its scope closes.
+   *
+   * The nodes and the test share a virtual clock, which moves on whenever all their fibers wait. So `Effect.sleep` and
+   * `TestClock.adjust` do the same. The clock stands still during `TestClock.withLive`.
+   *
+   * @example
+   * ```ts
+   * import { KeyValue } from "@synod/synod"
+   * import { TestCluster } from "@synod/synod/testing"
+   * import { Effect } from "effect"
+   *
+   * const test = Effect.gen(function* () {
+   *   const [store, cluster] = [yield* KeyValue.client, yield* TestCluster]
+   *   yield* cluster.partition([yield* cluster.leader])
+   *   yield* store.Put({ key: "colour", value: "green" })
+   * })
+   * await Effect.runPromise(Effect.provide(test, TestCluster.layer()))
+   * ```
    */
   static readonly layer = (
     options: TestClusterOptions = {},

@@ -1,5 +1,8 @@
-import { expect, it } from "@effect/vitest"
-import { Effect, Layer, Option, Result, Schema } from "effect"
+import { setImmediate } from "node:timers"
+import { expect, it, layer } from "@effect/vitest"
+import { Clock, Deferred, Effect, Layer, Option, Random, Result, Schema } from "effect"
+import { HttpRouter, HttpServerResponse } from "effect/http"
+import { TestClock } from "effect/testing"
 import { KeyValue, ReplicatedClient } from "@synod/synod"
 import { type LogProtocol, Raft } from "@synod/synod/protocols"
 import { Simulation, TestCluster, type TestClusterOptions } from "@synod/synod/testing"
@@ -10,6 +13,8 @@ const simulate = <A, E>(options: TestClusterOptions, program: Effect.Effect<A, E
     Simulation.run(Effect.provide(program, TestCluster.layer(options)), { seed: 1 }),
     ({ value }) => Option.getOrThrow(value),
   )
+
+const defectOf = (effect: Effect.Effect<unknown>) => Effect.catchDefect(effect, (defect) => Effect.succeed(`${defect}`))
 
 const put = Effect.flatMap(KeyValue.client, ({ Put }) => Put({ key: "colour", value: "green" }))
 
@@ -33,16 +38,92 @@ it.effect.each(["multi-paxos", "raft", "viewstamped", sequencer.name])(
     ),
 )
 
+const inCluster = Effect.provide(TestCluster.layer())
+
 it.effect("a write needs two of the three nodes", () =>
-  simulate(
-    {},
+  Effect.gen(function* () {
+    const { crash, leader, restart } = yield* TestCluster
+    yield* crash("a")
+    expect(yield* put).toMatchObject({ revision: 1 })
+    yield* crash("b")
+    expect(yield* Effect.isFailure(put)).toBe(true)
+    expect(yield* defectOf(leader)).toContain("has no leader")
+    yield* restart("a")
+    expect(yield* Effect.isSuccess(put)).toBe(true)
+  }).pipe(inCluster))
+
+it.effect("a leader that is cut off is replaced, and a partition into three stops writes until it heals", () =>
+  Effect.gen(function* () {
+    const { heal, leader, partition } = yield* TestCluster
+    const old = yield* leader
+    yield* partition([old])
+    expect(yield* leader).not.toBe(old)
+    expect(yield* put).toMatchObject({ revision: 1 })
+    yield* partition(["a"], ["b"])
+    expect(yield* Effect.isFailure(put)).toBe(true)
+    yield* heal
+    expect(yield* Effect.isSuccess(put)).toBe(true)
+    for (const wrong of [partition(), partition(["a", "b", "c"]), partition(["a"], ["a", "b"])]) {
+      expect(yield* defectOf(wrong)).toContain("does not divide the nodes")
+    }
+  }).pipe(inCluster))
+
+it.live("the same seed gives the same run, and another seed another", () =>
+  Effect.gen(function* () {
+    const story = Effect.gen(function* () {
+      const { crash, leader } = yield* TestCluster
+      yield* Effect.andThen(Effect.flatMap(leader, crash), put)
+      return [yield* leader, yield* Clock.currentTimeMillis, yield* Random.next]
+    })
+    const [first, again, other] = yield* Effect.forEach([1, 1, 2], (seed) =>
+      Effect.provide(story, TestCluster.layer({ seed })))
+    expect(again).toEqual(first)
+    expect(other).not.toEqual(first)
+  }))
+
+layer(TestCluster.layer())("the clock of a shared cluster", (it) => {
+  const msOf = <E>(effect: Effect.Effect<unknown, E>) =>
     Effect.gen(function* () {
-      const { crash } = yield* TestCluster
-      yield* crash("a")
-      expect(yield* put).toMatchObject({ revision: 1 })
-      yield* crash("b")
-      expect(yield* Effect.isFailure(put)).toBe(true)
-    }),
+      const beforeMs = yield* Clock.currentTimeMillis
+      yield* effect
+      return (yield* Clock.currentTimeMillis) - beforeMs
+    })
+
+  it.effect("moves on by a sleep and by TestClock.adjust", () =>
+    Effect.gen(function* () {
+      expect(yield* msOf(Effect.sleep("20 seconds"))).toBe(20_000)
+      expect(yield* msOf(TestClock.adjust("20 seconds"))).toBe(20_000)
+      expect(yield* defectOf(TestClock.setTime(0))).toContain("use TestClock.adjust")
+    }))
+
+  it.effect("stands still during TestClock.withLive", () =>
+    Effect.gen(function* () {
+      const turn = Effect.promise(() => new Promise((resolve) => setImmediate(resolve)))
+      const turns = Effect.replicateEffect(turn, 5)
+      expect(yield* msOf(TestClock.withLive(turns))).toBe(0)
+      expect(yield* msOf(turns)).toBeGreaterThan(0)
+    }))
+})
+
+it.effect("the nodes run singletons and routes, which may await promises", () =>
+  Effect.gen(function* () {
+    const ran = yield* Deferred.make<void>()
+    const work = Effect.andThen(Effect.promise(() => Promise.resolve()), Deferred.succeed(ran, undefined))
+    const colour = Effect.flatMap(KeyValue.client, ({ Get }) => Get({ key: "colour" }))
+    const routes = HttpRouter.add("GET", "/colour", Effect.flatMap(colour, HttpServerResponse.json))
+    yield* Effect.gen(function* () {
+      const { fetch } = yield* TestCluster
+      yield* Effect.andThen(Deferred.await(ran), put)
+      const response = yield* fetch("b", "/colour")
+      expect(yield* Effect.promise(() => response.json())).toMatchObject({ value: "green" })
+      expect((yield* fetch("b", "/other")).status).toBe(404)
+    }).pipe(Effect.provide(TestCluster.layer({ singletons: { late: () => Effect.delay(work, "30 seconds") }, routes })))
+  }))
+
+it.effect("inside a simulation, a seed of its own is refused", () =>
+  Effect.map(
+    Effect.flip(simulate({ seed: 2 }, Effect.void)),
+    ({ message }) => expect(message).toContain(`pass "seed" to the simulation`),
   ))
 
 const withField = (field: string): LogProtocol.LogProtocol => ({
