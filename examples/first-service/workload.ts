@@ -1,4 +1,4 @@
-/** A workload for the box office. Its answers depend on the time, so random calls cannot check it. */
+/** A workload for the box office, whose guests pay for the seats that they hold. */
 import { Effect, Random } from "effect"
 import { main } from "@synod/synod/cli"
 import { type MakeWorkload, ofService } from "@synod/synod/testing"

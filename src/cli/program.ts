@@ -12,6 +12,7 @@ import * as NodeStdio from "@effect/platform-node-shared/NodeStdio"
 import * as NodeTerminal from "@effect/platform-node-shared/NodeTerminal"
 import { Effect, Layer } from "effect"
 import { unknownOptionIn } from "../internal/options.ts"
+import type { Invariant } from "../replicated/Invariant.ts"
 import type { Subject } from "../testing/campaign/mod.ts"
 import { leaveAsyncContext } from "../runtime/AsyncContext.ts"
 import { problemWithArguments } from "./arguments.ts"
@@ -36,6 +37,8 @@ export interface Options extends Application {
    * none.
    */
   readonly services?: Services
+  /** What `simulate` checks after every entry of the log. Default: none. */
+  readonly invariants?: ReadonlyArray<Invariant>
   /**
    * Subjects for `simulate`, besides the services and the ready-made subjects. One of your own replaces another of the
    * same name. Default: none.
@@ -63,9 +66,9 @@ export interface Options extends Application {
  */
 export const main = (options: Options = {}): void => {
   if (!isInvoked()) return
-  const { openRoutes, routes, services = [], singletons, subjects = [] } = options
+  const { invariants, openRoutes, routes, services = [], singletons, subjects = [] } = options
   // Only a warning, because programs that pass further fields have always run.
-  const unknown = unknownOptionIn(options, ["services", "subjects", "singletons", "routes", "openRoutes"])
+  const unknown = unknownOptionIn(options, ["services", "invariants", "subjects", "singletons", "routes", "openRoutes"])
   if (unknown !== undefined) process.stderr.write(`main: ${unknown}\n`)
   // The fibers of a node live for as long as it does.
   leaveAsyncContext()
@@ -73,7 +76,7 @@ export const main = (options: Options = {}): void => {
   const problem = problemWithArguments(process.argv.slice(2))
   const ran = problem === undefined ? run(process.argv.slice(2)) : refuse(problem)
   ran.pipe(
-    Effect.provideService(Extensions, { services, subjects, singletons, routes, openRoutes }),
+    Effect.provideService(Extensions, { services, invariants, subjects, singletons, routes, openRoutes }),
     Effect.provide(platform),
     NodeRuntime.runMain,
   )

@@ -11,10 +11,11 @@ import { Schedule } from "../testing/faults/Schedule.ts"
 import { counted } from "../internal/counted.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { write } from "../internal/files.ts"
+import { Extensions } from "./Extensions.ts"
 import { print } from "./output.ts"
 import * as Progress from "./progress.ts"
 import * as Self from "./self.ts"
-import { nameOn, subjectName, Subjects } from "./subjects.ts"
+import { nameOn, problemWithInvariants, subjectName, Subjects } from "./subjects.ts"
 
 /** How long to search for the smallest schedule. A day may take many seconds, and the search tries some hundreds. */
 const searchMs = 180_000
@@ -48,7 +49,7 @@ export const decodeSchedule = Schema.decodeEffect(Schema.fromJsonString(Schedule
 const ContradictionBase: TaggedErrorClass<Contradiction, "Contradiction", { readonly problem: Schema.String }> = Schema
   .TaggedError<Contradiction>()("Contradiction", { problem: Schema.String })
 
-/** Flags that exclude each other. */
+/** Flags or options that exclude each other. */
 export class Contradiction extends ContradictionBase {
   override get message(): string {
     return this.problem
@@ -70,6 +71,8 @@ export const checkTogether = (
 }
 
 const chosen = Effect.fnUntraced(function* ({ nodes, protocol, service, trace }: Options) {
+  const problem = problemWithInvariants(yield* Extensions)
+  if (problem !== undefined) return yield* new Contradiction({ problem })
   const all = yield* Subjects
   const onProtocol = Option.map(service, (name) => subjectName(nameOn(name, Option.getOrUndefined(protocol)), all))
   const named = Object.entries({ protocol, service: onProtocol }).flatMap(([kind, name]) =>
@@ -103,19 +106,17 @@ const simulated = (ms: number): string => {
   return `${inUnits} of simulated time`
 }
 
-const showStanding = ({ days, elapsedMs, failures, simulatedMs }: Campaign.Standing) =>
-  Progress.show(
-    `${counted(days, "day")}, ${simulated(simulatedMs)}, ${(days / elapsedMs * 1000).toFixed(1)} days per second` +
-      (failures.length === 0 ? "" : `, ${failures.length} failed`),
-  )
+const standingInWords = ({ days, elapsedMs, failures, simulatedMs }: Campaign.Standing): string =>
+  `${counted(days, "day")}, ${simulated(simulatedMs)}, ${(days / elapsedMs * 1000).toFixed(1)} days per second` +
+  (failures.length === 0 ? "" : `, ${failures.length} failed`)
 
 /** Names a failed day at once, because its full report may be minutes away. */
-const showProgress = (standing: Campaign.Standing, latest: Verdict.Verdict) =>
+const showProgress = (progress: Progress.Report) => (standing: Campaign.Standing, latest: Verdict.Verdict) =>
   Effect.andThen(
     Verdict.isPassed(latest)
       ? Effect.void
       : Progress.say(`${latest.subject}, seed ${latest.seed}, failed:\n${Finding.violations(latest)}`),
-    showStanding(standing),
+    progress(standingInWords(standing)),
   )
 
 /** Shrinks the schedule of a failed day, writes its trace, and explains how to repeat it. */
@@ -123,8 +124,9 @@ const report = Effect.fnUntraced(
   function* (failed: Verdict.Verdict, options: Options & Pick<Campaign.Options, "subjects">, team: Team.Team) {
     const { durationMs, subjects, trace } = options
     const name = `${failed.subject}, seed ${failed.seed}`
+    const progress = yield* Progress.reporter
     const tell = (trials: number, strikes: number) =>
-      Progress.show(`${name}, failed; after ${counted(trials, "more day")}, ${counted(strikes, "fault")} left`)
+      progress(`${name}, failed; after ${counted(trials, "more day")}, ${counted(strikes, "fault")} left`)
     yield* Progress.say(`${name}: looking for the fewest faults that fail it, for up to ${searchMs / 60_000} minutes`)
     const { trials, verdict } = yield* shrink(failed, durationMs, team, { told: tell, withinMs: searchMs })
     yield* Progress.show("")
@@ -168,11 +170,12 @@ export const campaign = Effect.fnUntraced(function* (options: CampaignOptions) {
   const workers = yield* Team.processes(availableParallelism(), { command, args: [...args, Self.workerName] })
   const stdio = yield* Effect.context<Stdio.Stdio>()
   const team = Team.withDeadline(workers, (notice) => Effect.provideContext(Progress.say(notice), stdio))
-  const lived = Campaign.run({ ...options, subjects }, team, showProgress)
+  const lived = Campaign.run({ ...options, subjects }, team, showProgress(yield* Progress.reporter))
   const { coverage, days, elapsedMs, failures, simulatedMs } = yield* Effect.ensuring(lived, Progress.show(""))
   // Report one failure per subject, because most others have the same cause.
   const firsts = [...new Map(failures.toReversed().map((failed) => [failed.subject, failed])).values()]
   const reports = yield* Effect.forEach(firsts, (failed) => report(failed, { ...options, subjects }, team))
+  const unjudged = failures.length > 0 ? 0 : coverage.flatMap(Coverage.unjudged).length
   const seeds = failures.map(({ seed, subject }) => `${subject} ${seed}`).join(", ")
   yield* print(
     { days, simulatedMs, elapsedMs, coverage, failures, reports: reports.map(({ data }) => data) },
@@ -180,6 +183,7 @@ export const campaign = Effect.fnUntraced(function* (options: CampaignOptions) {
       ...coverage.map(Coverage.format),
       `${counted(days, "day")}, ${simulated(simulatedMs)}, in ${(elapsedMs / 1000).toFixed(1)} s: ` +
       (failures.length === 0 ? "all passed" : `${failures.length} failed (${seeds})`),
+      ...unjudged === 0 ? [] : [`but ${counted(unjudged, "thing")} above ${unjudged === 1 ? "is" : "are"} NOT JUDGED`],
       ...reports.map(({ words }) => `\n${words}`),
     ].join("\n"),
   )
@@ -200,6 +204,7 @@ const wordsOf = (verdict: Verdict.Verdict, picture: Option.Option<string>, isGiv
     ...(isWell ? [] : [Finding.violations(verdict)]),
     `  ${Math.round(simulatedMs / 1000)} s simulated, digest ${digest >>> 0}; ` +
     `recovered in ${recoveryMs} ms, and in ${restartMs} ms after a restart of all nodes`,
+    ...isWell && verdict.judged !== undefined ? Verdict.formatJudged(verdict.judged) : [],
     ...isGiven && isWell ? [lengthOf(schedule)] : [],
     ...Option.match(picture, { onNone: () => [], onSome: (command) => [`Picture: ${command}`] }),
   ].join("\n")

@@ -20,7 +20,9 @@ import {
   views,
   viewstamped,
 } from "../testing/campaign/mod.ts"
+import { Surroundings } from "../testing/campaign/services/Script.ts"
 import * as Protocols from "../serve/protocols.ts"
+import { readyMade as readyMadeServices } from "../serve/services.ts"
 import { Extensions } from "./Extensions.ts"
 
 /** The protocols besides the default one, on which services are tested too: as in `key-value-raft`. */
@@ -56,16 +58,32 @@ const readyMade: ReadonlyArray<Subject> = [
 ]
 
 /** The subjects of a program: its own, then its services, then the ready-made ones. Each name appears once. */
-const subjectsOf = ({ services, subjects: own }: Extensions): ReadonlyArray<Subject> => {
+const subjectsOf = (
+  { invariants = [], services, singletons = {}, subjects: own }: Extensions,
+): ReadonlyArray<Subject> => {
   const ofServices = services.flatMap((service) => {
     const onDefault = ofService(service)
     // A service that has its own subject may not pass with random requests.
     if (own.some(({ name }) => name === onDefault.name)) return []
     return [onDefault, ...others.map((protocol) => ofService(service, { protocol }))]
   })
-  const all = [...own, ...ofServices, ...readyMade]
+  const surroundings = { services, invariants, singletons: Object.keys(singletons) }
+  const all = [...own, ...ofServices, ...readyMade].map((subject) => ({
+    ...subject,
+    draw: Effect.provideService(subject.draw, Surroundings, surroundings),
+  }))
   return [...new Map(all.toReversed().map((subject) => [subject.name, subject])).values()].toReversed()
 }
 
 /** The subjects that this program can simulate. */
 export const Subjects: Effect.Effect<ReadonlyArray<Subject>> = Effect.map(Extensions, subjectsOf)
+
+/** Names an invariant that is about a service which the program does not run, if there is one. */
+export const problemWithInvariants = ({ invariants = [], services }: Extensions): string | undefined => {
+  const known = new Set([...services, ...readyMadeServices].map(({ name }) => name))
+  for (const invariant of invariants) {
+    const lacking = invariant.services.find(({ name }) => !known.has(name))
+    if (lacking === undefined) continue
+    return `the invariant "${invariant.name}" is about the service "${lacking.name}": add that to the services of main`
+  }
+}

@@ -1,21 +1,31 @@
 /** Clients that do not keep to the rules of a session. */
-import { Effect, Schedule } from "effect"
-import type { MakeWorkload } from "../../src/testing/campaign/mod.ts"
-import { modelOf } from "../../src/testing/campaign/services/randomCalls.ts"
-import { Operations } from "../../src/testing/campaign/services/Operations.ts"
-import { compile } from "../../src/replicated/machine/Procedure.ts"
+import { Effect, Schedule, Schema } from "effect"
+import { type MakeWorkload, Operations } from "../../src/testing/campaign/mod.ts"
+import { type Model, refused } from "../../src/testing/checking/mod.ts"
 import { Counter } from "../replicated/services.ts"
+
+/** Each call adds one, and returns the sum. */
+const counting: Model<number, null, number> = {
+  name: "a counter",
+  input: Schema.Null,
+  output: Schema.Int,
+  initial: 0,
+  step: (count, _, output) => output === undefined || output === count + 1 ? [count + 1] : refused,
+  key: String,
+  describe: (_, output) => `Add: ${output ?? "?"}`,
+  show: String,
+  isRead: () => false,
+}
 
 /** A client that adds one, and calls again as if for the first time whenever it does not know the outcome. */
 export const impatient: MakeWorkload = () => {
-  const operations = new Operations(modelOf(compile(Counter)).model)
+  const operations = new Operations(counting)
   const add = (client: string) => {
     const added = Effect.flatMap(Counter.client, ({ Add }) => Add({ by: 1 })).pipe(
       Effect.timeout("100 millis"),
       Effect.retry({ schedule: Schedule.recurs(5) }),
-      Effect.map((value) => ({ _tag: "Success", value }) as const),
     )
-    return operations.note(client, { procedure: "Add", payload: { by: 1 } }, added)
+    return operations.note(client, null, added)
   }
   return { act: add, look: add, verdict: () => operations.verdict() }
 }

@@ -1,12 +1,12 @@
 /**
- * Counts which situations and faults a campaign has reached.
+ * Counts which situations and faults a campaign has reached, and what it has judged.
  *
  * @module
  */
-import { Schema } from "effect"
+import { Record, Schema } from "effect"
 import { counted } from "../../internal/counted.ts"
 import type { Subject } from "./Subject.ts"
-import type { Verdict } from "./Verdict.ts"
+import { formatJudged, type Verdict } from "./Verdict.ts"
 
 /** How often something occurred, and on how many days. */
 export interface Count {
@@ -22,6 +22,8 @@ export interface Coverage {
   readonly situations: { readonly [name: string]: Count }
   /** The number of strikes, by kind of fault. */
   readonly faults: { readonly [kind: string]: Count }
+  /** What the days have judged, and what none of them has. */
+  readonly judged?: { readonly [what: string]: Count }
 }
 
 const counts = Schema.Record(Schema.String, Schema.Struct({ times: Schema.Natural, days: Schema.Natural }))
@@ -32,6 +34,7 @@ export const Coverage: Schema.Codec<Coverage, unknown> = Schema.Struct({
   days: Schema.Natural,
   situations: counts,
   faults: counts,
+  judged: Schema.optionalKey(counts),
 })
 
 const nothing: Count = { times: 0, days: 0 }
@@ -57,7 +60,7 @@ const plus = (
 }
 
 /** Adds one more day. */
-export const add = (coverage: Coverage, { schedule, situations }: Verdict): Coverage => {
+export const add = (coverage: Coverage, { judged, schedule, situations }: Verdict): Coverage => {
   const tags = Map.groupBy(schedule.strikes, ({ fault }) => fault._tag)
   const struck = Object.fromEntries(Array.from(tags, ([tag, strikes]) => [tag, strikes.length]))
   return {
@@ -65,6 +68,7 @@ export const add = (coverage: Coverage, { schedule, situations }: Verdict): Cove
     days: coverage.days + 1,
     situations: plus(coverage.situations, situations),
     faults: plus(coverage.faults, struck),
+    ...judged && { judged: plus(coverage.judged ?? {}, judged) },
   }
 }
 
@@ -72,12 +76,16 @@ export const add = (coverage: Coverage, { schedule, situations }: Verdict): Cove
 export const missed = ({ situations }: Coverage): ReadonlyArray<string> =>
   Object.entries(situations).filter(([, { times }]) => times === 0).map(([name]) => name)
 
+/** What no day has judged. */
+export const unjudged = ({ judged = {} }: Coverage): ReadonlyArray<string> =>
+  Object.keys(Record.filter(judged, ({ times }) => times === 0))
+
 const line = (name: string, { days, times }: Count): string =>
   times === 0 ? `  NEVER  ${name}` : `  ${name}: ${counted(times, "time")}, on ${counted(days, "day")}`
 
 /** Formats the coverage, one line for each situation. Situations that never occurred come last, marked NEVER. */
 export const format = (coverage: Coverage): string => {
-  const { days, faults, situations, subject } = coverage
+  const { days, faults, judged = {}, situations, subject } = coverage
   const reached = Object.entries(situations).sort(([, a], [, b]) => b.days - a.days || b.times - a.times)
   const struck = Object.entries(faults).map(([kind, { times }]) => `${kind} ${times}`).sort()
   const never = missed(coverage).length
@@ -86,5 +94,6 @@ export const format = (coverage: Coverage): string => {
     ...reached.map(([name, count]) => line(name, count)),
     ...(never === 0 ? [] : [`  ${never} of the declared situations ${never === 1 ? "was" : "were"} never reached`]),
     `  faults: ${struck.join(", ") || "none"}`,
+    ...formatJudged(Record.map(judged, ({ times }) => times)),
   ].join("\n")
 }

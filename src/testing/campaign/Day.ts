@@ -13,7 +13,7 @@ import { Nemesis, Simulation } from "../simulation/mod.ts"
 import type { Plan } from "./Plan.ts"
 import { Situations } from "./Situations.ts"
 import type { ClientOperations, Stage, Trial } from "./Subject.ts"
-import type { Verdict, Violation } from "./Verdict.ts"
+import type { Judged, Verdict, Violation } from "./Verdict.ts"
 
 const all = { concurrency: "unbounded" } as const
 
@@ -33,6 +33,7 @@ class Day implements Stage {
   recoveryMs = 0
   restartMs = 0
   told: Trial["told"]
+  judged: Judged | undefined
   readonly #plan: Plan
   readonly #clock: Clock.Clock
   readonly #endsAtViolation: boolean
@@ -45,10 +46,13 @@ class Day implements Stage {
     this.situations = new Situations(plan.subject.situations)
   }
 
-  readonly violated = (what: string, kind: Violation["kind"] = "safety"): void => {
-    if (this.violations.length < maxViolations) {
-      this.violations.push({ kind, what, atMs: this.#clock.currentTimeMillisUnsafe() })
-    }
+  readonly violated = (what: string, kind: Violation["kind"] = "safety", earlierMs?: number): void => {
+    // One that is found in hindsight comes before those that it caused at the same moment.
+    const place = earlierMs === undefined
+      ? this.violations.length
+      : this.violations.findLastIndex(({ atMs }) => atMs < earlierMs) + 1
+    this.violations.splice(place, 0, { kind, what, atMs: earlierMs ?? this.#clock.currentTimeMillisUnsafe() })
+    this.violations.splice(maxViolations)
     if (this.#endsAtViolation) Deferred.doneUnsafe(this.#cutShort, Exit.void)
   }
 
@@ -96,6 +100,10 @@ class Day implements Stage {
     yield* this.#awaitVotes(trial)
     for (const violation of yield* trial.verdict) this.violated(violation)
     this.told = trial.told
+    this.judged = {
+      ...trial.judged?.() ?? { "the subject's own checks": 1 },
+      "progress after the faults, and after a restart of all nodes": 1,
+    }
   })
 
   /** Heals a connected majority. Returns the nodes that must make progress from now on. */
@@ -191,6 +199,7 @@ export const live: (
     schedule,
     violations,
     situations: day?.situations.counts ?? {},
+    ...day?.judged && { judged: day.judged },
     recoveryMs: day?.recoveryMs ?? 0,
     restartMs: day?.restartMs ?? 0,
     simulatedMs: Math.round(elapsedMs),

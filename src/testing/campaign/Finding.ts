@@ -63,7 +63,9 @@ export const trace: (plan: Plan) => Effect.Effect<readonly [verdict: Verdict.Ver
       return [verdict, Trace.encode(fromEntries(trace, { title, operations: told.operations }))]
     }
     const untilMs = wentWrongMs(told, verdict)
-    const entries = trace.filter(({ atMs }) => Math.floor(atMs) <= untilMs).slice(-maxEvents)
+    const entries = told.isWithoutCluster
+      ? []
+      : trace.filter(({ atMs }) => Math.floor(atMs) <= untilMs).slice(-maxEvents)
     const fromMs = entries[0]?.atMs ?? 0
     const isShown = ({ endedAt = Infinity, invokedAt }: Trace.Operation) => invokedAt <= untilMs && endedAt >= fromMs
     const operations = told.operations.filter(isShown)

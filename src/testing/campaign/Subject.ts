@@ -10,6 +10,7 @@ import type { NodeId } from "../../model/NodeId.ts"
 import type { Target } from "../simulation/Nemesis.ts"
 import type { Trace } from "../../trace/mod.ts"
 import type { Situations } from "./Situations.ts"
+import type { Judged, Violation } from "./Verdict.ts"
 
 /** A protocol or a service, and the faults that it claims to tolerate. */
 export interface Subject {
@@ -52,8 +53,8 @@ export interface Setup {
 /** Receives what a trial observes. */
 export interface Stage {
   readonly situations: Situations<string>
-  /** Reports a violation as soon as it is observed. Default: of safety. */
-  readonly violated: (violation: string, kind?: "safety" | "liveness") => void
+  /** Reports a violation. Default: of safety, and at this moment. */
+  readonly violated: (violation: string, kind?: Violation["kind"], atMs?: number) => void
 }
 
 /** A running subject. */
@@ -71,6 +72,8 @@ export interface Trial {
   readonly settle: Effect.Effect<void>
   /** Called at the end. Returns the violations in everything that clients observed. */
   readonly verdict: Effect.Effect<ReadonlyArray<string>>
+  /** Called after the verdict. Says what it has judged, for the report. Default: "the subject's own checks". */
+  readonly judged?: () => Judged
   /** The operations of clients, if they can be drawn. */
   readonly told?: () => ClientOperations
 }
@@ -80,6 +83,8 @@ export interface ClientOperations {
   readonly operations: ReadonlyArray<Trace.Operation>
   /** The ids of the operations that show the violation. */
   readonly wrong: ReadonlyArray<number>
+  /** True if they ran on a state machine alone, so that the day's messages have nothing to do with them. */
+  readonly isWithoutCluster?: boolean
 }
 
 /** @deprecated Use `ClientOperations`. */

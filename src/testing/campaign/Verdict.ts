@@ -4,6 +4,7 @@
  * @module
  */
 import { Schema } from "effect"
+import { counted } from "../../internal/counted.ts"
 import { Schedule } from "../faults/Schedule.ts"
 
 /** Something that must not happen: a wrong result, a lack of progress, or a defect that stopped the day. */
@@ -21,6 +22,11 @@ export const Violation: Schema.Codec<Violation, unknown> = Schema.Struct({
   what: Schema.String,
 })
 
+/** How often each thing was judged. 0 names something that a reader might expect to be judged, and that was not. */
+export interface Judged {
+  readonly [what: string]: number
+}
+
 /** The verdict on a day. */
 export interface Verdict {
   readonly subject: string
@@ -30,10 +36,12 @@ export interface Verdict {
   /** The drawn settings, apart from the faults. */
   readonly mix: Schema.Json
   readonly schedule: Schedule
-  /** In the order in which they were observed; empty if the day passed. */
+  /** The earliest first; empty if the day passed. */
   readonly violations: ReadonlyArray<Violation>
   /** How often each declared situation was reached. */
   readonly situations: { readonly [name: string]: number }
+  /** Absent if the day ended before its verdict. */
+  readonly judged?: Judged
   /** The time from the last fault until every node of the majority had completed a new operation. */
   readonly recoveryMs: number
   /** The time from the restart of all nodes until they had all acknowledged data. */
@@ -54,6 +62,7 @@ export const Verdict: Schema.Codec<Verdict, unknown> = Schema.Struct({
   schedule: Schedule,
   violations: Schema.Array(Violation),
   situations: counts,
+  judged: Schema.optionalKey(counts),
   recoveryMs: Schema.Finite,
   restartMs: Schema.Finite,
   simulatedMs: Schema.Finite,
@@ -65,3 +74,12 @@ export const isPassed = ({ violations }: Verdict): boolean => violations.length 
 
 /** Describes a violation, for example `at 1200 ms (safety): both a and b lead in 3.a`. */
 export const format = ({ atMs, kind, what }: Violation): string => `at ${Math.round(atMs)} ms (${kind}): ${what}`
+
+/** Lists what was judged, and then what was not. */
+export const formatJudged = (judged: Judged): ReadonlyArray<string> => {
+  const all = Object.entries(judged)
+  return [
+    ...all.filter(([, times]) => times > 0).map(([what, times]) => `  judged ${what}: ${counted(times, "time")}`),
+    ...all.filter(([, times]) => times === 0).map(([what]) => `  NOT JUDGED  ${what}`),
+  ]
+}

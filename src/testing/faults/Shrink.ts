@@ -1,31 +1,14 @@
 /**
- * Shrinks a failing schedule while it still fails: first to fewer strikes, then to milder ones. This is delta debugging
- * ("Simplifying and isolating failure-inducing input", Zeller and Hildebrandt 2002).
+ * Shrinks a failing schedule while it still fails: first to fewer strikes, then to milder ones.
  *
  * @module
  */
+import { drop } from "./drop.ts"
 import type { Fault } from "./Fault.ts"
 import type { Schedule, Strike } from "./Schedule.ts"
 
 /** A search for a smaller schedule. It yields candidates, expects whether each one fails, and returns the smallest. */
 export type Search = Generator<Schedule, Schedule, boolean>
-
-/** Drops strikes: first all of them, then half of the rest, down to single ones, until every strike left is needed. */
-function* dropStrikes(schedule: Schedule): Search {
-  let { strikes } = schedule
-  let count = strikes.length
-  while (count > 0) {
-    const before = strikes.length
-    for (let from = 0; from < strikes.length;) {
-      const fewer = strikes.toSpliced(from, count)
-      if (yield { ...schedule, strikes: fewer }) strikes = fewer
-      else from += count
-    }
-    if (count > 1) count = Math.ceil(count / 2)
-    else if (strikes.length === before) break
-  }
-  return { ...schedule, strikes }
-}
 
 /** Milder forms of a fault, if it has any. */
 const milder = (fault: Fault): ReadonlyArray<Fault> => {
@@ -99,7 +82,7 @@ function* simplifyStrikes(schedule: Schedule): Search {
 export function* shrink(schedule: Schedule): Search {
   let smallest = schedule
   while (true) {
-    const fewer = yield* dropStrikes(smallest)
+    const fewer = yield* drop(smallest.strikes, (strikes) => ({ ...schedule, strikes }))
     const simple = yield* simplifyStrikes(fewer)
     if (simple === fewer || JSON.stringify(simple) === JSON.stringify(fewer)) return simple
     smallest = simple

@@ -9,6 +9,7 @@ import * as View from "../../../model/View.ts"
 import type { NetworkService } from "../../../network/Network.ts"
 import { atClientPort } from "../../../replicated/client/Discovery.ts"
 import { warningOf } from "../../../replicated/replica/Diverged.ts"
+import { Machine } from "../../../replicated/replica/Machine.ts"
 import { pauseMs } from "../../../replicated/replica/PeerMonitor.ts"
 import { Parts } from "../../../serve/Parts.ts"
 import type { Failure, Program } from "../../cluster/Process.ts"
@@ -58,7 +59,9 @@ class Inventory {
       protocol: this.#software.protocol.name,
       snapshotBytes: this.#mix.compactAfterLength,
     }
-    const references = Context.make(Parts, partsOf(this.#software, this.#mix))
+    const references = Context.make(Parts, partsOf(this.#software, this.#mix)).pipe(
+      Context.add(Machine, this.#software.machine),
+    )
     return this.installed.get(node)?.({ node, settings, references })
   }
 }

@@ -7,22 +7,28 @@ import { Effect, Layer } from "effect"
 import { memoize } from "effect/Function"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { ReplicatedLog, type ReplicatedLogService } from "../../../protocols/ReplicatedLog.ts"
-import { Replica, type ReplicatedService } from "../../../replicated/mod.ts"
+import type { StateMachine } from "../../../replicated/machine/StateMachine.ts"
+import { Replica } from "../../../replicated/mod.ts"
 import type { Parts } from "../../../serve/Parts.ts"
 import { builtIn, type Protocols } from "../../../serve/protocols.ts"
+import type { Services } from "../../../serve/services.ts"
 import type { Tampering } from "../Tampering.ts"
 import type { Mix } from "./Mix.ts"
 import { Probe } from "./Probe.ts"
 
 /** What a subject runs on its nodes. */
 export interface Software {
-  /** It takes the place of a ready-made service of its name. */
-  readonly service: ReplicatedService.Any
+  /** Each takes the place of a ready-made service of its name. */
+  readonly services: Services
+  readonly machine: typeof StateMachine
   /** The protocol with which the cluster starts. */
   readonly protocol: LogProtocol
   readonly tampering: Tampering | undefined
   readonly log: (log: ReplicatedLogService) => ReplicatedLogService
 }
+
+/** The part of it that is the same on all days. */
+export type Base = Omit<Software, "services" | "machine">
 
 const tight = { window: 3, maxBatch: 10, maxPending: 100, maxTransfer: 10, maxParts: 3, keep: 0 }
 
@@ -42,8 +48,8 @@ export const protocolsOf = ({ protocol }: Software): Protocols => builtIn.includ
 export const partsOf = (software: Software, { pace, sessionTimeToLiveMs }: Mix): Parts => ({
   protocols: () => pace === "tight" ? allTightened(protocolsOf(software)) : protocolsOf(software),
   replica: ({ services, ...options }) => {
-    const { log, service } = software
-    const all = [...services.filter(({ name }) => name !== service.name), service, Probe]
+    const { log, services: own } = software
+    const all = [...services.filter(({ name }) => !own.some((service) => service.name === name)), ...own, Probe]
     return Layer.provide(
       Replica.layer({ ...options, services: all, limits: { sessionTimeToLiveMs } }),
       Layer.effect(ReplicatedLog, Effect.map(ReplicatedLog, log)),

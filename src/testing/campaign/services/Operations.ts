@@ -72,5 +72,5 @@ export class Operations<S, I, O> {
 const outcomes = { Returned: "ok", Failed: "failed", Unknown: "unknown" } as const
 
 /** Whether a call that failed with this error may have taken effect. */
-const mayBeDone = ({ _tag }: { readonly _tag: string }): boolean =>
+export const mayBeDone = ({ _tag }: { readonly _tag: string }): boolean =>
   _tag === "OutcomeUnknown" || _tag === "SessionExpired"

@@ -4,15 +4,16 @@
  * @module
  */
 import { Effect, Random, Schedule } from "effect"
+import { messageOf } from "../../../internal/messageOf.ts"
 import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../../../replicated/client/ReplicatedClientService.ts"
 import { boundMs } from "../log/Mix.ts"
 import type { Mix } from "../node/Mix.ts"
 import type { Load } from "../node/trial.ts"
 import { awaitBusy } from "../quiet.ts"
-import type { Stage, Trial } from "../Subject.ts"
+import type { Stage } from "../Subject.ts"
 import { Clients, type Route, timeoutMs } from "./clients.ts"
-import type { Workload } from "./Workload.ts"
+import type { Play } from "./Play.ts"
 
 /** A call may wait at an isolated node until its client gives up, and so may the next one. */
 export const answerMs: number = boundMs + 2 * timeoutMs
@@ -22,7 +23,7 @@ const spaced = Schedule.spaced("20 millis")
 
 /** The clients of a workload. `via` may replace the client of the caller with this index. */
 export const loadOf = (
-  play: Workload,
+  play: Play,
   mix: Pick<Mix, "clients" | "rhythm" | "thinkMs">,
   route: () => Route,
   stage: Stage,
@@ -33,11 +34,23 @@ export const loadOf = (
   const pause = Effect.andThen(think, awaitBusy(mix.rhythm))
   let count = 0
   const named = <A>(use: (client: string) => Effect.Effect<A>) => Effect.suspend(() => use(`c${count++}`))
-  const insist = (act: Workload["act"]) =>
-    named((name) => Effect.asVoid(Effect.orDie(pool.as(Effect.retry(Effect.scoped(act(name)), { schedule: spaced })))))
+  let hasDied = false
+  /** A workload that dies fails the day, which goes on so that it can be judged. */
+  const attempt = (act: Play["act"], name: string) =>
+    Effect.scoped(Effect.suspend(() => act(name))).pipe(
+      Effect.updateService(ReplicatedClient, (own) => play.recording(own, name)),
+      Effect.catchDefect((defect) =>
+        Effect.sync(() => {
+          if (!hasDied) stage.violated(`client ${name} died: ${messageOf(defect)}`, "defect")
+          hasDied = true
+        })
+      ),
+    )
+  const insist = (act: Play["act"]) =>
+    named((name) => Effect.asVoid(Effect.orDie(pool.as(Effect.retry(attempt(act, name), { schedule: spaced })))))
   const caller = (index: number) =>
     named((name) => {
-      const call = Effect.andThen(pause, Effect.ignore(Effect.scoped(play.act(name))))
+      const call = Effect.andThen(pause, Effect.ignore(attempt(play.act, name)))
       // A client keeps to the cluster that it finds first, so it looks before an accident can mislead it.
       const calls = Effect.andThen(ReplicatedClient.use(({ status }) => status), Effect.forever(call))
       return pool.as(Effect.updateService(calls, ReplicatedClient, (own) => via(own, index)))
@@ -48,9 +61,3 @@ export const loadOf = (
     look: insist(play.look),
   }
 }
-
-/** The parts of a trial that judge what the clients saw. */
-export const judgeOf = ({ told, verdict }: Workload): Pick<Trial, "told" | "verdict"> => ({
-  verdict: Effect.sync(verdict),
-  ...told === undefined ? {} : { told },
-})

@@ -10,6 +10,7 @@ import { votesAtOnce } from "../../../protocols/log/emptyDisk.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { settle } from "../../../protocols/log/settings.ts"
 import { ReplicatedLog } from "../../../protocols/ReplicatedLog.ts"
+import { Machine } from "../../../replicated/replica/Machine.ts"
 import { Replica } from "../../../replicated/replica/Replica.ts"
 import { NodeId } from "../../../model/NodeId.ts"
 import { transport } from "../../cluster/transport.ts"
@@ -17,11 +18,12 @@ import { oneOf } from "../chance.ts"
 import { startCluster } from "../log/cluster.ts"
 import { canLose, drawFor } from "../log/Mix.ts"
 import * as Operator from "../log/operator.ts"
-import type { Software } from "../node/software.ts"
+import type { Base } from "../node/software.ts"
 import type { Setup } from "../Subject.ts"
 import { names } from "../watchedCluster.ts"
-import { answerMs, judgeOf, loadOf } from "./load.ts"
-import type { MakeWorkload } from "./Workload.ts"
+import { answerMs, loadOf } from "./load.ts"
+import { begin } from "./Play.ts"
+import type { Script } from "./Script.ts"
 
 /** Whether the founders of a cluster wait for each other, as a deployed node requires. */
 export const isDeployable = ({ engineOf }: LogProtocol): boolean => {
@@ -38,8 +40,8 @@ const drawHabits = Effect.all({
 })
 
 /** Draws a day. */
-export const draw: (software: Software, workload: MakeWorkload, maxDrift: number) => Effect.Effect<Setup> = Effect
-  .fnUntraced(function* ({ log, protocol, service, tampering }, workload, maxDrift) {
+export const draw: (base: Base, script: Script, maxDrift: number) => Effect.Effect<Setup> = Effect
+  .fnUntraced(function* ({ log, protocol, tampering }, script, maxDrift) {
     const drawn = yield* drawFor(protocol)
     const mix = { ...drawn, ...yield* drawHabits, maxDrift: Math.min(drawn.maxDrift, maxDrift) }
     const { canLoseDisks, compactAfterLength, maxDown, minority, sessionTimeToLiveMs } = mix
@@ -51,26 +53,27 @@ export const draw: (software: Software, workload: MakeWorkload, maxDrift: number
       boundMs: answerMs,
       restoreMs: answerMs,
       start: Effect.fnUntraced(function* (stage) {
+        const play = yield* begin(script, stage)
         const cluster = yield* startCluster(
           protocol,
           mix,
           (id, own) =>
-            Replica.layer({ id, services: [service], compactAfterLength, limits: { sessionTimeToLiveMs } }).pipe(
+            Replica.layer({ id, services: script.services, compactAfterLength, limits: { sessionTimeToLiveMs } }).pipe(
               Layer.provideMerge(Layer.effect(ReplicatedLog, Effect.map(ReplicatedLog, log))),
               Layer.provide(own),
+              Layer.provide(Layer.succeed(Machine, play.machine)),
             ),
           stage,
           tampering,
         )
         const world = { fork: Effect.runForkWith(yield* Effect.context<never>()), timers: yield* Timers }
         const transports = cluster.nodes.map((node) => transport(cluster, node, world))
-        const play = workload(stage)
         const route = () => ({ transports, transportTo: () => undefined })
         const { callers, insist, look } = loadOf(play, mix, route, stage, (own) => own)
         const operators = yield* Operator.start(cluster, mix.resignEveryMs)
         const calling = yield* Effect.forEach(callers, (caller) => Effect.forkScoped(caller))
         const rest = Fiber.interruptAll([...calling, ...operators])
-        return { cluster, insist: () => insist, rest, settle: look, ...judgeOf(play) }
+        return { cluster, insist: () => insist, rest, settle: look, ...play.judges }
       }),
     }
   })

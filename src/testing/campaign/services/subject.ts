@@ -7,6 +7,7 @@ import { Effect } from "effect"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { multiPaxos } from "../../../protocols/multipaxos/layer.ts"
 import type { ReplicatedLogService } from "../../../protocols/ReplicatedLog.ts"
+import type { Invariant } from "../../../replicated/Invariant.ts"
 import type * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
 import { serviceClaims } from "../claims.ts"
 import { forwarding } from "../node/forwarding.ts"
@@ -14,21 +15,22 @@ import { drawFor, limitsOf, machinesOf } from "../node/Mix.ts"
 import { recoveryMs } from "../node/Recovery.ts"
 import { scattering } from "../node/scattering.ts"
 import { lenient, nodeSituations } from "../node/situations.ts"
-import type { Software } from "../node/software.ts"
+import type { Base } from "../node/software.ts"
 import { start } from "../node/trial.ts"
 import type { Setup, Subject } from "../Subject.ts"
 import type { Tampering } from "../Tampering.ts"
-import { answerMs, judgeOf, loadOf } from "./load.ts"
+import { answerMs, loadOf } from "./load.ts"
 import * as OnBareLog from "./onBareLog.ts"
-import { randomCalls } from "./randomCalls.ts"
+import { begin } from "./Play.ts"
+import { type Script, scriptOf, Surroundings } from "./Script.ts"
 import type { MakeWorkload } from "./Workload.ts"
 
 /** How to test a service. */
 export interface Options {
-  /**
-   * What its clients do. Default: random requests that match its Schemas, checked against the service's own handlers.
-   */
+  /** What its clients do. Default: random requests that match its Schemas. */
   readonly workload?: MakeWorkload
+  /** Invariants of the service, besides those that the program passes to `main`. Default: none. */
+  readonly invariants?: ReadonlyArray<Invariant>
   /** Situations that a campaign should reach, besides those of every service. Default: none. */
   readonly situations?: ReadonlyArray<string>
   /** How far clock rates may differ, if the service relies on clocks. Default: it does not. */
@@ -44,9 +46,9 @@ export interface Options {
 const kebab = (name: string): string => name.replace(/(?<=[a-z0-9])[A-Z]/g, (letter) => `-${letter}`).toLowerCase()
 
 /** Draws a day on deployed nodes. */
-const drawDeployed: (software: Software, workload: MakeWorkload, maxDrift: number) => Effect.Effect<Setup> = Effect
-  .fnUntraced(function* (software, workload, maxDrift) {
-    const drawn = yield* drawFor(software.protocol)
+const drawDeployed: (base: Base, script: Script, maxDrift: number) => Effect.Effect<Setup> = Effect
+  .fnUntraced(function* (base, script, maxDrift) {
+    const drawn = yield* drawFor(base.protocol)
     const mix = { ...drawn, maxDrift: Math.min(drawn.maxDrift, maxDrift) }
     return {
       mix,
@@ -56,10 +58,10 @@ const drawDeployed: (software: Software, workload: MakeWorkload, maxDrift: numbe
       boundMs: recoveryMs + answerMs,
       restoreMs: recoveryMs + answerMs,
       start: Effect.fnUntraced(function* (stage) {
-        const [play, own] = [workload(stage), lenient(stage)]
+        const [play, own] = [yield* begin(script, stage), lenient(stage)]
         const trial = yield* start(
           mix,
-          software,
+          { ...base, services: script.services, machine: play.machine },
           own,
           (deployment) =>
             loadOf(
@@ -74,7 +76,7 @@ const drawDeployed: (software: Software, workload: MakeWorkload, maxDrift: numbe
               },
             ),
         )
-        return { ...trial, ...judgeOf(play) }
+        return { ...trial, ...play.judges }
       }),
     }
   })
@@ -85,14 +87,20 @@ const drawDeployed: (software: Software, workload: MakeWorkload, maxDrift: numbe
  */
 export const ofService = (
   service: ReplicatedService.Any,
-  { log = (same) => same, maxDrift, protocol, situations = [], tampering, workload = randomCalls(service) }: Options =
-    {},
+  { invariants = [], log = (same) => same, maxDrift, protocol, situations = [], tampering, workload }: Options = {},
 ): Subject => {
-  const software = { service, protocol: protocol ?? multiPaxos, tampering, log }
+  const base = { protocol: protocol ?? multiPaxos, tampering, log }
   const isDeployed = protocol === undefined || OnBareLog.isDeployable(protocol)
   return {
     name: [kebab(service.name), ...protocol === undefined ? [] : [protocol.name]].join("-"),
     ...serviceClaims([...isDeployed ? nodeSituations : [], ...situations]),
-    draw: (isDeployed ? drawDeployed : OnBareLog.draw)(software, workload, maxDrift ?? Infinity),
+    draw: Effect.flatMap(Surroundings, (program) => {
+      const script = scriptOf(service, workload, { ...program, invariants: [...program.invariants, ...invariants] })
+      const idle = invariants.find((invariant) => !script.invariants.includes(invariant))
+      if (idle !== undefined) {
+        return Effect.die(new Error(`the invariant "${idle.name}" is not about ${service.name}; pass it to main`))
+      }
+      return (isDeployed ? drawDeployed : OnBareLog.draw)(base, script, maxDrift ?? Infinity)
+    }),
   }
 }

@@ -7,6 +7,7 @@ import { Array, Context, Effect, Layer } from "effect"
 import type { NodeId } from "../../../../model/NodeId.ts"
 import { Recorder } from "../../../../model/Trace.ts"
 import { Replica, type RunningReplica } from "../../../../replicated/mod.ts"
+import { Machine } from "../../../../replicated/replica/Machine.ts"
 import { Parts } from "../../../../serve/Parts.ts"
 import { membersOf } from "../../../cluster/Site.ts"
 import type { Stage } from "../../Subject.ts"
@@ -35,7 +36,7 @@ const unused = (replica: RunningReplica, machine: NodeId, { violated }: Stage): 
   },
 })
 
-/** Runs a node of the cluster that has these nodes on these machines. Its events stay out of the watch and the trace. */
+/** Runs a node of the cluster that has these nodes on these machines. Its events stay out of the watch, the journal and the trace. */
 const stranger =
   (machines: ReadonlyMap<NodeId, NodeId>, node: NodeId, stage: Stage, cluster?: string): Installation =>
   ({ node: machine, references, settings: { protocol } }) => {
@@ -49,7 +50,11 @@ const stranger =
     return {
       node,
       settings: { members, protocol, ...cluster !== undefined && { cluster } },
-      references: references.pipe(Context.add(Parts, { ...parts, replica }), Context.add(Recorder, undefined)),
+      references: references.pipe(
+        Context.add(Parts, { ...parts, replica }),
+        Context.add(Recorder, undefined),
+        Context.omit(Machine),
+      ),
     }
   }
 

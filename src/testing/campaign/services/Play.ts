@@ -1,0 +1,67 @@
+/**
+ * A script on one day: its workload, and all that judges it.
+ *
+ * @module
+ */
+import { Clock, Effect, Random } from "effect"
+import type { ReplicatedClientService } from "../../../replicated/client/ReplicatedClientService.ts"
+import type { StateMachine } from "../../../replicated/machine/StateMachine.ts"
+import type { Stage, Trial } from "../Subject.ts"
+import { Audit } from "./audit/Audit.ts"
+import { Calls } from "./audit/Calls.ts"
+import { Journal, writingTo } from "./audit/Journal.ts"
+import { drawInputs, RandomCaller } from "./RandomCaller.ts"
+import { randomCalls } from "./randomCalls.ts"
+import type { Script } from "./Script.ts"
+import type { Workload } from "./Workload.ts"
+
+/** A script on one day. */
+export interface Play extends Pick<Workload, "act" | "look"> {
+  /** The state machine for the nodes. */
+  readonly machine: typeof StateMachine
+  /** Records the calls of a client under this name. */
+  readonly recording: (own: ReplicatedClientService, client: string) => ReplicatedClientService
+  readonly judges: Pick<Trial, "judged" | "told" | "verdict">
+}
+
+/** Draws the payloads of a day. Returns a caller for its clients, and one for the calls without a cluster. */
+const drawCallers = Effect.fnUntraced(function* ({ called }: Script) {
+  const inputs = (yield* Effect.forEach(called, drawInputs)).flat()
+  const ownRandom = yield* Random.withSeed(Effect.service(Random.Random), yield* Random.nextInt)
+  return [new RandomCaller(inputs, yield* Random.Random), new RandomCaller(inputs, ownRandom)] as const
+})
+
+const workloadOf = (script: Script, stage: Stage): Effect.Effect<readonly [Workload, RandomCaller | undefined]> =>
+  script.workload === undefined
+    ? Effect.map(drawCallers(script), ([ofClients, alone]) => [randomCalls(ofClients), alone])
+    : Effect.succeed([script.workload(stage), undefined])
+
+/** Begins a day. */
+export const begin: (script: Script, stage: Stage) => Effect.Effect<Play> = Effect.fnUntraced(
+  function* (script, stage) {
+    const [{ act, look, told, verdict }, caller] = yield* workloadOf(script, stage)
+    const journal = new Journal(stage, yield* Clock.Clock)
+    const calls = new Calls(journal)
+    // The journal knows the services only once a node has started.
+    let made: Audit | undefined
+    const audit = () => made ??= new Audit({ script, journal, calls, caller }, stage)
+    return {
+      act,
+      look,
+      machine: writingTo(journal),
+      recording: (own, client) => calls.recording(own, client),
+      judges: {
+        verdict: Effect.sync(() => {
+          audit().run()
+          return verdict()
+        }),
+        judged: () => ({
+          ...script.workload && { "the workload's own checks": 1 },
+          ...audit().judged,
+          ...Object.fromEntries(script.omitted.map((what) => [what, 0])),
+        }),
+        told: told ?? (() => audit().told),
+      },
+    }
+  },
+)

@@ -1,0 +1,66 @@
+/**
+ * What the subject of a service tests: that service, those that belong with it, and their invariants.
+ *
+ * @module
+ */
+import { Context } from "effect"
+import type { Invariant } from "../../../replicated/Invariant.ts"
+import type * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
+import { readyMade, type Services } from "../../../serve/services.ts"
+import type { MakeWorkload } from "./Workload.ts"
+
+/** What a program has passed to `main`. */
+export interface Surroundings {
+  readonly services: Services
+  readonly invariants: ReadonlyArray<Invariant>
+  /** The names of its singletons, which simulated nodes do not run. */
+  readonly singletons: ReadonlyArray<string>
+}
+
+/** Those of the subject that is being drawn. Default: none. */
+export const Surroundings: Context.Reference<Surroundings> = Context.Reference("@synod/synod/testing/Surroundings", {
+  defaultValue: (): Surroundings => ({ services: [], invariants: [], singletons: [] }),
+})
+
+/** The services of a day, and what their clients do. */
+export interface Script {
+  /** The nodes run these, in place of ready-made ones of their names. */
+  readonly services: Services
+  /** The subject, and those of the others that are not ready-made. */
+  readonly called: Services
+  readonly invariants: ReadonlyArray<Invariant>
+  /** `undefined` for random calls. */
+  readonly workload: MakeWorkload | undefined
+  /** The parts of the program that the days leave out. */
+  readonly omitted: ReadonlyArray<string>
+}
+
+/**
+ * A service brings those that it uses, and those that share an invariant with it. They are known by their names, and run in
+ * the program's version.
+ */
+export const scriptOf = (
+  subject: ReplicatedService.Any,
+  workload: MakeWorkload | undefined,
+  program: Surroundings,
+): Script => {
+  const byName = new Map([[subject.name, subject]])
+  const invariants = new Set<Invariant>()
+  for (const { name, uses = [] } of byName.values()) {
+    const own = program.invariants.filter(({ services }) => services.some((other) => other.name === name))
+    for (const invariant of own) invariants.add(invariant)
+    for (const other of [...uses, ...own.flatMap(({ services }) => services)]) {
+      if (byName.has(other.name)) continue
+      byName.set(other.name, program.services.find(({ name }) => name === other.name) ?? other)
+    }
+  }
+  const services = [...byName.values()]
+  const isOwn = program.services.some(({ name }) => name === subject.name)
+  return {
+    services,
+    called: services.filter((service) => service === subject || !readyMade.includes(service)),
+    invariants: [...invariants],
+    workload,
+    omitted: isOwn ? program.singletons.map((name) => `the singleton "${name}", which only a test cluster runs`) : [],
+  }
+}

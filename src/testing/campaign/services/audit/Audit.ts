@@ -1,0 +1,187 @@
+/**
+ * Judges a day of services. When the day is over, one fresh state machine applies its log, with the times and the seeds
+ * that the log holds. Replicas and clients must have had the answers that this machine gives, and invariants must hold.
+ *
+ * @module
+ */
+import { Exit } from "effect"
+import type { Procedure } from "../../../../replicated/client/Command.ts"
+import type { Answer } from "../../../../replicated/machine/StateMachine.ts"
+import type * as messages from "../../../../replicated/wire/messages.ts"
+import type { ClientOperations, Stage } from "../../Subject.ts"
+import type { Judged } from "../../Verdict.ts"
+import type { RandomCaller } from "../RandomCaller.ts"
+import { mayBeRefusal } from "../refusals.ts"
+import type { Script } from "../Script.ts"
+import { callAtRandom, reachDeadlines } from "./alone.ts"
+import type { Asked, Calls } from "./Calls.ts"
+import { fewestCalls } from "./fewestCalls.ts"
+import type { Applied, Journal, Read } from "./Journal.ts"
+import { type Given, isSame, matchCalls, matchReads } from "./matching.ts"
+import { checkOf, dueWorkOf, type Failure, type Program, Replay, requestOf, successOf } from "./Replay.ts"
+import { callInWords, exitInWords, failureInWords, stepsAsOperations } from "./words.ts"
+
+/** What a day has left to judge. */
+export interface Evidence {
+  readonly script: Script
+  readonly journal: Journal
+  readonly calls: Calls
+  /** Chooses further calls for a machine without a cluster; `undefined` if the script has a workload. */
+  readonly caller: RandomCaller | undefined
+}
+
+const impure = "Does a handler depend on anything but its state, its payload, Clock and Random?"
+
+const exitOf = (answer: Answer | undefined): messages.Exit | undefined =>
+  answer?._tag === "Answered" ? answer.exit : undefined
+
+const endOf = ({ began, ended = began }: Asked): number => ended.atMs
+
+/** The audit of one day. It stops at the first failure, from which most others would follow. */
+export class Audit {
+  readonly #evidence: Evidence
+  readonly #stage: Stage
+  readonly #program: Program
+  readonly #replay: Replay
+  readonly #counts = new Map<string, number>()
+  /** The calls of the log by their requests, because a client may send one several times. */
+  readonly #entries = new Map<string, Given>()
+  readonly #reads: Array<Given> = []
+  #told: ClientOperations | undefined
+  #heard = 0
+  #madeAlone = 0
+  #hasFailed = false
+
+  constructor(evidence: Evidence, stage: Stage) {
+    const { journal, script: { invariants, services } } = evidence
+    this.#evidence = evidence
+    this.#stage = stage
+    this.#program = { services: journal.services, tested: services.map(({ name }) => name), invariants }
+    this.#replay = new Replay(this.#program, this.#counts)
+  }
+
+  /** Reports the first violation to the stage. */
+  run(): void {
+    const { log, reads } = this.#evidence.journal
+    for (let position = 0; position <= log.length && !this.#hasFailed; position++) {
+      const applied = log[position - 1]
+      if (applied !== undefined) this.#apply(applied, position)
+      for (const read of reads.get(position) ?? []) this.#read(read, position)
+    }
+    if (!this.#hasFailed) this.#checkClients()
+    if (!this.#hasFailed) this.#goOnAlone()
+  }
+
+  /** What the audit has judged, and how often. */
+  get judged(): Judged {
+    const { caller, script: { called, invariants } } = this.#evidence
+    const services = this.#program.services.filter(({ name }) => called.some((service) => service.name === name))
+    const expected = [
+      ...invariants.map(checkOf),
+      ...services.flatMap(({ deadlines, name, procedures }) => [
+        ...procedures.keys().map((procedure) => successOf(name, procedure)),
+        ...deadlines === undefined ? [] : [dueWorkOf(name)],
+      ]),
+    ]
+    return {
+      "an answer to a client, against the log and the handlers": this.#heard,
+      ...caller && { "a further call without a cluster": this.#madeAlone },
+      ...Object.fromEntries(expected.map((what) => [what, this.#counts.get(what) ?? 0])),
+    }
+  }
+
+  /** The calls, and those of them that show a violation. */
+  get told(): ClientOperations {
+    return this.#told ?? { operations: this.#evidence.calls.operations, wrong: [] }
+  }
+
+  #apply({ answers, atMs, batch }: Applied, position: number): void {
+    const own = this.#replay.apply(batch)
+    if (this.#replay.failure !== undefined) return void this.#explain(this.#replay.failure, atMs)
+    for (const [index, entry] of batch.entries.entries()) {
+      const exit = exitOf(own?.[index])
+      if (entry._tag !== "Call" || exit === undefined) continue
+      for (const theirs of answers) this.#compare(entry, exit, exitOf(theirs[index]), atMs)
+      if (this.#entries.has(requestOf(entry))) continue
+      this.#entries.set(requestOf(entry), { key: this.#keyOf(entry), position, exit })
+    }
+  }
+
+  #read({ asked, atMs, exit }: Read, position: number): void {
+    const [{ procedure, service: { service } }, name, payload] = asked
+    const read = { service: service.name, procedure: name, payload: procedure.payload.encode(payload) }
+    const own = this.#replay.read(asked, read)
+    if (this.#replay.failure !== undefined) return void this.#explain(this.#replay.failure, atMs)
+    this.#compare(read, own, exit, atMs)
+    this.#reads.push({ key: this.#keyOf(read), position, exit: own })
+  }
+
+  /** A replica has only the decoded payload of a read, which may encode to other JSON than the client sent. */
+  #keyOf({ payload, procedure, service }: Procedure): string {
+    const edge = this.#replay.services.get(service)?.service.procedures.get(procedure)?.payload
+    const decoded = edge?.decode(payload)
+    const json = edge && decoded && Exit.isSuccess(decoded) ? edge.encode(decoded.value) : payload
+    return JSON.stringify([service, procedure, json])
+  }
+
+  #compare(call: Procedure, own: messages.Exit, theirs: messages.Exit | undefined, atMs: number): void {
+    if (theirs !== undefined && isSame(own, theirs)) return
+    const answer = theirs === undefined ? "nothing" : `"${exitInWords(theirs)}"`
+    const alone = `run alone on the same log, the handlers answer "${exitInWords(own)}"`
+    this.#fail(`a replica answered ${callInWords(call)} with ${answer}; ${alone}. ${impure}`, "safety", atMs)
+  }
+
+  #checkClients(): void {
+    const { calls } = this.#evidence
+    const mismatchesOf = (isRead: boolean, match: typeof matchCalls, given: Iterable<Given>) => {
+      const answers = Map.groupBy(given, ({ key }) => key)
+      const asked = calls.all.filter((call) => call.isRead === isRead)
+      this.#heard += asked.filter(({ outcome }) => typeof outcome !== "string").length
+      return [...Map.groupBy(asked, ({ procedure }) => this.#keyOf(procedure))]
+        .flatMap(([key, equal]) => match(equal, answers.get(key) ?? []))
+    }
+    const [first] = [
+      ...mismatchesOf(false, matchCalls, this.#entries.values()),
+      ...mismatchesOf(true, matchReads, this.#reads),
+    ]
+      .filter(({ asked, isMissing }) => !(isMissing && this.#mayBeRefused(asked)))
+      .sort((a, b) => endOf(a.asked) - endOf(b.asked))
+    if (first === undefined) return
+    this.#told = { operations: calls.operations, wrong: [first.asked.id] }
+    this.#fail(first.what, "safety", endOf(first.asked))
+  }
+
+  #mayBeRefused({ outcome, procedure }: Asked): boolean {
+    const service = this.#replay.services.get(procedure.service)?.service
+    return typeof outcome !== "string" && service !== undefined && mayBeRefusal(service, procedure, outcome)
+  }
+
+  /** A day is shorter than most deadlines. The further calls start anew, so that they do not depend on its faults. */
+  #goOnAlone(): void {
+    const { caller, journal } = this.#evidence
+    const last = journal.log.at(-1)?.batch
+    if (last === undefined) return
+    reachDeadlines(this.#replay, last)
+    let { failure } = this.#replay
+    if (failure === undefined && caller !== undefined) {
+      const replay = new Replay({ ...this.#program, limits: this.#replay.limits }, this.#counts)
+      this.#madeAlone = callAtRandom(replay, last, caller)
+      reachDeadlines(replay, last)
+      failure = replay.failure
+    }
+    if (failure !== undefined) this.#told = stepsAsOperations(this.#explain(failure, journal.nowMs))
+  }
+
+  /** Reports a failure with the fewest calls that cause it, and returns that form of it. */
+  #explain(failure: Failure, atMs: number): Failure {
+    if (this.#hasFailed) return failure
+    const smallest = fewestCalls({ ...this.#program, limits: this.#replay.limits }, failure)
+    this.#fail(failureInWords(failure, smallest), failure.kind, atMs)
+    return smallest ?? failure
+  }
+
+  #fail(what: string, kind: Failure["kind"], atMs: number): void {
+    if (!this.#hasFailed) this.#stage.violated(what, kind, atMs)
+    this.#hasFailed = true
+  }
+}

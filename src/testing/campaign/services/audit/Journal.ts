@@ -1,0 +1,104 @@
+/**
+ * What the state machines of a day have done: the batches that they applied, their answers, and the defects of services.
+ *
+ * @module
+ */
+import type { Clock } from "effect"
+import { messageOf } from "../../../../internal/messageOf.ts"
+import type { Batch } from "../../../../replicated/machine/Batch.ts"
+import type { Compiled } from "../../../../replicated/machine/Procedure.ts"
+import { type Answer, StateMachine } from "../../../../replicated/machine/StateMachine.ts"
+import type { Exit } from "../../../../replicated/wire/messages.ts"
+import type { Stage } from "../../Subject.ts"
+
+/** A batch of the log. */
+export interface Applied {
+  readonly batch: Batch
+  /** When a replica first applied it. */
+  readonly atMs: number
+  /** The answers of each replica that applied it. */
+  readonly answers: Array<ReadonlyArray<Answer>>
+}
+
+/** A read that a replica has answered. */
+export interface Read {
+  readonly atMs: number
+  /** The arguments of `StateMachine.query`, which hold its time and its seed. */
+  readonly asked: Parameters<StateMachine["query"]>
+  readonly exit: Exit
+}
+
+/** Describes a defect of a service. */
+export const defectInWords = (where: string, defect: unknown): string => `a defect in ${where}: ${messageOf(defect)}`
+
+/** The journal of a day. A position is a number of valid batches. */
+export class Journal {
+  readonly log: Array<Applied> = []
+  /** By the position of the replica that answered. */
+  readonly reads = new Map<number, Array<Read>>()
+  /** What the nodes run. */
+  services: ReadonlyArray<Compiled> = []
+  readonly #stage: Stage
+  readonly #clock: Clock.Clock
+  readonly #faulty = new Set<string>()
+
+  constructor(stage: Stage, clock: Clock.Clock) {
+    this.#stage = stage
+    this.#clock = clock
+  }
+
+  /** The highest position that any replica has reached. */
+  get position(): number {
+    return this.log.length
+  }
+
+  /** The time on the day's clock. Those of nodes may be wrong. */
+  get nowMs(): number {
+    return this.#clock.currentTimeMillisUnsafe()
+  }
+
+  /** Fails the day, once for each place. */
+  defect(where: string, defect: unknown): void {
+    if (this.#faulty.has(where)) return
+    this.#faulty.add(where)
+    this.#stage.violated(defectInWords(where, defect), "defect")
+  }
+
+  applied(position: number, batch: Batch, answers: ReadonlyArray<Answer>): void {
+    const first = this.log[position - 1] ??= { batch, atMs: this.nowMs, answers: [] }
+    if (first.batch.origin === batch.origin && first.batch.number === batch.number) first.answers.push(answers)
+    else this.#stage.violated(`a replica applied another batch than the others, as number ${position} of the log`)
+  }
+
+  answered(position: number, asked: Read["asked"], exit: Exit): void {
+    if (!this.reads.has(position)) this.reads.set(position, [])
+    this.reads.get(position)?.push({ atMs: this.nowMs, asked, exit })
+  }
+}
+
+/** A state machine that writes to a journal. */
+export const writingTo = (journal: Journal): typeof StateMachine =>
+  class extends StateMachine {
+    constructor(
+      ...[services, onDefect, onChanges, onCopy = onDefect, ...rest]: ConstructorParameters<typeof StateMachine>
+    ) {
+      const noted = <Defect>(report: (where: string, defect: Defect) => void) => (where: string, defect: Defect) => {
+        journal.defect(where, defect)
+        report(where, defect)
+      }
+      super(services, noted(onDefect), onChanges, noted(onCopy), ...rest)
+      journal.services = services
+    }
+
+    override apply(batch: Batch): ReadonlyArray<Answer> | undefined {
+      const answers = super.apply(batch)
+      if (answers !== undefined) journal.applied(this.batches, batch, answers)
+      return answers
+    }
+
+    override query(...asked: Read["asked"]): Exit {
+      const exit = super.query(...asked)
+      journal.answered(this.batches, asked, exit)
+      return exit
+    }
+  }

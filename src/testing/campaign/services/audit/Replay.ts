@@ -1,0 +1,196 @@
+/**
+ * A state machine without a cluster, which checks invariants after every entry.
+ *
+ * @module
+ */
+import { messageOf } from "../../../../internal/messageOf.ts"
+import type { Procedure } from "../../../../replicated/client/Command.ts"
+import type { Invariant } from "../../../../replicated/Invariant.ts"
+import type { Batch, Call } from "../../../../replicated/machine/Batch.ts"
+import type { Limits } from "../../../../replicated/machine/Limits.ts"
+import type { Compiled } from "../../../../replicated/machine/Procedure.ts"
+import type { ServiceInstance } from "../../../../replicated/machine/ServiceInstance.ts"
+import type { Kept } from "../../../../replicated/machine/Sessions.ts"
+import { type Answer, StateMachine } from "../../../../replicated/machine/StateMachine.ts"
+import type { Exit } from "../../../../replicated/wire/messages.ts"
+import { defectInWords, type Read } from "./Journal.ts"
+
+/** A call, or work that was due, with all that it takes from the log. */
+export interface Step {
+  /** Holds its time and its seed. */
+  readonly batch: Batch
+  readonly ran?: Ran
+}
+
+/** A call that has run. */
+export interface Ran {
+  readonly call: Call
+  /** With the seed, it decides the call's random numbers. */
+  readonly ordinal: number
+  readonly exit: Exit
+}
+
+/** A broken invariant, or a defect. */
+export interface Failure {
+  readonly kind: "safety" | "defect"
+  /** The name of the invariant, or the place of the defect. */
+  readonly where: string
+  readonly what: string
+  /** The steps that led to it. */
+  readonly steps: ReadonlyArray<Step>
+  /** The states that show it. */
+  readonly states: ReadonlyArray<readonly [service: Compiled, state: unknown]>
+}
+
+/** What to replay, and what to check. */
+export interface Program {
+  readonly services: ReadonlyArray<Compiled>
+  /** The names of the services under test. */
+  readonly tested: ReadonlyArray<string>
+  readonly invariants: ReadonlyArray<Invariant>
+  /** The limits until a batch sets others. Default: the standard ones. */
+  readonly limits?: Limits
+}
+
+/** The names of what a replay judges, as the report prints them. */
+export const checkOf = ({ name }: Invariant): string => `the invariant "${name}"`
+export const successOf = (service: string, procedure: string): string => `a successful call of ${service}.${procedure}`
+export const dueWorkOf = (service: string): string => `due work of ${service}`
+
+/** The entry of a call that no client has made. */
+export const withoutSession = (call: Procedure, request = 0): Call => ({
+  _tag: "Call",
+  session: "",
+  request,
+  settled: 0,
+  ...call,
+})
+
+/** The same for all entries of one call. */
+export const requestOf = ({ request, session }: Call): string => `${session} ${request}`
+
+/** Why an invariant does not hold; `undefined` if it does. */
+const problemWith = ({ holds, name }: Invariant, states: ReadonlyArray<unknown>): string | undefined => {
+  try {
+    const verdict: unknown = holds(states)
+    if (verdict === true) return undefined
+    return `the invariant "${name}" ${verdict === false ? "is broken" : "returned neither true nor false"}`
+  } catch (error) {
+    return `the invariant "${name}" is broken: ${messageOf(error)}`
+  }
+}
+
+/** Applies batches or single steps, and keeps the first failure. */
+export class Replay extends StateMachine {
+  failure: Failure | undefined
+  readonly #steps: Array<Step> = []
+  readonly #requests = new Set<string>()
+  readonly #program: Program
+  readonly #counts: Map<string, number>
+  readonly #defects: ReadonlyArray<readonly [where: string, defect: unknown]>
+  /** The states at the last check. */
+  readonly #states = new Map<string, unknown>()
+  #batch: Batch | undefined
+
+  /** It adds what it judges to `counts`. */
+  constructor(program: Program, counts: Map<string, number> = new Map()) {
+    const defects: Array<readonly [where: string, defect: unknown]> = []
+    const onCopy = (_: string, why: Error) => {
+      throw why
+    }
+    super(program.services, (...defect) => void defects.push(defect), () => {}, onCopy)
+    this.limits = program.limits ?? this.limits
+    this.#program = program
+    this.#defects = defects
+    this.#counts = counts
+    // A machine begins with copies, and keeps them at its first batch. That is no change.
+    for (const name of program.tested) this.#instanceOf(name).digest()
+    this.#check(program.tested)
+  }
+
+  override apply(batch: Batch): ReadonlyArray<Answer> | undefined {
+    this.#batch = batch
+    const answers = super.apply(batch)
+    this.#noteDueWork()
+    return answers
+  }
+
+  /** Lets time pass until that of a batch. Runs what is due, but no entry. */
+  tick(batch: Batch): void {
+    this.apply({ ...batch, seen: this.batches, entries: [] })
+  }
+
+  /** Runs a call at the time of a batch, without a session. */
+  perform(batch: Batch, call: Call, ordinal?: number): Exit {
+    this.tick(batch)
+    if (ordinal !== undefined) this.ordinal = ordinal
+    return this.run(call, batch.seed).exit
+  }
+
+  /** Answers the read of another machine again. It becomes a step only if it dies. */
+  read([, name, ...rest]: Read["asked"], read: Procedure): Exit {
+    const located = this.find(read.service, name)
+    if (typeof located === "string") throw new Error(located)
+    const exit = this.query(located, name, ...rest)
+    if (exit._tag === "Success") this.#count(successOf(read.service, name))
+    if (exit._tag === "Died") this.#note([], { call: withoutSession(read), ordinal: this.ordinal, exit })
+    return exit
+  }
+
+  protected override run(call: Call, seed: number): Kept {
+    this.#noteDueWork()
+    const { ordinal } = this
+    const kept = super.run(call, seed)
+    if (kept.exit._tag === "Success") this.#count(successOf(call.service, call.procedure))
+    if (this.#program.tested.includes(call.service)) this.#note(this.#changed, { call, ordinal, exit: kept.exit })
+    if (this.#requests.has(requestOf(call))) this.#fail("safety", "sessions", "a call took effect twice", [])
+    this.#requests.add(requestOf(call))
+    return kept
+  }
+
+  /** The services whose states have changed since the last check. */
+  get #changed(): ReadonlyArray<string> {
+    return this.#program.tested.filter((name) => !Object.is(this.#instanceOf(name).value, this.#states.get(name)))
+  }
+
+  #noteDueWork(): void {
+    const changed = this.#changed
+    for (const name of changed) this.#count(dueWorkOf(name))
+    if (changed.length > 0 || this.#defects.length > 0) this.#note(changed)
+  }
+
+  #note(changed: ReadonlyArray<string>, ran?: Ran): void {
+    // A read may come before the first batch.
+    if (this.#batch !== undefined) this.#steps.push({ batch: this.#batch, ...ran && { ran } })
+    this.#check(changed)
+  }
+
+  /** An invariant still holds if none of its states has changed. */
+  #check(changed: ReadonlyArray<string>): void {
+    for (const name of changed) this.#states.set(name, this.#instanceOf(name).value)
+    const [defect] = this.#defects
+    if (defect !== undefined) this.#fail("defect", defect[0], defectInWords(...defect), this.#program.tested)
+    for (const invariant of this.#program.invariants) {
+      const names = invariant.services.map(({ name }) => name)
+      if (this.failure !== undefined || !names.some((name) => changed.includes(name))) continue
+      this.#count(checkOf(invariant))
+      const problem = problemWith(invariant, names.map((name) => this.#states.get(name)))
+      if (problem !== undefined) this.#fail("safety", invariant.name, problem, names)
+    }
+  }
+
+  #fail(kind: Failure["kind"], where: string, what: string, names: ReadonlyArray<string>): void {
+    const states = names.map((name) => [this.#instanceOf(name).service, this.#states.get(name)] as const)
+    this.failure ??= { kind, where, what, steps: [...this.#steps], states }
+  }
+
+  #count(what: string): void {
+    this.#counts.set(what, (this.#counts.get(what) ?? 0) + 1)
+  }
+
+  #instanceOf(name: string): ServiceInstance {
+    const instance = this.services.get(name)
+    if (instance === undefined) throw new Error(`the nodes do not run the service "${name}"`)
+    return instance
+  }
+}

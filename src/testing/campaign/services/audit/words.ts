@@ -1,0 +1,65 @@
+/**
+ * Describes calls, answers and failures for the author of a service.
+ *
+ * @module
+ */
+import { counted } from "../../../../internal/counted.ts"
+import type { Procedure } from "../../../../replicated/client/Command.ts"
+import type { Exit } from "../../../../replicated/wire/messages.ts"
+import { words } from "../../../../trace/words.ts"
+import type { ClientOperations } from "../../Subject.ts"
+import type { Failure, Step } from "./Replay.ts"
+
+/** The most steps to print, and the most characters of a value. */
+const [maxSteps, maxLength] = [40, 2000]
+
+const short = (text: string): string => text.length > maxLength ? `${text.slice(0, maxLength)}…` : text
+
+/** Such as `Bank.Withdraw {amount 3}`. */
+export const callInWords = ({ payload, procedure, service }: Procedure): string =>
+  `${service}.${procedure}${payload === null ? "" : ` ${short(words(payload))}`}`
+
+/** Such as `fails with Poor {balance 1}`. */
+export const exitInWords = (exit: Exit): string => {
+  if (exit._tag === "Success") return exit.value === null ? "ok" : short(words(exit.value))
+  return exit._tag === "Failure" ? `fails with ${short(words(exit.error))}` : `dies of ${exit.defect}`
+}
+
+const stepInWords = ({ batch, ran }: Step): string =>
+  `  at ${batch.nowMs} ms: ${ran ? `${callInWords(ran.call)}: ${exitInWords(ran.exit)}` : "the work that is due runs"}`
+
+const callsIn = ({ steps }: Failure): number => steps.filter(({ ran }) => ran !== undefined).length
+
+const headingOf = (first: Failure, smallest: Failure | undefined): string => {
+  if (smallest === undefined) return `It came after ${counted(callsIn(first), "call")}:`
+  if (smallest.steps.length === 0) return "It needs no call and no fault."
+  const verb = callsIn(smallest) === 1 ? "is" : "are"
+  return `${callsIn(smallest)} of ${counted(callsIn(first), "call")} ${verb} enough, without any fault:`
+}
+
+/** The failure, the fewest calls that cause it if those are known, and the states that they leave. */
+export const failureInWords = (first: Failure, smallest: Failure | undefined): string => {
+  const { states, steps, what } = smallest ?? first
+  return [
+    what,
+    headingOf(first, smallest),
+    ...steps.length > maxSteps ? [`  ${counted(steps.length - maxSteps, "step")}, and then`] : [],
+    ...steps.slice(-maxSteps).map(stepInWords),
+    ...states.map(([{ name, state }, value]) => `The state of ${name} is then ${short(words(state.encode(value)))}`),
+  ].join("\n")
+}
+
+/** The steps of a failure as a trace shows them. The last one is the wrong one. */
+export const stepsAsOperations = ({ steps }: Failure): ClientOperations => ({
+  operations: steps.map(({ batch: { nowMs }, ran }, id) => ({
+    id,
+    invokedAt: nowMs,
+    endedAt: nowMs,
+    outcome: "ok",
+    ...ran
+      ? { client: "caller", label: callInWords(ran.call), result: exitInWords(ran.exit) }
+      : { client: "time", label: "the work that is due runs" },
+  })),
+  wrong: steps.length === 0 ? [] : [steps.length - 1],
+  isWithoutCluster: true,
+})

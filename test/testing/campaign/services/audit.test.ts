@@ -1,0 +1,181 @@
+/** What the days of an author's service find, and what they say that they have judged. */
+import assert from "node:assert/strict"
+import { expect, it } from "@effect/vitest"
+import { Clock, Effect, Option, Random, Schema } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { Invariant, ReadOnly, type ReplicatedClient, ReplicatedService, Table } from "@synod/synod"
+import { Finding, ofService, Plan, type ServiceOptions, withNodeCount } from "../../../../src/testing/campaign/mod.ts"
+import { Trace } from "../../../../src/trace/mod.ts"
+
+/** A short day of one node without faults: its verdict, the words of its first violation, and the calls in its trace. */
+const dayOf = Effect.fnUntraced(function* (service: ReplicatedService.Any, options?: ServiceOptions) {
+  const subject = yield* withNodeCount(ofService(service, options), 1)
+  const [verdict, text] = yield* Finding.trace(yield* Plan.plan(subject, 1, { schedule: { faulty: [], strikes: [] } }))
+  const { operations = [] } = yield* Schema.decodeEffect(Schema.fromJsonString(Trace.Trace))(text)
+  return { ...verdict, said: verdict.violations[0]?.what, calls: operations.map(({ label }) => label) }
+})
+
+class Unknown extends Schema.TaggedError<Unknown>()("Unknown", {}) {}
+
+const Tickets = Table.schema(Schema.Struct({ id: Schema.String, until: Schema.Int }), {
+  key: ({ id }) => id,
+  due: ({ until }) => until,
+})
+
+const Till = ReplicatedService.make("Till", {
+  rpcs: RpcGroup.make(Rpc.make("Ring")),
+  state: Schema.Int,
+  initial: 0,
+  handlers: {
+    *Ring(sales) {
+      return [sales + 1, undefined]
+    },
+  },
+})
+
+/** Its tickets have random ids, and expire after an hour. Its mistake: a ticket can be punched again. */
+const cloakroom = (onExpiry: () => void = () => {}) =>
+  ReplicatedService.make("Cloakroom", {
+    uses: [Till],
+    rpcs: RpcGroup.make(
+      Rpc.make("Issue", { success: Schema.String }),
+      Rpc.make("Punch", { payload: { ticket: Schema.String }, error: Unknown }),
+      Rpc.make("Close", { error: Unknown }),
+      Rpc.make("Luck", { success: Schema.Array(Schema.Finite) }).annotate(ReadOnly, true),
+    ),
+    state: Schema.Struct({ tickets: Tickets, punched: Schema.Array(Schema.String) }),
+    initial: { tickets: Table.empty(Tickets), punched: [] },
+    changes: Schema.String,
+    handlers: {
+      *Issue(state, _, { index }) {
+        const id = `${index}-${yield* Random.nextIntBetween(1000, 9999)}`
+        const until = (yield* Clock.currentTimeMillis) + 3_600_000
+        return [{ ...state, tickets: Table.set(state.tickets, { id, until }) }, id, [id]]
+      },
+      *Punch(state, { ticket }) {
+        if (Option.isNone(Table.get(state.tickets, ticket))) return yield* new Unknown()
+        yield* Till.local.Ring()
+        return [{ ...state, punched: [...state.punched, ticket] }, undefined]
+      },
+      *Close() {
+        return yield* new Unknown()
+      },
+      *Luck(state) {
+        return [state, [yield* Random.next, yield* Clock.currentTimeMillis]]
+      },
+    },
+    onDue: {
+      *tickets(state, { id }) {
+        onExpiry()
+        return [{ ...state, tickets: Table.remove(state.tickets, id) }]
+      },
+    },
+  })
+const Cloakroom = cloakroom()
+
+const repeating = (act: Effect.Effect<unknown, unknown, ReplicatedClient>): ServiceOptions => ({
+  workload: () => ({ act: () => act, look: () => act, verdict: () => [] }),
+})
+const issue = Effect.flatMap(Cloakroom.client, ({ Issue }) => Issue())
+
+it.effect("a service that uses time, randomness and another service passes, and the day says what it has judged", () =>
+  Effect.gen(function* () {
+    const paid = Invariant.make("punches are paid", [Cloakroom, Till], ({ punched }, sales) => punched.length <= sales)
+    const { calls, judged = {}, violations } = yield* dayOf(Cloakroom, { invariants: [paid] })
+    expect(violations).toEqual([])
+    expect(Object.keys(judged).filter((what) => judged[what] === 0)).toEqual(["a successful call of Cloakroom.Close"])
+    expect(Object.keys(judged)).toEqual(expect.arrayContaining([
+      "an answer to a client, against the log and the handlers",
+      `the invariant "punches are paid"`,
+      "a successful call of Cloakroom.Punch",
+      "a successful call of Till.Ring",
+      "due work of Cloakroom",
+    ]))
+    expect(calls).toContain("Cloakroom.Luck")
+  }))
+
+const once = Invariant.make(
+  "a ticket is punched once",
+  [Cloakroom, Till],
+  ({ punched }) => new Set(punched).size === punched.length,
+)
+const fewest = new RegExp(
+  `^the invariant "a ticket is punched once" is broken\\n3 of \\d+ calls are enough, without any fault:\\n` +
+    `  at \\d+ ms: Cloakroom.Issue: ("1-\\d+")\\n(  at \\d+ ms: Cloakroom.Punch {ticket \\1}: ok\\n){2}` +
+    `The state of Cloakroom is then .*punched \\[\\1, \\1\\]}\\nThe state of Till is then 2$`,
+)
+
+it.effect("random calls pass on the ids that they get; a broken invariant shows the fewest calls and the states", () =>
+  Effect.map(dayOf(Cloakroom, { invariants: [once] }), ({ calls, said }) => {
+    expect(said).toMatch(fewest)
+    expect(calls.at(-1)).toContain("Cloakroom.Punch")
+  }))
+
+it.effect("so it does under a workload, although an id changes once earlier calls are left out", () =>
+  Effect.gen(function* () {
+    const act = Effect.gen(function* () {
+      const [ticket, { Punch }] = [yield* Effect.andThen(issue, issue), yield* Cloakroom.client]
+      yield* Effect.replicateEffect(Punch({ ticket }), 2)
+    })
+    const { calls, said } = yield* dayOf(Cloakroom, { ...repeating(act), invariants: [once] })
+    expect(said).toMatch(fewest)
+    expect(calls).toContain("Cloakroom.Issue")
+  }))
+
+it.effect("an invariant is checked between the entries of one batch", () =>
+  Effect.gen(function* () {
+    const twice = Effect.flatMap(Till.client, ({ Ring }) => Effect.all([Ring(), Ring()], { concurrency: 2 }))
+    const notOne = Invariant.make("not one", [Till], (sales) => sales !== 1)
+    expect((yield* dayOf(Till, { ...repeating(twice), invariants: [notOne] })).said).toContain("1 of 1 call is enough")
+  }))
+
+it.effect.each<readonly [(sales: number) => boolean, string]>([
+  [(sales) => sales > 0, "is broken\nIt needs no call and no fault.\nThe state of Till is then 0"],
+  [(sales) => (assert.ok(sales < 2, "too many"), true), "is broken: too many\n2 of "],
+  [() => JSON.parse("1"), "returned neither true nor false"],
+])(
+  "an invariant may fail at the start, throw, or return nonsense: %#",
+  ([holds, words]) =>
+    Effect.map(
+      dayOf(Till, { invariants: [Invariant.make("x", [Till], holds)] }),
+      ({ said }) => expect(said).toContain(words),
+    ),
+)
+
+it.effect("a defect in work that is due long after the day fails it", () =>
+  Effect.map(
+    dayOf(cloakroom(() => assert.fail("no hook")), repeating(issue)),
+    ({ said }) =>
+      expect(said).toMatch(
+        /^a defect in Cloakroom.*no hook\n1 of \d+ calls is enough.*\n.*Issue.*\n.*the work that is due runs/,
+      ),
+  ))
+
+it.effect("a defect in a workload fails the day", () =>
+  Effect.map(
+    dayOf(Till, repeating(Effect.die(new Error("a typo")))),
+    ({ said }) => expect(said).toMatch(/^client c\d died: a typo$/),
+  ))
+
+it.effect("a defect in the topics of a change fails the day, although no client sees it", () =>
+  Effect.map(
+    dayOf({ ...Cloakroom, topics: () => assert.fail("no topic") }),
+    ({ said }) => expect(said).toMatch(/^a defect in Cloakroom.*no topic/),
+  ))
+
+it.effect("a handler that keeps something outside its state fails, with deadlines too", () =>
+  Effect.gen(function* () {
+    let visits = 0
+    const Door = ReplicatedService.make("Door", {
+      rpcs: RpcGroup.make(Rpc.make("Enter", { success: Schema.Int })),
+      state: Schema.Null,
+      initial: null,
+      handlers: {
+        *Enter() {
+          return [null, ++visits]
+        },
+      },
+      deadlines: { next: () => undefined, onDue: () => assert.fail("nothing is due") },
+    })
+    expect((yield* dayOf(Door)).said).toMatch(/^a replica answered Door.Enter with "1"; run alone on the same log/)
+  }))
