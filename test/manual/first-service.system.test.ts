@@ -102,3 +102,12 @@ it("a workload is simulated, and reaches its situation", async () => {
     out: expect.stringMatching(/^ {2}a seat that was taken: \d+ times.*^3 days, [^\n]*: all passed$/ms),
   })
 })
+
+it("a broken invariant is shown as on the page", async () => {
+  const directory = project()
+  const args = ["simulate", "--service", "box-office", "--seed", "1", "--duration", "2 seconds"]
+  const { code, out } = await output(`${directory}/invariants.ts`, args)
+  const shapeOf = (text = "") => text.replace(/ at \d+ ms|\d+(?= calls)|[{[].*|^ +/gm, "").replace(/^ +/gm, "")
+  expect(code).toBe(1)
+  expect(shapeOf(out)).toContain(shapeOf(blocksOf("docs/testing.md", "")[0]))
+})

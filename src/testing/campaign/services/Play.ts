@@ -10,7 +10,7 @@ import type { Stage, Trial } from "../Subject.ts"
 import { Audit } from "./audit/Audit.ts"
 import { Calls } from "./audit/Calls.ts"
 import { Journal, writingTo } from "./audit/Journal.ts"
-import { drawInputs, RandomCaller } from "./RandomCaller.ts"
+import { drawInputs, RandomCaller, type Variety } from "./RandomCaller.ts"
 import { randomCalls } from "./randomCalls.ts"
 import type { Script } from "./Script.ts"
 import type { Workload } from "./Workload.ts"
@@ -24,16 +24,22 @@ export interface Play extends Pick<Workload, "act" | "look"> {
   readonly judges: Pick<Trial, "judged" | "told" | "verdict">
 }
 
-/** Draws the payloads of a day. Returns a caller for its clients, and one for the calls without a cluster. */
-const drawCallers = Effect.fnUntraced(function* ({ called }: Script) {
-  const inputs = (yield* Effect.forEach(called, drawInputs)).flat()
-  const ownRandom = yield* Random.withSeed(Effect.service(Random.Random), yield* Random.nextInt)
-  return [new RandomCaller(inputs, yield* Random.Random), new RandomCaller(inputs, ownRandom)] as const
+/** Clients have few payloads, so that their calls meet on the same objects. The calls without a cluster are many more. */
+const [ofClients, ofMachine] = [{ count: 6, size: 2 }, { count: 24, size: 4 }]
+
+/** A caller has random numbers of its own, so that the faults of the day do not change them. */
+const drawCaller = Effect.fnUntraced(function* ({ called }: Script, variety: Variety) {
+  const inputs = yield* Effect.forEach(called, (service) => drawInputs(service, variety))
+  return new RandomCaller(inputs.flat(), yield* Random.withSeed(Effect.service(Random.Random), yield* Random.nextInt))
 })
 
 const workloadOf = (script: Script, stage: Stage): Effect.Effect<readonly [Workload, RandomCaller | undefined]> =>
   script.workload === undefined
-    ? Effect.map(drawCallers(script), ([ofClients, alone]) => [randomCalls(ofClients), alone])
+    ? Effect.zipWith(
+      drawCaller(script, ofClients),
+      drawCaller(script, ofMachine),
+      (clients, alone) => [randomCalls(clients), alone],
+    )
     : Effect.succeed([script.workload(stage), undefined])
 
 /** Begins a day. */

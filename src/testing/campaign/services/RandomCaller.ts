@@ -18,29 +18,34 @@ export interface Input {
   readonly procedure: Handled
 }
 
-/** How many payloads to draw for each procedure. There are few, so that calls meet on the same objects. */
-const payloads = 6
+/** How many payloads to draw for each procedure, and how large their strings and collections may be. */
+export interface Variety {
+  readonly count: number
+  readonly size: number
+}
 
 /** Draws random requests to a service. */
-export const drawInputs: (service: ReplicatedService.Any) => Effect.Effect<ReadonlyArray<Input>> = Effect.fnUntraced(
-  function* (definition) {
-    const service = compile(definition)
-    const inputs: Array<Input> = []
-    for (const [name, procedure] of service.procedures) {
-      // A procedure of `ReplicatedService.make` always has these properties.
-      const { payloadSchema } = definition.rpcs.requests.get(name) as Rpc.AnyWithProps
-      const drawn = yield* Effect.catchCause(
-        Effect.suspend(() => Arbitrary.sampleEffect(Arbitrary.schema(payloadSchema), { count: payloads, size: 2 })),
-        () => Effect.die(new Error(`no payload of ${service.name}.${name} can be drawn; give the service a workload`)),
-      )
-      for (const payload of drawn) {
-        const call = { service: service.name, procedure: name, payload: procedure.payload.encode(payload) }
-        inputs.push({ call, service, procedure })
+export const drawInputs: (service: ReplicatedService.Any, variety: Variety) => Effect.Effect<ReadonlyArray<Input>> =
+  Effect.fnUntraced(
+    function* (definition, variety) {
+      const service = compile(definition)
+      const inputs: Array<Input> = []
+      for (const [name, procedure] of service.procedures) {
+        // A procedure of `ReplicatedService.make` always has these properties.
+        const { payloadSchema } = definition.rpcs.requests.get(name) as Rpc.AnyWithProps
+        const drawn = yield* Effect.catchCause(
+          Effect.suspend(() => Arbitrary.sampleEffect(Arbitrary.schema(payloadSchema), variety)),
+          () =>
+            Effect.die(new Error(`no payload of ${service.name}.${name} can be drawn; give the service a workload`)),
+        )
+        for (const payload of drawn) {
+          const call = { service: service.name, procedure: name, payload: procedure.payload.encode(payload) }
+          inputs.push({ call, service, procedure })
+        }
       }
-    }
-    return inputs
-  },
-)
+      return inputs
+    },
+  )
 
 /** Values that go back into calls must not grow with each round, or they would overflow. */
 const isSmall = (leaf: Leaf): boolean => typeof leaf === "string" ? leaf.length <= 64 : Math.abs(leaf) <= 1000
