@@ -7,6 +7,7 @@ import { Context } from "effect"
 import type { Invariant } from "../../../replicated/Invariant.ts"
 import type * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
 import { readyMade, type Services } from "../../../serve/services.ts"
+import { bypassed, middlewareOf } from "./bypass.ts"
 import type { MakeWorkload } from "./Workload.ts"
 
 /** What a program has passed to `main`. */
@@ -56,11 +57,18 @@ export const scriptOf = (
   }
   const services = [...byName.values()]
   const isOwn = program.services.some(({ name }) => name === subject.name)
+  const singletons = isOwn ? program.singletons : []
+  const skipped = new Set(workload === undefined ? services.flatMap(middlewareOf) : [])
   return {
-    services,
+    services: workload === undefined ? services.map(bypassed) : services,
     called: services.filter((service) => service === subject || !readyMade.includes(service)),
     invariants: [...invariants],
     workload,
-    omitted: isOwn ? program.singletons.map((name) => `the singleton "${name}", which only a test cluster runs`) : [],
+    omitted: [
+      ...singletons.map((name) => `the singleton "${name}", which only a test cluster runs`),
+      ...skipped.values().map((key) =>
+        `the middleware "${key}": random calls bypass it, with random values for what it provides`
+      ),
+    ],
   }
 }

@@ -11,12 +11,16 @@ import type * as messages from "../../../replicated/wire/messages.ts"
 
 const tagOf = (error: unknown): unknown => Predicate.hasProperty(error, "_tag") ? error._tag : error
 
-/** Whether an answer is of the kind with which a full node refuses this call. A handler may fail in the same way. */
+/**
+ * Whether an answer is of the kind with which a full node refuses this call. A handler may fail in the same way. It always
+ * runs `whenFull`, so that a defect there shows on any day.
+ */
 export const mayBeRefusal = ({ procedures }: Compiled, call: Procedure, exit: messages.Exit): boolean => {
   const procedure = procedures.get(call.procedure)
-  if (exit._tag !== "Failure" || procedure?.whenFull === undefined) return false
+  if (procedure?.whenFull === undefined) return false
   const payload = procedure.payload.decode(call.payload)
   if (Exit.isFailure(payload)) return false
   const refusal = procedure.whenFull(payload.value, { node: NodeId.make("a"), keptBytes: 1, mostBytes: 1 })
-  return refusal !== undefined && tagOf(procedure.error.encode(refusal)) === tagOf(exit.error)
+  const error = refusal === undefined ? undefined : procedure.error.encode(refusal)
+  return error !== undefined && exit._tag === "Failure" && tagOf(error) === tagOf(exit.error)
 }

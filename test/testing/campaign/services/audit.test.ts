@@ -1,8 +1,8 @@
 /** What the days of an author's service find, and what they say that they have judged. */
 import assert from "node:assert/strict"
 import { expect, it } from "@effect/vitest"
-import { Clock, Effect, Option, Random, Schema } from "effect"
-import { Rpc, RpcGroup } from "effect/rpc"
+import { Clock, Context, Effect, Layer, Option, Random, Schema } from "effect"
+import { Rpc, RpcGroup, RpcMiddleware } from "effect/rpc"
 import { Invariant, ReadOnly, type ReplicatedClient, ReplicatedService, Table } from "@synod/synod"
 import { Finding, ofService, Plan, type ServiceOptions, withNodeCount } from "../../../../src/testing/campaign/mod.ts"
 import { Trace } from "../../../../src/trace/mod.ts"
@@ -166,7 +166,7 @@ it.effect("a defect in the topics of a change fails the day, although no client 
 it.effect("a handler that keeps something outside its state fails, with deadlines too", () =>
   Effect.gen(function* () {
     let visits = 0
-    const Door = ReplicatedService.make("Door", {
+    const Gate = ReplicatedService.make("Gate", {
       rpcs: RpcGroup.make(Rpc.make("Enter", { success: Schema.Int })),
       state: Schema.Null,
       initial: null,
@@ -177,5 +177,51 @@ it.effect("a handler that keeps something outside its state fails, with deadline
       },
       deadlines: { next: () => undefined, onDue: () => assert.fail("nothing is due") },
     })
-    expect((yield* dayOf(Door)).said).toMatch(/^a replica answered Door.Enter with "1"; run alone on the same log/)
+    expect((yield* dayOf(Gate)).said).toMatch(/^a replica answered Gate.Enter with "1"; run alone on the same log/)
+  }))
+
+class Caller extends Context.Service<Caller, string>()("Caller") {}
+class Door extends RpcMiddleware.Service<Door, { provides: Caller }>()("Door", { error: Unknown }) {}
+
+/** Its middleware denies every call. */
+const Guestbook = ReplicatedService.make("Guestbook", {
+  rpcs: RpcGroup.make(Rpc.make("Sign")).middleware(Door),
+  provided: { Caller: Schema.String },
+  state: Schema.Array(Schema.String),
+  initial: [],
+  handlers: {
+    *Sign(names) {
+      return [[...names.slice(-1), yield* Caller], undefined]
+    },
+  },
+}).provide(Layer.succeed(Door, () => new Unknown()))
+
+it.effect("random calls bypass middleware as random callers, and the day says so", () =>
+  Effect.gen(function* () {
+    const { judged = {}, violations } = yield* dayOf(Guestbook)
+    expect(violations).toEqual([])
+    expect(judged["an answer to a client, against the log and the handlers"]).toBeGreaterThan(0)
+    expect(Object.keys(judged).filter((what) => judged[what] === 0)).toEqual([
+      expect.stringContaining(`"Door": random calls bypass`),
+    ])
+    const fresh = Invariant.make("nobody signs twice", [Guestbook], (names) => new Set(names).size === names.length)
+    expect((yield* dayOf(Guestbook, { invariants: [fresh] })).said).toMatch(
+      /Sign with ({Caller .*}): ok\n.*Sign with \1: ok/,
+    )
+  }))
+
+it.effect("if middleware denies every call of a workload, the day says that it has not judged the procedure", () =>
+  Effect.gen(function* () {
+    const sign = Effect.flatMap(Guestbook.client, ({ Sign }) => Effect.catchTag(Sign(), "Unknown", () => Effect.void))
+    const { judged = {}, violations } = yield* dayOf(Guestbook, repeating(sign))
+    expect(violations).toEqual([])
+    expect(judged["a successful call of Guestbook.Sign"]).toBe(0)
+    expect(judged["nothing of Guestbook.Sign, because middleware denied the call"]).toBeGreaterThan(0)
+  }))
+
+it.effect("a defect in a primary key, or in the answer of a full node, fails the day", () =>
+  Effect.gen(function* () {
+    const rpcs = RpcGroup.make(Rpc.make("Ring", { payload: {}, primaryKey: () => assert.fail("no key") }))
+    expect((yield* dayOf({ ...Till, rpcs })).said).toContain("no key")
+    expect((yield* dayOf({ ...Till, whenFull: { Ring: () => assert.fail("no room") } })).said).toContain("no room")
   }))

@@ -6,6 +6,7 @@
  */
 import { Exit } from "effect"
 import type { Procedure } from "../../../../replicated/client/Command.ts"
+import { propsOf } from "../../../../replicated/machine/Middleware.ts"
 import type { Answer } from "../../../../replicated/machine/StateMachine.ts"
 import type * as messages from "../../../../replicated/wire/messages.ts"
 import type { ClientOperations, Stage } from "../../Subject.ts"
@@ -18,7 +19,16 @@ import type { Asked, Calls } from "./Calls.ts"
 import { fewestCalls } from "./fewestCalls.ts"
 import type { Applied, Journal, Read } from "./Journal.ts"
 import { type Given, isSame, matchCalls, matchReads } from "./matching.ts"
-import { checkOf, dueWorkOf, type Failure, type Program, Replay, requestOf, successOf } from "./Replay.ts"
+import {
+  checkOf,
+  dueWorkOf,
+  type Failure,
+  type Program,
+  Replay,
+  requestOf,
+  successOf,
+  withoutSession,
+} from "./Replay.ts"
 import { callInWords, exitInWords, failureInWords, stepsAsOperations } from "./words.ts"
 
 /** What a day has left to judge. */
@@ -34,6 +44,11 @@ const impure = "Does a handler depend on anything but its state, its payload, Cl
 
 const exitOf = (answer: Answer | undefined): messages.Exit | undefined =>
   answer?._tag === "Answered" ? answer.exit : undefined
+
+const nameOf = ({ procedure, service }: Pick<Procedure, "procedure" | "service">): string => `${service}.${procedure}`
+
+const isDenied = ({ outcome }: Asked): boolean =>
+  typeof outcome !== "string" && outcome._tag === "Failure" && outcome.isDenial === true
 
 const endOf = ({ began, ended = began }: Asked): number => ended.atMs
 
@@ -74,7 +89,7 @@ export class Audit {
 
   /** What the audit has judged, and how often. */
   get judged(): Judged {
-    const { caller, script: { called, invariants } } = this.#evidence
+    const { caller, calls, script: { called, invariants } } = this.#evidence
     const services = this.#program.services.filter(({ name }) => called.some((service) => service.name === name))
     const expected = [
       ...invariants.map(checkOf),
@@ -83,10 +98,15 @@ export class Audit {
         ...deadlines === undefined ? [] : [dueWorkOf(name)],
       ]),
     ]
+    const denied = Map.groupBy(calls.all.filter(isDenied), ({ procedure }) => nameOf(procedure))
     return {
       "an answer to a client, against the log and the handlers": this.#heard,
       ...caller && { "a further call without a cluster": this.#madeAlone },
       ...Object.fromEntries(expected.map((what) => [what, this.#counts.get(what) ?? 0])),
+      ...Object.fromEntries(this.#guarded.values().map((name) => [`an answer of ${name} after its middleware`, 0])),
+      ...Object.fromEntries(
+        denied.entries().map(([name, all]) => [`nothing of ${name}, because middleware denied the call`, all.length]),
+      ),
     }
   }
 
@@ -108,9 +128,9 @@ export class Audit {
   }
 
   #read({ asked, atMs, exit }: Read, position: number): void {
-    const [{ procedure, service: { service } }, name, payload] = asked
+    const [{ procedure, service: { service } }, name, payload, , provided] = asked
     const read = { service: service.name, procedure: name, payload: procedure.payload.encode(payload) }
-    const own = this.#replay.read(asked, read)
+    const own = this.#replay.read(asked, withoutSession(read, provided && service.provided.encode(provided)))
     if (this.#replay.failure !== undefined) return void this.#explain(this.#replay.failure, atMs)
     this.#compare(read, own, exit, atMs)
     this.#reads.push({ key: this.#keyOf(read), position, exit: own })
@@ -133,9 +153,10 @@ export class Audit {
 
   #checkClients(): void {
     const { calls } = this.#evidence
+    const guarded = this.#guarded
     const mismatchesOf = (isRead: boolean, match: typeof matchCalls, given: Iterable<Given>) => {
       const answers = Map.groupBy(given, ({ key }) => key)
-      const asked = calls.all.filter((call) => call.isRead === isRead)
+      const asked = calls.all.filter((call) => call.isRead === isRead && !guarded.has(nameOf(call.procedure)))
       this.#heard += asked.filter(({ outcome }) => typeof outcome !== "string").length
       return [...Map.groupBy(asked, ({ procedure }) => this.#keyOf(procedure))]
         .flatMap(([key, equal]) => match(equal, answers.get(key) ?? []))
@@ -149,6 +170,16 @@ export class Audit {
     if (first === undefined) return
     this.#told = { operations: calls.operations, wrong: [first.asked.id] }
     this.#fail(first.what, "safety", endOf(first.asked))
+  }
+
+  /** The procedures whose own middleware runs. It may answer in place of the handler, or change the answer. */
+  get #guarded(): ReadonlySet<string> {
+    const { services, workload } = this.#evidence.script
+    const all = services.flatMap(({ name, rpcs }) =>
+      [...rpcs.requests.values()].map((rpc) => [name, propsOf(rpc)] as const)
+    )
+    const guarded = all.filter(([, { middlewares }]) => workload !== undefined && middlewares.size > 0)
+    return new Set(guarded.map(([service, { _tag: procedure }]) => nameOf({ service, procedure })))
   }
 
   #mayBeRefused({ outcome, procedure }: Asked): boolean {

@@ -3,8 +3,9 @@
  *
  * @module
  */
-import { Cause, Effect, Exit, Option } from "effect"
+import { Effect, Exit, Option } from "effect"
 import type { Procedure } from "../../../../replicated/client/Command.ts"
+import { Rejected } from "../../../../replicated/client/errors.ts"
 import type { ReplicatedClientService } from "../../../../replicated/client/ReplicatedClientService.ts"
 import type * as messages from "../../../../replicated/wire/messages.ts"
 import type { Trace } from "../../../../trace/mod.ts"
@@ -29,6 +30,10 @@ export interface Asked {
   /** A call that has failed had no effect, and never will. */
   outcome: messages.Exit | "failed" | "unknown"
 }
+
+/** A node reports this defect of a service only to the caller. */
+const isOfPrimaryKey = (error: unknown): boolean =>
+  error instanceof Rejected && error.problem.includes("primaryKey threw")
 
 /** The calls of a day, in the order in which they began. */
 export class Calls {
@@ -77,11 +82,11 @@ export class Calls {
     return Effect.suspend(() => {
       const asked: Asked = { ...what, id: this.all.length, began: this.#now, outcome: "unknown" }
       this.all.push(asked)
-      return Effect.onExit(answer, (exit) =>
+      return Effect.onExit(Effect.catchIf(answer, isOfPrimaryKey, Effect.die), (exit) =>
         Effect.sync(() => {
           asked.ended = this.#now
           if (Exit.isSuccess(exit)) asked.outcome = exitOf(exit.value)
-          else if (Option.exists(Cause.findErrorOption(exit.cause), (error) => !mayBeDone(error))) {
+          else if (Option.exists(Exit.findErrorOption(exit), (error) => !mayBeDone(error))) {
             asked.outcome = "failed"
           }
         }))

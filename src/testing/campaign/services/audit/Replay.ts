@@ -58,13 +58,10 @@ export const successOf = (service: string, procedure: string): string => `a succ
 export const dueWorkOf = (service: string): string => `due work of ${service}`
 
 /** The entry of a call that no client has made. */
-export const withoutSession = (call: Procedure, request = 0): Call => ({
-  _tag: "Call",
-  session: "",
-  request,
-  settled: 0,
-  ...call,
-})
+export const withoutSession = (call: Procedure, provided: Call["provided"], request = 0): Call => {
+  const { payload, procedure, service } = call
+  return { _tag: "Call", session: "", request, settled: 0, service, procedure, payload, provided }
+}
 
 /** The same for all entries of one call. */
 export const requestOf = ({ request, session }: Call): string => `${session} ${request}`
@@ -128,12 +125,12 @@ export class Replay extends StateMachine {
   }
 
   /** Answers the read of another machine again. It becomes a step only if it dies. */
-  read([, name, ...rest]: Read["asked"], read: Procedure): Exit {
+  read([, name, ...rest]: Read["asked"], read: Call): Exit {
     const located = this.find(read.service, name)
     if (typeof located === "string") throw new Error(located)
     const exit = this.query(located, name, ...rest)
     if (exit._tag === "Success") this.#count(successOf(read.service, name))
-    if (exit._tag === "Died") this.#note([], { call: withoutSession(read), ordinal: this.ordinal, exit })
+    if (exit._tag === "Died") this.#note([], { call: read, ordinal: this.ordinal, exit })
     return exit
   }
 

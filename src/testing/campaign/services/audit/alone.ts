@@ -36,7 +36,7 @@ export const callAtRandom = (replay: Replay, last: Batch, caller: RandomCaller):
     const nowMs = random.nextDoubleUnsafe() < 0.03 ? dueMs(replay) ?? soonMs : soonMs
     const batch = { ...last, nowMs, seed: random.nextIntUnsafe() }
     const input = caller.next()
-    caller.learn(input, replay.perform(batch, withoutSession(input.call, request++)))
+    caller.learn(input, replay.perform(batch, withoutSession(input.call, input.provided, request++)))
   }
   return request
 }

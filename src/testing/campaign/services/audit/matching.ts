@@ -39,12 +39,20 @@ const unexplained = (asked: Asked, why: string): ReadonlyArray<Mismatch> => {
   return [{ asked, what: `the answers are not linearizable: ${heard}, but ${why}`, isMissing: true }]
 }
 
+const uncalled = (latest: Asked, { exit }: Given): Mismatch => {
+  const call = `${callInWords(latest.procedure)}: ${exitInWords(exit)}`
+  const what = `the answers are not linearizable: the log holds ${call}, which no client heard of or gave up on`
+  return { asked: latest, what, isMissing: false }
+}
+
 /** Checks equal reads. One answer of a replica may serve many. */
 export const matchReads = (reads: ReadonlyArray<Asked>, given: ReadonlyArray<Given>): ReadonlyArray<Mismatch> => {
   let first = 0
   return reads.flatMap((asked) => {
     while ((given[first]?.position ?? Infinity) < asked.began.position) first++
-    if (Iterator.from(given).drop(first).some((answer) => hasHeard(asked, answer))) return []
+    for (let index = first, answer = given[index]; answer && answer.position <= endOf(asked); answer = given[++index]) {
+      if (hasHeard(asked, answer)) return []
+    }
     return unexplained(asked, "the service was not in such a state while it waited")
   })
 }
@@ -54,20 +62,23 @@ export const matchReads = (reads: ReadonlyArray<Asked>, given: ReadonlyArray<Giv
  * first, and otherwise to one that heard nothing. No other pairing leaves fewer over.
  */
 export const matchCalls = (calls: ReadonlyArray<Asked>, entries: ReadonlyArray<Given>): ReadonlyArray<Mismatch> => {
-  const open = new Set(calls)
-  const mismatches: Array<Mismatch> = []
+  let waiting: Array<Asked> = []
+  const lost: Array<Asked> = []
+  const surplus: Array<Mismatch> = []
+  let [begun, unknown] = [0, 0]
   for (const entry of entries) {
-    const begun = open.values().filter(({ began }) => began.position < entry.position).toArray()
-    const [heard] = begun.filter((asked) => hasHeard(asked, entry)).sort((a, b) => endOf(a) - endOf(b))
-    const owner = heard ?? begun.find(({ outcome }) => outcome === "unknown")
-    const latest = begun.at(-1) ?? calls.findLast(({ began }) => began.position < entry.position)
-    if (owner !== undefined) open.delete(owner)
-    else if (latest !== undefined) {
-      const call = `${callInWords(latest.procedure)}: ${exitInWords(entry.exit)}`
-      const what = `the answers are not linearizable: the log holds ${call}, which no client heard of or gave up on`
-      mismatches.push({ asked: latest, what, isMissing: false })
+    for (let next = calls[begun]; next !== undefined && next.began.position < entry.position; next = calls[++begun]) {
+      if (next.outcome === "unknown") unknown++
+      else waiting.push(next)
     }
+    const [heard] = waiting.filter((asked) => hasHeard(asked, entry)).sort((a, b) => endOf(a) - endOf(b))
+    lost.push(...waiting.filter((asked) => endOf(asked) < entry.position))
+    waiting = waiting.filter((asked) => asked !== heard && endOf(asked) >= entry.position)
+    const latest = calls[begun - 1]
+    if (heard !== undefined || latest === undefined) continue
+    if (unknown > 0) unknown--
+    else surplus.push(uncalled(latest, entry))
   }
-  const lost = [...open].flatMap((asked) => unexplained(asked, "the log got no such entry while it waited"))
-  return [...lost, ...mismatches]
+  const missing = [...lost, ...waiting, ...calls.slice(begun)]
+  return [...missing.flatMap((asked) => unexplained(asked, "the log got no such entry while it waited")), ...surplus]
 }

@@ -5,6 +5,7 @@
  */
 import { counted } from "../../../../internal/counted.ts"
 import type { Procedure } from "../../../../replicated/client/Command.ts"
+import type { Call } from "../../../../replicated/machine/Batch.ts"
 import type { Exit } from "../../../../replicated/wire/messages.ts"
 import { words } from "../../../../trace/words.ts"
 import type { ClientOperations } from "../../Subject.ts"
@@ -25,8 +26,11 @@ export const exitInWords = (exit: Exit): string => {
   return exit._tag === "Failure" ? `fails with ${short(words(exit.error))}` : `dies of ${exit.defect}`
 }
 
+const entryInWords = (call: Call): string =>
+  callInWords(call) + (call.provided === undefined ? "" : ` with ${short(words(call.provided))}`)
+
 const stepInWords = ({ batch, ran }: Step): string =>
-  `  at ${batch.nowMs} ms: ${ran ? `${callInWords(ran.call)}: ${exitInWords(ran.exit)}` : "the work that is due runs"}`
+  `  at ${batch.nowMs} ms: ${ran ? `${entryInWords(ran.call)}: ${exitInWords(ran.exit)}` : "the work that is due runs"}`
 
 const callsIn = ({ steps }: Failure): number => steps.filter(({ ran }) => ran !== undefined).length
 
@@ -57,7 +61,7 @@ export const stepsAsOperations = ({ steps }: Failure): ClientOperations => ({
     endedAt: nowMs,
     outcome: "ok",
     ...ran
-      ? { client: "caller", label: callInWords(ran.call), result: exitInWords(ran.exit) }
+      ? { client: "caller", label: entryInWords(ran.call), result: exitInWords(ran.exit) }
       : { client: "time", label: "the work that is due runs" },
   })),
   wrong: steps.length === 0 ? [] : [steps.length - 1],
