@@ -13,6 +13,7 @@ export { ReadOnly } from "./replicated/machine/ReadOnly.ts"
 // Calling services
 export { type Options as ClientOptions, ReplicatedClient } from "./replicated/client/ReplicatedClient.ts"
 export * as WebSocketClient from "./replicated/client/portable.ts"
+export type { CallOptions, ReadOptions } from "./replicated/client/Calling.ts"
 export type {
   Changes,
   LiveClient,

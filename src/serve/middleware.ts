@@ -3,9 +3,9 @@
  *
  * @module
  */
-import { Context, Effect, Layer, type Scope, Stream } from "effect"
+import { Context, Deferred, Effect, Layer, type Scope, Stream } from "effect"
 import type { NodeId } from "../model/NodeId.ts"
-import { type InvalidReplica, ReplicatedClient, type ReplicatedClientService } from "../replicated/mod.ts"
+import { InvalidReplica, ReplicatedClient, type ReplicatedClientService } from "../replicated/mod.ts"
 import * as Guards from "../replicated/replica/gate/Guards.ts"
 import type { Services } from "./services.ts"
 
@@ -26,20 +26,32 @@ const standIn = (client: Effect.Effect<ReplicatedClientService>): ReplicatedClie
   outage: Stream.unwrap(Effect.map(client, ({ outage }) => outage)),
 })
 
-const tooEarly = "it used the ReplicatedClient before the node had started; call the cluster inside the middleware"
+/** A Layer that has waited so long for the cluster needs it to finish. A fiber that it has forked may wait longer. */
+const patience = "5 seconds"
+
+const tooEarly =
+  "the Layer of a middleware waits for the cluster, but the node cannot start before that Layer is built; " +
+  "call the cluster inside the middleware, or in a fiber that the Layer forks"
 
 /** Builds the Layers of the services, and refuses a service whose middleware has no implementation. */
 export const build: (id: NodeId, services: Services) => Effect.Effect<Built, InvalidReplica, Scope.Scope> = Effect
   .fnUntraced(function* (id, services) {
-    let client: ReplicatedClientService | undefined
-    const later = standIn(Effect.suspend(() => client ? Effect.succeed(client) : Effect.die(new Error(tooEarly))))
-    const guards = yield* Effect.provideService(Guards.make({ id, services }), ReplicatedClient, later)
+    const [client, wanted] = [yield* Deferred.make<ReplicatedClientService>(), yield* Deferred.make<void>()]
+    const later = standIn(Effect.andThen(Deferred.succeed(wanted, undefined), Deferred.await(client)))
+    const stuck = Effect.andThen(
+      Deferred.await(wanted),
+      Effect.delay(Effect.fail(new InvalidReplica({ node: id, problem: tooEarly })), patience),
+    )
+    const guards = yield* Guards.make({ id, services }).pipe(
+      Effect.provideService(ReplicatedClient, later),
+      Effect.raceFirst(stuck),
+    )
     return {
       services: services.map((service) => {
         const built = guards.get(service.name)
-        if (built === undefined || (built.watch === undefined && built.procedures.size === 0)) return service
+        if (built === undefined || (service.middleware === undefined && built.procedures.size === 0)) return service
         return { ...service, middleware: Layer.succeedContext(Context.add(built.context, ReplicatedClient, later)) }
       }),
-      connect: Layer.effectDiscard(Effect.map(ReplicatedClient, (made) => client = made)),
+      connect: Layer.effectDiscard(Effect.flatMap(ReplicatedClient, (made) => Deferred.succeed(client, made))),
     }
   })

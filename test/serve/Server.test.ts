@@ -9,6 +9,7 @@ import type { Server } from "../../src/serve/mod.ts"
 import * as Disk from "../../src/serve/disk/sqlite.ts"
 import { load } from "../../src/serve/settings/load.ts"
 import { Tally } from "../cli/tally.ts"
+import { definition } from "../replicated/gate/till.ts"
 import { deployed } from "./fixture.ts"
 
 /** The settings of a node on this machine, on any free ports. */
@@ -101,6 +102,7 @@ it.effect.each<readonly [string, Server.Settings, Partial<Server.Options>, strin
   ["an Effect as a singleton", {}, JSON.parse(`{ "singletons": { "a": {} } }`), `the singleton "a" must be a function`],
   ["a list of routes", {}, JSON.parse(`{ "routes": [] }`), `the option "routes" must be one Layer`],
   ["no settings", {}, JSON.parse(`{ "settings": null }`), `the option "settings" must be an object`],
+  ["middleware without its Layer", {}, { services: [definition] }, `its middleware "Auth" has no implementation`],
   ["two services of one name", {}, { services: [KeyValue] }, `two services are named "KeyValue"`],
 ])(
   "A program that passes %s is refused before a disk is created",

@@ -17,6 +17,8 @@ export const rememberedMs = 3_600_000
 /** The longest key that a caller may choose. */
 export const maxKeyLength = 255
 
+const minuteMs = 60_000
+
 /** The most old answers that one batch drops. That is four times what a batch can add. */
 const droppedAtOnce = 1024
 
@@ -85,6 +87,11 @@ export class Remembered {
 
   get isEmpty(): boolean {
     return this.queue.length === this.first
+  }
+
+  /** When to drop old answers, if no batch comes before. Whole minutes spare the log an entry for each of them. */
+  get nextExpiryMs(): number {
+    return Math.ceil((this.queue[this.first]?.untilMs ?? Infinity) / minuteMs) * minuteMs
   }
 
   get image(): ReadonlyArray<unknown> {

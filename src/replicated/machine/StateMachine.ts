@@ -124,9 +124,10 @@ export class StateMachine {
     this.inner = new InnerCalls(this.services)
   }
 
-  /** When something is next due, or a session expires, if nothing happens before then. */
+  /** When something is next due, or a session or a key expires, if nothing happens before then. */
   get due(): number | undefined {
-    const due = Math.min(this.serviceDue, this.sessions.nextExpiryMs(this.limits) ?? Infinity)
+    const { limits, remembered, serviceDue, sessions } = this
+    const due = Math.min(serviceDue, sessions.nextExpiryMs(limits) ?? Infinity, remembered.nextExpiryMs)
     return due === Infinity ? undefined : due
   }
 

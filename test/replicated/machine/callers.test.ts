@@ -31,6 +31,7 @@ describe("a key", () => {
   it("is remembered for an hour", () => {
     const bench = make()
     expect(pay(bench, { name: "k" })).toEqual(success(1))
+    expect(bench.machine.due).toBe(rememberedMs)
     bench.nowMs = rememberedMs - 1
     expect(pay(bench, { name: "k" })).toEqual(success(1))
     bench.nowMs = rememberedMs

@@ -1,4 +1,5 @@
 /** Callers without the node's token, at a node with an open service. */
+import { Socket } from "node:net"
 import { Effect, Layer, Result, Stream } from "effect"
 import { describe, expect, it } from "vitest"
 import * as memory from "../../../src/protocols/log/client/memory.ts"
@@ -7,7 +8,7 @@ import { transports } from "../../../src/replicated/client/WebSocketClient.ts"
 import { Members, type ReplicaService, ReplicatedClient } from "../../../src/replicated/mod.ts"
 import type { Options as ReplicaOptions } from "../../../src/replicated/replica/options.ts"
 import { Replica } from "../../../src/replicated/replica/Replica.ts"
-import { Allowance, nameOf } from "../../../src/replicated/server/Guests.ts"
+import { Allowance, Guests, nameOf } from "../../../src/replicated/server/Guests.ts"
 import * as ReplicaServer from "../../../src/replicated/server/ReplicaServer.ts"
 import type { Options } from "../../../src/replicated/server/settings.ts"
 import { AwaitLeader, type Request, type Response, Watch } from "../../../src/replicated/wire/messages.ts"
@@ -127,6 +128,15 @@ it("guests of one IPv6 network have one name", () => {
   expect(nameOf("2001:db8::1")).toBe(nameOf("2001:db8:0:0:ffff::2"))
   expect(nameOf("2001:db8::1")).not.toBe(nameOf("2001:db8:0:1::1"))
   expect(nameOf("::ffff:10.0.0.1")).not.toBe(nameOf("::ffff:10.0.0.2"))
+})
+
+it("guests that hold too much memory lose their connections, the most silent first", () => {
+  const dropped: Array<string> = []
+  const guests = new Guests(100, ({ address }) => dropped.push(address))
+  const hold = (address: string, bytes: number) => guests.hold({ address, socket: new Socket(), isIdle: false }, bytes)
+  hold("modest", 1000)
+  for (const address of ["first", "second", "third"]) hold(address, 10 * 2 ** 20)
+  expect(dropped).toEqual(["first"])
 })
 
 it("an allowance keeps the assured amount for each connection", () => {

@@ -15,6 +15,7 @@ import type { Timers } from "../../../internal/time/Timers.ts"
 import { attributesOf, isTraced } from "../../machine/annotations.ts"
 import type { OnDefect, Procedure } from "../../machine/Procedure.ts"
 import type { Connection } from "../../wire/Connection.ts"
+import { isLive } from "../../wire/live.ts"
 import * as messages from "../../wire/messages.ts"
 import type { Guard } from "./Guards.ts"
 
@@ -71,9 +72,14 @@ export class Passage {
   }
 
   begin(): void {
-    const { id } = this.traveller.request
+    const { request } = this.traveller
+    // Watches and live queries have no deadline, so they ask again.
+    const isFinal = request._tag !== "Watch" && !isLive(request)
     const why = `the middleware of ${this.name} did not decide within ${patienceMs} ms`
-    this.cancelTimeout = this.with.after(patienceMs, () => this.last(messages.Unavailable({ id, why, isFinal: true })))
+    this.cancelTimeout = this.with.after(
+      patienceMs,
+      () => this.last(messages.Unavailable({ id: request.id, why, isFinal })),
+    )
     this.fiber = this.with.run(this.guarded())
     if (this.state === "over") this.fiber.interruptUnsafe()
     this.fiber.addObserver((exit) => this.finish(exit))
@@ -144,7 +150,7 @@ export class Passage {
   private finish(exit: Exit.Exit<unknown, unknown>): void {
     if (this.state === "over") return
     const response = this.responseTo(exit)
-    if (response._tag !== "Answered" || response.isLive !== true) return this.last(response)
+    if (!isLive(response)) return this.last(response)
     this.state = "answered"
     this.traveller.respond(response)
     if (this.held !== undefined) this.last(this.held)
