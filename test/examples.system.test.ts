@@ -29,6 +29,7 @@ const tells: Readonly<Record<string, RegExp>> = {
   "fixed-sequencer.ts":
     /A follower may stop: every property holds[^]*The sequencer may stop: violated: .*"a node leads without a"/,
   "flexible-paxos.ts": /two to promise and 3 to choose: every property holds in every behaviour/,
+  "middleware.ts": /^without a ticket: Unauthorized\n(line 1: .* by Ada)\nagain: \1$/m,
   "moving-to-a-table.ts": /^After row B, 12 seats are booked\nAfter row C, 18 seats are booked$/m,
   "outbox.ts": /takes the desk\n.* ignores the desk: it has it already\n.* takes the lamp\n0 orders are left$/m,
   "place-an-order.ts":
