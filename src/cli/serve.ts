@@ -29,7 +29,7 @@ const version = Effect.map(Self.commit, (commit) => commit === "unknown" ? relea
 
 const run = Effect.fnUntraced(function* (settings: Server.Settings, { variables, warnings }: OpenTelemetry) {
   for (const warning of warnings) yield* Effect.logWarning(warning)
-  const { subjects: _, ...own } = yield* Extensions
+  const { invariants: _invariants, subjects: _subjects, ...own } = yield* Extensions
   const failure = yield* Deferred.make<never, Server.ServerFailed>()
   const onFailure = (error: Server.ServerFailed) => Effect.asVoid(Deferred.fail(failure, error))
   const node = Server.layer({ ...own, settings, spans: isTraced(variables), onFailure }).pipe(
