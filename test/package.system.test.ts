@@ -1,8 +1,8 @@
 /** The package, installed from its tarball outside the checkout, on Node and on Deno. */
-import { cpSync, globSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
+import { cpSync, globSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { spawn } from "node:child_process"
 import { tmpdir } from "node:os"
-import { join } from "node:path"
+import { dirname, join } from "node:path"
 import process from "node:process"
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest"
 import { addressesAt, execute, follow, freePorts, run, temporaryDirectory } from "./cli/program.ts"
@@ -18,7 +18,8 @@ const env = { ...process.env, PATH: `${project}/node_modules/.bin:${process.env[
 beforeAll(async () => {
   const packed = await execute("npm", ["pack", "--pack-destination", project])
   expect(packed, packed.err).toMatchObject({ code: 0 })
-  writeFileSync(`${project}/package.json`, `{ "type": "module" }`)
+  writeFileSync(`${project}/package.json`, "{}")
+  expect(await execute("npm", ["pkg", "set", "type=module"], { cwd: project })).toMatchObject({ code: 0 })
   cpSync("examples/first-service", project, { recursive: true })
   const tarball = globSync(`${project}/*.tgz`)
   const installed = await execute("npm", [
@@ -29,6 +30,8 @@ beforeAll(async () => {
     "effect@4.2.1",
     "esbuild@0.25.5",
     "node@24",
+    "typescript@6.0.3",
+    "@types/node@24.19.3",
   ], { cwd: project, env })
   expect(installed, installed.err).toMatchObject({ code: 0 })
 })
@@ -88,6 +91,44 @@ describe.each([
   it("it simulates a service of one's own", async () => {
     const days = ["simulate", "--service", "theatre", "--seeds", "2", "--duration", "5 seconds"]
     expect(await run(theatre, ...days)).toMatchObject({ code: 0, out: expect.stringMatching(/^2 days, /m) })
+  })
+})
+
+describe("the project of synod init", () => {
+  // Outside the installation, so that it is a project of its own.
+  const cwd = `${mkdtempSync(join(tmpdir(), "synod-init-"))}/My Shop`
+  const manifest = () => JSON.parse(readFileSync(`${cwd}/package.json`, "utf8"))
+  const sh = (line: string, more = {}) => execute("sh", ["-c", line], { cwd, env: { ...env, ...more } })
+
+  beforeAll(async () => {
+    expect(await execute("synod", ["init", cwd], { cwd: project, env })).toMatchObject({ code: 0, err: "" })
+    symlinkSync(`${project}/node_modules`, `${cwd}/node_modules`)
+  })
+  afterAll(() => rmSync(dirname(cwd), { recursive: true }))
+
+  it("asks for what is installed here, and holds the package as a tarball", async () => {
+    const { dependencies: { "@synod/synod": synod, ...others }, devDependencies, name } = manifest()
+    expect(name).toBe("my-shop")
+    for (const [name, version] of Object.entries({ ...others, ...devDependencies })) {
+      expect(JSON.parse(readFileSync(`${project}/node_modules/${name}/package.json`, "utf8")).version).toBe(version)
+    }
+    const filesOf = async (file: string) => (await sh(`tar tzf ${file} | grep -v '/$' | sort`)).out
+    expect(await filesOf(synod.replace("file:", ""))).toBe(await filesOf(`${project}/*.tgz`))
+  })
+
+  it.each(["Node", "Deno"])("starts, passes its tests and checks its types on %s", async (runtime) => {
+    const [, onDeno = ""] = blocksOf(`${cwd}/README.md`, "sh")
+    const [start, client, test, check]: ReadonlyArray<string> = runtime === "Node"
+      ? Object.values(manifest().scripts)
+      : onDeno.split("\n").map((line) => line.replace(/ +#.*/, "").replace("deno", process.execPath))
+    const port = freePorts()
+    const line = `exec ${start} --port ${port} --directory .synod/${runtime}`
+    const cluster = follow(spawn("sh", ["-c", line], { cwd, env, stdio: ["ignore", "pipe", "pipe"] }))
+    expect(await sh(`${check}`)).toMatchObject({ code: 0 })
+    expect(await sh(`${test}`)).toMatchObject({ code: 0, out: expect.stringMatching(/pass 2|2 passed/) })
+    await cluster.printed(/leads, /)
+    expect(await sh(`${client}`, { SYNOD_NODES: addressesAt(port) })).toMatchObject({ out: "2 chairs are left" })
+    expect(await cluster.stop()).toBe(130)
   })
 })
 

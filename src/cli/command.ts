@@ -10,6 +10,7 @@ import { callCommand } from "./command/call.ts"
 import { chaosCommand } from "./command/chaos.ts"
 import { benchCommand, lockCommand, statusCommand } from "./command/clients.ts"
 import { switches } from "./command/flags.ts"
+import { initCommand } from "./command/init.ts"
 import { kvCommand } from "./command/kv.ts"
 import { membersCommand, protocolCommand } from "./command/members.ts"
 import { serveCommand, startCommand } from "./command/nodes.ts"
@@ -23,6 +24,7 @@ import { release } from "../serve/version.ts"
 export const synod = Command.make("synod").pipe(
   Command.withDescription("Runs, tests and uses a cluster of replicated services"),
   Command.withSubcommands([
+    { group: "Projects", commands: [initCommand] },
     {
       group: "Nodes",
       commands: [startCommand, serveCommand, membersCommand, protocolCommand, backupCommand, restoreCommand],

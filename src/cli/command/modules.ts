@@ -11,6 +11,10 @@ import { refuseInBundle } from "../bundled.ts"
 export const backup = lazy<typeof import("../backup.ts")>(() => import("../backup.ts" satisfies string))
 export const call = lazy<typeof import("../call.ts")>(() => import("../call.ts" satisfies string))
 export const chaos = lazy<typeof import("../chaos.ts")>(() => import("../chaos.ts" satisfies string))
+export const init = Effect.andThen(
+  refuseInBundle("init"),
+  lazy<typeof import("../init.ts")>(() => import("../init.ts" satisfies string)),
+)
 export const lock = Effect.andThen(
   refuseInBundle("lock"),
   lazy<typeof import("../lock.ts")>(() => import("../lock.ts" satisfies string)),

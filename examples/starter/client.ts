@@ -1,0 +1,17 @@
+/** A client of the cluster that `main.ts start` runs. Set SYNOD_NODES to reach other nodes. */
+import { Config, Console, Effect } from "effect"
+import { WebSocketClient } from "@synod/synod"
+import { Stock } from "./service.ts"
+
+const visit = Effect.gen(function* () {
+  const stock = yield* Stock.client
+  yield* stock.Add({ item: "chair", count: 3 })
+  yield* stock.Take({ item: "chair", count: 1 })
+  yield* Console.log(`${yield* stock.Count({ item: "chair" })} chairs are left`)
+})
+
+await Effect.runPromise(Effect.gen(function* () {
+  const nodes = yield* Config.withDefault(Config.String("SYNOD_NODES"), "localhost:7200,localhost:7201,localhost:7202")
+  const urls = nodes.split(",").map((node) => node.includes("://") ? node : `ws://${node}`)
+  yield* Effect.provide(visit, WebSocketClient.layer({ urls }))
+}))
