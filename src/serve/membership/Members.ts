@@ -95,6 +95,9 @@ const findView = Effect.fnUntraced(
     const isEdited = recorded !== undefined && !Membership.isSame(recorded.members, members.map(({ id }) => id))
     const asks = join.length > 0 || (kept === undefined && (isLost || isEdited))
     const view = latestOf(asks ? (yield* lookUp(settings, reach, recorded?.cluster)).view : undefined, kept)
+    // The node that invited this one may be down by now, and the others behind.
+    const isOutdated = join.length > 0 && kept === undefined && view !== undefined && !View.lists(view, settings.node)
+    if (isOutdated) return yield* awaitInvitation(settings, reach, recorded?.cluster)
     if (view !== undefined) return view.number > 1 || members.length === 0 ? view : undefined
     return members.length === 0 || (isLost && join.length > 0)
       ? yield* awaitInvitation(settings, reach, recorded?.cluster)
