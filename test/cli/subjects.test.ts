@@ -1,7 +1,11 @@
-/** The names by which `synod simulate` knows a service. */
+/** The subjects of a program, and the names by which `synod simulate` knows them. */
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { nameOn, subjectName, Subjects } from "../../src/cli/subjects.ts"
+import { Invariant, KeyValue } from "@synod/synod"
+import { Extensions } from "../../src/cli/Extensions.ts"
+import { Day, Plan, Team, withNodeCount } from "../../src/testing/campaign/mod.ts"
+import { nameOn, problemWithInvariants, subjectName, Subjects } from "../../src/cli/subjects.ts"
+import { Tally } from "./tally.ts"
 
 it.effect.each(
   [
@@ -16,3 +20,20 @@ it.effect.each(
   ([service, protocol, subject]) =>
     Effect.map(Subjects, (all) => expect(subjectName(nameOn(service, protocol), all)).toBe(subject)),
 )
+
+const invariants = [Invariant.make("no count is negative", [Tally, KeyValue], (count) => count >= 0)]
+
+it("an invariant about a service that the program lacks is refused", () => {
+  expect(problemWithInvariants({ services: [], subjects: [], invariants })).toContain(`the service "Tally": add that`)
+  expect(problemWithInvariants({ services: [Tally], subjects: [], invariants })).toBeUndefined()
+})
+
+it.effect("a day judges the program's invariants, and names the singletons that it leaves out", () =>
+  Effect.gen(function* () {
+    const program = { services: [Tally], subjects: [], invariants, singletons: { outbox: () => Effect.void } }
+    const found = yield* Team.find(yield* Effect.provideService(Subjects, Extensions, program), "tally")
+    const plan = yield* Plan.plan(yield* withNodeCount(found, 1), 1, { schedule: { faulty: [], strikes: [] } })
+    const { judged = {} } = (yield* Day.live(plan)).verdict
+    expect(judged[`the invariant "no count is negative"`]).toBeGreaterThan(1)
+    expect(Object.keys(judged).filter((what) => judged[what] === 0)).toEqual([expect.stringContaining(`"outbox"`)])
+  }))
