@@ -107,7 +107,8 @@ it("a broken invariant is shown as on the page", async () => {
   const directory = project()
   const args = ["simulate", "--service", "box-office", "--seed", "1", "--duration", "2 seconds"]
   const { code, out } = await output(`${directory}/invariants.ts`, args)
-  const shapeOf = (text = "") => text.replace(/ at \d+ ms|\d+(?= calls)|[{[].*|^ +/gm, "").replace(/^ +/gm, "")
+  // Times, counts and payloads change with the nodes' code.
+  const shapeOf = (text = "") => text.replace(/\d+(?= ms| calls)|[{[].*|^ +/gm, "")
   expect(code).toBe(1)
   expect(shapeOf(out)).toContain(shapeOf(blocksOf("docs/testing.md", "")[0]))
 })
