@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Config, Duration, type Option, type Redacted, Schema } from "effect"
+import { Config, Duration, type Option, type Redacted } from "effect"
 import { NodeId } from "../../model/NodeId.ts"
 import { Amount } from "./amount.ts"
 import { DurationInWords } from "./duration.ts"
