@@ -14,12 +14,11 @@ import { defaultName } from "../../serve/protocols.ts"
 import { Events } from "../simulation/Events.ts"
 import * as FreeRun from "../simulation/FreeRun.ts"
 import type { Cluster } from "../simulation/mod.ts"
-import type { Program } from "./Process.ts"
 import * as Site from "./Site.ts"
 
 /** What the nodes of a test cluster run. */
 export interface TestClusterOptions
-  extends Pick<Program, "protocols" | "services" | "singletons" | "routes" | "openRoutes"> {
+  extends Pick<Server.Options, "protocols" | "services" | "singletons" | "routes" | "openRoutes"> {
   /** The name of the protocol by which they agree. Default: "multi-paxos". */
   readonly protocol?: string
   /** Decides how fibers interleave, and what `Random` draws. Default: 1. Inside `Simulation.run`, that seed decides. */
