@@ -88,8 +88,9 @@ describe("An aimed fault", () => {
 
   it.effect("pauses a node that changes its mode", () =>
     Effect.gen(function* () {
-      const lines = yield* during({ _tag: "PauseOnCue", cue: "changes its mode", likelihood: 1, lastsMs: 150 }, 290)
-      expect(having("c hears", lines)).toEqual(["255 c hears a on day 1"])
+      const lines = yield* during({ _tag: "PauseOnCue", cue: "changes its mode", likelihood: 1, lastsMs: 150 }, 390)
+      // a is paused from 100 to 250. The greeting leaves b either before b's own pause, at 200, or after it.
+      expect(having("a hears b", lines)).toEqual([expect.stringMatching(/^(250|355) /)])
     }))
 
   it.effect("lets the messages of two nodes that enter the same mode arrive together", () =>
