@@ -30,8 +30,8 @@ export interface Options {
    */
   readonly compactAfterLength?: number
   /**
-   * The most memory that snapshots and commands may take at this node, in bytes. A leader refuses calls that need more.
-   * Default: `Infinity`.
+   * The most bytes of data at this node, counted as its latest snapshot and the commands since. A leader refuses calls that
+   * need more. Default: `Infinity`.
    */
   readonly mostBytes?: number
   /**

@@ -23,11 +23,11 @@ const gauges: ReadonlyArray<readonly [Metric.Gauge<number>, (status: Status) => 
   [gauge("synod_snapshot_length", "length of the latest snapshot"), ({ snapshotLength }) => snapshotLength],
   [gauge("synod_disk_bytes", "bytes of the node's disk in use"), ({ diskBytes }) => diskBytes],
   [
-    gauge("synod_memory_kept_bytes", "bytes of snapshots and log that are kept in memory"),
+    gauge("synod_memory_kept_bytes", "bytes of data in memory, counted as the latest snapshot and the log after it"),
     ({ keptBytes }) => keptBytes,
   ],
   [
-    gauge("synod_memory_most_bytes", "the most bytes of snapshots and log that the node has memory for"),
+    gauge("synod_memory_most_bytes", "the most bytes of data that the node has memory for"),
     ({ mostBytes }) => mostBytes,
   ],
   [
