@@ -33,8 +33,8 @@ export interface Call {
   readonly payload: Schema.Json
   /** What middleware has provided. Absent if the procedure has none. */
   readonly provided?: Provided.Values | undefined
-  /** The key under which the answer is remembered. */
-  readonly key?: Key | undefined
+  /** The keys under which the answer is remembered. The first one that is known decides. */
+  readonly keys?: ReadonlyArray<Key> | undefined
 }
 export const Call: Message.Message<Call> = Message.make("Call", {
   session: Schema.String,
@@ -44,7 +44,7 @@ export const Call: Message.Message<Call> = Message.make("Call", {
   procedure: Schema.String,
   payload: CheckedJson,
   provided: Schema.optional(Provided.Values),
-  key: Schema.optional(Key),
+  keys: Schema.optional(Schema.Array(Key)),
 })
 
 /** Keeps a session from expiring. */

@@ -19,7 +19,7 @@ export const maxKeyLength = 255
 
 const minuteMs = 60_000
 
-/** The most old answers that one batch drops. That is four times what a batch can add. */
+/** The most old answers that one batch drops. That is twice what a batch can add. */
 const droppedAtOnce = 1024
 
 /** The key of a call. Its parts are digests, so they are short, and the log does not show what a client chose. */
@@ -102,7 +102,16 @@ export class Remembered {
     return (this.byName.get(name)?.untilMs ?? 0) > nowMs
   }
 
-  find({ guest, name, payload }: Key, nowMs: number, { answersLength }: Limits): Known {
+  /** The state of the first key that is not new, and the new keys before it. */
+  find(keys: ReadonlyArray<Key>, nowMs: number, limits: Limits): readonly [Known, fresh: ReadonlyArray<Key>] {
+    for (const [index, key] of keys.entries()) {
+      const known = this.stateOf(key, nowMs, limits)
+      if (known !== "new") return [known, keys.slice(0, index)]
+    }
+    return ["new", keys]
+  }
+
+  private stateOf({ guest, name, payload }: Key, nowMs: number, { answersLength }: Limits): Known {
     const row = this.byName.get(name)
     if (row !== undefined && row.untilMs > nowMs) return row.payload === payload ? row.exit : "reused"
     const hasRoom = guest === undefined

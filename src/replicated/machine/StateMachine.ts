@@ -296,15 +296,20 @@ export class StateMachine {
   }
 
   private call(entry: Call, seed: number): Answer {
-    const { key, request, session, settled } = entry
+    const { keys, request, session, settled } = entry
     const owner = ownerOf(entry)
     const known = this.sessions.find(session, request, settled, this.nowMs, this.limits, owner)
     if (typeof known !== "string") return { _tag: "Answered", exit: known, ageMs: 0 }
     if (known !== "new") return refusals[known]
-    const remembered = key === undefined ? "new" : this.remembered.find(key, this.nowMs, this.limits)
+    if (keys === undefined) return this.keep(session, this.run(entry, seed))
+    const [remembered, fresh] = this.remembered.find(keys, this.nowMs, this.limits)
     if (remembered === "reused" || remembered === "no room") return refusals[remembered]
     const kept = remembered === "new" ? this.run(entry, seed) : measure(request, remembered, owner)
-    if (key !== undefined && remembered === "new") this.remembered.keep(key, kept.exit, kept.length, this.nowMs)
+    for (const key of fresh) this.remembered.keep(key, kept.exit, kept.length, this.nowMs)
+    return this.keep(session, kept)
+  }
+
+  private keep(session: string, kept: Kept): Answer {
     this.sessions.keep(session, kept)
     this.sessions.makeRoom(this.limits)
     return { _tag: "Answered", exit: kept.exit, ageMs: 0 }

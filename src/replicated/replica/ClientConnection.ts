@@ -14,7 +14,7 @@ import * as Rules from "../machine/Rules.ts"
 import { nonceOf } from "../wire/Caller.ts"
 import { isWithin, maxDepth } from "../wire/Depth.ts"
 import type { CommonRules } from "./CommonRules.ts"
-import { keyOf } from "./gate/keys.ts"
+import { keysOf } from "./gate/keys.ts"
 import type { Refusal } from "./CommonServices.ts"
 import type { Identification } from "./Identification.ts"
 import type { Leaders, Waiter } from "./Leaders.ts"
@@ -162,12 +162,12 @@ export class ClientConnection implements Connection {
         `the payload is about ${length} characters of JSON; at most ${maxPayloadLength} are allowed, so split it`,
       )
     }
-    const key = keyOf(call, checked, this.pass?.values)
-    if (typeof key === "string") return this.refuse(id, key)
-    const refusal = this.refusalOfGrowth(call, checked, key)
+    const keys = keysOf(call, checked, this.pass?.values)
+    if (typeof keys === "string") return this.refuse(id, keys)
+    const refusal = this.refusalOfGrowth(call, checked, keys)
     if (refusal !== undefined) return this.respond(refusal)
     const plain: Call = { _tag: "Call", session, request, settled, service, procedure, payload: json }
-    const entry = key === undefined && this.pass === undefined ? plain : this.withCaller(plain, key, call)
+    const entry = keys === undefined && this.pass === undefined ? plain : this.withCaller(plain, keys, call)
     if (typeof entry === "string") return this.respond(messages.Unavailable({ id, why: entry }))
     const misfit = this.with.refusalOf(entry)
     if (misfit !== undefined) return this.respond(messages.Unavailable({ id, ...misfit }))
@@ -175,17 +175,21 @@ export class ClientConnection implements Connection {
   }
 
   /**
-   * Adds the key and the provided values to an entry, or says why the cluster cannot apply them yet. While a node of an
+   * Adds the keys and the provided values to an entry, or says why the cluster cannot apply them yet. While a node of an
    * older version is a member, a call that such a node would take goes into the log as that node would put it.
    */
-  private withCaller(entry: Call, key: Key | undefined, { idempotencyKey }: messages.Call): Call | string {
+  private withCaller(
+    entry: Call,
+    keys: ReadonlyArray<Key> | undefined,
+    { idempotencyKey }: messages.Call,
+  ): Call | string {
     const { rules } = this.with
     const provided = this.pass?.values
     const isOld = idempotencyKey === undefined && Object.keys(provided ?? {}).length === 0
-    if (isOld && rules.latest < Rules.withCallers && (key === undefined || rules.areUnknown(Rules.withCallers))) {
+    if (isOld && rules.latest < Rules.withCallers && (keys === undefined || rules.areUnknown(Rules.withCallers))) {
       return entry
     }
-    return rules.need(Rules.withCallers) ?? { ...entry, ...provided && { provided }, ...key && { key } }
+    return rules.need(Rules.withCallers) ?? { ...entry, ...provided && { provided }, ...keys && { keys } }
   }
 
   /**
@@ -195,11 +199,11 @@ export class ClientConnection implements Connection {
   private refusalOfGrowth(
     { id, isFirst = false, request, session }: messages.Call,
     { located: { procedure }, payload }: Accepted,
-    key: Key | undefined,
+    keys: ReadonlyArray<Key> | undefined,
   ): messages.Response | undefined {
     const full = this.with.full()
     const { nowMs, remembered, sessions } = this.with.machine
-    if (full === undefined || sessions.knows(session, request) || (key && remembered.knows(key, nowMs))) {
+    if (full === undefined || sessions.knows(session, request) || keys?.some((key) => remembered.knows(key, nowMs))) {
       return undefined
     }
     if (procedure.whenFull === undefined) {

@@ -36,6 +36,16 @@ describe("a procedure", () => {
       expect(yield* pay("ann", "rent", 100)).toBe(111)
     }))
 
+  world("with both kinds of key takes effect once for each", (log) =>
+    Effect.gen(function* () {
+      const { call } = yield* Effect.provide(ReplicatedClient, yield* clientOn(log, Till))
+      const pay = (idempotencyKey: string, bill: string) =>
+        call({ service: "Till", procedure: "PayBill", payload: { bill, amount: 1 }, idempotencyKey, ...as("ann") })
+      for (const key of ["k", "k", "l"]) expect(yield* pay(key, "gas")).toMatchObject({ value: 1 })
+      for (const key of ["k", "l"]) expect(yield* Effect.flip(pay(key, "rent"))).toMatchObject({ reason: "KeyReused" })
+      expect(yield* pay("m", "rent")).toMatchObject({ value: 2 })
+    }))
+
   world("with an idempotency key takes effect once, and refuses another payload", (log) =>
     Effect.gen(function* () {
       const context = yield* clientOn(log, Till)

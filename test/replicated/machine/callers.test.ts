@@ -22,7 +22,7 @@ const enter = (bench: Bench, guest: string): string => {
 
 const pay = (bench: Bench, key: Key) => {
   const session = bench.open()
-  const answer = bench.call(session, "Till.PayBill", { bill: "", amount: 1 }, { key })
+  const answer = bench.call(session, "Till.PayBill", { bill: "", amount: 1 }, { keys: [key] })
   bench.close(session)
   return answer
 }
@@ -76,7 +76,7 @@ it("a machine that starts from a snapshot treats keys and guests like one that n
       bench.nowMs += laterMs
       return kind === 0
         ? enter(bench, guest)
-        : bench.call(session, "Till.Pay", { amount: 1 }, { key, provided: { Caller: guest } })
+        : bench.call(session, "Till.Pay", { amount: 1 }, { keys: [key], provided: { Caller: guest } })
     })
     expect(two).toEqual(one)
     if (typeof one === "string") sessions.push(one)

@@ -1,5 +1,5 @@
 /**
- * Finds the key under which the answer to a call is remembered.
+ * Finds the keys under which the answer to a call is remembered.
  *
  * @module
  */
@@ -14,25 +14,27 @@ const hasPrimaryKey = (payload: unknown): payload is PrimaryKey.PrimaryKey =>
   PrimaryKey.isPrimaryKey(payload) && Predicate.isFunction(payload[PrimaryKey.symbol])
 
 /**
- * The key of a call; `undefined` if it has none, or an error message. A key holds for one procedure and one caller, as middleware has provided
- * it. A primary key says by itself which calls are the same, so the rest of the payload may differ.
+ * The keys of a call; `undefined` if it has none, or an error message. A key holds for one procedure and one caller, as
+ * middleware has provided it. A primary key says by itself which calls are the same, so the rest of the payload may differ.
+ * The idempotency key comes first, so that its reuse is refused whatever the primary key is.
  */
-export const keyOf = (
+export const keysOf = (
   { guest, idempotencyKey, procedure, service }: Call,
   { json, payload }: { readonly payload: unknown; readonly json: Schema.Json },
   caller: Provided.Values | undefined,
-): Key | string | undefined => {
+): ReadonlyArray<Key> | string | undefined => {
   if (idempotencyKey === undefined && !hasPrimaryKey(payload)) return undefined
+  if (idempotencyKey !== undefined && (idempotencyKey === "" || idempotencyKey.length > maxKeyLength)) {
+    return `an idempotency key has 1 to ${maxKeyLength} characters; use a UUID, for example`
+  }
   const named = (...key: ReadonlyArray<string>) => ({
     name: digestOf([service, procedure, caller ?? {}, ...key]),
     ...guest !== undefined && { guest },
   })
+  const given = idempotencyKey === undefined ? [] : [{ ...named("given", idempotencyKey), payload: digestOf(json) }]
   try {
-    if (hasPrimaryKey(payload)) return named("primary", PrimaryKey.value(payload))
+    return hasPrimaryKey(payload) ? [...given, named("primary", PrimaryKey.value(payload))] : given
   } catch (error) {
     return `its primaryKey threw: ${messageOf(error)}`
   }
-  return idempotencyKey && idempotencyKey.length <= maxKeyLength
-    ? { ...named("given", idempotencyKey), payload: digestOf(json) }
-    : `an idempotency key has 1 to ${maxKeyLength} characters; use a UUID, for example`
 }
