@@ -11,15 +11,20 @@ import { CheckedJson } from "../../model/CheckedJson.ts"
 import type * as Edge from "../../runtime/Edge.ts"
 import { reachableFrom } from "./parts.ts"
 
-/** The Schema of each service that the middleware of these procedures provides, by the service's key. */
-export type Schemas<Rpcs> = {
-  readonly [
-    Service in Extract<
-      RpcMiddleware.Provides<Rpc.Middleware<Rpcs>>,
-      Context.ServiceClass.Shape<string, unknown>
-    > as Service["key"]
-  ]: Schema.Codec<Service["Service"], unknown> | null
-}
+/**
+ * The Schema of each service that the middleware of these procedures provides, by the service's key. Further keys are for
+ * references, which no type declares.
+ */
+export type Schemas<Rpcs> =
+  & { readonly [key: string]: Schema.Codec<unknown, unknown> | null }
+  & {
+    readonly [
+      Service in Extract<
+        RpcMiddleware.Provides<Rpc.Middleware<Rpcs>>,
+        Context.ServiceClass.Shape<string, unknown>
+      > as Service["key"]
+    ]: Schema.Codec<Service["Service"], unknown> | null
+  }
 
 /** Provided services in the JSON of their Schemas, by their keys. */
 export interface Values {

@@ -6,6 +6,7 @@ import { describe, expect, expectTypeOf } from "vitest"
 import type { ReplicatedLogService } from "../../../src/protocols/ReplicatedLog.ts"
 import { type CallError, ReplicatedService, type WatchError } from "../../../src/replicated/mod.ts"
 import { Call } from "../../../src/replicated/wire/messages.ts"
+import { loggedTo } from "../../support/loggedTo.ts"
 import { patronOn, replicaOn, world } from "../fixture.ts"
 import type { Patron } from "../Patron.ts"
 import { as, Auth, byPassword, Caller, clientOn, definition, Denied, Till, TooLittle } from "./till.ts"
@@ -241,3 +242,72 @@ describe("a replica", () => {
       expect(yield* Effect.exit(Pay({ amount: 1 }))).toEqual(Exit.fail(denied))
     }))
 })
+
+describe("what middleware provides besides its declared services", () => {
+  const Locale = Context.Reference<string>("Locale", { defaultValue: () => "en" })
+  const greeting = {
+    rpcs: RpcGroup.make(Rpc.make("Greet", { success: Schema.String })).middleware(Auth),
+    state: Schema.Null,
+    initial: null,
+    handlers: { Greet: () => Effect.map(Locale, (locale) => [null, locale] as const) },
+  }
+  const Listed = ReplicatedService.make("Door", {
+    ...greeting,
+    provided: { Caller: Schema.String, Locale: Schema.String },
+  })
+  const Unlisted = ReplicatedService.make("Door", { ...greeting, provided: { Caller: Schema.String } })
+  const german = Layer.succeed(
+    Auth,
+    Effect.fn("german")((effect) =>
+      effect.pipe(
+        Effect.provideService(Caller, "ann"),
+        Effect.provideService(Locale, "de"),
+        Effect.annotateLogs("user", "ann"),
+        Effect.scoped,
+        Effect.retry({ times: 1 }),
+      )
+    ),
+  )
+  const greetTwice = Effect.fnUntraced(function* (log: ReplicatedLogService, service: ReplicatedService.Any) {
+    const { Greet } = yield* Effect.provide(Listed.client, yield* clientOn(log, service))
+    return yield* Effect.exit(Effect.andThen(Greet(), Greet()))
+  })
+
+  world(
+    "reaches the handler if it is listed, and a reference of Effect causes one warning",
+    (log) =>
+      Effect.gen(function* () {
+        const lines: Array<string> = []
+        expect(yield* loggedTo(lines, greetTwice(log, Listed.provide(german)))).toEqual(Exit.succeed("de"))
+        expect(lines).toEqual([expect.stringMatching(/^Warn: .*CurrentLogAnnotations, which does not reach handlers/)])
+      }),
+  )
+
+  world("is refused with the cure if it is not listed", (log) =>
+    Effect.gen(function* () {
+      const lines: Array<string> = []
+      expect(Exit.hasDies(yield* loggedTo(lines, greetTwice(log, Unlisted.provide(german))))).toBe(true)
+      expect(lines.join()).toMatch(/provides "Locale".*list that key in "provided"/)
+    }))
+})
+
+world("a procedure that middleware would take for a watch is refused", (log) =>
+  Effect.gen(function* () {
+    const Lab = ReplicatedService.make("Lab", {
+      rpcs: RpcGroup.make(Rpc.make("watch")).middleware(Auth),
+      provided: { Caller: null },
+      state: Schema.Null,
+      initial: null,
+      handlers: { watch: () => Effect.succeed([null, undefined] as const) },
+    })
+    const { message } = yield* Effect.flip(replicaOn(log, { services: [Lab.provide(byPassword)] }))
+    expect(message).toContain("rename the procedure")
+  }))
+
+world("a guest who names an unknown procedure does not learn the others", (log) =>
+  Effect.gen(function* () {
+    const patron = yield* patronOn(log, { services: [{ ...Till, open: true }] })
+    expect(yield* pay(patron, "none", { procedure: "x", guest: "an address" })).toMatchObject({
+      problem: `service "Till" has no procedure "x"; check its name`,
+    })
+  }))

@@ -60,6 +60,11 @@ export class Gate implements Connection {
     const guards = this.with.guards.get(request.service)
     if (request.guest !== undefined && guards?.isOpen !== true) return this.respond(messages.needsToken(request.id))
     const guard = request._tag === "Watch" ? guards?.watch : guards?.procedures.get(request.procedure)
+    if (guard === undefined && request.guest !== undefined && request._tag !== "Watch") {
+      // Each procedure of an open service has a guard. The replica's own refusal would list them all.
+      const problem = `service "${request.service}" has no procedure "${request.procedure}"; check its name`
+      return this.respond(messages.Invalid({ id: request.id, problem }))
+    }
     if (guard === undefined) return this.direct.request(request)
     const refusal = this.refusalOf(request)
     if (refusal === undefined) this.pass(request, guard)

@@ -12,6 +12,7 @@ import { propsOf, watchOf } from "../../machine/Middleware.ts"
 import { ReadOnly } from "../../machine/ReadOnly.ts"
 import type * as Service from "../../machine/Service.ts"
 import { InvalidReplica, type Options } from "../options.ts"
+import * as Unlisted from "./unlisted.ts"
 
 /** What runs around a procedure, or around the watches of a service. */
 export interface Guard {
@@ -20,6 +21,8 @@ export interface Guard {
   readonly middleware: ReadonlyArray<RpcMiddleware.Any>
   /** The services that the middleware runs with. */
   readonly context: Context.Context<never>
+  /** Checks what the middleware provides. A watch has no handler, so it needs no check. */
+  readonly check: Unlisted.Check | undefined
 }
 
 /** The guards of a service. A procedure that needs none has none. */
@@ -47,6 +50,11 @@ const guardsOf = Effect.fnUntraced(function* (service: Service.Any, memo: Layer.
   )
   const all = Context.merge(yield* Effect.context<never>(), context)
   const watch = watchOf(service)
+  const namesake = rpcs.requests.get(watch._tag)
+  if (namesake !== undefined && [...propsOf(namesake).middlewares].some((one) => watch.middlewares.has(one))) {
+    return yield* Effect.fail(`its middleware would take procedure "${watch._tag}" for a watch; rename the procedure`)
+  }
+  const unlisted = yield* Unlisted.make(service)
   const guardOf = Effect.fnUntraced(function* (rpc: Rpc.AnyWithProps) {
     if (isOpen && rpc.middlewares.size === 0) return yield* Effect.fail(unguarded(rpc, rpc === watch))
     const middleware: Array<RpcMiddleware.Any> = []
@@ -60,7 +68,8 @@ const guardsOf = Effect.fnUntraced(function* (service: Service.Any, memo: Layer.
       }
       middleware.push(found)
     }
-    return middleware.length > 0 || isTraced(rpc, "server") ? { rpc, middleware, context } : undefined
+    const check = rpc === watch ? undefined : unlisted
+    return middleware.length > 0 || isTraced(rpc, "server") ? { rpc, middleware, context, check } : undefined
   })
   const procedures = new Map<string, Guard>()
   for (const [tag, rpc] of rpcs.requests) {

@@ -6,7 +6,7 @@
  *
  * @module
  */
-import { Cause, Deferred, Effect, Exit, type Fiber, Option, type Scope, Tracer } from "effect"
+import { Cause, type Context, Deferred, Effect, Exit, type Fiber, Option, type Scope, Tracer } from "effect"
 import * as Headers from "effect/http/Headers"
 import type * as Rpc from "effect/rpc/Rpc"
 import type { RequestId } from "effect/rpc/RpcMessage"
@@ -106,11 +106,14 @@ export class Passage {
     const remoteParentSpan = span && Tracer.externalSpan(span)
     // Effect gives such a number, and the result of a handler, types of their own that say nothing at run time.
     const requestId = id as RequestId
-    const rest = Effect.withFiber((fiber) => this.enter(fiber)) as Effect.Effect<RpcMiddleware.SuccessValue, unknown>
+    const restFrom = (outside: Context.Context<never>) =>
+      Effect.withFiber((fiber) => this.enter(fiber, outside)) as Effect.Effect<RpcMiddleware.SuccessValue, unknown>
     const options = { client, requestId, remoteParentSpan, rpc, payload, headers: Headers.fromInput(headers) }
-    const wrapped = middleware.reduce<Effect.Effect<RpcMiddleware.SuccessValue, unknown, Scope.Scope>>(
-      (inner, wrap) => Effect.suspend(() => wrap(inner, options)),
-      rest,
+    const wrapped = Effect.withFiber((fiber) =>
+      middleware.reduce<Effect.Effect<RpcMiddleware.SuccessValue, unknown, Scope.Scope>>(
+        (inner, wrap) => Effect.suspend(() => wrap(inner, options)),
+        restFrom(fiber.context),
+      )
     )
     const effect = Effect.provideContext(Effect.scoped(wrapped), context)
     if (!isTraced(rpc, "server")) return effect
@@ -122,10 +125,14 @@ export class Passage {
     })
   }
 
-  private enter(fiber: Fiber.Fiber<unknown, unknown>): Effect.Effect<unknown, unknown> {
+  private enter(
+    fiber: Fiber.Fiber<unknown, unknown>,
+    outside: Context.Context<never>,
+  ): Effect.Effect<unknown, unknown> {
     // Middleware may ignore its interruption, or have left a fiber behind.
     if (this.state === "over") return Effect.interrupt
     if (this.connection === undefined) {
+      this.traveller.guard.check?.(outside, fiber.context)
       this.connection = this.traveller.connect(fiber, (response) => this.hear(response))
       this.cancelTimeout()
       this.connection.request(this.traveller.request)
