@@ -3,17 +3,23 @@
  *
  * @module
  */
-import { Clock, ConfigProvider, Context, Effect, Exit, Metric, Random } from "effect"
+import { Clock, ConfigProvider, Context, Duration, Effect, Exit, Metric, Random } from "effect"
 import { complete, forbidden, sealed } from "../../role/complete.ts"
 import { Chance } from "./Chance.ts"
 import { Dispatch } from "./Local.ts"
 import type { Outlet } from "./Outlet.ts"
 import { programOf } from "./programOf.ts"
+import { digestOf } from "./Remembered.ts"
+import * as Rules from "./Rules.ts"
 import type { Body } from "./Service.ts"
 import { standIns, type Tell, WriteOnlyMetrics } from "./telemetry.ts"
 
 const waits =
   "it suspended; a handler runs to completion by itself and waits for nothing, so leave that to a due row or a singleton"
+
+/** How often one run of a handler may sleep for no time. Old entries depend on it, so only new rules can change it. */
+const maxRetries = 10_000
+const endless = `it retried or repeated more than ${maxRetries} times; give the schedule a limit, or write a loop`
 
 const configCure = "keep the value in the state, pass it in the payload, or let a middleware provide it"
 const noConfig = forbidden("Config, which may differ between nodes", configCure)
@@ -47,6 +53,9 @@ export class EntryContext {
   private ordinal = 0
   private provided: Context.Context<never> | undefined
   private isSeeded = false
+  private spans = 0
+  private retries = 0
+  private mayRetry = true
   private isOwnBatch = false
   private isReading = false
   private world: Context.Context<never>
@@ -61,7 +70,7 @@ export class EntryContext {
     const tell: Tell = (effect) => {
       if (this.isOwnBatch || this.isReading) outlet?.run(effect)
     }
-    const common = sealed(standIns(tell)).pipe(
+    const common = sealed(standIns(tell, () => this.nextSpanId())).pipe(
       Context.add(Clock.Clock, this.makeClock()),
       Context.add(Random.Random, this.makeRandom()),
     )
@@ -73,10 +82,11 @@ export class EntryContext {
     this.world = this.sealedWorld
   }
 
-  /** Begins a batch. Unless it `isSealed`, handlers see the environment and the metrics of their process. */
-  enter(origin: string, isSealed: boolean): void {
+  /** Begins a batch. Unless it or its rules are sealed, handlers see the environment and the metrics of their process. */
+  enter(origin: string, rules: number, isSealed: boolean): void {
     this.isOwnBatch = origin === this.outlet?.origin
-    this.world = isSealed ? this.sealedWorld : this.olderWorld
+    this.mayRetry = rules >= Rules.withRetries
+    this.world = isSealed || rules >= Rules.sealed ? this.sealedWorld : this.olderWorld
   }
 
   /** Sets the time, in milliseconds since 1970, and the seed. See `Chance.reseed`. `provided` comes from middleware. */
@@ -102,7 +112,10 @@ export class EntryContext {
    * A handler that another one has called `inherits` its services, and draws the next of its random numbers.
    */
   run<A, E>(begin: () => Body<A, E>, dispatch?: Dispatch, inherits?: Context.Context<never>): Exit.Exit<A, E> {
-    if (inherits === undefined) this.isSeeded = false
+    if (inherits === undefined) {
+      this.isSeeded = false
+      this.spans = this.retries = 0
+    }
     const own = inherits ?? (this.provided === undefined ? this.world : Context.merge(this.provided, this.world))
     const services = dispatch === undefined ? own : Context.add(own, Dispatch, dispatch)
     try {
@@ -117,6 +130,18 @@ export class EntryContext {
     } catch (defect) {
       return Exit.die(defect)
     }
+  }
+
+  /** A digest, so an id does not show the seed. It is computed only for a handler that asks. */
+  private nextSpanId(): () => string {
+    const place = [this.seed, this.ordinal, this.spans++]
+    return () => digestOf(place)
+  }
+
+  /** Schedules sleep between attempts, even without a delay. One without an end would stop every replica for good. */
+  private sleep(duration: Duration.Duration): Effect.Effect<void> {
+    if (!this.mayRetry || Duration.isPositive(duration)) return Effect.die(new Error(waits))
+    return ++this.retries > maxRetries ? Effect.die(new Error(endless)) : Effect.void
   }
 
   private makeClock(): Clock.Clock {
@@ -134,7 +159,7 @@ export class EntryContext {
       currentTimeMillis: told(millis),
       currentTimeNanos: told(nanos),
       monotonicTimeNanos: Effect.sync(nanos),
-      sleep: () => Effect.die(new Error(waits)),
+      sleep: (duration) => this.sleep(duration),
     }
   }
 

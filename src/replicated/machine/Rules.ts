@@ -20,6 +20,9 @@ export const withQuota = 2
 /** From these rules on, a handler dies if it reads `Config` or the value of a metric; see also `Batch.isSealed`. */
 export const sealed = 2
 
+/** From these rules on, a handler may sleep for no time, as `Effect.retry` does between attempts. */
+export const withRetries = 2
+
 /** From these rules on, entries may name guests, keys, and what middleware provided. Older versions would drop them. */
 export const withCallers = 2
 
@@ -30,6 +33,6 @@ export const withCallers = 2
  * changes a copy. Records in a state have no prototype.
  *
  * 2: The ready-made services handle what is due in portions. The limits have a quota. Handlers cannot read
- * `Config` or metrics. Entries name their callers.
+ * `Config` or metrics, and can retry. Entries name their callers.
  */
 export const latest = 2

@@ -188,7 +188,7 @@ export class StateMachine {
     this.since = since
     this.history = History.after(this.history, batch, this.batches++)
     this.nowMs = Math.max(this.nowMs, nowMs)
-    this.context.enter(origin, rules >= Rules.sealed || batch.isSealed === true)
+    this.context.enter(origin, rules, batch.isSealed === true)
     this.sessions.expire(this.nowMs, this.limits)
     this.remembered.expire(this.nowMs)
     for (const service of this.services.values()) {

@@ -21,13 +21,18 @@ import {
 /** Runs an effect at once with the node's own services, or drops it if another replica speaks for the handler. */
 export type Tell = (effect: Effect.Effect<unknown>) => void
 
-/** A span that the node's tracer records too, by the node's clock: that of a handler stands still. */
+/** Names a new span. The function that it returns gives 32 hexadecimal digits, the same on every replica. */
+export type NextId = () => () => string
+
+/** A span that the node's tracer records too, by the node's clock: that of a handler stands still. The node's has other ids. */
 class MirroredSpan extends Tracer.NativeSpan {
   private mirror: Tracer.Span | undefined
   private readonly tell: Tell
+  private readonly id: () => string
 
-  constructor(options: Parameters<Tracer.Tracer["span"]>[0], tell: Tell) {
+  constructor(options: Parameters<Tracer.Tracer["span"]>[0], tell: Tell, id: () => string) {
     super(options)
+    this.id = id
     this.tell = tell
     const { annotations, kind, links, name, parent, sampled } = options
     const place = Option.match(parent, {
@@ -46,6 +51,14 @@ class MirroredSpan extends Tracer.NativeSpan {
 
   static atNode(span: Tracer.AnySpan): Tracer.AnySpan {
     return span instanceof MirroredSpan && span.mirror !== undefined ? span.mirror : span
+  }
+
+  override get traceId(): string {
+    return Option.isSome(this.parent) ? this.parent.value.traceId : this.id()
+  }
+
+  override get spanId(): string {
+    return this.id().slice(16)
   }
 
   override attribute(key: string, value: unknown): void {
@@ -100,11 +113,11 @@ const consoleOf = (tell: Tell): Console.Console =>
   })
 
 /** Stand-ins for Effect's loggers, tracer, console and error reporters. */
-export const standIns = (tell: Tell): Context.Context<never> =>
+export const standIns = (tell: Tell, nextId: NextId): Context.Context<never> =>
   Context.empty().pipe(
     Context.add(Logger.CurrentLoggers, new Set([loggerOf(tell)])),
     Context.add(References.MinimumLogLevel, "All"),
-    Context.add(Tracer.Tracer, Tracer.make({ span: (options) => new MirroredSpan(options, tell) })),
+    Context.add(Tracer.Tracer, Tracer.make({ span: (options) => new MirroredSpan(options, tell, nextId()) })),
     Context.add(Console.Console, consoleOf(tell)),
     Context.add(
       ErrorReporter.CurrentErrorReporters,

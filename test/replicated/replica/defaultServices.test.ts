@@ -11,7 +11,9 @@ import {
   Logger,
   Metric,
   Option,
+  Random,
   References,
+  Schedule,
   Schema,
   Stream,
   Tracer,
@@ -116,6 +118,47 @@ describe("what a handler tells its node", () => {
 it("a snapshot of metrics is refused, although this replica has none yet", () => {
   const bench = new Bench(doing(Metric.snapshot))
   expect(exitOf(bench.call(bench.open(), "S.Do"))).toEqual(died(/value of a metric/))
+})
+
+it("the ids of spans are the same on every replica, differ between spans, and leave Random alone", () => {
+  const twice = (work: Effect.Effect<unknown>) => {
+    const bench = new Bench(doing(work))
+    const session = bench.open()
+    return [exitOf(bench.call(session, "S.Do")), exitOf(bench.call(session, "S.Do"))]
+  }
+  const id = Effect.currentSpan.pipe(
+    Effect.map((span) => [span.traceId, span.spanId]),
+    Effect.withSpan("a"),
+    Effect.orDie,
+  )
+  const exits = twice(Effect.all([id, id]))
+  expect(twice(Effect.all([id, id]))).toEqual(exits)
+  expect(new Set(JSON.stringify(exits).match(/[0-9a-f]{16,}/g)).size).toBe(8)
+  expect(twice(Effect.andThen(id, Random.next))).toEqual(twice(Random.next))
+})
+
+describe("a schedule", () => {
+  const exitUnder = (rules: number, work: Effect.Effect<unknown>) => {
+    const bench = new Bench(doing(work))
+    bench.rules = rules
+    return exitOf(bench.call(bench.open(), "S.Do"))
+  }
+  const third = Effect.flatMap(
+    Schedule.CurrentMetadata,
+    ({ attempt }) => attempt < 2 ? Effect.fail("no") : Effect.succeed(3),
+  )
+
+  it("without a delay retries and repeats, but not in entries of older versions", () => {
+    const retried = Effect.orDie(Effect.retry(third, { times: 5 }))
+    expect(exitUnder(2, retried)).toMatchObject({ value: 3 })
+    expect(exitUnder(2, Effect.repeat(Effect.void, Schedule.recurs(2)))).toMatchObject({ value: 2 })
+    expect(exitUnder(1, retried)).toEqual(died(/it suspended/))
+  })
+
+  it("with a delay, or without an end, is refused", () => {
+    expect(exitUnder(2, Effect.orDie(Effect.retry(third, Schedule.spaced(1))))).toEqual(died(/it suspended/))
+    expect(exitUnder(2, Effect.repeat(Effect.void, Schedule.forever))).toEqual(died(/give the schedule a limit/))
+  })
 })
 
 describe("Config", () => {
