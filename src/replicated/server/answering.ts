@@ -100,7 +100,7 @@ export const answer = (
 
   const bounds = { bodyBytes, tooLong: () => refuse(tooLarge(bodyBytes)) }
   const respond = async (request: Request): Promise<readonly [Response, Body]> => {
-    const response = await routes(request, guest)
+    const response = await routes(request, guest, incoming.socket.remoteAddress)
     return [response, await bodyOf(response, incoming.method)]
   }
   const run = async (job: Job) => {

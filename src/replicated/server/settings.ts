@@ -82,9 +82,9 @@ export interface Options {
   readonly tls?: Tls
   /**
    * Answers all other HTTP requests: an API, health and metrics. For a request that `isOpen` has let in without
-   * the token, `guest` stands for its address. Default: 404.
+   * the token, `guest` stands for its address. `address` is the remote end of the connection. Default: 404.
    */
-  readonly routes?: (request: Request, guest?: string) => Promise<Response>
+  readonly routes?: (request: Request, guest?: string, address?: string) => Promise<Response>
   /** Whether a request for `routes` needs no token. Default: none is open. */
   readonly isOpen?: (method: string, url: URL) => boolean
   readonly limits?: Limits
@@ -98,7 +98,7 @@ export interface Settings extends Pick<Options, "node" | "listen"> {
   readonly names: ReadonlySet<string>
   readonly origins: ReadonlySet<string>
   readonly tls: Tls & { readonly key: Redacted.Redacted<string> } | undefined
-  readonly routes: (request: Request, guest?: string) => Promise<Response>
+  readonly routes: (request: Request, guest?: string, address?: string) => Promise<Response>
   readonly isOpen: (method: string, url: URL) => boolean
   readonly connections: number
   readonly frameBytes: number

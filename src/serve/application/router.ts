@@ -6,13 +6,14 @@
  */
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import * as NodePath from "@effect/platform-node-shared/NodePath"
-import { Cause, Context, Effect, Layer, type Scope } from "effect"
+import { Cause, Context, Effect, Layer, Option, type Scope } from "effect"
 import * as Etag from "effect/http/Etag"
 import * as FindMyWay from "effect/http/FindMyWay"
 import * as HttpEffect from "effect/http/HttpEffect"
 import * as HttpPlatform from "effect/http/HttpPlatform"
 import * as HttpRouter from "effect/http/HttpRouter"
 import * as HttpServerError from "effect/http/HttpServerError"
+import { HttpServerRequest } from "effect/http/HttpServerRequest"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
 import { isReserved, type OwnRoute, type OwnRoutes, reserved } from "../network/routes.ts"
@@ -48,6 +49,11 @@ const logFailure = Effect.fnUntraced(function* (cause: Cause.Cause<unknown>) {
   if (status >= 500 && !Cause.hasInterruptsOnly(cause)) yield* Effect.logError("a route failed", cause)
 })
 
+/** The address of the caller. A web request has no place for it. */
+const RemoteAddress = Context.Reference<Option.Option<string>>("@synod/synod/serve/RemoteAddress", {
+  defaultValue: Option.none,
+})
+
 /** Builds routes. Returns their handler and their addresses. */
 const build = Effect.fnUntraced(function* (routes: Routes) {
   const addresses: Array<Address> = []
@@ -59,9 +65,15 @@ const build = Effect.fnUntraced(function* (routes: Routes) {
     Effect.provideService(HttpRouter.HttpRouter, reporting(router, (address) => addresses.push(address))),
     Effect.provideContext(services),
   )
-  const answer = Effect.tapCause(router.asHttpEffect(), logFailure)
+  const routed = Effect.tapCause(router.asHttpEffect(), logFailure)
+  const answer = Effect.flatMap(
+    RemoteAddress,
+    (remoteAddress) => Effect.updateService(routed, HttpServerRequest, (request) => request.modify({ remoteAddress })),
+  )
   const all = Context.merge(services, provided)
-  const handler: OwnRoute["handler"] = HttpEffect.toWebHandlerWith<never, HttpRouter.GlobalProvided>(all)(answer)
+  const handle = HttpEffect.toWebHandlerWith<never, HttpRouter.GlobalProvided>(all)(answer)
+  const handler: OwnRoute["handler"] = (request, address) =>
+    handle(request, Context.make(RemoteAddress, Option.fromUndefinedOr(address)))
   return { addresses, handler }
 })
 

@@ -12,7 +12,7 @@ import { Members, removal } from "../membership/Members.ts"
 import { observe } from "../observability/gauges.ts"
 
 /** Answers a request. `guest` stands for a caller who needed no token, although the node has one. */
-export type Handler = (request: Request, guest?: string) => Promise<Response>
+export type Handler = (request: Request, guest?: string, address?: string) => Promise<Response>
 
 /** The paths that belong to the node, now or in a later version, with everything below them. */
 export const reserved: ReadonlyArray<string> = [
@@ -32,7 +32,7 @@ export const isReserved = (path: string): boolean => reserved.includes(`/${path.
 export interface OwnRoute {
   /** Whether it needs no token. */
   readonly isOpen: boolean
-  readonly handler: (request: Request) => Promise<Response>
+  readonly handler: (request: Request, address?: string) => Promise<Response>
 }
 
 /** Finds the author's route for a request. */
@@ -72,7 +72,7 @@ export const routes = (
   const members = Context.getOption(context, Members)
   const isRemoved = () => Option.exists(members, ({ book, self }) => !View.lists(book.view, self.id))
   const findOwn = Context.get(context, OwnRoutes)
-  return async (request, guest) => {
+  return async (request, guest, address) => {
     const url = new URL(request.url)
     const { pathname, searchParams } = url
     switch (pathname) {
@@ -92,7 +92,7 @@ export const routes = (
         await run(observe(replica))
         return text(PrometheusMetrics.formatUnsafe(context), 200, "text/plain; version=0.0.4; charset=utf-8")
       default:
-        return findOwn(request.method, url)?.handler(request) ?? services(request, guest)
+        return findOwn(request.method, url)?.handler(request, address) ?? services(request, guest)
     }
   }
 }

@@ -4,6 +4,7 @@ import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { expect, it } from "@effect/vitest"
 import { Effect, FileSystem, Layer, Logger, Schema } from "effect"
 import * as HttpRouter from "effect/http/HttpRouter"
+import { HttpServerRequest } from "effect/http/HttpServerRequest"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as HttpStaticServer from "effect/http/HttpStaticServer"
 import { HttpApi, HttpApiBuilder, HttpApiEndpoint, HttpApiGroup } from "effect/http-api"
@@ -42,6 +43,7 @@ const routes = Layer.mergeAll(
 
 const openRoutes = Layer.mergeAll(
   HttpStaticServer.layer({ root: fileURLToPath(new URL(".", import.meta.url)) }),
+  HttpRouter.add("GET", "/ip", HttpServerRequest.use(({ remoteAddress }) => HttpServerResponse.json(remoteAddress))),
   HttpRouter.add("GET", "/broken", Effect.die(new Error("a bug in a route"))),
   HttpRouter.add("GET", "/cookies", HttpServerResponse.setCookiesUnsafe(text(""), [["a", "1"], ["b", "2"]])),
 )
@@ -58,6 +60,7 @@ it.live("A node serves guarded and open routes beside its own, and only the open
     const headers = { authorization: `Bearer ${token}` }
     yield* Effect.promise(async () => {
       expect(await (await send("/router.test.ts")).text()).toContain("An author's routes")
+      expect(await (await send("/ip")).json()).toMatchObject({ value: "127.0.0.1" })
       expect((await send("/cookies")).headers.getSetCookie()).toEqual(["a=1", "b=2"])
       for (const path of ["/reports", "/reports/1", "//Reports/1", "/%72eports/1", "/v1/kv/colour", "/metrics"]) {
         expect([path, (await send(path)).status]).toEqual([path, 401])
