@@ -1,6 +1,7 @@
 /** Any service by HTTP: its procedures, its errors, its changes and its description. */
 import { expect, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
+import * as OpenApi from "effect/http-api/OpenApi"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { ReplicatedService } from "../../../src/mod.ts"
 import { make } from "../../../src/services/http/mod.ts"
@@ -51,7 +52,8 @@ it.live("a wrong request is refused with its fault, and changes nothing", () =>
     const cases: ReadonlyArray<readonly [status: number, words: string, ...Parameters<typeof ask>]> = [
       [404, `there is no service "Cinema"`, "POST /v1/services/Cinema/Book", ada],
       [404, `there is no procedure "constructor": use Book, Donate, Seated, Burn`, `${at}/constructor`],
-      [404, "no endpoint has this method", "GET /v1/services/Theatre/Book"],
+      [405, "takes only POST", "GET /v1/services/Theatre/Book"],
+      [404, "no endpoint has this method", "GET /v1/services/Theatre"],
       [400, "guest", `${at}/Book`, { seat: "4A" }],
       [400, "row", `${at}/Book`, { ...ada, row: 4 }],
       [400, "not JSON", `${at}/Book`, "{"],
@@ -152,6 +154,24 @@ it.live("names that a URL must escape, and Schemas with the names of ours, are s
       expect(Object.keys(paths[path])).toEqual(["post", "get"])
       expect((yield* ask(`POST ${path}`, { riddle: "why" })).body).toEqual({ riddle: "why" })
       expect(components.schemas.Problem.required).toEqual(["riddle"])
+    }),
+  )
+})
+
+it.live("the answer to an unknown procedure does not name those that are hidden from the description", () => {
+  const nothing = () => Effect.succeed([null, undefined] as const)
+  const Office = ReplicatedService.make("Office", {
+    rpcs: RpcGroup.make(Rpc.make("Buy"), Rpc.make("Refund").annotate(OpenApi.Exclude, true)),
+    state: Schema.Null,
+    initial: null,
+    handlers: { Buy: nothing, Refund: nothing },
+  })
+  return servedWith(
+    [Office],
+    Effect.fnUntraced(function* ({ ask }) {
+      expect((yield* ask("POST /v1/services/Office/x")).body).toMatchObject({
+        detail: `there is no procedure "x": use Buy`,
+      })
     }),
   )
 })

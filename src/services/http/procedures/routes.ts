@@ -3,9 +3,11 @@
  *
  * @module
  */
-import { Effect, type Layer } from "effect"
+import { Context, Effect, type Layer } from "effect"
 import * as HttpRouter from "effect/http/HttpRouter"
+import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as ProblemDetails from "effect/http/ProblemDetails"
+import * as OpenApi from "effect/http-api/OpenApi"
 import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import type { Any } from "../../../replicated/machine/Service.ts"
 import { blank } from "../problems.ts"
@@ -14,7 +16,17 @@ import * as Offer from "./Offer.ts"
 import { watch } from "./watch.ts"
 
 const missing = (what: string, name: string, known: Iterable<string>) =>
-  Effect.fail(blank(404, `there is no ${what} "${name}": use ${[...known].join(", ")}`))
+  Effect.fail(blank(404, `there is no ${what} "${name}": use ${[...known].join(", ") || "another name"}`))
+
+/** The procedures that `/docs` lists. */
+const shownOf = ({ endpoints }: Offer.Offer): ReadonlyArray<string> =>
+  [...endpoints].flatMap(([name, { rpc }]) => Context.get(rpc.annotations, OpenApi.Exclude) ? [] : [name])
+
+const onlyPost = HttpServerResponse.setHeader(
+  ProblemDetails.toResponse(blank(405, "a procedure takes only POST, even if it only reads: use that method")),
+  "allow",
+  "POST",
+)
 
 /** Serves these services. Each is prepared for its first request. */
 export const layer = (
@@ -33,14 +45,22 @@ export const layer = (
       HttpRouter.params,
       ({ service = "" }) => offers.get(service) ?? missing("service", service, offers.keys()),
     )
-    const called = Effect.gen(function* () {
+    const located = Effect.gen(function* () {
       const [found, { procedure = "" }] = [yield* offer, yield* HttpRouter.params]
       const endpoint = found.endpoints.get(procedure) ??
-        (yield* missing("procedure", procedure, found.endpoints.keys()))
-      return yield* call(found, endpoint)
+        (yield* missing("procedure", procedure, shownOf(found)))
+      return [found, endpoint] as const
     })
+    const called = Effect.flatMap(located, ([found, endpoint]) => call(found, endpoint))
     const respond = (problem: ProblemDetails.ProblemDetails) => Effect.succeed(ProblemDetails.toResponse(problem))
     yield* router.add("POST", `${Offer.root}/:service/:procedure`, withClient(Effect.catch(called, respond)))
+    for (const method of ["GET", "PUT", "PATCH", "DELETE"] as const) {
+      yield* router.add(
+        method,
+        `${Offer.root}/:service/:procedure`,
+        Effect.catch(Effect.as(located, onlyPost), respond),
+      )
+    }
     yield* router.add(
       "GET",
       `${Offer.root}/:service/watch`,
