@@ -88,6 +88,20 @@ describe("During a deploy", () => {
       expect(failures).toEqual(new Map())
     })))
 
+  it.effect("the leader refuses the calls of a service while nodes differ in what its middleware provides", () =>
+    simulate(Effect.gen(function* () {
+      const provided = { Locale: Schema.String }
+      const Local = ReplicatedService.make("Tally", { ...counter, rpcs: Old.rpcs, handlers: { Add }, provided })
+      const local = (node: string) => founder(node, "abc", { services: [Local] })
+      const programs = { a: local("a"), b: local("b"), c: old("c") }
+      const { on, restart } = yield* machines(programs)
+      const add = Effect.flatMap(on("a")(Local.client), ({ Add }) => Add({ by: 1 }))
+      expect((yield* Effect.flip(add)).message).toMatch(/node "[abc]" could not.*provides other values/)
+      programs.c = local("c")
+      yield* restart("c")
+      expect(yield* add).toBe(1)
+    })))
+
   it("calls wait for the catalog of a member with other services, but only for five seconds", () => {
     let nowMs = 0
     const own = Catalogs.of([New])
