@@ -76,9 +76,9 @@ describe("SqliteStorage: a disk that cannot be read", () => {
   it.effect("is not called damaged if it was misread once, and is good when read again", () =>
     Effect.gen(function* () {
       const directory = yield* used
-      const load = vi.spyOn(Records.prototype, "load")
-      yield* Effect.addFinalizer(() => Effect.sync(() => load.mockRestore()))
-      load.mockImplementationOnce(() => {
+      const check = vi.spyOn(Records.prototype, "check")
+      yield* Effect.addFinalizer(() => Effect.sync(() => check.mockRestore()))
+      check.mockImplementationOnce(() => {
         throw new Error("database disk image is malformed")
       })
       expect(refusal(directory)).toMatchObject({
