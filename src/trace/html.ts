@@ -4,9 +4,10 @@
  *
  * @module
  */
+import { counted } from "../internal/counted.ts"
 import { script } from "./page/script.ts"
 import { style } from "./page/style.ts"
-import { sizeOf, type Trace } from "./Trace.ts"
+import { type Operation, sizeOf, type Trace } from "./Trace.ts"
 
 const entities: Record<string, string> = { "&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&quot;", "'": "&#39;" }
 
@@ -21,8 +22,26 @@ const clocks: { readonly [clock in Trace["clock"]]: string } = {
   steps: "steps of one execution",
 }
 
-const about = ({ beganAt, clock, ...trace }: Trace): string =>
-  [...sizeOf(trace), clocks[clock], ...beganAt === undefined ? [] : [`from ${beganAt}`]].join(" · ")
+/** The operations of a trace that has no events to draw them beside. A table replaces its diagram. */
+const listed = ({ events, operations = [] }: Trace): ReadonlyArray<Operation> => events.length === 0 ? operations : []
+
+const about = (trace: Trace): string => {
+  const { beganAt, clock } = trace
+  const size = listed(trace).length === 0 ? sizeOf(trace) : [counted(listed(trace).length, "operation")]
+  return [...size, clocks[clock], ...beganAt === undefined ? [] : [`from ${beganAt}`]].join(" · ")
+}
+
+const row = ({ clock, verdict }: Trace, { client, id, invokedAt, label, outcome, result }: Operation): string => {
+  const cells = [clock === "steps" ? `step ${invokedAt}` : `${invokedAt} ms`, client, label, result ?? outcome]
+  const mark = verdict?.operations.includes(id) === true ? ` class="accused"` : ""
+  return `<tr${mark}>${cells.map((cell) => `<td>${escape(cell)}</td>`).join("")}</tr>`
+}
+
+const table = (trace: Trace): string =>
+  listed(trace).length === 0 ? "" : `<table id="operations">
+<tr><th>When</th><th>Client</th><th>Operation</th><th>Result</th></tr>
+${listed(trace).map((operation) => row(trace, operation)).join("\n")}
+</table>`
 
 const button = (id: string, label: string, text: string): string =>
   `<button type="button" class="icon" id="${id}" aria-label="${label}" title="${label}">${text}</button>`
@@ -60,6 +79,7 @@ ${button("theme", "Light or dark", "◐")}
 <main>
 <noscript><p>This page needs JavaScript, which is turned off in this browser.</p></noscript>
 <section id="verdict" aria-label="Verdict" hidden></section>
+${table(trace)}
 <figure>
 <div id="stage" role="img" tabindex="0" aria-label="Space-time diagram: nodes as lanes, messages as arrows. Choose a step with the arrow keys. Its events are listed below."></div>
 <div id="tip" role="tooltip" hidden></div>

@@ -52,6 +52,16 @@ const contrastOf = (front: string, back: string) =>
 })()`
 
 describe("the page of a trace", () => {
+  it("lists the operations of a trace without events, in place of the diagram", async () => {
+    const operations = [{ id: 1, client: "ada", label: "put <b>", invokedAt: 7, outcome: "ok" }] as const
+    const verdict = { title: "Wrong", text: "one\ntwo", operations: [1] }
+    const { errors, page } = await open(html(fromEntries([], { title: "Calls", operations, verdict })))
+    expect(await page.locator("#operations .accused td").allInnerTexts()).toEqual(["7 ms", "ada", "put <b>", "ok"])
+    expect(await page.innerText("#verdict p")).toBe("one\ntwo")
+    expect(await page.isVisible("#slider")).toBe(false)
+    expect(errors).toEqual([])
+  })
+
   it("shows 5,000 events without an error, and sends no request", async () => {
     expect(trace.events.length).toBeGreaterThan(5000)
     const { errors, page, requests } = await open(html(trace))
