@@ -8,12 +8,14 @@ import { unknownOptionIn } from "../../internal/options.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import { make as makeClient, ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
+import { Machine } from "../../replicated/replica/Machine.ts"
 import { Server } from "../../serve/mod.ts"
 import { OwnRoutes } from "../../serve/network/routes.ts"
 import { defaultName } from "../../serve/protocols.ts"
 import { Events } from "../simulation/Events.ts"
 import * as FreeRun from "../simulation/FreeRun.ts"
 import type { Cluster } from "../simulation/mod.ts"
+import { Agreement } from "./Agreement.ts"
 import * as Site from "./Site.ts"
 
 /** What the nodes of a test cluster run. */
@@ -52,7 +54,7 @@ const names: ReadonlyArray<TestNode> = ["a", "b", "c"]
 const nodes = names.map((name) => NodeId.make(name))
 
 /** In a test, a node that is crashed or restarted is no news. */
-const references = Context.make(References.MinimumLogLevel, "Warn")
+const quiet = Context.make(References.MinimumLogLevel, "Warn")
 
 const refused = (problem: string) => new Server.ServerFailed({ cause: new Error(problem) })
 
@@ -89,7 +91,12 @@ const answer = Effect.fnUntraced(function* (request: Request) {
 
 const start = Effect.fnUntraced(function* ({ protocol = defaultName, ...options }: Omit<TestClusterOptions, "seed">) {
   let failure: Server.ServerFailed | undefined
-  yield* Effect.addFinalizer(() => failure === undefined ? Effect.void : Effect.die(failure))
+  const agreement = new Agreement()
+  const references = Context.add(quiet, Machine, agreement.machine)
+  yield* Effect.addFinalizer(() => {
+    const problem = agreement.difference ?? failure
+    return problem === undefined ? Effect.void : Effect.die(problem)
+  })
   const site = yield* Site.make({
     nodes,
     programOf: (node) => ({ ...options, node, settings: { members: Site.membersOf(nodes), protocol }, references }),
@@ -140,8 +147,8 @@ const TestClusterBase: Context.ServiceClass<TestCluster, "@synod/synod/testing/T
 /** Three nodes in this process. */
 export class TestCluster extends TestClusterBase {
   /**
-   * Starts the nodes, and provides a client that follows their restarts. If a node fails by itself, the layer dies with
-   * that error when its scope closes.
+   * Starts the nodes, and provides a client that follows their restarts. If a node fails by itself, or the replicas have
+   * differed, the layer dies with that error when its scope closes.
    *
    * The nodes and the test share a virtual clock, which moves on whenever all their fibers wait. So `Effect.sleep` and
    * `TestClock.adjust` do the same. The clock stands still during `TestClock.withLive`.

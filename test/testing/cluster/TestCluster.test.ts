@@ -2,8 +2,9 @@ import { setImmediate } from "node:timers"
 import { expect, it, layer } from "@effect/vitest"
 import { Clock, Deferred, Effect, Layer, Option, Random, Result, Schema } from "effect"
 import { HttpRouter, HttpServerResponse } from "effect/http"
+import { Rpc, RpcGroup } from "effect/rpc"
 import { TestClock } from "effect/testing"
-import { KeyValue, ReplicatedClient } from "@synod/synod"
+import { KeyValue, ReplicatedClient, ReplicatedService } from "@synod/synod"
 import { type LogProtocol, Raft } from "@synod/synod/protocols"
 import { Simulation, TestCluster, type TestClusterOptions } from "@synod/synod/testing"
 import { sequencer } from "../../../examples/fixed-sequencer.ts"
@@ -118,6 +119,23 @@ it.effect("the nodes run singletons and routes, which may await promises", () =>
       expect(yield* Effect.promise(() => response.json())).toMatchObject({ value: "green" })
       expect((yield* fetch("b", "/other")).status).toBe(404)
     }).pipe(Effect.provide(TestCluster.layer({ singletons: { late: () => Effect.delay(work, "30 seconds") }, routes })))
+  }))
+
+it.effect("a test fails if the replicas differ, even if it ends right after the call", () =>
+  Effect.gen(function* () {
+    const Dice = ReplicatedService.make("Dice", {
+      rpcs: RpcGroup.make(Rpc.make("Roll")),
+      state: Schema.Finite,
+      initial: 0,
+      handlers: {
+        *Roll() {
+          return [Math.random(), undefined]
+        },
+      },
+    })
+    const roll = Effect.flatMap(Dice.client, ({ Roll }) => Roll())
+    const test = Effect.orDie(Effect.provide(roll, TestCluster.layer({ services: [Dice] })))
+    expect(yield* defectOf(test)).toContain("differ in the state of Dice, after Dice.Roll")
   }))
 
 it.effect("inside a simulation, a seed of its own is refused", () =>
