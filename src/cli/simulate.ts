@@ -143,7 +143,7 @@ const report = Effect.fnUntraced(
     const { schedule } = verdict
     const faults = { ...schedule, strikes: schedule.strikes.filter((strike) => !isIdle(strike)) }
     const words = [
-      `${name}, commit ${commit}, failed:`,
+      `${name}, ${commit === "unknown" ? "" : `commit ${commit}, `}failed:`,
       Finding.violations(verdict),
       `${faults.strikes.length} of ${counted(failed.schedule.strikes.length, "fault")} are enough, as ${
         counted(trials, "more day")
@@ -175,7 +175,7 @@ export const campaign = Effect.fnUntraced(function* (options: CampaignOptions) {
   // Report one failure per subject, because most others have the same cause.
   const firsts = [...new Map(failures.toReversed().map((failed) => [failed.subject, failed])).values()]
   const reports = yield* Effect.forEach(firsts, (failed) => report(failed, { ...options, subjects }, team))
-  const unjudged = failures.length > 0 ? 0 : coverage.flatMap(Coverage.unjudged).length
+  const unjudged = failures.length > 0 ? [] : [...new Set(coverage.flatMap(Coverage.unjudged))]
   const seeds = failures.map(({ seed, subject }) => `${subject} ${seed}`).join(", ")
   yield* print(
     { days, simulatedMs, elapsedMs, coverage, failures, reports: reports.map(({ data }) => data) },
@@ -183,7 +183,8 @@ export const campaign = Effect.fnUntraced(function* (options: CampaignOptions) {
       ...coverage.map(Coverage.format),
       `${counted(days, "day")}, ${simulated(simulatedMs)}, in ${(elapsedMs / 1000).toFixed(1)} s: ` +
       (failures.length === 0 ? "all passed" : `${failures.length} failed (${seeds})`),
-      ...unjudged === 0 ? [] : [`but ${counted(unjudged, "thing")} above ${unjudged === 1 ? "is" : "are"} NOT JUDGED`],
+      ...unjudged.length === 0 ? [] : ["That says nothing about the following, which no day has judged:"],
+      ...unjudged.map((what) => `  ${what}`),
       ...reports.map(({ words }) => `\n${words}`),
     ].join("\n"),
   )
