@@ -76,6 +76,7 @@ class Day implements Stage {
   readonly #phases: Effect.Effect<void, unknown, Scope.Scope> = Effect.gen({ self: this }, function* () {
     const { schedule, setup } = this.#plan
     const trial = yield* setup.start(this)
+    this.told = trial.told
     const { cluster } = trial
     const nemesis = yield* Nemesis.make(cluster)
     yield* nemesis.run(schedule)
@@ -99,7 +100,6 @@ class Day implements Stage {
     )
     yield* this.#awaitVotes(trial)
     for (const violation of yield* trial.verdict) this.violated(violation)
-    this.told = trial.told
     this.judged = {
       ...trial.judged?.() ?? { "the subject's own checks": 1 },
       "progress after the faults, and after a restart of all nodes": 1,
@@ -189,8 +189,11 @@ export const live: (
   })
   const violations = [...day?.violations ?? []]
   const defect = (what: string) => violations.push({ kind: "defect", what, atMs: elapsedMs })
-  if (Exit.isFailure(exit)) defect(Cause.pretty(exit.cause))
-  else if (Option.isNone(exit.value)) defect(`the day did not end within ${graceMs} ms of its last fault`)
+  if (Exit.isFailure(exit)) {
+    const error = Cause.squash(exit.cause)
+    if (!(error instanceof Simulation.RealWorld)) defect(Cause.pretty(exit.cause))
+    else if (!violations.some(({ what }) => what.includes(`${error.what} ${error.where}`))) defect(error.message)
+  } else if (Option.isNone(exit.value)) defect(`the day did not end within ${graceMs} ms of its last fault`)
   const verdict = {
     subject: subject.name,
     seed,

@@ -46,11 +46,20 @@ const workloadOf = (script: Script, stage: Stage): Effect.Effect<readonly [Workl
 export const begin: (script: Script, stage: Stage) => Effect.Effect<Play> = Effect.fnUntraced(
   function* (script, stage) {
     const [{ act, look, told, verdict }, caller] = yield* workloadOf(script, stage)
-    const journal = new Journal(stage, yield* Clock.Clock)
-    const calls = new Calls(journal)
     // The journal knows the services only once a node has started.
     let made: Audit | undefined
-    const audit = () => made ??= new Audit({ script, journal, calls, caller }, stage)
+    const makeAudit = (): Audit => new Audit({ script, journal, calls, caller }, stage)
+    const audit = () => made ??= makeAudit()
+    // A defect may end the day, so its audit cannot wait.
+    const explain = (where: string): boolean => {
+      if (made !== undefined || journal.position === 0) return false
+      const early = makeAudit()
+      early.replayLog()
+      if (early.hasFailed) made = early
+      return early.hasExplained(where)
+    }
+    const journal = new Journal(stage, yield* Clock.Clock, explain)
+    const calls = new Calls(journal)
     return {
       act,
       look,

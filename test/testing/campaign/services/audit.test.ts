@@ -102,7 +102,7 @@ const once = Invariant.make(
 const fewest = new RegExp(
   `^the invariant "a ticket is punched once" is broken\\n3 of \\d+ calls are enough, without any fault:\\n` +
     `  at \\d+ ms: Cloakroom.Issue: ("1-\\d+")\\n(  at \\d+ ms: Cloakroom.Punch {ticket \\1}: ok\\n){2}` +
-    `The state of Cloakroom is then .*punched \\[\\1, \\1\\]}\\nThe state of Till is then 2$`,
+    `The state of Cloakroom is then .*punched \\[\\1, \\1\\]}\\nThe state of Till is then 2(\\nThis happened after the day.*)?$`,
 )
 
 it.effect("random calls pass on the ids that they get; a broken invariant shows the fewest calls and the states", () =>
@@ -126,12 +126,18 @@ it.effect("an invariant is checked between the entries of one batch", () =>
   Effect.gen(function* () {
     const twice = Effect.flatMap(Till.client, ({ Ring }) => Effect.all([Ring(), Ring()], { concurrency: 2 }))
     const notOne = Invariant.make("not one", [Till], (sales) => sales !== 1)
-    expect((yield* dayOf(Till, { ...repeating(twice), invariants: [notOne] })).said).toContain("1 of 1 call is enough")
+    expect((yield* dayOf(Till, { ...repeating(twice), invariants: [notOne] })).said).toContain(
+      "It takes 1 call, and no fault",
+    )
   }))
 
 it.effect.each<readonly [(sales: number) => boolean, string]>([
   [(sales) => sales > 0, "is broken\nIt needs no call and no fault.\nThe state of Till is then 0"],
-  [(sales) => (assert.ok(sales < 2, "too many"), true), "is broken: too many\n2 of "],
+  [
+    (sales) => (assert.ok(sales < 2, "too many"), true),
+    "threw AssertionError [ERR_ASSERTION]: too many\nIt was thrown at ",
+  ],
+  [() => Date.now() > 0, "; it may depend only on the states that it gets"],
   [() => JSON.parse("1"), "returned neither true nor false"],
 ])(
   "an invariant may fail at the start, throw, or return nonsense: %#",
@@ -147,7 +153,7 @@ it.effect("a defect in work that is due long after the day fails it", () =>
     dayOf(cloakroom(() => assert.fail("no hook")), repeating(issue)),
     ({ said }) =>
       expect(said).toMatch(
-        /^a defect in Cloakroom.*no hook\n1 of \d+ calls is enough.*\n.*Issue.*\n.*the work that is due runs/,
+        /^a defect in Cloakroom.*no hook\nIt was thrown at .*audit.test.ts.*:\d+:\d+\n1 of \d+ calls is enough.*\n.*Issue.*\n.*the work that is due runs[^]*after the day/,
       ),
   ))
 
@@ -177,7 +183,40 @@ it.effect("a handler that keeps something outside its state fails, with deadline
       },
       deadlines: { next: () => undefined, onDue: () => assert.fail("nothing is due") },
     })
-    expect((yield* dayOf(Gate)).said).toMatch(/^a replica answered Gate.Enter with "1"; run alone on the same log/)
+    expect((yield* dayOf(Gate)).said).toMatch(/^Gate.Enter is not deterministic: .* the answers "\d+" and "\d+"/)
+  }))
+
+it.effect("due work that keeps something outside its state fails, although it runs only after the day", () =>
+  Effect.gen(function* () {
+    let serial = 0
+    const Numbering = ReplicatedService.make("Numbering", {
+      rpcs: RpcGroup.make(Rpc.make("Plan")),
+      state: Schema.Struct({ dueMs: Schema.NullOr(Schema.Int), number: Schema.Int }),
+      initial: { dueMs: null, number: 0 },
+      handlers: {
+        *Plan(state) {
+          return [{ ...state, dueMs: (yield* Clock.currentTimeMillis) + 86_400_000 }, undefined]
+        },
+      },
+      deadlines: {
+        next: ({ dueMs }) => dueMs ?? undefined,
+        *onDue() {
+          return [{ dueMs: null, number: ++serial }]
+        },
+      },
+    })
+    expect((yield* dayOf(Numbering)).said).toMatch(
+      /^due work is not deterministic.*Numbering.Plan: ok.*\nOn the second machine, the state of Numbering/s,
+    )
+  }))
+
+it.effect("a handler that reads the real clock is reported once, with its line, the call and the state", () =>
+  Effect.gen(function* () {
+    const handlers = { Ring: () => Effect.succeed([Date.now(), undefined] as const) }
+    const Late = ReplicatedService.make("Till", { rpcs: Till.rpcs, state: Schema.Int, initial: 0, handlers })
+    expect((yield* dayOf(Late)).violations.map(({ what }) => what)).toEqual([
+      expect.stringMatching(/^a defect in Till.Ring: .*Date.now .*audit.test.ts.*Till.Ring: dies: .*Till is then 0$/s),
+    ])
   }))
 
 class Caller extends Context.Service<Caller, string>()("Caller") {}

@@ -16,20 +16,12 @@ import { mayBeRefusal } from "../refusals.ts"
 import type { Script } from "../Script.ts"
 import { callAtRandom, reachDeadlines } from "./alone.ts"
 import type { Asked, Calls } from "./Calls.ts"
+import type { Failure } from "./Failure.ts"
 import { fewestCalls } from "./fewestCalls.ts"
 import type { Applied, Journal, Read } from "./Journal.ts"
 import { type Given, isSame, matchCalls, matchReads } from "./matching.ts"
-import {
-  checkOf,
-  dueWorkOf,
-  type Failure,
-  type Program,
-  Replay,
-  requestOf,
-  successOf,
-  withoutSession,
-} from "./Replay.ts"
-import { callInWords, exitInWords, failureInWords, stepsAsOperations } from "./words.ts"
+import { checkOf, dueWorkOf, type Program, Replay, requestOf, successOf, withoutSession } from "./Replay.ts"
+import { afterTheDay, callInWords, exitInWords, failureInWords, impure, stepsAsOperations } from "./words.ts"
 
 /** What a day has left to judge. */
 export interface Evidence {
@@ -39,8 +31,6 @@ export interface Evidence {
   /** Chooses further calls for a machine without a cluster; `undefined` if the script has a workload. */
   readonly caller: RandomCaller | undefined
 }
-
-const impure = "Does a handler depend on anything but its state, its payload, Clock and Random?"
 
 const exitOf = (answer: Answer | undefined): messages.Exit | undefined =>
   answer?._tag === "Answered" ? answer.exit : undefined
@@ -77,14 +67,30 @@ export class Audit {
 
   /** Reports the first violation to the stage. */
   run(): void {
+    this.replayLog()
+    if (!this.#hasFailed) this.#checkClients()
+    if (!this.#hasFailed) this.#goOnAlone()
+  }
+
+  /** Whether it has reported a violation. */
+  get hasFailed(): boolean {
+    return this.#hasFailed
+  }
+
+  /** Whether it has reported the defect in this place. */
+  hasExplained(where: string): boolean {
+    const { failure } = this.#replay
+    return failure?.kind === "defect" && failure.where === where
+  }
+
+  /** The first part of `run`, which needs only the log so far. */
+  replayLog(): void {
     const { log, reads } = this.#evidence.journal
     for (let position = 0; position <= log.length && !this.#hasFailed; position++) {
       const applied = log[position - 1]
       if (applied !== undefined) this.#apply(applied, position)
       for (const read of reads.get(position) ?? []) this.#read(read, position)
     }
-    if (!this.#hasFailed) this.#checkClients()
-    if (!this.#hasFailed) this.#goOnAlone()
   }
 
   /** What the audit has judged, and how often. */
@@ -200,14 +206,14 @@ export class Audit {
       reachDeadlines(replay, last)
       failure = replay.failure
     }
-    if (failure !== undefined) this.#told = stepsAsOperations(this.#explain(failure, journal.nowMs))
+    if (failure !== undefined) this.#told = stepsAsOperations(this.#explain(failure, journal.nowMs, afterTheDay))
   }
 
   /** Reports a failure with the fewest calls that cause it, and returns that form of it. */
-  #explain(failure: Failure, atMs: number): Failure {
+  #explain(failure: Failure, atMs: number, ...notes: ReadonlyArray<string>): Failure {
     if (this.#hasFailed) return failure
     const smallest = fewestCalls({ ...this.#program, limits: this.#replay.limits }, failure)
-    this.#fail(failureInWords(failure, smallest), failure.kind, atMs)
+    this.#fail([failureInWords(failure, smallest), ...notes].join("\n"), failure.kind, atMs)
     return smallest ?? failure
   }
 

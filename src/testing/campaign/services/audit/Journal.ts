@@ -10,6 +10,7 @@ import type { Compiled } from "../../../../replicated/machine/Procedure.ts"
 import { type Answer, StateMachine } from "../../../../replicated/machine/StateMachine.ts"
 import type { Exit } from "../../../../replicated/wire/messages.ts"
 import type { Stage } from "../../Subject.ts"
+import { withPlace } from "./thrown.ts"
 
 /** A batch of the log. */
 export interface Applied {
@@ -29,7 +30,8 @@ export interface Read {
 }
 
 /** Describes a defect of a service. */
-export const defectInWords = (where: string, defect: unknown): string => `a defect in ${where}: ${messageOf(defect)}`
+export const defectInWords = (where: string, defect: unknown): string =>
+  withPlace(`a defect in ${where}: ${messageOf(defect)}`, defect)
 
 /** The journal of a day. A position is a number of valid batches. */
 export class Journal {
@@ -41,8 +43,13 @@ export class Journal {
   readonly #stage: Stage
   readonly #clock: Clock.Clock
   readonly #faulty = new Set<string>()
+  readonly #explain: (where: string) => boolean
+  /** The defects of the batch or the read that is running. */
+  #pending: Array<readonly [where: string, defect: unknown]> | undefined
 
-  constructor(stage: Stage, clock: Clock.Clock) {
+  /** `explain` tries to report a defect with the calls that cause it, and returns whether it has. */
+  constructor(stage: Stage, clock: Clock.Clock, explain: (where: string) => boolean) {
+    this.#explain = explain
     this.#stage = stage
     this.#clock = clock
   }
@@ -60,8 +67,21 @@ export class Journal {
   /** Fails the day, once for each place. */
   defect(where: string, defect: unknown): void {
     if (this.#faulty.has(where)) return
+    if (this.#pending !== undefined) return void this.#pending.push([where, defect])
     this.#faulty.add(where)
-    this.#stage.violated(defectInWords(where, defect), "defect")
+    if (!this.#explain(where)) this.#stage.violated(defectInWords(where, defect), "defect")
+  }
+
+  /** Holds back the defects of a batch or a read until the journal has it. */
+  writing<A>(write: () => A): A {
+    const pending: Array<readonly [where: string, defect: unknown]> = []
+    this.#pending = pending
+    try {
+      return write()
+    } finally {
+      this.#pending = undefined
+      for (const [where, defect] of pending) this.defect(where, defect)
+    }
   }
 
   applied(position: number, batch: Batch, answers: ReadonlyArray<Answer>): void {
@@ -91,14 +111,18 @@ export const writingTo = (journal: Journal): typeof StateMachine =>
     }
 
     override apply(batch: Batch): ReadonlyArray<Answer> | undefined {
-      const answers = super.apply(batch)
-      if (answers !== undefined) journal.applied(this.batches, batch, answers)
-      return answers
+      return journal.writing(() => {
+        const answers = super.apply(batch)
+        if (answers !== undefined) journal.applied(this.batches, batch, answers)
+        return answers
+      })
     }
 
     override query(...asked: Read["asked"]): Exit {
-      const exit = super.query(...asked)
-      journal.answered(this.batches, asked, exit)
-      return exit
+      return journal.writing(() => {
+        const exit = super.query(...asked)
+        journal.answered(this.batches, asked, exit)
+        return exit
+      })
     }
   }

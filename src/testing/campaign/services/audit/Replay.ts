@@ -1,9 +1,8 @@
 /**
- * A state machine without a cluster, which checks invariants after every entry.
+ * A state machine without a cluster, which checks invariants after every entry, and compares itself with a twin.
  *
  * @module
  */
-import { messageOf } from "../../../../internal/messageOf.ts"
 import type { Procedure } from "../../../../replicated/client/Command.ts"
 import type { Invariant } from "../../../../replicated/Invariant.ts"
 import type { Batch, Call } from "../../../../replicated/machine/Batch.ts"
@@ -13,34 +12,13 @@ import type { ServiceInstance } from "../../../../replicated/machine/ServiceInst
 import type { Kept } from "../../../../replicated/machine/Sessions.ts"
 import { type Answer, StateMachine } from "../../../../replicated/machine/StateMachine.ts"
 import type { Exit } from "../../../../replicated/wire/messages.ts"
+import { RealWorld } from "../../../simulation/SimulationError.ts"
+import type { Failure, Ran, Step } from "./Failure.ts"
 import { defectInWords, type Read } from "./Journal.ts"
-
-/** A call, or work that was due, with all that it takes from the log. */
-export interface Step {
-  /** Holds its time and its seed. */
-  readonly batch: Batch
-  readonly ran?: Ran
-}
-
-/** A call that has run. */
-export interface Ran {
-  readonly call: Call
-  /** With the seed, it decides the call's random numbers. */
-  readonly ordinal: number
-  readonly exit: Exit
-}
-
-/** A broken invariant, or a defect. */
-export interface Failure {
-  readonly kind: "safety" | "defect"
-  /** The name of the invariant, or the place of the defect. */
-  readonly where: string
-  readonly what: string
-  /** The steps that led to it. */
-  readonly steps: ReadonlyArray<Step>
-  /** The states that show it. */
-  readonly states: ReadonlyArray<readonly [service: Compiled, state: unknown]>
-}
+import { isSame } from "./matching.ts"
+import { withPlace } from "./thrown.ts"
+import { refuseCopy, Twin } from "./Twin.ts"
+import { exitInWords, impure } from "./words.ts"
 
 /** What to replay, and what to check. */
 export interface Program {
@@ -73,7 +51,9 @@ const problemWith = ({ holds, name }: Invariant, states: ReadonlyArray<unknown>)
     if (verdict === true) return undefined
     return `the invariant "${name}" ${verdict === false ? "is broken" : "returned neither true nor false"}`
   } catch (error) {
-    return `the invariant "${name}" is broken: ${messageOf(error)}`
+    return error instanceof RealWorld
+      ? `the invariant "${name}" used ${error.what} ${error.where}; it may depend only on the states that it gets`
+      : withPlace(`the invariant "${name}" threw ${String(error)}`, error)
   }
 }
 
@@ -87,15 +67,14 @@ export class Replay extends StateMachine {
   readonly #defects: ReadonlyArray<readonly [where: string, defect: unknown]>
   /** The states at the last check. */
   readonly #states = new Map<string, unknown>()
+  readonly #twin: Twin
   #batch: Batch | undefined
 
   /** It adds what it judges to `counts`. */
   constructor(program: Program, counts: Map<string, number> = new Map()) {
     const defects: Array<readonly [where: string, defect: unknown]> = []
-    const onCopy = (_: string, why: Error) => {
-      throw why
-    }
-    super(program.services, (...defect) => void defects.push(defect), () => {}, onCopy)
+    super(program.services, (...defect) => void defects.push(defect), () => {}, refuseCopy)
+    this.#twin = new Twin(program.services)
     this.limits = program.limits ?? this.limits
     this.#program = program
     this.#defects = defects
@@ -107,6 +86,7 @@ export class Replay extends StateMachine {
 
   override apply(batch: Batch): ReadonlyArray<Answer> | undefined {
     this.#batch = batch
+    this.#twin.begin(batch, this, this.ordinal)
     const answers = super.apply(batch)
     this.#noteDueWork()
     return answers
@@ -138,8 +118,17 @@ export class Replay extends StateMachine {
     this.#noteDueWork()
     const { ordinal } = this
     const kept = super.run(call, seed)
+    const again = this.#twin.repeat(call, seed, this, ordinal)
     if (kept.exit._tag === "Success") this.#count(successOf(call.service, call.procedure))
-    if (this.#program.tested.includes(call.service)) this.#note(this.#changed, { call, ordinal, exit: kept.exit })
+    if (this.#program.tested.includes(call.service)) {
+      this.#note(this.#changed, { call, ordinal, exit: kept.exit })
+      const handler = `${call.service}.${call.procedure}`
+      if (!isSame(kept.exit, again)) {
+        const answers = `"${exitInWords(kept.exit)}" and "${exitInWords(again)}"`
+        this.#failAsImpure(handler, `two machines gave the answers ${answers}`, [])
+      }
+      this.#compare(handler, this.#differing)
+    }
     if (this.#requests.has(requestOf(call))) this.#fail("safety", "sessions", "a call took effect twice", [])
     this.#requests.add(requestOf(call))
     return kept
@@ -150,10 +139,27 @@ export class Replay extends StateMachine {
     return this.#program.tested.filter((name) => !Object.is(this.#instanceOf(name).value, this.#states.get(name)))
   }
 
+  /** The services in which the twin differs. */
+  get #differing(): ReadonlyArray<string> {
+    return this.#program.tested.filter((name) => this.#twin.differsFrom(this.#instanceOf(name)))
+  }
+
+  #compare(handler: string, differing: ReadonlyArray<string>): void {
+    if (differing.length === 0) return
+    this.#failAsImpure(handler, `two machines got different states or changes of ${differing.join(" and ")}`, differing)
+  }
+
+  #failAsImpure(handler: string, difference: string, names: ReadonlyArray<string>): void {
+    const what = `${handler} is not deterministic: from the same log, ${difference}. ${impure}`
+    const twins = [...this.#twin.services.values()].filter(({ service }) => names.includes(service.name))
+    this.#fail("safety", handler, what, names, twins.map(({ service, value }) => [service, value]))
+  }
+
   #noteDueWork(): void {
-    const changed = this.#changed
+    const [changed, differing] = [this.#changed, this.#differing]
     for (const name of changed) this.#count(dueWorkOf(name))
-    if (changed.length > 0 || this.#defects.length > 0) this.#note(changed)
+    if (changed.length > 0 || differing.length > 0 || this.#defects.length > 0) this.#note(changed)
+    this.#compare("due work", differing)
   }
 
   #note(changed: ReadonlyArray<string>, ran?: Ran): void {
@@ -176,9 +182,15 @@ export class Replay extends StateMachine {
     }
   }
 
-  #fail(kind: Failure["kind"], where: string, what: string, names: ReadonlyArray<string>): void {
+  #fail(
+    kind: Failure["kind"],
+    where: string,
+    what: string,
+    names: ReadonlyArray<string>,
+    twinStates: Failure["states"] = [],
+  ): void {
     const states = names.map((name) => [this.#instanceOf(name).service, this.#states.get(name)] as const)
-    this.failure ??= { kind, where, what, steps: [...this.#steps], states }
+    this.failure ??= { kind, where, what, steps: [...this.#steps], states, twinStates }
   }
 
   #count(what: string): void {

@@ -8,7 +8,8 @@ import type { Call } from "../../../../replicated/machine/Batch.ts"
 import type * as messages from "../../../../replicated/wire/messages.ts"
 import { drop } from "../../../faults/drop.ts"
 import { type Leaf, leavesOf, mapLeaves } from "../leaves.ts"
-import { type Failure, type Program, Replay, type Step } from "./Replay.ts"
+import type { Failure, Step } from "./Failure.ts"
+import { type Program, Replay } from "./Replay.ts"
 
 /** How many steps the search may take in all: some seconds. */
 const maxSteps = 200_000

@@ -9,12 +9,19 @@ import type { Call } from "../../../../replicated/machine/Batch.ts"
 import type { Exit } from "../../../../replicated/wire/messages.ts"
 import { words } from "../../../../trace/words.ts"
 import type { ClientOperations } from "../../Subject.ts"
-import type { Failure, Step } from "./Replay.ts"
+import type { Failure, Step } from "./Failure.ts"
 
 /** The most steps to print, and the most characters of a value. */
 const [maxSteps, maxLength] = [40, 2000]
 
 const short = (text: string): string => text.length > maxLength ? `${text.slice(0, maxLength)}…` : text
+
+/** What to look for if two machines differ. */
+export const impure = "Does a handler depend on anything but its state, its payload, Clock and Random?"
+
+/** Explains the times of steps that no client has taken. */
+export const afterTheDay =
+  "This happened after the day, on a machine without a cluster, whose clock skips to deadlines."
 
 /** Such as `Bank.Withdraw {amount 3}`. */
 export const callInWords = ({ payload, procedure, service }: Procedure): string =>
@@ -23,7 +30,7 @@ export const callInWords = ({ payload, procedure, service }: Procedure): string 
 /** Such as `fails with Poor {balance 1}`. */
 export const exitInWords = (exit: Exit): string => {
   if (exit._tag === "Success") return exit.value === null ? "ok" : short(words(exit.value))
-  return exit._tag === "Failure" ? `fails with ${short(words(exit.error))}` : `dies of ${exit.defect}`
+  return exit._tag === "Failure" ? `fails with ${short(words(exit.error))}` : `dies: ${exit.defect}`
 }
 
 const entryInWords = (call: Call): string =>
@@ -32,24 +39,29 @@ const entryInWords = (call: Call): string =>
 const stepInWords = ({ batch, ran }: Step): string =>
   `  at ${batch.nowMs} ms: ${ran ? `${entryInWords(ran.call)}: ${exitInWords(ran.exit)}` : "the work that is due runs"}`
 
+const stateInWords = ([{ name, state }, value]: Failure["states"][number]): string =>
+  `state of ${name} is then ${short(words(state.encode(value)))}`
+
 const callsIn = ({ steps }: Failure): number => steps.filter(({ ran }) => ran !== undefined).length
 
 const headingOf = (first: Failure, smallest: Failure | undefined): string => {
   if (smallest === undefined) return `It came after ${counted(callsIn(first), "call")}:`
   if (smallest.steps.length === 0) return "It needs no call and no fault."
+  if (callsIn(smallest) === callsIn(first)) return `It takes ${counted(callsIn(first), "call")}, and no fault:`
   const verb = callsIn(smallest) === 1 ? "is" : "are"
   return `${callsIn(smallest)} of ${counted(callsIn(first), "call")} ${verb} enough, without any fault:`
 }
 
 /** The failure, the fewest calls that cause it if those are known, and the states that they leave. */
 export const failureInWords = (first: Failure, smallest: Failure | undefined): string => {
-  const { states, steps, what } = smallest ?? first
+  const { states, steps, twinStates, what } = smallest ?? first
   return [
     what,
     headingOf(first, smallest),
     ...steps.length > maxSteps ? [`  ${counted(steps.length - maxSteps, "step")}, and then`] : [],
     ...steps.slice(-maxSteps).map(stepInWords),
-    ...states.map(([{ name, state }, value]) => `The state of ${name} is then ${short(words(state.encode(value)))}`),
+    ...states.map((state) => `The ${stateInWords(state)}`),
+    ...twinStates.map((state) => `On the second machine, the ${stateInWords(state)}`),
   ].join("\n")
 }
 
