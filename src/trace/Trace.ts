@@ -152,10 +152,13 @@ export const nodesOf = (event: Event): ReadonlyArray<string> => {
 }
 
 /** The number of nodes and events, as text. */
-export const sizeOf = ({ events, nodes }: Pick<Trace, "events" | "nodes">): ReadonlyArray<string> => [
-  counted(nodes.filter((node) => node !== environment).length, "node"),
-  counted(events.length, "event"),
-]
+export const sizeOf = (
+  { events, nodes, operations = [] }: Pick<Trace, "events" | "nodes" | "operations">,
+): ReadonlyArray<string> =>
+  nodes.length === 0 && operations.length > 0 ? [counted(operations.length, "operation")] : [
+    counted(nodes.filter((node) => node !== environment).length, "node"),
+    counted(events.length, "event"),
+  ]
 
 /** Encodes a trace as text with one event per line, so that it can be read, searched and compared. */
 export const encode = ({ events, ...rest }: Trace): string => {

@@ -4,7 +4,6 @@
  *
  * @module
  */
-import { counted } from "../internal/counted.ts"
 import { script } from "./page/script.ts"
 import { style } from "./page/style.ts"
 import { type Operation, sizeOf, type Trace } from "./Trace.ts"
@@ -25,11 +24,8 @@ const clocks: { readonly [clock in Trace["clock"]]: string } = {
 /** The operations of a trace that has no events to draw them beside. A table replaces its diagram. */
 const listed = ({ events, operations = [] }: Trace): ReadonlyArray<Operation> => events.length === 0 ? operations : []
 
-const about = (trace: Trace): string => {
-  const { beganAt, clock } = trace
-  const size = listed(trace).length === 0 ? sizeOf(trace) : [counted(listed(trace).length, "operation")]
-  return [...size, clocks[clock], ...beganAt === undefined ? [] : [`from ${beganAt}`]].join(" · ")
-}
+const about = ({ beganAt, clock, ...trace }: Trace): string =>
+  [...sizeOf(trace), clocks[clock], ...beganAt === undefined ? [] : [`from ${beganAt}`]].join(" · ")
 
 const row = ({ clock, verdict }: Trace, { client, id, invokedAt, label, outcome, result }: Operation): string => {
   const cells = [clock === "steps" ? `step ${invokedAt}` : `${invokedAt} ms`, client, label, result ?? outcome]
