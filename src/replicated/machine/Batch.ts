@@ -19,7 +19,7 @@ export interface Open {
 }
 export const Open: Message.Message<Open> = Message.make("Open", {
   nonce: Schema.String,
-  guest: Schema.optional(Schema.String),
+  guest: Schema.optionalKey(Schema.String),
 })
 
 /** A command in a session. See `Call` in `wire/messages.ts`. */
@@ -36,6 +36,7 @@ export interface Call {
   /** The keys under which the answer is remembered. The first one that is known decides. */
   readonly keys?: ReadonlyArray<Key> | undefined
 }
+// With `Schema.optional` for a field, Effect would not compile the codec of batches, which takes three times as long.
 export const Call: Message.Message<Call> = Message.make("Call", {
   session: Schema.String,
   request: Schema.Natural,
@@ -43,8 +44,8 @@ export const Call: Message.Message<Call> = Message.make("Call", {
   service: Schema.String,
   procedure: Schema.String,
   payload: CheckedJson,
-  provided: Schema.optional(Provided.Values),
-  keys: Schema.optional(Schema.Array(Key)),
+  provided: Schema.optionalKey(Provided.Values),
+  keys: Schema.optionalKey(Schema.Array(Key)),
 })
 
 /** Keeps a session from expiring. */

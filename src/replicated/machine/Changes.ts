@@ -146,7 +146,8 @@ export class ChangeHistory {
     topicsLength: number,
   ): ReadonlyArray<Link> | undefined {
     const { latest, next } = this
-    const links: Array<Link> = []
+    // An array that grows makes room for 17 elements. Most calls have one link, and thousands of them are kept.
+    let links: Array<Link> | undefined
     let place = 0
     for (const value of values) {
       const about = aboutOf(value)
@@ -154,11 +155,14 @@ export class ChangeHistory {
         latest.forget(next)
         return undefined
       }
-      for (const topic of about) links.push({ topic, place, before: latest.replace(topic, next, topicsLength) })
+      for (const topic of about) {
+        const link = { topic, place, before: latest.replace(topic, next, topicsLength) }
+        if (links === undefined) links = [link]
+        else links.push(link)
+      }
       place++
     }
-    // An array that has grown has room for 17 elements, and this one is kept.
-    return links.slice()
+    return links ?? []
   }
 
   /** Finds the indexes of one topic by following its links. The topics of all changes since `from` must be known. */
