@@ -60,6 +60,8 @@ export const contents: Contents = {
   "etcd": [
     { title: "Synod's figures divided by etcd's", hasNotes: true },
     { title: "Puts", rows: { system: ["Synod"] } },
+    { title: "Linearizable reads, divided by etcd's" },
+    { title: "95% reads, divided by etcd's" },
   ],
   "growth": [],
   "fail-over": [
