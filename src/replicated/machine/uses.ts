@@ -9,8 +9,8 @@ const quoted = (names: ReadonlyArray<string>): string => names.map((name) => `"$
 
 /**
  * The names of all services that the handlers of a service can reach, each before those that it uses. Throws if one of
- * them is missing, lacks a procedure, or leads back to its caller: a call in a cycle would change a state of which a
- * waiting handler is about to return its own version.
+ * them is missing, lacks a procedure, or leads back to its caller.
+ * In a cycle, the waiting handler would return its own state and overwrite what the inner call changed.
  */
 export const reachOf = (root: Compiled, services: ReadonlyArray<Compiled>): ReadonlyArray<string> => {
   const finished = new Set<string>()

@@ -50,7 +50,7 @@ const callOnTwo = Effect.fnUntraced(function* (log: ReplicatedLogService, work: 
 
 const died = (defect: RegExp) => ({ _tag: "Died", defect: expect.stringMatching(defect) })
 
-describe("what a handler tells its node", () => {
+describe("The logs, spans and metrics of a handler", () => {
   world("logs reach the node's logger once, with their annotations, at the node's level", (log) => {
     const lines: Array<unknown> = []
     const logger = Logger.make(({ fiber, message }) =>
