@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Effect, type FileSystem, Schedule, Schema } from "effect"
+import { Effect, type FileSystem, Number as Num, Schedule, Schema } from "effect"
 import type { Process, Spawner } from "../../src/internal/process/Process.ts"
 import { mean } from "../harness/mean.ts"
 import { progress } from "../harness/Progress.ts"
@@ -16,8 +16,8 @@ import type { System } from "./systems.ts"
 /** The loads at each size. */
 export interface Loads {
   readonly clients: number
-  /** There are as many puts as rows, and at least this many. That is enough for a snapshot. */
-  readonly leastPuts: number
+  /** There are as many puts as rows, within these bounds. That is enough for a snapshot. */
+  readonly puts: readonly [least: number, most: number]
   /** The duration of each kind of read, and of its warm-up. */
   readonly readMs: number
   readonly warmUpMs: number
@@ -67,7 +67,7 @@ export const measureSize: (
   rows: number,
   loads: Loads,
 ) => Effect.Effect<Figures | Refusal, unknown, Spawner | FileSystem.FileSystem> = Effect.fnUntraced(
-  function* (system, rows, { clients, leastPuts, readMs, warmUpMs }) {
+  function* (system, rows, { clients, puts: [minimum, maximum], readMs, warmUpMs }) {
     const step = (what: string) => progress(`${system.name}, ${rows} rows: ${what}`)
     const site = yield* system.place
     const nodes = yield* startNodes(site, site.statuses)
@@ -88,7 +88,7 @@ export const measureSize: (
       yield* step("puts")
       const pids = site.members.map(nodes.pidOf)
       const [firstSlot, bytesBefore] = [yield* nodes.decided, mean(yield* writtenBytes(pids))]
-      const puts = yield* load(mixes.puts, { calls: Math.max(rows, leastPuts) })
+      const puts = yield* load(mixes.puts, { calls: Num.clamp(rows, { minimum, maximum }) })
       const snapshots = (yield* allReady).filter(({ snapshotEnd }) => snapshotEnd > firstSlot).length
       const written = mean(yield* writtenBytes(pids)) - bytesBefore
       const used = yield* usages(pids)

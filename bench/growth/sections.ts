@@ -64,7 +64,7 @@ const speedOf = (calls: "puts" | "gets" | "ranges", plot: string): ReadonlyArray
 /** The report of the suite. */
 export const reportOf = (
   sizes: ReadonlyArray<Size>,
-  { clients, leastPuts, readMs }: Loads,
+  { clients, puts, readMs }: Loads,
   etcdVersion: string,
 ): SuiteReport => ({
   sections: [
@@ -73,10 +73,9 @@ export const reportOf = (
       "Calls",
       "Each size gets a new cluster of three processes, and only one cluster runs at a time. Keys have 8 bytes, and values " +
         '256. "two indexes" is a user\'s service on a `Table`, and each put moves its row in one of the indexes. ' +
-        `etcd ${etcdVersion} has its Go client. In each cluster, ${clients} clients overwrite random rows, as many times as there are rows and at ` +
-        `least ${formatNumber(leastPuts)} times. Then they make each kind of linearizable read for ${
-          readMs / 1e3
-        } s. A range ` +
+        `etcd ${etcdVersion} has its Go client. In each cluster, ${clients} clients overwrite random rows. They make as many ` +
+        `puts as there are rows, but at least ${formatNumber(puts[0])} and at most ${formatNumber(puts[1])}. ` +
+        `Then they make each kind of linearizable read for ${readMs / 1e3} s. A range ` +
         "has 100 rows, which the user's service finds by an index.",
       [
         ...speedOf("puts", "Puts per second"),

@@ -14,8 +14,8 @@ import type { Suite } from "../harness/Suite.ts"
 import { versionOf } from "../harness/versionOf.ts"
 
 const efforts = {
-  full: { sizes: [1e3, 1e4, 1e5, 1e6], clients: 64, leastPuts: 200_000, warmUpMs: 1_000, readMs: 3_000 },
-  quick: { sizes: [1e3, 1e4], clients: 64, leastPuts: 15_000, warmUpMs: 200, readMs: 500 },
+  full: { sizes: [1e3, 1e5, 1e6], clients: 256, puts: [200_000, 600_000], warmUpMs: 1_000, readMs: 2_000 },
+  quick: { sizes: [1e3, 1e4], clients: 256, puts: [15_000, 20_000], warmUpMs: 200, readMs: 500 },
 } as const satisfies Record<Effort, Loads & { readonly sizes: ReadonlyArray<number> }>
 
 const early =

@@ -12,7 +12,7 @@ const figures: Figures = {
 it("every table of `growth` says which size was refused and why, and its plots leave that size out", () => {
   const { sections } = reportOf(
     [{ system: "a", rows: 1_000, result: figures }, { system: "a", rows: 10_000, result: { refusal: "it is full" } }],
-    { clients: 1, leastPuts: 1, readMs: 1, warmUpMs: 1 },
+    { clients: 1, puts: [1, 1], readMs: 1, warmUpMs: 1 },
     "3",
   )
   expect(sections.map(({ table }) => table.rows.map((row) => row.slice(1, 4)))).toEqual([
