@@ -88,9 +88,11 @@ describe("An aimed fault", () => {
 
   it.effect("pauses a node that changes its mode", () =>
     Effect.gen(function* () {
-      const lines = yield* during({ _tag: "PauseOnCue", cue: "changes its mode", likelihood: 1, lastsMs: 150 }, 390)
-      // a is paused from 100 to 250. The greeting leaves b either before b's own pause, at 200, or after it.
-      expect(having("a hears b", lines)).toEqual([expect.stringMatching(/^(250|355) /)])
+      // This selection has the mode Asleep, and not Awake. A node sends as it wakes, and a pause could come before or after that.
+      const pause = { cue: "changes its mode", selection: 4, likelihood: 1, lastsMs: 450 } as const
+      const lines = yield* during({ _tag: "PauseOnCue", ...pause }, 1190)
+      // b is paused from 700 to 1150, and c from 800 on. a is back in time to greet them at 1100.
+      expect(having("day 2", lines)).toEqual(["1150 b hears a on day 2"])
     }))
 
   it.effect("lets the messages of two nodes that enter the same mode arrive together", () =>
