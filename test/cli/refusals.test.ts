@@ -32,7 +32,7 @@ describe("synod", () => {
     const { code, err } = await command("kv", "get", "name", "--nodes", "127.0.0.1:1", "--timeout", "300 millis")
     expect(code).toBe(1)
     expect(err).toContain("the call was not carried out in time and never will be")
-    expect(err).toContain("127.0.0.1:1")
+    expect(err).toMatch(/SYNOD_NODES or --nodes.*127\.0\.0\.1:1/)
   })
 
   it("reports that the file of trusted authorities cannot be read", async () => {

@@ -18,6 +18,9 @@ const UnavailableBase: TaggedErrorClass<Unavailable, "Unavailable", {
   isRefused: Schema.optionalKey(Schema.Boolean),
 })
 
+/** A problem begins with the address of its node. That is no URL if the node runs in this process, as in a test. */
+const isAboutUrl = (problem: string): boolean => /^\w+:\/\//.test(problem)
+
 /**
  * No replica did it in time, and none will do it later, so you can safely try again. `problem` is the latest obstacle.
  *
@@ -31,8 +34,10 @@ export class Unavailable extends UnavailableBase {
         `whether it has: then repeat the change, or ask for the opposite (${this.problem})`
     }
     if (this.isRefused === true) return `the call was refused, and nothing was done: ${this.problem}`
-    return "the call was not carried out in time and never will be: try again later, or at other nodes " +
-      `(option "urls"; synod: SYNOD_NODES or --nodes) (${this.problem})`
+    const elsewhere = isAboutUrl(this.problem)
+      ? `, or at other nodes (option "urls"; synod: SYNOD_NODES or --nodes)`
+      : ""
+    return `the call was not carried out in time and never will be: try again later${elsewhere} (${this.problem})`
   }
 }
 

@@ -49,6 +49,8 @@ it.effect("a write needs two of the three nodes", () =>
     yield* crash("b")
     expect(yield* Effect.isFailure(put)).toBe(true)
     expect(yield* defectOf(leader)).toContain("has no leader")
+    const { _tag, message } = yield* Effect.flip(Effect.flatMap(KeyValue.client, ({ Get }) => Get({ key: "colour" })))
+    expect([_tag, message]).toEqual(["Unavailable", expect.not.stringContaining("urls")])
     yield* restart("a")
     expect(yield* Effect.isSuccess(put)).toBe(true)
   }).pipe(inCluster))
