@@ -6,6 +6,7 @@
 import { Effect, Schedule } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
 import * as View from "../../model/View.ts"
+import * as Rules from "../machine/Rules.ts"
 import type { Fullness } from "../machine/Service.ts"
 import type { Catalog } from "../wire/Catalog.ts"
 import type { Digests } from "../wire/Digests.ts"
@@ -58,6 +59,19 @@ const fullnessLog = (budget: MemoryBudget): Effect.Effect<void> => {
   })
 }
 
+/** Makes an effect that warns once of a node that does not know middleware and keys. */
+const olderNodeLog = (rules: CommonRules): Effect.Effect<void> => {
+  let isWarned = false
+  return Effect.suspend(() => {
+    if (isWarned || !rules.areUnknown(Rules.withCallers)) return Effect.void
+    isWarned = true
+    return Effect.logWarning(
+      "a member runs an older version of Synod, which skips middleware; upgrade it. Until then, primaryKey and " +
+        "Idempotency-Key do not keep a call from taking effect twice",
+    )
+  })
+}
+
 /** Without views, a replica does not know how many members there are. Then it only warns. */
 const compare = Effect.fnUntraced(function* (
   { comparison, digests, self, view }: Dependencies,
@@ -76,7 +90,7 @@ const compare = Effect.fnUntraced(function* (
 /** Runs until this replica turns out to differ from a majority. */
 export const watch = (dependencies: Dependencies): Effect.Effect<void, Diverged> => {
   const { budget, others, prepare, rules, services, view } = dependencies
-  const logFullness = fullnessLog(budget)
+  const [logFullness, logOlderNode] = [fullnessLog(budget), olderNodeLog(rules)]
   const round = Effect.gen(function* () {
     prepare()
     const peers = yield* others
@@ -86,6 +100,7 @@ export const watch = (dependencies: Dependencies): Effect.Effect<void, Diverged>
     services.hear(peers, isListed)
     budget.hear(peers, isListed)
     yield* logFullness
+    yield* logOlderNode
     yield* compare(dependencies, peers)
   })
   return Effect.asVoid(Effect.repeat(round, Schedule.spaced(pauseMs)))

@@ -283,6 +283,7 @@ export const make: (
       connect: (respond) => new Gate(gates, respond),
       isOpen: guards.values().some(({ isOpen }) => isOpen),
       obstacle: () => rules.obstacleTo(Rules.withCallers),
+      hasOlderMember: () => rules.areUnknown(Rules.withCallers),
       identity: host?.identity,
       failure: Deferred.await(failure),
     }

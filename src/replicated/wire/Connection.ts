@@ -30,4 +30,6 @@ export interface ReplicaService {
    * would skip the middleware, and ignore the key.
    */
   readonly obstacle?: (() => string | undefined) | undefined
+  /** Whether a member has said that it runs such a version. */
+  readonly hasOlderMember?: (() => boolean) | undefined
 }

@@ -51,7 +51,7 @@ const makeRoutes = Effect.fnUntraced(function* ({ node, token }: Settings) {
   const replica = yield* Replica
   const context = yield* Effect.context<never>()
   const own = (yield* NodeServices).filter((service) => !readyMade.includes(service))
-  const api = yield* Http.make({ readyMade, own, obstacle: replica.obstacle })
+  const api = yield* Http.make({ readyMade, own, replica })
   const services: Handler = (request, guest) =>
     api(request, { guest, showsToken: Option.isSome(token) && guest === undefined })
   // The first description of the API blocks the node for about 50 ms. So make it now, while no client waits.

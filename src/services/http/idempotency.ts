@@ -9,6 +9,7 @@ import { HttpServerRequest } from "effect/http/HttpServerRequest"
 import { Unavailable } from "../../replicated/client/errors.ts"
 import type { ReplicatedClientService } from "../../replicated/client/ReplicatedClientService.ts"
 import { maxKeyLength } from "../../replicated/machine/Remembered.ts"
+import type { ReplicaService } from "../../replicated/wire/Connection.ts"
 
 /** The IETF's draft puts the key in quotes, but most clients do not. */
 const keyOf = ({ headers }: HttpServerRequest): string | undefined =>
@@ -23,22 +24,30 @@ export const problemWithKey = (request: HttpServerRequest): string | undefined =
     : `the header Idempotency-Key takes 1 to ${maxKeyLength} characters: use a UUID, for example`
 }
 
-/** The same client, whose calls have the key of the request that they serve. `obstacle` says why a leader might ignore it. */
-export const keyed = (
-  client: ReplicatedClientService,
-  obstacle: () => string | undefined,
-): ReplicatedClientService => ({
+/** What a replica knows of the versions in its cluster. */
+export type Versions = Pick<ReplicaService, "hasOlderMember" | "obstacle">
+
+/** The same client, whose calls have the key of the request that they serve. It refuses a key that a leader might ignore. */
+export const keyed = (client: ReplicatedClientService, { obstacle }: Versions): ReplicatedClientService => ({
   ...client,
   call: (procedure) =>
     Effect.flatMap(Effect.serviceOption(HttpServerRequest), (request) => {
       const idempotencyKey = Option.isSome(request) ? keyOf(request.value) : undefined
       if (idempotencyKey === undefined) return client.call(procedure)
-      const problem = obstacle()
-      return problem === undefined
-        ? client.call({ ...procedure, idempotencyKey })
-        : Effect.fail(new Unavailable({ problem: `the cluster cannot take an Idempotency-Key yet: ${problem}` }))
+      const why = obstacle?.()
+      if (why === undefined) return client.call({ ...procedure, idempotencyKey })
+      return new Unavailable({ problem: `the cluster cannot take an Idempotency-Key yet: ${why}`, isRefused: true })
     }),
 })
+
+/**
+ * The same for the endpoints that older versions serve too. Their clients must keep working during an upgrade. So beside
+ * an older member, these endpoints ignore the key, as that member does.
+ */
+export const keyedOnceUpgraded = (client: ReplicatedClientService, versions: Versions): ReplicatedClientService => {
+  const withKeys = keyed(client, versions)
+  return { ...client, call: (procedure) => (versions.hasOlderMember?.() ? client : withKeys).call(procedure) }
+}
 
 /** The header, for the API's description. */
 export const parameter = {

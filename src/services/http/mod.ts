@@ -10,16 +10,18 @@ import * as HttpServer from "effect/http/HttpServer"
 import * as HttpApiBuilder from "effect/http-api/HttpApiBuilder"
 import { layerProblemDetails } from "effect/http-api/HttpApiMiddleware"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
+import type { ReplicatedClientService } from "../../replicated/client/ReplicatedClientService.ts"
 import type { Any } from "../../replicated/machine/Service.ts"
 import { api } from "./api.ts"
 import * as Docs from "./docs.ts"
 import * as Elsewhere from "./elsewhere.ts"
 import * as Exact from "./Exact.ts"
 import { handlers } from "./handlers.ts"
-import { keyed } from "./idempotency.ts"
+import { keyed, keyedOnceUpgraded, type Versions } from "./idempotency.ts"
 import { Access } from "./procedures/Access.ts"
 import * as Procedures from "./procedures/routes.ts"
 
+export type { Versions } from "./idempotency.ts"
 export { type Access, isOpen } from "./procedures/Access.ts"
 
 /**
@@ -33,18 +35,19 @@ export interface Options {
   /** Services with endpoints of their own. The API's description does not list them a second time. */
   readonly readyMade: ReadonlyArray<Any>
   readonly own: ReadonlyArray<Any>
-  /** Why the cluster cannot take calls with a key, as the replica says. Default: it can. */
-  readonly obstacle?: (() => string | undefined) | undefined
+  /** Says whether the cluster can take calls with a key. Default: it can. */
+  readonly replica?: Versions | undefined
 }
 
-const routesOf = ({ own, readyMade }: Options) =>
+const routesOf = ({ own, readyMade, replica = {} }: Options, client: ReplicatedClientService) =>
   Layer.mergeAll(
     HttpApiBuilder.layer(api).pipe(
       Layer.provide(handlers),
       Layer.provide(Exact.layer),
       Layer.provide(layerProblemDetails({ includeDetails: true })),
+      Layer.provide(Layer.succeed(ReplicatedClient, keyedOnceUpgraded(client, replica))),
     ),
-    Procedures.layer([...readyMade, ...own]),
+    Procedures.layer([...readyMade, ...own], keyed(client, replica)),
     Docs.layer(own),
     Elsewhere.layer,
   ).pipe(Layer.provide(HttpServer.layerServices))
@@ -58,10 +61,9 @@ export type Handler = (request: Request, access?: Access) => Promise<Response>
  */
 export const make: (options: Options) => Effect.Effect<Handler, never, ReplicatedClient | Scope.Scope> = Effect
   .fnUntraced(function* (options) {
-    const { obstacle = () => undefined } = options
-    const client = Layer.succeed(ReplicatedClient, keyed(yield* ReplicatedClient, obstacle))
+    const routes = routesOf(options, yield* ReplicatedClient)
     const loggers = Layer.succeed(Logger.CurrentLoggers, yield* Logger.CurrentLoggers)
-    const { dispose, handler } = HttpRouter.toWebHandler(Layer.provide(routesOf(options), [client, loggers]), {
+    const { dispose, handler } = HttpRouter.toWebHandler(Layer.provide(routes, loggers), {
       disableLogger: true,
       routerConfig: { maxParamLength, caseSensitive: true },
     })

@@ -3,7 +3,7 @@ import { expect, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import * as OpenApi from "effect/http-api/OpenApi"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { ReplicatedService } from "../../../src/mod.ts"
+import { KeyValue, ReplicatedService } from "../../../src/mod.ts"
 import { make } from "../../../src/services/http/mod.ts"
 import { alone, eventsOf, requestOf, servedWith } from "./fixture.ts"
 import { Theatre } from "./theatre.ts"
@@ -93,13 +93,24 @@ it.live("a request with an Idempotency-Key takes effect once, and its key fits n
     expect(yield* put("pea")).toMatchObject({ status: 422, body: { type: "urn:synod:problem:KeyReused" } })
   })))
 
-it.live("a request with a key is refused while a leader might ignore the key", () =>
+it.live.each(
+  [
+    ["is refused while a leader might ignore the key", false, [503, 503, 204]],
+    ["is served beside an older member, but only by the endpoints that this member has too", true, [200, 503, 204]],
+  ] as const,
+)("a request with a key %s", ([, isOlder, statuses]) =>
   Effect.gen(function* () {
-    const handle = yield* make({ readyMade: [], own: [Theatre], obstacle: () => "c is old" })
-    const statusOf = (headers: Record<string, string>) =>
-      Effect.promise(async () => (await handle(requestOf(`${at}/Book`, ada, headers))).status)
-    expect([yield* statusOf({ "idempotency-key": "a" }), yield* statusOf({})]).toEqual([503, 204])
-  }).pipe(Effect.provide(alone([Theatre]))))
+    const replica = { obstacle: () => "c may be old", hasOlderMember: () => isOlder }
+    const handle = yield* make({ readyMade: [], own: [Theatre], replica })
+    const key = { "idempotency-key": "a" }
+    const requests = [
+      requestOf("PUT /v1/kv/soup", { value: "leek" }, key),
+      requestOf(`${at}/Book`, ada, key),
+      requestOf(`${at}/Book`, ada),
+    ]
+    const responses = yield* Effect.forEach(requests, (request) => Effect.promise(() => handle(request)))
+    expect(responses.map(({ status }) => status)).toEqual(statuses)
+  }).pipe(Effect.provide(alone([KeyValue, Theatre]))))
 
 it.live("changes are a stream of events, which takes topics and continues after its last id", () =>
   theatre(Effect.fnUntraced(function* ({ ask, handle }) {

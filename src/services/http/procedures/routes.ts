@@ -9,6 +9,7 @@ import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as ProblemDetails from "effect/http/ProblemDetails"
 import * as OpenApi from "effect/http-api/OpenApi"
 import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
+import type { ReplicatedClientService } from "../../../replicated/client/ReplicatedClientService.ts"
 import type { Any } from "../../../replicated/machine/Service.ts"
 import { blank } from "../problems.ts"
 import { call } from "./call.ts"
@@ -31,9 +32,10 @@ const onlyPost = HttpServerResponse.setHeader(
 /** Serves these services. Each is prepared for its first request. */
 export const layer = (
   services: ReadonlyArray<Any>,
-): Layer.Layer<never, never, HttpRouter.HttpRouter | ReplicatedClient> =>
+  client: ReplicatedClientService,
+): Layer.Layer<never, never, HttpRouter.HttpRouter> =>
   HttpRouter.use(Effect.fnUntraced(function* (router) {
-    const withClient = Effect.provideService(ReplicatedClient, yield* ReplicatedClient)
+    const withClient = Effect.provideService(ReplicatedClient, client)
     const offers = new Map<string, Effect.Effect<Offer.Offer>>()
     for (const service of services) {
       offers.set(
