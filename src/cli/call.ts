@@ -7,10 +7,8 @@ import { Effect, Result } from "effect"
 import type { Procedure } from "../replicated/client/Command.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import * as Rules from "../replicated/machine/Rules.ts"
+import { saysItWrites } from "../replicated/wire/wording.ts"
 import { escapeLines, print, printError } from "./output.ts"
-
-/** How nodes of every version refuse a query of a procedure that is not read-only. */
-const isCommand = (problem: string): boolean => problem.endsWith("may change things: call it")
 
 /** A leader of an older version would ignore the key, and carry the call out again. */
 const checkTakesKeys = Effect.gen(function* () {
@@ -30,7 +28,7 @@ export const call = Effect.fnUntraced(function* (asked: Procedure) {
   // Only the nodes know which procedures are read-only. A query changes nothing, so it comes first.
   const exit = yield* client.query(asked, "linearizable").pipe(
     Effect.map(({ exit }) => exit),
-    Effect.catchTag("Rejected", (error) => isCommand(error.problem) ? client.call(asked) : Effect.fail(error)),
+    Effect.catchTag("Rejected", (error) => saysItWrites(error.problem) ? client.call(asked) : Effect.fail(error)),
     // A Schema reports its faults on several lines.
     Effect.catchTag("Rejected", ({ message }) => Effect.fail(new Error(message.replace(/\n\s*/g, " ")))),
   )

@@ -68,7 +68,7 @@ const replicaOf = ({ services, settings }: Options, reach: Reach) =>
     const peers = yield* PeerStatus.make(
       () => othersOf(members),
       withinCluster(reach, members.identity),
-      catalogOf(services),
+      Catalogs.of(services),
     )
     return (yield* Parts).replica({
       id: settings.node,

@@ -8,10 +8,13 @@ import { Deadlines } from "../internal/time/Deadlines.ts"
 import { monotonicMs } from "../internal/time/monotonicMs.ts"
 import { Timers } from "../internal/time/Timers.ts"
 import { Link } from "../replicated/client/Link.ts"
-import { probe } from "../replicated/client/probe.ts"
+import { askOnce, probe } from "../replicated/client/probe.ts"
 import { expireAll } from "../replicated/client/Turns.ts"
+import * as Catalogs from "../replicated/machine/catalog.ts"
+import type { Catalog } from "../replicated/wire/Catalog.ts"
 import type { Status } from "../replicated/wire/messages.ts"
 import type { Reach } from "./membership/lookUp.ts"
+import { olderCatalog } from "./olderCatalog.ts"
 
 const timeoutMs = 2000
 
@@ -19,7 +22,7 @@ const timeoutMs = 2000
 export const make: (
   addresses: () => ReadonlyArray<string>,
   reach: Reach,
-  catalog: number,
+  catalog: Catalog,
 ) => Effect.Effect<Effect.Effect<ReadonlyArray<Status>>, never, Scope.Scope> = Effect.fnUntraced(
   function* (addresses, reach, catalog) {
     const clock = yield* Clock.Clock
@@ -36,10 +39,16 @@ export const make: (
         keepOnly([])
       })
     )
+    const digest = Catalogs.digestOf(catalog)
+    const statusAt = Effect.fnUntraced(function* (link: Link) {
+      const status = yield* probe(link, deadlines, digest)
+      if (status.services !== undefined) return status
+      const found = olderCatalog((request) => askOnce(link, deadlines, request), catalog)
+      return { ...status, services: yield* Effect.orElseSucceed(found, () => undefined) }
+    })
+    const ask = (link: Link) => Effect.match(statusAt(link), { onFailure: () => [], onSuccess: (status) => [status] })
     return Effect.suspend(() => {
       keepOnly(addresses())
-      const ask = (link: Link) =>
-        Effect.match(probe(link, deadlines, catalog), { onFailure: () => [], onSuccess: (status) => [status] })
       return Effect.map(Effect.forEach(links.values(), ask, { concurrency: "unbounded" }), (all) => all.flat())
     })
   },

@@ -1,6 +1,6 @@
 /** A cluster whose nodes run different versions of a service. */
 import { describe, expect, it } from "@effect/vitest"
-import { Effect, Schema } from "effect"
+import { Context, Effect, Layer, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { ReplicatedService } from "@synod/synod"
 import { rowsOfVersions } from "../../src/cli/serviceVersions.ts"
@@ -8,6 +8,9 @@ import * as View from "../../src/model/View.ts"
 import { Call } from "../../src/replicated/machine/Batch.ts"
 import { CommonServices } from "../../src/replicated/replica/CommonServices.ts"
 import * as Catalogs from "../../src/replicated/machine/catalog.ts"
+import { Replica } from "../../src/replicated/mod.ts"
+import { Parts } from "../../src/serve/Parts.ts"
+import type { Program } from "../../src/testing/cluster/Process.ts"
 import { founder, id, ids, machines, simulate } from "./simulated.ts"
 
 const success = Schema.Int
@@ -42,14 +45,34 @@ const Extra = ReplicatedService.make("Extra", { ...counter, rpcs: Old.rpcs, hand
 const old = (node: string) => founder(node, "abc", { services: [Old] })
 const upgraded = (node: string) => founder(node, "abc", { services: [New, Extra] })
 
+/** A node with the old service, which says as little about it as the last release does. */
+const reticent = (node: string): Program => {
+  const withoutServices = (replica: Replica["Service"]): Replica["Service"] => ({
+    ...replica,
+    connect: (respond) =>
+      replica.connect((said) => respond(said._tag === "Status" ? { ...said, services: undefined } : said)),
+  })
+  const replica: Parts["replica"] = (options) =>
+    Layer.provide(Layer.effect(Replica, Effect.map(Replica, withoutServices)), Replica.layer(options))
+  return {
+    ...old(node),
+    references: Context.make(Parts, { protocols: (known) => known, replica }),
+    admission: ({ introduce, meet }) => ({
+      meet,
+      introduce: (peer) => Effect.map(introduce(peer), ({ catalog: _, ...rest }) => rest),
+    }),
+  }
+}
+
 /** Only a has the new version, and it leads. */
-const halfway = Effect.gen(function* () {
-  const programs = { a: upgraded("a"), b: old("b"), c: old("c") }
+const beside = Effect.fnUntraced(function* (other: typeof old) {
+  const programs = { a: upgraded("a"), b: other("b"), c: other("c") }
   const cluster = yield* machines(programs)
   for (let leader; (leader = (yield* cluster.status("a")).leader) !== "a";) yield* cluster.restart(`${leader}`)
   const tally = yield* cluster.on("a")(New.client)
   return { ...cluster, programs, tally }
 })
+const halfway = beside(old)
 
 describe("During a deploy", () => {
   it.effect("the leader refuses each call that a member could not apply, names it, and takes all others", () =>
@@ -69,6 +92,17 @@ describe("During a deploy", () => {
         expect(message).toMatch(/node "[bc]" could not apply this call/)
         expect(message).toContain(why)
       }
+      expect(yield* tally.Add({ by: 2 })).toBe(2)
+      yield* Effect.sleep("5 seconds")
+      expect(failures).toEqual(new Map())
+    })))
+
+  it.effect("it refuses new services and procedures also beside nodes that do not describe theirs", () =>
+    simulate(Effect.gen(function* () {
+      const { failures, on, tally } = yield* beside(reticent)
+      const extra = yield* on("a")(Extra.client)
+      expect((yield* Effect.flip(tally.Reset())).message).toMatch(/node "[bc]" could not.*no procedure "Reset"/)
+      expect((yield* Effect.flip(extra.Add({ by: 1 }))).message).toMatch(/node "[bc]" could not.*no service "Extra"/)
       expect(yield* tally.Add({ by: 2 })).toBe(2)
       yield* Effect.sleep("5 seconds")
       expect(failures).toEqual(new Map())
@@ -116,6 +150,13 @@ describe("During a deploy", () => {
     expect(common.refusalOf(call)).toBeUndefined()
     common.hear([{ node: id("c"), services: Catalogs.of([Old]) }], () => true)
     expect(common.refusalOf(call)).toMatchObject({ isFinal: true })
+
+    // It is upgraded, and later goes back. What it said in between does not count.
+    digests.set(id("c"), Catalogs.digestOf(own))
+    common.hear([{ node: id("c"), services: Catalogs.versionsOf(own) }], () => true)
+    expect(common.refusalOf(call)).toBeUndefined()
+    digests.set(id("c"), Catalogs.digestOf(Catalogs.of([Old])))
+    expect(common.refusalOf(call)).toEqual({ why: expect.stringMatching(/"c" runs other versions/) })
   })
 
   it.effect("status shows which nodes run which version", () =>
@@ -153,5 +194,10 @@ describe("The description of a payload", () => {
     const [service] = Catalogs.of([{ ...Old, rpcs: RpcGroup.make(Rpc.make("Add", { payload })) }])
     const check = Catalogs.checkOf(`${service?.payloads?.Add}`)
     expect([check(good), check(bad)]).toEqual([undefined, expect.any(String)])
+  })
+
+  it("that cannot be read accepts nothing, and says why", () => {
+    const text = JSON.stringify({ dialect: "draft-2020-12", schema: { $ref: "#/$defs/Gone" }, definitions: {} })
+    expect(Catalogs.checkOf(text)({})).toMatch(/cannot be read here: .*Gone/)
   })
 })

@@ -5,7 +5,7 @@
  */
 import { Effect, Result } from "effect"
 import type { Deadlines } from "../../internal/time/Deadlines.ts"
-import { AskStatus, type Response, type Status } from "../wire/messages.ts"
+import { AskStatus, type Request, type Response, type Status } from "../wire/messages.ts"
 import type { Discovery } from "./Discovery.ts"
 import { Unavailable } from "./errors.ts"
 import { Question } from "./Inquiry.ts"
@@ -13,27 +13,27 @@ import type { Asker, Link } from "./Link.ts"
 import type { NodeStatus } from "./ReplicatedClientService.ts"
 import type { Limited } from "./Turns.ts"
 
-/** The status of a link's node. Fails as soon as the link turns out to be broken. A peer gives the digest of its catalog. */
-export const probe = (
+const failAt = ({ address }: Link, problem: string) =>
+  Effect.fail(new Unavailable({ problem: `${address}: ${problem}` }))
+
+/** Sends one request to a link's node. Fails as soon as the link turns out to be broken. */
+export const askOnce = (
   link: Link,
   deadlines: Deadlines<Limited>,
-  catalog?: number,
-): Effect.Effect<Status, Unavailable> =>
+  request: (id: number) => Request,
+): Effect.Effect<Response, Unavailable> =>
   Effect.callback((resume) => {
-    const question = new Question(
-      (id) => AskStatus({ id, ...catalog !== undefined && { isPeer: true, catalog } }),
-      () => {},
-    )
+    const question = new Question(request, () => {})
     const stop = () => {
       question.end()
       deadlines.stop(limited)
       ignore()
     }
-    const finish = (outcome: Effect.Effect<Status, Unavailable>) => {
+    const finish = (outcome: Effect.Effect<Response, Unavailable>) => {
       stop()
       resume(outcome)
     }
-    const fail = (problem: string) => finish(Effect.fail(new Unavailable({ problem: `${link.address}: ${problem}` })))
+    const fail = (problem: string) => finish(failAt(link, problem))
     const limited: Limited = { expire: () => fail("no answer came in time") }
     const asker: Asker = {
       opened: () => link.ask(question, asker),
@@ -43,10 +43,7 @@ export const probe = (
         typeof problem === "string"
           ? fail(problem)
           : finish(Effect.fail(new Unavailable({ problem: problem.message }))),
-      take: (_link, _question, response: Response) =>
-        response._tag === "Status"
-          ? finish(Effect.succeed(response))
-          : fail(response._tag === "Invalid" ? response.problem : `it answered ${response._tag}`),
+      take: (_link, _question, response) => finish(Effect.succeed(response)),
       retry: () => {},
     }
     const ignore = link.tell(asker)
@@ -55,6 +52,20 @@ export const probe = (
     else link.open()
     return Effect.sync(stop)
   })
+
+/** The status of a link's node. A peer gives the digest of its catalog. */
+export const probe = (
+  link: Link,
+  deadlines: Deadlines<Limited>,
+  catalog?: number,
+): Effect.Effect<Status, Unavailable> =>
+  Effect.flatMap(
+    askOnce(link, deadlines, (id) => AskStatus({ id, ...catalog !== undefined && { isPeer: true, catalog } })),
+    (response) =>
+      response._tag === "Status"
+        ? Effect.succeed(response)
+        : failAt(link, response._tag === "Invalid" ? response.problem : `it answered ${response._tag}`),
+  )
 
 /** How long to wait for a node that the cluster has left. Its machine may well be gone. */
 const formerNodeTimeout = "1 second"

@@ -15,6 +15,7 @@ import {
   SchemaRepresentation,
 } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
+import { messageOf } from "../../internal/messageOf.ts"
 import { ofText } from "../../model/digest/hash.ts"
 import type { Catalog, ServiceVersion } from "../wire/Catalog.ts"
 import { ReadOnly } from "./ReadOnly.ts"
@@ -72,19 +73,19 @@ export const versionsOf = (catalog: Catalog): Catalog => catalog.map(({ name, ve
 /** Equal for nodes that run the same versions of the same services. */
 export const digestOf = (catalog: Catalog): number => ofText(JSON.stringify(versionsOf(catalog)))
 
-/** Says why a payload does not match, or returns `undefined`. */
+/** Says why a payload may not match, or returns `undefined`. */
 export type PayloadCheck = (payload: Schema.Json) => string | undefined
 
 /** Effect writes a struct without fields as "anything but null", and does not read that. */
 const withoutNegation = (schema: JsonSchema.JsonSchema): JsonSchema.JsonSchema =>
   Predicate.hasProperty(schema.not, "type") ? {} : schema
 
-/** Reads the description of a payload. If Effect cannot, the check passes every payload. */
+/** Reads the description of a payload. If Effect cannot, the check passes no payload. */
 export const checkOf = (text: string): PayloadCheck => {
   const schema = Result.try(() =>
     SchemaRepresentation.fromJsonSchemaDocument(JSON.parse(text), { patterns: "apply", onEnter: withoutNegation })
   )
-  if (Result.isFailure(schema)) return () => undefined
+  if (Result.isFailure(schema)) return () => `its Schema cannot be read here: ${messageOf(schema.failure)}`
   const decode = Schema.decodeUnknownExit(Schema.make<Schema.Codec<unknown, unknown>>(schema.success.ast), exact)
   return (payload) => {
     const decoded = decode(payload)

@@ -17,7 +17,7 @@ export type Refusal = Pick<Unavailable, "why" | "isFinal">
 /** The parts that the check works with. */
 export interface Dependencies {
   readonly own: Catalog
-  /** The digest of each peer's catalog, from the moment that it connects. */
+  /** The digest of each peer's catalog, from the moment that it connects. A peer of an older version gives none. */
   readonly digests: ReadonlyMap<NodeId, number>
   readonly view: () => View.View | undefined
   readonly nowMs: () => number
@@ -26,10 +26,16 @@ export interface Dependencies {
 /** Calls wait so long for the catalog of a member. If it has failed since it connected, it must not hold them up. */
 const patienceMs = 5000
 
+/** What a node has last said about its services. */
+interface Heard {
+  readonly catalog: Catalog
+  readonly digest: number
+}
+
 /** The services of the other nodes, as far as they differ from this node's. */
 export class CommonServices {
   private readonly digest: number
-  private readonly heard = new Map<NodeId, Catalog>()
+  private readonly heard = new Map<NodeId, Heard>()
   private readonly awaitedSince = new Map<NodeId, number>()
   private readonly checks = new Map<string, Catalogs.PayloadCheck>()
   private readonly with: Dependencies
@@ -44,26 +50,40 @@ export class CommonServices {
     others: ReadonlyArray<{ readonly node: NodeId; readonly services?: Catalog | undefined }>,
     isListed: (node: NodeId) => boolean,
   ): void {
-    for (const { node, services } of others) if (services !== undefined) this.heard.set(node, services)
+    for (const { node, services: catalog } of others) {
+      if (catalog === undefined) continue
+      this.heard.set(node, { catalog, digest: Catalogs.digestOf(catalog) })
+      this.awaitedSince.delete(node)
+    }
     for (const node of this.heard.keys()) if (!isListed(node)) this.heard.delete(node)
   }
 
   /** Refuses a call that a member or a learner could not apply. */
   refusalOf(call: Call): Refusal | undefined {
-    for (const [node, digest] of this.with.digests) {
-      const view = digest === this.digest ? undefined : this.with.view()
-      if (view === undefined || !View.lists(view, node)) continue
-      const catalog = this.heard.get(node)
-      const lack = catalog && this.lackOf(catalog, call)
-      if (lack !== undefined) {
-        const cure = `Deploy the version of this node on "${node}" first, or remove "${node}" from the cluster`
-        return { why: `node "${node}" could not apply this call: ${lack}. ${cure}`, isFinal: true }
-      }
-      if (catalog === undefined && View.find(view.members, node) !== undefined && this.awaits(node)) {
-        return { why: `node "${node}" runs other versions of the services, and has not yet said which` }
-      }
+    const { digests } = this.with
+    for (const [node, digest] of digests) {
+      const refusal = this.refusalAt(node, digest, call)
+      if (refusal !== undefined) return refusal
+    }
+    for (const [node, { digest }] of this.heard) {
+      const refusal = digests.has(node) ? undefined : this.refusalAt(node, digest, call)
+      if (refusal !== undefined) return refusal
     }
     return undefined
+  }
+
+  private refusalAt(node: NodeId, digest: number, call: Call): Refusal | undefined {
+    const view = digest === this.digest ? undefined : this.with.view()
+    if (view === undefined || !View.lists(view, node)) return undefined
+    const heard = this.heard.get(node)
+    // The node may have restarted with other services since it was heard.
+    if (heard?.digest !== digest && View.find(view.members, node) !== undefined && this.awaits(node)) {
+      return { why: `node "${node}" runs other versions of the services, and has not yet said which` }
+    }
+    const lack = heard && this.lackOf(heard.catalog, call)
+    if (lack === undefined) return undefined
+    const cure = `Deploy the version of this node on "${node}" first, or remove "${node}" from the cluster`
+    return { why: `node "${node}" could not apply this call: ${lack}. ${cure}`, isFinal: true }
   }
 
   private awaits(node: NodeId): boolean {
@@ -76,19 +96,19 @@ export class CommonServices {
   private lackOf(catalog: Catalog, { payload, procedure, service }: Call): string | undefined {
     const [theirs, own] = [catalog, this.with.own].map((services) => services.find(({ name }) => name === service))
     if (theirs === undefined) return `it has no service "${service}"`
-    const { payloads, version } = theirs
+    const { payloads, provided, version } = theirs
     if (payloads === undefined) return undefined
-    const what = `version ${version} of "${service}"`
+    const what = `its "${service}" (version ${version})`
     const text = Object.hasOwn(payloads, procedure) ? payloads[procedure] : undefined
-    if (text === undefined) return `it runs ${what}, which has no procedure "${procedure}" that writes`
+    if (text === undefined) return `${what} has no procedure "${procedure}" that writes`
     // Its handler may need a value that this node's middleware does not provide, or read it in another way.
-    if (JSON.stringify(theirs.provided) !== JSON.stringify(own?.provided)) {
-      return `it runs ${what}, whose middleware provides other values`
+    if (provided !== undefined && JSON.stringify(provided) !== JSON.stringify(own?.provided)) {
+      return `the middleware of ${what} provides other values`
     }
     if (text === null || text === own?.payloads?.[procedure]) return undefined
     const check = this.checks.get(text) ?? Catalogs.checkOf(text)
     this.checks.set(text, check)
     const problem = check(payload)
-    return problem && `it runs ${what}, which refuses the payload of "${procedure}" (${problem.replace(/\s+/g, " ")})`
+    return problem && `${what} refuses the payload of "${procedure}" (${problem.replace(/\s+/g, " ")})`
   }
 }

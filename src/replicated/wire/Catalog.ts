@@ -11,7 +11,7 @@ export interface ServiceVersion {
   /** A digest of its procedures and Schemas, after the service's own `version` if it has one. */
   readonly version: string
   /**
-   * For each procedure whose calls go into the log, the JSON Schema of its payload as text; `null` if it has none. Only
+   * For each procedure whose calls go into the log, the JSON Schema of its payload as text; `null` if it is unknown. Only
    * peers with other versions get these.
    */
   readonly payloads?: { readonly [procedure: string]: string | null }

@@ -1,0 +1,11 @@
+/**
+ * Refusals that programs recognise by their words. Nodes of every version use these words, so they must not change.
+ *
+ * @module
+ */
+
+/** Whether a node has refused a query because its procedure is not read-only. */
+export const saysItWrites = (problem: string): boolean => problem.endsWith("may change things: call it")
+
+/** Whether a node has refused a request because it does not run the service. */
+export const saysNoService = (problem: string): boolean => problem.startsWith("there is no service ")
