@@ -14,6 +14,13 @@ export interface IndexDefinition {
   readonly isUnique: boolean
   /** The key of a row in the index, or `undefined` if the index leaves it out. */
   readonly keyOf: (row: unknown) => Key | undefined
+  /** How many rows it has refused, in all tables of this process. A replica looks at it before and after a handler. */
+  refusals: number
+}
+
+const refuse = (definition: IndexDefinition, key: Key): never => {
+  definition.refusals++
+  throw new DuplicateKey({ index: definition.name, key })
 }
 
 /** It names its row by the key, so an index stays as it is when other fields of the row change. */
@@ -47,7 +54,7 @@ export class Index {
     const twin = definition.isUnique
       ? entries.find(({ indexKey }, at) => isSame(indexKey, entries[at + 1]?.indexKey))
       : undefined
-    if (twin !== undefined) throw new DuplicateKey({ index: definition.name, key: twin.indexKey })
+    if (twin !== undefined) refuse(definition, twin.indexKey)
     return new Index(definition, load(entries, entries.map(() => undefined)))
   }
 
@@ -99,9 +106,8 @@ export class Index {
   }
 
   private checkFree(key: Key): void {
-    const { isUnique, name } = this.definition
-    if (isUnique && !this.within((indexKey) => compare(indexKey, key), false).next().done) {
-      throw new DuplicateKey({ index: name, key })
+    if (this.definition.isUnique && !this.within((indexKey) => compare(indexKey, key), false).next().done) {
+      refuse(this.definition, key)
     }
   }
 }

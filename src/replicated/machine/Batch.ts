@@ -78,6 +78,9 @@ export interface Founding {
   readonly source: string | null
 }
 
+/** Names an index of some table in the state of a service. */
+export type IndexName = readonly [service: string, index: string]
+
 /**
  * One command of the log. A batch without entries is a tick: it advances the service's time, and runs what is due. A
  * batch is ignored if its proposer had not applied all earlier batches of other replicas. An ignored batch has no effect at
@@ -101,6 +104,8 @@ export interface Batch {
    */
   readonly isSealed?: boolean
   readonly founding?: Founding
+  /** The unique indexes of the proposer's services; see `UniqueIndexes.ts`. Older versions leave it out. */
+  readonly unique?: ReadonlyArray<IndexName>
   /** The length of the entries' JSON in UTF-16 units, roughly. */
   readonly length: number
   /** About the memory that the batch takes, so that only its proposer measures it. Older versions leave it out. */
@@ -116,6 +121,7 @@ export const Batch: Schema.Codec<Batch, unknown> = Schema.Struct({
   rules: Schema.optionalKey(Schema.Natural),
   isSealed: Schema.optionalKey(Schema.Boolean),
   founding: Schema.optionalKey(Schema.Struct({ id: Schema.String, source: Schema.NullOr(Schema.String) })),
+  unique: Schema.optionalKey(Schema.Array(Schema.Tuple([Schema.String, Schema.String]))),
   length: Schema.Natural,
   bytes: Schema.optionalKey(Schema.Natural),
   entries: Schema.Array(Message.union([Open, Call, KeepAlive, Close, Configure])),

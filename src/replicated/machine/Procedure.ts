@@ -8,6 +8,7 @@ import type * as Rpc from "effect/rpc/Rpc"
 import { isStreamSchema } from "effect/rpc/RpcSchema"
 import * as Storable from "../../model/storable/Storable.ts"
 import { isAnyJson } from "../../model/storable/names.ts"
+import type { IndexDefinition } from "../../model/table/Index.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import * as Edge from "../../runtime/Edge.ts"
 import { defectSchemaOf, parseOptionsOf } from "./annotations.ts"
@@ -25,6 +26,7 @@ import type { Any, Call, Deadlines, Fullness, Outcome, Program } from "./Service
 import { StateReader } from "./snapshot/StateReader.ts"
 import { StateWriter } from "./snapshot/StateWriter.ts"
 import { isUnchecked } from "./Unchecked.ts"
+import { uniqueIndexesIn } from "./UniqueIndexes.ts"
 
 type Handle = (
   state: unknown,
@@ -70,6 +72,8 @@ export interface Compiled {
   readonly difference: Difference
   /** A digest of the Schemas of its state, its answers and its changes. */
   readonly schemas: number
+  /** The unique indexes of the tables in its state. */
+  readonly unique: ReadonlyArray<IndexDefinition>
   readonly initial: unknown
   readonly change: Edge.JsonEdge<unknown>
   readonly topics: ((change: unknown) => ReadonlyArray<string>) | undefined
@@ -196,6 +200,7 @@ export const compile = (service: Any): Compiled => {
     release: Storable.isUnchecked(service.state) ? (kept) => kept : (kept) => Edge.copy(state, kept),
     difference: differenceOf(service.state),
     schemas: shapeOf([service.state, changes, ...answers]),
+    unique: uniqueIndexesIn(service.state),
     initial,
     change: edgeOf(changes, "the Schema of its changes", refuse),
     topics: service.topics as Compiled["topics"],

@@ -14,6 +14,9 @@ export const assumed = 1
 /** From these rules on, the ready-made services handle their due rows in portions; see `Deadlines.isReplaced`. */
 export const dueInPortions = 2
 
+/** No version with earlier rules has tables, and so none has unique indexes. */
+export const withTables = 2
+
 /** From these rules on, the limits may have a quota. Older versions would drop it. */
 export const withQuota = 2
 

@@ -27,6 +27,7 @@ import { Remembered } from "./Remembered.ts"
 import * as Rules from "./Rules.ts"
 import { type Kept, measure, measured, ownerOf, SessionImage, Sessions } from "./Sessions.ts"
 import { finish, type Work } from "./snapshot/Work.ts"
+import { UniqueIndexes } from "./UniqueIndexes.ts"
 
 export type { Answer }
 
@@ -103,6 +104,7 @@ export class StateMachine {
   remembered: Remembered = new Remembered()
   /** By name, and sorted by name. */
   readonly services: ReadonlyMap<string, ServiceInstance>
+  readonly unique: UniqueIndexes
   /** Counts runs of handlers and new sessions. It makes their random numbers and names differ. */
   protected ordinal = 0
   private readonly context: EntryContext
@@ -118,8 +120,13 @@ export class StateMachine {
   ) {
     this.context = new EntryContext(outlet)
     const sorted = [...services].sort((a, b) => a.name < b.name ? -1 : 1)
+    this.unique = new UniqueIndexes(sorted)
+    // After a conflict the machine differs from the others, and stops at the end of the batch.
+    const publish: OnChanges = (service, index, changes) => {
+      if (this.unique.conflict === undefined) onChanges(service, index, changes)
+    }
     this.services = new Map(
-      sorted.map((service) => [service.name, new ServiceInstance(service, onDefect, onChanges, onCopy, onSlowState)]),
+      sorted.map((service) => [service.name, new ServiceInstance(service, onDefect, publish, onCopy, onSlowState)]),
     )
     this.inner = new InnerCalls(this.services)
   }
@@ -189,6 +196,7 @@ export class StateMachine {
     this.history = History.after(this.history, batch, this.batches++)
     this.nowMs = Math.max(this.nowMs, nowMs)
     this.context.enter(origin, rules, batch.isSealed === true)
+    this.unique.enter(batch)
     this.sessions.expire(this.nowMs, this.limits)
     this.remembered.expire(this.nowMs)
     for (const service of this.services.values()) {
@@ -196,7 +204,9 @@ export class StateMachine {
       service.follow(rules)
     }
     for (const service of this.services.values()) this.runDue(service, seed)
-    return entries.map((entry) => this.answer(entry, seed))
+    const answers = entries.map((entry) => this.answer(entry, seed))
+    stopAt(this.unique.conflict)
+    return answers
   }
 
   /** Runs a read-only procedure on a decoded payload. Its random numbers come from `seed`, and its clock shows `nowMs`. */
@@ -319,6 +329,7 @@ export class StateMachine {
     const { payload, procedure: name, request, service: serviceName } = entry
     const found = this.find(serviceName, name)
     if (typeof found === "string") throw new UnsupportedEntry({ problem: found })
+    stopAt(this.unique.lackOf(serviceName))
     const { procedure, service } = found
     const decode = () => {
       const decoded = procedure.payload.decode(payload)
@@ -343,10 +354,16 @@ export class StateMachine {
 
   /** Prepares the next run of a handler. The services that it may call do their due work first, each for itself. */
   private next(service: ServiceInstance, seed: number, provided?: Context.Context<never>): Frame<ServiceInstance> {
-    for (const used of this.inner.reachOf(service)) this.runDue(used, seed)
+    const reach = this.inner.reachOf(service)
+    for (const used of reach) this.runDue(used, seed)
+    this.unique.watch(service.service.name, reach)
     this.context.set(this.nowMs, seed, this.ordinal++, provided)
     return this.inner.frameOf(service, false, this.context, this.limits)
   }
+}
+
+const stopAt = (problem: string | undefined): void => {
+  if (problem !== undefined) throw new UnsupportedEntry({ problem })
 }
 
 const list = (names: Iterable<string>): string => Array.from(names).join(", ") || "none"

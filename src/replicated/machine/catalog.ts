@@ -20,6 +20,7 @@ import { ofText } from "../../model/digest/hash.ts"
 import type { Catalog, ServiceVersion } from "../wire/Catalog.ts"
 import { ReadOnly } from "./ReadOnly.ts"
 import type * as Service from "./Service.ts"
+import { uniqueIndexesIn } from "./UniqueIndexes.ts"
 
 /** Replicas refuse properties that their Schemas do not name; see `Exact.ts`. */
 const exact = { onExcessProperty: "error" } as const
@@ -56,9 +57,11 @@ const describe = (service: Service.Any): ServiceVersion => {
     Object.entries(service.provided ?? {}).sort(([a], [b]) => a < b ? -1 : 1)
       .flatMap(([key, schema]) => Schema.isSchema(schema) ? [[key, textOf(schema)] as const] : []),
   )
-  const digest = ofText(JSON.stringify([textOf(state), textOf(changes), payloads, answers, provided]))
+  const unique = uniqueIndexesIn(state).map(({ name }) => name).sort()
+  const digest = ofText(JSON.stringify([textOf(state), textOf(changes), payloads, answers, provided, ...unique]))
   const hex = (digest >>> 0).toString(16).padStart(8, "0")
-  const found = { name, version: label === undefined ? hex : `${label} (${hex})`, payloads, provided }
+  const version = label === undefined ? hex : `${label} (${hex})`
+  const found = { name, version, payloads, provided, ...unique.length > 0 && { unique } }
   described.set(service, found)
   return found
 }

@@ -11,13 +11,16 @@ const maxParts = 4096
 /** The encoded parts of a Schema, each once, starting with the Schema itself. Stops after `maxParts`. */
 export const partsOf = (ast: SchemaAST.AST): Generator<SchemaAST.AST> => reachableFrom(SchemaAST.toEncoded(ast))
 
-/** The same for the decoded parts. */
-export function* reachableFrom(ast: SchemaAST.AST): Generator<SchemaAST.AST> {
+/** The same for the decoded parts. `more` gives further inner parts of a part. */
+export function* reachableFrom(
+  ast: SchemaAST.AST,
+  more: (part: SchemaAST.AST) => ReadonlyArray<SchemaAST.AST> = () => [],
+): Generator<SchemaAST.AST> {
   const parts = new Set([ast])
   // This loop also reaches the parts that it adds.
   for (const part of parts) {
     yield part
-    if (parts.size < maxParts) innerOf(part).forEach((inner) => parts.add(inner))
+    if (parts.size < maxParts) { for (const inner of [...innerOf(part), ...more(part)]) parts.add(inner) }
   }
 }
 

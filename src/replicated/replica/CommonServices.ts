@@ -105,6 +105,9 @@ export class CommonServices {
     if (provided !== undefined && JSON.stringify(provided) !== JSON.stringify(own?.provided)) {
       return `the middleware of ${what} provides other values`
     }
+    if (JSON.stringify(theirs.unique) !== JSON.stringify(own?.unique)) {
+      return `${what} has other unique indexes`
+    }
     if (text === null || text === own?.payloads?.[procedure]) return undefined
     const check = this.checks.get(text) ?? Catalogs.checkOf(text)
     this.checks.set(text, check)

@@ -181,6 +181,7 @@ export class Proposer {
       rules,
       ...!this.with.rules.canAdopt && { isSealed: true },
       ...founding && { founding },
+      unique: machine.unique.names,
       length: requests.reduce((sum, { length }) => sum + length, 0),
       bytes: batchBytes + bytesIn(entries),
       entries,

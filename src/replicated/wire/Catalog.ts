@@ -17,6 +17,8 @@ export interface ServiceVersion {
   readonly payloads?: { readonly [procedure: string]: string | null }
   /** The same for each service that its middleware provides to handlers. */
   readonly provided?: { readonly [key: string]: string | null }
+  /** The names of the unique indexes in its state, sorted. Absent if there are none. */
+  readonly unique?: ReadonlyArray<string>
 }
 
 /** The services of a node, sorted by name. */
@@ -26,4 +28,5 @@ export const Catalog: Schema.Codec<Catalog, unknown> = Schema.Array(Schema.Struc
   version: Schema.String,
   payloads: Schema.optionalKey(Schema.Record(Schema.String, Schema.NullOr(Schema.String))),
   provided: Schema.optionalKey(Schema.Record(Schema.String, Schema.NullOr(Schema.String))),
+  unique: Schema.optionalKey(Schema.Array(Schema.String)),
 }))

@@ -1,0 +1,88 @@
+/** A cluster whose service gains or loses a unique index. */
+import { expect, it } from "@effect/vitest"
+import { Effect, Schema } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { ReadOnly, ReplicatedService, Table } from "@synod/synod"
+import { founder, id, machines, simulate } from "./simulated.ts"
+
+const User = Schema.Struct({ name: Schema.String, email: Schema.String })
+type User = typeof User.Type
+
+const usersWith = (unique: { readonly [name: string]: (user: User) => string | undefined }) => {
+  const state = Table.schema(User, { key: ({ name }) => name, unique })
+  return ReplicatedService.make("Users", {
+    rpcs: RpcGroup.make(
+      Rpc.make("Add", { payload: User, error: Table.DuplicateKey }),
+      Rpc.make("Names", { success: Schema.Array(Schema.String) }).annotate(ReadOnly, true),
+    ),
+    state,
+    initial: Table.empty(state),
+    handlers: {
+      *Add(users, user) {
+        return [yield* Effect.fromResult(Table.insert(users, user)), undefined]
+      },
+      *Names(users) {
+        return [users, Array.from(users, ({ name }) => name)]
+      },
+    },
+  })
+}
+
+const Lax = usersWith({})
+const Strict = usersWith({ email: ({ email }) => email })
+
+/** Runs one version on all nodes. `deploy` restarts some of them with another. */
+const clusterOf = Effect.fnUntraced(function* (first: typeof Lax) {
+  const program = (node: string, service: typeof Lax) => founder(node, "abc", { services: [service] })
+  const programs: Record<string, ReturnType<typeof founder>> = {}
+  for (const node of "abc") programs[node] = program(node, first)
+  const { failures, on, site } = yield* machines(programs)
+  const deploy = Effect.fnUntraced(function* (nodes: string, service: typeof Lax) {
+    for (const node of nodes) yield* site.crash(id(node))
+    for (const node of nodes) programs[node] = program(node, service)
+    for (const node of nodes) yield* site.restart(id(node))
+    yield* Effect.sleep("5 seconds")
+  })
+  return {
+    deploy,
+    failures,
+    Add: (user: User) => Effect.flatMap(on("a")(first.client), ({ Add }) => Add(user)),
+    Names: () => Effect.flatMap(on("a")(first.client), ({ Names }) => Names()),
+  }
+})
+
+const ann = { name: "ann", email: "home" }
+const bob = { name: "bob", email: "home" }
+
+it.effect("a node stops rather than lose an acknowledged write to a new unique index", () =>
+  simulate(Effect.gen(function* () {
+    const { Add, deploy, failures, Names } = yield* clusterOf(Lax)
+    yield* Effect.forEach([ann, bob], Add)
+    yield* deploy("abc", Strict)
+    expect(`${[...failures.values()]}`).toMatch(/unique index "email" of service "Users" refuses a row of an entry/)
+    yield* deploy("abc", Lax)
+    expect(yield* Names()).toEqual(["ann", "bob"])
+  })))
+
+it.effect("a new unique index that refuses no old row takes effect once the last node has it", () =>
+  simulate(Effect.gen(function* () {
+    const { Add, deploy, failures, Names } = yield* clusterOf(Lax)
+    yield* Add(ann)
+    yield* deploy("ab", Strict)
+    expect((yield* Effect.flip(Add(bob))).message).toMatch(/node "[abc]" could not.*has other unique indexes/)
+    yield* deploy("c", Strict)
+    expect(yield* Effect.flip(Add(bob))).toMatchObject({ _tag: "DuplicateKey", index: "email" })
+    yield* deploy("abc", Strict)
+    expect(yield* Names()).toEqual(["ann"])
+    expect(failures).toEqual(new Map())
+  })))
+
+it.effect("a node stops rather than apply a refused call without its unique index", () =>
+  simulate(Effect.gen(function* () {
+    const { Add, deploy, failures, Names } = yield* clusterOf(Strict)
+    yield* Effect.andThen(Add(ann), Effect.flip(Add(bob)))
+    yield* deploy("abc", Lax)
+    expect(`${[...failures.values()]}`).toMatch(/service "Users" with the unique index "email", which this node lacks/)
+    yield* deploy("abc", Strict)
+    expect(yield* Names()).toEqual(["ann"])
+  })))
