@@ -82,8 +82,8 @@ const sectionOf = (found: ReadonlyArray<Restart>, times: number): Section => ({
     })),
   }],
   notes: [
-    "A snapshot replaces the log once `snapshotBytes` have been applied since the last one, or as many bytes as the last one " +
-    "has, if it is longer. A random factor makes that up to half as early. The default is 64 MiB.",
+    "A snapshot replaces the log once `snapshotBytes` have been applied since the last one, or half as many as the last one " +
+    "has, if that is more. A random factor makes that up to half as early. The default is 64 MiB.",
   ],
 })
 
