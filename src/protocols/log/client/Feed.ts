@@ -4,7 +4,9 @@
  *
  * @module
  */
-import { Effect, Option, type Schema, Stream } from "effect"
+import { Clock, Effect, Option, type Schema, Stream } from "effect"
+import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
+import { rest } from "../../../internal/time/rest.ts"
 import * as Log from "../../../model/Log.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import * as Slot from "../../../model/Slot.ts"
@@ -17,6 +19,9 @@ type Commands = ReadonlyArray<Schema.Json>
 
 /** How many slots a stream reads at a time. */
 const pageSlots = 64
+
+/** How long a reader with a backlog may keep the node busy before it must rest. */
+const busyMs = 10
 
 /** Keeps what a node has reported, and streams it to readers of any speed. */
 export class Feed<in out E> {
@@ -84,13 +89,25 @@ export class Feed<in out E> {
 
   /** Gives `take` the decided slots from one on, and those to come. */
   follow(from: Slot.Slot, take: Take): Effect.Effect<never, E | Compacted> {
+    const deliver = Clock.clockWith((clock) => this.deliver(from, take, clock))
+    return Effect.flatMap(deliver, (next) => Effect.andThen(rest, this.follow(next, take)))
+  }
+
+  /** Gives `take` slots until a backlog has kept it busy for too long. Returns the next slot. */
+  private deliver(from: Slot.Slot, take: Take, clock: Clock.Clock): Effect.Effect<Slot.Slot, E | Compacted> {
     return Effect.withFiber(({ currentDispatcher }) =>
       Effect.callback((resume) => {
         let next = from
         let isOver = false
         let stopWaiting = () => {}
+        let restAtMs: number | undefined
         /** Later in the same turn, so that the replica can first send its messages to nodes that wait for them. */
         const readSoon = () => currentDispatcher.scheduleTask(read, 0)
+        const pause = () => {
+          const nowMs = monotonicMs(clock)
+          restAtMs ??= nowMs + busyMs
+          return nowMs < restAtMs ? readSoon() : resume(Effect.succeed(next))
+        }
         const read = () => {
           try {
             while (!isOver && next < Log.endIndex(this.slots)) {
@@ -98,11 +115,12 @@ export class Feed<in out E> {
               const commands = Log.get(this.slots, slot)
               if (commands === undefined) return resume(Effect.fail(this.compacted))
               next = Slot.advance(slot)
-              if (!take({ slot, commands })) return readSoon()
+              if (!take({ slot, commands })) return pause()
             }
           } catch (defect) {
             return resume(Effect.die(defect))
           }
+          restAtMs = undefined
           if (!isOver) stopWaiting = this.more.once((failure) => failure === undefined ? readSoon() : resume(failure))
         }
         read()

@@ -1,5 +1,6 @@
 import { expect, it } from "@effect/vitest"
-import { Cause, Effect, Exit, Fiber, Option } from "effect"
+import { Cause, Clock, Effect, Exit, Fiber, Option } from "effect"
+import { TestClock } from "effect/testing"
 import { Slot } from "../../../../src/model/Slot.ts"
 import { Feed } from "../../../../src/protocols/log/client/Feed.ts"
 import { Compacted } from "../../../../src/protocols/mod.ts"
@@ -45,6 +46,36 @@ it.effect("Feed.follow: yields to other fibers when the reader asks for it, and 
     expect(given).toEqual([[1, "b"]])
     yield* Effect.yieldNow
     expect(given).toEqual([[1, "b"], [2, "c"], [3, "d"]])
+  }))
+
+/** Follows with a reader that needs 6 ms for each slot, and pauses after each. */
+const followedSlowly = Effect.fnUntraced(function* (feed: Feed<Error>) {
+  let nanos = 0n
+  const clock = { ...yield* Clock.Clock, monotonicTimeNanosUnsafe: () => nanos }
+  const take = () => (nanos += 6_000_000n, false)
+  return (yield* Effect.provideService(followed(feed, take), Clock.Clock, clock)).given
+})
+
+const manyTurns = Effect.repeat(Effect.yieldNow, { times: 20 })
+
+it.effect("Feed.follow: a reader with a backlog sleeps from time to time, so that the node reads its sockets", () =>
+  Effect.gen(function* () {
+    const given = yield* followedSlowly(feedOf(..."abcdef"))
+    yield* manyTurns
+    expect(given).toEqual([[1, "b"], [2, "c"], [3, "d"]])
+    yield* Effect.andThen(TestClock.adjust(1), manyTurns)
+    expect(given).toEqual([[1, "b"], [2, "c"], [3, "d"], [4, "e"], [5, "f"]])
+  }))
+
+it.effect("Feed.follow: a reader that keeps up never sleeps", () =>
+  Effect.gen(function* () {
+    const feed = feedOf("a")
+    const given = yield* followedSlowly(feed)
+    for (let n = 1; n <= 9; n++) {
+      feed.decide(slot(n), [])
+      yield* manyTurns
+    }
+    expect(given).toHaveLength(9)
   }))
 
 it.effect("Feed.follow: a slot that is decided while the reader takes another comes next", () =>
