@@ -4,27 +4,51 @@
  * @module
  */
 import { Effect, Option } from "effect"
-import { Argument, Command, Flag } from "effect/cli"
+import { Argument, CliError, Command, Flag } from "effect/cli"
 import type { Expectation } from "../../services/keyvalue/mod.ts"
 import * as Kv from "../kv.ts"
+import { readValue } from "../readValue.ts"
 import { asClient, client } from "./asClient.ts"
-import { usageError } from "./ending.ts"
+import { runCommand, usageError } from "./ending.ts"
 import { count, text } from "./flags.ts"
 import { withJson } from "./json.ts"
 
 const key = Argument.String("key").pipe(Argument.withDescription('The key. Put one that begins with "-" after --'))
-const value = Argument.String("value").pipe(
-  Argument.withDescription('The value. Put -h, or one that begins with "--", after --'),
-)
+const value = {
+  given: Argument.String("value").pipe(
+    Argument.withDescription('The value. Put -h, or one that begins with "--", after --'),
+    Argument.optional,
+  ),
+  file: Flag.optional(text("file", "FILE", "Read the value from this file instead, or from standard input for -")),
+}
 const prefix = text("prefix", "PREFIX", "Only keys with this prefix").pipe(Flag.withDefault(""))
+
+const valueOf = Effect.fnUntraced(
+  function* (command: string, { file, given }: Command.Command.Config.Infer<typeof value>) {
+    if (Option.isSome(given) && Option.isSome(file)) {
+      return yield* usageError(command, "Give a value or --file, not both")
+    }
+    if (Option.isSome(given)) return given.value
+    if (Option.isSome(file)) return yield* runCommand(readValue(file.value))
+    return yield* new CliError.ShowHelp({
+      commandPath: command.split(" "),
+      errors: [new CliError.MissingArgument({ argument: "value" })],
+    })
+  },
+)
 
 const get = Command.make("get", { ...client, key }, ({ key, ...at }) => asClient(at, Kv.get(key))).pipe(
   withJson,
   Command.withDescription("Prints the current value of a key"),
 )
 
-const put = Command.make("put", { ...client, key, value }, ({ key, value, ...at }) => asClient(at, Kv.put(key, value)))
-  .pipe(withJson, Command.withDescription("Writes a value, and prints its revision"))
+const put = Command.make(
+  "put",
+  { ...client, key, value },
+  Effect.fnUntraced(function* ({ key, value, ...at }) {
+    yield* asClient(at, Kv.put(key, yield* valueOf("synod kv put", value)))
+  }),
+).pipe(withJson, Command.withDescription("Writes a value, and prints its revision"))
 
 const remove = Command.make(
   "delete",
@@ -58,11 +82,10 @@ const cas = Command.make(
       Flag.optional,
     ),
   },
-  ({ expected, key, value, ...at }) =>
-    asClient(
-      at,
-      Kv.compareAndSwap(key, value, Option.match(expected, { onNone: () => absent, onSome: (value) => ({ value }) })),
-    ),
+  Effect.fnUntraced(function* ({ expected, key, value, ...at }) {
+    const expectation = Option.match(expected, { onNone: () => absent, onSome: (value) => ({ value }) })
+    yield* asClient(at, Kv.compareAndSwap(key, yield* valueOf("synod kv cas", value), expectation))
+  }),
 ).pipe(withJson, Command.withDescription("Compares and swaps: writes a value only if the current one is as expected"))
 
 const range = Command.make(
