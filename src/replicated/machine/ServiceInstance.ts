@@ -62,7 +62,7 @@ const endlessProblem =
 const stillDueProblem = "it left its row due at the same time; remove the row, or change when it is due"
 
 /** The most due rows that a service handles in one batch. Old entries depend on it, so only new rules can change it. */
-const rowsPerBatch = 256
+export const rowsPerBatch = 256
 
 const noService =
   `handlers have none of their node's services; let a middleware provide it, and give it a Schema in "provided"`

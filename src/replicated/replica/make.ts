@@ -11,6 +11,7 @@ import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import { Views } from "../../protocols/Views.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
+import { Backlogs } from "./Backlogs.ts"
 import { Checkpoints } from "./Checkpoints.ts"
 import { CommonRules } from "./CommonRules.ts"
 import { Compactor } from "./Compactor.ts"
@@ -138,6 +139,7 @@ export const make: (
     const observeTime = () => serviceClock.observe(machine.nowMs, machine.origin === origin ? "itself" : "another")
     const draw = () => random.nextDoubleUnsafe()
     const compactor = new Compactor({ log, machine, budget, compactAfterLength, draw, fork, onDefect })
+    const backlogs = new Backlogs((message) => fork(Effect.logWarning(message)))
     const applier = new Applier({
       log,
       machine,
@@ -145,7 +147,10 @@ export const make: (
       checkpoints,
       compactor,
       onApplied: (batch, answers) => {
-        if (answers !== undefined) observeTime()
+        if (answers !== undefined) {
+          observeTime()
+          backlogs.observe(machine)
+        }
         if (batch.founding !== undefined) identification.observe()
         rules.observe()
         proposer.applied(batch, answers)
