@@ -1,6 +1,8 @@
 import { describe, expect, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Metric } from "effect"
 import { KeyValue } from "@synod/synod"
+import { Replica } from "../../src/replicated/mod.ts"
+import { observe } from "../../src/serve/observability/gauges.ts"
 import { founder, machines, simulate } from "./simulated.ts"
 
 const withQuota = (node: string, quota: number | string, founders = "abc") =>
@@ -26,6 +28,21 @@ describe("The quota of the key-value store", () => {
       expect([yield* has("a", "first"), yield* has("a", "second")]).toEqual([true, true])
       yield* put("a", "first", "shorter")
       expect(yield* Effect.flip(put("a", "third"))).toMatchObject({ _tag: "LimitExceeded", most: 10 })
+    })))
+
+  it.effect("has a metric, and so has its use", () =>
+    simulate(Effect.gen(function* () {
+      const { on, put } = yield* machines({ a: withQuota("a", 1000, "a") })
+      yield* put("a", "key", "x".repeat(600))
+      const metrics = yield* on("a")(Effect.andThen(Effect.flatMap(Replica, observe), Metric.snapshot))
+      const attributes = { service: "KeyValue", table: "state.entries" }
+      for (
+        const metric of [
+          { id: "synod_quota", state: { value: 1000 } },
+          { id: "synod_table_rows", attributes, state: { value: 1 } },
+          { id: "synod_table_weight", attributes, state: { value: 600 + 2 * 3 + 128 } },
+        ]
+      ) expect(metrics).toContainEqual(expect.objectContaining(metric))
     })))
 
   it.effect("is the leader's on every replica", () =>

@@ -62,3 +62,10 @@ export function* tablesIn(
     for (const [name, part] of Object.entries(value)) if (isObject(part)) yield* tablesIn(part, [...path, name], seen)
   }
 }
+
+/** The part of a state to which these names lead, or `undefined`. */
+export const partAt = (state: unknown, path: ReadonlyArray<string>): unknown => {
+  let part = state
+  for (const name of path) part = isObject(part) ? part[name] : undefined
+  return part
+}

@@ -5,7 +5,7 @@
  */
 import { Iterable, Option, Predicate, Schema } from "effect"
 import { isObject } from "../../model/storable/containers.ts"
-import { tablesIn } from "../../model/storable/tables.ts"
+import { partAt, tablesIn } from "../../model/storable/tables.ts"
 import { dueIndex } from "../../model/table/Definition.ts"
 import type { Key } from "../../model/table/Key.ts"
 import { Cursor } from "../../model/table/Range.ts"
@@ -22,12 +22,6 @@ export interface DueTable {
 }
 
 const nameOf = (root: string, path: ReadonlyArray<string>): string => [root, ...path].join(".")
-
-const partAt = (state: unknown, path: ReadonlyArray<string>): unknown => {
-  let part = state
-  for (const name of path) part = isObject(part) ? part[name] : undefined
-  return part
-}
 
 const hasDueRows = (part: unknown): part is TableValue => part instanceof TableValue && part.definition.hasDueRows
 

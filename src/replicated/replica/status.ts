@@ -17,6 +17,7 @@ import type { Comparison } from "./Comparison.ts"
 import { warningOf } from "./Diverged.ts"
 import type { MemoryBudget } from "./MemoryBudget.ts"
 import type { Options } from "./options.ts"
+import { tableSizesOf } from "./tableSizes.ts"
 import type { ViewRequests } from "./ViewRequests.ts"
 
 /** The parts that have something to report. */
@@ -53,14 +54,15 @@ export const make = (
   }: Options,
   { applier, budget, compactor, comparison, digests, log, machine, retired, viewRequests }: Parts,
 ) =>
-({ catalog, id, isPeer = false }: AskStatus): Effect.Effect<Status> =>
+({ catalog, id, isPeer = false, withTables = false }: AskStatus): Effect.Effect<Status> =>
   Effect.map(
     Effect.all([log.status, diskBytes, warnings]),
     ([{ decided, first, leader, reign, votes }, bytes, warnings]) => {
       const { keptBytes, mostBytes } = budget.own
       const divergences = comparison?.divergences
       const why = retired()
-      const ofQuota = Option.contains(leader, node) ? [] : otherQuota(host?.quota, machine.limits.quota)
+      const { quota } = machine.limits
+      const ofQuota = Option.contains(leader, node) ? [] : otherQuota(host?.quota, quota)
       const own = Catalogs.of(services)
       return Status({
         id,
@@ -86,6 +88,7 @@ export const make = (
         ...host && { cluster: host.identity() },
         ...divergences && { divergences },
         ...isPeer && { digests: digests(), disk: host?.disk() },
+        ...withTables && { quota, tables: tableSizesOf(machine) },
         ...viewRequests.view && { view: viewRequests.view },
       })
     },

@@ -14,6 +14,15 @@ import { Digests, Divergence } from "./Digests.ts"
 
 const Count: Schema.Natural = Schema.Natural
 
+/** The size of a table in the state of a service. */
+export interface TableSize {
+  readonly service: string
+  /** Its place, as in "state.entries". */
+  readonly table: string
+  readonly rows: number
+  readonly weight: number
+}
+
 /** The status of a node. */
 export interface Status {
   readonly _tag: "Status"
@@ -56,6 +65,9 @@ export interface Status {
   readonly divergences?: ReadonlyArray<Divergence> | undefined
   /** The versions of its services. Older nodes do not send them. */
   readonly services?: Catalog | undefined
+  /** On request: the quota that the log has set, if any, and the sizes of tables. */
+  readonly quota?: number | undefined
+  readonly tables?: ReadonlyArray<TableSize> | undefined
   /** For peers only: what the node has computed, and how far its disk has come. */
   readonly digests?: Digests | undefined
   readonly disk?: { readonly id: string; readonly mark: Mark } | undefined
@@ -85,6 +97,10 @@ export const Status: Message.Message<Status> = Message.make("Status", {
   cluster: Schema.optional(Identity),
   divergences: Schema.optional(Schema.Array(Divergence)),
   services: Schema.optional(Catalog),
+  quota: Schema.optional(Count),
+  tables: Schema.optional(
+    Schema.Array(Schema.Struct({ service: Schema.String, table: Schema.String, rows: Count, weight: Schema.Number })),
+  ),
   digests: Schema.optional(Digests),
   disk: Schema.optional(Schema.Struct({ id: Schema.String, mark: Mark })),
 })

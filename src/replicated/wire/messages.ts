@@ -139,7 +139,8 @@ export const AwaitLeader: Message.Message<AwaitLeader> = Message.make("AwaitLead
 
 /**
  * Asks for the status of the node. With `afterView`, a node with views answers once it is in a later one. With
- * `onceIdentified`, it answers once it knows its cluster's id. With `isPeer`, it adds what nodes compare.
+ * `onceIdentified`, it answers once it knows its cluster's id. With `isPeer`, it adds what nodes compare. With
+ * `withTables`, it adds the sizes of its tables.
  */
 export interface AskStatus {
   readonly _tag: "AskStatus"
@@ -147,6 +148,7 @@ export interface AskStatus {
   readonly afterView?: number | undefined
   readonly onceIdentified?: boolean | undefined
   readonly isPeer?: boolean | undefined
+  readonly withTables?: boolean | undefined
   /** The digest of a peer's catalog. If the node has another, its answer describes the payloads too. */
   readonly catalog?: number | undefined
 }
@@ -155,6 +157,7 @@ export const AskStatus: Message.Message<AskStatus> = Message.make("AskStatus", {
   afterView: added.count,
   onceIdentified: added.flag,
   isPeer: added.flag,
+  withTables: added.flag,
   catalog: Schema.optional(Schema.Int),
 })
 

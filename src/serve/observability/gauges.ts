@@ -6,6 +6,7 @@
 import { Effect, Metric, Option } from "effect"
 import type { ReplicaService } from "../../replicated/mod.ts"
 import { AskStatus, type Status } from "../../replicated/wire/messages.ts"
+import type { TableSize } from "../../replicated/wire/Status.ts"
 
 const gauge = (name: string, description: string): Metric.Gauge<number> => Metric.gauge(name, { description })
 
@@ -35,7 +36,17 @@ const gauges: ReadonlyArray<readonly [Metric.Gauge<number>, (status: Status) => 
     ({ divergences = [] }) => divergences.length,
   ],
   [gauge("synod_sessions", "open sessions of clients"), ({ sessions }) => sessions],
+  [gauge("synod_quota", "the quota that the leader has set, or 0 before it has"), ({ quota = 0 }) => quota],
 ]
+
+const tableRows = gauge("synod_table_rows", "rows in a table of a service")
+const tableWeight = gauge("synod_table_weight", "the sum of the weights of these rows")
+
+const observeTable = ({ rows, service, table, weight }: TableSize): Effect.Effect<void> =>
+  Effect.andThen(
+    Metric.update(Metric.withAttributes(tableRows, { service, table }), rows),
+    Metric.update(Metric.withAttributes(tableWeight, { service, table }), weight),
+  )
 
 /** Always 1: the version is in its label, so that a query can count the nodes of each. */
 const build = (version: string): Metric.Gauge<number> =>
@@ -47,7 +58,7 @@ const statusOf = (replica: ReplicaService): Effect.Effect<Option.Option<Status>>
     const connection = replica.connect((response) =>
       resume(Effect.succeed(response._tag === "Status" ? Option.some(response) : Option.none()))
     )
-    connection.request(AskStatus({ id: 0 }))
+    connection.request(AskStatus({ id: 0, withTables: true }))
     return Effect.sync(() => connection.close())
   })
 
@@ -58,9 +69,10 @@ export const observe = (replica: ReplicaService): Effect.Effect<void> =>
     Option.match({
       onNone: () => Effect.void,
       onSome: (status) =>
-        Effect.andThen(
+        Effect.all([
           Metric.update(build(status.version), 1),
-          Effect.forEach(gauges, ([gauge, read]) => Metric.update(gauge, read(status)), { discard: true }),
-        ),
+          ...gauges.map(([gauge, read]) => Metric.update(gauge, read(status))),
+          ...status.tables?.map(observeTable) ?? [],
+        ], { discard: true }),
     }),
   )

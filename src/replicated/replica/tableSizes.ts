@@ -1,0 +1,19 @@
+/**
+ * Measures the tables in the states of services.
+ *
+ * @module
+ */
+import { partAt, tablesIn } from "../../model/storable/tables.ts"
+import { TableValue } from "../../model/table/value.ts"
+import type { StateMachine } from "../machine/StateMachine.ts"
+import type { TableSize } from "../wire/Status.ts"
+
+/** Looks only where the initial states have tables, since a search of a large state would take long. */
+export const tableSizesOf = ({ services }: StateMachine): ReadonlyArray<TableSize> =>
+  Array.from(services.values()).flatMap(({ service: { initial, name }, value }) =>
+    Array.from(tablesIn(initial)).flatMap(([path]) => {
+      const part = partAt(value, path)
+      if (!(part instanceof TableValue)) return []
+      return [{ service: name, table: ["state", ...path].join("."), rows: part.size, weight: part.weight }]
+    })
+  )
