@@ -23,7 +23,10 @@ const room = (
 
 /** The arrows of the design, from the ground up. A file belongs to the first room whose `files` it matches. */
 export const rooms: ReadonlyArray<Room> = [
-  room("pure helpers", [], { files: /^src\/internal\/(rows\/|(counted|lazy|messageOf|TaggedError)\.ts$)/, pure: true }),
+  room("pure helpers", [], {
+    files: /^src\/internal\/(rows\/|(counted|lazy|messageOf|redacted|TaggedError)\.ts$)/,
+    pure: true,
+  }),
   room("modules of Node", [], { files: /^src\/internal\/builtin\.ts$/ }),
   room("internal/time", []),
   room("encodings", ["modules of Node"], { files: /^src\/internal\/(crc32|sha256|structuredText)\.ts$/ }),

@@ -5,6 +5,7 @@
  */
 import { Duration, Effect, Redacted, Schema } from "effect"
 import { NodeId } from "../../model/NodeId.ts"
+import { redacted } from "../../internal/redacted.ts"
 import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import type { Admission } from "./Admission.ts"
 import { problemWithTls } from "./problemWithTls.ts"
@@ -73,7 +74,7 @@ export interface Options {
    * Shared by all nodes of the cluster, and known to nobody else. At least 16 characters; best 32 random bytes in
    * base64.
    */
-  readonly secret: Redacted.Redacted<string>
+  readonly secret: string | Redacted.Redacted<string>
   readonly tls?: Tls
   readonly limits?: Limits
   readonly pace?: Pace
@@ -82,7 +83,8 @@ export interface Options {
 }
 
 /** Options with every default filled in. Durations are in milliseconds. */
-export interface Settings extends Pick<Options, "self" | "listen" | "cluster" | "secret"> {
+export interface Settings extends Pick<Options, "self" | "listen" | "cluster"> {
+  readonly secret: Redacted.Redacted<string>
   readonly peers: ReadonlyMap<NodeId, string>
   readonly tls: Tls | undefined
   readonly frameBytes: number
@@ -147,6 +149,7 @@ export const resolveOptions: (options: Options) => Effect.Effect<Settings, Inval
     const [first, most] = pace.reconnect ?? ["50 millis", "5 seconds"]
     const settings: Settings = {
       ...options,
+      secret: redacted(options.secret),
       tls,
       // Checked below, each name with its URL.
       peers: new Map(Object.entries(peers).filter(([peer]) => peer !== options.self) as Array<[NodeId, string]>),

@@ -5,7 +5,7 @@
  */
 import { Effect, Layer, Redacted } from "effect"
 import { hasBuiltins } from "../../internal/builtin.ts"
-import { redacted } from "../wire/redacted.ts"
+import { redacted } from "../../internal/redacted.ts"
 import * as Token from "../wire/token.ts"
 import * as BrowserSockets from "./browserSockets.ts"
 import { atClientPort } from "./Discovery.ts"

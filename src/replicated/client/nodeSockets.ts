@@ -14,7 +14,7 @@ import { type Failure, isPlain, problemOf } from "../../network/websocket/tlsFai
 import { secured } from "../../network/websocket/pem.ts"
 import { problemWithTls } from "../../network/websocket/problemWithTls.ts"
 import { Timers } from "../../internal/time/Timers.ts"
-import { redacted } from "../wire/redacted.ts"
+import { redacted } from "../../internal/redacted.ts"
 import * as Token from "../wire/token.ts"
 import * as Dialogue from "./Dialogue.ts"
 import { TokenRefused } from "./errors.ts"

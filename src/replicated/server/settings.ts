@@ -8,7 +8,7 @@ import type { NodeId } from "../../model/NodeId.ts"
 import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { problemWithTls } from "../../network/websocket/problemWithTls.ts"
 import { frameLength } from "../wire/frames.ts"
-import { redacted } from "../wire/redacted.ts"
+import { redacted } from "../../internal/redacted.ts"
 import * as Token from "../wire/token.ts"
 import { originOf } from "./pages.ts"
 

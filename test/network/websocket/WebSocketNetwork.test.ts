@@ -7,7 +7,7 @@ import type { Envelope } from "../../../src/network/mod.ts"
 import type { Options } from "../../../src/network/websocket/mod.ts"
 import { conformance } from "../conformance.ts"
 import { Timers } from "../../../src/internal/time/Timers.ts"
-import { counted, datagram, id, meet, node, run, until } from "./nodes.ts"
+import { counted, datagram, id, meet, node, run, secret, until } from "./nodes.ts"
 
 const HostTimers = Timers.defaultValue()
 
@@ -25,6 +25,13 @@ describe("WebSocketNetwork", () => {
     run(Effect.gen(function* () {
       const exit = yield* Effect.exit((yield* node("a")).attach(id("b"), () => {}))
       expect(Exit.isFailure(exit) && Cause.pretty(exit.cause)).toContain(`this is the network of node "a", not of "b"`)
+    })))
+
+  it("takes the secret as text too, as clients take their token", () =>
+    run(Effect.gen(function* () {
+      const [a, b] = [yield* node("a", { secret }), yield* node("b", { secret: Redacted.make(secret) })]
+      yield* meet({ a, b })
+      expect(yield* a.peers).toMatchObject([{ node: "b", isConnected: true }])
     })))
 
   it("delivers what a node sends to itself", () =>

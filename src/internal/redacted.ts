@@ -1,5 +1,5 @@
 /**
- * Secrets in the options of clients and servers.
+ * Secrets in the options of clients, servers and networks.
  *
  * @module
  */
