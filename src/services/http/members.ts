@@ -7,7 +7,7 @@ import * as HttpApiEndpoint from "effect/http-api/HttpApiEndpoint"
 import * as HttpApiGroup from "effect/http-api/HttpApiGroup"
 import * as OpenApi from "effect/http-api/OpenApi"
 import { Change, Progress, Roster } from "../../model/Reconfiguration.ts"
-import { changeRefused, ofCluster } from "./problems.ts"
+import { changeRefused, ofChanges, ofCluster } from "./problems.ts"
 
 export const MembersGroup = HttpApiGroup.make("members").add(
   HttpApiEndpoint.get("list", "/v1/members", { success: Roster, error: ofCluster }).annotateMerge(OpenApi.annotations({
@@ -17,10 +17,10 @@ export const MembersGroup = HttpApiGroup.make("members").add(
   HttpApiEndpoint.post("change", "/v1/members/changes", {
     payload: Change,
     success: Progress,
-    error: [changeRefused, ...ofCluster],
+    error: [changeRefused, ...ofChanges],
   }).annotateMerge(OpenApi.annotations({
     summary: "Change the members or the protocol",
-    description: "Takes the next step towards a change. Repeat the request until `isDone` is true, also after a 503. " +
-      "An address is `HOST:PEER-PORT:CLIENT-PORT`. If the nodes have an `operatorToken`, show that one.",
+    description: "Takes the next step towards a change. Repeat the request until `isDone` is true, also after a 503: " +
+      "the change may then still take effect. An address is `HOST:PEER-PORT:CLIENT-PORT`. If the nodes have an `operatorToken`, show that one.",
   })),
 ).annotateMerge(OpenApi.annotations({ title: "Members" }))

@@ -26,6 +26,7 @@ const problem = <E extends Described>(
   name: E["_tag"] | "KeyReused",
   status: number,
   title: string,
+  identifier = `${name}Problem`,
 ) => {
   const fixed = { type: `urn:synod:problem:${name}`, title, status }
   return Schema.Struct({
@@ -34,7 +35,7 @@ const problem = <E extends Described>(
     status: Schema.Literal(status),
     detail: Schema.String,
     error,
-  }).annotate({ identifier: `${name}Problem` }).pipe(
+  }).annotate({ identifier }).pipe(
     Schema.decodeTo(
       Schema.toType(error),
       SchemaTransformation.transform({
@@ -73,6 +74,14 @@ const KeyReused = client.Rejected.check(Schema.makeFilter(({ reason }) => reason
 /** The same for requests that make a call, which may have an `Idempotency-Key`. The first that matches counts. */
 export const ofCalls = [
   problem(KeyReused, "KeyReused", 422, "The key belongs to another request"),
+  ...ofCluster,
+] as const
+
+const Unconfirmed = client.Unavailable.check(Schema.makeFilter(({ mayTakeEffect }) => mayTakeEffect === true))
+
+/** The same for changes of the members or the protocol. Nobody can take back a change that a node has proposed. */
+export const ofChanges = [
+  problem(Unconfirmed, "Unavailable", 503, "The change may still take effect", "UnconfirmedProblem"),
   ...ofCluster,
 ] as const
 
