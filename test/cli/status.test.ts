@@ -21,6 +21,16 @@ const output = <E extends Error>(
 
 const three = Effect.suspend(() => machines({ a: founder("a"), b: founder("b"), c: founder("c") }))
 
+/** Founder c loses its disk before b has started. Only a has heard from both, so b and c wait for each other. */
+const stuckFounders = Effect.gen(function* () {
+  const programs: Parameters<typeof machines>[0] = { a: founder("a"), b: undefined, c: founder("c") }
+  const cluster = yield* machines(programs)
+  yield* cluster.site.loseDisk(id("c"))
+  programs["b"] = founder("b")
+  yield* Effect.forEach("cb", cluster.restart)
+  return cluster
+})
+
 describe("synod status", () => {
   it.effect("lists a removed node that it was given for as long as that node runs", () =>
     simulate(Effect.gen(function* () {
@@ -45,6 +55,13 @@ describe("synod status", () => {
       expect(said).not.toMatch(/start them|no answer/)
       expect(said).toMatch(/2 nodes run, but none can be used, for the reasons above$/)
     })))
+
+  it.effect("tells founders to start over if one has lost its disk before the cluster began", () =>
+    simulate(Effect.gen(function* () {
+      const said = yield* output(status, (yield* stuckFounders).client("abc"))
+      expect(said).toMatch(/^b, c have no vote, and no member holds any data\..*--disk new/m)
+      expect(said).not.toContain("recover")
+    })))
 })
 
 describe("synod members", () => {
@@ -57,6 +74,12 @@ describe("synod members", () => {
       yield* Effect.sleep("5 seconds")
       const said = yield* output(Members.list, client("abc"))
       expect(said).toMatch(/\| b .*no vote yet +\| catching up.*\n\| c .*no vote yet +\| catching up/)
+    })))
+
+  it.effect("is answered by a founder that has got its vote, although there has never been a leader", () =>
+    simulate(Effect.gen(function* () {
+      const said = yield* output(Members.list, (yield* stuckFounders).client("abc"))
+      expect(said).toContain("b has no vote yet, and c has no vote yet")
     })))
 
   it.effect("remove says so if it knows no such node, and suggests one that is close", () =>

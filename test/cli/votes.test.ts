@@ -1,6 +1,7 @@
 /** What `synod status` says about members without a vote. */
 import { expect, it } from "vitest"
 import { adviceOnVotes } from "../../src/cli/votes.ts"
+import { Slot } from "../../src/model/Slot.ts"
 import * as View from "../../src/model/View.ts"
 import { id } from "../protocols/log/Replicas.ts"
 
@@ -9,7 +10,7 @@ const viewOf = (members: string): View.View =>
 
 /** The answers of these nodes. */
 const answers = (view: View.View, nodes: string, votes: boolean, ...warnings: ReadonlyArray<string>) =>
-  Array.from(nodes, (name) => ({ node: id(name), view, votes, warnings }))
+  Array.from(nodes, (name) => ({ node: id(name), view, votes, warnings, decided: Slot.make(votes ? 1 : 0) }))
 
 const advice = (members: string, voters: string, others: string) =>
   adviceOnVotes([...answers(viewOf(members), voters, true), ...answers(viewOf(members), others, false)])
@@ -25,6 +26,12 @@ it("says whom one member waits for, even if it answers at two addresses", () => 
 it("names the last resort only if too few members are left to serve", () => {
   expect(advice("abc", "b", "ac")).toMatch(/^a, c have no vote.*wait for each other.*members recover/)
   expect(advice("abcde", "b", "ac")).toMatch(/^a, c have no vote.*wait for each other.*members replace/)
+})
+
+it("advises to start over only if all members answer, and none holds data", () => {
+  expect(advice("abc", "", "abc")).toMatch(/no member holds any data.*--disk new.*restore a backup/)
+  expect(advice("abc", "", "ac")).toMatch(/^a, c have no vote.* down\.$/)
+  expect(advice("abc", "b", "ac")).not.toContain("--disk new")
 })
 
 it("adds nothing to the warning of a member without a vote", () => {

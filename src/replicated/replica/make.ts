@@ -199,6 +199,12 @@ export const make: (
       })
     let isLeader = false
     let idle: string | undefined
+    /** A node without a vote and a leader turns clients away. They would wait in vain, although others may serve them. */
+    const checkIdle = Effect.map(log.status, ({ leader, votes }) => {
+      idle = votes || Option.isSome(leader)
+        ? undefined
+        : "it has no vote yet and knows no leader: synod status says why"
+    })
     const proposeId = () =>
       isLeader && retired === undefined && identification.founding !== undefined && proposer.tick()
     const lead = Effect.fnUntraced(function* (known: Option.Option<NodeId>) {
@@ -208,8 +214,7 @@ export const make: (
       present.follow(leader)
       leaders.changed(leader)
       proposeId()
-      // Otherwise clients would wait in vain, although other nodes may serve them.
-      idle = leader === null && !(yield* log.status).votes ? "it has no vote yet, and knows no leader" : undefined
+      yield* checkIdle
     })
     const work = Effect.all([applier.run, Stream.runForEach(log.leaderChanges, lead), Deferred.await(broken)], {
       concurrency: "unbounded",
@@ -248,6 +253,8 @@ export const make: (
         prepare: () => {
           // A full node may have freed memory.
           if (budget.isUncertain) compactor.compactIfDue(applier.end)
+          // A node may get its vote before there is a leader.
+          if (idle !== undefined) fork(checkIdle)
           proposeId()
         },
         others: options.others ?? Effect.succeed([]),
