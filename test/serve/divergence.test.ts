@@ -1,9 +1,12 @@
 import { describe, expect, it } from "@effect/vitest"
-import { Effect, Schema, Stdio } from "effect"
+import { Effect, Metric, Schema, Stdio } from "effect"
+import * as PrometheusMetrics from "effect/observability/PrometheusMetrics"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { TestConsole } from "effect/testing"
 import { ReplicatedService } from "@synod/synod"
 import * as Command from "../../src/cli/status.ts"
+import { Replica } from "../../src/replicated/mod.ts"
+import { observe } from "../../src/serve/observability/gauges.ts"
 import { founder, id, ids, machines, simulate } from "./simulated.ts"
 
 const rpcs = RpcGroup.make(Rpc.make("Stamp"), Rpc.make("Tell", { success: Schema.Int }))
@@ -110,6 +113,15 @@ it.effect("replicas that all differ raise the alarm, and keep serving", () =>
     }
     expect(failures.size).toBe(0)
   })))
+
+it.effect("the metric that the manual alerts on counts the pairs of replicas that differ", () =>
+  simulate(Effect.gen(function* () {
+    const { on } = yield* machines({ a: running("a", 1), b: running("b", 2), c: running("c", 3) })
+    const metrics = Effect.andThen(on("a")(Replica.use(observe)), PrometheusMetrics.format())
+    expect(yield* metrics).toMatch(/^synod_divergences 0$/m)
+    yield* Effect.andThen(on("a")(stamp), Effect.sleep("10 seconds"))
+    expect(yield* metrics).toMatch(/^synod_divergences 3$/m)
+  })).pipe(Effect.provideService(Metric.MetricRegistry, new Map())))
 
 it.effect("synod status exits with 0 while any node answers, and with 2 once replicas differ", () =>
   simulate(Effect.gen(function* () {
