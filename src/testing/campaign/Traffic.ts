@@ -9,7 +9,7 @@ import type { NetworkService } from "../../network/Network.ts"
 import { Decided, Snapshotted } from "../../protocols/log/events.ts"
 import { is } from "../../role/Message.ts"
 import type { Contents } from "../../storage/Storage.ts"
-import type { Watcher } from "./watchedCluster.ts"
+import { isEmpty, type Watcher } from "./watchedCluster.ts"
 
 /** A message counts as data beyond this length. Heartbeats, votes and confirmations of reads are shorter. */
 const envelopeBytes = 256
@@ -56,8 +56,8 @@ export class Traffic implements Watcher {
     else if (is(Snapshotted, event)) this.#learn(node, event.end, event.parts)
   }
 
-  loaded(node: NodeId, { cells, logs }: Contents): void {
-    if (cells.size === 0 && logs.size === 0) this.#ends.delete(node)
+  loaded(node: NodeId, found: Contents): void {
+    if (isEmpty(found)) this.#ends.delete(node)
   }
 
   /** The violation, if this many nodes have sent more data than catching up explains. */

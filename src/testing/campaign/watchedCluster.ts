@@ -12,6 +12,9 @@ import { Cluster } from "../simulation/mod.ts"
 import { type Contents, Storage } from "../../storage/Storage.ts"
 import type { Tampering } from "./Tampering.ts"
 
+/** Whether a disk is new. */
+export const isEmpty = ({ cells, logs }: Contents): boolean => cells.size === 0 && logs.size === 0
+
 /** Observes everything that the nodes do. */
 export interface Watcher {
   readonly observe: (event: TraceEvent) => void

@@ -33,9 +33,6 @@ const decodeBallot = Schema.decodeUnknownSync(Ballot.Ballot)
 export const ofStored = (stored: unknown): Ballot.Ballot =>
   typeof stored === "number" ? ofRound(stored) : decodeBallot(stored)
 
-/** Whether a disk is new. */
-export const isEmpty = ({ cells, logs }: Contents): boolean => cells.size === 0 && logs.size === 0
-
 /** A check overrides the methods for the events that it needs. */
 export abstract class ReplicaWatcher implements Watcher {
   protected readonly stage: Stage

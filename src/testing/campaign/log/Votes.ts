@@ -11,7 +11,8 @@ import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import type { Replaceable } from "../../../protocols/log/restore.ts"
 import type { Contents } from "../../../storage/Storage.ts"
 import type { Stage } from "../Subject.ts"
-import { isEmpty, ofRound, ReplicaWatcher, type Said, votes } from "./ReplicaWatcher.ts"
+import { isEmpty } from "../watchedCluster.ts"
+import { ofRound, ReplicaWatcher, type Said, votes } from "./ReplicaWatcher.ts"
 
 /** The messages that count towards a quorum. */
 const counting: ReadonlySet<Said["_tag"]> = new Set([...votes, "Accepted", "Appended", "Confirmed"])

@@ -17,8 +17,8 @@ import type { Snapshotted } from "../../../protocols/log/events.ts"
 import * as Image from "../../../protocols/log/Image.ts"
 import type { Contents } from "../../../storage/Storage.ts"
 import type { Stage } from "../Subject.ts"
-import { unplannedCrash } from "../watchedCluster.ts"
-import { isEmpty, ofStored, ReplicaWatcher, type Said, votes } from "./ReplicaWatcher.ts"
+import { isEmpty, unplannedCrash } from "../watchedCluster.ts"
+import { ofStored, ReplicaWatcher, type Said, votes } from "./ReplicaWatcher.ts"
 
 /** What a node has claimed to others, over all its lives. */
 class Claims {

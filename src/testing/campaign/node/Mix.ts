@@ -7,7 +7,7 @@ import { Effect, Random } from "effect"
 import { NodeId } from "../../../model/NodeId.ts"
 import { majority } from "../../../model/Quorum.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
-import { oneOf } from "../chance.ts"
+import { oneOf, pick } from "../chance.ts"
 import * as LogMix from "../log/Mix.ts"
 import { drawEveryMs } from "../log/operator.ts"
 import type { Setup } from "../Subject.ts"
@@ -84,8 +84,8 @@ const drawAccident = Effect.fnUntraced(function* (protocol: LogProtocol, nodes: 
     return kind !== "long absence" || majority(nodes).phase2 < nodes
   })
   return {
-    kind: yield* Effect.orDie(Random.choice(kinds)),
-    node: yield* Effect.orDie(Random.choice(membersOf({ nodes }))),
+    kind: yield* pick(kinds),
+    node: yield* pick(membersOf({ nodes })),
     pauseMs: yield* oneOf(500, 2000, 5000),
   } satisfies Accident
 })

@@ -24,9 +24,6 @@ import { Probe } from "./Probe.ts"
 /** The time between two attempts, and between two looks at the cluster. */
 const again = Schedule.spaced("200 millis")
 
-/** One of these. */
-export const pick = <A>(all: ReadonlyArray<A>): Effect.Effect<A> => Effect.orDie(Random.choice(all))
-
 /** The change that adds a node at the address of its machine. */
 export const add = (node: NodeId): Change => ({ _tag: "Add", node, address: addressOf(node) })
 

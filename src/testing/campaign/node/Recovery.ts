@@ -5,6 +5,7 @@
  */
 import { Deferred, Effect, Fiber, Option } from "effect"
 import type { NodeId } from "../../../model/NodeId.ts"
+import { checkCalm } from "../log/calming.ts"
 import { boundMs } from "../log/Mix.ts"
 import type { Stage } from "../Subject.ts"
 import { machinesOf } from "./Mix.ts"
@@ -18,9 +19,6 @@ const voteMs = 2 * boundMs
 
 /** How long the recovery may take. */
 export const recoveryMs: number = cureMs + voteMs
-
-/** How long the cluster may take to calm down after its last call, and how long its traffic is measured then. */
-const [calmSeconds, idleSeconds] = [1, 2]
 
 /** Checks the recovery of a day. */
 export class Recovery {
@@ -59,14 +57,8 @@ export class Recovery {
   })
 
   /** Checks the bytes that the recovery has cost, and those of an idle cluster. Call it once the load has stopped. */
-  readonly checkTraffic: Effect.Effect<void> = Effect.gen({ self: this }, function* () {
-    const { traffic } = this.#operator.deployment
-    const nodes = machinesOf(this.#operator.mix)
-    const report = (excess: string | undefined) => excess === undefined ? undefined : this.#violated(excess, "liveness")
-    yield* Effect.sleep(calmSeconds * 1000)
-    report(traffic.excessOfData(nodes.length))
-    traffic.begin()
-    yield* Effect.sleep(idleSeconds * 1000)
-    report(traffic.excessWhileIdle(nodes.length, idleSeconds))
-  })
+  get checkTraffic(): Effect.Effect<void> {
+    const { deployment: { traffic }, mix, stage } = this.#operator
+    return checkCalm(traffic, machinesOf(mix).length, stage, { calmMs: 1000, idleSeconds: 2 })
+  }
 }

@@ -15,7 +15,7 @@ import type { Contents } from "../../../storage/Storage.ts"
 import * as Log from "../log/Watch.ts"
 import type { Stage } from "../Subject.ts"
 import * as Views from "../views/Watch.ts"
-import type { Watcher } from "../watchedCluster.ts"
+import { isEmpty, type Watcher } from "../watchedCluster.ts"
 
 const ofViews = new Set<unknown>(between.map(({ tag }) => tag))
 
@@ -78,7 +78,7 @@ export class Watch implements Watcher {
 
   loaded(node: NodeId, found: Contents, isFirst: boolean): void {
     if (this.excused.has(node)) return
-    if (isFirst && found.cells.size === 0 && this.#voters.has(node)) this.#lost.add(node)
+    if (isFirst && isEmpty(found) && this.#voters.has(node)) this.#lost.add(node)
     for (const watcher of this.#others) watcher.loaded(node, found, isFirst)
     if (this.latest.number === 1) this.#log.loaded(node, found, isFirst)
   }

@@ -6,7 +6,8 @@
 import { Effect } from "effect"
 import type { NodeId } from "../../../model/NodeId.ts"
 import type { Change } from "../../../model/Reconfiguration.ts"
-import { add, type Operator, pick, replace } from "./Operator.ts"
+import { pick } from "../chance.ts"
+import { add, type Operator, replace } from "./Operator.ts"
 
 /** Starts a node on an idle machine, and brings it into the cluster. */
 export const join = (operator: Operator, node: NodeId, change: Change = add(node)): Effect.Effect<void> =>

@@ -11,7 +11,7 @@ import { Entered, Report } from "../../../protocols/reconfiguration/messages.ts"
 import { is } from "../../../role/Message.ts"
 import type { Contents } from "../../../storage/Storage.ts"
 import type { Stage } from "../Subject.ts"
-import type { Watcher } from "../watchedCluster.ts"
+import { isEmpty, type Watcher } from "../watchedCluster.ts"
 
 /** What a node has done on one of its disks. */
 class Disk {
@@ -35,8 +35,8 @@ export class Disks implements Watcher {
     this.#stage = stage
   }
 
-  loaded(node: NodeId, { cells, logs }: Contents): void {
-    if (cells.size === 0 && logs.size === 0) this.#disks.set(node, [new Disk(), ...this.#disks.get(node) ?? []])
+  loaded(node: NodeId, found: Contents): void {
+    if (isEmpty(found)) this.#disks.set(node, [new Disk(), ...this.#disks.get(node) ?? []])
   }
 
   observe(traced: TraceEvent): void {

@@ -10,7 +10,7 @@ import type { Change } from "../../../model/Reconfiguration.ts"
 import * as View from "../../../model/View.ts"
 import { Views } from "../../../protocols/Views.ts"
 import type { Cluster } from "../../simulation/mod.ts"
-import { oneOf } from "../chance.ts"
+import { oneOf, pick } from "../chance.ts"
 import { boundMs } from "../log/Mix.ts"
 import type { Stage } from "../Subject.ts"
 import type { Watch } from "./Watch.ts"
@@ -32,8 +32,6 @@ export interface Habits {
   readonly leastMembers: number
   readonly protocols: ReadonlyArray<string>
 }
-
-const pick = <A>(all: ReadonlyArray<A>): Effect.Effect<A> => Effect.orDie(Random.choice(all))
 
 const someMemberOf = (watch: Watch): Effect.Effect<NodeId> =>
   Effect.suspend(() => pick(View.namesOf(watch.latest.members)))

@@ -8,11 +8,12 @@ import type { NodeId } from "../../../../model/NodeId.ts"
 import type { Change, Progress } from "../../../../model/Reconfiguration.ts"
 import * as View from "../../../../model/View.ts"
 import { addressOf } from "../../../cluster/Site.ts"
+import { pick } from "../../chance.ts"
 import type { Accident } from "../Mix.ts"
-import { add, type Operator, pick, replace } from "../Operator.ts"
+import { add, type Operator, replace } from "../Operator.ts"
 
 const spareOf = ({ spare }: Operator): NodeId => {
-  if (spare === undefined) throw new Error("a day with commands has a spare machine")
+  if (spare === undefined) throw new Error("the day has no spare machine for its commands")
   return spare
 }
 

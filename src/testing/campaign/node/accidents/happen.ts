@@ -4,8 +4,9 @@
  * @module
  */
 import { Effect } from "effect"
+import { pick } from "../../chance.ts"
 import type { Accident } from "../Mix.ts"
-import { type Operator, pick } from "../Operator.ts"
+import type { Operator } from "../Operator.ts"
 import { corrected, interrupted } from "./commands.ts"
 import { fullNode } from "./fullNode.ts"
 import { upgrade } from "./lastRelease.ts"

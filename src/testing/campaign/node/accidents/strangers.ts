@@ -10,11 +10,12 @@ import { Replica, type RunningReplica } from "../../../../replicated/mod.ts"
 import { Machine } from "../../../../replicated/replica/Machine.ts"
 import { Parts } from "../../../../serve/Parts.ts"
 import { membersOf } from "../../../cluster/Site.ts"
+import { pick } from "../../chance.ts"
 import type { Stage } from "../../Subject.ts"
 import type { NodeSituation } from "../situations.ts"
 import type { Installation } from "../Deployment.ts"
 import { type Accident, foundersOf, strangersOf } from "../Mix.ts"
-import { type Operator, pick } from "../Operator.ts"
+import type { Operator } from "../Operator.ts"
 
 /** How long an address stays wrong at least. Peers dial it again within this time. */
 const leastMs = 1000
@@ -72,7 +73,7 @@ const keepApart = (operator: Operator, situation: NodeSituation) => {
 export const reusedAddress = Effect.fnUntraced(function* (operator: Operator, { node, pauseMs }: Accident) {
   const { deployment: { members, site, start, stop }, mix, stage } = operator
   const [machine] = strangersOf(mix)
-  if (machine === undefined) return yield* Effect.die(new Error("a day with a reused address has a stranger"))
+  if (machine === undefined) return yield* Effect.die(new Error("the day has no stranger to reuse an address"))
   yield* keepApart(operator, "a stranger at a member's address that was refused")
   yield* start(machine, stranger(new Map([[node, machine]]), node, stage, "staging"))
   yield* operator.awaitId([...members(), machine])
