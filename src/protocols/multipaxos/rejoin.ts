@@ -14,7 +14,8 @@ import * as Log from "../../model/Log.ts"
 import * as Slot from "../../model/Slot.ts"
 import { become, cancelTimer, emit, randomInt, reply, send, setTimer } from "../../role/Command.ts"
 import { invariant } from "../../role/invariant.ts"
-import type { Delay, Situation } from "../../role/Step.ts"
+import type { Situation } from "../../role/Step.ts"
+import { askAgainAfter } from "../log/emptyDisk.ts"
 import { Leaderless, VoteRegained } from "../log/events.ts"
 import { stepDownAndWait } from "../log/following.ts"
 import { heartbeat } from "../log/heartbeat.ts"
@@ -48,10 +49,6 @@ export function* begin(state: ReplicaState, situation: Situation, options: Repli
   const rejoining = yield* become({ ...state, whole: false }, mode)
   return yield* ask({ ...rejoining, mode }, situation, options)
 }
-
-/** Members that found a cluster start at about the same time, so they ask often. */
-const askAgainAfter = ({ electionTimeout, founds, heartbeatMs }: ReplicaOptions): Delay =>
-  founds ? { minMs: heartbeatMs, maxMs: heartbeatMs } : electionTimeout
 
 const question = ({ leader, nonce }: Rejoining, first: Slot.Slot): Rejoin =>
   Rejoin(leader === null ? { nonce, first } : { nonce, first, learns: true })

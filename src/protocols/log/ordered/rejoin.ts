@@ -18,8 +18,9 @@ import * as Slot from "../../../model/Slot.ts"
 import { broadcastToPeers, cancelTimer, emit, randomInt, reply, setTimer } from "../../../role/Command.ts"
 import * as Message from "../../../role/Message.ts"
 import { ignore } from "../../../role/Role.ts"
-import type { Delay, Program, Situation, Step } from "../../../role/Step.ts"
+import type { Program, Situation, Step } from "../../../role/Step.ts"
 import type { Answer, Common, Event } from "../Action.ts"
+import { askAgainAfter } from "../emptyDisk.ts"
 import { Leaderless, VoteLost, VoteRegained } from "../events.ts"
 import { start as startLog } from "../handlers.ts"
 import { heartbeat } from "../heartbeat.ts"
@@ -147,10 +148,6 @@ export function* start<State extends Replaceable, Own>(
   const mode = Rejoining({ leader: null, nonce, answered: [], blank: [], latest: 0, extent: emptyExtent })
   return yield* ask({ ...yield* rules.become({ ...started, whole: false }, mode), mode }, situation, rules)
 }
-
-/** Members that found a cluster start at about the same time, so they ask often. */
-const askAgainAfter = ({ electionTimeout, founds, heartbeatMs }: ReplicaOptions): Delay =>
-  founds ? { minMs: heartbeatMs, maxMs: heartbeatMs } : electionTimeout
 
 function* ask<State extends Replaceable>(
   state: InRejoining<State>,
