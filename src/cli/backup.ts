@@ -3,11 +3,9 @@
  *
  * @module
  */
-import { Array, Clock, Duration, Effect, Option, Order, Result, Schema, Stream } from "effect"
+import { Array, Clock, Duration, Effect, Order, Result, Schema, Stream } from "effect"
 import { counted } from "../internal/counted.ts"
-import { problemOf } from "../internal/files.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
-import { readText } from "../internal/text.ts"
 import { monotonicMs } from "../internal/time/monotonicMs.ts"
 import * as Identity from "../model/Identity.ts"
 import * as View from "../model/View.ts"
@@ -19,7 +17,7 @@ import { Reader, type Summary } from "../serve/backup/Reader.ts"
 import { download, NoBackup, type Options } from "./backup/download.ts"
 import { progressOf, sizeOf } from "./backup/progress.ts"
 import { checkSameCluster, replace, targetOf } from "./backup/replace.ts"
-import { NoAuthority, type Reach } from "./cluster.ts"
+import { type Reach, readAuthority } from "./cluster.ts"
 import { print, printError } from "./output.ts"
 
 const NotBackedUpBase: TaggedErrorClass<NotBackedUp, "NotBackedUp", {
@@ -164,10 +162,6 @@ const report = (file: string, { bytes, header, sha256 }: Summary) => {
 /** Writes a backup, and prints what is in it. */
 export const backup = Effect.fnUntraced(function* (file: string, reach: Reach) {
   const target = yield* targetOf(file)
-  const authority = yield* Effect.transposeOption(Option.map(reach.authority, (file) =>
-    Effect.mapBoth(readText(file), {
-      onSuccess: ({ text }) => text,
-      onFailure: (error) => new NoAuthority({ file, problem: problemOf(error) }),
-    })))
+  const authority = yield* readAuthority(reach.authority)
   yield* report(file, yield* copyFromAny(file, target, reach, { ...reach, authority }))
 })

@@ -47,6 +47,16 @@ export class NoAuthority extends NoAuthorityBase {
   }
 }
 
+/** The trusted authorities as PEM text, if a file was given. */
+export const readAuthority = (
+  given: Reach["authority"],
+): Effect.Effect<Option.Option<string>, NoAuthority, FileSystem.FileSystem> =>
+  Effect.transposeOption(Option.map(given, (file) =>
+    Effect.mapBoth(readText(file), {
+      onSuccess: ({ text }) => text,
+      onFailure: (error) => new NoAuthority({ file, problem: problemOf(error) }),
+    })))
+
 /** Makes a URL of an address. It must have a port, or the port of the web would be used. */
 const urlOf = (address: string, scheme: string): Effect.Effect<string, WebSocketClient.InvalidUrls> =>
   address.includes("://")
@@ -60,12 +70,7 @@ export const layer = (
   { authority, cluster, nodes, timeout, token }: Reach,
 ): Layer.Layer<ReplicatedClient, WebSocketClient.InvalidUrls | NoAuthority, FileSystem.FileSystem> =>
   Layer.unwrap(Effect.gen(function* () {
-    const certificates = yield* Effect.transposeOption(
-      Option.map(
-        authority,
-        (file) => Effect.mapError(readText(file), (error) => new NoAuthority({ file, problem: problemOf(error) })),
-      ),
-    )
+    const certificates = yield* readAuthority(authority)
     // The same form as `synod start` prints.
     const scheme = Option.isSome(authority) ? "https" : "http"
     const urls = yield* Effect.forEach(nodes.split(","), (address) => urlOf(address.trim(), scheme))
@@ -74,6 +79,6 @@ export const layer = (
       timeout,
       ...Option.isSome(cluster) ? { cluster: cluster.value } : {},
       ...Option.isSome(token) ? { token: token.value } : {},
-      ...Option.isSome(certificates) ? { tls: { authority: certificates.value.text } } : {},
+      ...Option.isSome(certificates) ? { tls: { authority: certificates.value } } : {},
     })
   }))

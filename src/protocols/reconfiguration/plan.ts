@@ -116,7 +116,7 @@ export const promote = (survey: Survey, learner: View.Learner): Plan => {
 }
 
 /** Whether a node of this name was in the cluster, as far as the view remembers. */
-const wasListed = ({ founders, vacated }: View.View, node: NodeId): boolean =>
+export const wasListed = ({ founders, vacated }: View.View, node: NodeId): boolean =>
   founders.includes(node) || View.find(vacated, node) !== undefined
 
 /** Refuses a name that the cluster has never had, and that resembles one of its nodes. */

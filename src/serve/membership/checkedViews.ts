@@ -8,6 +8,7 @@ import * as Location from "../../model/Location.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { type Change, ChangeRefused, type Health, type Progress, type Roster } from "../../model/Reconfiguration.ts"
 import * as View from "../../model/View.ts"
+import { wasListed } from "../../protocols/reconfiguration/plan.ts"
 import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import { Views } from "../../protocols/Views.ts"
 import { Members, removal } from "./Members.ts"
@@ -43,9 +44,7 @@ const checkUpgrade = (change: Change, outdated: ReadonlyArray<NodeId>): Effect.E
  * typo, but take short names such as `d` and `dd` for different ones.
  */
 const withHint = (progress: Progress, name: NodeId, view: View.View): Progress => {
-  const wasListed = View.lists(view, name) || view.founders.includes(name) ||
-    View.find(view.vacated, name) !== undefined
-  if (!progress.isDone || wasListed) return progress
+  if (!progress.isDone || View.lists(view, name) || wasListed(view, name)) return progress
   const close = View.namesOf(View.nodesOf(view)).filter((node) =>
     Math.abs(node.length - name.length) === 1 && (node.includes(name) || name.includes(node))
   )
