@@ -2,6 +2,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
 import { Slot, Text } from "../../../src/model/mod.ts"
+import { Draft } from "../../../src/protocols/log/Draft.ts"
 import type { ReplicatedLogService } from "../../../src/protocols/mod.ts"
 import type { StorageService } from "../../../src/storage/mod.ts"
 import { copyFiles, opening, optionsFor, temporaryDirectory } from "../../storage/sqlite/fixture.ts"
@@ -90,3 +91,12 @@ it.effect("a follower receives a drafted snapshot, and finds it on its disk afte
     yield* machine.crash
     expect(yield* latest(yield* machine.start)).toEqual(snapshot)
   }))))
+
+it.each([[16, [8]], [17, [8, 16]]])(
+  "a draft of %i parts repeats those that no disk has taken, and leaves the last ones to the whole snapshot",
+  (length, repeated) => {
+    const draft = new Draft(Slot.Slot.make(1), () => {})
+    for (const part of snapshotOf(1, length).parts.slice(1)) draft.add(part)
+    expect(Array.from(draft.repeats(), ({ upTo }) => upTo)).toEqual(repeated)
+  },
+)

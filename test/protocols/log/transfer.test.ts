@@ -1,6 +1,7 @@
 /** Parts of several snapshots that cross each other on their way to a follower, step by step. */
 import { expect, it } from "vitest"
 import * as Text from "../../../src/model/Text.ts"
+import { partsAtOnce } from "../../../src/protocols/log/Draft.ts"
 import * as Image from "../../../src/protocols/log/Image.ts"
 import { CatchUp, Compact, Part } from "../../../src/protocols/log/messages.ts"
 import { Learn } from "../../../src/protocols/multipaxos/messages.ts"
@@ -122,5 +123,47 @@ it.each([[0, false], [1, true]])(
     const cluster = withoutC(["x", "y", "z"], { maxTransfer: 2 })
     cluster.receive("a", "c", CatchUp({ first: slot(first), received: null }))
     expect(cluster.events("a").at(-1)).toEqual({ _tag: "Served", node: "c", first, received: null, isLast })
+  },
+)
+
+it("a follower takes no part from a leader that has been deposed", () => {
+  const cluster = new Cluster("abc")
+  cluster.receive("c", "b", Learn({ ballot: ballot(2, "b"), first: slot(0), slots: [], chosen: slot(0) }))
+  cluster.receive("c", "a", part(3, ["p", "q"], 0))
+  expect(cluster.state("c")).toMatchObject({ incoming: null, mode: { leader: "b" } })
+})
+
+it("a follower that has installed a snapshot ignores a part of it that comes again", () => {
+  const cluster = receiving(0)
+  cluster.receive("c", "a", part(3, ["p", "q"], 1), part(3, ["p", "q"], 0))
+  expect(cluster.state("c")).toMatchObject({ chosen: 3, incoming: null })
+})
+
+it.each([
+  { length: partsAtOnce, learned: 2, isKept: false },
+  { length: partsAtOnce - 1, learned: 2, isKept: true },
+  { length: partsAtOnce, learned: 3, isKept: true },
+])(
+  "a follower that has $learned of the 3 slots of an incoming snapshot keeps its own of $length parts: $isKept",
+  ({ isKept, learned, length }) => {
+    const cluster = receiving(learned)
+    cluster.ask("c", Compact({ end: slot(2), parts: Array.from({ length }, () => "own") }))
+    const { incoming, snapshot } = cluster.state("c")
+    expect([snapshot.end === 2, incoming === null]).toEqual([isKept, isKept])
+  },
+)
+
+it.each([
+  { long: 1, kept: 21 },
+  { long: 5, kept: 9 },
+])(
+  "below a snapshot, a replica keeps $kept slots if 20 are short and the last $long have a million characters",
+  ({ kept, long }) => {
+    const cluster = new Cluster("abc", { keep: 100, maxMessageLength: 10_000_000 })
+    const slots = Array.from({ length: 20 + long }, (_, index) => ["x".repeat(index < 20 ? 1 : 1_000_000)])
+    const end = slot(slots.length)
+    cluster.receive("c", "a", Learn({ ballot: leadership, first: slot(0), slots, chosen: end }))
+    cluster.ask("c", Compact({ end, parts: ["own"] }))
+    expect(cluster.log("c")).toHaveLength(kept)
   },
 )
