@@ -20,7 +20,7 @@ import type { Route } from "../services/clients.ts"
 import type { Stage } from "../Subject.ts"
 import { watchedCluster } from "../watchedCluster.ts"
 import { foundersOf, machinesOf, type Mix, strangersOf } from "./Mix.ts"
-import { partsOf, protocolsOf, type Software } from "./software.ts"
+import { announcing, partsOf, protocolsOf, type Software } from "./software.ts"
 import { Traffic } from "../Traffic.ts"
 import { Watch } from "./Watch.ts"
 
@@ -62,7 +62,7 @@ class Inventory {
     const references = Context.make(Parts, partsOf(this.#software, this.#mix)).pipe(
       Context.add(Machine, this.#software.machine),
     )
-    return this.installed.get(node)?.({ node, settings, references })
+    return this.installed.get(node)?.({ node, settings, references, admission: announcing(this.#software) })
   }
 }
 

@@ -5,13 +5,15 @@
  */
 import { Effect, Layer } from "effect"
 import { memoize } from "effect/Function"
+import type { Admission } from "../../../network/websocket/mod.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { ReplicatedLog, type ReplicatedLogService } from "../../../protocols/ReplicatedLog.ts"
 import type { StateMachine } from "../../../replicated/machine/StateMachine.ts"
+import * as Catalogs from "../../../replicated/machine/catalog.ts"
 import { Replica } from "../../../replicated/mod.ts"
 import type { Parts } from "../../../serve/Parts.ts"
 import { builtIn, type Protocols } from "../../../serve/protocols.ts"
-import type { Services } from "../../../serve/services.ts"
+import { readyMade, type Services } from "../../../serve/services.ts"
 import type { Tampering } from "../Tampering.ts"
 import type { Mix } from "./Mix.ts"
 import { Probe } from "./Probe.ts"
@@ -44,15 +46,25 @@ const allTightened = memoize(([first, ...rest]: Protocols): Protocols => [tighte
 /** The protocols that the nodes know. Any other than the built-in ones runs alone, because it may share their names. */
 export const protocolsOf = ({ protocol }: Software): Protocols => builtIn.includes(protocol) ? builtIn : alone(protocol)
 
+/** The services that the replicas run, in place of the ready-made ones. */
+const servicesOf = ({ services: own }: Software): Services => [
+  ...readyMade.filter(({ name }) => !own.some((service) => service.name === name)),
+  ...own,
+  Probe,
+]
+
+/** Lets a node name those services to its peers. A leader holds calls back while a member seems to run others. */
+export const announcing = (software: Software): (own: Admission) => Admission => {
+  const catalog = Catalogs.digestOf(Catalogs.of(servicesOf(software)))
+  return (own) => ({ ...own, introduce: (peer) => Effect.map(own.introduce(peer), (told) => ({ ...told, catalog })) })
+}
+
 /** The parts of each node. */
 export const partsOf = (software: Software, { pace, sessionTimeToLiveMs }: Mix): Parts => ({
   protocols: () => pace === "tight" ? allTightened(protocolsOf(software)) : protocolsOf(software),
-  replica: ({ services, ...options }) => {
-    const { log, services: own } = software
-    const all = [...services.filter(({ name }) => !own.some((service) => service.name === name)), ...own, Probe]
-    return Layer.provide(
-      Replica.layer({ ...options, services: all, limits: { sessionTimeToLiveMs } }),
-      Layer.effect(ReplicatedLog, Effect.map(ReplicatedLog, log)),
-    )
-  },
+  replica: (options) =>
+    Layer.provide(
+      Replica.layer({ ...options, services: servicesOf(software), limits: { sessionTimeToLiveMs } }),
+      Layer.effect(ReplicatedLog, Effect.map(ReplicatedLog, software.log)),
+    ),
 })
