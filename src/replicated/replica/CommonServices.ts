@@ -29,7 +29,8 @@ const patienceMs = 5000
 /** What a node has last said about its services. */
 interface Heard {
   readonly catalog: Catalog
-  readonly digest: number
+  /** The digest with which it had connected by then. */
+  readonly digest: number | undefined
 }
 
 /** The services of the other nodes, as far as they differ from this node's. */
@@ -52,7 +53,7 @@ export class CommonServices {
   ): void {
     for (const { node, services: catalog } of others) {
       if (catalog === undefined) continue
-      this.heard.set(node, { catalog, digest: Catalogs.digestOf(catalog) })
+      this.heard.set(node, { catalog, digest: this.with.digests.get(node) })
       this.awaitedSince.delete(node)
     }
     for (const node of this.heard.keys()) if (!isListed(node)) this.heard.delete(node)
@@ -65,19 +66,20 @@ export class CommonServices {
       const refusal = this.refusalAt(node, digest, call)
       if (refusal !== undefined) return refusal
     }
-    for (const [node, { digest }] of this.heard) {
-      const refusal = digests.has(node) ? undefined : this.refusalAt(node, digest, call)
+    for (const node of this.heard.keys()) {
+      const refusal = digests.has(node) ? undefined : this.refusalAt(node, undefined, call)
       if (refusal !== undefined) return refusal
     }
     return undefined
   }
 
-  private refusalAt(node: NodeId, digest: number, call: Call): Refusal | undefined {
+  private refusalAt(node: NodeId, digest: number | undefined, call: Call): Refusal | undefined {
     const view = digest === this.digest ? undefined : this.with.view()
     if (view === undefined || !View.lists(view, node)) return undefined
     const heard = this.heard.get(node)
     // The node may have restarted with other services since it was heard.
-    if (heard?.digest !== digest && View.find(view.members, node) !== undefined && this.awaits(node)) {
+    const isUnheard = heard === undefined || (heard.digest !== undefined && heard.digest !== digest)
+    if (isUnheard && View.find(view.members, node) !== undefined && this.awaits(node)) {
       return { why: `node "${node}" runs other versions of the services, and has not yet said which` }
     }
     const lack = heard && this.lackOf(heard.catalog, call)
