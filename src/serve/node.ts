@@ -12,6 +12,8 @@ import * as Catalogs from "../replicated/machine/catalog.ts"
 import { Replica, ReplicatedClient } from "../replicated/mod.ts"
 import { SqliteDisk } from "../storage/sqlite/SqliteDisk.ts"
 import type { Application } from "./application/Application.ts"
+import * as LaterClient from "./application/LaterClient.ts"
+import * as Middleware from "./application/middleware.ts"
 import * as Router from "./application/router.ts"
 import * as Singletons from "./application/singletons.ts"
 import { ServerDisk } from "./disk/ServerDisk.ts"
@@ -21,7 +23,6 @@ import { awaitInvitation, type Reach } from "./membership/lookUp.ts"
 import { Members, type MembersService } from "./membership/Members.ts"
 import { withinCluster } from "./membership/withinCluster.ts"
 import { MostBytes } from "./memory.ts"
-import * as Middleware from "./middleware.ts"
 import type { Ports } from "./network/contract.ts"
 import { reconnectMs } from "./network/peers.ts"
 import { OwnRoutes } from "./network/routes.ts"
@@ -114,8 +115,8 @@ const awaitOldPeers = ({ disk, join, members }: Settings) =>
   }))
 
 /** The author's routes. */
-const routesOf = (options: Options) =>
-  (options.routes ?? options.openRoutes) === undefined ? Layer.empty : Layer.effect(OwnRoutes, Router.make(options))
+const routesOf = (options: Options, later: LaterClient.LaterClient) =>
+  (options.routes ?? options.openRoutes) === undefined ? Effect.service(OwnRoutes) : Router.make(options, later)
 
 /** The author's background work. It starts last, and stops first. */
 const singletonsOf = ({ settings, singletons }: Options) =>
@@ -130,11 +131,13 @@ export const layer = (options: Options) =>
     const ports = yield* (yield* ServerNetwork).portsOf(settings)
     const { clients, peers, reach } = ports
     yield* Log.check(settings, protocols)
-    const { connect, services } = yield* Middleware.build(settings.node, options.services)
+    const later = yield* LaterClient.make
+    const services = yield* Middleware.build(settings.node, options.services, later)
+    const routes = yield* routesOf(options, later)
     return singletonsOf(options).pipe(
       Layer.provide(clients),
-      Layer.provide([routesOf(options), Layer.succeed(NodeServices, options.services)]),
-      Layer.provide(connect),
+      Layer.provide([Layer.succeed(OwnRoutes, routes), Layer.succeed(NodeServices, options.services)]),
+      Layer.provide(later.connect),
       Layer.provideMerge(clientOf(settings, reach)),
       Layer.provideMerge(replicaOf({ ...options, services }, reach)),
       Layer.provide(awaitOldPeers(settings)),

@@ -18,6 +18,7 @@ import { messageOf } from "../../internal/messageOf.ts"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
 import { isReserved, type OwnRoute, type OwnRoutes, reserved } from "../network/routes.ts"
 import type { Application, Routes } from "./Application.ts"
+import type { LaterClient } from "./LaterClient.ts"
 
 const platform = Layer.mergeAll(HttpPlatform.layer, NodePath.layer, Etag.layerWeak).pipe(
   Layer.provideMerge(NodeFileSystem.layer),
@@ -104,18 +105,19 @@ const checkFree = ({ method, path }: Address) =>
     ? Effect.fail(`${method} ${path} clashes with the node's own routes: use a path outside ${reserved.join(", ")}`)
     : Effect.void
 
+const buildAll = Effect.fnUntraced(function* ({ openRoutes = Layer.empty, routes = Layer.empty }: Application) {
+  const all: Array<Address & OwnRoute> = []
+  for (const [layer, isOpen] of [[routes, false], [openRoutes, true]] as const) {
+    const { addresses, handler } = yield* build(layer)
+    all.push(...addresses.map(({ method, path }) => ({ method, path, isOpen, handler })))
+  }
+  yield* Effect.forEach(all, checkFree)
+  return indexOf(all)
+})
+
 /** Builds the routes. They answer until the scope closes. */
-export const make: (application: Application) => Effect.Effect<OwnRoutes, Error, ReplicatedClient | Scope.Scope> =
-  Effect.fnUntraced(
-    function* ({ openRoutes = Layer.empty, routes = Layer.empty }) {
-      const all: Array<Address & OwnRoute> = []
-      for (const [layer, isOpen] of [[routes, false], [openRoutes, true]] as const) {
-        const { addresses, handler } = yield* build(layer)
-        all.push(...addresses.map(({ method, path }) => ({ method, path, isOpen, handler })))
-      }
-      yield* Effect.forEach(all, checkFree)
-      return indexOf(all)
-    },
+export const make = (application: Application, later: LaterClient): Effect.Effect<OwnRoutes, Error, Scope.Scope> =>
+  later.build(buildAll(application), (problem) => problem).pipe(
     Effect.catchDefect(Effect.fail),
     Effect.mapError((cause) => new Error(`your routes cannot start: ${messageOf(cause)}`, { cause })),
   )

@@ -8,9 +8,11 @@ import { HttpServerRequest } from "effect/http/HttpServerRequest"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as HttpStaticServer from "effect/http/HttpStaticServer"
 import { HttpApi, HttpApiBuilder, HttpApiEndpoint, HttpApiGroup } from "effect/http-api"
-import { KeyValue, ReplicatedClient } from "../../../src/mod.ts"
+import { KeyValue } from "../../../src/mod.ts"
+import * as LaterClient from "../../../src/serve/application/LaterClient.ts"
 import * as Router from "../../../src/serve/application/router.ts"
 import type { Application } from "../../../src/serve/mod.ts"
+import { TestCluster } from "../../../src/testing/mod.ts"
 import { freePorts } from "../../cli/program.ts"
 import { deployed } from "../fixture.ts"
 
@@ -89,5 +91,22 @@ it.effect.each<readonly [string, Application, string]>([
   ["a layer that fails", { routes: Layer.effectDiscard(Effect.fail(new Error("no page"))) }, "cannot start: no page"],
 ])("Routes with %s are refused", ([, application, words]) =>
   Effect.gen(function* () {
-    expect((yield* Effect.flip(Router.make(application))).message).toContain(words)
-  }).pipe(Effect.provide(Layer.mock(ReplicatedClient, {}))))
+    expect((yield* Effect.flip(Router.make(application, yield* LaterClient.make))).message).toContain(words)
+  }))
+
+it.live("A first start that fails for its routes leaves no disk, so that it can be repeated", () =>
+  Effect.gen(function* () {
+    const directory = yield* (yield* FileSystem.FileSystem).makeTempDirectoryScoped()
+    const settings = { node: "a", members: `a=127.0.0.1:0:${freePorts()}`, secret: token, directory, disk: "new" }
+    const start = Layer.build(deployed(settings, { routes: page("/v1/orders") }))
+    expect((yield* Effect.flip(start)).message).toContain("clashes")
+    expect(yield* (yield* FileSystem.FileSystem).readDirectory(directory)).toEqual([])
+  }).pipe(Effect.provide(NodeFileSystem.layer)))
+
+it.effect("A node refuses routes whose Layer waits for the cluster", () => {
+  const start = Effect.flip(Layer.build(TestCluster.layer({ routes: Layer.effectDiscard(count) })))
+  return Effect.map(
+    start,
+    ({ message }) => expect(message).toMatch(/your routes cannot start: .*waits for the cluster/),
+  )
+})
