@@ -1,5 +1,5 @@
 /** The command `synod simulate`, as its user runs it. */
-import { readFileSync, rmSync } from "node:fs"
+import { readFileSync, rmSync, writeFileSync } from "node:fs"
 import { Schema } from "effect"
 import { describe, expect, it } from "vitest"
 import { Coverage } from "../../src/testing/campaign/mod.ts"
@@ -38,6 +38,22 @@ describe("synod simulate", () => {
     }
     expect(out).toMatch(/^ {2}a read index given: \d+ times, on 1 day$/m)
     expect(out).toMatch(/^20 days, \d+ (s|min) of simulated time, in [\d.]+ s: all passed$/m)
+  })
+
+  it("passes Deno's --config on to its workers", async () => {
+    const program = `${temporaryDirectory()}/main.ts`
+    writeFileSync(program, `import { main } from "@synod/synod/cli"\nmain({})`)
+    const deno = ["run", "-A", "--config", "deno.json", program]
+    const { code, err } = await execute(Deno.execPath(), [
+      ...deno,
+      "simulate",
+      "--protocol",
+      "paxos",
+      "--seeds",
+      "1",
+      ...brief,
+    ])
+    expect(code, err).toBe(0)
   })
 
   it("repeats a day exactly", async () => {

@@ -3,7 +3,10 @@
  *
  * @module
  */
+import { readFileSync } from "node:fs"
+import { resolve } from "node:path"
 import process from "node:process"
+import { parseArgs } from "node:util"
 
 /**
  * An installed package is in use by this process. With `"nodeModulesDir": "auto"`, each further Deno would copy a linked
@@ -11,6 +14,29 @@ import process from "node:process"
  */
 const keepsPackages = import.meta.url.includes("/node_modules/") ? ["--node-modules-dir=manual"] : []
 
+/** The arguments of this Deno. It does not tell a program its own flags, but Linux does. */
+const commandLine = (): ReadonlyArray<string> => {
+  try {
+    return readFileSync("/proc/self/cmdline", "utf8").split("\0").slice(1, -1)
+  } catch {
+    // This is another system, or Deno runs without -A. A child then finds its deno.json beside the program.
+    return []
+  }
+}
+
+/** The flags that tell this Deno where to find the program's imports. */
+const importFlags = (): ReadonlyArray<string> => {
+  const all = commandLine()
+  const args = all.slice(0, all.length - process.argv.slice(2).length)
+  const options = { config: { type: "string", short: "c" }, "import-map": { type: "string" } } as const
+  const { values } = parseArgs({ args, options, strict: false })
+  return Object.entries(values).flatMap(([name, path]) =>
+    name in options && typeof path === "string" ? [`--${name}=${URL.canParse(path) ? path : resolve(path)}`] : []
+  )
+}
+
 /** The arguments that run a main module: those of Deno or of Node, then the module. Arguments of the program follow. */
 export const argumentsFor = (program: string): ReadonlyArray<string> =>
-  process.versions.deno === undefined ? [...process.execArgv, program] : ["run", "-A", ...keepsPackages, program]
+  process.versions.deno === undefined
+    ? [...process.execArgv, program]
+    : ["run", "-A", ...keepsPackages, ...importFlags(), program]
