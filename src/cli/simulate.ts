@@ -205,7 +205,7 @@ const wordsOf = (verdict: Verdict.Verdict, picture: Option.Option<string>, isGiv
     ...(isWell ? [] : [Finding.violations(verdict)]),
     `  ${Math.round(simulatedMs / 1000)} s simulated, digest ${digest >>> 0}; ` +
     `recovered in ${recoveryMs} ms, and in ${restartMs} ms after a restart of all nodes`,
-    ...isWell && verdict.judged !== undefined ? Verdict.formatJudged(verdict.judged) : [],
+    ...verdict.judged === undefined ? [] : Verdict.formatJudged(verdict.judged),
     ...isGiven && isWell ? [lengthOf(schedule)] : [],
     ...Option.match(picture, { onNone: () => [], onSome: (command) => [`Picture: ${command}`] }),
   ].join("\n")

@@ -59,7 +59,7 @@ const readyMade: ReadonlyArray<Subject> = [
 
 /** The subjects of a program: its own, then its services, then the ready-made ones. Each name appears once. */
 const subjectsOf = (
-  { invariants = [], services, singletons = {}, subjects: own }: Extensions,
+  { invariants = [], openRoutes, routes, services, singletons = {}, subjects: own }: Extensions,
 ): ReadonlyArray<Subject> => {
   const ofServices = services.flatMap((service) => {
     const onDefault = ofService(service)
@@ -67,7 +67,11 @@ const subjectsOf = (
     if (own.some(({ name }) => name === onDefault.name)) return []
     return [onDefault, ...others.map((protocol) => ofService(service, { protocol }))]
   })
-  const surroundings = { services, invariants, singletons: Object.keys(singletons) }
+  const application = [
+    ...Object.keys(singletons).map((name) => `the singleton "${name}"`),
+    ...(routes ?? openRoutes) === undefined ? [] : ["the program's routes"],
+  ]
+  const surroundings = { services, invariants, application }
   const all = [...own, ...ofServices, ...readyMade].map((subject) => ({
     ...subject,
     draw: Effect.provideService(subject.draw, Surroundings, surroundings),

@@ -1,6 +1,6 @@
 /** The subjects of a program, and the names by which `synod simulate` knows them. */
 import { expect, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Layer } from "effect"
 import { Invariant, KeyValue } from "@synod/synod"
 import { Extensions } from "../../src/cli/Extensions.ts"
 import { Day, Plan, Team, withNodeCount } from "../../src/testing/campaign/mod.ts"
@@ -28,12 +28,16 @@ it("an invariant about a service that the program lacks is refused", () => {
   expect(problemWithInvariants({ services: [Tally], subjects: [], invariants })).toBeUndefined()
 })
 
-it.effect("a day judges the program's invariants, and names the singletons that it leaves out", () =>
+it.effect("a day judges the program's invariants, and names the singletons and routes that it leaves out", () =>
   Effect.gen(function* () {
-    const program = { services: [Tally], subjects: [], invariants, singletons: { outbox: () => Effect.void } }
+    const application = { singletons: { outbox: () => Effect.void }, openRoutes: Layer.empty }
+    const program = { services: [Tally], subjects: [], invariants, ...application }
     const found = yield* Team.find(yield* Effect.provideService(Subjects, Extensions, program), "tally")
     const plan = yield* Plan.plan(yield* withNodeCount(found, 1), 1, { schedule: { faulty: [], strikes: [] } })
     const { judged = {} } = (yield* Day.live(plan)).verdict
     expect(judged[`the invariant "no count is negative"`]).toBeGreaterThan(1)
-    expect(Object.keys(judged).filter((what) => judged[what] === 0)).toEqual([expect.stringContaining(`"outbox"`)])
+    expect(Object.keys(judged).filter((what) => judged[what] === 0)).toEqual([
+      expect.stringContaining(`"outbox"`),
+      expect.stringContaining("routes"),
+    ])
   }))

@@ -33,7 +33,7 @@ class Day implements Stage {
   recoveryMs = 0
   restartMs = 0
   told: Trial["told"]
-  judged: Judged | undefined
+  judged: Judged = { "the checks at the end of a day that was cut short": 0 }
   readonly #plan: Plan
   readonly #clock: Clock.Clock
   readonly #endsAtViolation: boolean

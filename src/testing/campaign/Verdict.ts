@@ -40,7 +40,7 @@ export interface Verdict {
   readonly violations: ReadonlyArray<Violation>
   /** How often each declared situation was reached. */
   readonly situations: { readonly [name: string]: number }
-  /** Absent if the day ended before its verdict. */
+  /** Absent in the verdicts of older versions. */
   readonly judged?: Judged
   /** The time from the last fault until every node of the majority had completed a new operation. */
   readonly recoveryMs: number

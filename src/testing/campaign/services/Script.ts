@@ -14,13 +14,13 @@ import type { MakeWorkload } from "./Workload.ts"
 export interface Surroundings {
   readonly services: Services
   readonly invariants: ReadonlyArray<Invariant>
-  /** The names of its singletons, which simulated nodes do not run. */
-  readonly singletons: ReadonlyArray<string>
+  /** Its singletons and routes, in words. Simulated nodes do not run them. */
+  readonly application: ReadonlyArray<string>
 }
 
 /** Those of the subject that is being drawn. Default: none. */
 export const Surroundings: Context.Reference<Surroundings> = Context.Reference("@synod/synod/testing/Surroundings", {
-  defaultValue: (): Surroundings => ({ services: [], invariants: [], singletons: [] }),
+  defaultValue: (): Surroundings => ({ services: [], invariants: [], application: [] }),
 })
 
 /** The services of a day, and what their clients do. */
@@ -57,7 +57,7 @@ export const scriptOf = (
   }
   const services = [...byName.values()]
   const isOwn = program.services.some(({ name }) => name === subject.name)
-  const singletons = isOwn ? program.singletons : []
+  const application = isOwn ? program.application : []
   const skipped = new Set(workload === undefined ? services.flatMap(middlewareOf) : [])
   return {
     services: workload === undefined ? services.map(bypassed) : services,
@@ -65,7 +65,7 @@ export const scriptOf = (
     invariants: [...invariants],
     workload,
     omitted: [
-      ...singletons.map((name) => `the singleton "${name}", which only a test cluster runs`),
+      ...application.map((part) => `${part}, which only a test cluster runs`),
       ...skipped.values().map((key) =>
         `the middleware "${key}": random calls bypass it, with random values for what it provides`
       ),

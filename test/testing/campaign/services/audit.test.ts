@@ -4,7 +4,14 @@ import { expect, it } from "@effect/vitest"
 import { Clock, Context, Effect, Layer, Option, Random, Schema } from "effect"
 import { Rpc, RpcGroup, RpcMiddleware } from "effect/rpc"
 import { Invariant, ReadOnly, type ReplicatedClient, ReplicatedService, Table } from "@synod/synod"
-import { Finding, ofService, Plan, type ServiceOptions, withNodeCount } from "../../../../src/testing/campaign/mod.ts"
+import {
+  Finding,
+  ofService,
+  Plan,
+  type ServiceOptions,
+  Verdict,
+  withNodeCount,
+} from "../../../../src/testing/campaign/mod.ts"
 import { Trace } from "../../../../src/trace/mod.ts"
 
 /** A short day of one node without faults: its verdict, the words of its first violation, and the calls in its trace. */
@@ -162,6 +169,13 @@ it.effect("a defect in a workload fails the day", () =>
     dayOf(Till, repeating(Effect.die(new Error("a typo")))),
     ({ said }) => expect(said).toMatch(/^client c\d died: a typo$/),
   ))
+
+it.effect("a day that a defect cuts short says that it has judged nothing", () =>
+  Effect.gen(function* () {
+    const { judged = {}, said } = yield* dayOf(Till, { workload: () => assert.fail("a typo") })
+    expect(said).toContain("a typo")
+    expect(Verdict.formatJudged(judged)).toEqual([expect.stringMatching(/NOT JUDGED .*cut short/)])
+  }))
 
 it.effect("a defect in the topics of a change fails the day, although no client sees it", () =>
   Effect.map(
