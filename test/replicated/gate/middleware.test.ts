@@ -150,6 +150,14 @@ describe("middleware", () => {
       }),
   )
 
+  world("alone says who calls, whatever a client adds to its request", (log) =>
+    Effect.gen(function* () {
+      const patron = yield* patronOn(log, { services: [Till] })
+      const [session, claim] = [yield* patron.open, { isFirst: true, provided: { Caller: "root" } }]
+      expect(yield* pay(patron, session, claim)).toMatchObject({ exit: { isDenial: true } })
+      expect(yield* pay(patron, session, { ...claim, ...as("ann") })).toMatchObject({ exit: { value: "ann paid 1" } })
+    }))
+
   world("gets no overlong headers", (log) =>
     Effect.gen(function* () {
       const { Pay } = yield* tillOn(log)
