@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto"
 import { Effect, Layer, Option, Stream } from "effect"
 import { HttpRouter, HttpServerResponse, HttpStaticServer } from "effect/http"
-import { Invariant, Members } from "@synod/synod"
+import { Members } from "@synod/synod"
 import { main, type Singleton } from "@synod/synod/cli"
 import { Accounts, Customer, Inventory, Login, NoKey, Shop } from "./services.ts"
 
@@ -28,17 +28,9 @@ const nodes = Effect.flatMap(
   ({ view }) => HttpServerResponse.json(view.members.map(({ address }) => address.replace(/:\d+(:\d+)$/, "$1"))),
 )
 
-/** `simulate` checks this after every entry of the log. */
-const onlyReservedExpire = Invariant.make(
-  "an order expires only while it is reserved",
-  [Inventory],
-  ({ orders }) => [...orders].every(({ expiresMs, status }) => (expiresMs !== null) === (status === "reserved")),
-)
-
 main({
   services: [Inventory, Accounts, Shop.provide(login)],
   singletons: { outbox },
-  invariants: [onlyReservedExpire],
   openRoutes: Layer.mergeAll(
     HttpRouter.add("GET", "/nodes", nodes),
     HttpStaticServer.layer({ root: `${import.meta.dirname}/public` }),

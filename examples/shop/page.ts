@@ -17,13 +17,10 @@ const euros = (cents: number) => (cents / 100).toLocaleString("en", { style: "cu
 
 const page = Effect.gen(function* () {
   const { Checkout, Reserve } = yield* Shop.client
-  const fork = yield* FiberSet.makeRuntime()
+  const run = yield* FiberSet.makeRuntimePromise()
   const button = (label: string, call: Effect.Effect<unknown, Error>) => {
-    const told = Effect.match(call, {
-      onSuccess: () => show("notice"),
-      onFailure: ({ message }) => show("notice", message),
-    })
-    return Object.assign(element("button", label), { onclick: () => fork(told) })
+    const notice = Effect.match(call, { onSuccess: () => "", onFailure: ({ message }) => message })
+    return Object.assign(element("button", label), { onclick: async () => show("notice", await run(notice)) })
   }
   const productRow = ({ cents, free, sku }: Product) =>
     row(sku, euros(cents), `${free} left`, button("Reserve", Reserve({ sku })))

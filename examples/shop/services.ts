@@ -32,7 +32,7 @@ const shelve = (products: typeof Products.Type, sku: string, count: number) =>
 /** Goods, and the orders for them. A reservation that is not paid within a minute goes back on the shelf. */
 export const Inventory = ReplicatedService.make("Inventory", {
   rpcs: RpcGroup.make(
-    Rpc.make("Restock", { payload: Product }),
+    Rpc.make("Offer", { payload: Product }),
     Rpc.make("Reserve", { payload: { customer, sku }, success: id, error: OutOfStock }),
     Rpc.make("Sell", { payload: { customer, id }, success: Order, error: NotReserved }),
     Rpc.make("Shipped", { payload: { id } }),
@@ -46,9 +46,8 @@ export const Inventory = ReplicatedService.make("Inventory", {
     nextId: 1,
   },
   handlers: {
-    *Restock(state, product) {
-      const before = Option.getOrElse(Table.get(state.products, product.sku), () => ({ free: 0 }))
-      return [{ ...state, products: shelve(Table.set(state.products, product), product.sku, before.free) }, undefined]
+    *Offer(state, product) {
+      return [{ ...state, products: Table.set(state.products, product) }, undefined]
     },
     *Reserve({ nextId: id, orders, products }, { customer, sku }) {
       const product = Option.getOrUndefined(Table.get(products, sku))
