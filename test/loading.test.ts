@@ -8,15 +8,23 @@ import { importedBy, parse } from "./tidiness/syntax.ts"
 const isLoading = (node: ts.Node) =>
   ts.isImportDeclaration(node) ? !node.importClause?.isTypeOnly : ts.isExportDeclaration(node) && !node.isTypeOnly
 
-/** The files and packages that these files import for their values, directly or not. */
+const imports = new Map<string, ReadonlyArray<string>>()
+
+/** The files and packages that a file imports for their values. */
+const importsOf = (path: string): ReadonlyArray<string> => {
+  const found = imports.get(path) ??
+    parse({ path, text: readFileSync(path, "utf8") }).statements.filter(isLoading)
+      .flatMap((node) => importedBy(node) ?? [])
+      .map((specifier) => specifier.startsWith(".") ? posix.join(path, "..", specifier) : specifier)
+  imports.set(path, found)
+  return found
+}
+
+/** The same for several files, and for all that they import in turn. */
 const loadedBy = (...roots: ReadonlyArray<string>) => {
   const loaded = new Set(roots)
   for (const path of loaded) {
-    if (!path.startsWith("src/")) continue
-    const { statements } = parse({ path, text: readFileSync(path, "utf8") })
-    for (const specifier of statements.filter(isLoading).flatMap((node) => importedBy(node) ?? [])) {
-      loaded.add(specifier.startsWith(".") ? posix.join(path, "..", specifier) : specifier)
-    }
+    if (path.startsWith("src/")) importsOf(path).forEach((imported) => loaded.add(imported))
   }
   return (pattern: RegExp) => [...loaded].filter((path) => pattern.test(path)).toSorted()
 }
@@ -40,6 +48,18 @@ it("a node loads a server, but no test tool and no native package", () => {
   const loaded = loadedBy("src/mod.ts", "src/cli/main.ts", "src/cli/serve.ts", "src/serve/mod.ts")
   expect(loaded(server)).toContain("src/storage/sqlite/Directory.ts")
   expect(loaded(/^src\/testing\/|ffi-rs/)).toEqual([])
+})
+
+it("the program names at its start every package that a node loads lazily (src/cli/command/packages.ts)", () => {
+  const packages = /^(?!src\/|node:)/
+  expect(loadedBy("src/cli/main.ts")(packages)).toEqual(loadedBy("src/cli/main.ts", "src/cli/serve.ts")(packages))
+})
+
+it.for(["deno.json", "tsconfig.build.json"])("naming those packages loads none of them, with %s", (config) => {
+  const { options } = ts.convertCompilerOptionsFromJson(JSON.parse(readFileSync(config, "utf8")).compilerOptions, ".")
+  const compilerOptions = { ...options, module: ts.ModuleKind.ESNext, removeComments: true }
+  const { outputText } = ts.transpileModule(readFileSync("src/cli/command/packages.ts", "utf8"), { compilerOptions })
+  expect(outputText.trim()).toBe("export {};")
 })
 
 it("Effect's stores load only the claims and the situations of their simulated days", () => {

@@ -7,6 +7,7 @@
 import { Effect } from "effect"
 import { lazy } from "../../internal/lazy.ts"
 import { refuseInBundle } from "../bundled.ts"
+import "./packages.ts"
 
 export const backup = lazy<typeof import("../backup.ts")>(() => import("../backup.ts" satisfies string))
 export const call = lazy<typeof import("../call.ts")>(() => import("../call.ts" satisfies string))
