@@ -54,8 +54,11 @@ const makeRoutes = Effect.fnUntraced(function* ({ node, token }: Settings) {
   const api = yield* Http.make({ readyMade, own, replica })
   const services: Handler = (request, guest) =>
     api(request, { guest, showsToken: Option.isSome(token) && guest === undefined })
-  // The first description of the API blocks the node for about 50 ms. So make it now, while no client waits.
-  yield* Effect.promise(async () => (await services(new Request("http://localhost/openapi.json"))).body?.cancel())
+  // The first description of the API blocks the node for about 30 ms, and up to 15 ms more for each of the author's
+  // services. That is too long once clients wait, so a node with such services makes it now.
+  if (own.length > 0) {
+    yield* Effect.promise(async () => (await services(new Request("http://localhost/openapi.json"))).body?.cancel())
+  }
   const [log, members, program] = [yield* ReplicatedLog, yield* Members, yield* Version]
   const origin = Effect.sync(() => ({
     cluster: members.identity(),
