@@ -3,10 +3,13 @@ import { Effect, Metric } from "effect"
 import { KeyValue } from "@synod/synod"
 import { Replica } from "../../src/replicated/mod.ts"
 import { observe } from "../../src/serve/observability/gauges.ts"
+import { lengthOf } from "../../src/services/keyvalue/store.ts"
 import { founder, machines, simulate } from "./simulated.ts"
 
 const withQuota = (node: string, quota: number | string, founders = "abc") =>
   founder(node, founders, { settings: { quota } })
+
+const observed = Effect.andThen(Effect.flatMap(Replica, observe), Metric.snapshot)
 
 describe("The quota of the key-value store", () => {
   it.effect("refuses growth, and can be raised and lowered without changing what old entries did", () =>
@@ -30,11 +33,20 @@ describe("The quota of the key-value store", () => {
       expect(yield* Effect.flip(put("a", "third"))).toMatchObject({ _tag: "LimitExceeded", most: 10 })
     })))
 
+  it.effect("has room for a million keys with values of 256 characters, by default", () =>
+    simulate(Effect.gen(function* () {
+      const { on, put } = yield* machines({ a: founder("a", "a") })
+      const entry = { key: "k".repeat(76), value: "x".repeat(256) }
+      yield* put("a", entry.key, entry.value)
+      const quota = (yield* on("a")(observed)).find(({ id }) => id === "synod_quota")
+      expect(quota?.state).toEqual({ value: expect.toSatisfy((most: number) => most >= 1e6 * lengthOf(entry)) })
+    })))
+
   it.effect("has a metric, and so has its use", () =>
     simulate(Effect.gen(function* () {
       const { on, put } = yield* machines({ a: withQuota("a", 1000, "a") })
       yield* put("a", "key", "x".repeat(600))
-      const metrics = yield* on("a")(Effect.andThen(Effect.flatMap(Replica, observe), Metric.snapshot))
+      const metrics = yield* on("a")(observed)
       const attributes = { service: "KeyValue", table: "state.entries" }
       for (
         const metric of [
