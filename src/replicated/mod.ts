@@ -40,7 +40,7 @@ export type { Listener, Transport } from "./client/Transport.ts"
 export type { Catalog, ServiceVersion } from "./wire/Catalog.ts"
 export type { Checkpoint, Digests, Divergence, ServiceDigest } from "./wire/Digests.ts"
 export type { Exit } from "./wire/Exit.ts"
-export type { Status } from "./wire/Status.ts"
+export type { Status, TableSize } from "./wire/Status.ts"
 export type { Position } from "./wire/Position.ts"
 export type { TopicRange, Topics } from "./wire/Topics.ts"
 export type {
