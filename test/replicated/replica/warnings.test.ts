@@ -94,9 +94,11 @@ world("Replica: warns before it reads a snapshot that it has no room for", (log)
     yield* patron.call(session, 0, "Notes.Add", { count: 2, length: 2 ** 20 })
     yield* Effect.sleep("1 second")
     const warningsWith = (mostBytes: number) =>
-      Effect.map(watched(log, { services: [Notes], mostBytes }), ({ warnings }) => warnings)
+      Effect.flatMap(watched(log, { services: [Notes], mostBytes }), ({ warnings }) =>
+        Effect.as(Effect.sleep("1 second"), warnings))
     expect(yield* warningsWith(3 * 2 ** 20)).toEqual([])
     expect(yield* warningsWith(2 ** 20)).toEqual([
       expect.stringMatching(/^the snapshot has about 2 MiB of data, and this node has room for 1 MiB.*old-space-size/),
+      expect.stringContaining("has no memory for more data"),
     ])
   }))
