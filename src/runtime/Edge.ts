@@ -7,6 +7,7 @@
 // core`).
 import "effect/schema/SchemaJITCompiler/enable"
 import { Cause, Exit, Schema, type SchemaAST } from "effect"
+import * as Copier from "./plain/Copier.ts"
 
 /** Converts values to and from the JSON that their Schema describes. */
 export interface Edge<A> {
@@ -23,13 +24,22 @@ export interface JsonEdge<A> extends Edge<A> {
   readonly encode: (value: A) => Schema.Json
 }
 
-/** Makes the edge of a Schema. */
+/** Makes the edge of a Schema. Only values that are not plain, and errors, need its whole codec. */
 export const make = <A>(schema: Schema.Codec<A, unknown>, options?: SchemaAST.ParseOptions): JsonEdge<A> => {
   const json = Schema.toCodecJson(schema)
+  const [encode, decode] = [Schema.encodeSync(json, options), Schema.decodeUnknownExit(json, options)]
+  const [is, copy] = [Schema.is(schema), Copier.make(schema, options)]
+  const check = options === undefined ? copy : Copier.make(schema)
   return {
-    admits: Schema.is(schema),
-    encode: Schema.encodeSync(json, options),
-    decode: Schema.decodeUnknownExit(json, options),
+    admits: (value) => check(value)?._tag === "Success" || is(value),
+    encode: (value) => {
+      const copied = copy(value)
+      return copied?._tag === "Success" ? copied.value : encode(value)
+    },
+    decode: (input) => {
+      const copied = copy(input)
+      return copied?._tag === "Success" ? Exit.succeed(copied.value) : decode(input)
+    },
   }
 }
 

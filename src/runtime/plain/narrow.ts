@@ -1,0 +1,110 @@
+/**
+ * Narrows a Schema to its plain values: those that are their own JSON.
+ *
+ * Effect compiles a codec only if no part of it transforms its value. But the JSON of `Schema.Number` has words for NaN and
+ * the infinities, and that of `Schema.optional` has `null` for `undefined`. So most codecs would be interpreted, for the
+ * sake of values that hardly ever come.
+ *
+ * @module
+ */
+import { Schema, SchemaAST } from "effect"
+
+type AST = SchemaAST.AST
+
+const finite = Schema.isFinite()
+
+const ofNumber = (ast: SchemaAST.Number): AST => {
+  const { annotations, checks = [], context } = ast
+  const isOwnJson = Schema.toCodecJson(Schema.make<Schema.Top>(ast)).ast.encoding === undefined
+  return isOwnJson ? ast : new SchemaAST.Number(annotations, [finite, ...checks], undefined, context)
+}
+
+/** Narrows each part. Returns the same array if none changes, and `undefined` if one has no plain values. */
+const ofAll = <A>(parts: ReadonlyArray<A>, narrow: (part: A) => A | undefined): ReadonlyArray<A> | undefined => {
+  const narrowed = parts.map(narrow).filter((part) => part !== undefined)
+  if (narrowed.length < parts.length) return undefined
+  return narrowed.every((part, at) => part === parts[at]) ? parts : narrowed
+}
+
+const ofArrays = (ast: SchemaAST.Arrays): AST | undefined => {
+  const { annotations, checks, context, encodingChecks, isMutable } = ast
+  const [elements, rest] = [ofAll(ast.elements, plainOf), ofAll(ast.rest, plainOf)]
+  if (elements === undefined || rest === undefined) return undefined
+  if (elements === ast.elements && rest === ast.rest) return ast
+  return new SchemaAST.Arrays(isMutable, elements, rest, annotations, checks, undefined, context, encodingChecks)
+}
+
+const withTypes = ({ annotations, checks, context, encodingChecks }: SchemaAST.Union, types: ReadonlyArray<AST>): AST =>
+  new SchemaAST.Union(types, undefined, annotations, checks, undefined, context, encodingChecks)
+
+/** Whether it is a union whose first member that matches wins. */
+export const isAnyOf = (ast: AST): ast is SchemaAST.Union => SchemaAST.isUnion(ast) && ast.options?.mode !== "oneOf"
+
+/** The last member can go without changing the result of the others. */
+const withoutUndefined = (ast: AST): AST =>
+  isAnyOf(ast) && ast.encoding === undefined && ast.types.at(-1)?._tag === "Undefined"
+    ? withTypes(ast, ast.types.slice(0, -1))
+    : ast
+
+const ofProperty = (property: SchemaAST.PropertySignature): SchemaAST.PropertySignature | undefined => {
+  const type = plainOf(withoutUndefined(property.type))
+  return type === property.type ? property : type && new SchemaAST.PropertySignature(property.name, type)
+}
+
+const ofObjects = (ast: SchemaAST.Objects): AST | undefined => {
+  const { annotations, checks, context, encodingChecks, indexSignatures } = ast
+  const properties = ofAll(ast.propertySignatures, ofProperty)
+  const hasPlainIndexes = indexSignatures.every(({ parameter, type }) =>
+    SchemaAST.isString(parameter) && plainOf(parameter) === parameter && plainOf(type) === type
+  )
+  if (properties === undefined || !hasPlainIndexes) return undefined
+  if (properties === ast.propertySignatures) return ast
+  return new SchemaAST.Objects(properties, indexSignatures, annotations, checks, undefined, context, encodingChecks)
+}
+
+/** The tag that all values of a Schema have, also in JSON. */
+export const tagOf = (ast: AST): string | undefined => {
+  if (!SchemaAST.isObjects(ast) || ast.encoding !== undefined) return undefined
+  const type = ast.propertySignatures.find(({ name }) => name === "_tag")?.type
+  if (type?._tag !== "Literal" || type.encoding !== undefined || SchemaAST.isOptional(type)) return undefined
+  return typeof type.literal === "string" ? type.literal : undefined
+}
+
+/** A member may be narrowed only if no other member could take the values that it loses. */
+const ofUnion = (ast: SchemaAST.Union): AST | undefined => {
+  const narrowed = ast.types.map(plainOf)
+  if (narrowed.every((type, at) => type === ast.types[at])) return ast
+  const types = narrowed.filter((type) => type !== undefined)
+  const tags = new Set(ast.types.map(tagOf))
+  const areTagged = !tags.has(undefined) && tags.size === ast.types.length
+  const isNullable = types.length === ast.types.length && types.filter(({ _tag }) => _tag !== "Null").length === 1
+  return isAnyOf(ast) && (areTagged || isNullable) ? withTypes(ast, types) : undefined
+}
+
+/**
+ * A Schema without transformations for some values of this one, or `undefined`. Whatever it decodes, the JSON codec of the
+ * whole Schema decodes and encodes to the same result.
+ */
+export const plainOf = (ast: AST): AST | undefined => {
+  if (ast.encoding !== undefined) return undefined
+  switch (ast._tag) {
+    case "Any":
+    case "Boolean":
+    case "Never":
+    case "Null":
+    case "String":
+      return ast
+    case "Literal":
+      return typeof ast.literal === "bigint" ? undefined : ast
+    case "Number":
+      return ofNumber(ast)
+    case "Arrays":
+      return ofArrays(ast)
+    case "Objects":
+      return ofObjects(ast)
+    case "Union":
+      return ofUnion(ast)
+    default:
+      return undefined
+  }
+}
