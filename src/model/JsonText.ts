@@ -7,6 +7,7 @@
  * @module
  */
 import type { Schema } from "effect"
+import { InFlight } from "../internal/InFlight.ts"
 import * as JsonLength from "./JsonLength.ts"
 
 interface Known {
@@ -14,7 +15,7 @@ interface Known {
   text: string | undefined
 }
 
-const known = new Map<unknown, Known>()
+const known = new InFlight<unknown, Known>()
 
 /** For a shorter command, finding it in a message takes as long as writing it again. */
 const leastLength = 4096

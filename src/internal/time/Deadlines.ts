@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { InFlight } from "../InFlight.ts"
 
 /** Tells the time and sets timers. */
 export interface Watch {
@@ -13,7 +14,7 @@ export interface Watch {
 
 /** Deadlines that all leave the same time. The oldest expires first, so one timer serves them all. */
 export class Deadlines<Key> {
-  private readonly running = new Map<Key, number>()
+  private readonly running = new InFlight<Key, number>()
   private disarm: (() => void) | undefined
   private readonly allowedMs: number
   private readonly watch: Watch

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { InFlight } from "../../internal/InFlight.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
 import { isLast, isLive } from "../wire/live.ts"
@@ -50,7 +51,7 @@ export class Link {
   private send: ((request: Request) => void) | undefined
   private disconnect: (() => void) | undefined
   private cancelSlow: () => void = () => {}
-  private asked = new Map<number, Asked>()
+  private asked = new InFlight<number, Asked>()
   private lastId = 0
 
   constructor(transport: Transport, after: Timers["after"]) {
@@ -174,7 +175,7 @@ export class Link {
 
   private lose(problem: string | TokenRefused): void {
     const { asked } = this
-    this.asked = new Map()
+    this.asked = new InFlight()
     this.send = undefined
     this.settle()
     this.disconnect = undefined

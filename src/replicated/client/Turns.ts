@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { InFlight } from "../../internal/InFlight.ts"
 import type { Deadlines } from "../../internal/time/Deadlines.ts"
 
 /** Something with a deadline. */
@@ -40,7 +41,7 @@ const mostLength = 2_097_152
 export class Turns {
   private readonly deadlines: Deadlines<Limited>
   /** Requests under way, with their number in the order of their start. */
-  private readonly running = new Map<Errand, number>()
+  private readonly running = new InFlight<Errand, number>()
   private runningLength = 0
   private oldest = 0
   private next = 0

@@ -5,6 +5,7 @@
  * @module
  */
 import { Schema } from "effect"
+import { InFlight } from "../../internal/InFlight.ts"
 import type { Call } from "./Batch.ts"
 import { GuestSessions } from "./GuestSessions.ts"
 import type { Limits } from "./Limits.ts"
@@ -28,7 +29,7 @@ interface Session {
   /** The length of its kept answers, in UTF-16 units. */
   length: number
   /** By request, in the order of the log. */
-  readonly answers: Map<number, Kept>
+  readonly answers: InFlight<number, Kept>
 }
 
 type KeptImage = readonly [request: number, exit: Exit, owner?: string]
@@ -106,7 +107,7 @@ export class Sessions {
   }
 
   begin(id: string, nowMs: number, guest?: string, settled = 0): void {
-    this.open.set(id, { guest, settled, usedMs: nowMs, length: 0, answers: new Map() })
+    this.open.set(id, { guest, settled, usedMs: nowMs, length: 0, answers: new InFlight() })
     if (guest !== undefined) this.guests.begin(guest, id)
   }
 

@@ -4,6 +4,7 @@
  * @module
  */
 import { type Clock, type Context, Effect, type Metric } from "effect"
+import { InFlight } from "../../internal/InFlight.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import { Closed } from "../../network/websocket/Closed.ts"
 import type { Connection } from "../../network/websocket/Connection.ts"
@@ -60,7 +61,7 @@ export const serve = (
     const end = (end: "Malformed" | "TooFast" | "Backlog" | "Silent", problem: string) =>
       connection.close(new Closed({ end, problem }))
     /** Requests without an answer. Calls and queries are jobs. */
-    const open = new Map<number, Job | undefined>()
+    const open = new InFlight<number, Job | undefined>()
     /** Watches, and live queries that are answered. They may last for ever, so the replica limits them separately. */
     const watches = new Set<number>()
     const isWithinRate = limiter(framesPerSecond, () => monotonicMs(clock))

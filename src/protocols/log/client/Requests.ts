@@ -4,6 +4,7 @@
  * @module
  */
 import type { Effect } from "effect"
+import { InFlight } from "../../../internal/InFlight.ts"
 import { Deadlines, type Watch } from "../../../internal/time/Deadlines.ts"
 
 /** Ends a request with its outcome. */
@@ -11,7 +12,7 @@ export type Resume<A, E> = (outcome: Effect.Effect<A, E>) => void
 
 /** Open requests, numbered. They all have the same time for their answer. */
 export class Requests<in out A, in out E> {
-  private readonly waiting = new Map<number, Resume<A, E>>()
+  private readonly waiting = new InFlight<number, Resume<A, E>>()
   private readonly deadlines: Deadlines<number>
   private lastIssued: number
   private readonly first: number
