@@ -38,6 +38,8 @@ type WhenFull = (payload: unknown, full: Fullness) => unknown
 
 /** A procedure of a service. */
 export interface Procedure {
+  /** As in "Theatre.Book". */
+  readonly fullName: string
   readonly isReadOnly: boolean
   readonly payload: Edge.JsonEdge<unknown>
   readonly success: Edge.JsonEdge<unknown>
@@ -139,6 +141,7 @@ const procedureOf = (service: Any, rpc: Rpc.Any): Procedure => {
   const edge = (schema: Schema.Top, what: string, make?: MakeEdge) =>
     edgeOf(schema as Schema.Codec<unknown, unknown>, what, refuse, make)
   return {
+    fullName: `${service.name}.${rpc._tag}`,
     isReadOnly: Context.get(annotations, ReadOnly),
     payload: edge(payloadSchema, "its payload", (schema) => unshared(schema, parseOptionsOf(rpc))),
     success: edge(successSchema, "its success"),

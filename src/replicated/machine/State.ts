@@ -24,6 +24,9 @@ const troubleWith = (defect: unknown): Error | undefined => {
   return new Error("a record of a state has no methods; use Object.hasOwn or JSON.stringify", { cause: defect })
 }
 
+/** Reports a handler that cannot work with a frozen state. It runs again on a copy, unless this function throws. */
+export type OnCopy = (where: string, why: Error) => void
+
 /** The exit of a handler, and the state that it received. */
 export interface Handled<A, E> {
   readonly exit: Exit.Exit<A, E>

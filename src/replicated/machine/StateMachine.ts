@@ -9,13 +9,7 @@ import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { type Answer, done, refusals, tooManySessions } from "./answers.ts"
 import type { Batch, Call, Entry } from "./Batch.ts"
 import * as History from "./History.ts"
-import {
-  type OnChanges,
-  type OnCopy,
-  type OnSlowState,
-  ServiceInstance,
-  ServiceInstanceImage,
-} from "./ServiceInstance.ts"
+import { type OnChanges, type OnSlowState, ServiceInstance, ServiceInstanceImage } from "./ServiceInstance.ts"
 import { Limits, standard } from "./Limits.ts"
 import type * as messages from "../wire/messages.ts"
 import { EntryContext } from "./EntryContext.ts"
@@ -26,6 +20,7 @@ import type { Compiled, OnDefect, Procedure } from "./Procedure.ts"
 import { Remembered } from "./Remembered.ts"
 import * as Rules from "./Rules.ts"
 import { type Kept, measure, measured, ownerOf, SessionImage, Sessions } from "./Sessions.ts"
+import type { OnCopy } from "./State.ts"
 import { finish, type Work } from "./snapshot/Work.ts"
 import { UniqueIndexes } from "./UniqueIndexes.ts"
 
@@ -160,7 +155,7 @@ export class StateMachine {
   /** How many due rows the latest valid batch has handled. */
   get handledRows(): number {
     let rows = 0
-    for (const { handledRows } of this.services.values()) rows += handledRows
+    for (const { dueWork } of this.services.values()) rows += dueWork.handledRows
     return rows
   }
 
@@ -348,8 +343,9 @@ export class StateMachine {
   }
 
   private runDue(service: ServiceInstance, seed: number): void {
-    if (service.due === undefined || service.due > this.nowMs) return
-    service.runDue(this.nowMs, () => this.next(service, seed))
+    const { due } = service
+    if (due === undefined || due > this.nowMs) return
+    service.dueWork.run(this.nowMs, () => this.next(service, seed))
   }
 
   /** Prepares the next run of a handler. The services that it may call do their due work first, each for itself. */

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { rowsPerBatch } from "../machine/ServiceInstance.ts"
+import { rowsPerBatch } from "../machine/DueWork.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
 
 /** A backlog may last so long, by the service's clock. */
@@ -21,7 +21,7 @@ export class Backlogs {
 
   /** Call it after each valid batch. Warns once per backlog. */
   observe({ nowMs, services }: StateMachine): void {
-    for (const { handledRows, service: { name } } of services.values()) {
+    for (const { dueWork: { handledRows }, service: { name } } of services.values()) {
       if (handledRows < rowsPerBatch) this.warnAtMs.delete(name)
       else this.continues(name, nowMs)
     }

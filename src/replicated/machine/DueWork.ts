@@ -1,0 +1,189 @@
+/**
+ * The work that a service does without a call: at its deadlines, and for its due rows.
+ *
+ * @module
+ */
+import { Cause, Exit } from "effect"
+import { described } from "./described.ts"
+import { type DueRow, DueRows, type Skipped } from "./DueRows.ts"
+import type { Compiled, OnDefect } from "./Procedure.ts"
+import * as Rules from "./Rules.ts"
+import type { Body, Call, DueOutcome } from "./Service.ts"
+import type { Handled, OnCopy, State } from "./State.ts"
+
+/** The running service. `Frame` stands for the surroundings of one run of a handler. */
+export interface Worker<Frame> {
+  readonly state: () => State
+  readonly run: <A>(where: string, frame: Frame, handle: (state: unknown, call: Call) => Body<A>) => Handled<A, never>
+  /** Takes a state that is already kept. Throws, and changes nothing, if a change does not match its Schema. */
+  readonly commit: (state: unknown, changes: ReadonlyArray<unknown>, frame: Frame) => void
+  readonly onDefect: OnDefect
+  readonly onCopy: OnCopy
+}
+
+/** The part of a snapshot for the due work of a service. */
+export interface DueImage {
+  /** The service's next deadline. Stored, because after a defect it differs from what the state says. */
+  readonly due: number | null
+  readonly skipped?: Skipped
+}
+
+/** The most due rows that a service handles in one batch. Old entries depend on it, so only new rules can change it. */
+export const rowsPerBatch = 256
+
+/**
+ * How often a service may run at the same due time. That is far more often than calls can make something due at one
+ * time.
+ */
+const maxRuns = 65_536
+const endlessProblem =
+  `it ran ${maxRuns} times, and is still due at the same time; return a state that is next due later`
+const unchangedProblem = "it changed nothing, and is still due; return a state that is next due later"
+const stillDueProblem = "it left its row due at the same time; remove the row, or change when it is due"
+
+const attempt = <A>(use: () => A): Exit.Exit<A> => {
+  try {
+    return Exit.succeed(use())
+  } catch (defect) {
+    return Exit.die(defect)
+  }
+}
+
+/** Knows when a service is next due, and runs it then. */
+export class DueWork<Frame> {
+  /** How many due rows the latest batch has handled. */
+  handledRows = 0
+  /** When `deadlines` next run, in milliseconds since 1970. Where rows have replaced them, only a snapshot asks. */
+  private knownDeadline: number | undefined | "outdated"
+  private rows: DueRows
+  private runsDeadlines: boolean
+  private runsRows = true
+  /** Whether the handlers of rows have taken over the work of the deadlines. */
+  private readonly isReplaced: boolean
+  private readonly service: Compiled
+  private readonly worker: Worker<Frame>
+
+  constructor(service: Compiled, worker: Worker<Frame>) {
+    this.service = service
+    this.worker = worker
+    this.isReplaced = service.deadlines?.ofState?.isReplaced === true && service.deadlines.ofRows.length > 0
+    this.runsDeadlines = !this.isReplaced
+    this.rows = new DueRows(service.deadlines?.ofRows)
+    this.schedule()
+  }
+
+  /** When the service next runs without a call, in milliseconds since 1970. */
+  get due(): number | undefined {
+    const deadline = this.runsDeadlines ? this.deadline : undefined
+    const due = this.runsRows ? this.rows.due : undefined
+    return deadline === undefined || due === undefined ? deadline ?? due : Math.min(deadline, due)
+  }
+
+  get image(): DueImage {
+    const { skipped } = this.rows
+    return { due: this.deadline ?? null, ...skipped && { skipped } }
+  }
+
+  /** Starts again from the worker's state: that of this snapshot, or the initial one. */
+  restore(image: DueImage | undefined): void {
+    this.rows = new DueRows(this.service.deadlines?.ofRows, image?.skipped)
+    if (image === undefined) return this.schedule()
+    this.knownDeadline = image.due ?? undefined
+    this.rows.follow(this.worker.state().value)
+  }
+
+  /** Begins a batch, and follows its rules from now on. */
+  follow(rules: number): void {
+    this.handledRows = 0
+    this.runsDeadlines = rules < Rules.dueInPortions || !this.isReplaced
+    this.runsRows = rules >= Rules.dueInPortions || !this.isReplaced
+  }
+
+  /** Notes a change of the worker's state. */
+  schedule(): void {
+    this.rows.follow(this.worker.state().value)
+    this.knownDeadline = this.runsDeadlines ? this.nextDeadline() : "outdated"
+  }
+
+  /** Runs all overdue deadlines, and handles as many due rows as the batch may. */
+  run(nowMs: number, next: () => Frame): void {
+    this.runDeadlines(nowMs, next)
+    while (this.runsRows && this.handledRows < rowsPerBatch) {
+      const row = this.rows.firstAt(nowMs)
+      if (row === undefined) return
+      this.handledRows++
+      this.runRow(row, nowMs, next())
+      this.runDeadlines(nowMs, next)
+    }
+  }
+
+  private get deadline(): number | undefined {
+    if (this.knownDeadline === "outdated") this.knownDeadline = this.nextDeadline()
+    return this.knownDeadline
+  }
+
+  private nextDeadline(): number | undefined {
+    const deadlines = this.service.deadlines?.ofState
+    if (deadlines === undefined) return undefined
+    const [state, where] = [this.worker.state(), `${this.service.name}, when it is due`]
+    try {
+      const { exit } = state.run(
+        state.value,
+        (value) => attempt(() => deadlines.next(value)),
+        (why) => this.worker.onCopy(where, why),
+      )
+      if (Exit.isFailure(exit)) throw Cause.squash(exit.cause)
+      return exit.value
+    } catch (defect) {
+      this.worker.onDefect(where, defect)
+      return undefined
+    }
+  }
+
+  /** After a defect no deadline is due until the state changes; otherwise the defect would repeat. */
+  private runDeadlines(nowMs: number, next: () => Frame): void {
+    const deadlines = this.service.deadlines?.ofState
+    if (deadlines === undefined || !this.runsDeadlines) return
+    const [state, where] = [this.worker.state(), `${this.service.name}, what is due`]
+    let [runs, latest] = [0, -Infinity]
+    while (this.deadline !== undefined && this.deadline <= nowMs) {
+      try {
+        runs = this.deadline > latest ? 0 : runs + 1
+        latest = Math.max(latest, this.deadline)
+        if (runs > maxRuns) throw new Error(endlessProblem)
+        const frame = next()
+        const [returned, changes = []] = this.handle(where, frame, (value, call) => deadlines.onDue(value, call))
+        if (returned === state.value) throw new Error(unchangedProblem)
+        this.worker.commit(state.keep(returned, state.value), changes, frame)
+      } catch (defect) {
+        this.knownDeadline = undefined
+        this.worker.onDefect(where, defect)
+      }
+    }
+  }
+
+  private runRow(row: DueRow, nowMs: number, frame: Frame): void {
+    const [state, where] = [this.worker.state(), `${this.service.name}.${row.table.name}`]
+    try {
+      const [returned, changes = []] = this.handle(where, frame, (value, call) => row.handle(value, call))
+      const kept = state.keep(returned, state.value)
+      if (row.isIn(kept)) throw new Error(stillDueProblem)
+      this.worker.commit(kept, changes, frame)
+    } catch (defect) {
+      this.rows.skip(row, nowMs)
+      const problem = `for the row ${JSON.stringify(row.key)}: ${described(defect)}`
+      this.worker.onDefect(where, new Error(problem, { cause: defect }))
+    }
+  }
+
+  /** Throws if the handler dies. */
+  private handle(
+    where: string,
+    frame: Frame,
+    handle: (state: unknown, call: Call) => Body<DueOutcome<unknown, unknown>>,
+  ): DueOutcome<unknown, unknown> {
+    const { exit } = this.worker.run(where, frame, handle)
+    if (Exit.isFailure(exit)) throw Cause.squash(exit.cause)
+    return exit.value
+  }
+}
