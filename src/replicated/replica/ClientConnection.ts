@@ -22,7 +22,7 @@ import type { LiveQueries, LiveQuery } from "./LiveQueries.ts"
 import type { Located, StateMachine } from "../machine/StateMachine.ts"
 import * as messages from "../wire/messages.ts"
 import type { Present } from "./Present.ts"
-import type { Proposer } from "./Proposer.ts"
+import type { Outcome, Proposer } from "./Proposer.ts"
 import type { Reads } from "./Reads.ts"
 import type { Fullness } from "../machine/Service.ts"
 import type { Connection } from "../wire/Connection.ts"
@@ -64,6 +64,10 @@ const tooMany = (id: number, what: string): messages.Response => {
   const why = `this connection has ${maxWatches} ${what}, the most that it may have: end some, or use another client`
   return messages.Unavailable({ id, why, isFinal: true })
 }
+
+/** A literal is several times as fast as a spread, and nearly all outcomes are answers. */
+const responseOf = (outcome: Outcome, id: number): messages.Response =>
+  outcome._tag === "Answered" ? { _tag: "Answered", id, exit: outcome.exit, ageMs: outcome.ageMs } : { ...outcome, id }
 
 /** A payload that matches its Schema, and its JSON. */
 interface Accepted {
@@ -139,7 +143,7 @@ export class ClientConnection implements Connection {
   }
 
   private propose(id: number, entry: Entry, length = 0): void {
-    this.with.proposer.add(entry, length, (outcome) => this.respond({ ...outcome, id }))
+    this.with.proposer.add(entry, length, (outcome) => this.respond(responseOf(outcome, id)))
   }
 
   private open({ guest, id }: messages.Open): void {
@@ -168,7 +172,10 @@ export class ClientConnection implements Connection {
     if (refusal !== undefined) return this.respond(refusal)
     const plain: Call = { _tag: "Call", session, request, settled, service, procedure, payload: json }
     const entry = keys === undefined && this.pass === undefined ? plain : this.withCaller(plain, keys, call)
-    if (typeof entry === "string") return this.respond(messages.Unavailable({ id, why: entry }))
+    if (typeof entry === "string") {
+      const isFinal = this.with.rules.areUnknown(Rules.withCallers)
+      return this.respond(messages.Unavailable({ id, why: entry, ...isFinal && { isFinal } }))
+    }
     const misfit = this.with.refusalOf(entry)
     if (misfit !== undefined) return this.respond(messages.Unavailable({ id, ...misfit }))
     this.propose(id, entry, length)
