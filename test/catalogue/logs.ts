@@ -1,7 +1,7 @@
 /** Logs that mislead the services on them. */
 import { Effect, Schema } from "effect"
 import type { ReplicatedLogService } from "../../src/protocols/ReplicatedLog.ts"
-import { Batch } from "../../src/replicated/machine/Batch.ts"
+import { toBatch, toCommand } from "../../src/replicated/machine/packing.ts"
 import * as Image from "../../src/replicated/machine/snapshot/Image.ts"
 
 type Log = ReplicatedLogService
@@ -22,21 +22,17 @@ export const unasked = (log: Log): Log => ({
   readIndex: Effect.map(log.status, ({ decided }) => decided),
 })
 
-const codec = Schema.toCodecJson(Batch)
-const decode = Schema.decodeUnknownSync(codec)
-const encode = Schema.encodeSync(codec)
-
 /** The most batches per slot, and the most entries per batch. */
 const most = 1000
 
 /** Numbers an entry by its position, so that no two look the same to a session. */
 const renumber = (position: number, command: Schema.Json): Schema.Json => {
-  const batch = decode(command)
+  const batch = Effect.runSync(toBatch(command))
   const entries = batch.entries.map((entry, index) => {
     const request = position * most + index
     return entry._tag === "Call" ? { ...entry, request, settled: request } : entry
   })
-  return encode({ ...batch, entries })
+  return toCommand({ ...batch, entries })
 }
 
 /** When a client has repeated a call and both copies are in the log, they count as two calls. */

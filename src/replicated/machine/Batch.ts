@@ -36,7 +36,6 @@ export interface Call {
   /** The keys under which the answer is remembered. The first one that is known decides. */
   readonly keys?: ReadonlyArray<Key> | undefined
 }
-// With `Schema.optional` for a field, Effect would not compile the codec of batches, which takes three times as long.
 export const Call: Message.Message<Call> = Message.make("Call", {
   session: Schema.String,
   request: Schema.Natural,
@@ -112,7 +111,9 @@ export interface Batch {
   readonly bytes?: number
   readonly entries: ReadonlyArray<Entry>
 }
-export const Batch: Schema.Codec<Batch, unknown> = Schema.Struct({
+
+/** The fields of a batch besides its entries. */
+export const headFields = {
   origin: Schema.String,
   number: Schema.Natural,
   seen: Schema.Natural,
@@ -124,5 +125,9 @@ export const Batch: Schema.Codec<Batch, unknown> = Schema.Struct({
   unique: Schema.optionalKey(Schema.Array(Schema.Tuple([Schema.String, Schema.String]))),
   length: Schema.Natural,
   bytes: Schema.optionalKey(Schema.Natural),
+} as const
+
+export const Batch: Schema.Codec<Batch, unknown> = Schema.Struct({
+  ...headFields,
   entries: Schema.Array(Message.union([Open, Call, KeepAlive, Close, Configure])),
 })

@@ -29,6 +29,9 @@ export const withRetries = 2
 /** From these rules on, entries may name guests, keys, and what middleware provided. Older versions would drop them. */
 export const withCallers = 2
 
+/** From these rules on, a batch may be packed; see `packing.ts`. */
+export const packed = 2
+
 /**
  * The latest rules.
  *
@@ -36,6 +39,6 @@ export const withCallers = 2
  * changes a copy. Records in a state have no prototype.
  *
  * 2: The ready-made services handle what is due in portions. The limits have a quota. Handlers cannot read
- * `Config` or metrics, and can retry. Entries name their callers.
+ * `Config` or metrics, and can retry. Entries name their callers. Batches may be packed.
  */
 export const latest = 2

@@ -14,8 +14,8 @@ import {
   type ReplicatedLogService,
   type Snapshot,
 } from "../../protocols/ReplicatedLog.ts"
-import * as Edge from "../../runtime/Edge.ts"
-import { Batch } from "../machine/Batch.ts"
+import type { Batch } from "../machine/Batch.ts"
+import { toBatch } from "../machine/packing.ts"
 import * as Image from "../machine/snapshot/Image.ts"
 import type { Work } from "../machine/snapshot/Work.ts"
 import { type Answer, type StateMachine, UnsupportedEntry } from "../machine/StateMachine.ts"
@@ -53,8 +53,6 @@ const entriesAtOnce = 512
  * its peers. Until then the cluster lacks its vote.
  */
 const replayedAtOnce = 32
-
-const edge = Edge.make(Batch)
 
 const mebibytes = (bytes: number): string => `${Math.round(bytes / 2 ** 20)} MiB`
 
@@ -146,7 +144,7 @@ export class Applier {
 
   private applyBatch(command: unknown, slot: Slot.Slot, index: number): void {
     const { budget, compactor, machine, onApplied } = this.with
-    const batch = edge.decode(command)
+    const batch = toBatch(command)
     if (Exit.isFailure(batch)) {
       const problem = `it is not a batch of client requests: ${Cause.prettyErrors(batch.cause)[0]?.message}`
       throw new ForeignCommand({ slot, index, problem })

@@ -4,11 +4,12 @@
  * @module
  */
 import { Cause, Effect, Option } from "effect"
+import { InFlight } from "../../internal/InFlight.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import type { ProposeError, ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
-import * as Edge from "../../runtime/Edge.ts"
-import { Batch, Configure, type Entry } from "../machine/Batch.ts"
+import { type Batch, Configure, type Entry } from "../machine/Batch.ts"
 import * as Limits from "../machine/Limits.ts"
+import { toCommand } from "../machine/packing.ts"
 import type { Answer, StateMachine } from "../machine/StateMachine.ts"
 import type { NotLeader, Unknown } from "../wire/messages.ts"
 import type { CommonRules } from "./CommonRules.ts"
@@ -56,10 +57,17 @@ const enoughLength = 131_072
 /** The memory of a batch without entries, roughly. */
 const batchBytes = 150
 
+/** The same for a call without its payload. */
+const callBytes = 130
+
+const bytesOfEntry = (entry: Entry): number =>
+  entry._tag === "Call" && entry.provided === undefined && entry.keys === undefined
+    ? callBytes + bytesIn(entry.payload)
+    : bytesIn(entry)
+
 /** The most requests that may wait for their outcome. */
 const maxWaiting = 65_536
 
-const edge = Edge.make(Batch)
 const unknown: Outcome = { _tag: "Unknown" }
 const unavailable = (why: string): Outcome => ({ _tag: "Unavailable", why })
 const overloaded = unavailable("too many requests wait at this replica; try again later")
@@ -88,7 +96,7 @@ export class Proposer {
   private again: Array<Request> = []
   private isFlushing = false
   private lastNumber = 0
-  private readonly proposed = new Map<number, ReadonlyArray<Request>>()
+  private readonly proposed = new InFlight<number, ReadonlyArray<Request>>()
   private open = 0
   private isTicking = false
   private readonly with: Dependencies
@@ -172,7 +180,7 @@ export class Proposer {
     const number = this.lastNumber++
     this.proposed.set(number, requests)
     const entries = requests.map(({ entry }) => entry)
-    const command = edge.encode({
+    const command = toCommand({
       origin,
       number,
       seen: machine.batches,
@@ -183,7 +191,7 @@ export class Proposer {
       ...founding && { founding },
       unique: machine.unique.names,
       length: requests.reduce((sum, { length }) => sum + length, 0),
-      bytes: batchBytes + bytesIn(entries),
+      bytes: entries.reduce((sum, entry) => sum + bytesOfEntry(entry), batchBytes),
       entries,
     })
     return Effect.matchCause(log.propose(command), {
@@ -210,10 +218,10 @@ export class Proposer {
     if (requests === undefined) return
     this.proposed.delete(number)
     this.isTicking = false
-    for (const [index, { entry, resolve }] of requests.entries()) {
+    requests.forEach(({ entry, resolve }, index) => {
       if (entry._tag !== "Configure") this.open--
       resolve(outcome(index))
-    }
+    })
   }
 
   private takeAll(): Array<Request> {

@@ -11,6 +11,7 @@ import {
   type ReplicatedLogService,
 } from "../../../src/protocols/ReplicatedLog.ts"
 import { Batch } from "../../../src/replicated/machine/Batch.ts"
+import { toBatch } from "../../../src/replicated/machine/packing.ts"
 import { standard } from "../../../src/replicated/machine/Limits.ts"
 import * as messages from "../../../src/replicated/wire/messages.ts"
 import { gated, other, patronOn, replicaOn, self, world } from "../fixture.ts"
@@ -22,7 +23,7 @@ const batches = (log: ReplicatedLogService) =>
   Effect.flatMap(log.status, ({ decided }) =>
     log.decided(Slot.make(0)).pipe(
       Stream.take(decided),
-      Stream.map(({ command }) => Schema.decodeUnknownSync(Schema.toCodecJson(Batch))(command)),
+      Stream.map(({ command }) => Effect.runSync(toBatch(command))),
       Stream.runCollect,
     ))
 
