@@ -1,5 +1,5 @@
 /** Logs that mislead the services on them. */
-import { Effect, Schema } from "effect"
+import { Effect, type Schema } from "effect"
 import type { ReplicatedLogService } from "../../src/protocols/ReplicatedLog.ts"
 import { toBatch, toCommand } from "../../src/replicated/machine/packing.ts"
 import * as Image from "../../src/replicated/machine/snapshot/Image.ts"
