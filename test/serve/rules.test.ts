@@ -1,7 +1,9 @@
 /** When a cluster adopts the latest rules. It then refuses a version that does not know them. */
 import { describe, expect, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Context, Effect } from "effect"
 import { Members } from "@synod/synod"
+import { Replica } from "../../src/replicated/mod.ts"
+import { Parts } from "../../src/serve/Parts.ts"
 import type { Program } from "../../src/testing/cluster/Process.ts"
 import { addressOf, clientPortOf } from "../../src/testing/cluster/Site.ts"
 import { founder, id, joiner, machines, simulate } from "./simulated.ts"
@@ -9,6 +11,11 @@ import { founder, id, joiner, machines, simulate } from "./simulated.ts"
 /** The same node in a version that knows only rules 1. */
 const older = (program: Program): Program => ({
   ...program,
+  references: Context.add(program.references, Parts, {
+    ...Parts.defaultValue(),
+    replica: ({ host, ...options }) =>
+      Replica.layer({ ...options, ...host && { host: { ...host, commonRules: () => 1 } } }),
+  }),
   admission: (own) => ({
     ...own,
     introduce: (peer) => Effect.map(own.introduce(peer), ({ rules: _, ...introduction }) => introduction),
