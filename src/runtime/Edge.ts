@@ -7,7 +7,7 @@
 // core`).
 import "effect/schema/SchemaJITCompiler/enable"
 import { Cause, Exit, Schema, type SchemaAST } from "effect"
-import * as Copier from "./plain/Copier.ts"
+import { Copier } from "./plain/Copier.ts"
 
 /** Converts values to and from the JSON that their Schema describes. */
 export interface Edge<A> {
@@ -28,16 +28,16 @@ export interface JsonEdge<A> extends Edge<A> {
 export const make = <A>(schema: Schema.Codec<A, unknown>, options?: SchemaAST.ParseOptions): JsonEdge<A> => {
   const json = Schema.toCodecJson(schema)
   const [encode, decode] = [Schema.encodeSync(json, options), Schema.decodeUnknownExit(json, options)]
-  const [is, copy] = [Schema.is(schema), Copier.make(schema, options)]
-  const check = options === undefined ? copy : Copier.make(schema)
+  const [is, plain] = [Schema.is(schema), new Copier<A>(schema.ast, options)]
+  const withoutOptions = options === undefined ? plain : new Copier(schema.ast)
   return {
-    admits: (value) => check(value)?._tag === "Success" || is(value),
+    admits: (value) => withoutOptions.copy(value)?._tag === "Success" || is(value),
     encode: (value) => {
-      const copied = copy(value)
+      const copied = plain.copy(value)
       return copied?._tag === "Success" ? copied.value : encode(value)
     },
     decode: (input) => {
-      const copied = copy(input)
+      const copied = plain.copy(input)
       return copied?._tag === "Success" ? Exit.succeed(copied.value) : decode(input)
     },
   }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Exit, Random, Result, Schema } from "effect"
 import * as Edge from "../../src/runtime/Edge.ts"
-import * as Copier from "../../src/runtime/plain/Copier.ts"
+import { Copier } from "../../src/runtime/plain/Copier.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
 
@@ -85,10 +85,14 @@ describe("Edge: the short way for plain values", () => {
     for (let round = 0; round < 150; round++) {
       const { schema, value } = next()
       const options = round % 4 === 0 ? { onExcessProperty: "error" } as const : { disableChecks: round % 4 === 1 }
-      const [edge, copy, json] = [Edge.make(schema, options), Copier.make(schema, options), Schema.toCodecJson(schema)]
+      const [edge, plain, json] = [
+        Edge.make(schema, options),
+        new Copier(schema.ast, options),
+        Schema.toCodecJson(schema),
+      ]
       const [encode, decode] = [Schema.encodeSync(json, options), Schema.decodeUnknownExit(json, options)]
       for (const input of Array.from({ length: 8 }, value)) {
-        if (copy(input)?._tag === "Success") copied++
+        if (plain.copy(input)?._tag === "Success") copied++
         expect(outcome(() => edge.encode(input))).toStrictEqual(outcome(() => encode(input)))
         expect(outcome(() => orThrow(edge.decode(input)))).toStrictEqual(outcome(() => orThrow(decode(input))))
         expect(edge.admits(input)).toBe(Schema.is(schema)(input))
@@ -100,8 +104,8 @@ describe("Edge: the short way for plain values", () => {
   const Order = Schema.Struct({ price: Schema.Number, note: Schema.optional(Schema.String) })
 
   it("takes numbers and optional fields, whose JSON has transformations for other values", () => {
-    expect(Copier.make(Order)({ note: "ripe", price: 2.5 })).toEqual(Exit.succeed({ price: 2.5, note: "ripe" }))
-    expect(Copier.make(Order)({ price: NaN })?._tag).toBe("Failure")
+    expect(new Copier(Order.ast).copy({ note: "ripe", price: 2.5 })).toEqual(Exit.succeed({ price: 2.5, note: "ripe" }))
+    expect(new Copier(Order.ast).copy({ price: NaN })?._tag).toBe("Failure")
     expect(Edge.make(Order).encode({ price: NaN, note: undefined })).toEqual({ price: "NaN", note: null })
   })
 
@@ -110,7 +114,7 @@ describe("Edge: the short way for plain values", () => {
       Schema.Struct({ _tag: Schema.String, inner: Schema.BigInt }),
       Schema.Union([Schema.TaggedStruct("Big", { size: Schema.BigInt }), Schema.TaggedStruct("Ping", {})]),
     ])
-    expect(Copier.make(Message)({ _tag: "Ping" })).toEqual(Exit.succeed({ _tag: "Ping" }))
+    expect(new Copier(Message.ast).copy({ _tag: "Ping" })).toEqual(Exit.succeed({ _tag: "Ping" }))
     expect(Edge.make(Message).decode({ _tag: "Ping", inner: "7" })).toEqual(Exit.succeed({ _tag: "Ping", inner: 7n }))
   })
 })
