@@ -63,7 +63,11 @@ export const contents: Contents = {
     { title: "Linearizable reads, divided by etcd's" },
     { title: "95% reads, divided by etcd's" },
   ],
-  "growth": [],
+  "growth": [
+    { title: "Calls", without: ["p99 of gets (ms)", "p99 of ranges (ms)"], hasNotes: true },
+    { title: "Pauses and recovery" },
+    { title: "Memory and disk" },
+  ],
   "fail-over": [
     { title: "The leader of a live cluster is killed", without: gaps, hasNotes: true },
     { title: "The leader of a live cluster is stopped", without: [...gaps, "acknowledged writes"] },
