@@ -4,6 +4,7 @@ import { Rpc, RpcGroup } from "effect/rpc"
 import * as Table from "../../../src/model/Table.ts"
 import * as Image from "../../../src/replicated/machine/snapshot/Image.ts"
 import * as ReplicatedService from "../../../src/replicated/ReplicatedService.ts"
+import { KeyValue } from "../../../src/services/keyvalue/mod.ts"
 import { Bench } from "../Bench.ts"
 import { patronOn, world } from "../fixture.ts"
 
@@ -135,3 +136,15 @@ world(
       expect(yield* patron.call(session, 1, "House.Count")).toMatchObject({ exit: { value: 0 } })
     }),
 )
+
+it("deadlines that rows have replaced are still in the snapshot, and run again under older rules", () => {
+  const bench = new Bench(KeyValue)
+  const session = bench.open()
+  for (const timeToLiveMs of [900, 500]) bench.call(session, "KeyValue.Grant", { timeToLiveMs })
+  expect(bench.machine.image.services).toMatchObject([{ due: 500 }])
+
+  bench.call(session, "KeyValue.Grant", { timeToLiveMs: 300 })
+  bench.rules = 1
+  bench.apply()
+  expect(bench.machine.serviceDue).toBe(300)
+})

@@ -46,7 +46,11 @@ world(
       const session = yield* patron.open
       const call = { session, request: 0, settled: 0, service: "Till", procedure: "Pay", payload: { amount: 1 } }
       const pay = patron.ask((id) => Call({ id, ...call, ...as("ann") }))
-      expect(yield* pay).toMatchObject({ _tag: "Unavailable", why: expect.stringContaining("older version") })
+      expect(yield* pay).toMatchObject({
+        _tag: "Unavailable",
+        why: expect.stringContaining("older version"),
+        isFinal: true,
+      })
       rules = Rules.latest
       yield* Effect.sleep("6 seconds")
       expect(yield* pay).toMatchObject({ exit: { value: "ann paid 1" } })

@@ -127,6 +127,12 @@ it.live("changes are a stream of events, which takes topics and continues after 
     expect(yield* eventsOf(handle, watch, 1, { "last-event-id": "99" })).toMatchObject([{ event: "compacted" }])
   })))
 
+it.live("/docs shows the procedures of the author's services", () =>
+  theatre(Effect.fnUntraced(function* ({ handle }) {
+    const response = yield* Effect.promise(() => handle(requestOf("GET /docs")))
+    expect(yield* Effect.promise(() => response.text())).toContain("Books a free seat.")
+  })))
+
 it.live("/openapi.json describes each procedure with its payload, its result and its errors, and the watch", () =>
   theatre(Effect.fnUntraced(function* ({ ask }) {
     const { paths, tags } = Object((yield* ask("GET /openapi.json")).body)
