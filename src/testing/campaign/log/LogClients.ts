@@ -87,6 +87,7 @@ export class LogClients implements LogHistory.LogHistory {
   /** For each number of commands: the last of them, as first received by any reader, and the digest of them all. */
   readonly #log: Array<{ readonly last: LogHistory.Placed; readonly digest: number }> = []
   readonly #latest = new Map<NodeId, LogHistory.Reading>()
+  readonly #compacting = new Set<NodeId>()
   readonly #on: Cluster.Cluster<ReplicatedLog, unknown>["on"]
   readonly #habits: Habits
   readonly #stage: Stage
@@ -190,6 +191,11 @@ export class LogClients implements LogHistory.LogHistory {
     return received.length === this.#log.length && this.acknowledged.every(({ slot }) => slot <= last)
   }
 
+  /** Whether the last thing that the reader at this node did was to hand over a snapshot. */
+  isCompacting(node: NodeId): boolean {
+    return this.#compacting.has(node)
+  }
+
   #read(node: NodeId, log: ReplicatedLogService, follows: boolean): Effect.Effect<void, NodeFailed> {
     return Effect.gen({ self: this }, function* () {
       const snapshot = Option.getOrUndefined(yield* log.snapshot)
@@ -198,6 +204,7 @@ export class LogClients implements LogHistory.LogHistory {
       const reading = { reader: `reader ${this.readings.length} at ${node}`, told: received }
       this.readings.push(reading)
       this.#latest.set(node, reading)
+      this.#compacting.delete(node)
       let compacted: number = end
       let next: number = end
       const takeSlot = ({ commands, slot }: DecidedSlot<Schema.Json>): Effect.Effect<void, NodeFailed> => {
@@ -207,7 +214,9 @@ export class LogClients implements LogHistory.LogHistory {
         for (const [index, command] of commands.entries()) {
           this.#receive(received, { slot, index, command: String(command) })
         }
+        this.#compacting.delete(node)
         if (end - compacted < this.#habits.compactEvery) return Effect.void
+        this.#compacting.add(node)
         compacted = end
         const count = received.length
         return log.compact({ end, parts: imageOf({ count, digest: this.#digest(count) }, this.#habits.partLength) })

@@ -18,7 +18,8 @@ import { names } from "../watchedCluster.ts"
 import { checkCalm } from "./calming.ts"
 import { startCluster } from "./cluster.ts"
 import { awaitFounding, foundAgain } from "./founding.ts"
-import { boundMs, canLose, drawFor, electionTimeoutMs, type Mix } from "./Mix.ts"
+import { boundMs, canLose, drawFor, type Mix } from "./Mix.ts"
+import { awaitReaders, checkHeldReaders } from "./settling.ts"
 import * as Operator from "./operator.ts"
 import { logSituations as situations } from "../claims.ts"
 import * as LogClients from "./LogClients.ts"
@@ -90,15 +91,17 @@ export const ofProtocol = (protocol: LogProtocol, tampering?: Tampering): Subjec
         for (const node of cluster.nodes) yield* Effect.forkScoped(logClients.reader(node))
         const clients = yield* Effect.forEach(cluster.nodes, (node) => Effect.forkScoped(logClients.client(node)))
         const operators = yield* Operator.start(cluster, mix.resignEveryMs)
-        const isOver = () => cluster.nodes.every((node) => logClients.hasReadAll(node))
         return {
           cluster,
           faultsEnded: () => traffic.begin(),
           insist: (node) => logClients.insist(node),
           votes: (node) => logClients.votes(node),
           rest: Effect.andThen(Fiber.interruptAll([...clients, ...operators]), checkCalm(traffic, nodes, stage)),
-          settle: Effect.asVoid(Effect.repeat(Effect.sleep(electionTimeoutMs / 10), { until: isOver })),
-          verdict: Effect.map(founds ? foundAgain(cluster) : Effect.void, () => LogHistory.violations(logClients)),
+          settle: awaitReaders(logClients, cluster.nodes),
+          verdict: checkHeldReaders(logClients, cluster.nodes, stage).pipe(
+            Effect.andThen(founds ? foundAgain(cluster) : Effect.void),
+            Effect.map(() => LogHistory.violations(logClients)),
+          ),
         }
       }),
     }
