@@ -55,6 +55,12 @@ export interface DecidedSlot<out A> {
 /** Receives a decided slot. Return true to get the next one at once, or false to get it in a later turn. */
 export type Take = (decided: DecidedSlot<Schema.Json>) => boolean
 
+/** How a snapshot replaces the slots below its end. */
+export interface CompactOptions {
+  /** Drops them all, so that every node that lacks one gets the snapshot. Default: the last few stay for followers that lag. */
+  readonly dropsAll?: boolean
+}
+
 /** A replicated log whose commands have one type. */
 export interface TypedReplicatedLog<A, E = never> {
   /**
@@ -83,7 +89,7 @@ export interface TypedReplicatedLog<A, E = never> {
    * sends the snapshot to nodes that lag behind. A snapshot that does not go beyond the latest one changes nothing.
    * While another node copies the last snapshot, this waits for it, so a reader should fork it.
    */
-  readonly compact: (snapshot: Snapshot) => Effect.Effect<void, NodeFailed>
+  readonly compact: (snapshot: Snapshot, options?: CompactOptions) => Effect.Effect<void, NodeFailed>
   /** Begins a snapshot of the slots below `end`, which may be too long for memory. A log without a disk need not have it. */
   readonly draft?: (end: Slot) => SnapshotDraft
   readonly status: Effect.Effect<LogStatus>

@@ -27,7 +27,7 @@ const indexOf = (name: string, keyOf: KeyOf<unknown>, isUnique: boolean): IndexD
   return {
     name,
     isUnique,
-    refusals: 0,
+    refusal: undefined,
     keyOf: (row) => {
       const key = keyOf(row)
       return key === undefined || key === null ? undefined : checked(key, what)

@@ -14,13 +14,13 @@ export interface IndexDefinition {
   readonly isUnique: boolean
   /** The key of a row in the index, or `undefined` if the index leaves it out. */
   readonly keyOf: (row: unknown) => Key | undefined
-  /** How many rows it has refused, in all tables of this process. A replica looks at it before and after a handler. */
-  refusals: number
+  /** Its latest refusal, in any table of this process. A replica looks at it before and after a handler. */
+  refusal: DuplicateKey | undefined
 }
 
 const refuse = (definition: IndexDefinition, key: Key): never => {
-  definition.refusals++
-  throw new DuplicateKey({ index: definition.name, key })
+  definition.refusal = new DuplicateKey({ index: definition.name, key })
+  throw definition.refusal
 }
 
 /** It names its row by the key, so an index stays as it is when other fields of the row change. */

@@ -76,7 +76,7 @@ export function* compact<State extends LogState>(
   { from, self }: Situation,
   rules: Rules<State>,
 ): Action<State> {
-  const { checksum, end, parts, upTo } = message
+  const { checksum, dropsAll = false, end, parts, upTo } = message
   // After a crash the replica may know fewer decided slots than its service, which will ask again.
   if (from.node !== self.node || end > state.chosen || end <= state.snapshot.end) return state
   // A long snapshot and the incoming one would push each other out, again and again.
@@ -90,6 +90,6 @@ export function* compact<State extends LogState>(
     snapshot: { ...image, ...rules.isOrdered ? { round: last.ballot.round } : {} },
     incoming: null,
     parts: Image.ofNext({ ...state, parts: both }, parts.length),
-    log: Log.dropBefore(state.log, firstKept(state.log, message, rules)),
+    log: Log.dropBefore(state.log, dropsAll ? end : firstKept(state.log, message, rules)),
   })
 }

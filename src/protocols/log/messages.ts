@@ -187,12 +187,15 @@ export interface Compact {
   readonly upTo?: number
   /** The checksum of all parts, if the sender has it. */
   readonly checksum?: number
+  /** Keeps none of the slots below `end`, as if `keep` were 0. */
+  readonly dropsAll?: boolean
 }
 export const Compact: Message.Message<Compact> = Message.make("Compact", {
   end: Slot,
   parts: Schema.NonEmptyArray(Text.schema),
   upTo: Schema.optionalKey(Schema.Natural),
   checksum: Schema.optionalKey(Schema.Int),
+  dropsAll: Schema.optionalKey(Schema.Boolean),
 })
 
 /** A client's request, and the place of its command in the slot, counted from 0. */

@@ -8,7 +8,7 @@ import { restAfterSync } from "../../internal/time/rest.ts"
 import type { Slot } from "../../model/Slot.ts"
 import * as Text from "../../model/Text.ts"
 import type { NodeFailed } from "../../runtime/Node.ts"
-import type { ReplicatedLogService } from "../ReplicatedLog.ts"
+import type { CompactOptions, ReplicatedLogService } from "../ReplicatedLog.ts"
 import type { Feed } from "./client/Feed.ts"
 import type { Receivers } from "./client/Receivers.ts"
 import { check, type Snapshot, type SnapshotDraft } from "./client/Snapshot.ts"
@@ -32,15 +32,17 @@ export const make = (
   send: (message: Compact) => void,
 ): Required<Pick<ReplicatedLogService, "compact" | "draft">> => {
   const drafts = new WeakMap<Snapshot, Draft>()
-  const keep: (draft: Draft) => Effect.Effect<void, NodeFailed> = Effect.fnUntraced(function* (draft) {
-    for (const message of draft.repeats()) {
-      send(message)
-      yield* restAfterSync
-    }
-    yield* receivers.letFinish(draft.end)
-    send(draft.whole)
-    yield* Effect.timeoutOrElse(feed.kept(draft.end), { duration: compactAgain, orElse: () => keep(draft) })
-  })
+  const keep: (draft: Draft, options?: CompactOptions) => Effect.Effect<void, NodeFailed> = Effect.fnUntraced(
+    function* (draft, options) {
+      for (const message of draft.repeats()) {
+        send(message)
+        yield* restAfterSync
+      }
+      yield* receivers.letFinish(draft.end)
+      send(options?.dropsAll === true ? { ...draft.whole, dropsAll: true } : draft.whole)
+      yield* Effect.timeoutOrElse(feed.kept(draft.end), { duration: compactAgain, orElse: () => keep(draft, options) })
+    },
+  )
   return {
     draft: (end: Slot): SnapshotDraft => {
       const draft = new Draft(end, send)
@@ -54,13 +56,13 @@ export const make = (
         },
       }
     },
-    compact: (snapshot) =>
+    compact: (snapshot, options) =>
       Effect.suspend(() => {
         const draft = drafts.get(snapshot)
         check(draft ?? snapshot, feed.decidedEnd)
         return draft === undefined
-          ? Effect.flatMap(fill(new Draft(snapshot.end, send), snapshot.parts), keep)
-          : keep(draft)
+          ? Effect.flatMap(fill(new Draft(snapshot.end, send), snapshot.parts), (filled) => keep(filled, options))
+          : keep(draft, options)
       }),
   }
 }

@@ -79,6 +79,7 @@ export interface Founding {
 
 /** Names an index of some table in the state of a service. */
 export type IndexName = readonly [service: string, index: string]
+export const IndexName: Schema.Codec<IndexName> = Schema.Tuple([Schema.String, Schema.String])
 
 /**
  * One command of the log. A batch without entries is a tick: it advances the service's time, and runs what is due. A
@@ -122,7 +123,7 @@ export const headFields = {
   rules: Schema.optionalKey(Schema.Natural),
   isSealed: Schema.optionalKey(Schema.Boolean),
   founding: Schema.optionalKey(Schema.Struct({ id: Schema.String, source: Schema.NullOr(Schema.String) })),
-  unique: Schema.optionalKey(Schema.Array(Schema.Tuple([Schema.String, Schema.String]))),
+  unique: Schema.optionalKey(Schema.Array(IndexName)),
   length: Schema.Natural,
   bytes: Schema.optionalKey(Schema.Natural),
 } as const

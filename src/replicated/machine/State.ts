@@ -13,6 +13,7 @@ import * as StructuredText from "../../internal/structuredText.ts"
 import type { Compiled } from "./Procedure.ts"
 import * as Rules from "./Rules.ts"
 import type { Work } from "./snapshot/Work.ts"
+import { cureOfOldRow } from "./UniqueIndexes.ts"
 
 const ofPrototype =
   /\b(hasOwnProperty|isPrototypeOf|propertyIsEnumerable|toString|toLocaleString|valueOf) is not a function$|^Cannot convert object to primitive value$/
@@ -118,6 +119,9 @@ export class State {
     const decoded = yield* this.service.reader.decode(state)
     if (Exit.isFailure(decoded)) {
       const fault = Cause.prettyErrors(decoded.cause)[0]?.message
+      if (this.service.unique.some(({ refusal }) => refusal !== undefined && fault?.includes(refusal.problem))) {
+        throw new Error(`a unique index of service "${this.service.name}" refuses a row: ${fault}; ${cureOfOldRow}`)
+      }
       const cure =
         "start this node with the version of the service that wrote it, or let the Schema decode the old form too (docs/changing-a-service.md)"
       throw new Error(`the state of service "${this.service.name}" does not match its Schema: ${fault}; ${cure}`)

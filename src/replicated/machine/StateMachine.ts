@@ -7,7 +7,7 @@
 import { Cause, type Context, Exit, Schema } from "effect"
 import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { type Answer, done, refusals, tooManySessions } from "./answers.ts"
-import type { Batch, Call, Entry } from "./Batch.ts"
+import { type Batch, type Call, type Entry, IndexName } from "./Batch.ts"
 import * as History from "./History.ts"
 import { type OnChanges, type OnSlowState, ServiceInstance, ServiceInstanceImage } from "./ServiceInstance.ts"
 import { Limits, standard } from "./Limits.ts"
@@ -22,7 +22,7 @@ import * as Rules from "./Rules.ts"
 import { type Kept, measure, measured, ownerOf, SessionImage, Sessions } from "./Sessions.ts"
 import type { OnCopy } from "./State.ts"
 import { finish, type Work } from "./snapshot/Work.ts"
-import { UniqueIndexes } from "./UniqueIndexes.ts"
+import { type Stop, UniqueIndexes } from "./UniqueIndexes.ts"
 
 export type { Answer }
 
@@ -35,6 +35,8 @@ export interface StateMachineImage {
   readonly since: number
   readonly history?: History.History
   readonly adoptedRules?: number
+  /** The unique indexes that the latest batch named, if any. */
+  readonly unique?: ReadonlyArray<IndexName>
   readonly limits: Limits
   readonly sessions: ReadonlyArray<SessionImage>
   /** Checked in slices, when it is restored. */
@@ -49,15 +51,20 @@ export const StateMachineImage: Schema.Codec<StateMachineImage, unknown> = Schem
   since: Schema.Natural,
   history: Schema.optionalKey(History.History),
   adoptedRules: Schema.optionalKey(Schema.Natural),
+  unique: Schema.optionalKey(Schema.Array(IndexName)),
   limits: Limits,
   sessions: Schema.Array(SessionImage),
   remembered: Schema.optionalKey(Schema.Array(Schema.Any)),
   services: Schema.Array(ServiceInstanceImage),
 })
 
-const UnsupportedEntryBase: TaggedErrorClass<UnsupportedEntry, "StrangeEntry", { readonly problem: Schema.String }> =
-  Schema
-    .TaggedError<UnsupportedEntry>()("StrangeEntry", { problem: Schema.String })
+const UnsupportedEntryBase: TaggedErrorClass<UnsupportedEntry, "StrangeEntry", {
+  readonly problem: Schema.String
+  readonly cure: Schema.optionalKey<Schema.String>
+}> = Schema.TaggedError<UnsupportedEntry>()("StrangeEntry", {
+  problem: Schema.String,
+  cure: Schema.optionalKey(Schema.String),
+})
 
 /**
  * The log requires something that this replica cannot do and others can. It must stop, or it would differ from them.
@@ -65,7 +72,8 @@ const UnsupportedEntryBase: TaggedErrorClass<UnsupportedEntry, "StrangeEntry", {
  */
 export class UnsupportedEntry extends UnsupportedEntryBase {
   override get message(): string {
-    return `${this.problem}; start this node with the same services, in the same versions, as the nodes that have led`
+    const { cure = "start this node with the same services, in the same versions, as the nodes that have led" } = this
+    return `${this.problem}; ${cure}`
   }
 }
 
@@ -233,6 +241,7 @@ export class StateMachine {
       since: this.since,
       ...this.history && { history: this.history },
       ...this.adoptedRules !== undefined && { adoptedRules: this.adoptedRules },
+      ...this.unique.latest.length > 0 && { unique: this.unique.latest },
       limits: this.limits,
       sessions: this.sessions.image,
       ...!this.remembered.isEmpty && { remembered: this.remembered.image },
@@ -250,7 +259,8 @@ export class StateMachine {
 
   /** The same in steps. Nothing changes before the last one. */
   *restoring(image: StateMachineImage): Work<void> {
-    const { adoptedRules, batches, history, limits, nowMs, ordinal, origin, services, sessions, since } = image
+    const { adoptedRules, batches, history, limits, nowMs, ordinal, origin, services, sessions, since, unique = [] } =
+      image
     const images = new Map(services.map((image) => [image.name, image]))
     const strange = services.find(({ isUnused, name }) => !this.services.has(name) && isUnused !== true)
     if (strange !== undefined) {
@@ -267,6 +277,7 @@ export class StateMachine {
     const installs: Array<() => void> = []
     for (const [name, service] of this.services) installs.push(yield* service.prepare(images.get(name)))
     this.adoptedRules = adoptedRules
+    this.unique.latest = unique
     this.nowMs = nowMs
     this.ordinal = ordinal
     this.batches = batches
@@ -358,8 +369,8 @@ export class StateMachine {
   }
 }
 
-const stopAt = (problem: string | undefined): void => {
-  if (problem !== undefined) throw new UnsupportedEntry({ problem })
+const stopAt = (stop: Stop | undefined): void => {
+  if (stop !== undefined) throw new UnsupportedEntry(stop)
 }
 
 const list = (names: Iterable<string>): string => Array.from(names).join(", ") || "none"

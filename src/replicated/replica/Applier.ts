@@ -73,6 +73,8 @@ export class Applier {
   /** All slots below are applied. */
   end: Slot.Slot = Slot.Slot.make(0)
   private sincePause = 0
+  /** It stays true after an entry that could not be applied. The machine may then hold half of a slot. */
+  private isWithinSlot = false
   /** The slots below were decided before the start. */
   private replayEnd = 0
   private readonly with: Dependencies
@@ -107,6 +109,11 @@ export class Applier {
     })
   }
 
+  /** Begins a snapshot if one is due. */
+  compactIfDue(): void {
+    if (!this.isWithinSlot) this.with.compactor.compactIfDue(this.end)
+  }
+
   /** Continues from a snapshot if the log no longer has the next slot. */
   private skipTo(first: Slot.Slot): Effect.Effect<void, Image.InvalidImage> {
     return Effect.andThen(
@@ -131,11 +138,13 @@ export class Applier {
   }
 
   private apply({ commands, slot }: DecidedSlot<unknown>): boolean {
+    this.isWithinSlot = true
     for (const [index, command] of commands.entries()) this.applyBatch(command, slot, index)
+    this.isWithinSlot = false
     this.end = Slot.advance(slot)
     this.with.checkpoints?.applied(this.end)
     // A snapshot would slow down the replay, and be out of date at its end.
-    if (this.end >= this.replayEnd) this.with.compactor.compactIfDue(this.end)
+    if (this.end >= this.replayEnd) this.compactIfDue()
     this.with.onProgress()
     if (++this.sincePause < (slot < this.replayEnd ? replayedAtOnce : entriesAtOnce)) return true
     this.sincePause = 0
@@ -153,6 +162,7 @@ export class Applier {
     onApplied(batch.value, answers)
     const { bytes = bytesIn(command), entries } = batch.value
     compactor.applied(batch.value)
+    if (answers !== undefined && machine.unique.hasChanged && machine.batches > 1) compactor.dropAll()
     this.sincePause += entries.length + (answers === undefined ? 0 : machine.handledRows)
     budget.applied(bytes, entries.filter(({ _tag }) => _tag === "Call").length)
   }

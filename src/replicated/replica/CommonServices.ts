@@ -84,7 +84,7 @@ export class CommonServices {
     }
     const lack = heard && this.lackOf(heard.catalog, call)
     if (lack === undefined) return undefined
-    const cure = `Deploy the version of this node on "${node}" first, or remove "${node}" from the cluster`
+    const cure = "Finish the deploy, so that all nodes run the same version (see synod status)"
     return { why: `node "${node}" could not apply this call: ${lack}. ${cure}`, isFinal: true }
   }
 

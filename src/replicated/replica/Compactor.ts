@@ -48,6 +48,8 @@ export class Compactor {
   snapshotLength = 0
   private sinceSnapshot = 0
   private isCompacting = false
+  /** Whether the next snapshot must leave no slot below it in the log. */
+  private dropsAll = false
   private eagerness: number
   private readonly with: Dependencies
 
@@ -59,6 +61,17 @@ export class Compactor {
   /** Notes a batch that has been applied. */
   applied({ entries, length }: Batch): void {
     this.sinceSnapshot += length + entryLength * (1 + entries.length)
+  }
+
+  /** Makes a snapshot due, after which no node is sent the slots so far. */
+  dropAll(): void {
+    this.dropsAll = true
+    this.sinceSnapshot = Infinity
+  }
+
+  /** Whether a snapshot may be due although no slot has been applied since the last look. */
+  get mayBeDue(): boolean {
+    return this.dropsAll || this.with.budget.isUncertain
   }
 
   /** Notes a snapshot that has replaced the state. */
@@ -76,14 +89,17 @@ export class Compactor {
     this.sinceSnapshot = 0
     this.eagerness = draw()
     this.isCompacting = true
+    const { dropsAll } = this
+    this.dropsAll = false
     const { mark } = budget
     const size = new TextSize()
     fork(Effect.matchEffect(this.write(end, size), {
-      onSuccess: (snapshot) => this.store(snapshot, size, mark),
+      onSuccess: (snapshot) => this.store(snapshot, dropsAll, size, mark),
       // The services continue. The log grows until a snapshot succeeds.
       onFailure: (defect) =>
         Effect.sync(() => {
           this.isCompacting = false
+          this.dropsAll ||= dropsAll
           onDefect("the snapshot", defect)
         }),
     }))
@@ -105,9 +121,9 @@ export class Compactor {
   }
 
   /** The log keeps its slots until it takes the snapshot. That takes long while another node copies the last one. */
-  private store(snapshot: Snapshot, size: TextSize, mark: Mark): Effect.Effect<void> {
+  private store(snapshot: Snapshot, dropsAll: boolean, size: TextSize, mark: Mark): Effect.Effect<void> {
     const { log, onDefect } = this.with
-    return Effect.matchCause(log.compact(snapshot), {
+    return Effect.matchCause(log.compact(snapshot, { dropsAll }), {
       onSuccess: () => {
         this.isCompacting = false
         // A later snapshot may have arrived meanwhile.

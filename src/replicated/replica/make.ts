@@ -205,15 +205,18 @@ export const make: (
         ? undefined
         : "it has no vote yet and knows no leader: synod status says why"
     })
-    const proposeId = () =>
-      isLeader && retired === undefined && identification.founding !== undefined && proposer.tick()
+    /** A leader does not wait for a call to give the log an id, or to name other unique indexes. */
+    const announce = () => {
+      const hasNews = identification.founding !== undefined || (machine.batches > 0 && !machine.unique.areInLog)
+      if (isLeader && retired === undefined && hasNews) proposer.tick()
+    }
     const lead = Effect.fnUntraced(function* (known: Option.Option<NodeId>) {
       const leader = Option.getOrNull(known)
       isLeader = leader === id
       ticker.lead(isLeader)
       present.follow(leader)
       leaders.changed(leader)
-      proposeId()
+      announce()
       yield* checkIdle
     })
     const work = Effect.all([applier.run, Stream.runForEach(log.leaderChanges, lead), Deferred.await(broken)], {
@@ -251,11 +254,11 @@ export const make: (
         services: common,
         comparison,
         prepare: () => {
-          // A full node may have freed memory.
-          if (budget.isUncertain) compactor.compactIfDue(applier.end)
+          // A full node may have freed memory, or a snapshot may have had to wait for the one before it.
+          if (compactor.mayBeDue) applier.compactIfDue()
           // A node may get its vote before there is a leader.
           if (idle !== undefined) fork(checkIdle)
-          proposeId()
+          announce()
         },
         others: options.others ?? Effect.succeed([]),
         view: () => viewRequests.view,

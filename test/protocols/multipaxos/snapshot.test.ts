@@ -39,6 +39,12 @@ it("a snapshot replaces the slots below its end, except the last few, which are 
   expect(cluster.events("a")).toEqual([{ _tag: "Snapshotted", first: 5, end: 8, parts: commands.slice(0, 8) }])
 })
 
+it("a snapshot leaves no slot below its end if the service says so", () => {
+  const cluster = withoutC(commands, { keep: 3 })
+  cluster.receive("a", "a", Compact({ end: slot(8), parts: ["p to w"], dropsAll: true }))
+  expect(bounds(cluster, "a")).toMatchObject({ first: 8, end: 10 })
+})
+
 it("a replica ignores a snapshot from another node, one beyond its decisions, and one no later than its latest", () => {
   const cluster = withoutC(commands)
   cluster.receive("b", "a", Compact({ end: slot(5), parts: ["of a"] }))

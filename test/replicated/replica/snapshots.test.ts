@@ -5,6 +5,8 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Table from "../../../src/model/Table.ts"
 import { Slot } from "../../../src/model/Slot.ts"
 import { Compacted, ForeignCommand, type ReplicatedLogService } from "../../../src/protocols/ReplicatedLog.ts"
+import { Call, Open } from "../../../src/replicated/machine/Batch.ts"
+import { toCommand } from "../../../src/replicated/machine/packing.ts"
 import { InvalidImage } from "../../../src/replicated/machine/snapshot/Image.ts"
 import { UnsupportedEntry } from "../../../src/replicated/machine/StateMachine.ts"
 import { InvalidReplica } from "../../../src/replicated/replica/options.ts"
@@ -326,6 +328,26 @@ describe("A replica stops and gives its clients the reason", () => {
       expect(error).toBeInstanceOf(UnsupportedEntry)
       expect(error.message).toMatch(/no service "Counter"/)
     }))
+
+  world(
+    "without the snapshot that was due, since it may have applied half of an entry",
+    (log) =>
+      Effect.gen(function* () {
+        const call = Call({ session: "0-s", request: 0, settled: 0, service: "None", procedure: "Add", payload: null })
+        const batches = [
+          { unique: [], entries: [Open({ nonce: "s" })] },
+          { unique: [["Counter", "other"] as const], entries: [] },
+          { entries: [call] },
+        ]
+        for (const [number, batch] of batches.entries()) {
+          yield* log.propose(toCommand({ origin: "b", number, seen: number, nowMs: 0, seed: 0, length: 0, ...batch }))
+        }
+        const replica = yield* replicaOn(log, { others: Effect.succeed([]) })
+        expect((yield* Effect.flip(replica.failure)).message).toMatch(/no service "None"/)
+        yield* Effect.sleep("5 seconds")
+        expect(yield* log.snapshot).toEqual(Option.none())
+      }),
+  )
 
   world("without leaving calls and queries waiting", (log) =>
     Effect.gen(function* () {
