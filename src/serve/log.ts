@@ -14,7 +14,10 @@ import { settle } from "../protocols/log/settings.ts"
 import * as Reconfiguration from "../protocols/reconfiguration/mod.ts"
 import { SqliteDisk } from "../storage/sqlite/SqliteDisk.ts"
 import * as CheckedViews from "./membership/checkedViews.ts"
+import * as Learners from "./membership/learners.ts"
+import type { Reach } from "./membership/lookUp.ts"
 import { Members } from "./membership/Members.ts"
+import { withinCluster } from "./membership/withinCluster.ts"
 import type { Protocols } from "./protocols.ts"
 import { InvalidSetting } from "./settings/load.ts"
 import type { Settings } from "./settings/settings.ts"
@@ -70,11 +73,13 @@ export const check = Effect.fnUntraced(function* (settings: Settings, protocols:
 })
 
 /** The log and its views. */
-export const layer = (settings: Settings, protocols: Protocols, spans: boolean) =>
+export const layer = (settings: Settings, protocols: Protocols, spans: boolean, reach: Reach) =>
   Layer.unwrap(Effect.gen(function* () {
     const { isReplaced } = yield* SqliteDisk
-    const { first, self } = yield* Members
+    const { first, identity, self } = yield* Members
     const options = optionsOf(settings, first.founders, yield* isReplaced)
-    const log = Reconfiguration.layer({ ...options, first, protocols, address: Location.format(self), spans })
+    const obstacleOf = Learners.obstacleOf(withinCluster(reach, identity))
+    const address = Location.format(self)
+    const log = Reconfiguration.layer({ ...options, first, protocols, address, spans, obstacleOf })
     return Layer.provideMerge(CheckedViews.layer, log)
   }))

@@ -141,7 +141,7 @@ export const layer = (options: Options) =>
       Layer.provideMerge(clientOf(settings, reach)),
       Layer.provideMerge(replicaOf({ ...options, services }, reach)),
       Layer.provide(awaitOldPeers(settings)),
-      Layer.provideMerge(Log.layer(settings, protocols, spans)),
+      Layer.provideMerge(Log.layer(settings, protocols, spans, reach)),
       Layer.provide(peers),
       Layer.provideMerge(
         Members.layer(settings, { protocols, reach, newDiskId, catalog: catalogOf(options.services) }),

@@ -7,17 +7,21 @@
 import { Effect, Option, Random, type Scope, Stream } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
 import { type Change, ChangeRefused, type Progress, type Roster } from "../../model/Reconfiguration.ts"
+import type { Slot } from "../../model/Slot.ts"
 import * as View from "../../model/View.ts"
 import type { InvalidNode } from "../../runtime/Node.ts"
 import type { Running } from "../log/layer.ts"
 import { Signal } from "../Signal.ts"
 import type { ViewsService } from "../Views.ts"
 import { Poll, Report } from "./messages.ts"
-import { isBegun, plan, promote } from "./plan.ts"
+import { isBegun, type Plan, plan, promote } from "./plan.ts"
 import * as Seal from "./seal.ts"
 import { healthOf, type Survey, whereMembersRun } from "./survey.ts"
 
 type Followed = Pick<ViewsService, "current" | "changes">
+
+/** See `Options.obstacleOf` in `layer.ts`. */
+type ObstacleOf = (learner: View.Contact, decided: Slot) => Effect.Effect<string | undefined>
 
 /** Makes an effect that asks all nodes of the view for a report. It waits for the shortest election timeout at most. */
 const makeSurvey = Effect.fnUntraced(function* ({ log, node, role, settings }: Running, { current }: Followed) {
@@ -46,57 +50,73 @@ const makeSurvey = Effect.fnUntraced(function* ({ log, node, role, settings }: R
   })
 })
 
+/** Turns a step that promotes a learner into a wait, if that learner has an obstacle. */
+const unlessHindered = (step: Plan, { decided, view }: Survey, obstacleOf: ObstacleOf): Effect.Effect<Plan> => {
+  const members = step._tag === "Seal" ? step.next.members : []
+  const promoted = view.learners.find(({ node }) => View.find(members, node) !== undefined)
+  if (promoted === undefined) return Effect.succeed(step)
+  return Effect.map(obstacleOf(promoted, decided), (note) => note === undefined ? step : { _tag: "Wait", note })
+}
+
 /** Serves the changes that this node is asked for. While the node leads, it also promotes learners that have caught up. */
 export const make: (
   running: Running,
   views: Followed,
   protocols: ReadonlyArray<string>,
-) => Effect.Effect<ViewsService, InvalidNode, Scope.Scope> = Effect.fnUntraced(function* (running, views, protocols) {
-  const { log, node, settings } = running
-  const survey = yield* makeSurvey(running, views)
-  const waitMs = settings.electionTimeout.minMs
+  obstacleOf: ObstacleOf,
+) => Effect.Effect<ViewsService, InvalidNode, Scope.Scope> = Effect.fnUntraced(
+  function* (running, views, protocols, obstacleOf) {
+    const { log, node, settings } = running
+    const survey = yield* makeSurvey(running, views)
+    const waitMs = settings.electionTimeout.minMs
 
-  /** Proposes a view. Whatever becomes of the proposal, the next survey shows it. */
-  const propose = (next: View.Proposal) =>
-    log.propose(Seal.make(next)).pipe(
-      Effect.andThen(Stream.runHead(Stream.filter(views.changes, ({ number }) => number >= next.number))),
-      Effect.catchTag("CommandTooLong", ({ message }) => new ChangeRefused({ problem: message })),
-      Effect.catchTag(["ProposalTimeout", "LeaderChanged", "NoLeader", "Overloaded"], () => Effect.void),
-      Effect.timeoutOption(waitMs),
-    )
+    /** Proposes a view. Whatever becomes of the proposal, the next survey shows it. */
+    const propose = (next: View.Proposal) =>
+      log.propose(Seal.make(next)).pipe(
+        Effect.andThen(Stream.runHead(Stream.filter(views.changes, ({ number }) => number >= next.number))),
+        Effect.catchTag("CommandTooLong", ({ message }) => new ChangeRefused({ problem: message })),
+        Effect.catchTag(["ProposalTimeout", "LeaderChanged", "NoLeader", "Overloaded"], () => Effect.void),
+        Effect.timeoutOption(waitMs),
+      )
 
-  const attempt = Effect.fnUntraced(function* (change: Change) {
-    const { number } = yield* views.current
-    const progress = (note: string, isDone = false): Progress => ({ isDone, view: number, note })
-    // A majority confirms that it serves. The reports then show whether it does so in this view.
-    const slot = yield* log.readIndex
-    const found = yield* survey
-    const isCurrent = [...found.reports.values()].some(({ chosen, view }) => view === number && chosen >= slot)
-    if (!isCurrent || (yield* views.current).number !== number) return progress("waiting for the next view to start")
-    const step = plan(found, change, protocols)
-    if (step._tag === "Refuse") return yield* new ChangeRefused({ problem: step.note })
-    if (step._tag === "Done") return progress(step.note, true)
-    if (step._tag === "Seal") yield* propose(step.next)
-    return isBegun(found.view, change) ? { ...progress(step.note), isBegun: true } : progress(step.note)
-  })
+    const attempt = Effect.fnUntraced(function* (change: Change) {
+      const { number } = yield* views.current
+      const progress = (note: string, isDone = false): Progress => ({ isDone, view: number, note })
+      // A majority confirms that it serves. The reports then show whether it does so in this view.
+      const slot = yield* log.readIndex
+      const found = yield* survey
+      const isCurrent = [...found.reports.values()].some(({ chosen, view }) => view === number && chosen >= slot)
+      if (!isCurrent || (yield* views.current).number !== number) return progress("waiting for the next view to start")
+      const step = yield* unlessHindered(plan(found, change, protocols), found, obstacleOf)
+      if (step._tag === "Refuse") return yield* new ChangeRefused({ problem: step.note })
+      if (step._tag === "Done") return progress(step.note, true)
+      if (step._tag === "Seal") yield* propose(step.next)
+      return isBegun(found.view, change) ? { ...progress(step.note), isBegun: true } : progress(step.note)
+    })
 
-  // A node that makes a large snapshot may miss one survey, so a refusal has to hold twice.
-  const advance = (change: Change) => Effect.catchTag(attempt(change), "ChangeRefused", () => attempt(change))
+    // A node that makes a large snapshot may miss one survey, so a refusal has to hold twice.
+    const advance = (change: Change) => Effect.catchTag(attempt(change), "ChangeRefused", () => attempt(change))
 
-  const promoteOne = Effect.gen(function* () {
-    if (!Option.contains(yield* log.leader, node.id)) return
-    const found = yield* survey
-    const step = found.view.learners.map((learner) => promote(found, learner)).find((step) => step._tag === "Seal")
-    if (step !== undefined) yield* Effect.catch(propose(step.next), ({ message }) => Effect.logWarning(message))
-  })
-  const someLearner = Stream.runHead(Stream.filter(views.changes, ({ learners }) => learners.length > 0))
-  yield* Effect.forkScoped(Effect.forever(Effect.andThen(someLearner, Effect.delay(promoteOne, waitMs))))
+    const promoteOne = Effect.gen(function* () {
+      if (!Option.contains(yield* log.leader, node.id)) return
+      const found = yield* survey
+      const steps = yield* Effect.forEach(
+        found.view.learners,
+        (learner) => unlessHindered(promote(found, learner), found, obstacleOf),
+        { concurrency: "unbounded" },
+      )
+      const step = steps.find((step) => step._tag === "Seal")
+      if (step !== undefined) yield* Effect.catch(propose(step.next), ({ message }) => Effect.logWarning(message))
+    })
+    const someLearner = Stream.runHead(Stream.filter(views.changes, ({ learners }) => learners.length > 0))
+    yield* Effect.forkScoped(Effect.forever(Effect.andThen(someLearner, Effect.delay(promoteOne, waitMs))))
 
-  const roster = Effect.map(survey, (found): Roster => ({
-    view: found.view,
-    leader: found.leader,
-    seenBy: node.id,
-    nodes: [...whereMembersRun(found), ...found.view.learners].map((contact) => healthOf(found, contact)),
-  }))
-  return { ...views, advance, roster }
-})
+    const roster = Effect.map(survey, (found): Roster => ({
+      view: found.view,
+      leader: found.leader,
+      seenBy: node.id,
+      nodes: [...whereMembersRun(found), ...found.view.learners].map((contact) => healthOf(found, contact)),
+    }))
+    return { ...views, advance, roster }
+  },
+)

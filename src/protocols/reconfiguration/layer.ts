@@ -6,6 +6,7 @@
 import { Context, Effect, Layer, Option, type Scope, Stream } from "effect"
 import { InvalidConfiguration } from "../../model/Configuration.ts"
 import { majority } from "../../model/Quorum.ts"
+import type { Slot } from "../../model/Slot.ts"
 import * as View from "../../model/View.ts"
 import type { Network } from "../../network/Network.ts"
 import { is } from "../../role/Message.ts"
@@ -22,7 +23,13 @@ import * as Seal from "./seal.ts"
 import type { Cluster } from "./Setup.ts"
 
 /** How a node takes part in a cluster that changes. Quorums are majorities, and timeouts detect failures. */
-export interface Options extends Cluster, Omit<LogLayer.Options, "members" | "quorums" | "detector"> {}
+export interface Options extends Cluster, Omit<LogLayer.Options, "members" | "quorums" | "detector"> {
+  /**
+   * Says what a learner that holds the log still waits for; `undefined` if it may become a member. It must be able to use
+   * the slots below `decided`. Default: it waits for nothing.
+   */
+  readonly obstacleOf?: (learner: View.Contact, decided: Slot) => Effect.Effect<string | undefined>
+}
 
 const problemWith = ({ first: { founders, protocol }, protocols }: Cluster): string | undefined => {
   if (founders.length === 0) return "view 1 has no members; name at least one"
@@ -37,7 +44,7 @@ export const make: (
   options: Options,
 ) => Effect.Effect<Context.Context<ReplicatedLog | Views>, LogLayer.Refused, Network | Storage | Scope.Scope> = Effect
   .fnUntraced(function* (options) {
-    const { first, id, pace, protocols } = options
+    const { first, id, obstacleOf = () => Effect.undefined, pace, protocols } = options
     const problem = problemWith(options)
     if (problem !== undefined) return yield* new InvalidConfiguration({ members: first.founders, problem })
     const settings = yield* settle(majority(first.members.length), pace, options)
@@ -70,7 +77,7 @@ export const make: (
         votes: status.votes && View.find(view.members, id) !== undefined,
       })),
     }
-    const views = yield* Changes.make(running, { current, changes }, protocols.map(({ name }) => name))
+    const views = yield* Changes.make(running, { current, changes }, protocols.map(({ name }) => name), obstacleOf)
     return Context.make(ReplicatedLog, joined).pipe(Context.add(Views, views))
   })
 
