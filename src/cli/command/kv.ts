@@ -32,7 +32,7 @@ const valueOf = Effect.fnUntraced(
     if (Option.isSome(file)) return yield* runCommand(readValue(file.value))
     return yield* new CliError.ShowHelp({
       commandPath: command.split(" "),
-      errors: [new CliError.MissingArgument({ argument: "value" })],
+      errors: [new CliError.MissingArgument({ argument: "value, or --file FILE" })],
     })
   },
 )
