@@ -17,6 +17,8 @@ import { print } from "./output.ts"
 const cureOfNoMajority = "Start the members that are down. If they run, give their addresses by --nodes. " +
   "Only if their disks are lost, see synod members recover --help."
 
+const cureOfNoVotes = "All members run: synod status says what they wait for."
+
 const roleOf = ({ leader, view }: Roster, { lag, node, votes }: Health): string => {
   const learner = View.find(view.learners, node)
   if (learner !== undefined) return learner.replaces === null ? "learner" : `learner, to replace ${learner.replaces}`
@@ -32,7 +34,10 @@ export const summaryOf = (roster: Roster): string => {
     return `${view} Until all nodes are upgraded, only synod status shows their health.`
   }
   const missing = missingMajority(roster)
-  if (missing !== undefined) return `${view} No majority answers: ${missing}. ${cureOfNoMajority}`
+  if (missing !== undefined) {
+    const isOneAway = nodes.some(({ node, state }) => state === "away" && View.find(members, node) !== undefined)
+    return `${view} No majority answers: ${missing}. ${isOneAway ? cureOfNoMajority : cureOfNoVotes}`
+  }
   const voters = nodes.filter(({ node, votes }) => votes && View.find(members, node) !== undefined)
   const spare = voters.length - majority(members.length).phase2
   return `${view} The cluster can lose ${spare === 0 ? "no further member" : counted(spare, "member")} and still serve.`

@@ -26,3 +26,12 @@ export const rowsOfVersions = (
   })
   return rows.length === 0 ? [] : [["service", "version", "nodes"], ...rows]
 }
+
+/** A warning for each service that the nodes run in different versions, given the rows of their table. */
+export const warningsOfVersions = ([_head, ...rows]: ReadonlyArray<ReadonlyArray<string>>): ReadonlyArray<string> => {
+  const names = rows.flatMap(([service, version]) => version === "unknown" ? [] : [service])
+  return Array.dedupe(names.filter((name, at) => names.indexOf(name) < at)).map((name) =>
+    `The nodes run different versions of service "${name}". Until you finish the deploy, writes that one of them could ` +
+    "not apply are refused. If their unique indexes differ, that means all writes to the service."
+  )
+}

@@ -10,7 +10,7 @@ import * as View from "../model/View.ts"
 import type { NodeStatus } from "../replicated/client/ReplicatedClientService.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import { print } from "./output.ts"
-import { rowsOfVersions } from "./serviceVersions.ts"
+import { rowsOfVersions, warningsOfVersions } from "./serviceVersions.ts"
 import { adviceOnVotes } from "./votes.ts"
 
 const NoNodeAnswersBase: TaggedErrorClass<NoNodeAnswers, "NoNodeAnswers", {
@@ -87,7 +87,8 @@ export const status = Effect.gen(function* () {
       : { address, problem: status.failure.problem }
   )
   const answers = nodes.flatMap(({ status }) => Result.isSuccess(status) ? [status.success] : [])
-  const tables = [[head, ...nodes.map((node) => rowOf(node, decided))], rowsOfVersions(answers)]
+  const versions = rowsOfVersions(answers)
+  const tables = [[head, ...nodes.map((node) => rowOf(node, decided))], versions]
   yield* print(
     data,
     ({ part }) =>
@@ -96,6 +97,7 @@ export const status = Effect.gen(function* () {
   for (const { node, warnings } of answers) {
     for (const warning of warnings) yield* Console.error(`${node}: ${warning}`)
   }
+  for (const warning of warningsOfVersions(versions)) yield* Console.error(warning)
   const advice = adviceOnVotes(answers)
   if (advice !== undefined) yield* Console.error(advice)
   if (nodes.every(({ status }) => Result.isFailure(status))) {

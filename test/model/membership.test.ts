@@ -91,7 +91,7 @@ describe("Two nodes that connect", () => {
     const before = connect(old, other)
     const fresh = self("c", "abc", { past: "replaced", membership: Membership.make(Array.from("abc", id), "second") })
     const first = connect(fresh, before.acceptor)
-    expect(first.problems[1]).toBe("c has another disk than before, and connects again with the next number")
+    expect(first.problems[1]).toBe("c has a new disk, and is asked to connect again. If this lasts, see the log of c")
     const second = connect(first.dialler, first.acceptor)
     expect(second.problems).toEqual([undefined, undefined])
     expect(second.acceptor.membership.others).toEqual([{ node: "c", number: 2, id: "second" }])
@@ -100,6 +100,15 @@ describe("Two nodes that connect", () => {
       expect.stringContaining("a knows a later disk of c: this one was replaced, or two machines are named c"),
       expect.stringContaining("c runs on a disk that was replaced, or two machines are named c"),
     ])
+  })
+
+  it("name the cure if a founder's second disk has met one member, and its first disk another", () => {
+    const a = connect(self("b", "abc"), self("a", "abc")).acceptor
+    const second = self("b", "abc", { membership: Membership.make(Array.from("abc", id), "second") })
+    const b = connect(second, self("c", "abc")).dialler
+    expect(connect(b, a).problems[0]).toMatch(
+      /^a knows another disk of b.*all nodes on empty directories with --disk new/,
+    )
   })
 
   it("talk after a lost disk was replaced, also if the new one has met a node of the first release before", () => {

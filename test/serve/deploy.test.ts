@@ -3,7 +3,7 @@ import { describe, expect, it } from "@effect/vitest"
 import { Context, Effect, Layer, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { ReplicatedService } from "@synod/synod"
-import { rowsOfVersions } from "../../src/cli/serviceVersions.ts"
+import { rowsOfVersions, warningsOfVersions } from "../../src/cli/serviceVersions.ts"
 import * as View from "../../src/model/View.ts"
 import { Call } from "../../src/replicated/machine/Batch.ts"
 import { CommonServices } from "../../src/replicated/replica/CommonServices.ts"
@@ -171,6 +171,8 @@ describe("During a deploy", () => {
         ["Tally", expect.stringMatching(/^[0-9a-f]{8}$/), "b, c"],
         ["Tally", "unknown", "d"],
       ])
+      expect(warningsOfVersions(rows).map((warning) => /different versions of service "(\w+)"/.exec(warning)?.[1]))
+        .toEqual(["Extra", "Tally"])
     })))
 })
 

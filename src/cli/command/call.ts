@@ -31,7 +31,7 @@ export const callCommand = Command.make(
       Argument.withDescription("The payload as JSON, if the procedure takes one"),
       Argument.filterMap(
         Schema.decodeOption(Schema.fromJsonString(Schema.Json)),
-        () => `JSON in single quotes, such as '{"seat":"4A"}'`,
+        () => `JSON in single quotes, with finite numbers, such as '{"seat":"4A"}'`,
       ),
       Argument.withDefault(null),
     ),

@@ -112,6 +112,13 @@ export const meet = (self: Self, peer: NodeId, told: Introduction | undefined): 
   if (isNewcomer(past, known, told.past, told.disk)) return refuse(newcomer(node, peer, known))
   if (isNewcomer(told.past, told.yours, past, membership.disk)) return refuse(newcomer(peer, node, told.yours))
   const numbered = renumbered(self, told)
+  const isTied = told.yours?.number === numbered.disk.number && told.yours.id !== numbered.disk.id
+  if (isTied && past === "new" && told.past === "new") {
+    return refuse(
+      `${peer} knows another disk of ${node}, and neither has voted yet. If two machines are named ${node}, stop one of them. ` +
+        "Otherwise a disk was lost. If the cluster has never served, start all nodes on empty directories with --disk new",
+    )
+  }
   if (!succeeds(numbered.disk, told.yours)) {
     return refuse(
       `${peer} knows a later disk of ${node}: this one was replaced, or two machines are named ${node}. Stop one of them. If there ` +
@@ -122,7 +129,7 @@ export const meet = (self: Self, peer: NodeId, told: Introduction | undefined): 
     return refuse(
       told.past === "run" || told.past === "restored"
         ? `${peer} runs on a disk that was replaced, or two machines are named ${peer}. Stop one of them`
-        : `${peer} has another disk than before, and connects again with the next number`,
+        : `${peer} has a new disk, and is asked to connect again. If this lasts, see the log of ${peer}`,
     )
   }
   const noted = learn(noteDisk(numbered, peer, told.disk), peer, told)

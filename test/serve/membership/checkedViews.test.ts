@@ -129,3 +129,8 @@ it.effect("a client that asks a node without views for the members is told to up
     const { message } = yield* run([], () => Effect.flip(Client.Members.list))
     expect(message).toContain("upgrade all nodes")
   }))
+
+it("the list does not say to start members if all run, and too few have a vote", () => {
+  const waiting = nodes.map((one) => ({ ...one, state: "catching up" as const, votes: false }))
+  expect(summaryOf({ view, leader: null, nodes: waiting })).toMatch(/has no vote yet. All members run: synod status/)
+})
