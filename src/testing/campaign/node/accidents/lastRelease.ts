@@ -16,9 +16,12 @@ import type { Installation } from "../Deployment.ts"
 import type { Accident } from "../Mix.ts"
 import type { Operator } from "../Operator.ts"
 
-/** The latest rules for batches that the release knows, and the fields of its batches. It may safely ignore `bytes`. */
+/**
+ * The latest rules for batches that the release knows, and the fields of its batches. It may safely ignore `bytes`, and
+ * `unique` too, because it runs no service with a table.
+ */
 const rules = 1
-const batchFields = ["origin", "number", "seen", "nowMs", "seed", "rules", "length", "bytes", "entries"]
+const batchFields = ["origin", "number", "seen", "nowMs", "seed", "rules", "unique", "length", "bytes", "entries"]
 
 const asReleased = ({ address, disk, members, past, protocol, view, yours }: Introduction): Introduction => ({
   ...{ members, disk, past, yours },
