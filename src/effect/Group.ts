@@ -8,7 +8,7 @@ import { Effect, Layer, Predicate, Record, Schema } from "effect"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { ReplicatedClient, type ReplicatedService } from "../replicated/mod.ts"
 import { Server, ServerDisk, ServerNetwork } from "../serve/mod.ts"
-import { services } from "./services.ts"
+import { services } from "../services/stores/services.ts"
 
 export { layer as layerClient } from "../replicated/client/mod.ts"
 

@@ -4,15 +4,26 @@
  * @module
  */
 import { Clock, Effect, Predicate, Schedule, type Scope } from "effect"
-import { ReplicatedClient } from "../replicated/mod.ts"
+import { Rejected, ReplicatedClient, Unavailable } from "../replicated/mod.ts"
+import { saysNoProcedure } from "../replicated/wire/wording.ts"
 import { monotonicMs } from "../internal/time/monotonicMs.ts"
 
-/** For `whenFull`: lets in a call that makes room, or that finishes work which has begun. */
-export const letIn = (): undefined => undefined
+/** Whether a call was refused because some node runs an older version of Synod. */
+const isTooNew = (error: unknown): boolean =>
+  (error instanceof Rejected || error instanceof Unavailable) && saysNoProcedure(error.problem)
 
-/** Whether an error may go away when the group is back. */
+/**
+ * Makes a call, or its older form while some node does not know it. A process with an embedded node gets its new client
+ * before the other nodes are upgraded.
+ */
+export const orOlder = <A, E, E2>(
+  call: Effect.Effect<A, E>,
+  older: () => Effect.Effect<A, E2>,
+): Effect.Effect<A, E | E2> => Effect.catchIf(call, isTooNew, older)
+
+/** Whether an error may go away when the group is back, or when all its nodes are upgraded. */
 const isOutage = (error: unknown): boolean =>
-  ["Unavailable", "OutcomeUnknown", "SessionExpired"].some((tag) => Predicate.isTagged(error, tag))
+  isTooNew(error) || ["Unavailable", "OutcomeUnknown", "SessionExpired"].some((tag) => Predicate.isTagged(error, tag))
 
 const pause = Schedule.spaced("200 millis")
 

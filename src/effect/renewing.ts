@@ -4,7 +4,7 @@
  * @module
  */
 import { Array as Arr, Effect, Schedule, type Scope } from "effect"
-import { sweptRows } from "./rows.ts"
+import { sweptRows } from "../services/stores/rows.ts"
 
 /** Renews the tickets that are held, five times per lease, until the scope closes. A failed renewal waits for the next. */
 export const keepRenewing = <Ticket>(

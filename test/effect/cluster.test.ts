@@ -13,8 +13,8 @@ import {
   Singleton,
 } from "effect/cluster"
 import { Rpc } from "effect/rpc"
-import { type Envelope, exitSequence } from "../../src/effect/cluster/Mail.ts"
-import { Shards } from "../../src/effect/cluster/service.ts"
+import { type Envelope, exitSequence } from "../../src/services/stores/cluster/Mail.ts"
+import { Shards } from "../../src/services/stores/cluster/service.ts"
 import { spawn } from "../../src/effect/simulation/Process.ts"
 import { runner } from "../../src/effect/simulation/runner.ts"
 import * as Synod from "../../src/effect/mod.ts"

@@ -1,5 +1,5 @@
 import { expect, it } from "@effect/vitest"
-import { fitting, keyOf } from "../../src/effect/rows.ts"
+import { fitting, keyOf } from "../../src/services/stores/rows.ts"
 
 it("the key of a name is no prefix of the key of a longer name", () => {
   expect(keyOf("ab", "c").startsWith(keyOf("a"))).toBe(false)

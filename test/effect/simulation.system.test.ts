@@ -1,11 +1,11 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import type { Subject } from "../../src/testing/campaign/mod.ts"
-import { Shards } from "../../src/effect/cluster/service.ts"
+import { Shards } from "../../src/services/stores/cluster/service.ts"
 import { shards } from "../../src/effect/simulation/shards.ts"
 import { workflows } from "../../src/effect/simulation/workflows.ts"
 import { subjects } from "../../src/effect/mod.ts"
-import { Workflows } from "../../src/effect/workflow/service.ts"
+import { Workflows } from "../../src/services/stores/workflow/service.ts"
 import { complaintsOf } from "../support/days.ts"
 import { blocks, range } from "../support/seeds.ts"
 

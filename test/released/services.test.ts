@@ -5,7 +5,7 @@
 import { readFileSync } from "node:fs"
 import { gunzipSync } from "node:zlib"
 import { describe, expect, it } from "vitest"
-import { services as ofEffect } from "../../src/effect/services.ts"
+import { services as ofEffect } from "../../src/services/stores/services.ts"
 import { Election, KeyValue, LockServer, ViewService } from "../../src/mod.ts"
 import type { Batch } from "../../src/replicated/machine/Batch.ts"
 import * as Image from "../../src/replicated/machine/snapshot/Image.ts"

@@ -8,8 +8,8 @@ import { CircuitBreaker } from "effect/persistence"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
 import { keepRenewing } from "../renewing.ts"
-import { leaseMsOf, toMs } from "../time.ts"
-import { Circuits } from "./service.ts"
+import { leaseMsOf, toMs } from "../../services/stores/time.ts"
+import { Circuits } from "../../services/stores/circuit-breaker/service.ts"
 
 /** The options of the store. */
 export interface Options {

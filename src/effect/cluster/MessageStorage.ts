@@ -6,11 +6,11 @@
 import { Context, Effect, Layer, Option } from "effect"
 import { ClusterError, type Envelope, MessageStorage, type Reply, ShardId, Snowflake } from "effect/cluster"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
-import { sweptRows } from "../rows.ts"
-import { wholeMs } from "../time.ts"
-import * as Mail from "./Mail.ts"
-import type { Delivery } from "./procedures.ts"
-import { Shards } from "./service.ts"
+import { sweptRows } from "../../services/stores/rows.ts"
+import { wholeMs } from "../../services/stores/time.ts"
+import * as Mail from "../../services/stores/cluster/Mail.ts"
+import type { Delivery } from "../../services/stores/cluster/procedures.ts"
+import { Shards } from "../../services/stores/cluster/service.ts"
 import { ThisProcess } from "./ThisProcess.ts"
 
 const { refail } = ClusterError.PersistenceError

@@ -8,8 +8,8 @@ import { Base64 } from "effect/encoding"
 import { KeyValueStore } from "effect/persistence"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
-import { sweptRows } from "../rows.ts"
-import { type Value, Values } from "./service.ts"
+import { sweptRows } from "../../services/stores/rows.ts"
+import { type Value, Values } from "../../services/stores/key-value/service.ts"
 
 const valueOf = (given: string | Uint8Array): Value =>
   typeof given === "string" ? { text: given, isBase64: false } : { text: Base64.encode(given), isBase64: true }

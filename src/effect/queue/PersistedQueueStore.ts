@@ -10,10 +10,10 @@ import type { ReplicatedClient } from "../../replicated/mod.ts"
 import { insist, untilClosed } from "../calls.ts"
 import { keepRenewing } from "../renewing.ts"
 import * as Signals from "../Signals.ts"
-import { sweptRows } from "../rows.ts"
-import { leaseMsOf, toMs } from "../time.ts"
-import type { Outcome } from "./Element.ts"
-import { Queues } from "./service.ts"
+import { sweptRows } from "../../services/stores/rows.ts"
+import { leaseMsOf, toMs } from "../../services/stores/time.ts"
+import type { Outcome } from "../../services/stores/queue/Element.ts"
+import { Queues } from "../../services/stores/queue/service.ts"
 
 /** The options of the store. */
 export interface Options {

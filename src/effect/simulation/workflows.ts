@@ -6,7 +6,7 @@
 import { Effect, Layer, Schedule, Schema } from "effect"
 import { Activity, DurableClock, Workflow, WorkflowEngine } from "effect/workflow"
 import { type MakeWorkload, ofService, type Subject } from "../../testing/campaign/mod.ts"
-import { Workflows } from "../workflow/service.ts"
+import { Workflows } from "../../services/stores/workflow/service.ts"
 import { layer } from "../workflow/WorkflowEngine.ts"
 import { factsOf } from "./facts.ts"
 import { spawn, strike } from "./Process.ts"

@@ -6,10 +6,10 @@
 import { Context, Effect, Exit, Fiber, Latch, Scope } from "effect"
 import { type Activity, Workflow, WorkflowEngine } from "effect/workflow"
 import { insist } from "../calls.ts"
-import { type Interruption, stepName } from "./Execution.ts"
+import { type Interruption, stepName } from "../../services/stores/workflow/Execution.ts"
 import * as Json from "./json.ts"
-import { type Assignment, type News, RunLost } from "./procedures.ts"
-import type { Group } from "./service.ts"
+import { type Assignment, type News, RunLost } from "../../services/stores/workflow/procedures.ts"
+import type { Group } from "../../services/stores/workflow/service.ts"
 import { withUsualTimers } from "./timers.ts"
 
 const { WorkflowInstance } = WorkflowEngine

@@ -8,11 +8,11 @@ import { Workflow, type WorkflowEngine } from "effect/workflow"
 import { insist } from "../calls.ts"
 import { keepRenewing } from "../renewing.ts"
 import type { Signals } from "../Signals.ts"
-import { signal } from "./Execution.ts"
+import { signal } from "../../services/stores/workflow/Execution.ts"
 import * as Json from "./json.ts"
-import type { Assignment } from "./procedures.ts"
+import type { Assignment } from "../../services/stores/workflow/procedures.ts"
 import { Run } from "./Run.ts"
-import type { Group } from "./service.ts"
+import type { Group } from "../../services/stores/workflow/service.ts"
 
 /** What all workflows of an engine share. */
 export interface Shared {

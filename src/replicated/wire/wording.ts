@@ -9,3 +9,6 @@ export const saysItWrites = (problem: string): boolean => problem.endsWith("may 
 
 /** Whether a node has refused a request because it does not run the service. */
 export const saysNoService = (problem: string): boolean => problem.startsWith("there is no service ")
+
+/** Whether a node has refused a request because it, or another node, does not know the procedure. */
+export const saysNoProcedure = (problem: string): boolean => problem.includes(' has no procedure "')

@@ -4,7 +4,7 @@
  * @module
  */
 import { Option } from "effect"
-import * as Table from "../../model/Table.ts"
+import * as Table from "../../../model/Table.ts"
 import { find, keyOf, without } from "../rows.ts"
 import { type Execution, keyOfStep, type Running, signal, type State, type Step } from "./Execution.ts"
 

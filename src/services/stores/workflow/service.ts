@@ -5,10 +5,10 @@
  * @module
  */
 import { Array as Arr, Clock, Effect, Iterable, Option, Schema } from "effect"
-import * as Table from "../../model/Table.ts"
-import { ReplicatedService } from "../../replicated/mod.ts"
-import { freshId } from "../../services/Leases.ts"
-import { letIn } from "../calls.ts"
+import * as Table from "../../../model/Table.ts"
+import { ReplicatedService } from "../../../replicated/mod.ts"
+import { freshId } from "../../Leases.ts"
+import { letIn } from "../letIn.ts"
 import { find, fitting, keyOf } from "../rows.ts"
 import { type Execution, initial, keyOfStep, type Running, State } from "./Execution.ts"
 import { type Assignment, Procedures, type Result, RunLost } from "./procedures.ts"

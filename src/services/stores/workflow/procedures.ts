@@ -5,7 +5,7 @@
  */
 import { Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { ReadOnly } from "../../replicated/mod.ts"
+import { ReadOnly } from "../../../replicated/mod.ts"
 import { Millis } from "../time.ts"
 import { Interruption, Step } from "./Execution.ts"
 

@@ -6,9 +6,9 @@
  */
 import { Clock, Iterable, Option, Record, Schema, Struct } from "effect"
 import type { RpcGroup } from "effect/rpc"
-import * as Table from "../../model/Table.ts"
-import { ReplicatedService } from "../../replicated/mod.ts"
-import { letIn } from "../calls.ts"
+import * as Table from "../../../model/Table.ts"
+import { ReplicatedService } from "../../../replicated/mod.ts"
+import { letIn } from "../letIn.ts"
 import { find, keyOf, sweep, without } from "../rows.ts"
 import { foreverMs } from "../time.ts"
 import { acquired, held, isFenced, Locks, release } from "./locks.ts"

@@ -4,7 +4,7 @@
  * @module
  */
 import { Iterable, Option } from "effect"
-import * as Table from "../../model/Table.ts"
+import * as Table from "../../../model/Table.ts"
 import { find, fitting, keyOf, without } from "../rows.ts"
 import { type Envelope, exitSequence, type Mail, type Message, type Reply } from "./Mail.ts"
 

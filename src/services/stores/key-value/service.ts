@@ -6,10 +6,10 @@
  */
 import { Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { unchecked } from "../../model/storable/Storable.ts"
-import * as Table from "../../model/Table.ts"
-import { ReadOnly, ReplicatedService } from "../../replicated/mod.ts"
-import { letIn } from "../calls.ts"
+import { unchecked } from "../../../model/storable/Storable.ts"
+import * as Table from "../../../model/Table.ts"
+import { ReadOnly, ReplicatedService } from "../../../replicated/mod.ts"
+import { letIn } from "../letIn.ts"
 import { find, sweep, without } from "../rows.ts"
 
 /** A text, or bytes in base64. */

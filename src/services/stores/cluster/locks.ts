@@ -4,8 +4,8 @@
  * @module
  */
 import { Schema } from "effect"
-import { unchecked } from "../../model/storable/Storable.ts"
-import * as Table from "../../model/Table.ts"
+import { unchecked } from "../../../model/storable/Storable.ts"
+import * as Table from "../../../model/Table.ts"
 import { find } from "../rows.ts"
 
 /** The holder of a lock. A runner that restarts has the same address, but is another process. */

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { ReplicatedService } from "../replicated/mod.ts"
+import type { ReplicatedService } from "../../replicated/mod.ts"
 import { Circuits } from "./circuit-breaker/service.ts"
 import { Shards } from "./cluster/service.ts"
 import { Values } from "./key-value/service.ts"

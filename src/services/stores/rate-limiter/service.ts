@@ -5,9 +5,9 @@
  */
 import { Clock, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { unchecked } from "../../model/storable/Storable.ts"
-import * as Table from "../../model/Table.ts"
-import { ReplicatedService } from "../../replicated/mod.ts"
+import { unchecked } from "../../../model/storable/Storable.ts"
+import * as Table from "../../../model/Table.ts"
+import { ReplicatedService } from "../../../replicated/mod.ts"
 import { find, sweep, without } from "../rows.ts"
 import { Millis, wholeMs } from "../time.ts"
 import { Adaptation, learn, pace } from "./adapting.ts"

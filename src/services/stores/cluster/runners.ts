@@ -4,8 +4,8 @@
  * @module
  */
 import { Schema } from "effect"
-import { unchecked } from "../../model/storable/Storable.ts"
-import * as Table from "../../model/Table.ts"
+import { unchecked } from "../../../model/storable/Storable.ts"
+import * as Table from "../../../model/Table.ts"
 
 export const Runners = Table.schema(
   Schema.Struct({

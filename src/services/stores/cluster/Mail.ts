@@ -5,8 +5,8 @@
  * @module
  */
 import { Schema } from "effect"
-import { unchecked } from "../../model/storable/Storable.ts"
-import * as Table from "../../model/Table.ts"
+import { unchecked } from "../../../model/storable/Storable.ts"
+import * as Table from "../../../model/Table.ts"
 import { keyOf } from "../rows.ts"
 import { Millis } from "../time.ts"
 

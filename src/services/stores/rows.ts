@@ -5,7 +5,7 @@
  * @module
  */
 import { Iterable, Option } from "effect"
-import * as Table from "../model/Table.ts"
+import * as Table from "../../model/Table.ts"
 
 /**
  * Joins texts into one key, which starts with the key of its first texts. Rows and calls contain such keys, and old log
