@@ -81,6 +81,12 @@ export const Inventory = ReplicatedService.make("Inventory", {
       return [{ ...state, products: shelve(state.products, sku, 1), orders: Table.remove(state.orders, id) }]
     },
   },
+  gauges: {
+    shop_free: {
+      description: "goods that nobody has reserved",
+      read: ({ products }) => Array.from(products, ({ free, sku }) => [{ sku }, free]),
+    },
+  },
 })
 
 const Balances = Table.schema(Schema.Struct({ customer, cents }), { key: ({ customer }) => customer })

@@ -22,7 +22,7 @@ import { errorOf, watchOf } from "./Middleware.ts"
 import { partsOf } from "./parts.ts"
 import { Provided } from "./Provided.ts"
 import { ReadOnly } from "./ReadOnly.ts"
-import type { Any, Call, Deadlines, Fullness, Outcome, Program } from "./Service.ts"
+import type { Any, Call, Deadlines, Fullness, Gauges, Outcome, Program } from "./Service.ts"
 import { StateReader } from "./snapshot/StateReader.ts"
 import { StateWriter } from "./snapshot/StateWriter.ts"
 import { isUnchecked } from "./Unchecked.ts"
@@ -79,6 +79,7 @@ export interface Compiled {
   readonly initial: unknown
   readonly change: Edge.JsonEdge<unknown>
   readonly topics: ((change: unknown) => ReadonlyArray<string>) | undefined
+  readonly gauges: Gauges<unknown>
   /** What runs without a call; `undefined` if nothing does. */
   readonly deadlines: Timed | undefined
 }
@@ -171,7 +172,7 @@ const usesOf = ({ uses = [] }: Any, refuse: Refuse): Compiled["uses"] => {
 
 /** Prepares a service for running. Throws if it is invalid. */
 export const compile = (service: Any): Compiled => {
-  const { changes, initial, name, rpcs } = service
+  const { changes, gauges = {}, initial, name, rpcs } = service
   const refuse = (problem: string) => new Error(`service "${name}": ${problem}`)
   // The state is checked when a handler returns it. Snapshots must still accept states that an older version let
   // through.
@@ -207,6 +208,7 @@ export const compile = (service: Any): Compiled => {
     initial,
     change: edgeOf(changes, "the Schema of its changes", refuse),
     topics: service.topics as Compiled["topics"],
+    gauges: gauges as Compiled["gauges"],
     deadlines: timedOf(service, refuse),
   }
 }

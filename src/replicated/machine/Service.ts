@@ -126,6 +126,25 @@ export interface Deadlines<State, Change, Used extends string = never> {
   readonly isReplaced?: boolean
 }
 
+/** The present, in milliseconds since 1970: by the service's time, and by the node's date. */
+export interface Moment {
+  readonly nowMs: number
+  readonly dateMs: number
+}
+
+/** One value of a gauge, and the labels that tell it from the others. */
+export type Series = readonly [labels: { readonly [name: string]: string }, value: number]
+
+/** A metric that each node computes from its state, whenever somebody reads `/metrics`. */
+export interface Gauge<State> {
+  readonly description: string
+  /** Returns one value, or up to 2,000 series. The node waits for it, so do not go through all rows. */
+  readonly read: (state: State, moment: Moment) => number | Iterable<Series>
+}
+
+/** Gauges by the names of their metrics. */
+export type Gauges<State> = { readonly [name: string]: Gauge<State> }
+
 /** The definition of a service. */
 export interface Definition<Rpcs extends Rpc.Any, State, Change, Used extends string = never> {
   /** The procedures. Annotate the read-only ones with `ReadOnly`. */
@@ -166,6 +185,8 @@ export interface Definition<Rpcs extends Rpc.Any, State, Change, Used extends st
    * of procedures that are missing here fail with `Unavailable`.
    */
   readonly whenFull?: NoInfer<WhenFull<Rpcs>>
+  /** Metrics of the state. Default: none. */
+  readonly gauges?: NoInfer<Gauges<State>>
   /**
    * The Schema of each service that middleware provides, by its key, as in `{ Caller: Schema.String }`. Its value goes
    * through the log to the handler. With `null` it stays at the node, for other middleware. Default: none.
@@ -195,6 +216,7 @@ export interface Any {
   readonly onDue?: unknown
   readonly deadlines: object | undefined
   readonly whenFull: object
+  readonly gauges?: object
   readonly provided?: object
   readonly watchMiddleware?: ReadonlyArray<RpcMiddleware.AnyService>
   readonly open?: boolean

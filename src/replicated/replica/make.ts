@@ -20,6 +20,7 @@ import { Comparison } from "./Comparison.ts"
 import type { Diverged } from "./Diverged.ts"
 import { Gate } from "./gate/Gate.ts"
 import * as Guards from "./gate/Guards.ts"
+import * as Gauges from "./gauges.ts"
 import { Identification } from "./Identification.ts"
 import * as Defects from "./Defects.ts"
 import { Applier, type Failure } from "./Applier.ts"
@@ -291,6 +292,7 @@ export const make: (
       stopped: () => stopped,
       idle: () => retired ?? viewRequests.absence ?? idle,
     }
+    const now = () => ({ nowMs: Math.max(machine.nowMs, serviceClock.nowMs), dateMs: clock.currentTimeMillisUnsafe() })
     let clients = 0
     const nextClient = () => ++clients
     const gates = { self: id, parts: dependencies, guards, nextClient, after: timers.after, run: runFork, onDefect }
@@ -300,6 +302,7 @@ export const make: (
       obstacle: () => rules.obstacleTo(Rules.withCallers),
       hasOlderMember: () => rules.areUnknown(Rules.withCallers),
       identity: host?.identity,
+      gauges: Gauges.make(machine, now, onDefect),
       failure: Deferred.await(failure),
     }
   },

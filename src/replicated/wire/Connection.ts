@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { Effect } from "effect"
 import type { Identity } from "../../model/Identity.ts"
 import type { Request, Response } from "./messages.ts"
 
@@ -32,4 +33,6 @@ export interface ReplicaService {
   readonly obstacle?: (() => string | undefined) | undefined
   /** Whether a member has said that it runs such a version. */
   readonly hasOlderMember?: (() => boolean) | undefined
+  /** Sets the gauges of its services, in the caller's registry of metrics. */
+  readonly gauges?: Effect.Effect<void> | undefined
 }

@@ -4,12 +4,11 @@
  * @module
  */
 import { Context, Effect, Exit, Option } from "effect"
-import * as PrometheusMetrics from "effect/observability/PrometheusMetrics"
 import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
 import type { ReplicaService } from "../../replicated/mod.ts"
 import * as View from "../../model/View.ts"
 import { Members, removal } from "../membership/Members.ts"
-import { observe } from "../observability/gauges.ts"
+import { scrape } from "../observability/gauges.ts"
 
 /** Answers a request. `guest` stands for a caller who needed no token, although the node has one. */
 export type Handler = (request: Request, guest?: string, address?: string) => Promise<Response>
@@ -89,8 +88,7 @@ export const routes = (
         return Exit.isSuccess(exit) ? text("ready\n") : text("no leader is confirmed by a quorum\n", 503)
       }
       case "/metrics":
-        await run(observe(replica))
-        return text(PrometheusMetrics.formatUnsafe(context), 200, "text/plain; version=0.0.4; charset=utf-8")
+        return text(await run(scrape(replica)), 200, "text/plain; version=0.0.4; charset=utf-8")
       default:
         return findOwn(request.method, url)?.handler(request, address) ?? services(request, guest)
     }

@@ -4,6 +4,7 @@
  * @module
  */
 import { Effect, Metric, Option } from "effect"
+import * as PrometheusMetrics from "effect/observability/PrometheusMetrics"
 import type { ReplicaService } from "../../replicated/mod.ts"
 import { AskStatus, type Status } from "../../replicated/wire/messages.ts"
 import type { TableSize } from "../../replicated/wire/Status.ts"
@@ -76,3 +77,14 @@ export const observe = (replica: ReplicaService): Effect.Effect<void> =>
         ], { discard: true }),
     }),
   )
+
+/**
+ * All metrics of the node, in the format of Prometheus. The gauges of services go into a copy of the registry, so a
+ * series ends with the data that it describes.
+ */
+export const scrape = Effect.fnUntraced(function* (replica: ReplicaService) {
+  yield* observe(replica)
+  const { gauges = Effect.void } = replica
+  const copy = new Map(yield* Metric.MetricRegistry)
+  return yield* Effect.provideService(Effect.andThen(gauges, PrometheusMetrics.format()), Metric.MetricRegistry, copy)
+})

@@ -1,0 +1,47 @@
+/**
+ * Reads the gauges that services compute from their states.
+ *
+ * @module
+ */
+import { Effect, Iterable, Metric, Schema } from "effect"
+import type { Gauge, Moment } from "../machine/Service.ts"
+import type { StateMachine } from "../machine/StateMachine.ts"
+import type { Report } from "./Defects.ts"
+
+/** The most series of one gauge. */
+const mostSeries = 2000
+
+/** Untyped code can return anything, and a label that is no text would break all metrics of the node. */
+const check = Schema.decodeUnknownSync(
+  Schema.Array(Schema.Tuple([Schema.Record(Schema.String, Schema.String), Schema.Number])),
+)
+
+/** The series of a gauge, and one more than are shown if there are too many. */
+const seriesOf = ({ read }: Gauge<unknown>, state: unknown, moment: Moment) => {
+  const reading = read(state, moment)
+  return check(typeof reading === "number" ? [[{}, reading]] : Array.from(Iterable.take(reading, mostSeries + 1)))
+}
+
+/** Makes an effect that sets the gauges of all services. It leaves out a gauge that throws. */
+export const make = (machine: StateMachine, now: () => Moment, onDefect: Report): Effect.Effect<void> => {
+  const warned = new Set<string>()
+  const observe = Effect.fnUntraced(function* (name: string, gauge: Gauge<unknown>, state: unknown, moment: Moment) {
+    const series = seriesOf(gauge, state, moment)
+    for (const [attributes, value] of series.slice(0, mostSeries)) {
+      yield* Metric.update(Metric.gauge(name, { description: gauge.description, attributes }), value)
+    }
+    if (series.length <= mostSeries || warned.has(name)) return
+    warned.add(name)
+    yield* Effect.logWarning(`the gauge "${name}" has more than ${mostSeries} series; the metrics leave out the rest`)
+  })
+  return Effect.gen(function* () {
+    for (const instance of machine.services.values()) {
+      for (const [name, gauge] of Object.entries(instance.service.gauges)) {
+        yield* Effect.catchDefect(
+          observe(name, gauge, instance.value, now()),
+          (defect) => Effect.sync(() => onDefect(`${instance.service.name}, the gauge ${name}`, defect)),
+        )
+      }
+    }
+  })
+}
