@@ -82,6 +82,10 @@ export class Index {
     for (const [entry] of Tree.within(this.tree, ({ indexKey, key }) => side(indexKey, key), reverse)) yield entry
   }
 
+  count(side: Side): number {
+    return Tree.count(this.tree, ({ indexKey, key }) => side(indexKey, key))
+  }
+
   /** Follows the change of a row. Either version may be missing. Throws a `DuplicateKey` if it breaks a unique index. */
   changed(key: Key, now: unknown, before: unknown): Index {
     const [from, to] = [this.keyOf(before), this.keyOf(now)]

@@ -4,7 +4,6 @@
  * @module
  */
 import { Function, Iterable, Option } from "effect"
-import { dueIndex } from "./Definition.ts"
 import { checked, type Key } from "./Key.ts"
 import type { AnyRange, Cursor, Range } from "./Range.ts"
 import { open } from "./opening.ts"
@@ -35,7 +34,7 @@ export const weight = (self: Table<unknown>): number => open(self).weight
 
 /** When the first row is due, or `undefined` if none ever is, as `deadlines.next` of a service returns it. */
 export const nextDueMs = (self: Table<unknown, Key, { readonly due: number }>): number | undefined => {
-  const time = open(self).index(dueIndex).lowest
+  const time = open(self).index("due").lowest
   return time === undefined ? undefined : Number(time)
 }
 
@@ -110,6 +109,12 @@ export const keys: {
   isDataFirst,
   (self: Table<unknown>, query: AnyRange = {}) => Iterable.map(open(self).within(query), ([[, key]]) => key),
 )
+
+/** The number of rows in a range. O(log n), however many there are. */
+export const count: {
+  <K extends Key, I extends Indexes>(query: NoInfer<Query<K, I>>): (self: Table<unknown, K, I>) => number
+  <K extends Key, I extends Indexes>(self: Table<unknown, K, I>, query: NoInfer<Query<K, I>>): number
+} = Function.dual(2, (self: Table<unknown>, query: AnyRange) => open(self).count(query))
 
 /** The first row of a table, or of a range. */
 export const first: {

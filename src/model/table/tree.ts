@@ -36,3 +36,27 @@ export function* within<K, V>(tree: Tree<K, V>, side: (key: K) => number, revers
     yield pair
   }
 }
+
+/** A node of `sorted-btree`, which has no public way to count a range. An inner node holds the highest key of each child. */
+interface Node<K> {
+  readonly keys: ReadonlyArray<K>
+  readonly children?: ReadonlyArray<Node<K>>
+  readonly size: () => number
+}
+
+/** How many keys come before the first one that passes a test. All later keys must pass it too. */
+const rank = <K>(node: Node<K>, passes: (key: K) => boolean): number => {
+  const first = node.keys.findIndex(passes)
+  if (first === -1) return node.size()
+  if (node.children === undefined) return first
+  return node.children.slice(0, first + 1).reduce(
+    (sum, child, at) => sum + (at < first ? child.size() : rank(child, passes)),
+    0,
+  )
+}
+
+/** The number of pairs that `within` would yield. O(log n). */
+export const count = <K, V>(tree: Tree<K, V>, side: (key: K) => number): number => {
+  const root: Node<K> = tree["_root"]
+  return rank(root, (key) => side(key) > 0) - rank(root, (key) => side(key) >= 0)
+}

@@ -137,6 +137,14 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
     }
   }
 
+  /** The number of rows in a range. */
+  count(range: AnyRange): number {
+    const side = sideOf(range)
+    return range.index === undefined
+      ? Tree.count(this.#rows, (key) => side(key, key))
+      : this.index(range.index).count(side)
+  }
+
   /** Sets the row of a key, or removes it if `now` is `undefined`. Throws a `DuplicateKey` if that breaks a unique index. */
   changed(key: Key, now: unknown): TableValue {
     const before = this.get(key)

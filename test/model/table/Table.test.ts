@@ -66,6 +66,7 @@ const conditions = Effect.fnUntraced(function* <B>(bound: Effect.Effect<B>, comp
 const expectRange = (table: Seats, query: Parameters<typeof rangeOf>[1], ascending: ReadonlyArray<Seat>) => {
   const expected = JSON.stringify(query.reverse ? ascending.toReversed() : ascending)
   expect(JSON.stringify([...rangeOf(table, query)])).toBe(expected)
+  expect(Table.count(table, query)).toBe(ascending.length)
   const paged: Array<Seat> = []
   let after: Table.Cursor | undefined
   do {
