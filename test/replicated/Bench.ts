@@ -32,6 +32,8 @@ export const success = (value: Schema.Json): Answer => ({
 
 export class Bench {
   nowMs = 0
+  /** How far the date of its batches is ahead of their time. */
+  dateOffsetMs = 0
   /** The version of the rules that its batches name. */
   rules: number | undefined = Rules.latest
   readonly machine: StateMachine
@@ -51,7 +53,7 @@ export class Bench {
   }
 
   apply(...entries: ReadonlyArray<Entry>): ReadonlyArray<Answer> {
-    const { rules: _, ...rest } = batch(this.nowMs, entries)
+    const { rules: _, ...rest } = { ...batch(this.nowMs, entries), dateOffsetMs: this.dateOffsetMs }
     const answers = this.machine.apply(this.rules === undefined ? rest : { ...rest, rules: this.rules })
     if (answers === undefined) throw new Error("the batch is void, although nobody else proposes")
     return answers

@@ -16,11 +16,13 @@ export interface Options {
   readonly indexes?: { readonly [name: string]: KeyOf<unknown> }
   readonly unique?: { readonly [name: string]: KeyOf<unknown> }
   readonly due?: KeyOf<unknown>
+  readonly dueDate?: KeyOf<unknown>
   readonly weight?: (row: unknown) => number
 }
 
-/** The name of the index that the option `due` makes. */
-export const dueIndex = "due"
+/** The options that say when a row is due. Each makes an index of its name. */
+export const dueIndexes = ["due", "dueDate"] as const
+export type DueIndex = typeof dueIndexes[number]
 
 const indexOf = (name: string, keyOf: KeyOf<unknown>, isUnique: boolean): IndexDefinition => {
   const what = `the key of a row in the index "${name}"`
@@ -35,8 +37,8 @@ const indexOf = (name: string, keyOf: KeyOf<unknown>, isUnique: boolean): IndexD
   }
 }
 
-const dueIndexOf = (due: KeyOf<unknown>): IndexDefinition =>
-  indexOf(dueIndex, (row) => {
+const dueIndexOf = (name: DueIndex, due: KeyOf<unknown>): IndexDefinition =>
+  indexOf(name, (row) => {
     const time = due(row)
     if (time === undefined || time === null || Number.isFinite(time)) return time
     throw new TypeError(
@@ -55,10 +57,13 @@ export class Definition {
   readonly row: SchemaAST.AST
   readonly keyOf: (row: unknown) => Key
   readonly indexes: ReadonlyArray<IndexDefinition>
+  /** Those of the indexes that say when rows are due. */
+  readonly dueIndexes: ReadonlyArray<DueIndex>
   /** 0 for a missing row. */
   readonly weightOf: (row: unknown) => number
 
-  constructor(row: SchemaAST.AST, { due, indexes = {}, key, unique = {}, weight = () => 1 }: Options) {
+  constructor(row: SchemaAST.AST, options: Options) {
+    const { indexes = {}, key, unique = {}, weight = () => 1 } = options
     if (typeof indexes === "function" || typeof unique === "function") {
       throw new TypeError(`an index has no name; write "indexes" and "unique" like { email: (row) => row.email }`)
     }
@@ -66,19 +71,17 @@ export class Definition {
       ...Object.entries(indexes).map(([name, keyOf]) => indexOf(name, keyOf, false)),
       ...Object.entries(unique).map(([name, keyOf]) => indexOf(name, keyOf, true)),
     ]
-    if (named.some(({ name }) => name === dueIndex)) {
-      throw new TypeError(`the index "${dueIndex}" belongs to the option of that name; use the option, or another name`)
+    const taken = dueIndexes.find((due) => named.some(({ name }) => name === due))
+    if (taken !== undefined) {
+      throw new TypeError(`the index "${taken}" belongs to the option of that name; use the option, or another name`)
     }
     const twice = Object.keys(unique).find((name) => Object.hasOwn(indexes, name))
     if (twice !== undefined) throw new TypeError(`"${twice}" is both in "indexes" and in "unique"; remove one of them`)
     this.row = row
     this.keyOf = (row) => checked(key(row), "the key of a row")
-    this.indexes = due === undefined ? named : [...named, dueIndexOf(due)]
+    this.indexes = [...named, ...dueIndexes.flatMap((name) => options[name] ? [dueIndexOf(name, options[name])] : [])]
+    this.dueIndexes = dueIndexes.filter((name) => options[name] !== undefined)
     this.weightOf = (row) => row === undefined ? 0 : whole(weight(row))
-  }
-
-  get hasDueRows(): boolean {
-    return this.indexes.some(({ name }) => name === dueIndex)
   }
 }
 

@@ -17,7 +17,7 @@ import { TableValue } from "./value.ts"
 export type IndexFunctions<Row> = { readonly [name: string]: (row: Row) => Key | null | undefined }
 
 /** How to find rows. Each function must depend only on the row. */
-export interface Options<Row, K, Plain, Unique, Due> {
+export interface Options<Row, K, Plain, Unique, Due, DueDate = never> {
   /** The key of a row. No two rows share one. */
   readonly key: (row: Row) => K
   /** Indexes in which rows may share a key. Such rows sort by their own keys. */
@@ -25,10 +25,12 @@ export interface Options<Row, K, Plain, Unique, Due> {
   /** Indexes in which no two rows share a key. */
   readonly unique?: Unique & IndexFunctions<Row>
   /**
-   * When a row is due, in milliseconds since 1970, or `null` or `undefined` for never. This adds the index `due`. A
-   * service handles such rows in `onDue`.
+   * When a row is due by the service's time, in milliseconds since 1970, or `null` or `undefined` for never. This adds
+   * the index `due`. A service handles such rows in `onDue`. Use it for leases.
    */
   readonly due?: (row: Row) => Due
+  /** The same by the date, which handlers get as `call.dateMs`. This adds the index `dueDate`. Use it for timers. */
+  readonly dueDate?: (row: Row) => DueDate
   /** A whole number for each row, such as its size. `Table.weight` returns their sum. Default: 1. */
   readonly weight?: (row: Row) => number
 }
@@ -40,8 +42,11 @@ export type KeysOf<Functions> = {
 }
 
 /** The indexes that these options make. */
-export type IndexesOf<Plain, Unique, Due> = KeysOf<
-  Plain & Unique & ([Due] extends [never] ? unknown : { readonly due: () => number })
+export type IndexesOf<Plain, Unique, Due, DueDate = never> = KeysOf<
+  & Plain
+  & Unique
+  & ([Due] extends [never] ? unknown : { readonly due: () => number })
+  & ([DueDate] extends [never] ? unknown : { readonly dueDate: () => number })
 >
 
 /** The Schema of a table. It encodes the table as an array of its rows, in the order of their keys. */
@@ -101,11 +106,12 @@ export const schema = <
   Plain = NoIndexes,
   Unique = NoIndexes,
   Due extends number | null | undefined = never,
+  DueDate extends number | null | undefined = never,
 >(
   row: Row,
-  options: Options<Row["Type"], K, Plain, Unique, Due>,
-): TableSchema<Row, K, IndexesOf<Plain, Unique, Due>> => {
-  type I = IndexesOf<Plain, Unique, Due>
+  options: Options<Row["Type"], K, Plain, Unique, Due, DueDate>,
+): TableSchema<Row, K, IndexesOf<Plain, Unique, Due, DueDate>> => {
+  type I = IndexesOf<Plain, Unique, Due, DueDate>
   type T = Table<Row["Type"], K, I>
   // The functions get only rows of this Schema.
   const definition = new Definition(row.ast, options as AnyOptions)

@@ -92,8 +92,10 @@ export interface Batch {
   readonly number: number
   /** How many valid batches the proposer had applied. */
   readonly seen: number
-  /** Milliseconds since 1970, by the clock of the proposer. */
+  /** The service's time at the proposer, in milliseconds since 1970. */
   readonly nowMs: number
+  /** The proposer's wall clock minus `nowMs`. Absent if they agree, as they usually do, and before `Rules.withDates`. */
+  readonly dateOffsetMs?: number
   /** The seed for random numbers: any safe integer. */
   readonly seed: number
   /** The rules for applying the batch. Batches of the first release have none. */
@@ -119,6 +121,7 @@ export const headFields = {
   number: Schema.Natural,
   seen: Schema.Natural,
   nowMs: Schema.Natural,
+  dateOffsetMs: Schema.optionalKey(Schema.Int),
   seed: Schema.Int,
   rules: Schema.optionalKey(Schema.Natural),
   isSealed: Schema.optionalKey(Schema.Boolean),

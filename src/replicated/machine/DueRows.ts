@@ -6,10 +6,11 @@
 import { Iterable, Option, Predicate, Schema } from "effect"
 import { isObject } from "../../model/storable/containers.ts"
 import { partAt, tablesIn } from "../../model/storable/tables.ts"
-import { dueIndex } from "../../model/table/Definition.ts"
+import type { DueIndex } from "../../model/table/Definition.ts"
 import type { Key } from "../../model/table/Key.ts"
 import { Cursor } from "../../model/table/Range.ts"
 import { TableValue } from "../../model/table/value.ts"
+import { type Moment, timeOf } from "./Moment.ts"
 import type { Any, Body, Call, DueHandler, DueOutcome } from "./Service.ts"
 
 /** A table of a state, and the handler of its due rows. */
@@ -23,7 +24,8 @@ export interface DueTable {
 
 const nameOf = (root: string, path: ReadonlyArray<string>): string => [root, ...path].join(".")
 
-const hasDueRows = (part: unknown): part is TableValue => part instanceof TableValue && part.definition.hasDueRows
+const hasDueRows = (part: unknown): part is TableValue =>
+  part instanceof TableValue && part.definition.dueIndexes.length > 0
 
 const handlersIn = (onDue: unknown, path: ReadonlyArray<string>): ReadonlyArray<DueTable> =>
   typeof onDue === "function"
@@ -45,7 +47,9 @@ export const dueTablesOf = (
   for (const { name, path } of tables) {
     const part = partAt(initial, path)
     if (Predicate.isNullish(part) || hasDueRows(part)) continue
-    throw refuse(`${name} has no rows to handle; make ${nameOf("state", path)} a table with the option "due"`)
+    throw refuse(
+      `${name} has no rows to handle; make ${nameOf("state", path)} a table with the option "due" or "dueDate"`,
+    )
   }
   // Deadlines may read the index themselves.
   for (const [path, table] of deadlines === undefined ? tablesIn(initial) : []) {
@@ -56,14 +60,23 @@ export const dueTablesOf = (
   return tables
 }
 
-/** A row that is due at some time. */
+/** The service's time of a key in one of the two indexes. */
+const timeIn = (index: DueIndex, key: Key, moment: Moment): number =>
+  index === "due" ? Number(key) : timeOf(Number(key), moment)
+
+/** The name of a table's index in `Skipped`. */
+const skippedName = ({ name }: DueTable, index: DueIndex): string => index === "due" ? name : `${index} of ${name}`
+
+/** A row that is due at some time, or at some date. */
 export class DueRow {
   readonly table: DueTable
+  readonly index: DueIndex
   readonly atMs: number
   readonly key: Key
 
-  constructor(table: DueTable, [atMs, key]: Cursor) {
+  constructor(table: DueTable, index: DueIndex, [atMs, key]: Cursor) {
     this.table = table
+    this.index = index
     this.atMs = Number(atMs)
     this.key = key
   }
@@ -76,14 +89,19 @@ export class DueRow {
     return handle(state, rows.get(this.key), call)
   }
 
-  /** Whether a state has this row, due at the same time. */
-  isIn(state: unknown): boolean {
-    const rows = partAt(state, this.table.path)
-    return hasDueRows(rows) && rows.index(dueIndex).keyOf(rows.get(this.key)) === this.atMs
+  /** Whether a new state has this row, as overdue as before. If it was overdue in both ways, a handler may mend either. */
+  isLeftIn(state: unknown, before: unknown, moment: Moment): boolean {
+    const [rows, oldRows] = [partAt(state, this.table.path), partAt(before, this.table.path)]
+    if (!hasDueRows(rows) || !hasDueRows(oldRows)) return false
+    return oldRows.definition.dueIndexes.every((name) => {
+      const index = oldRows.index(name)
+      const atMs = index.keyOf(oldRows.get(this.key))
+      return atMs === undefined || timeIn(name, atMs, moment) > moment.nowMs || index.keyOf(rows.get(this.key)) === atMs
+    })
   }
 }
 
-/** After a defect: the last row that failed in each table, by the name of its handler, and when to try them again. */
+/** After a defect: the last row that failed in each index, and when to try them again. */
 export interface Skipped {
   readonly untilMs: number
   readonly after: { readonly [name: string]: Cursor }
@@ -99,7 +117,7 @@ const skippedMs = 10_000
 /** The due rows of a running service. A row whose handler dies is skipped for a while, so that it holds up no others. */
 export class DueRows {
   skipped: Skipped | undefined
-  private first: DueRow | undefined
+  private first: { [Index in DueIndex]?: DueRow } = {}
   private state: unknown
   private readonly tables: ReadonlyArray<DueTable>
 
@@ -108,10 +126,15 @@ export class DueRows {
     this.skipped = skipped
   }
 
-  /** When the next row is due, or skipped rows are tried again. */
+  /** When the next row is due by the service's time, or skipped rows are tried again. */
   get due(): number | undefined {
-    const { first, skipped } = this
-    return skipped === undefined ? first?.atMs : Math.min(skipped.untilMs, first?.atMs ?? Infinity)
+    const { first: { due }, skipped } = this
+    return skipped === undefined ? due?.atMs : Math.min(skipped.untilMs, due?.atMs ?? Infinity)
+  }
+
+  /** When the next row is due by the date. */
+  get dueDate(): number | undefined {
+    return this.first.dueDate?.atMs
   }
 
   /** Takes a new state. It costs O(log n) per table if one of them has changed. */
@@ -121,31 +144,35 @@ export class DueRows {
     for (const { path } of this.tables) if (partAt(state, path) !== partAt(last, path)) return this.find()
   }
 
-  /** The row to handle at this time, if any. Skipped rows have their next turn only when no other row is due. */
-  firstAt(nowMs: number): DueRow | undefined {
-    if (this.first !== undefined && this.first.atMs <= nowMs) return this.first
-    if (this.skipped === undefined || this.skipped.untilMs > nowMs) return undefined
+  /** The row that is most overdue, if any. Skipped rows have their next turn only when no other row is due. */
+  firstAt(moment: Moment): DueRow | undefined {
+    const { due, dueDate } = this.first
+    const [byTimeMs, byDateMs] = [due?.atMs ?? Infinity, timeOf(dueDate?.atMs ?? Infinity, moment)]
+    if (Math.min(byTimeMs, byDateMs) <= moment.nowMs) return byTimeMs <= byDateMs ? due : dueDate
+    if (this.skipped === undefined || this.skipped.untilMs > moment.nowMs) return undefined
     this.skipped = undefined
     this.find()
-    return this.firstAt(nowMs)
+    return this.firstAt(moment)
   }
 
   /** Goes on behind a row whose handler has died. */
-  skip({ atMs, key, table }: DueRow, nowMs: number): void {
+  skip({ atMs, index, key, table }: DueRow, nowMs: number): void {
     const { after, untilMs } = this.skipped ?? { untilMs: nowMs + skippedMs, after: {} }
-    this.skipped = { untilMs, after: { ...after, [table.name]: [atMs, key] } }
+    this.skipped = { untilMs, after: { ...after, [skippedName(table, index)]: [atMs, key] } }
     this.find()
   }
 
   private find(): void {
-    this.first = undefined
+    this.first = {}
     for (const table of this.tables) {
       const rows = partAt(this.state, table.path)
       if (!hasDueRows(rows)) continue
-      const head = Iterable.head(rows.within({ index: dueIndex, after: this.skipped?.after[table.name] }))
-      if (Option.isNone(head)) continue
-      const row: DueRow = new DueRow(table, head.value[0])
-      if (this.first === undefined || row.atMs < this.first.atMs) this.first = row
+      for (const index of rows.definition.dueIndexes) {
+        const head = Iterable.head(rows.within({ index, after: this.skipped?.after[skippedName(table, index)] }))
+        if (Option.isNone(head)) continue
+        const row = new DueRow(table, index, head.value[0])
+        if (row.atMs < (this.first[index]?.atMs ?? Infinity)) this.first[index] = row
+      }
     }
   }
 }

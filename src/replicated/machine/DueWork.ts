@@ -6,6 +6,7 @@
 import { Cause, Exit } from "effect"
 import { described } from "./described.ts"
 import { type DueRow, DueRows, type Skipped } from "./DueRows.ts"
+import { type Moment, timeOf } from "./Moment.ts"
 import type { Compiled, OnDefect } from "./Procedure.ts"
 import * as Rules from "./Rules.ts"
 import type { Body, Call, DueOutcome } from "./Service.ts"
@@ -72,11 +73,21 @@ export class DueWork<Frame> {
     this.schedule()
   }
 
-  /** When the service next runs without a call, in milliseconds since 1970. */
-  get due(): number | undefined {
+  /** When something is next due by the service's time; `Infinity` if nothing is. */
+  get due(): number {
     const deadline = this.runsDeadlines ? this.deadline : undefined
     const due = this.runsRows ? this.rows.due : undefined
-    return deadline === undefined || due === undefined ? deadline ?? due : Math.min(deadline, due)
+    return Math.min(deadline ?? Infinity, due ?? Infinity)
+  }
+
+  /** The same by the date. */
+  get dueDate(): number {
+    return (this.runsRows ? this.rows.dueDate : undefined) ?? Infinity
+  }
+
+  /** The service's time at which it next runs without a call, for either reason, as seen from this moment. */
+  nextMs(from: Moment): number {
+    return Math.min(this.due, timeOf(this.dueDate, from))
   }
 
   get image(): DueImage {
@@ -106,14 +117,14 @@ export class DueWork<Frame> {
   }
 
   /** Runs all overdue deadlines, and handles as many due rows as the batch may. */
-  run(nowMs: number, next: () => Frame): void {
-    this.runDeadlines(nowMs, next)
+  run(moment: Moment, next: () => Frame): void {
+    this.runDeadlines(moment.nowMs, next)
     while (this.runsRows && this.handledRows < rowsPerBatch) {
-      const row = this.rows.firstAt(nowMs)
+      const row = this.rows.firstAt(moment)
       if (row === undefined) return
       this.handledRows++
-      this.runRow(row, nowMs, next())
-      this.runDeadlines(nowMs, next)
+      this.runRow(row, moment, next())
+      this.runDeadlines(moment.nowMs, next)
     }
   }
 
@@ -162,15 +173,15 @@ export class DueWork<Frame> {
     }
   }
 
-  private runRow(row: DueRow, nowMs: number, frame: Frame): void {
+  private runRow(row: DueRow, moment: Moment, frame: Frame): void {
     const [state, where] = [this.worker.state(), `${this.service.name}.${row.table.name}`]
     try {
       const [returned, changes = []] = this.handle(where, frame, (value, call) => row.handle(value, call))
       const kept = state.keep(returned, state.value)
-      if (row.isIn(kept)) throw new Error(stillDueProblem)
+      if (row.isLeftIn(kept, state.value, moment)) throw new Error(stillDueProblem)
       this.worker.commit(kept, changes, frame)
     } catch (defect) {
-      this.rows.skip(row, nowMs)
+      this.rows.skip(row, moment.nowMs)
       const problem = `for the row ${JSON.stringify(row.key)}: ${described(defect)}`
       this.worker.onDefect(where, new Error(problem, { cause: defect }))
     }

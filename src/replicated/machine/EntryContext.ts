@@ -7,6 +7,7 @@ import { Clock, ConfigProvider, Context, Duration, Effect, Exit, Metric, Random 
 import { complete, forbidden, sealed } from "../../role/complete.ts"
 import { Chance } from "./Chance.ts"
 import { Dispatch } from "./Local.ts"
+import type { Moment } from "./Moment.ts"
 import type { Outlet } from "./Outlet.ts"
 import { programOf } from "./programOf.ts"
 import { digestOf } from "./Remembered.ts"
@@ -48,6 +49,8 @@ const environment = (outlet: Outlet | undefined): ConfigProvider.ConfigProvider 
 export class EntryContext {
   /** Whether a handler has asked for the time since the last `set`. Logs and spans do not count. */
   hasToldTime = false
+  /** See `Call.dateMs`. */
+  dateMs: number | undefined
   private nowMs = 0
   private seed = 0
   private ordinal = 0
@@ -89,9 +92,10 @@ export class EntryContext {
     this.world = isSealed || rules >= Rules.sealed ? this.sealedWorld : this.olderWorld
   }
 
-  /** Sets the time, in milliseconds since 1970, and the seed. See `Chance.reseed`. `provided` comes from middleware. */
-  set(nowMs: number, seed: number, ordinal: number, provided?: Context.Context<never>): void {
+  /** Sets the time and the seed. See `Chance.reseed`. `provided` comes from middleware. */
+  set({ dateMs, nowMs }: Moment, seed: number, ordinal: number, provided?: Context.Context<never>): void {
     this.nowMs = nowMs
+    this.dateMs = dateMs
     this.seed = seed
     this.ordinal = ordinal
     this.provided = provided
@@ -100,8 +104,8 @@ export class EntryContext {
   }
 
   /** The same for a read, which only this node runs. */
-  setForRead(nowMs: number, seed: number, ordinal: number, provided?: Context.Context<never>): void {
-    this.set(nowMs, seed, ordinal, provided)
+  setForRead(moment: Moment, seed: number, ordinal: number, provided?: Context.Context<never>): void {
+    this.set(moment, seed, ordinal, provided)
     this.isReading = true
   }
 

@@ -24,6 +24,12 @@ export interface Call {
    * comes from the log, so it is the same on every replica. Entries under rules 1 or older have none.
    */
   readonly quota?: number | undefined
+  /**
+   * The date, in milliseconds since 1970: the leader's wall clock, from the log. Unlike `Clock`, it counts the time when
+   * all nodes were down, and it can jump either way. A read gets the wall clock of the node that answers it. Entries
+   * under rules 1 or older have none; use `Clock` there, as the option `dueDate` of a table does.
+   */
+  readonly dateMs?: number | undefined
 }
 
 /** The result of a procedure: the new state, the answer for the caller, and the changes for watches. */
@@ -106,6 +112,7 @@ export type DueHandler<State, Row, Change, Used extends string = never> = (
  */
 export type OnDue<State, Change, Used extends string = never, Part = State> = Part extends
   Table<infer Row, Key, { readonly due: number }> ? DueHandler<State, Row, Change, Used>
+  : Part extends Table<infer Row, Key, { readonly dueDate: number }> ? DueHandler<State, Row, Change, Used>
   : Part extends Iterable<unknown> ? never
   : Part extends object ? { readonly [Name in keyof Part]?: OnDue<State, Change, Used, Part[Name]> }
   : never

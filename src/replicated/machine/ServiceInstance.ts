@@ -81,11 +81,6 @@ export class ServiceInstance {
     })
   }
 
-  /** When the service next runs without a call, in milliseconds since 1970. */
-  get due(): number | undefined {
-    return this.dueWork.due
-  }
-
   get image(): ServiceInstanceImage {
     return {
       name: this.service.name,
@@ -200,7 +195,7 @@ export class ServiceInstance {
     handle: (state: unknown, call: Call, isAgain: boolean) => Body<A, E>,
   ): Handled<A, E> {
     const { calls, context, inherits, limits } = frame
-    const call = { index: this.indexIn(frame), quota: limits.quota }
+    const call = { index: this.indexIn(frame), quota: limits.quota, dateMs: context.dateMs }
     return this.state.run(
       this.stateIn(frame),
       (state, isAgain) => context.run(() => handle(state, call, isAgain), calls?.dispatch, inherits),

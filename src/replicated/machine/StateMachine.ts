@@ -15,6 +15,7 @@ import type * as messages from "../wire/messages.ts"
 import { EntryContext } from "./EntryContext.ts"
 import type { Frame } from "./Frame.ts"
 import { InnerCalls } from "./InnerCalls.ts"
+import type { Moment } from "./Moment.ts"
 import type { Outlet } from "./Outlet.ts"
 import type { Compiled, OnDefect, Procedure } from "./Procedure.ts"
 import { Remembered } from "./Remembered.ts"
@@ -29,6 +30,7 @@ export type { Answer }
 /** The contents of a snapshot: the whole state machine. */
 export interface StateMachineImage {
   readonly nowMs: number
+  readonly dateMs?: number
   readonly ordinal: number
   readonly batches: number
   readonly origin: string
@@ -45,6 +47,7 @@ export interface StateMachineImage {
 }
 export const StateMachineImage: Schema.Codec<StateMachineImage, unknown> = Schema.Struct({
   nowMs: Schema.Natural,
+  dateMs: Schema.optionalKey(Schema.Int),
   ordinal: Schema.Natural,
   batches: Schema.Natural,
   origin: Schema.String,
@@ -89,9 +92,11 @@ export interface Located {
 }
 
 /** A state machine. Only `apply` and `restore` change it. */
-export class StateMachine {
+export class StateMachine implements Moment {
   /** The service's time. It never goes back. */
   nowMs = 0
+  /** The date of the latest valid batch. It follows each leader's wall clock, also backwards. */
+  dateMs: number | undefined
   /** How many valid batches have been applied. */
   batches = 0
   /** The run that proposed the latest valid batch. */
@@ -134,7 +139,7 @@ export class StateMachine {
     this.inner = new InnerCalls(this.services)
   }
 
-  /** When something is next due, or a session or a key expires, if nothing happens before then. */
+  /** When something is next due by the service's time, or a session or a key expires. */
   get due(): number | undefined {
     const { limits, remembered, serviceDue, sessions } = this
     const due = Math.min(serviceDue, sessions.nextExpiryMs(limits) ?? Infinity, remembered.nextExpiryMs)
@@ -144,14 +149,21 @@ export class StateMachine {
   /** When a service is next due, for example because a lease expires; `Infinity` if none is. */
   get serviceDue(): number {
     let next = Infinity
-    for (const { due } of this.services.values()) if (due !== undefined && due < next) next = due
+    for (const { dueWork } of this.services.values()) next = Math.min(next, dueWork.due)
     return next
   }
 
-  /** When a service, or one that it can reach, is next due; `Infinity` if none is. */
-  dueOf(service: ServiceInstance): number {
-    let next = service.due ?? Infinity
-    for (const { due = Infinity } of this.inner.reachOf(service)) next = Math.min(next, due)
+  /** The same by the date. */
+  get dateDue(): number {
+    let next = Infinity
+    for (const { dueWork } of this.services.values()) next = Math.min(next, dueWork.dueDate)
+    return next
+  }
+
+  /** When a service, or one that it can reach, next runs without a call; see `DueWork.nextMs`. */
+  dueOf(service: ServiceInstance, from: Moment): number {
+    let next = service.dueWork.nextMs(from)
+    for (const { dueWork } of this.inner.reachOf(service)) next = Math.min(next, dueWork.nextMs(from))
     return next
   }
 
@@ -187,7 +199,7 @@ export class StateMachine {
    * has read outdated data (Kung and Robinson, "On Optimistic Methods for Concurrency Control", 1981).
    */
   apply(batch: Batch): ReadonlyArray<Answer> | undefined {
-    const { entries, nowMs, origin, rules = Rules.first, seed, seen } = batch
+    const { dateOffsetMs = 0, entries, nowMs, origin, rules = Rules.first, seed, seen } = batch
     const since = origin === this.origin ? this.since : this.batches
     if (seen < since) return undefined
     if (rules > Rules.latest) {
@@ -198,6 +210,7 @@ export class StateMachine {
     this.since = since
     this.history = History.after(this.history, batch, this.batches++)
     this.nowMs = Math.max(this.nowMs, nowMs)
+    this.dateMs = rules < Rules.withDates ? undefined : nowMs + dateOffsetMs
     this.context.enter(origin, rules, batch.isSealed === true)
     this.unique.enter(batch)
     this.sessions.expire(this.nowMs, this.limits)
@@ -212,16 +225,16 @@ export class StateMachine {
     return answers
   }
 
-  /** Runs a read-only procedure on a decoded payload. Its random numbers come from `seed`, and its clock shows `nowMs`. */
+  /** Runs a read-only procedure on a decoded payload. Its random numbers come from `seed`. */
   query(
     { procedure, service }: Located,
     name: string,
     payload: unknown,
     seed: number,
     provided?: Context.Context<never>,
-    nowMs: number = this.nowMs,
+    moment: Moment = this,
   ): messages.Exit {
-    this.context.setForRead(nowMs, seed, this.ordinal, provided)
+    this.context.setForRead(moment, seed, this.ordinal, provided)
     const frame = this.inner.frameOf(service, true, this.context, this.limits)
     return service.call(name, procedure, payload, () => payload, frame, (exit) => exit)
   }
@@ -235,6 +248,7 @@ export class StateMachine {
   get image(): StateMachineImage {
     return {
       nowMs: this.nowMs,
+      ...this.dateMs !== undefined && { dateMs: this.dateMs },
       ordinal: this.ordinal,
       batches: this.batches,
       origin: this.origin,
@@ -279,6 +293,7 @@ export class StateMachine {
     this.adoptedRules = adoptedRules
     this.unique.latest = unique
     this.nowMs = nowMs
+    this.dateMs = image.dateMs
     this.ordinal = ordinal
     this.batches = batches
     this.origin = origin
@@ -354,9 +369,7 @@ export class StateMachine {
   }
 
   private runDue(service: ServiceInstance, seed: number): void {
-    const { due } = service
-    if (due === undefined || due > this.nowMs) return
-    service.dueWork.run(this.nowMs, () => this.next(service, seed))
+    if (service.dueWork.nextMs(this) <= this.nowMs) service.dueWork.run(this, () => this.next(service, seed))
   }
 
   /** Prepares the next run of a handler. The services that it may call do their due work first, each for itself. */
@@ -364,7 +377,7 @@ export class StateMachine {
     const reach = this.inner.reachOf(service)
     for (const used of reach) this.runDue(used, seed)
     this.unique.watch(service.service.name, reach)
-    this.context.set(this.nowMs, seed, this.ordinal++, provided)
+    this.context.set(this, seed, this.ordinal++, provided)
     return this.inner.frameOf(service, false, this.context, this.limits)
   }
 }

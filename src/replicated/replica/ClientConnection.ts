@@ -229,7 +229,7 @@ export class ClientConnection implements Connection {
     const { machine, present, reads, seed } = this.with
     const { located } = checked
     const run = () =>
-      machine.query(located, procedure, checked.payload, seed(), this.pass?.services, present.nowMsOf(located.service))
+      machine.query(located, procedure, checked.payload, seed(), this.pass?.services, present.momentOf(located.service))
     const answer = (ageMs: number) => {
       const exit = run()
       const referral = consistency === "stale" ? undefined : present.referral()

@@ -5,6 +5,7 @@
  */
 import type { NodeId } from "../../model/NodeId.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
+import type { Moment } from "../machine/Moment.ts"
 import type { ServiceInstance } from "../machine/ServiceInstance.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
 import type { NotLeader } from "../wire/messages.ts"
@@ -44,9 +45,11 @@ export class Present {
   }
 
   /** The time for a read of this service. It stops short of work that is due, so the state is that of this time. */
-  nowMsOf(service: ServiceInstance): number {
+  momentOf(service: ServiceInstance): Moment {
     const { clock, machine } = this.with
-    return Math.max(machine.nowMs, Math.min(clock.nowMs, Math.ceil(machine.dueOf(service)) - 1))
+    const present = clock.after(machine)
+    const nowMs = Math.max(machine.nowMs, Math.min(present.nowMs, Math.ceil(machine.dueOf(service, present)) - 1))
+    return { nowMs, dateMs: present.dateMs === undefined ? undefined : present.dateMs - (present.nowMs - nowMs) }
   }
 
   /** Makes a read wait for the service's overdue work, if this node leads and so can put that into the log. */
@@ -91,8 +94,10 @@ export class Present {
 
   private await(service: ServiceInstance, read: Read): void {
     const { clock, machine, self, tick, timers } = this.with
-    const dueMs = machine.dueOf(service)
-    if (dueMs === Infinity || this.leader !== self || dueMs > clock.nowMs) return read.onCurrent()
+    if (this.leader !== self || machine.dueOf(service, machine) === Infinity) return read.onCurrent()
+    const present = clock.after(machine)
+    const dueMs = machine.dueOf(service, present)
+    if (dueMs > present.nowMs) return read.onCurrent()
     const waiting: Waiting = { dueMs, read, cancel: timers.after(patienceMs, () => this.release(waiting)) }
     this.waiting.add(waiting)
     tick()

@@ -10,6 +10,7 @@ import type { ProposeError, ReplicatedLogService } from "../../protocols/Replica
 import { type Batch, Configure, type Entry } from "../machine/Batch.ts"
 import * as Limits from "../machine/Limits.ts"
 import { toCommand } from "../machine/packing.ts"
+import * as Rules from "../machine/Rules.ts"
 import type { Answer, StateMachine } from "../machine/StateMachine.ts"
 import type { NotLeader, Unknown } from "../wire/messages.ts"
 import type { CommonRules } from "./CommonRules.ts"
@@ -180,11 +181,13 @@ export class Proposer {
     const number = this.lastNumber++
     this.proposed.set(number, requests)
     const entries = requests.map(({ entry }) => entry)
+    const { dateMs, nowMs } = clock.read()
     const command = toCommand({
       origin,
       number,
       seen: machine.batches,
-      nowMs: clock.nowMs,
+      nowMs,
+      ...rules >= Rules.withDates && dateMs !== nowMs && { dateOffsetMs: dateMs - nowMs },
       seed: seed(),
       rules,
       ...!this.with.rules.canAdopt && { isSealed: true },

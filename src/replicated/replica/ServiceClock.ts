@@ -5,6 +5,7 @@
  */
 import type { Clock } from "effect"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
+import type { Moment } from "../machine/Moment.ts"
 
 /** How much faster than the monotonic clock the service's time runs while it is behind the wall clock. */
 const gain = 1 / 20
@@ -33,6 +34,16 @@ export class ServiceClock {
 
   /** The present time, in whole milliseconds since 1970. */
   get nowMs(): number {
+    return this.read().nowMs
+  }
+
+  /** The present moment, for a log that has reached this one. It has a date only if the log has. */
+  after({ dateMs }: Moment): Moment {
+    return dateMs === undefined ? { nowMs: this.nowMs, dateMs } : this.read()
+  }
+
+  /** The present time and the wall clock, in whole milliseconds since 1970. */
+  read(): Moment & { readonly dateMs: number } {
     const wallMs = this.clock.currentTimeMillisUnsafe()
     const nowMs = monotonicMs(this.clock)
     const { atMs, timeMs } = this.known ?? { atMs: nowMs, timeMs: wallMs }
@@ -41,7 +52,7 @@ export class ServiceClock {
     // The gain counts only from the last reading. Otherwise, setting the wall clock forward would add the gain for all
     // the time before.
     this.known = { atMs: nowMs, timeMs: Math.max(paceMs, Math.min(wallMs, paceMs + passedMs * gain)) }
-    return Math.floor(this.known.timeMs)
+    return { nowMs: Math.floor(this.known.timeMs), dateMs: Math.floor(wallMs) }
   }
 
   /**

@@ -5,6 +5,7 @@
  * @module
  */
 import type { Timers } from "../../internal/time/Timers.ts"
+import { timeOf } from "../machine/Moment.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
 import type { ServiceClock } from "./ServiceClock.ts"
 import type { SetAlarm } from "./testClock.ts"
@@ -26,6 +27,9 @@ const [partOfTimeRun, leastOfTimeRunMs] = [1 / 2, 100]
 
 /** The most time that may be missing. An idle cluster with a lease of several days writes no more often than this. */
 const mostMissingMs = 60_000
+
+/** How often the leader looks at its wall clock while a row waits for a date. No timer notices when that clock is set. */
+const lookEveryMs = 1000
 
 /** A timer for the next tick. */
 export class Ticker {
@@ -59,7 +63,7 @@ export class Ticker {
    * sets itself again.
    */
   arm(): void {
-    this.setAlarm?.(this.isLeading ? this.machine.serviceDue : Infinity)
+    this.setAlarm?.(this.isLeading ? Math.min(this.machine.serviceDue, this.dateDueMs) : Infinity)
     if (!this.isLeading) return
     const { nextMs } = this
     if (!(nextMs < this.armedMs)) return
@@ -73,8 +77,20 @@ export class Ticker {
     this.lead(false)
   }
 
-  /** The time of the next tick, by the service's clock; `Infinity` if nothing can expire. */
+  /** When to tick, or to look at the wall clock again. All these times are the service's, and `Infinity` means never. */
   private get nextMs(): number {
+    const { dateDueMs, timeDueMs } = this
+    return dateDueMs === Infinity ? timeDueMs : Math.min(timeDueMs, dateDueMs, this.clock.nowMs + lookEveryMs)
+  }
+
+  /** When a row is due by the date, unless the wall clock is set before then. A date needs no ticks on the way. */
+  private get dateDueMs(): number {
+    const { dateDue } = this.machine
+    return dateDue === Infinity ? Infinity : timeOf(dateDue, this.clock.after(this.machine))
+  }
+
+  /** When something expires, or too much of its time would be missing from the log. */
+  private get timeDueMs(): number {
     const { due, nowMs, serviceDue } = this.machine
     if (due === undefined) return Infinity
     const missingMs = Math.min(

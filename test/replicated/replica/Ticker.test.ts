@@ -9,7 +9,7 @@ it("a ticker that has stopped sets no timer, though a late batch is applied", ()
     timers.add(fire)
     return () => timers.delete(fire)
   }
-  const machine = { due: 500, serviceDue: 500, nowMs: 0 } as StateMachine
+  const machine = { due: 500, serviceDue: 500, dateDue: Infinity, nowMs: 0 } as StateMachine
   const ticker = new Ticker(machine, { nowMs: 0, runMs: 0 } as ServiceClock, { after }, () => {})
   ticker.lead(true)
   expect(timers.size).toBe(1)

@@ -5,6 +5,7 @@
  * @module
  */
 import type { Batch } from "../../../../replicated/machine/Batch.ts"
+import { timeOf } from "../../../../replicated/machine/Moment.ts"
 import type { RandomCaller } from "../RandomCaller.ts"
 import { type Replay, withoutSession } from "./Replay.ts"
 
@@ -15,8 +16,10 @@ const calls = 500
 const [maxDeadlines, horizonMs] = [100, 366 * 86_400_000]
 
 /** When a service is next due; `undefined` if none is soon enough. */
-const dueMs = ({ nowMs, serviceDue }: Replay): number | undefined =>
-  serviceDue < nowMs + horizonMs ? Math.max(nowMs, Math.ceil(serviceDue)) : undefined
+const dueMs = (replay: Replay): number | undefined => {
+  const nextMs = Math.min(replay.serviceDue, timeOf(replay.dateDue, replay))
+  return nextMs < replay.nowMs + horizonMs ? Math.max(replay.nowMs, Math.ceil(nextMs)) : undefined
+}
 
 /** Goes from deadline to deadline. New batches follow the rules of `last`. */
 export const reachDeadlines = (replay: Replay, last: Batch): void => {
