@@ -3,21 +3,21 @@
  *
  * @module
  */
-import { Cause, type Duration, Effect, Exit, Layer, RcMap, Semaphore } from "effect"
+import { Cause, type Duration, Effect, Exit, Layer, Predicate, RcMap, Semaphore } from "effect"
 import { PersistedQueue } from "effect/persistence"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
-import { insist, untilClosed } from "../calls.ts"
+import { insist, orOlder, untilClosed } from "../calls.ts"
 import { keepRenewing } from "../renewing.ts"
 import * as Signals from "../Signals.ts"
 import { sweptRows } from "../../services/stores/rows.ts"
 import { leaseMsOf, toMs } from "../../services/stores/time.ts"
-import type { Outcome } from "../../services/stores/queue/Element.ts"
+import { type Failure, type Outcome, reasonLength } from "../../services/stores/queue/procedures.ts"
 import { Queues } from "../../services/stores/queue/service.ts"
 
 /** The options of the store. */
 export interface Options {
-  /** How long an element stays with a worker that has fallen silent. Default: 10 seconds. */
+  /** How long an element stays with a worker that has fallen silent. Default: 2 minutes, as on SQL. */
   readonly lease?: Duration.Input
 }
 
@@ -27,15 +27,36 @@ const orStoreError = Effect.mapError((cause) =>
   new PersistedQueue.PersistedQueueError({ message: messageOf(cause), cause })
 )
 
-const outcomeOf = (exit: Exit.Exit<unknown, unknown>, attempts: number, taker: Taker): Effect.Effect<Outcome> => {
-  if (Exit.isSuccess(exit)) return Effect.succeed({ _tag: "Completed" })
-  if (Cause.hasInterruptsOnly(exit.cause)) return Effect.succeed({ _tag: "Interrupted" })
-  return PersistedQueue.isDeadLetterCause(exit.cause) || attempts >= taker.maxAttempts
-    ? Effect.succeed({ _tag: "Failed" })
-    : Effect.map(taker.retryDelay(attempts), (delay) => ({ _tag: "Retry", delayMs: toMs(delay) }))
+/** Why a worker could not decode an element, if that is how its attempt ended. Effect 4.1.0 has no test for this. */
+const undecodable = (cause: Cause.Cause<unknown>): Cause.Cause<unknown> | undefined => {
+  const signal = cause.reasons.filter(Cause.isFailReason).map(({ error }) => error)
+    .find(Predicate.isTagged("~effect/persistence/PersistedQueue/DeadLetter"))
+  return Predicate.hasProperty(signal, "cause") && Cause.isCause(signal.cause) ? signal.cause : undefined
 }
 
-const make = Effect.fnUntraced(function* ({ lease = "10 seconds" }: Options) {
+/** Tells the group how an attempt has ended. */
+const report = Effect.fnUntraced(function* (
+  queues: Effect.Success<typeof Queues.client>,
+  taker: Taker,
+  { attempts, id, ticket }: { readonly ticket: string; readonly id: string; readonly attempts: number },
+  exit: Exit.Exit<unknown, unknown>,
+) {
+  const settle = (outcome: Outcome) => queues.Settle({ ticket, outcome })
+  if (Exit.isSuccess(exit)) return yield* insist(settle({ _tag: "Completed" }))
+  if (Cause.hasInterruptsOnly(exit.cause)) return yield* insist(settle({ _tag: "Interrupted" }))
+  const unread = undecodable(exit.cause)
+  if (unread !== undefined) {
+    yield* Effect.logWarning(`job "${id}" of queue "${taker.name}" has failed: this worker cannot decode it`, unread)
+  }
+  const outcome: Failure = unread !== undefined || attempts >= taker.maxAttempts
+    ? { _tag: "Failed" }
+    : { _tag: "Retry", delayMs: toMs(yield* taker.retryDelay(attempts)) }
+  const reason = Cause.pretty(unread ?? exit.cause).slice(0, reasonLength)
+  const fail = orOlder(queues.Fail({ ticket, outcome, reason }), () => settle(outcome))
+  yield* insist(Effect.catchTag(fail, "NoRoom", () => settle(outcome)))
+})
+
+const make = Effect.fnUntraced(function* ({ lease = "2 minutes" }: Options) {
   const leaseMs = yield* leaseMsOf("lease", lease)
   const queues = yield* untilClosed(Queues.client)
   const signals = yield* Signals.make(Queues)
@@ -43,41 +64,40 @@ const make = Effect.fnUntraced(function* ({ lease = "10 seconds" }: Options) {
   const held = new Set<string>()
   yield* keepRenewing(leaseMs, () => held, (tickets) => queues.Renew({ tickets, leaseMs }))
 
-  const settle = (ticket: string, outcome: Outcome) =>
-    Effect.catch(
-      Effect.timeout(insist(queues.Settle({ ticket, outcome })), leaseMs),
-      () => Effect.logWarning("the Synod group did not confirm the end of an attempt, so the element may come again"),
-    )
-
-  /** Takes an element if one is ready, and settles it when the scope closes. */
+  /** Takes an element if one is ready, and reports its attempt when the scope closes. */
   const poll = Effect.fnUntraced(function* (taker: Taker) {
-    const taken = yield* queues.Take({ queue: taker.name, maxAttempts: taker.maxAttempts, leaseMs })
+    const asked = { queue: taker.name, maxAttempts: taker.maxAttempts, leaseMs }
+    const taken = yield* orOlder(queues.Claim(asked), () => queues.Take(asked))
     if (taken === null) return null
-    const { attempts, id, json, ticket } = taken
-    held.add(ticket)
+    held.add(taken.ticket)
     yield* Effect.addFinalizer((exit) =>
-      Effect.ensuring(
-        Effect.flatMap(outcomeOf(exit, attempts, taker), (outcome) => settle(ticket, outcome)),
-        Effect.sync(() => held.delete(ticket)),
+      report(queues, taker, taken, exit).pipe(
+        Effect.timeout(leaseMs),
+        Effect.catch(() =>
+          Effect.logWarning(`job "${taken.id}" of queue "${taker.name}" may run again: its outcome was not confirmed`)
+        ),
+        Effect.ensuring(Effect.sync(() => held.delete(taken.ticket))),
       )
     )
-    const element: unknown = JSON.parse(json)
-    return { id, attempts, element }
+    const element: unknown = JSON.parse(taken.json)
+    return { id: taken.id, attempts: taken.attempts, element }
   }, (polled) => insist(Effect.uninterruptible(polled)))
 
   const sweep = (ended: "Completed" | "Failed", age: Duration.Duration) =>
     Effect.repeat(queues.Sweep({ ended, ageMs: toMs(age) }), { while: (swept) => swept === sweptRows })
 
   return PersistedQueue.PersistedQueueStore.of({
-    offer: ({ deduplicate, delay, element, id, isCustomId, name }) =>
-      orStoreError(queues.Offer({
+    offer: ({ deduplicate, delay, element, id, isCustomId, name }) => {
+      const offered = {
         queue: name,
         id,
         isNamed: isCustomId,
         json: JSON.stringify(element ?? null),
         delayMs: toMs(delay ?? 0),
         replacesEnded: deduplicate === "untilExecuted",
-      })),
+      }
+      return orStoreError(orOlder(queues.Add(offered), () => queues.Offer(offered)))
+    },
     take: Effect.fnUntraced(function* (taker) {
       const ready = yield* poll(taker)
       if (ready !== null) return ready

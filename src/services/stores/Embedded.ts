@@ -4,7 +4,6 @@
  * @module
  */
 import { Schema, SchemaTransformation } from "effect"
-import { CheckedJson } from "../../model/CheckedJson.ts"
 import { isWithin, maxDepth } from "../../replicated/wire/Depth.ts"
 
 /** Leaves room for the levels of the payload around the value. */
@@ -15,7 +14,7 @@ const mostLevels = maxDepth - 8
  * takes less memory than the value. A value that nests too deeply for a call travels as text.
  */
 export const Embedded: Schema.Codec<string, string | readonly [Schema.Json]> = Schema.Union([
-  Schema.Tuple([CheckedJson]),
+  Schema.Tuple([Schema.Json]),
   Schema.String,
 ]).pipe(Schema.decodeTo(
   Schema.String,

@@ -3,11 +3,10 @@
  *
  * @module
  */
-import { Schema } from "effect"
+import { Option, Schema } from "effect"
 import { unchecked } from "../../../model/storable/Storable.ts"
 import * as Table from "../../../model/Table.ts"
 import { keyOf } from "../rows.ts"
-import { Millis } from "../time.ts"
 
 export const Element = Schema.Struct({
   queue: Schema.String,
@@ -16,11 +15,18 @@ export const Element = Schema.Struct({
   isNamed: Schema.Boolean,
   /** Rises with each offer. */
   order: Schema.Number,
+  /** The date from which it may be taken, and so its place in the queue. Entries under rules 1 or older write none. */
+  readyAtMs: Schema.optionalKey(Schema.Number),
   json: Schema.String,
   attempts: Schema.Number,
+  lastError: Schema.optionalKey(Schema.String),
   stage: Schema.Union([
+    /** It waits for the date `readyAtMs`. */
+    Schema.TaggedStruct("Scheduled", {}),
+    /** It waits for the service's time, because its entry had no date. */
     Schema.TaggedStruct("Delayed", { untilMs: Schema.Number }),
-    Schema.TaggedStruct("Ready", {}),
+    /** With a ticket, a lease has run out. That ticket counts until another worker takes the element. */
+    Schema.TaggedStruct("Ready", { ticket: Schema.optionalKey(Schema.String) }),
     Schema.TaggedStruct("Taken", { untilMs: Schema.Number, ticket: Schema.String }),
     Schema.TaggedStruct("Completed", { atMs: Schema.Number }),
     Schema.TaggedStruct("Failed", { atMs: Schema.Number }),
@@ -28,40 +34,53 @@ export const Element = Schema.Struct({
 })
 export type Element = typeof Element.Type
 
+/** The state of an element, as operators see it. */
+export const JobState = Schema.Literals(["delayed", "ready", "running", "completed", "failed"])
+export type JobState = typeof JobState.Type
+
+const states: Record<Element["stage"]["_tag"], JobState> = {
+  Scheduled: "delayed",
+  Delayed: "delayed",
+  Ready: "ready",
+  Taken: "running",
+  Completed: "completed",
+  Failed: "failed",
+}
+
+export const stateOf = ({ stage }: Element): JobState => states[stage._tag]
+
+/** When an element has ended, or else from when it may be taken; 0 if that is not known. */
+export const sinceMsOf = ({ readyAtMs = 0, stage }: Element): number => "atMs" in stage ? stage.atMs : readyAtMs
+
 export const Elements = Table.schema(Element, {
   key: ({ id, queue }) => keyOf(queue, id),
   indexes: {
-    ready: ({ order, queue, stage }) => stage._tag === "Ready" ? [queue, order] : undefined,
-    ticket: ({ stage }) => stage._tag === "Taken" ? stage.ticket : undefined,
-    ended: ({ stage }) => "atMs" in stage ? [stage._tag, stage.atMs] : undefined,
+    queue: (element) => [element.queue, stateOf(element), sinceMsOf(element), element.order],
+    state: (element) => [stateOf(element), sinceMsOf(element)],
+    ticket: ({ stage }) => "ticket" in stage ? stage.ticket : undefined,
   },
-  // It becomes ready by itself when its delay or its lease ends.
   due: ({ stage }) => "untilMs" in stage ? stage.untilMs : undefined,
+  dueDate: ({ readyAtMs, stage }) => stage._tag === "Scheduled" ? readyAtMs : undefined,
 }).annotate(unchecked)
+export type Elements = typeof Elements.Type
 
-/** The stage of an element that may be taken after a delay. */
-export const after = (delayMs: number, nowMs: number): Element["stage"] =>
-  delayMs === 0 ? { _tag: "Ready" } : { _tag: "Delayed", untilMs: nowMs + delayMs }
+/** The elements of a queue that may be taken, the next one first. */
+export const readyIn = (elements: Elements, queue: string): Iterable<Element> =>
+  Table.range(elements, { index: "queue", prefix: [queue, "ready"] })
 
-/** How an attempt ended. */
-export const Outcome = Schema.Union([
-  Schema.TaggedStruct("Completed", {}),
-  Schema.TaggedStruct("Failed", {}),
-  Schema.TaggedStruct("Interrupted", {}),
-  Schema.TaggedStruct("Retry", { delayMs: Millis }),
-])
-export type Outcome = typeof Outcome.Type
+/** The element that became ready last. */
+export const lastReadyIn = (elements: Elements, queue: string): Element | undefined =>
+  Option.getOrUndefined(Table.first(elements, { index: "queue", prefix: [queue, "ready"], reverse: true }))
 
-/** The element after an attempt. An interrupted attempt does not count. */
-export const settle = (element: Element, outcome: Outcome, nowMs: number): Element => {
-  switch (outcome._tag) {
-    case "Completed":
-      return { ...element, json: "", stage: { _tag: "Completed", atMs: nowMs } }
-    case "Failed":
-      return { ...element, stage: { _tag: "Failed", atMs: nowMs } }
-    case "Interrupted":
-      return { ...element, attempts: element.attempts - 1, stage: { _tag: "Ready" } }
-    case "Retry":
-      return { ...element, stage: after(outcome.delayMs, nowMs) }
-  }
+/** The element for which a ticket counts. */
+export const heldWith = (elements: Elements, ticket: string): Element | undefined =>
+  Option.getOrUndefined(Table.getBy(elements, "ticket", ticket))
+
+export const State = Schema.Struct({ elements: Elements, offers: Schema.Natural })
+export type State = typeof State.Type
+
+/** Stores an element, and names its queue if that is no longer empty. */
+export const store = (state: State, element: Element): readonly [State, undefined, ReadonlyArray<string>] => {
+  const fills = element.stage._tag === "Ready" && lastReadyIn(state.elements, element.queue) === undefined
+  return [{ ...state, elements: Table.set(state.elements, element) }, undefined, fills ? [element.queue] : []]
 }

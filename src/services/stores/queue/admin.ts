@@ -1,0 +1,130 @@
+/**
+ * The procedures with which operators see and mend the jobs of queues.
+ *
+ * @module
+ */
+import { Option, Schema } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import * as Table from "../../../model/Table.ts"
+import { ReadOnly, type ReplicatedService } from "../../../replicated/mod.ts"
+import { Embedded } from "../Embedded.ts"
+import { find, keyOf, sweptRows, without } from "../rows.ts"
+import { Millis } from "../time.ts"
+import { type Element, JobState, sinceMsOf, type State, stateOf, store } from "./Element.ts"
+import { dateMsOf, enqueue, giveUp, type Now, nowOf } from "./transitions.ts"
+
+const name = { queue: Schema.String, id: Schema.String }
+
+/** A queue has no job with this id. */
+export class JobNotFound extends Schema.TaggedError<JobNotFound>()("JobNotFound", name) {
+  override get message(): string {
+    return `queue "${this.queue}" has no job "${this.id}"; it may have been completed or purged`
+  }
+}
+
+/** The state of a job does not allow what was asked. */
+export class WrongJobState extends Schema.TaggedError<WrongJobState>()("WrongJobState", { ...name, state: JobState }) {
+  override get message(): string {
+    const cure = this.state === "running" ? "wait for the attempt to end, or cancel it" : "offer it again to repeat it"
+    return `job "${this.id}" of queue "${this.queue}" is ${this.state}; ${cure}`
+  }
+}
+
+/** A job without its value. */
+export const Job = Schema.Struct({
+  ...name,
+  state: JobState,
+  /** The time since it ended, or else since it became ready: negative while it is delayed, and `null` if not known. */
+  ageMs: Schema.NullOr(Schema.Finite),
+  attempts: Schema.Natural,
+  lastError: Schema.NullOr(Schema.String),
+})
+export type Job = typeof Job.Type
+
+const jobOf = (element: Element, now: Now): Job => ({
+  queue: element.queue,
+  id: element.id,
+  state: stateOf(element),
+  ageMs: sinceMsOf(element) === 0 ? null : dateMsOf(now) - sinceMsOf(element),
+  attempts: element.attempts,
+  lastError: element.lastError ?? null,
+})
+
+const failsByState = { payload: name, error: Schema.Union([JobNotFound, WrongJobState]) }
+
+export const Procedures = RpcGroup.make(
+  /** A page of jobs. Those of one queue and state come oldest first. Pass `next` as `after`, with the same filter. */
+  Rpc.make("List", {
+    payload: {
+      queue: Schema.optionalKey(Schema.String),
+      state: Schema.optionalKey(JobState),
+      after: Schema.optionalKey(Table.Cursor),
+      limit: Schema.optionalKey(Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: sweptRows }))),
+    },
+    success: Schema.Struct({ jobs: Schema.Array(Job), next: Schema.NullOr(Table.Cursor) }),
+  }).annotate(ReadOnly, true),
+  /** A job with the JSON of its value, which a completed job no longer has. */
+  Rpc.make("Show", {
+    payload: name,
+    success: Schema.Struct({ ...Job.fields, json: Schema.NullOr(Embedded) }),
+    error: JobNotFound,
+  }).annotate(ReadOnly, true),
+  /** Makes a delayed or failed job ready now. A failed one gets all its attempts again. */
+  Rpc.make("Retry", failsByState),
+  /** Makes a job fail. A worker that runs it is not interrupted, but its outcome no longer counts. */
+  Rpc.make("Cancel", failsByState),
+  /** Deletes a portion of the jobs in a state. Call it again while `hasMore` is true. */
+  Rpc.make("Purge", {
+    payload: { queue: Schema.optionalKey(Schema.String), state: JobState, olderThanMs: Schema.optionalKey(Millis) },
+    success: Schema.Struct({ purged: Schema.Natural, hasMore: Schema.Boolean }),
+  }),
+)
+
+/** The jobs in a state, of one queue or of all, up to a date. */
+const inState = (queue: string | undefined, state: JobState, latestMs = Number.MAX_SAFE_INTEGER) =>
+  queue === undefined
+    ? { index: "state", prefix: [state], lte: [state, latestMs] } as const
+    : { index: "queue", prefix: [queue, state], lte: [queue, state, latestMs] } as const
+
+function* named({ elements }: State, { id, queue }: { readonly queue: string; readonly id: string }) {
+  return find(elements, keyOf(queue, id)) ?? (yield* new JobNotFound({ queue, id }))
+}
+
+export const handlers: ReplicatedService.Handlers<RpcGroup.Rpcs<typeof Procedures>, State, string> = {
+  *List(state, { after, limit = 100, queue, state: wanted }, call) {
+    const now = yield* nowOf(call)
+    const range = wanted === undefined
+      ? { index: "queue", prefix: queue === undefined ? undefined : [queue] as const } as const
+      : inState(queue, wanted)
+    const { next, rows } = Table.page(state.elements, { ...range, after, limit })
+    return [state, { jobs: rows.map((element) => jobOf(element, now)), next: Option.getOrNull(next) }]
+  },
+  *Show(state, name, call) {
+    const element = yield* named(state, name)
+    const json = element.stage._tag === "Completed" ? null : element.json
+    return [state, { ...jobOf(element, yield* nowOf(call)), json }]
+  },
+  *Retry(state, name, call) {
+    const element = yield* named(state, name)
+    const was = stateOf(element)
+    if (was === "ready") return [state, undefined]
+    if (was === "running" || was === "completed") return yield* new WrongJobState({ ...name, state: was })
+    const attempts = was === "failed" ? 0 : element.attempts
+    return store(state, enqueue(state.elements, { ...element, attempts }, 0, yield* nowOf(call)))
+  },
+  *Cancel(state, name, call) {
+    const element = yield* named(state, name)
+    const was = stateOf(element)
+    if (was === "failed") return [state, undefined]
+    if (was === "completed") return yield* new WrongJobState({ ...name, state: was })
+    return store(state, giveUp({ ...element, lastError: "cancelled" }, yield* nowOf(call)))
+  },
+  *Purge(state, { olderThanMs, queue, state: wanted }, call) {
+    const latestMs = olderThanMs === undefined ? undefined : dateMsOf(yield* nowOf(call)) - olderThanMs
+    const { next, rows } = Table.page(state.elements, { ...inState(queue, wanted, latestMs), limit: sweptRows })
+    return [{ ...state, elements: without(state.elements, rows) }, {
+      purged: rows.length,
+      hasMore: Option.isSome(next),
+    }]
+  },
+}

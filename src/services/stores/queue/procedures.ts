@@ -1,0 +1,60 @@
+/**
+ * The procedures behind `PersistedQueueStore`.
+ *
+ * @module
+ */
+import { Schema } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { Embedded } from "../Embedded.ts"
+import { Millis } from "../time.ts"
+
+/** A node is full, so the reason of a failure is not kept. `Settle` ends the attempt without one. */
+export class NoRoom extends Schema.TaggedError<NoRoom>()("NoRoom", {}) {}
+
+/** The longest reason of a failure, in UTF-16 units. */
+export const reasonLength = 2048
+
+const Failed = Schema.TaggedStruct("Failed", {})
+const Retry = Schema.TaggedStruct("Retry", { delayMs: Millis })
+
+/** What becomes of an element after a failed attempt. */
+export const Failure = Schema.Union([Failed, Retry])
+export type Failure = typeof Failure.Type
+
+/** How an attempt ended. */
+export const Outcome = Schema.Union([
+  Schema.TaggedStruct("Completed", {}),
+  Failed,
+  Schema.TaggedStruct("Interrupted", {}),
+  Retry,
+])
+export type Outcome = typeof Outcome.Type
+
+const [queue, id, ticket] = [Schema.String, Schema.String, Schema.String]
+
+const offering = <Json extends Schema.Top>(json: Json) => ({
+  payload: { queue, id, isNamed: Schema.Boolean, json, delayMs: Millis, replacesEnded: Schema.Boolean },
+})
+
+const taking = <Json extends Schema.Top>(json: Json) => ({
+  payload: { queue, maxAttempts: Schema.Number, leaseMs: Millis },
+  success: Schema.NullOr(Schema.Struct({ ticket, id, json, attempts: Schema.Natural })),
+})
+
+export const Procedures = RpcGroup.make(
+  Rpc.make("Add", offering(Embedded)),
+  Rpc.make("Claim", taking(Embedded)),
+  Rpc.make("Renew", { payload: { tickets: Schema.Array(ticket), leaseMs: Millis } }),
+  Rpc.make("Settle", { payload: { ticket, outcome: Outcome } }),
+  Rpc.make("Fail", {
+    payload: { ticket, outcome: Failure, reason: Schema.String.check(Schema.isMaxLength(reasonLength)) },
+    error: NoRoom,
+  }),
+  Rpc.make("Sweep", {
+    payload: { ended: Schema.Literals(["Completed", "Failed"]), ageMs: Millis },
+    success: Schema.Natural,
+  }),
+  // The older forms of `Add` and `Claim`.
+  Rpc.make("Offer", offering(Schema.String)),
+  Rpc.make("Take", taking(Schema.String)),
+)

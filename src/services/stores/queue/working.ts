@@ -1,0 +1,111 @@
+/**
+ * The handlers for producers and workers.
+ *
+ * @module
+ */
+import { Effect, Metric } from "effect"
+import type { RpcGroup } from "effect/rpc"
+import * as Table from "../../../model/Table.ts"
+import type { ReplicatedService } from "../../../replicated/mod.ts"
+import { freshId } from "../../Leases.ts"
+import { find, keyOf, sweep, without } from "../rows.ts"
+import { type Element, heldWith, readyIn, type State, store } from "./Element.ts"
+import type { Outcome, Procedures } from "./procedures.ts"
+import { complete, dateMsOf, enqueue, giveBack, giveUp, lease, type Now, nowOf } from "./transitions.ts"
+
+type Rpcs = RpcGroup.Rpcs<typeof Procedures>
+type Handler<Tag extends string> = ReplicatedService.Handler<State, Extract<Rpcs, { readonly _tag: Tag }>, string>
+
+const counter = (name: string, description: string) => (queue: string) =>
+  Metric.update(Metric.counter(name, { description, incremental: true, attributes: { queue } }), 1)
+
+const countFailure = counter("synod_queue_failures_total", "Attempts at a job that failed.")
+const countLostLease = counter("synod_queue_lost_leases_total", "Jobs that were taken from a silent worker.")
+
+/** The most elements without attempts that one call gives up. */
+const mostGivenUp = 100
+
+const offer: Handler<"Add" | "Offer"> = function* (state, { delayMs, replacesEnded, ...offered }, call) {
+  const known = find(state.elements, keyOf(offered.queue, offered.id))
+  if (known !== undefined && !(replacesEnded && "atMs" in known.stage)) return [state, undefined]
+  const element = enqueue(state.elements, { ...offered, order: state.offers, attempts: 0 }, delayMs, yield* nowOf(call))
+  return store({ ...state, offers: state.offers + 1 }, element)
+}
+
+/** Takes a ready element from the worker whose lease has run out, if there is one. */
+const reclaim = Effect.fnUntraced(function* (element: Element): Effect.fn.Return<Element> {
+  if (!("ticket" in element.stage)) return element
+  const lastError = `its worker fell silent in attempt ${element.attempts}, and lost the lease`
+  yield* Effect.logWarning(`job "${element.id}" of queue "${element.queue}": ${lastError}`)
+  yield* countLostLease(element.queue)
+  return { ...element, lastError }
+})
+
+const take: Handler<"Claim" | "Take"> = function* (state, { leaseMs, maxAttempts, queue }, call) {
+  const now = yield* nowOf(call)
+  let { elements } = state
+  let givenUp = 0
+  for (const ready of readyIn(state.elements, queue)) {
+    // The signal makes the worker ask again.
+    if (givenUp === mostGivenUp && now.dateMs !== undefined) return [{ ...state, elements }, null, [queue]]
+    const element = yield* reclaim(ready)
+    if (element.attempts >= maxAttempts) {
+      elements = Table.set(elements, giveUp(element, now))
+      givenUp++
+      continue
+    }
+    const [ticket, attempts] = [yield* freshId, element.attempts + 1]
+    elements = Table.set(elements, lease({ ...element, attempts }, ticket, leaseMs, now))
+    return [{ ...state, elements }, { ticket, id: element.id, json: element.json, attempts }]
+  }
+  return [{ ...state, elements }, null]
+}
+
+function* settle(state: State, element: Element, outcome: Outcome, now: Now) {
+  switch (outcome._tag) {
+    case "Completed":
+      return element.isNamed
+        ? store(state, complete(element, now))
+        : [{ ...state, elements: without(state.elements, [element]) }, undefined] as const
+    case "Interrupted":
+      return store(state, giveBack(element))
+    case "Failed":
+      yield* countFailure(element.queue)
+      return store(state, giveUp(element, now))
+    case "Retry":
+      yield* countFailure(element.queue)
+      return store(state, enqueue(state.elements, element, outcome.delayMs, now))
+  }
+}
+
+export const handlers: ReplicatedService.Handlers<Rpcs, State, string> = {
+  Add: offer,
+  Offer: offer,
+  Claim: take,
+  Take: take,
+  *Renew(state, { leaseMs, tickets }, call) {
+    const now = yield* nowOf(call)
+    const renewed = tickets.flatMap((ticket) => {
+      const element = heldWith(state.elements, ticket)
+      return element === undefined ? [] : [lease(element, ticket, leaseMs, now)]
+    })
+    return [{ ...state, elements: Table.setMany(state.elements, renewed) }, undefined]
+  },
+  *Settle(state, { outcome, ticket }, call) {
+    const element = heldWith(state.elements, ticket)
+    return element === undefined ? [state, undefined] : yield* settle(state, element, outcome, yield* nowOf(call))
+  },
+  *Fail(state, { outcome, reason, ticket }, call) {
+    const element = heldWith(state.elements, ticket)
+    if (element === undefined) return [state, undefined]
+    return yield* settle(state, { ...element, lastError: reason }, outcome, yield* nowOf(call))
+  },
+  *Sweep(state, { ageMs, ended }, call) {
+    const [kind, latestMs] = [
+      ended === "Failed" ? "failed" : "completed",
+      dateMsOf(yield* nowOf(call)) - ageMs,
+    ] as const
+    const old = sweep(Table.range(state.elements, { index: "state", prefix: [kind], lte: [kind, latestMs] }))
+    return [{ ...state, elements: without(state.elements, old) }, old.length]
+  },
+}
