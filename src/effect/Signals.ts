@@ -15,7 +15,7 @@ export interface Signals {
 }
 
 /** When to try again without a signal: the watched node may be cut off from the others. */
-const longestSilence = "5 seconds"
+export const longestSilence = "5 seconds"
 
 /** Watches a service until the scope closes. */
 export const make: (

@@ -42,12 +42,14 @@ const warn = Effect.fnUntraced(function* (problem: string) {
 export const untilClosed: <A>(
   makeClient: Effect.Effect<A, never, ReplicatedClient>,
 ) => Effect.Effect<A, never, ReplicatedClient | Scope.Scope> = Effect.fnUntraced(function* (makeClient) {
-  const [client, scope] = [yield* ReplicatedClient, yield* Effect.scope]
-  const isClosed = () => scope.state._tag === "Closed"
+  const client = yield* ReplicatedClient
+  // Finalizers that are added later still have the client.
+  let isClosed = false
+  yield* Effect.addFinalizer(() => Effect.sync(() => isClosed = true))
   return yield* Effect.provideService(makeClient, ReplicatedClient, {
     ...client,
-    call: (procedure) => isClosed() ? Effect.interrupt : client.call(procedure),
-    query: (...asked) => isClosed() ? Effect.interrupt : client.query(...asked),
+    call: (procedure) => isClosed ? Effect.interrupt : client.call(procedure),
+    query: (...asked) => isClosed ? Effect.interrupt : client.query(...asked),
   })
 })
 

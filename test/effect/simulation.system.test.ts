@@ -37,10 +37,10 @@ it.effect("the days find locks that expire too early", () =>
 it.effect("the days find a runner that goes on after it has lost its execution", () =>
   Effect.gen(function* () {
     const { handlers } = Workflows
-    const Record: typeof handlers.Record = function* (state, asked, call) {
-      return yield* Effect.orElseSucceed(Effect.gen(() => handlers.Record(state, asked, call)), () =>
-        [state, { earlier: null, interruption: "none" }] as const)
+    const Save: typeof handlers.Save = function* (state, asked, call) {
+      return yield* Effect.orElseSucceed(Effect.gen(() => handlers.Save(state, asked, call)), () =>
+        [state, { earlier: null, news: { interruption: "none", events: 0 } }] as const)
     }
-    const subject = workflows({ ...Workflows, handlers: { ...handlers, Record } })
+    const subject = workflows({ ...Workflows, handlers: { ...handlers, Save } })
     expect(yield* firstComplaints(subject)).toContain("the result of activity")
   }))

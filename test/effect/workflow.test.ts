@@ -1,86 +1,19 @@
 import { expect, it } from "@effect/vitest"
-import { Cause, Clock, Effect, Exit, Fiber, Layer, Option, Schema, type Scope } from "effect"
+import { Clock, Effect, Exit, Fiber, Option, Schedule, Schema } from "effect"
 import { Activity, DurableClock, DurableDeferred, Workflow, WorkflowEngine } from "effect/workflow"
 import { spawn } from "../../src/effect/simulation/Process.ts"
-import * as Synod from "../../src/effect/mod.ts"
 import { inGroup, open } from "./group.ts"
-
-const Trip = Workflow.make("Trip", {
-  payload: {},
-  success: Schema.NonEmptyString,
-  error: Schema.String,
-  idempotencyKey: () => "",
-})
-const Visa = DurableDeferred.make("Visa", { success: Schema.String })
-
-type Code = Effect.Effect<string, string, WorkflowEngine.WorkflowEngine | WorkflowEngine.WorkflowInstance | Scope.Scope>
-
-const engine = Synod.WorkflowEngine.layer({ retention: "1 minute" })
-const runner = (code: (id: string) => Code, workflow = Trip) =>
-  spawn(Layer.provideMerge(workflow.toLayer((_, id) => code(id)), engine))
-
-/** `Trip.execute` computes its id by a promise, which a simulation cannot wait for. */
-const execute = (executionId = "1", discard = false) =>
-  WorkflowEngine.WorkflowEngine.use(({ execute }) => execute(Trip, { executionId, payload: {}, discard }))
-const start = Effect.andThen(execute("1", true), Effect.sleep(100))
-
-const grant = (value: string, executionId = "1") =>
-  DurableDeferred.succeed(Visa, {
-    token: DurableDeferred.tokenFromExecutionId(Visa, { workflow: Trip, executionId }),
-    value,
-  })
-
-/** Activities that note when they start. */
-const diary = () => {
-  const noted: Array<string> = []
-  const step = (name: string, ms = 0) =>
-    Activity.make({
-      name,
-      success: Schema.String,
-      execute: Effect.suspend(() => Effect.as(Effect.sleep(ms), `${name} ${noted.push(name)}`)),
-    })
-  const booking = Workflow.withCompensation(step("book"), () => Effect.asVoid(step("cancel")))
-  return { noted, step, booking }
-}
+import { causeOf, diary, engine, execute, grant, runner, start, Trip, Visa } from "./trips.ts"
 
 it.effect(
-  "another runner goes on within the lease, repeats only the unfinished activity, and compensates nothing",
-  inGroup(function* () {
-    const { booking, noted, step } = diary()
-    const code = () => Effect.andThen(booking, step("pay", 4000))
-    const first = yield* runner(code)
-    yield* first.run(start)
-    const second = yield* runner(code)
-    yield* Effect.delay(first.kill, 3000)
-    expect(noted).toEqual(["book", "pay"])
-    expect(yield* Effect.timeout(second.run(execute()), 1510 + 4000)).toBe("pay 3")
-    expect(noted).toEqual(["book", "pay", "pay"])
-  }),
-)
-
-it.effect(
-  "a runner that stalled saves no result, and starts no further activity",
-  inGroup(function* () {
-    const { booking, noted, step } = diary()
-    const code = () => Effect.andThen(booking, Effect.tap(step("pay", 1000), step("fly")))
-    const first = yield* runner(code)
-    yield* first.run(start)
-    yield* runner(code)
-    yield* first.stall(1800)
-    expect(yield* first.run(execute())).toBe("pay 3")
-    expect(noted).toEqual(["book", "pay", "pay", "fly"])
-  }),
-)
-
-it.effect(
-  "a short timer fires on time after its runner and the leader were killed",
+  "a long timer fires on time after its runner and the leader were killed",
   inGroup(function* (group) {
-    const code = () => Effect.as(DurableClock.sleep({ name: "wait", duration: 5000 }), "awake")
+    const code = () => Effect.as(DurableClock.sleep({ name: "wait", duration: 65_000 }), "awake")
     const [first, sinceMs] = [yield* runner(code), yield* Clock.currentTimeMillis]
     yield* first.run(start)
     yield* Effect.delay(Effect.andThen(first.kill, group.killLeader), 2000)
     yield* (yield* runner(code)).run(execute())
-    expect((yield* Clock.currentTimeMillis) - sinceMs).toBeCloseTo(5000, -2)
+    expect((yield* Clock.currentTimeMillis) - sinceMs).toBeCloseTo(65_000, -2)
   }),
 )
 
@@ -139,13 +72,15 @@ it.effect(
 )
 
 it.effect(
-  "an unsafe interruption stops an activity",
+  "an unsafe interruption stops an activity, and runs the compensations",
   inGroup(function* () {
-    const { run } = yield* runner(() => diary().step("queue", 60_000))
+    const { booking, noted, step } = diary()
+    const { run } = yield* runner(() => Effect.andThen(booking, step("queue", 60_000)))
     yield* run(
       Effect.andThen(start, WorkflowEngine.WorkflowEngine.use(({ interruptUnsafe }) => interruptUnsafe(Trip, "1"))),
     )
     expect(Exit.hasInterrupts(yield* Effect.timeout(run(Effect.exit(execute())), 10))).toBe(true)
+    expect(noted).toEqual(["book", "queue", "cancel"])
   }),
 )
 
@@ -155,6 +90,7 @@ it.effect(
     let runs = 0
     const { run } = yield* runner(
       () => ++runs === 1 ? Effect.fail("no") : Effect.succeed("yes"),
+      {},
       Trip.annotate(Workflow.SuspendOnFailure, true),
     )
     yield* run(Effect.all([start, grant("unrelated"), Effect.sleep(2000)]))
@@ -174,10 +110,9 @@ it.effect(
         execute: id === "error" ? Effect.fail("sold out") : Effect.die(new Error("on fire")),
       })
     )
-    const causeOf = (id: string) => run(Effect.map(Effect.flip(Effect.sandbox(execute(id))), Cause.pretty))
     expect(yield* run(Effect.flip(execute("error")))).toBe("sold out")
-    expect(yield* causeOf("defect")).toContain("on fire")
-    expect(yield* causeOf("empty")).toContain("length of at least 1")
+    expect(yield* run(causeOf("defect"))).toContain("on fire")
+    expect(yield* run(causeOf("empty"))).toContain("length of at least 1")
   }),
 )
 
@@ -240,11 +175,42 @@ it.effect(
     const { booking, noted, step } = diary()
     const paying = Workflow.withCompensation(
       step("pay", 500),
-      () => Effect.asVoid(Effect.andThen(nap("wait"), step("refund"))),
+      () =>
+        Effect.asVoid(
+          Effect.andThen(DurableClock.sleep({ name: "wait", duration: 100, inMemoryThreshold: 0 }), step("refund")),
+        ),
     )
     const { run } = yield* runner(() => Effect.andThen(Effect.all([booking, paying]), Effect.fail("sold out")))
     yield* run(Effect.andThen(start, Trip.interrupt("1")))
     expect(yield* Effect.timeout(run(Effect.flip(execute())), 1000)).toBe("sold out")
     expect(noted).toEqual(["book", "pay", "refund", "cancel"])
+  }),
+)
+
+it.effect(
+  "a retry with a delay does not interrupt the code, so an order that succeeds is not refunded",
+  inGroup(function* () {
+    const { noted, step } = diary()
+    const once = Effect.flatMap(Activity.CurrentAttempt, (attempt) => attempt === 1 ? Effect.fail("busy") : Effect.void)
+    const ship = Activity.make({ name: "ship", error: Schema.String, execute: once })
+    const { run } = yield* runner(() =>
+      ship.pipe(
+        Activity.retry({ schedule: Schedule.spaced(1000) }),
+        Effect.onError(() => step("refund")),
+        Effect.as("shipped"),
+      )
+    )
+    expect([yield* run(execute()), noted]).toEqual(["shipped", []])
+  }),
+)
+
+it.effect(
+  "an activity continues the trace of the caller, also in another process and after a suspension",
+  inGroup(function* () {
+    const traceId = Effect.map(Effect.orDie(Effect.currentSpan), (span) => span.traceId)
+    const traced = Activity.make({ name: "trace", success: Schema.String, execute: traceId })
+    yield* runner(() => Effect.andThen(DurableClock.sleep({ name: "wait", duration: "2 minutes" }), traced))
+    const [own, seen] = yield* (yield* spawn(engine)).run(Effect.withSpan(Effect.all([traceId, execute()]), "request"))
+    expect(seen).toBe(own)
   }),
 )

@@ -49,11 +49,11 @@ const workload: MakeWorkload = (stage) => {
   const runner = Errand.toLayer(Effect.fnUntraced(function* ({ hasChild, id }) {
     yield* stamp(`${id} first`)
     // A short timer fires while its execution suspends.
-    yield* DurableClock.sleep({ name: "rest", duration: hasChild ? 300 : 10 })
+    yield* DurableClock.sleep({ name: "rest", duration: hasChild ? 300 : 10, inMemoryThreshold: 0 })
     if (hasChild) yield* finish(`${id} child`, false)
     yield* stamp(`${id} last`)
     return `run ${count++}`
-  })).pipe(Layer.provideMerge(layer({ lease: leaseMs })))
+  })).pipe(Layer.provideMerge(layer({ lease: leaseMs, terminationTimeout: leaseMs / 5 })))
 
   const start = Effect.gen(function* () {
     const id = `e${count++}`

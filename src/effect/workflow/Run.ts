@@ -1,173 +1,184 @@
 /**
- * One run of an execution in this process: from the start of its code until it ends, suspends or is lost.
+ * One run of an execution's code in this process, from its start until it ends, suspends or is abandoned. It follows the
+ * handlers "run" and "activity" of Effect's `ClusterWorkflowEngine`.
  *
  * @module
  */
-import { Context, Effect, Exit, Fiber, Latch, Scope } from "effect"
+import { Cause, Context, Effect, Exit, Fiber, Latch, Scope } from "effect"
 import { type Activity, Workflow, WorkflowEngine } from "effect/workflow"
-import { insist } from "../calls.ts"
-import { type Interruption, stepName } from "../../services/stores/workflow/Execution.ts"
+import { stepName } from "../../services/stores/workflow/Execution.ts"
+import { RunLost } from "../../services/stores/workflow/procedures.ts"
+import { Awaited } from "./Awaited.ts"
 import * as Json from "./json.ts"
-import { type Assignment, type News, RunLost } from "../../services/stores/workflow/procedures.ts"
-import type { Group } from "../../services/stores/workflow/service.ts"
-import { withUsualTimers } from "./timers.ts"
+import type { Lease } from "./Lease.ts"
 
 const { WorkflowInstance } = WorkflowEngine
+type Instance = WorkflowEngine.WorkflowInstance
 type Result = Workflow.Result<unknown, unknown>
 
 const CurrentRun = Context.Reference<Run | undefined>("@synod/synod/effect/CurrentRun", {
   defaultValue: () => undefined,
 })
 
-/** The run that this fiber belongs to. A fiber that outlives the result of its run is a caller like any other. */
+/** The run that this fiber belongs to. A fiber that outlives its run is a caller like any other. */
 export const currentRun: Effect.Effect<Run | undefined> = Effect.map(
   CurrentRun,
   (run) => run?.hasResult ? undefined : run,
 )
 
 export class Run {
-  readonly ticket: string
-  readonly key: string
-  /** The steps that this run knows of, by name. */
-  readonly steps: Map<string, string>
+  readonly lease: Lease
+  readonly awaited: Awaited
   hasResult = false
-  readonly #group: Group
   readonly #instance: WorkflowEngine.WorkflowInstance["Service"]
-  readonly #over = Latch.makeUnsafe()
-  /** The deferreds that branches of the code have found incomplete. Only a later run can continue those branches. */
-  readonly #missed = new Set<string>()
-  #interruption: Interruption
   /** The fiber of the code, until its finalizers start. */
   #code: Fiber.Fiber<unknown, unknown> | undefined
-  #activities = 0
-  #completionsHeard = 0
-  /** Opens when a branch that waits for a deferred should look again. */
+  readonly #activities = new Set<Fiber.Fiber<unknown>>()
+  /** How many branches wait for something other than an activity. */
+  #waiting = 0
+  /** An unsafe interruption cuts off a run that began before it. The next run then finds the compensations. */
+  #cut: "possible" | "done" | "needless"
+  /** A defect of an activity that the workflow does not capture. */
+  #fatal: Cause.Cause<never> | undefined
   #nextChange = Latch.makeUnsafe()
+  readonly #onIdle: () => void
 
-  constructor(group: Group, workflow: Workflow.Any, { id, interruption, key, steps, ticket }: Assignment) {
-    this.ticket = ticket
-    this.key = key
-    this.steps = new Map(steps)
-    this.#interruption = interruption
-    this.#group = group
-    this.#instance = WorkflowInstance.initial(workflow, id)
+  /** `onIdle` is called when the run begins to wait for others. */
+  constructor(lease: Lease, workflow: Workflow.Any, onIdle: () => void) {
+    this.lease = lease
+    this.awaited = new Awaited(lease)
+    this.#instance = WorkflowInstance.initial(workflow, lease.id)
+    this.#cut = lease.interruption === "unsafe" ? "needless" : "possible"
+    this.#onIdle = onIdle
+    lease.onChange = () => this.#changed()
   }
 
-  /** Runs the code of the workflow, and hands its result to `report`. Returns early if the run is lost. */
-  perform<R>(code: Effect.Effect<unknown, unknown, R>, report: (result: Result) => Effect.Effect<void>) {
+  /** Whether the run only waits for others. */
+  get isIdle(): boolean {
+    return this.#waiting > 0 && this.#activities.size === 0
+  }
+
+  /** Runs the code of the workflow. Releases what it has acquired in `Workflow.scope`, also if it suspends. */
+  perform<R>(code: Effect.Effect<unknown, unknown, R>) {
     const performed = Effect.withFiber((fiber) => {
       this.#code = fiber
-      return this.#interruption === "unsafe" ? Effect.interrupt : code
+      return code
     }).pipe(
       Effect.onExit((exit) => this.#conclude(exit)),
       Workflow.intoResult,
       Effect.provideService(WorkflowInstance, this.#instance),
       Effect.provideService(CurrentRun, this),
-      Effect.flatMap((result) => {
-        this.hasResult = true
-        return report(result)
-      }),
     )
+    const lost = Effect.suspend(() => this.#fatal === undefined ? new RunLost() : Effect.failCause(this.#fatal))
     return Effect.acquireUseRelease(
-      Effect.forkChild(performed),
-      (fiber) => Effect.raceFirst(this.#over.await, Fiber.join(fiber)),
-      (fiber) => Effect.all([this.#abandon, Fiber.interrupt(fiber), Scope.close(this.#instance.scope, Exit.void)]),
+      Effect.forkChild(performed, { startImmediately: true }),
+      (fiber) =>
+        Effect.flatMap(
+          Effect.raceFirst(this.lease.over.await, Effect.asVoid(Fiber.await(fiber))),
+          () => this.lease.over.isOpen() ? lost : Fiber.join(fiber),
+        ),
+      (fiber, exit) =>
+        Effect.suspend(() => {
+          if (Exit.isSuccess(exit)) this.hasResult = true
+          else if (fiber.pollUnsafe() === undefined) this.lease.end()
+          this.#abandon()
+          return Effect.andThen(Fiber.interrupt(fiber), Scope.close(this.#instance.scope, Exit.void))
+        }),
     )
   }
 
-  /** Makes a call for this run. If the run is lost, the caller is interrupted. */
-  call<A, E extends Error>(call: Effect.Effect<A, E>): Effect.Effect<A> {
-    return this.#unlessOver(Effect.catch(
-      insist(call, () => !this.#over.isOpen()),
-      (error) => error instanceof RunLost ? this.#stop : this.#unlessOver(Effect.die(error)),
-    ))
+  /** Interrupts the caller if the lease is over, in a way that its code cannot catch. */
+  unlessLost<A, R>(effect: Effect.Effect<A, RunLost, R>): Effect.Effect<A, never, R> {
+    return Effect.catch(effect, () => this.#stop)
   }
 
-  /** Saves a step, so that no later run takes it again. Returns the first step of its name. */
-  record(name: string, json: string): Effect.Effect<string> {
-    return Effect.map(
-      this.call(this.#group.Record({ ticket: this.ticket, name, json })),
-      ({ earlier, interruption }) => {
-        this.steps.set(name, earlier ?? json)
-        if (interruption !== "none") this.#interruption = interruption
-        return earlier ?? json
-      },
-    )
+  /** Waits for others. Meanwhile the run takes up no room, and a runner that stops hands it over. */
+  idly<A, R>(wait: Effect.Effect<A, never, R>): Effect.Effect<A, never, R> {
+    const begin = Effect.sync(() => {
+      this.#waiting++
+      this.#considerIdle()
+    })
+    return Effect.acquireUseRelease(begin, () => wait, () => Effect.sync(() => this.#waiting--))
   }
 
   /** Runs an activity, unless its result is known. The first run reads the JSON too, so all runs see the same. */
-  activity(
-    { executeEncoded, name: own }: Activity.Any,
-    attempt: number,
-  ): Effect.Effect<Result, never, WorkflowEngine.WorkflowInstance> {
-    const name = stepName.activity(own, attempt)
-    const read = (json: string) => Effect.map(Json.ofActivities.read(json), (exit) => new Workflow.Complete({ exit }))
-    const known = this.steps.get(name)
-    if (known !== undefined) return read(known)
-    // After an interruption, only finalizers may start activities.
-    if (this.#interruption !== "none" && this.#code !== undefined) return Effect.succeed(new Workflow.Suspended({}))
-    const { executionId, interrupted, workflow } = this.#instance
-    const performed = Effect.gen({ self: this }, function* () {
-      const result = yield* Workflow.intoResult(withUsualTimers(executeEncoded)).pipe(
-        Effect.provideService(WorkflowInstance, { ...WorkflowInstance.initial(workflow, executionId), interrupted }),
-      )
-      if (result._tag === "Suspended") return result
-      return yield* read(yield* this.record(name, yield* Json.ofActivities.write(result.exit)))
-    })
+  activity(activity: Activity.Any, attempt: number): Effect.Effect<Result, never, Instance> {
+    const { interruption, isRetiring, over, steps } = this.lease
+    if (over.isOpen()) return this.#stop
+    const name = stepName.activity(activity.name, attempt)
+    const known = steps.get(name)
+    if (known !== undefined) return completeWith(known)
+    // Older versions made every sleep a timer.
+    if (activity.name.startsWith("DurableClock/") && steps.has(stepName.deferred(activity.name))) {
+      return Effect.succeed(new Workflow.Complete({ exit: Exit.void }))
+    }
+    // Only finalizers may start activities after an interruption, or in a runner that stops.
+    if (this.#code !== undefined && interruption !== "none") return Effect.succeed(new Workflow.Suspended({}))
+    if (this.#code !== undefined && isRetiring) return Effect.andThen(this.idly(over.await), this.#stop)
+    // In a fiber of its own, an activity is interrupted only if its caller is.
     return Effect.acquireUseRelease(
-      Effect.sync(() => this.#activities++),
-      () => this.#unlessOver(performed),
-      () => Effect.sync(() => --this.#activities === 0 && this.#changed()),
+      Effect.tap(
+        Effect.forkChild(this.#attempt(activity, name), { startImmediately: true }),
+        (fiber) => Effect.sync(() => this.#activities.add(fiber)),
+      ),
+      (fiber) =>
+        Effect.catchCause(Fiber.join(fiber), (cause) => {
+          if (!over.isOpen()) this.#fatal = cause
+          return this.#stop
+        }),
+      (fiber) =>
+        Effect.map(Fiber.interrupt(fiber), () => {
+          this.#activities.delete(fiber)
+          this.#considerIdle()
+        }),
     )
   }
 
-  /**
-   * The result of a deferred, or `null` if the caller must suspend. A finalizer cannot suspend, and neither can code whose
-   * other branches run activities. These wait here.
-   */
-  deferred(name: string): Effect.Effect<string | null, never, WorkflowEngine.WorkflowInstance> {
+  /** The result of a deferred, or `null` if the caller must suspend. A finalizer cannot suspend, so it waits here. */
+  deferred(name: string): Effect.Effect<string | null> {
     return Effect.gen({ self: this }, function* () {
-      const isActivity = (yield* WorkflowInstance).scope !== this.#instance.scope
-      while (!this.steps.has(name)) {
+      while (true) {
         const change = this.#nextChange
-        const json = yield* this.call(this.#group.Lookup({ execution: this.key, name }))
-        if (json !== null) this.steps.set(name, json)
-        else if (this.#code === undefined || (this.#activities > 0 && !isActivity)) {
-          // A branch whose activity has just ended needs a moment to start its next one.
-          yield* Effect.andThen(change.await, Effect.sleep(1))
-        } else {
-          this.#missed.add(name)
-          break
-        }
+        const json = yield* this.unlessLost(this.awaited.deferred(name))
+        if (json !== null || this.#code !== undefined) return json
+        yield* this.idly(change.await)
       }
-      return this.steps.get(name) ?? null
     })
   }
 
-  /** Acts on the answer to a renewal. If the code has missed a deferred that is now complete, it makes way for the next run. */
-  hear(news: News): Effect.Effect<void> {
-    if (news === null) return this.#abandon
-    return Effect.sync(() => {
-      const { completed, interruption } = news
-      if (interruption !== "none") this.#interruption = interruption
-      if (completed.length > this.#completionsHeard) this.#changed()
-      this.#completionsHeard = completed.length
-      const awaited = Array.from(this.#instance.awaitedDeferreds.keys(), stepName.deferred)
-      const isOvertaken = awaited.some((name) => this.#missed.has(name) && completed.includes(name))
-      if (this.#code === undefined || !(isOvertaken || interruption === "unsafe")) return
-      this.#instance.suspended = true
-      this.#code.interruptUnsafe()
+  /** Acts on the latest events. If the code has missed a deferred that is now complete, it makes way for the next run. */
+  readonly review: Effect.Effect<void, RunLost> = Effect.suspend(() =>
+    Effect.map(this.awaited.review, () => {
+      const names = this.#instance.awaitedDeferreds.keys()
+      if (names.some((name) => this.awaited.hasCome(stepName.deferred(name)))) this.#preempt()
     })
+  )
+
+  /** Once an activity has ended, nothing keeps its result from being saved. */
+  #attempt({ executeEncoded, name: own }: Activity.Any, name: string): Effect.Effect<Result, never, Instance> {
+    const { executionId, interrupted, workflow } = this.#instance
+    const write = (exit: Exit.Exit<unknown, unknown>) =>
+      Json.ofActivities.write(exit, `the result of activity "${own}"`)
+    const save = (exit: Exit.Exit<unknown, unknown>) =>
+      Effect.catchDefect(write(exit), (defect) => write(Exit.die(defect))).pipe(
+        Effect.flatMap((json) => this.unlessLost(this.lease.save(name, json))),
+        Effect.flatMap(completeWith),
+      )
+    return Workflow.intoResult(executeEncoded).pipe(
+      Effect.provideService(WorkflowInstance, { ...WorkflowInstance.initial(workflow, executionId), interrupted }),
+      Effect.flatMap((result) => result._tag === "Suspended" ? Effect.succeed(result) : save(result.exit)),
+      Effect.uninterruptible,
+    )
   }
 
-  /** A safe interruption takes effect where the code would suspend. By then it has registered its compensations. */
+  /** An interruption takes effect where the code would suspend. By then it has registered its compensations. */
   #conclude(exit: Exit.Exit<unknown, unknown>): Effect.Effect<void> {
     const instance = this.#instance
     this.#code = undefined
     const suspends = Exit.isFailure(exit) &&
       (instance.suspended || Context.get(instance.workflow.annotations, Workflow.SuspendOnFailure))
-    const isInterrupted = this.#interruption === "unsafe" || (this.#interruption === "safe" && suspends)
-    if (!isInterrupted || this.#over.isOpen()) return Effect.void
+    const { interruption, over } = this.lease
+    if (interruption === "none" || !suspends || this.#cut === "done" || over.isOpen()) return Effect.void
     instance.interrupted = true
     instance.suspended = false
     return Effect.interrupt
@@ -176,21 +187,39 @@ export class Run {
   #changed(): void {
     const change = this.#nextChange
     this.#nextChange = Latch.makeUnsafe()
+    if (this.lease.over.isOpen()) this.#abandon()
+    else if (this.lease.interruption === "unsafe" && this.#cut === "possible") {
+      this.#cut = "done"
+      this.#preempt()
+    }
     change.openUnsafe()
+    this.#considerIdle()
   }
 
-  /** Stops this run without ending the execution, so its compensations must not run. */
-  readonly #abandon: Effect.Effect<void> = Effect.sync(() => {
+  #considerIdle(): void {
+    if (!this.isIdle) return
+    if (this.lease.isRetiring) this.lease.end()
+    else this.#onIdle()
+  }
+
+  #preempt(): void {
+    if (this.#code === undefined) return
+    this.#instance.suspended = true
+    this.#code.interruptUnsafe()
+  }
+
+  /** Keeps compensations from running, because the execution has not ended. */
+  #abandon(): void {
     this.#instance.abandoned = true
     this.#instance.interrupted = false
-    this.#over.openUnsafe()
-    this.#changed()
-  })
-
-  /** Abandons the run, and interrupts the caller in a way that its code cannot catch. */
-  readonly #stop: Effect.Effect<never> = Effect.andThen(this.#abandon, () => Workflow.suspend(this.#instance))
-
-  #unlessOver<A, R>(effect: Effect.Effect<A, never, R>): Effect.Effect<A, never, R> {
-    return Effect.suspend(() => this.#over.isOpen() ? this.#stop : effect)
+    for (const fiber of this.#activities) fiber.interruptUnsafe()
   }
+
+  readonly #stop: Effect.Effect<never> = Effect.suspend(() => {
+    this.lease.end()
+    return Workflow.suspend(this.#instance)
+  })
 }
+
+const completeWith = (json: string): Effect.Effect<Result> =>
+  Effect.map(Json.ofActivities.read(json), (exit) => new Workflow.Complete({ exit }))

@@ -1,90 +1,101 @@
 /**
- * Claims the executions of a workflow that are ready, and runs them in this process.
+ * Takes the executions of a workflow that are ready, and runs them in this process.
  *
  * @module
  */
-import { Cause, Effect, Exit, FiberSet } from "effect"
-import { Workflow, type WorkflowEngine } from "effect/workflow"
+import { Effect, Fiber, FiberSet, Schedule } from "effect"
+import { endings, signal } from "../../services/stores/workflow/Execution.ts"
+import type { Assignment } from "../../services/stores/workflow/procedures.ts"
 import { insist } from "../calls.ts"
 import { keepRenewing } from "../renewing.ts"
-import type { Signals } from "../Signals.ts"
-import { signal } from "../../services/stores/workflow/Execution.ts"
-import * as Json from "./json.ts"
-import type { Assignment } from "../../services/stores/workflow/procedures.ts"
-import { Run } from "./Run.ts"
-import type { Group } from "../../services/stores/workflow/service.ts"
+import { longestSilence } from "../Signals.ts"
+import type { Shared } from "./Shared.ts"
+import { type Registration, Work } from "./Work.ts"
 
-/** What all workflows of an engine share. */
-export interface Shared {
-  readonly group: Group
-  readonly signals: Signals
-  readonly leaseMs: number
-  readonly keptMs: number
-}
+/** A runner takes few executions at a time, so that the others get their share. */
+const takenAtOnce = 32
 
-/** A runner claims few executions at a time, so that the others get their share. */
-const claimedAtOnce = 32
+/** Each result is stored with its retention. This deletes those that were stored with a longer one. */
+const keepPurging = ({ group, keptMs }: Shared, workflow: string) =>
+  Effect.forEach(
+    endings,
+    (state) =>
+      Effect.repeat(group.Purge({ workflow, state, olderThanMs: keptMs }), { while: ({ hasMore }) => hasMore }),
+  ).pipe(
+    // The next round makes up for one that fails.
+    Effect.ignore,
+    Effect.repeat(Schedule.spaced(Math.min(keptMs / 10, 60 * 60 * 1000))),
+    Effect.forkScoped,
+  )
 
-/** Saves the result of a run. If that is impossible, the execution ends with the reason as its defect. */
-const report = ({ group, keptMs }: Shared, workflow: Workflow.Any, run: Run) => {
-  const { ticket } = run
-  const save = (outcome: Workflow.Result<unknown, unknown>) =>
-    Effect.flatMap(Json.ofWorkflow(workflow).result.write(outcome), (result) =>
-      run.call(
-        outcome._tag === "Complete"
-          ? group.End({ ticket, result, keptMs })
-          : group.Suspend({ ticket, result, hasFailed: outcome.failed === true }),
-      ))
-  return (outcome: Workflow.Result<unknown, unknown>) =>
-    Effect.catchDefect(save(outcome), (defect) => save(new Workflow.Complete({ exit: Exit.die(defect) })))
-}
+/** Runs executions of a workflow until the scope closes. Then lets the activities finish, and hands the executions over. */
+export const serve = Effect.fnUntraced(function* (shared: Shared, ...registration: Registration) {
+  const { concurrency, group, leaseMs, signals, terminationMs } = shared
+  const workflow = registration[0]._tag
+  const works = new Set<Work>()
+  const fibers = yield* FiberSet.make()
+  const wakeUp = yield* signals.latch(signal.ready(workflow))
+  let [hasMore, isStopping, requests] = [false, false, 0]
+  const onRoom = () => void (hasMore && wakeUp.openUnsafe())
 
-/** Runs executions of a workflow until the scope closes. */
-export const serve = Effect.fnUntraced(
-  function* (shared: Shared, ...[workflow, code]: Parameters<WorkflowEngine.Encoded["register"]>) {
-    const { group, leaseMs, signals } = shared
-    const runs = new Set<Run>()
-    const renew = (some: ReadonlyArray<Run>) =>
-      Effect.flatMap(
-        group.Renew({ tickets: some.map(({ ticket }) => ticket), leaseMs }),
-        (news) => Effect.forEach(some, (run, index) => run.hear(news[index] ?? null), { discard: true }),
-      )
-    yield* keepRenewing(leaseMs, () => runs, renew)
-
-    const perform = Effect.fnUntraced(
-      function* (assignment: Assignment) {
-        const run = new Run(group, workflow, assignment)
-        yield* Effect.acquireRelease(Effect.sync(() => runs.add(run)), () => Effect.sync(() => runs.delete(run)))
-        const news = yield* signals.latch(signal.news(run.ticket))
-        yield* Effect.forkScoped(Effect.forever(Effect.all([news.await, news.close, Effect.ignore(renew([run]))])))
-        const payload = yield* Json.ofWorkflow(workflow).payload.read(assignment.payload)
-        yield* run.perform(code(payload, assignment.id), report(shared, workflow, run))
-      },
-      Effect.scoped,
-      (performed, { id }) =>
-        Effect.catchCauseIf(
-          performed,
-          Cause.hasDies,
-          (cause) =>
-            Effect.logError(`execution ${id} of ${workflow._tag} died, and runs again when its lease expires`, cause),
-        ),
+  const renew = (some: ReadonlyArray<Work>) =>
+    Effect.map(
+      group.Extend({ tickets: some.map(({ lease }) => lease.ticket) }),
+      (news) =>
+        some.forEach((work, index) => {
+          work.lease.hear(news[index] ?? null)
+          work.noteRenewal()
+        }),
     )
+  yield* keepRenewing(leaseMs, () => works, renew)
+  yield* keepPurging(shared, workflow)
 
-    const fibers = yield* FiberSet.make()
-    const claim = Effect.gen(function* () {
-      const { assignments, hasMore } = yield* insist(
-        group.Claim({ workflow: workflow._tag, most: claimedAtOnce, leaseMs }),
-      )
-      for (const assignment of assignments) yield* FiberSet.run(fibers, perform(assignment))
-      return hasMore || null
-    })
-    yield* signals.until(signal.ready(workflow._tag), claim).pipe(
-      Effect.catchDefect(Effect.fail),
-      Effect.catch((cause) =>
-        Effect.andThen(Effect.logError(`cannot claim executions of ${workflow._tag}`, cause), Effect.sleep("5 seconds"))
-      ),
+  const begin = (assignment: Assignment) => {
+    const work = new Work(shared, registration, assignment, onRoom)
+    if (isStopping) work.lease.retire()
+    works.add(work)
+    return FiberSet.run(fibers, Effect.ensuring(work.perform, Effect.sync(() => works.delete(work) && onRoom())))
+  }
+
+  /** Executions that only wait make room for children, or parents could take all room and wait for ever. */
+  const room = () => {
+    const mostRoots = Math.min(Math.max(concurrency - works.size, 0), takenAtOnce)
+    let most = concurrency - works.size
+    for (const work of works) {
+      if (most >= takenAtOnce) break
+      if (work.isIdle) most++
+    }
+    return { most: Math.min(most, takenAtOnce), mostRoots }
+  }
+
+  const takeSome = Effect.fnUntraced(function* (runner: string) {
+    const wanted = { workflow, runner, number: requests, leaseMs, ...room() }
+    hasMore = true
+    if (wanted.most <= 0) return
+    const answer = yield* insist(group.Take(wanted), () => !isStopping)
+    requests++
+    hasMore = answer.hasMore
+    yield* Effect.forEach(answer.assignments, begin, { discard: true })
+    if (hasMore && (answer.assignments.length > 0 || wanted.mostRoots > 0)) yield* wakeUp.open
+  }, Effect.uninterruptible)
+
+  const keepTaking = (runner: string) =>
+    Effect.all([wakeUp.close, takeSome(runner), Effect.timeoutOption(wakeUp.await, longestSilence)]).pipe(
       Effect.forever,
-      Effect.forkScoped,
     )
-  },
-)
+
+  const taker = yield* Effect.flatMap(insist(group.Join()), keepTaking).pipe(
+    Effect.catchDefect(Effect.fail),
+    Effect.catch((cause) =>
+      Effect.andThen(Effect.logError(`cannot take executions of ${workflow}`, cause), Effect.sleep("5 seconds"))
+    ),
+    Effect.forever,
+    Effect.forkScoped,
+  )
+
+  yield* Effect.addFinalizer(Effect.fnUntraced(function* () {
+    isStopping = true
+    for (const { lease } of works) lease.retire()
+    yield* Effect.timeoutOption(Effect.andThen(Fiber.interrupt(taker), FiberSet.awaitEmpty(fibers)), terminationMs)
+  }))
+})

@@ -7,21 +7,52 @@ import { Schema } from "effect"
 import { unchecked } from "../../../model/storable/Storable.ts"
 import * as Table from "../../../model/Table.ts"
 import { keyOf } from "../rows.ts"
+import { foreverMs } from "../time.ts"
 
-/** Whether somebody has interrupted an execution. After a safe interruption its compensations run. */
+/** Whether somebody has interrupted an execution. An unsafe interruption also stops the activities that are running. */
 export const Interruption = Schema.Literals(["none", "safe", "unsafe"])
 export type Interruption = typeof Interruption.Type
 
-/** A runner has the execution under a lease, and proves that by its ticket. */
+/** The span of the caller who started an execution. */
+export const Trace = Schema.Struct({ traceId: Schema.String, spanId: Schema.String, sampled: Schema.Boolean })
+export type Trace = typeof Trace.Type
+
+const [sinceMs, untilMs] = [Schema.Number, Schema.Number]
+
+/** A runner has the execution, and proves that by its ticket. The ticket is valid until another runner takes over. */
+const Leased = Schema.TaggedStruct("Leased", {
+  ticket: Schema.String,
+  sinceMs,
+  untilMs,
+  leaseMs: Schema.Number,
+  /** A lease that is not renewed lapses. After a delay, the execution is offered to other runners. */
+  phase: Schema.Literals(["held", "lapsed", "offered"]),
+  /** Counts what has happened to the execution during the lease: deferreds, ends of children, and interruptions. */
+  events: Schema.Number,
+})
+export type Leased = typeof Leased.Type
+
+/** A runner of an older version has the execution; see `older.ts`. */
 const Running = Schema.TaggedStruct("Running", {
   ticket: Schema.String,
-  untilMs: Schema.Number,
+  untilMs,
   /** The deferreds that were completed during this run. */
   news: Schema.Array(Schema.String),
   /** Whether something has woken it during this run. Then it runs again, and does not suspend. */
   wakeUp: Schema.Literals(["none", "event", "order"]),
 })
 export type Running = typeof Running.Type
+
+/** The result is kept until `untilMs`. Runners of older versions write no other fields. */
+const Ended = Schema.TaggedStruct("Ended", {
+  result: Schema.String,
+  untilMs,
+  sinceMs: Schema.optionalKey(sinceMs),
+  hasFailed: Schema.optionalKey(Schema.Boolean),
+  /** When to delete the next portion of the steps, if one call could not delete them all. */
+  tidyMs: Schema.optionalKey(Schema.Number),
+})
+export type Ended = typeof Ended.Type
 
 export const Execution = Schema.Struct({
   key: Schema.String,
@@ -31,23 +62,101 @@ export const Execution = Schema.Struct({
   /** The keys of the executions that wait for its end. */
   parents: Schema.Array(Schema.String),
   interruption: Interruption,
+  /** How many ancestors it has, if any. */
+  depth: Schema.optionalKey(Schema.Number),
+  trace: Schema.optionalKey(Trace),
+  /** How many runners in a row have lost it or given it up, without saving a step. */
+  setbacks: Schema.optionalKey(Schema.Number),
+  /** The latest setback or failure, in words. */
+  problem: Schema.optionalKey(Schema.String),
   stage: Schema.Union([
-    Schema.TaggedStruct("Ready", { sinceMs: Schema.Number }),
+    Schema.TaggedStruct("Ready", { sinceMs }),
+    Leased,
     Running,
+    /** A runner has given it up. */
+    Schema.TaggedStruct("Delayed", { sinceMs, untilMs }),
     /** After a failure only an order wakes it. */
-    Schema.TaggedStruct("Suspended", { result: Schema.String, hasFailed: Schema.Boolean }),
-    Schema.TaggedStruct("Ended", { result: Schema.String, untilMs: Schema.Number }),
+    Schema.TaggedStruct("Suspended", {
+      result: Schema.String,
+      hasFailed: Schema.Boolean,
+      sinceMs: Schema.optionalKey(sinceMs),
+    }),
+    Ended,
+    /** Its steps are being deleted in portions. Then it is gone, or starts again. */
+    Schema.TaggedStruct("Clearing", { untilMs, restarts: Schema.Boolean }),
   ]),
 })
 export type Execution = typeof Execution.Type
 
+/** The states that operators see. An execution that is stuck goes on only when somebody retries or cancels it. */
+export const Status = Schema.Literals([
+  "ready",
+  "running",
+  "retrying",
+  "suspended",
+  "stuck",
+  "completed",
+  "failed",
+  "cancelled",
+])
+export type Status = typeof Status.Type
+
+/** The states of executions that have ended. */
+export const endings: ReadonlyArray<Status> = ["completed", "failed", "cancelled"]
+
+/** How the results of successes begin, for those that do not say whether they have failed. */
+const success = '{"_tag":"Complete","exit":{"_tag":"Success"'
+
+/** The state of an execution; `undefined` while it is being deleted. */
+export const statusOf = ({ interruption, stage }: Execution): Status | undefined => {
+  switch (stage._tag) {
+    case "Ready":
+      return "ready"
+    case "Running":
+      return "running"
+    case "Leased":
+      return stage.phase === "held" ? "running" : "retrying"
+    case "Delayed":
+      return "retrying"
+    case "Suspended":
+      return stage.hasFailed ? "stuck" : "suspended"
+    case "Ended":
+      if (!(stage.hasFailed ?? !stage.result.startsWith(success))) return "completed"
+      return interruption === "none" ? "failed" : "cancelled"
+    case "Clearing":
+      return stage.restarts ? "retrying" : undefined
+  }
+}
+
+/** Since when an execution is in its stage, by the service's time. Runners of older versions do not always say. */
+export const sinceMsOf = ({ stage }: Execution): number | undefined =>
+  "sinceMs" in stage && stage.sinceMs !== 0 ? stage.sinceMs : undefined
+
+/** Children come first in line, since their parents take up room in runners while they wait. */
+export const rankOf = ({ depth }: Pick<Execution, "depth">): number => depth === undefined ? 0 : -depth
+
+const dueMsOf = ({ stage }: Execution): number | undefined => {
+  if (stage._tag === "Ended") return stage.tidyMs ?? stage.untilMs
+  if (stage._tag === "Leased" && stage.phase === "offered") return undefined
+  return "untilMs" in stage ? stage.untilMs : undefined
+}
+
 const Executions = Table.schema(Execution, {
   key: ({ key }) => key,
   indexes: {
-    ready: ({ stage, workflow }) => stage._tag === "Ready" ? [workflow, stage.sinceMs] : undefined,
-    ticket: ({ stage }) => stage._tag === "Running" ? stage.ticket : undefined,
+    ready: (execution) => {
+      const { stage, workflow } = execution
+      const isReady = stage._tag === "Ready" || (stage._tag === "Leased" && stage.phase === "offered")
+      return isReady ? [workflow, rankOf(execution), stage.sinceMs] : undefined
+    },
+    ticket: ({ stage }) => "ticket" in stage ? stage.ticket : undefined,
+    // The oldest come first, and those of unknown age last.
+    status: (execution) => {
+      const status = statusOf(execution)
+      return status && [status, execution.workflow, sinceMsOf(execution) ?? foreverMs]
+    },
   },
-  due: ({ stage }) => "untilMs" in stage ? stage.untilMs : undefined,
+  due: dueMsOf,
 }).annotate(unchecked)
 
 /** The result of an activity, a deferred or a child workflow, in JSON. The first one of its name is final. */
@@ -66,10 +175,13 @@ export const keyOfStep = ({ execution, name }: Omit<Step, "json">): string => ke
 
 const Steps = Table.schema(Step, { key: keyOfStep }).annotate(unchecked)
 
-/** A timer is a step that the service takes at a set time. */
-const Timers = Table.schema(Schema.Struct({ step: Step, atMs: Schema.Number }), {
+/** A timer is a step that the service takes at a set date. Under older rules, it goes by the service's time. */
+const Timer = Schema.Struct({ step: Step, atMs: Schema.Number, isDate: Schema.optionalKey(Schema.Boolean) })
+
+const Timers = Table.schema(Timer, {
   key: ({ step }) => keyOfStep(step),
-  due: ({ atMs }) => atMs,
+  due: ({ atMs, isDate }) => isDate ? undefined : atMs,
+  dueDate: ({ atMs, isDate }) => isDate ? atMs : undefined,
 }).annotate(unchecked)
 
 export const State = Schema.Struct({ executions: Executions, steps: Steps, timers: Timers })

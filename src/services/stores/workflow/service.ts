@@ -1,140 +1,135 @@
 /**
- * Workflows as a replicated service. It keeps their progress and fires their timers. Runners claim the executions that are
+ * Workflows as a replicated service. It keeps their progress and fires their timers. Runners take the executions that are
  * ready, and run their code.
  *
  * @module
  */
-import { Array as Arr, Clock, Effect, Iterable, Option, Schema } from "effect"
+import { Clock, Effect, Option, Schema } from "effect"
 import * as Table from "../../../model/Table.ts"
 import { ReplicatedService } from "../../../replicated/mod.ts"
 import { freshId } from "../../Leases.ts"
 import { letIn } from "../letIn.ts"
 import { find, fitting, keyOf } from "../rows.ts"
-import { type Execution, initial, keyOfStep, type Running, State } from "./Execution.ts"
-import { type Assignment, Procedures, type Result, RunLost } from "./procedures.ts"
-import {
-  complete,
-  end,
-  enqueue,
-  expire,
-  fire,
-  hasReady,
-  type Held,
-  type Moved,
-  store,
-  suspend,
-  wake,
-} from "./transitions.ts"
+import * as Admin from "./admin.ts"
+import { assignedLength, assignmentOf, newsOf, pageOf, resultOf } from "./answers.ts"
+import { clear, end, tidy } from "./endings.ts"
+import { type Execution, initial, keyOfStep, signal, State } from "./Execution.ts"
+import { countFailure, extended, fence, heldBy, lapse, noteLoss, postpone, take, withoutSetbacks } from "./leases.ts"
+import * as Older from "./older.ts"
+import { Procedures } from "./procedures.ts"
+import { answering, complete, enqueue, fire, hasReady, type Moved, resume, start, store } from "./transitions.ts"
 
-const answering = <const A>([state, signals]: Moved, answer: A) => [state, answer, signals] as const
-
-const heldBy = ({ executions }: State, ticket: string): Held | undefined => {
-  const execution = Option.getOrUndefined(Table.getBy(executions, "ticket", ticket))
-  return execution?.stage._tag === "Running" ? { ...execution, stage: execution.stage } : undefined
-}
-
-/** Refuses the write of a runner that has lost its execution. */
-const fence = (state: State, ticket: string): Effect.Effect<Held, RunLost> => {
-  const execution = heldBy(state, ticket)
-  return execution === undefined ? Effect.fail(new RunLost()) : Effect.succeed(execution)
-}
-
-const resultOf = (execution: Execution | undefined): Result =>
-  execution !== undefined && "result" in execution.stage
-    ? { json: execution.stage.result, isFinal: execution.stage._tag === "Ended" }
-    : null
-
-const assignmentOf = ({ steps }: State, { id, interruption, key, payload, stage }: Held): Assignment => ({
-  ticket: stage.ticket,
-  key,
-  id,
-  payload,
-  interruption,
-  steps: Array.from(Table.range(steps, { prefix: keyOf(key) }), ({ json, name }) => [name, json]),
+/** Moves on an execution whose time has come. */
+const expire = Effect.fnUntraced(function* (state: State, execution: Execution): Effect.fn.Return<Moved> {
+  const [{ stage }, nowMs] = [execution, yield* Clock.currentTimeMillis]
+  switch (stage._tag) {
+    case "Leased":
+      return yield* lapse(state, execution, stage, nowMs)
+    case "Running":
+      yield* noteLoss(execution)
+      return enqueue(state, execution, 0)
+    case "Delayed":
+      return enqueue(state, execution, nowMs)
+    case "Ended":
+      if (stage.tidyMs !== undefined) return [tidy(state, execution, stage, nowMs), []]
+      if (stage.hasFailed !== undefined) return clear(state, execution, false, nowMs)
+      return [{ ...state, executions: Table.remove(state.executions, execution.key) }, []]
+    case "Clearing":
+      return clear(state, execution, stage.restarts, nowMs)
+    default:
+      return yield* Effect.die(new Error(`an execution that is ${stage._tag} is never due`))
+  }
 })
-
-const lengthOf = ({ payload, steps }: Assignment): number =>
-  steps.reduce((length, [name, json]) => length + name.length + json.length, payload.length)
 
 /** The service behind `WorkflowEngine`. */
 export const Workflows = ReplicatedService.make("EffectWorkflows", {
-  rpcs: Procedures,
+  rpcs: Procedures.merge(Admin.Procedures, Older.Procedures),
   state: State,
   initial,
   changes: Schema.String,
   handlers: {
-    *Start(state, { parent, ...asked }) {
-      const [key, parents] = [keyOf(asked.workflow, asked.id), Arr.fromNullishOr(parent)]
-      const known = find(state.executions, key)
-      if (known === undefined) {
-        const nowMs = yield* Clock.currentTimeMillis
-        return answering(enqueue(state, { ...asked, key, parents, interruption: "none" }, nowMs), null)
-      }
-      if (parent === null || known.stage._tag === "Ended") return [state, resultOf(known)]
-      return [store(state, { ...known, parents: Arr.union(known.parents, parents) }), resultOf(known)]
+    ...Admin.handlers,
+    ...Older.handlers,
+    *Execute(state, { parent, ...asked }) {
+      const above = parent === null ? undefined : find(state.executions, parent)
+      const placed = above === undefined ? asked : { ...asked, depth: (above.depth ?? 0) + 1 }
+      const moved = start(state, placed, parent, yield* Clock.currentTimeMillis)
+      return answering(moved, resultOf(moved[0], keyOf(asked.workflow, asked.id)))
     },
-    *Poll(state, { key }) {
-      return [state, resultOf(find(state.executions, key))]
+    *ReadResult(state, { key }) {
+      return [state, resultOf(state, key)]
     },
     *Resume(state, { interruption, key }) {
       const known = find(state.executions, key)
       if (known === undefined) return [state, undefined]
-      const isStronger = known.interruption === "none" || interruption === "unsafe"
-      const marked = isStronger ? store(state, { ...known, interruption }) : state
-      return answering(wake(marked, key, { by: "order" }, yield* Clock.currentTimeMillis), undefined)
+      return answering(resume(state, known, interruption, yield* Clock.currentTimeMillis), undefined)
     },
-    *Complete(state, { step, ticket }) {
+    *Resolve(state, { ticket, ...step }) {
       if (ticket !== null) yield* fence(state, ticket)
       return answering(complete(state, step, yield* Clock.currentTimeMillis), undefined)
     },
-    *Lookup(state, step) {
+    *ReadStep(state, step) {
       return [state, find(state.steps, keyOfStep(step))?.json ?? null]
     },
-    *SetTimer(state, { afterMs, step }) {
+    *SetTimer(state, { afterMs, step }, { dateMs }) {
       if (find(state.timers, keyOfStep(step)) !== undefined) return [state, undefined]
-      const timers = Table.set(state.timers, { step, atMs: (yield* Clock.currentTimeMillis) + afterMs })
-      return [{ ...state, timers }, undefined]
+      const timer = dateMs === undefined
+        ? { step, atMs: (yield* Clock.currentTimeMillis) + afterMs }
+        : { step, atMs: dateMs + afterMs, isDate: true }
+      return [{ ...state, timers: Table.set(state.timers, timer) }, undefined]
     },
-    *Claim(state, { leaseMs, most, workflow }) {
-      const [batch, untilMs] = [yield* freshId, (yield* Clock.currentTimeMillis) + leaseMs]
-      const running = (ticket: string): Running => ({ _tag: "Running", ticket, untilMs, news: [], wakeUp: "none" })
-      const first = Array.from(
-        Iterable.take(Table.range(state.executions, { index: "ready", prefix: [workflow] }), most),
-        (execution, index) => ({ ...execution, stage: running(`${batch}-${index}`) }),
-      )
-      const assignments = fitting(Iterable.map(first, (held) => assignmentOf(state, held)), lengthOf)
-      const next = first.slice(0, assignments.length).reduce(store, state)
-      return [next, { assignments, hasMore: hasReady(next, workflow) }]
+    *Join(state) {
+      return [state, yield* freshId]
     },
-    *Renew(state, { leaseMs, tickets }) {
-      const untilMs = (yield* Clock.currentTimeMillis) + leaseMs
-      const found = tickets.map((ticket) => heldBy(state, ticket))
-      const renewed = found.flatMap((held) => held ? [{ ...held, stage: { ...held.stage, untilMs } }] : [])
-      const news = found.map((held) => held ? { interruption: held.interruption, completed: held.stage.news } : null)
-      return [renewed.reduce(store, state), news]
+    *Take(state, wanted) {
+      const nowMs = yield* Clock.currentTimeMillis
+      const [next, taken] = yield* take(state, wanted, (line) => fitting(line, assignedLength), nowMs)
+      const assignments = taken.map((held) => assignmentOf(state, held))
+      return [next, { assignments, hasMore: hasReady(next, wanted.workflow) }]
     },
-    *Record(state, { json, name, ticket }) {
-      const { interruption, key } = yield* fence(state, ticket)
-      const step = { execution: key, name, json }
-      const earlier = find(state.steps, keyOfStep(step))?.json ?? null
-      return [earlier === null ? { ...state, steps: Table.set(state.steps, step) } : state, { earlier, interruption }]
+    *ReadSteps(state, { after, execution }) {
+      return [state, pageOf(state, execution, after)]
     },
-    *Suspend(state, asked) {
-      const execution = yield* fence(state, asked.ticket)
-      return answering(suspend(state, execution, asked, yield* Clock.currentTimeMillis), undefined)
+    *Extend(state, { tickets }) {
+      const [found, nowMs] = [tickets.map((ticket) => heldBy(state, ticket)), yield* Clock.currentTimeMillis]
+      const renewed = found.flatMap((held) => held ? [extended(held, nowMs)] : [])
+      return [renewed.reduce(store, state), found.map((held) => held ? newsOf(held) : null)]
     },
-    *End(state, asked) {
-      const execution = yield* fence(state, asked.ticket)
-      return answering(end(state, execution, asked, yield* Clock.currentTimeMillis), undefined)
+    *Save(state, { json, name, ticket }) {
+      const held = yield* fence(state, ticket)
+      const step = { execution: held.key, name, json }
+      const answer = { earlier: find(state.steps, keyOfStep(step))?.json ?? null, news: newsOf(held) }
+      if (answer.earlier !== null) return [state, answer]
+      const saved = { ...state, steps: Table.set(state.steps, step) }
+      if (held.setbacks === undefined && held.stage.phase === "held") return [saved, answer]
+      return [store(saved, withoutSetbacks(extended(held, yield* Clock.currentTimeMillis))), answer]
+    },
+    *Pause(state, { problem, result, seen, ticket }) {
+      const [held, sinceMs] = [yield* fence(state, ticket), yield* Clock.currentTimeMillis]
+      if (held.stage.events > seen) return [state, newsOf(held)]
+      if (problem !== null) yield* countFailure(held)
+      const stage = { _tag: "Suspended", result, hasFailed: problem !== null, sinceMs } as const
+      const suspended = { ...withoutSetbacks(held), ...problem !== null && { problem }, stage }
+      return [store(state, suspended), null, [signal.result(held.key)]]
+    },
+    *Finish(state, { ticket, ...ending }) {
+      const held = yield* fence(state, ticket)
+      if (ending.problem !== null && held.interruption === "none") yield* countFailure(held)
+      return answering(end(state, held, ending, yield* Clock.currentTimeMillis), undefined)
+    },
+    *Release(state, { problem, ticket }) {
+      const [held, nowMs] = [heldBy(state, ticket), yield* Clock.currentTimeMillis]
+      if (held === undefined) return [state, undefined]
+      // It keeps its place in line.
+      if (problem === null) return answering(enqueue(state, held, held.stage.sinceMs), undefined)
+      return answering(yield* postpone(state, held, problem, nowMs), undefined)
     },
   },
   onDue: {
     *timers(state, { step }) {
       return fire(state, step, yield* Clock.currentTimeMillis)
     },
-    *executions(state, execution) {
-      return expire(state, execution)
-    },
+    executions: expire,
   },
   deadlines: {
     isReplaced: true,
@@ -146,20 +141,16 @@ export const Workflows = ReplicatedService.make("EffectWorkflows", {
       const nowMs = yield* Clock.currentTimeMillis
       const timer = Table.first(state.timers, { index: "due", lte: nowMs })
       if (Option.isSome(timer)) return fire(state, timer.value.step, nowMs)
-      return expire(state, Option.getOrThrow(Table.first(state.executions, { index: "due" })))
+      return yield* expire(state, Option.getOrThrow(Table.first(state.executions, { index: "due" })))
     },
   },
   // Only new executions must wait for room.
-  whenFull: {
-    Resume: letIn,
-    Complete: letIn,
-    SetTimer: letIn,
-    Claim: letIn,
-    Renew: letIn,
-    Record: letIn,
-    Suspend: letIn,
-    End: letIn,
-  },
+  whenFull: Object.fromEntries(
+    [Procedures, Admin.Procedures, Older.Procedures]
+      .flatMap(({ requests }) => Array.from(requests.keys()))
+      .filter((name) => name !== "Execute" && name !== "Start")
+      .map((name) => [name, letIn]),
+  ),
 })
 
 /** A client of the service. */

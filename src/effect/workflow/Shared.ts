@@ -1,0 +1,63 @@
+/**
+ * The options of the engine, and what all its workflows share.
+ *
+ * @module
+ */
+import { type Duration, Effect, type Scope } from "effect"
+import type { ReplicatedClient } from "../../replicated/mod.ts"
+import { leaseMsOf, toMs } from "../../services/stores/time.ts"
+import { usualKeptMs } from "../../services/stores/workflow/endings.ts"
+import { type Group, Workflows } from "../../services/stores/workflow/service.ts"
+import { untilClosed } from "../calls.ts"
+import * as Signals from "../Signals.ts"
+
+/** The options of the engine. Where Effect Cluster has such a setting, the default is the same. */
+export interface Options {
+  /**
+   * How long an execution stays with a runner that has fallen silent. If a process stalls for longer, another one may repeat
+   * its unfinished activities. Default: 35 seconds.
+   */
+  readonly lease?: Duration.Input
+  /**
+   * How long the group keeps a result, at least a minute. After that, the same idempotency key starts a new execution. A lower
+   * value also applies to the results that are kept already. Default: 30 days.
+   */
+  readonly retention?: Duration.Input
+  /**
+   * The most executions of each workflow that this process runs at once. A parent that only waits makes room for children.
+   * Default: 10,000.
+   */
+  readonly concurrency?: number
+  /** How long a runner that stops waits for its activities to finish. Default: 15 seconds. */
+  readonly terminationTimeout?: Duration.Input
+}
+
+export interface Shared {
+  readonly group: Group
+  readonly signals: Signals.Signals
+  readonly leaseMs: number
+  readonly keptMs: number
+  readonly concurrency: number
+  readonly terminationMs: number
+}
+
+/** Callers that wait for a result need time to read it. */
+const leastKeptMs = 60_000
+
+export const make = Effect.fnUntraced(
+  function* (options: Options): Effect.fn.Return<Shared, never, ReplicatedClient | Scope.Scope> {
+    const { concurrency = 10_000, lease = "35 seconds", retention = usualKeptMs, terminationTimeout = "15 seconds" } =
+      options
+    if (!(concurrency >= 1 && (Number.isInteger(concurrency) || concurrency === Infinity))) {
+      return yield* Effect.die(new RangeError(`"concurrency" is ${concurrency}: set a whole number from 1 on`))
+    }
+    return {
+      leaseMs: yield* leaseMsOf("lease", lease),
+      keptMs: Math.max(toMs(retention), leastKeptMs),
+      concurrency,
+      terminationMs: toMs(terminationTimeout),
+      group: yield* untilClosed(Workflows.client),
+      signals: yield* Signals.make(Workflows),
+    }
+  },
+)

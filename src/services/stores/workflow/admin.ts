@@ -1,0 +1,182 @@
+/**
+ * The procedures with which operators see and mend executions.
+ *
+ * @module
+ */
+import { Clock, Effect, Iterable, Option, Schema, Struct } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import * as Table from "../../../model/Table.ts"
+import { ReadOnly, type ReplicatedService } from "../../../replicated/mod.ts"
+import { Embedded } from "../Embedded.ts"
+import { find, keyOf, sweptRows, without } from "../rows.ts"
+import { Millis } from "../time.ts"
+import { pageOf } from "./answers.ts"
+import { abort, clear } from "./endings.ts"
+import { type Execution, sinceMsOf, type State, Status, statusOf } from "./Execution.ts"
+import { withoutSetbacks } from "./leases.ts"
+import { Page } from "./procedures.ts"
+import { andThen, answering, type Moved, resume, store } from "./transitions.ts"
+
+const named = { workflow: Schema.String, id: Schema.String }
+
+/** The group has no such execution. It has never started, or its result is no longer kept. */
+export class ExecutionNotFound extends Schema.TaggedError<ExecutionNotFound>()("ExecutionNotFound", named) {
+  override get message(): string {
+    const [id, workflow] = [this.id, this.workflow].map((text) => JSON.stringify(text))
+    return `there is no execution ${id} of ${workflow}: list the executions to find its id`
+  }
+}
+
+/** The execution is in a state in which this cannot be done. Nothing was done. */
+export class WrongExecutionState extends Schema.TaggedError<WrongExecutionState>()("WrongExecutionState", {
+  ...named,
+  state: Status,
+  problem: Schema.String,
+}) {
+  override get message(): string {
+    return `execution ${JSON.stringify(this.id)} of ${JSON.stringify(this.workflow)} is ${this.state}: ${this.problem}`
+  }
+}
+
+/** An execution in a list. `ageMs` is the time that it has been in its state, if that is known. */
+export const Summary = Schema.Struct({
+  ...named,
+  state: Status,
+  ageMs: Schema.NullOr(Schema.Number),
+  isInterrupted: Schema.Boolean,
+  setbacks: Schema.Natural,
+  lastError: Schema.NullOr(Schema.String),
+})
+export type Summary = typeof Summary.Type
+
+const filter = { workflow: Schema.optionalKey(Schema.String) }
+const refusal = Schema.Union([ExecutionNotFound, WrongExecutionState])
+
+export const Procedures = RpcGroup.make(
+  // Within a state and a workflow, the oldest come first.
+  Rpc.make("List", {
+    payload: {
+      ...filter,
+      state: Schema.optionalKey(Status),
+      limit: Schema.optionalKey(Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: sweptRows }))),
+      after: Schema.optionalKey(Table.Cursor),
+    },
+    success: Schema.Struct({ executions: Schema.Array(Summary), next: Schema.NullOr(Table.Cursor) }),
+  }).annotate(ReadOnly, true),
+  Rpc.make("Show", {
+    payload: named,
+    success: Schema.Struct({ ...Summary.fields, payload: Schema.NullOr(Embedded), result: Schema.NullOr(Embedded) }),
+    error: ExecutionNotFound,
+  }).annotate(ReadOnly, true),
+  Rpc.make("Steps", { payload: { ...named, after: Schema.optionalKey(Schema.String) }, success: Page })
+    .annotate(ReadOnly, true),
+  // An execution that has failed or was cancelled starts from the beginning. Any other goes on from its steps.
+  Rpc.make("Retry", { payload: named, error: refusal }),
+  // With `force`, it ends at once, without a runner and so without its compensations.
+  Rpc.make("Cancel", { payload: { ...named, force: Schema.optionalKey(Schema.Boolean) }, error: refusal }),
+  // Deletes a portion of the executions in a state. Those that have not ended are cancelled by force first.
+  Rpc.make("Purge", {
+    payload: { ...filter, state: Status, olderThanMs: Schema.optionalKey(Millis) },
+    success: Schema.Struct({ purged: Schema.Natural, hasMore: Schema.Boolean }),
+  }),
+  // Deletes the deferreds that were completed for executions which have not started, among a portion of all steps.
+  Rpc.make("PurgeUnstarted", {
+    payload: { after: Schema.optionalKey(Table.Cursor) },
+    success: Schema.Struct({ purged: Schema.Natural, next: Schema.NullOr(Table.Cursor) }),
+  }),
+)
+
+const summariesOf = (execution: Execution, nowMs: number): ReadonlyArray<Summary> => {
+  const { id, interruption, problem: lastError = null, setbacks = 0, workflow } = execution
+  const [state, sinceMs] = [statusOf(execution), sinceMsOf(execution)]
+  const ageMs = sinceMs === undefined ? null : Math.max(nowMs - sinceMs, 0)
+  return state ? [{ workflow, id, state, ageMs, isInterrupted: interruption !== "none", setbacks, lastError }] : []
+}
+
+const lookUp = Effect.fnUntraced(
+  function* ({ executions }: State, { id, workflow }: Pick<Execution, "workflow" | "id">) {
+    const [execution, nowMs] = [find(executions, keyOf(workflow, id)), yield* Clock.currentTimeMillis]
+    const summary = execution && summariesOf(execution, nowMs)[0]
+    if (execution === undefined || summary === undefined) return yield* new ExecutionNotFound({ workflow, id })
+    const refuse = (problem: string) => new WrongExecutionState({ workflow, id, state: summary.state, problem })
+    return { execution, summary, refuse, nowMs }
+  },
+)
+
+/** The workflows that have executions in a state. Each costs O(log n). */
+export function* workflowsIn({ executions }: State, status: Status): Generator<string> {
+  const after = (gt?: readonly [Status, string]) => Table.first(executions, { index: "status", prefix: [status], gt })
+  for (let next = after(); Option.isSome(next); next = after([status, next.value.workflow])) yield next.value.workflow
+}
+
+/** Each may take a portion of steps with it. */
+const purgedAtOnce = 100
+
+/** A parent would start a child again whose result is gone. So a child that is cancelled here keeps that result. */
+const purge = (state: State, key: string, nowMs: number): Moved => {
+  const execution = Option.getOrThrow(Table.get(state.executions, key))
+  if (execution.stage._tag === "Ended") return clear(state, execution, false, nowMs)
+  const aborted = abort(state, execution, "an operator has purged it", nowMs)
+  return execution.parents.length > 0 ? aborted : andThen(aborted, (next) => purge(next, key, nowMs))
+}
+
+export const handlers: ReplicatedService.Handlers<RpcGroup.Rpcs<typeof Procedures>, State, string> = {
+  *List(state, { after, limit = 100, state: status, workflow }) {
+    const nowMs = yield* Clock.currentTimeMillis
+    const { next, rows } = status === undefined
+      ? Table.page(state.executions, { prefix: workflow === undefined ? "" : keyOf(workflow), after, limit })
+      : Table.page(state.executions, {
+        index: "status",
+        prefix: workflow === undefined ? [status] : [status, workflow],
+        after,
+        limit,
+      })
+    return [state, { executions: rows.flatMap((row) => summariesOf(row, nowMs)), next: Option.getOrNull(next) }]
+  },
+  *Show(state, asked) {
+    const { execution: { payload, stage }, summary } = yield* lookUp(state, asked)
+    return [state, { ...summary, payload: payload || null, result: "result" in stage ? stage.result : null }]
+  },
+  *Steps(state, { after, id, workflow }) {
+    return [state, pageOf(state, keyOf(workflow, id), after)]
+  },
+  *Retry(state, asked) {
+    const { execution, nowMs, refuse, summary } = yield* lookUp(state, asked)
+    if (["ready", "running", "completed"].includes(summary.state)) return yield* refuse("there is nothing to retry")
+    const fresh = withoutSetbacks(execution)
+    if (execution.stage._tag !== "Ended") return answering(resume(store(state, fresh), fresh, "none", nowMs), undefined)
+    if (execution.payload === "") {
+      return yield* refuse("an older version did not keep its payload; purge it, and execute it again")
+    }
+    return answering(clear(state, { ...fresh, interruption: "none" }, true, nowMs), undefined)
+  },
+  *Cancel(state, { force = false, ...asked }) {
+    const { execution, nowMs, refuse, summary } = yield* lookUp(state, asked)
+    if (summary.state === "cancelled") return [state, undefined]
+    if (execution.stage._tag === "Ended") return yield* refuse("it has ended already")
+    const cancelled = force
+      ? abort(state, execution, "an operator has cancelled it by force", nowMs)
+      : resume(state, execution, "safe", nowMs)
+    return answering(cancelled, undefined)
+  },
+  *Purge(state, { olderThanMs, state: status, workflow }) {
+    const nowMs = yield* Clock.currentTimeMillis
+    const old = Iterable.flatMap(
+      workflow === undefined ? workflowsIn(state, status) : [workflow],
+      (name) =>
+        Table.range(state.executions, {
+          index: "status",
+          prefix: [status, name],
+          lte: olderThanMs === undefined ? undefined : [status, name, nowMs - olderThanMs],
+        }),
+    )
+    const keys = Array.from(Iterable.take(old, purgedAtOnce), Struct.get("key"))
+    const moved = keys.reduce((moved: Moved, key) => andThen(moved, (next) => purge(next, key, nowMs)), [state, []])
+    return answering(moved, { purged: keys.length, hasMore: keys.length === purgedAtOnce })
+  },
+  *PurgeUnstarted(state, { after }) {
+    const { next, rows } = Table.page(state.steps, { after, limit: sweptRows })
+    const early = rows.filter(({ execution }) => !Table.has(state.executions, execution))
+    return [{ ...state, steps: without(state.steps, early) }, { purged: early.length, next: Option.getOrNull(next) }]
+  },
+}
