@@ -6,30 +6,31 @@
 import { Array } from "effect"
 import type { Status } from "../replicated/wire/messages.ts"
 
-/** The rows of a table, with its head. There are none if no node has named its services. */
+/** The rows of a table, with its head. Nodes that are too old to name their services share the last one. */
 export const rowsOfVersions = (
   nodes: ReadonlyArray<Pick<Status, "node" | "services">>,
 ): ReadonlyArray<ReadonlyArray<string>> => {
   const names = Array.dedupe(nodes.flatMap(({ services = [] }) => services.map(({ name }) => name))).sort()
   const rows = names.flatMap((service) => {
-    const running = nodes.map(({ node, services }) => ({
-      node,
-      version: services === undefined
-        ? "unknown"
-        : services.find(({ name }) => name === service)?.version ?? "not installed",
-    }))
+    const running = nodes.flatMap(({ node, services }) =>
+      services === undefined
+        ? []
+        : [{ node, version: services.find(({ name }) => name === service)?.version ?? "not installed" }]
+    )
     return Array.dedupe(running.map(({ version }) => version)).map((version) => [
       service,
       version,
       running.flatMap((one) => one.version === version ? [one.node] : []).join(", "),
     ])
   })
-  return rows.length === 0 ? [] : [["service", "version", "nodes"], ...rows]
+  const older = nodes.flatMap(({ node, services }) => services === undefined ? [node] : [])
+  const unknown = older.length === 0 ? [] : [["(all)", "unknown", older.join(", ")]]
+  return rows.length === 0 ? [] : [["service", "version", "nodes"], ...rows, ...unknown]
 }
 
 /** A warning for each service that the nodes run in different versions, given the rows of their table. */
 export const warningsOfVersions = ([_head, ...rows]: ReadonlyArray<ReadonlyArray<string>>): ReadonlyArray<string> => {
-  const names = rows.flatMap(([service, version]) => version === "unknown" ? [] : [service])
+  const names = rows.map(([service]) => service)
   return Array.dedupe(names.filter((name, at) => names.indexOf(name) < at)).map((name) =>
     `The nodes run different versions of service "${name}". Until you finish the deploy, writes that one of them could ` +
     "not apply are refused. If their unique indexes differ, that means all writes to the service."

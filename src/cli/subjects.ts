@@ -22,7 +22,7 @@ import {
 } from "../testing/campaign/mod.ts"
 import { Surroundings } from "../testing/campaign/services/Script.ts"
 import * as Protocols from "../serve/protocols.ts"
-import { readyMade as readyMadeServices } from "../serve/services.ts"
+import { builtIn } from "../serve/services.ts"
 import { Extensions } from "./Extensions.ts"
 
 /** The protocols besides the default one, on which services are tested too: as in `key-value-raft`. */
@@ -84,7 +84,7 @@ export const Subjects: Effect.Effect<ReadonlyArray<Subject>> = Effect.map(Extens
 
 /** Names an invariant that is about a service which the program does not run, if there is one. */
 export const problemWithInvariants = ({ invariants = [], services }: Extensions): string | undefined => {
-  const known = new Set([...services, ...readyMadeServices].map(({ name }) => name))
+  const known = new Set([...services, ...builtIn].map(({ name }) => name))
   for (const invariant of invariants) {
     const lacking = invariant.services.find(({ name }) => !known.has(name))
     if (lacking === undefined) continue

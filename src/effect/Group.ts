@@ -8,7 +8,6 @@ import { Effect, Layer, Predicate, Record, Schema } from "effect"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { ReplicatedClient, type ReplicatedService } from "../replicated/mod.ts"
 import { Server, ServerDisk, ServerNetwork } from "../serve/mod.ts"
-import { services } from "../services/stores/services.ts"
 
 export { layer as layerClient } from "../replicated/client/mod.ts"
 
@@ -38,10 +37,10 @@ export interface EmbeddedOptions {
 const failed = ({ message }: Server.ServerFailed) => new NodeFailed({ problem: message })
 
 const serverOf = Effect.fnUntraced(function* (options: EmbeddedOptions) {
-  const { onFailure = () => Effect.sync(() => process.exit(1)), services: own = [], settings = {} } = options
+  const { onFailure = () => Effect.sync(() => process.exit(1)), services = [], settings = {} } = options
   return Server.layer({
     settings: { ...yield* Server.readSettings(), ...Record.filter(settings, Predicate.isNotUndefined) },
-    services: [...services, ...own],
+    services,
     onFailure: (cause) => Effect.andThen(Effect.logFatal(failed(cause).message), () => onFailure(failed(cause))),
   })
 })

@@ -20,7 +20,7 @@ import * as Node from "./node.ts"
 import { withFormat } from "./observability/logging.ts"
 import * as Protocols from "./protocols.ts"
 import { run } from "./running.ts"
-import { readyMade } from "./services.ts"
+import * as Services from "./services.ts"
 import { cautionsOf } from "./settings/cautions.ts"
 import { checkEnvironment } from "./settings/environment.ts"
 import { gather, parse, selfOf } from "./settings/load.ts"
@@ -47,7 +47,7 @@ export type Settings = { readonly [name in keyof Checked]?: unknown }
 export interface Options extends Application.Application {
   /** The node's settings. It reads no others: use `readSettings` for the environment and for a file. */
   readonly settings: Settings
-  /** Services besides the ready-made ones. They must be the same on every node. Default: none. */
+  /** Services besides the built-in ones. They must be the same on every node. Default: none. */
   readonly services?: ReadonlyArray<ReplicatedService.Any>
   /**
    * Protocols besides the built-in ones. They must be the same on every node. The setting `protocol` chooses among all
@@ -111,7 +111,7 @@ const make = Effect.fnUntraced(function* (options: Options) {
   const { onFailure = exit, protocols: ownProtocols = [], services: ownServices = [], spans = false } = options
   const settings = yield* parse(options.settings)
   const protocols = yield* Protocols.including(ownProtocols)
-  const services = [...readyMade, ...ownServices]
+  const services = Services.including(ownServices)
   yield* checkServices({ id: settings.node, services })
   return yield* start({ ...options, settings, protocols, services, spans }, onFailure).pipe(withFormat(settings))
 }, Effect.mapError(failed))

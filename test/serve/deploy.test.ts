@@ -108,6 +108,24 @@ describe("During a deploy", () => {
       expect(failures).toEqual(new Map())
     })))
 
+  it.effect("a node that lacks a service can read a snapshot, unless a call has used that service", () =>
+    simulate(Effect.gen(function* () {
+      const running = (...services: ReadonlyArray<ReplicatedService.Any>) =>
+        founder("a", "a", { services, settings: { snapshotBytes: "64Ki" } })
+      const programs = { a: running(Old, Extra) }
+      const { failures, on, put, restart, status } = yield* machines(programs)
+      yield* (yield* on("a")(Old.client)).Add({ by: 1 })
+      yield* put("a", "long", "x".repeat(65_536))
+      yield* Effect.sleep("1 second")
+      expect((yield* status("a")).snapshotEnd).toBeGreaterThan(0)
+      programs.a = running(Old)
+      yield* restart("a")
+      expect(failures).toEqual(new Map())
+      programs.a = running(Extra)
+      yield* restart("a")
+      expect(failures.get("a")).toContain(`the snapshot has a state of service "Tally"`)
+    })))
+
   it.effect("a member that is down still counts, until it comes back with the new version", () =>
     simulate(Effect.gen(function* () {
       const { failures, programs, restart, site, tally } = yield* halfway
@@ -163,13 +181,12 @@ describe("During a deploy", () => {
     simulate(Effect.gen(function* () {
       const { status } = yield* halfway
       const rows = rowsOfVersions([...yield* Effect.forEach("abc", status), { node: id("d") }])
-      expect(rows.filter(([service]) => service === "Tally" || service === "Extra")).toEqual([
+      expect(rows.filter(([service]) => service === "Tally" || service === "Extra" || service === "(all)")).toEqual([
         ["Extra", expect.stringMatching(/^[0-9a-f]{8}$/), "a"],
         ["Extra", "not installed", "b, c"],
-        ["Extra", "unknown", "d"],
         ["Tally", expect.stringMatching(/^2 \([0-9a-f]{8}\)$/), "a"],
         ["Tally", expect.stringMatching(/^[0-9a-f]{8}$/), "b, c"],
-        ["Tally", "unknown", "d"],
+        ["(all)", "unknown", "d"],
       ])
       expect(warningsOfVersions(rows).map((warning) => /different versions of service "(\w+)"/.exec(warning)?.[1]))
         .toEqual(["Extra", "Tally"])

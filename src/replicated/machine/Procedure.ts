@@ -4,6 +4,7 @@
  * @module
  */
 import { Context, Result, Schema, type SchemaAST } from "effect"
+import { memoize } from "effect/Function"
 import type * as Rpc from "effect/rpc/Rpc"
 import { isStreamSchema } from "effect/rpc/RpcSchema"
 import * as Storable from "../../model/storable/Storable.ts"
@@ -170,8 +171,7 @@ const usesOf = ({ uses = [] }: Any, refuse: Refuse): Compiled["uses"] => {
   return new Map(sorted.map(({ name, rpcs }) => [name, [...rpcs.requests.keys()]]))
 }
 
-/** Prepares a service for running. Throws if it is invalid. */
-export const compile = (service: Any): Compiled => {
+const compiled = (service: Any): Compiled => {
   const { changes, gauges = {}, initial, name, rpcs } = service
   const refuse = (problem: string) => new Error(`service "${name}": ${problem}`)
   // The state is checked when a handler returns it. Snapshots must still accept states that an older version let
@@ -212,3 +212,6 @@ export const compile = (service: Any): Compiled => {
     deadlines: timedOf(service, refuse),
   }
 }
+
+/** Prepares a service for running, once for all replicas of the process. Throws if it is invalid. */
+export const compile: (service: Any) => Compiled = memoize(compiled)

@@ -16,7 +16,6 @@ import type { Frame } from "./Frame.ts"
 import type { Step } from "./Pending.ts"
 import type { Compiled, OnDefect, Procedure } from "./Procedure.ts"
 import { ServiceDigests } from "./digest/ServiceDigests.ts"
-import * as Rules from "./Rules.ts"
 import type { Body, Call } from "./Service.ts"
 import type { Work } from "./snapshot/Work.ts"
 import { type Handled, imageFields, type OnCopy, State, type StateImage } from "./State.ts"
@@ -31,8 +30,6 @@ export type OnChanges = (service: string, index: number, changes: Changes) => vo
 /** The part of a snapshot for a service. */
 export interface ServiceInstanceImage extends StateImage, DueImage {
   readonly name: string
-  /** Nothing has changed the service yet. So a node that lacks it, in the middle of a deploy, loses nothing. */
-  readonly isUnused?: true
   readonly changes: typeof ChangesImage.Type
 }
 export const ServiceInstanceImage: Schema.Codec<ServiceInstanceImage, unknown> = Schema.Struct({
@@ -40,7 +37,6 @@ export const ServiceInstanceImage: Schema.Codec<ServiceInstanceImage, unknown> =
   ...imageFields,
   due: Schema.NullOr(Schema.Number),
   skipped: Schema.optionalKey(Skipped),
-  isUnused: Schema.optionalKey(Schema.Literal(true)),
   changes: ChangesImage,
 })
 
@@ -52,8 +48,8 @@ export class ServiceInstance {
   digests: ServiceDigests
   readonly service: Compiled
   readonly dueWork: DueWork<Frame<ServiceInstance>>
-  /** Whether it still has its initial state, and no changes. */
-  private isUnused = true
+  /** Whether an entry of the log has run one of its handlers. Until then, a node that lacks the service loses nothing. */
+  isUsed = false
   private state: State
   private readonly onDefect: OnDefect
   private readonly onChanges: OnChanges
@@ -74,7 +70,10 @@ export class ServiceInstance {
     this.digests = new ServiceDigests(service)
     this.dueWork = new DueWork(service, {
       state: () => this.state,
-      run: (where, frame, handle) => this.run(where, frame, (state, call) => handle(state, call)),
+      run: (where, frame, handle) => {
+        this.isUsed = true
+        return this.run(where, frame, (state, call) => handle(state, call))
+      },
       commit: (state, changes, frame) => this.commit(state, changes, frame, this.digests.samples(undefined)),
       onDefect,
       onCopy,
@@ -86,7 +85,6 @@ export class ServiceInstance {
       name: this.service.name,
       ...this.state.image,
       ...this.dueWork.image,
-      ...this.isUnused && { isUnused: true },
       changes: this.history.image,
     }
   }
@@ -113,7 +111,7 @@ export class ServiceInstance {
   }
 
   private install(state: State, history: ChangeHistory, image: ServiceInstanceImage | undefined): void {
-    this.isUnused = image === undefined || image.isUnused === true
+    this.isUsed = image !== undefined
     this.history = history
     this.state = state
     this.digests = new ServiceDigests(this.service)
@@ -134,8 +132,6 @@ export class ServiceInstance {
   /** Begins a batch, and follows its rules from now on. */
   follow(rules: number): void {
     this.dueWork.follow(rules)
-    // Under those rules a handler may change the state in place, unnoticed.
-    if (rules === Rules.first) this.isUnused = false
     const fault = this.state.follow(rules)
     if (fault !== undefined) this.onDefect(this.service.name, fault)
   }
@@ -163,6 +159,7 @@ export class ServiceInstance {
     }
     try {
       if (isReadOnly) this.state.settle()
+      else this.isUsed = true
       const { exit, given } = this.run(
         fullName,
         frame,
@@ -244,7 +241,6 @@ export class ServiceInstance {
     if (state === this.state.value) return
     const advice = this.bulk.adviceOn(state, this.state.value)
     if (advice !== undefined) this.onSlowState(this.service.name, advice)
-    this.isUnused = false
     this.state.become(state)
     if (this.digests.isDueAfterChange()) this.digest()
     this.dueWork.schedule()
@@ -252,7 +248,6 @@ export class ServiceInstance {
 
   private publish({ changes, encoded, isSampled }: Step<ServiceInstance>, limits: Limits): void {
     if (encoded.length === 0) return
-    this.isUnused = false
     if (isSampled) this.digests.changed(encoded)
     const index = this.history.next
     this.history.append(encoded, limits, changes)

@@ -276,7 +276,7 @@ export class StateMachine implements Moment {
     const { adoptedRules, batches, history, limits, nowMs, ordinal, origin, services, sessions, since, unique = [] } =
       image
     const images = new Map(services.map((image) => [image.name, image]))
-    const strange = services.find(({ isUnused, name }) => !this.services.has(name) && isUnused !== true)
+    const strange = services.find(({ name }) => !this.services.has(name))
     if (strange !== undefined) {
       throw new UnsupportedEntry({
         problem: `the snapshot has a state of service "${strange.name}", which this node lacks`,

@@ -41,6 +41,12 @@ const inMemory = (end: Slot.Slot): SnapshotDraft => {
   return { add: (part) => rest.push(part), finish: (first) => ({ end, parts: [first, ...rest] }) }
 }
 
+/** Leaves out the services that nothing has used, so that a node which lacks them can read the snapshot during a deploy. */
+const imageOf = ({ image, services }: StateMachine): StateMachineImage => ({
+  ...image,
+  services: image.services.filter(({ name }) => services.get(name)?.isUsed),
+})
+
 /** Decides when a snapshot is due, and writes it while the machine goes on. */
 export class Compactor {
   /** The end of the latest snapshot, and its length in UTF-16 units; 0 without a snapshot. */
@@ -113,8 +119,8 @@ export class Compactor {
     }
     try {
       return machine.isFrozen
-        ? inSlices(into(draft(end), machine.image), restAfterSync)
-        : Effect.succeed(finish(into(inMemory(end), machine.image)))
+        ? inSlices(into(draft(end), imageOf(machine)), restAfterSync)
+        : Effect.succeed(finish(into(inMemory(end), imageOf(machine))))
     } catch (defect) {
       return Effect.fail(defect)
     }

@@ -11,7 +11,7 @@ import * as Http from "../../services/http/mod.ts"
 import { path as backupPath } from "../backup/format.ts"
 import * as Backup from "../backup/route.ts"
 import { Members } from "../membership/Members.ts"
-import { NodeServices, readyMade } from "../services.ts"
+import { builtIn, NodeServices } from "../services.ts"
 import type { Member } from "../settings/Member.ts"
 import type { Settings } from "../settings/settings.ts"
 import { Version } from "../version.ts"
@@ -50,7 +50,9 @@ const originsOf = (members: ReadonlyArray<Member>, { tls }: Server.Options): Rea
 const makeRoutes = Effect.fnUntraced(function* ({ node, token }: Settings) {
   const replica = yield* Replica
   const context = yield* Effect.context<never>()
-  const own = (yield* NodeServices).filter((service) => !readyMade.includes(service))
+  const all = yield* NodeServices
+  const own = all.filter((service) => !builtIn.includes(service))
+  const readyMade = all.filter((service) => builtIn.includes(service))
   const api = yield* Http.make({ readyMade, own, replica })
   const services: Handler = (request, guest) =>
     api(request, { guest, showsToken: Option.isSome(token) && guest === undefined })

@@ -32,7 +32,7 @@ const maxParamLength = 2 ** 14
 
 /** The services that the API offers under `/v1/services`. */
 export interface Options {
-  /** Services with endpoints of their own. The API's description does not list them a second time. */
+  /** Services that come with Synod. They have endpoints or clients of their own, so the API's description omits them. */
   readonly readyMade: ReadonlyArray<Any>
   readonly own: ReadonlyArray<Any>
   /** Says whether the cluster can take calls with a key. Default: it can. */

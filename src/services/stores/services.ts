@@ -11,5 +11,5 @@ import { Queues } from "./queue/service.ts"
 import { RateLimits } from "./rate-limiter/service.ts"
 import { Workflows } from "./workflow/service.ts"
 
-/** The services that every node of the group must run. For a cluster beside the application, pass them to `main`. */
+/** The services of the stores. Every deployed node runs them. Only a `Replica.layer` of your own needs this list. */
 export const services: ReadonlyArray<ReplicatedService.Any> = [RateLimits, Circuits, Values, Queues, Shards, Workflows]

@@ -469,14 +469,9 @@ describe("StateMachine: images", () => {
     expect(other.query("Counter.Get")).toEqual({ _tag: "Success", value: 3 })
   })
 
-  it("an image with a service that this replica lacks is refused, once a call has changed that service", () => {
-    const one = new Bench(Counter, Misfit)
-    const session = one.open()
-    const other = new Bench(Misfit)
-    other.machine.restore(Image.decode(one.image))
-    expect(other.machine.sessions.size).toBe(1)
-    one.call(session, "Counter.Add", { by: 3 })
-    one.machine.restore(Image.decode(one.image))
+  it("an image with a service that this replica lacks is refused", () => {
+    const [one, other] = [new Bench(Counter, Misfit), new Bench(Misfit)]
+    one.call(one.open(), "Counter.Add", { by: 3 })
     expect(() => other.machine.restore(Image.decode(one.image))).toThrow(/service "Counter"/)
   })
 

@@ -80,7 +80,17 @@ describe("Replica: snapshots", () => {
       Effect.gen(function* () {
         const Rows = Table.schema(Schema.String, { key: (row) => row })
         const initial = Table.fromIterable(Rows, Array.from({ length: 8000 }, (_, at) => `${at}`.repeat(250)))
-        const Large = ReplicatedService.make("Large", { rpcs: RpcGroup.make(), state: Rows, initial, handlers: {} })
+        const Large = ReplicatedService.make("Large", {
+          rpcs: RpcGroup.make(),
+          state: Rows,
+          initial,
+          handlers: {},
+          // A snapshot holds only the services that have run.
+          deadlines: {
+            next: (rows) => Table.has(rows, "") ? undefined : 0,
+            onDue: (rows) => Effect.succeed([Table.set(rows, "")]),
+          },
+        })
         const options = { services: [Counter, Large], compactAfterLength: 1 }
         const patron = yield* patronOn(log, options)
         const session = yield* patron.open
