@@ -8,7 +8,7 @@ import { CircuitBreaker } from "effect/persistence"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
 import { keepRenewing } from "../renewing.ts"
-import { leaseMsOf, toMs } from "../../services/stores/time.ts"
+import { foreverMs, leaseMsOf, toMs } from "../../services/stores/time.ts"
 import { Circuits } from "../../services/stores/circuit-breaker/service.ts"
 
 /** The options of the store. */
@@ -25,6 +25,9 @@ const orStoreError = Effect.mapError((cause) =>
   })
 )
 
+/** What is left of an infinite duration is infinite. */
+const left = (ms: number): Duration.Duration => ms > foreverMs / 2 ? Duration.infinity : Duration.millis(ms)
+
 const make = Effect.fnUntraced(function* ({ idleTimeToLive = "1 hour", probeLease = "10 seconds" }: Options) {
   const circuits = yield* Circuits.client
   const leaseMs = yield* leaseMsOf("probeLease", probeLease)
@@ -34,7 +37,7 @@ const make = Effect.fnUntraced(function* ({ idleTimeToLive = "1 hour", probeLeas
       const answer = yield* orStoreError(circuits.Admit({ key, idleMs, leaseMs }))
       if (answer._tag === "Refused") {
         const reason = answer.phase === "Open"
-          ? new CircuitBreaker.CircuitOpen({ key, retryAfter: Duration.millis(answer.blockedMs) })
+          ? new CircuitBreaker.CircuitOpen({ key, retryAfter: left(answer.blockedMs) })
           : new CircuitBreaker.CircuitHalfOpen({ key })
         return yield* new CircuitBreaker.CircuitBreakerError({ reason })
       }
@@ -60,7 +63,7 @@ const make = Effect.fnUntraced(function* ({ idleTimeToLive = "1 hour", probeLeas
           case "Closed":
             return { _tag: phase, key }
           case "Open":
-            return { _tag: phase, key, retryAfter: Duration.millis(blockedMs), consecutiveOpenings: openings }
+            return { _tag: phase, key, retryAfter: left(blockedMs), consecutiveOpenings: openings }
           case "HalfOpen":
             return { _tag: phase, key, probing: blockedMs > 0, consecutiveOpenings: openings }
         }

@@ -23,21 +23,25 @@ const finite = (limit: number): number => Math.min(limit, Number.MAX_SAFE_INTEGE
 
 const tooManyRequests = 429
 
-/** Counts tokens in the group, by the group's clock. A call takes its tokens once, even if the leader changes. */
+/** Counts tokens in the group, by its leader's wall clock. A call takes its tokens once, even if the leader changes. */
 export const layer: Layer.Layer<RateLimiter.RateLimiterStore, never, ReplicatedClient> = Layer.effect(
   RateLimiter.RateLimiterStore,
   Effect.map(RateLimits.client, (limits) =>
     RateLimiter.RateLimiterStore.of({
       fixedWindow: ({ key, limit, refillRate, tokens }) =>
-        orStoreError(limits.FixedWindow({
+        limits.FixedWindow({
           key,
           tokens,
           limit: limit === undefined ? null : finite(limit),
           refillMs: refillMsOf(refillRate),
-        })),
+        }).pipe(
+          orStoreError,
+          Effect.map(([count, leftMs]) => [count, leftMs > 0 && !Duration.isFinite(refillRate) ? Infinity : leftMs]),
+        ),
       tokenBucket: ({ allowOverflow: mayOwe, key, limit, refillRate, tokens }) =>
-        orStoreError(
-          limits.TokenBucket({ key, tokens, mayOwe, limit: finite(limit), refillMs: refillMsOf(refillRate) }),
+        limits.TokenBucket({ key, tokens, mayOwe, limit: finite(limit), refillMs: refillMsOf(refillRate) }).pipe(
+          orStoreError,
+          Effect.map(([remaining, sinceRefillMs]) => [limit === Infinity ? limit : remaining, sinceRefillMs]),
         ),
       adaptiveConsume: ({ fallbackWindow, key, tokens }) =>
         Effect.map(

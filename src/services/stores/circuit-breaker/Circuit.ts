@@ -5,6 +5,12 @@
  */
 import { Schema } from "effect"
 
+/** The present on both clocks. The lease of a probe goes by the service's time, and everything else by the date. */
+export interface Now {
+  readonly timeMs: number
+  readonly dateMs: number
+}
+
 /** `openings` counts how often the circuit has opened in a row. `openMs` is for how long it did so last. */
 export const Circuit = Schema.Union([
   Schema.TaggedStruct("Closed", {
@@ -16,7 +22,7 @@ export const Circuit = Schema.Union([
     outcomes: Schema.String,
   }),
   Schema.TaggedStruct("Open", { openings: Schema.Number, openMs: Schema.Number, untilMs: Schema.Number }),
-  /** A probe holds a lease until `untilMs`. */
+  /** A probe holds a lease until `untilMs`, which is 0 once it has given the lease back. */
   Schema.TaggedStruct("HalfOpen", { openings: Schema.Number, openMs: Schema.Number, untilMs: Schema.Number }),
 ])
 export type Circuit = typeof Circuit.Type
@@ -38,14 +44,17 @@ export const closed = (openings = 0, forgivenAtMs = 0): Circuit => ({
 })
 
 /** How long the circuit still refuses calls. */
-export const blockedMs = (circuit: Circuit, nowMs: number): number =>
-  circuit._tag === "Closed" ? 0 : Math.max(0, circuit.untilMs - nowMs)
+export const blockedMs = (circuit: Circuit, { dateMs, timeMs }: Now): number =>
+  circuit._tag === "Closed" ? 0 : Math.max(0, circuit.untilMs - (circuit._tag === "Open" ? dateMs : timeMs))
+
+/** Whether a probe has been admitted, and has not reported. Its lease may have run out. */
+export const hasProbe = (circuit: Circuit): boolean => circuit._tag === "HalfOpen" && circuit.untilMs > 0
 
 /** Admits a call. Unless the circuit is closed, that call is its probe. */
-export const admit = (circuit: Circuit, leaseMs: number, nowMs: number): Circuit =>
+export const admit = (circuit: Circuit, leaseMs: number, { dateMs, timeMs }: Now): Circuit =>
   circuit._tag === "Closed"
-    ? { ...circuit, openings: nowMs < circuit.forgivenAtMs ? circuit.openings : 0 }
-    : { ...circuit, _tag: "HalfOpen", untilMs: nowMs + leaseMs }
+    ? { ...circuit, openings: dateMs < circuit.forgivenAtMs ? circuit.openings : 0 }
+    : { ...circuit, _tag: "HalfOpen", untilMs: timeMs + leaseMs }
 
 interface Report {
   readonly outcome: typeof Outcome.Type
@@ -54,12 +63,12 @@ interface Report {
 }
 
 /** Counts the outcome of an admitted call. */
-export const record = (circuit: Circuit, { openMs, outcome, policy }: Report, nowMs: number): Circuit => {
-  const opened: Circuit = { _tag: "Open", openings: circuit.openings + 1, openMs, untilMs: nowMs + openMs }
+export const record = (circuit: Circuit, { openMs, outcome, policy }: Report, { dateMs }: Now): Circuit => {
+  const opened: Circuit = { _tag: "Open", openings: circuit.openings + 1, openMs, untilMs: dateMs + openMs }
   if (circuit._tag === "Open") return circuit
   if (circuit._tag === "HalfOpen") {
-    if (outcome === "Ignored") return { ...circuit, untilMs: nowMs }
-    return outcome === "Failure" ? opened : closed(circuit.openings, nowMs + circuit.openMs)
+    if (outcome === "Ignored") return { ...circuit, untilMs: 0 }
+    return outcome === "Failure" ? opened : closed(circuit.openings, dateMs + circuit.openMs)
   }
   if (outcome === "Ignored") return circuit
   const failuresInARow = outcome === "Failure" ? circuit.failuresInARow + 1 : 0

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Clock, Random, Schema } from "effect"
+import { Clock, Effect, Metric, Option, Random, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { unchecked } from "../../../model/storable/Storable.ts"
 import * as Table from "../../../model/Table.ts"
@@ -11,7 +11,7 @@ import { ReplicatedService } from "../../../replicated/mod.ts"
 import { letIn } from "../letIn.ts"
 import { find, sweep, without } from "../rows.ts"
 import { Millis } from "../time.ts"
-import { admit, blockedMs, Circuit, closed, Outcome, record, TripPolicy } from "./Circuit.ts"
+import { admit, blockedMs, Circuit, closed, hasProbe, type Now, Outcome, record, TripPolicy } from "./Circuit.ts"
 
 const Row = Schema.Struct({
   key: Schema.String,
@@ -21,14 +21,32 @@ const Row = Schema.Struct({
   expiresAtMs: Schema.Number,
 })
 
-const Rows = Table.schema(Row, { key: ({ key }) => key, due: ({ expiresAtMs }) => expiresAtMs }).annotate(unchecked)
+const Rows = Table.schema(Row, { key: ({ key }) => key, dueDate: ({ expiresAtMs }) => expiresAtMs }).annotate(unchecked)
 
 const rowOf = (
   { idleMs, key }: { readonly key: string; readonly idleMs: number },
   circuit: Circuit,
   generation: number,
-  nowMs: number,
-): typeof Row.Type => ({ key, circuit, generation, expiresAtMs: nowMs + blockedMs(circuit, nowMs) + idleMs })
+  now: Now,
+): typeof Row.Type => ({ key, circuit, generation, expiresAtMs: now.dateMs + blockedMs(circuit, now) + idleMs })
+
+/** The row of a key, and the present. A row that has expired may still wait for its turn to be removed. */
+function* lookUp(rows: typeof Rows.Type, key: string, { dateMs }: ReplicatedService.Call) {
+  const [row, timeMs] = [find(rows, key), yield* Clock.currentTimeMillis]
+  const now: Now = { timeMs, dateMs: dateMs ?? timeMs }
+  return [row !== undefined && now.dateMs < row.expiresAtMs ? row : undefined, now] as const
+}
+
+const lostLeases = Metric.counter("synod_circuit_lost_leases_total", {
+  description: "Probes of a circuit that were replaced because their process had fallen silent.",
+  incremental: true,
+})
+
+const noteLostLease = (key: string): Effect.Effect<void> =>
+  Effect.andThen(
+    Effect.logWarning(`the probe of the circuit "${key}" has lost its lease, and another call takes its place`),
+    Metric.update(lostLeases, 1),
+  )
 
 const Phase = Schema.Literals(["Closed", "Open", "HalfOpen"])
 const used = { key: Schema.String, idleMs: Millis }
@@ -48,45 +66,53 @@ export const Circuits = ReplicatedService.make("EffectCircuits", {
       payload: { ...used, generation: Schema.Int, outcome: Outcome, policy: TripPolicy, openMs: Millis },
       success: Schema.NullOr(Schema.Struct({ from: Phase, to: Phase, openings: Schema.Natural })),
     }),
-    // Not read-only: a query sees only the time of the latest entry of the log.
+    // Not read-only, because released clients send it as a call.
     Rpc.make("Inspect", {
       payload: { key: Schema.String },
       success: Schema.Struct({ phase: Phase, blockedMs: Schema.Finite, openings: Schema.Natural }),
     }),
+    // For operators: a circuit may stay open for ever.
+    Rpc.make("Sweep", { payload: { prefix: Schema.String }, success: Schema.Natural }),
   ),
   state: Rows,
   initial: Table.empty(Rows),
   handlers: {
-    *Admit(rows, asked) {
-      const [row, nowMs] = [find(rows, asked.key), yield* Clock.currentTimeMillis]
+    *Admit(rows, asked, call) {
+      const [row, now] = yield* lookUp(rows, asked.key, call)
       const before = row?.circuit ?? closed()
-      if (blockedMs(before, nowMs) > 0) {
-        return [rows, { _tag: "Refused", phase: before._tag, blockedMs: blockedMs(before, nowMs) }]
+      if (blockedMs(before, now) > 0) {
+        return [rows, { _tag: "Refused", phase: before._tag, blockedMs: blockedMs(before, now) }]
       }
-      const circuit = admit(before, asked.leaseMs, nowMs)
+      if (hasProbe(before)) yield* noteLostLease(asked.key)
+      const circuit = admit(before, asked.leaseMs, now)
       const generation = row?.circuit._tag === "Closed" ? row.generation : yield* Random.nextInt
       return [
-        Table.set(rows, rowOf(asked, circuit, generation, nowMs)),
+        Table.set(rows, rowOf(asked, circuit, generation, now)),
         { _tag: "Admitted", from: before._tag, generation, openings: circuit.openings },
       ]
     },
-    *Renew(rows, asked) {
-      const [row, nowMs] = [find(rows, asked.key), yield* Clock.currentTimeMillis]
+    *Renew(rows, asked, call) {
+      const [row, now] = yield* lookUp(rows, asked.key, call)
       if (row?.generation !== asked.generation) return [rows, undefined]
-      return [Table.set(rows, rowOf(asked, admit(row.circuit, asked.leaseMs, nowMs), row.generation, nowMs)), undefined]
+      return [Table.set(rows, rowOf(asked, admit(row.circuit, asked.leaseMs, now), row.generation, now)), undefined]
     },
-    *Record(rows, report) {
-      const [row, nowMs] = [find(rows, report.key), yield* Clock.currentTimeMillis]
+    *Record(rows, report, call) {
+      const [row, now] = yield* lookUp(rows, report.key, call)
       if (row?.generation !== report.generation) return [rows, null]
-      const circuit = record(row.circuit, report, nowMs)
+      const circuit = record(row.circuit, report, now)
       const [from, to] = [row.circuit._tag, circuit._tag]
       const generation = from === "Closed" && to === "Closed" ? row.generation : yield* Random.nextInt
       const move = from === to ? null : { from, to, openings: circuit.openings }
-      return [Table.set(rows, rowOf(report, circuit, generation, nowMs)), move]
+      return [Table.set(rows, rowOf(report, circuit, generation, now)), move]
     },
-    *Inspect(rows, { key }) {
-      const [circuit, nowMs] = [find(rows, key)?.circuit ?? closed(), yield* Clock.currentTimeMillis]
-      return [rows, { phase: circuit._tag, blockedMs: blockedMs(circuit, nowMs), openings: circuit.openings }]
+    *Inspect(rows, { key }, call) {
+      const [row, now] = yield* lookUp(rows, key, call)
+      const circuit = row?.circuit ?? closed()
+      return [rows, { phase: circuit._tag, blockedMs: blockedMs(circuit, now), openings: circuit.openings }]
+    },
+    *Sweep(rows, { prefix }) {
+      const swept = sweep(Table.range(rows, { prefix }))
+      return [without(rows, swept), swept.length]
     },
   },
   *onDue(rows, { key }) {
@@ -94,10 +120,10 @@ export const Circuits = ReplicatedService.make("EffectCircuits", {
   },
   deadlines: {
     isReplaced: true,
-    next: Table.nextDueMs,
+    next: (rows) => Option.getOrUndefined(Table.first(rows, { index: "dueDate" }))?.expiresAtMs,
     *onDue(rows) {
-      return [without(rows, sweep(Table.range(rows, { index: "due", lte: yield* Clock.currentTimeMillis })))]
+      return [without(rows, sweep(Table.range(rows, { index: "dueDate", lte: yield* Clock.currentTimeMillis })))]
     },
   },
-  whenFull: { Renew: letIn, Record: letIn, Inspect: letIn },
+  whenFull: { Renew: letIn, Record: letIn, Inspect: letIn, Sweep: letIn },
 })

@@ -1,13 +1,14 @@
 /**
- * Rate limits as a replicated service.
+ * Rate limits as a replicated service. All its times go by the date.
  *
  * @module
  */
-import { Clock, Schema } from "effect"
+import { Clock, Option, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { unchecked } from "../../../model/storable/Storable.ts"
 import * as Table from "../../../model/Table.ts"
 import { ReplicatedService } from "../../../replicated/mod.ts"
+import { letIn } from "../letIn.ts"
 import { find, sweep, without } from "../rows.ts"
 import { Millis, wholeMs } from "../time.ts"
 import { Adaptation, learn, pace } from "./adapting.ts"
@@ -28,7 +29,7 @@ const dueMsOf = ({ adaptation, bucket, window }: Limit): number => {
   return wholeMs(Math.ceil(lastMs / 1000) * 1000)
 }
 
-const Limits = Table.schema(Limit, { key: ({ key }) => key, due: dueMsOf }).annotate(unchecked)
+const Limits = Table.schema(Limit, { key: ({ key }) => key, dueDate: dueMsOf }).annotate(unchecked)
 
 const unexpired = <A extends { readonly expiresAtMs: number }>(count: A | undefined, nowMs: number): A | undefined =>
   count !== undefined && nowMs < count.expiresAtMs ? count : undefined
@@ -56,22 +57,24 @@ export const RateLimits = ReplicatedService.make("EffectRateLimits", {
       }),
     }),
     Rpc.make("Learn", { payload: { ...asked, epoch: Schema.Finite, retryAfterMs: Millis } }),
+    // For operators: a window may never end.
+    Rpc.make("Sweep", { payload: { prefix: Schema.String }, success: Schema.Natural }),
   ),
   state: Limits,
   initial: Table.empty(Limits),
   handlers: {
-    *FixedWindow(limits, { key, ...demand }) {
-      const [limit, nowMs] = [find(limits, key), yield* Clock.currentTimeMillis]
+    *FixedWindow(limits, { key, ...demand }, call) {
+      const [limit, nowMs] = [find(limits, key), call.dateMs ?? (yield* Clock.currentTimeMillis)]
       const [window, answer] = takeFromWindow(unexpired(limit?.window, nowMs), demand, nowMs)
       return [Table.set(limits, { ...limit, key, window }), answer]
     },
-    *TokenBucket(limits, { key, ...demand }) {
-      const [limit, nowMs] = [find(limits, key), yield* Clock.currentTimeMillis]
+    *TokenBucket(limits, { key, ...demand }, call) {
+      const [limit, nowMs] = [find(limits, key), call.dateMs ?? (yield* Clock.currentTimeMillis)]
       const [bucket, answer] = takeFromBucket(unexpired(limit?.bucket, nowMs), demand, nowMs)
       return [Table.set(limits, { ...limit, key, bucket }), answer]
     },
-    *Pace(limits, { key, ...demand }) {
-      const [limit, nowMs] = [find(limits, key), yield* Clock.currentTimeMillis]
+    *Pace(limits, { key, ...demand }, call) {
+      const [limit, nowMs] = [find(limits, key), call.dateMs ?? (yield* Clock.currentTimeMillis)]
       const known = unexpired(limit?.adaptation, nowMs)
       if (known === undefined) return [limits, { phase: "inactive", epoch: 0, delayMs: 0 }]
       const [adaptation, delayMs] = pace(known, demand, nowMs)
@@ -81,10 +84,14 @@ export const RateLimits = ReplicatedService.make("EffectRateLimits", {
         delayMs,
       }]
     },
-    *Learn(limits, { key, ...refusal }) {
-      const [limit, nowMs] = [find(limits, key), yield* Clock.currentTimeMillis]
+    *Learn(limits, { key, ...refusal }, call) {
+      const [limit, nowMs] = [find(limits, key), call.dateMs ?? (yield* Clock.currentTimeMillis)]
       const adaptation = learn(unexpired(limit?.adaptation, nowMs), refusal, nowMs)
       return [Table.set(limits, { ...limit, key, adaptation }), undefined]
+    },
+    *Sweep(limits, { prefix }) {
+      const swept = sweep(Table.range(limits, { prefix }))
+      return [without(limits, swept), swept.length]
     },
   },
   *onDue(limits, { key }) {
@@ -92,9 +99,10 @@ export const RateLimits = ReplicatedService.make("EffectRateLimits", {
   },
   deadlines: {
     isReplaced: true,
-    next: Table.nextDueMs,
+    next: (limits) => Option.getOrUndefined(Option.map(Table.first(limits, { index: "dueDate" }), dueMsOf)),
     *onDue(limits) {
-      return [without(limits, sweep(Table.range(limits, { index: "due", lte: yield* Clock.currentTimeMillis })))]
+      return [without(limits, sweep(Table.range(limits, { index: "dueDate", lte: yield* Clock.currentTimeMillis })))]
     },
   },
+  whenFull: { Sweep: letIn },
 })
