@@ -9,7 +9,8 @@ import { KeyValueStore } from "effect/persistence"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
 import { sweptRows } from "../../services/stores/rows.ts"
-import { type Value, Values } from "../../services/stores/key-value/service.ts"
+import { digestOf, type Value, Values } from "../../services/stores/key-value/service.ts"
+import { orOlder } from "../calls.ts"
 
 const valueOf = (given: string | Uint8Array): Value =>
   typeof given === "string" ? { text: given, isBase64: false } : { text: Base64.encode(given), isBase64: true }
@@ -33,7 +34,18 @@ const make = Effect.map(Values.client, (values) => {
       const expected = yield* values.Get({ key })
       if (expected === null) return undefined
       const changed = change(expected)
-      if (yield* values.Swap({ key, expected, value: valueOf(changed) })) return changed
+      const value = valueOf(changed)
+      const replace = values.Replace({ key, value, digest: digestOf(expected) })
+      if (yield* orOlder(replace, () => values.Swap({ key, value, expected }))) return changed
+    }
+  })
+
+  const keys = Effect.gen(function* () {
+    const all: Array<string> = []
+    while (true) {
+      const { hasMore, keys } = yield* values.Page({ after: all.at(-1) ?? null })
+      all.push(...keys)
+      if (!hasMore) return all
     }
   })
 
@@ -51,7 +63,7 @@ const make = Effect.map(Values.client, (values) => {
     clear: clear("").pipe(failingAs("clear")),
     clearPrefix: (prefix) => clear(prefix).pipe(failingAs("clearPrefix")),
     size: values.Size().pipe(failingAs("size")),
-    keys: values.Keys().pipe(failingAs("keys")),
+    keys: orOlder(keys, () => values.Keys()).pipe(failingAs("keys")),
   })
 })
 

@@ -8,13 +8,17 @@ import { Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { unchecked } from "../../../model/storable/Storable.ts"
 import * as Table from "../../../model/Table.ts"
+import * as Remembered from "../../../replicated/machine/Remembered.ts"
 import { ReadOnly, ReplicatedService } from "../../../replicated/mod.ts"
 import { letIn } from "../letIn.ts"
-import { find, sweep, without } from "../rows.ts"
+import { find, fitting, sweep, without } from "../rows.ts"
 
 /** A text, or bytes in base64. */
 export const Value = Schema.Struct({ text: Schema.String, isBase64: Schema.Boolean })
 export type Value = typeof Value.Type
+
+/** Stands for a value in a call, which may have no room for two. */
+export const digestOf = ({ isBase64, text }: Value): string => Remembered.digestOf([text, isBase64])
 
 const Entry = Schema.Struct({ key: Schema.String, value: Value })
 const Entries = Table.schema(Entry, { key: ({ key }) => key }).annotate(unchecked)
@@ -23,12 +27,18 @@ const Entries = Table.schema(Entry, { key: ({ key }) => key }).annotate(unchecke
 export const Values = ReplicatedService.make("EffectValues", {
   rpcs: RpcGroup.make(
     Rpc.make("Get", { payload: { key: Schema.String }, success: Schema.NullOr(Value) }).annotate(ReadOnly, true),
-    Rpc.make("Keys", { success: Schema.Array(Schema.String) }).annotate(ReadOnly, true),
+    Rpc.make("Page", {
+      payload: { after: Schema.NullOr(Schema.String) },
+      success: Schema.Struct({ keys: Schema.Array(Schema.String), hasMore: Schema.Boolean }),
+    }).annotate(ReadOnly, true),
     Rpc.make("Size", { success: Schema.Natural }).annotate(ReadOnly, true),
     Rpc.make("Set", { payload: Entry }),
-    Rpc.make("Swap", { payload: { ...Entry.fields, expected: Value }, success: Schema.Boolean }),
+    Rpc.make("Replace", { payload: { ...Entry.fields, digest: Schema.String }, success: Schema.Boolean }),
     Rpc.make("Remove", { payload: { key: Schema.String } }),
     Rpc.make("Sweep", { payload: { prefix: Schema.String }, success: Schema.Natural }),
+    // The older forms of `Page` and `Replace`.
+    Rpc.make("Keys", { success: Schema.Array(Schema.String) }).annotate(ReadOnly, true),
+    Rpc.make("Swap", { payload: { ...Entry.fields, expected: Value }, success: Schema.Boolean }),
   ),
   state: Entries,
   initial: Table.empty(Entries),
@@ -36,8 +46,10 @@ export const Values = ReplicatedService.make("EffectValues", {
     *Get(entries, { key }) {
       return [entries, find(entries, key)?.value ?? null]
     },
-    *Keys(entries) {
-      return [entries, Array.from(Table.keys(entries))]
+    *Page(entries, { after }) {
+      const rest = { gt: after ?? undefined }
+      const keys = fitting(sweep(Table.keys(entries, rest)), (key) => key.length)
+      return [entries, { keys, hasMore: keys.length < Table.count(entries, rest) }]
     },
     *Size(entries) {
       return [entries, Table.size(entries)]
@@ -45,9 +57,9 @@ export const Values = ReplicatedService.make("EffectValues", {
     *Set(entries, entry) {
       return [Table.set(entries, entry), undefined]
     },
-    *Swap(entries, { expected, key, value }) {
+    *Replace(entries, { digest, key, value }) {
       const found = find(entries, key)?.value
-      const isExpected = found?.text === expected.text && found.isBase64 === expected.isBase64
+      const isExpected = found !== undefined && digestOf(found) === digest
       return [isExpected ? Table.set(entries, { key, value }) : entries, isExpected]
     },
     *Remove(entries, { key }) {
@@ -56,6 +68,14 @@ export const Values = ReplicatedService.make("EffectValues", {
     *Sweep(entries, { prefix }) {
       const swept = sweep(Table.range(entries, { prefix }))
       return [without(entries, swept), swept.length]
+    },
+    *Keys(entries) {
+      return [entries, Array.from(Table.keys(entries))]
+    },
+    *Swap(entries, { expected, key, value }) {
+      const found = find(entries, key)?.value
+      const isExpected = found?.text === expected.text && found.isBase64 === expected.isBase64
+      return [isExpected ? Table.set(entries, { key, value }) : entries, isExpected]
     },
   },
   whenFull: { Remove: letIn, Sweep: letIn },
