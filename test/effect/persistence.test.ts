@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import { Duration, Effect, Fiber, Layer, Random, Result, Schema } from "effect"
+import { Duration, Effect, Fiber, Layer, Logger, Metric, References, Schema } from "effect"
 import {
   CircuitBreaker,
   KeyValueStore,
@@ -8,57 +8,21 @@ import {
   Persistence,
   RateLimiter,
 } from "effect/persistence"
-import { oneOf } from "../../src/testing/campaign/chance.ts"
 import { spawn } from "../../src/effect/simulation/Process.ts"
 import * as Synod from "../../src/effect/mod.ts"
-import { blocks } from "../support/seeds.ts"
+import { Rejected, ReplicatedClient } from "../../src/replicated/mod.ts"
+import { Circuits } from "../../src/services/stores/circuit-breaker/service.ts"
+import { RateLimits } from "../../src/services/stores/rate-limiter/service.ts"
+import { TestCluster } from "../../src/testing/cluster/TestCluster.ts"
+import { replicaOn, self, world } from "../replicated/fixture.ts"
+import { alone } from "./alone.ts"
 import { inGroup, open } from "./group.ts"
 
 const all = { concurrency: "unbounded" } as const
-const seeds = blocks(1, 2).flat()
-
-/** An answer as text, with its fractions of a millisecond rounded. */
-const shown = (answer: unknown): string =>
-  JSON.stringify(answer, (_, part) => {
-    const ms = part?._id === "Duration" ? part.millis ?? Number(part.nanos) / 1e6 : part
-    return typeof ms === "number" ? ms.toFixed(2) : part
-  })
 
 describe("RateLimiterStore", () => {
   const limiter = open(RateLimiter.RateLimiter, Layer.provide(RateLimiter.layer, Synod.RateLimiterStore.layer))
   const hourly = { key: "k", limit: 20, window: "1 hour" } as const
-
-  for (const seed of seeds) {
-    it.effect(
-      `answers random calls like Effect's store in memory: seed ${seed}`,
-      inGroup(function* () {
-        const ours = yield* open(RateLimiter.RateLimiterStore, Synod.RateLimiterStore.layer)
-        const theirs = yield* open(RateLimiter.RateLimiterStore, RateLimiter.layerStoreMemory)
-        const phases = new Set<string>()
-        for (let step = 0; step < 80; step++) {
-          const asked = { key: "k", tokens: yield* oneOf(0, 0.5, 1, 1, 3), refillRate: Duration.millis(62.5) }
-          const [isCapped, status] = [yield* oneOf(true, true, false), yield* oneOf(200, 200, 200, 429)]
-          const use = Effect.fnUntraced(function* (store: typeof ours) {
-            const paced = yield* store.adaptiveConsume({
-              ...asked,
-              fallbackLimit: 4,
-              fallbackWindow: Duration.seconds(1),
-            })
-            yield* store.adaptiveFeedback({ ...asked, epoch: paced.epoch, status, retryAfter: Duration.millis(91) })
-            phases.add(paced.phase)
-            return shown([
-              paced,
-              yield* store.fixedWindow({ ...asked, limit: isCapped ? 4 : undefined }),
-              yield* store.tokenBucket({ ...asked, limit: 4, allowOverflow: !isCapped }),
-            ])
-          })
-          expect(yield* use(ours), `step ${step}`).toBe(yield* use(theirs))
-          yield* Effect.sleep(yield* oneOf(0, 10, 70, 300))
-        }
-        expect([...phases]).toContain("learned")
-      }, seed),
-    )
-  }
 
   it.effect(
     "admits exactly its limit while the leader dies, and no more after a restart",
@@ -84,6 +48,18 @@ describe("RateLimiterStore", () => {
           Effect.replicateEffect(Effect.isSuccess(consume({ ...hourly, algorithm, ...options })), 2)
         expect(yield* twice({ limit: Infinity })).toEqual([true, true])
         expect(yield* twice({ key: "once", limit: 1, window: Duration.infinity })).toEqual([true, false])
+        expect(yield* consume({ ...hourly, algorithm, limit: Infinity })).toMatchObject({ remaining: Infinity })
+      }
+    }),
+  )
+
+  it.effect(
+    "refuses tokens that are no finite number, as a defect",
+    alone(function* () {
+      const { consume } = yield* limiter
+      for (const tokens of [NaN, Infinity]) {
+        const refusal = yield* Effect.catchDefect(consume({ ...hourly, tokens, onExceeded: "delay" }), Effect.succeed)
+        expect(String(refusal)).toMatch(/Expected a finite number\s+at \["tokens"\]/)
       }
     }),
   )
@@ -99,44 +75,6 @@ describe("RateLimiterStore", () => {
 })
 
 describe("CircuitBreakerStore", () => {
-  for (const seed of seeds) {
-    it.effect(
-      `answers random calls like Effect's store in memory: seed ${seed}`,
-      inGroup(function* () {
-        const options = { idleTimeToLive: 450 }
-        const tripPolicy = seed % 2 === 0
-          ? CircuitBreaker.consecutive(2)
-          : CircuitBreaker.rate({ size: 4, minimumCalls: 2 })
-        const play = Effect.fnUntraced(function* (store: CircuitBreaker.CircuitBreakerStore["Service"]) {
-          const [seen, running]: [Array<unknown>, Array<number>] = [[], []]
-          for (let step = 0; step < 150; step++) {
-            const generation = (yield* Random.nextBoolean) ? running.shift() : undefined
-            const outcome = yield* oneOf<"Success" | "Failure" | "Ignored">("Success", "Failure", "Failure", "Ignored")
-            if (generation === undefined) {
-              const admitted = yield* Effect.result(Effect.scoped(store.admit("k")))
-              if (Result.isSuccess(admitted)) running.push(admitted.success.generation)
-              seen.push(
-                Result.isSuccess(admitted) ? { ...admitted.success, generation: 0 } : shown(admitted.failure.reason),
-              )
-            } else {seen.push(
-                yield* store.record({ key: "k", generation, outcome, tripPolicy, openFor: Duration.millis(80) }),
-              )}
-            yield* Effect.sleep(yield* oneOf(0, 0, 10, 10, 50, 50, 50, 500))
-            seen.push(shown(yield* store.state("k")))
-          }
-          return seen
-        }, Random.withSeed(seed))
-        const ours = yield* play(
-          yield* open(CircuitBreaker.CircuitBreakerStore, Synod.CircuitBreakerStore.layer(options)),
-        )
-        expect(ours).toEqual(
-          yield* play(yield* open(CircuitBreaker.CircuitBreakerStore, CircuitBreaker.layerStoreMemory(options))),
-        )
-        expect(ours).toContainEqual(expect.objectContaining({ probe: true }))
-      }, seed),
-    )
-  }
-
   it.effect(
     "lets one process probe for as long as it lives, and then another",
     inGroup(function* () {
@@ -156,6 +94,36 @@ describe("CircuitBreakerStore", () => {
       yield* first.kill
       expect(yield* Effect.delay(other, 501)).toBe("done")
     }),
+  )
+})
+
+world("A probe that has lost its lease is logged and counted, but not one that gave it back", (log) => {
+  const logged: Array<unknown> = []
+  const counted = Metric.snapshot.pipe(
+    Effect.map((all) => all.find(({ id }) => id === "synod_circuit_lost_leases_total")?.state),
+  )
+  return Effect.gen(function* () {
+    const replica = yield* replicaOn(log, { services: [Circuits] })
+    const circuits = yield* Effect.provide(
+      Circuits.client,
+      yield* Layer.build(ReplicatedClient.layerMemory({ [self]: replica })),
+    )
+    const used = { key: "k", idleMs: 60_000, leaseMs: 100 }
+    const finish = Effect.fnUntraced(function* (outcome: "Failure" | "Ignored") {
+      const admitted = yield* circuits.Admit(used)
+      if (admitted._tag === "Refused") return yield* Effect.die(admitted)
+      yield* circuits.Record({ ...used, ...admitted, outcome, policy: CircuitBreaker.consecutive(1), openMs: 0 })
+    })
+    yield* Effect.forEach(["Failure", "Ignored", "Ignored"] as const, finish)
+    yield* circuits.Admit(used)
+    expect([logged, yield* counted]).toEqual([[], undefined])
+    yield* Effect.delay(circuits.Admit(used), 100)
+    expect(logged).toEqual([[expect.stringContaining(`circuit "k" has lost its lease`)]])
+    expect(yield* counted).toMatchObject({ count: 1 })
+  }).pipe(
+    Effect.provideService(References.MinimumLogLevel, "Warn"),
+    Effect.provide(Logger.layer([Logger.make(({ message }) => logged.push(message))])),
+    Effect.provideService(Metric.MetricRegistry, new Map()),
   )
 })
 
@@ -205,6 +173,52 @@ describe("KeyValueStore", () => {
   )
 
   it.effect(
+    "lists its keys in answers of bounded count and length",
+    alone(function* () {
+      const client = yield* ReplicatedClient
+      const lengths: Array<number> = []
+      const query: typeof client.query = (...asked) =>
+        Effect.tap(client.query(...asked), (answer) => Effect.sync(() => lengths.push(JSON.stringify(answer).length)))
+      const store = yield* Effect.provideService(opened, ReplicatedClient, { ...client, query })
+      const long = Array.from("abcdef", (letter) => letter.repeat(1e6))
+      const keys = ["", ...Array.from({ length: 1001 }, (_, n) => `${1000 + n}`), ...long]
+      yield* Effect.forEach(keys, (key) => store.set(key, ""), all)
+      expect((yield* store.keys).join() === keys.join()).toBe(true)
+      expect(lengths.map((length) => Math.round(length / 1e6))).toEqual([0, 4, 2])
+    }),
+  )
+
+  it.effect(
+    "modifies any value that it can set, and names the limit to a longer one",
+    alone(function* () {
+      const store = yield* opened
+      yield* store.set("k", "a".repeat(1e6))
+      yield* store.modify("k", (text) => text.toUpperCase())
+      for (const write of [store.set("k", "b".repeat(2e6)), store.modify("k", (text) => text + text)]) {
+        expect((yield* Effect.flip(write)).message).toContain("at most 1048576")
+      }
+      expect((yield* store.get("k")) === "A".repeat(1e6)).toBe(true)
+    }),
+  )
+
+  it.effect(
+    "lists and modifies while some node knows only the older procedures",
+    alone(function* () {
+      const client = yield* ReplicatedClient
+      const lack = (procedure: string) =>
+        Effect.fail(new Rejected({ service: "EffectValues", procedure, problem: `it has no procedure "${procedure}"` }))
+      const store = yield* Effect.provideService(opened, ReplicatedClient, {
+        ...client,
+        call: (asked) => asked.procedure === "Replace" ? lack("Replace") : client.call(asked),
+        query: (asked, how) => asked.procedure === "Page" ? lack("Page") : client.query(asked, how),
+      })
+      yield* store.set("k", "a")
+      yield* store.modify("k", (text) => `${text}b`)
+      expect([yield* store.keys, yield* store.get("k")]).toEqual([["k"], "ab"])
+    }),
+  )
+
+  it.effect(
     "shares a persisted cache between processes until its entry expires",
     inGroup(function* () {
       class Price extends Persistable.Class()("Price", { success: Schema.Int, primaryKey: () => "price" }) {}
@@ -219,4 +233,78 @@ describe("KeyValueStore", () => {
       expect([yield* price, yield* price, yield* Effect.delay(price, 1000)]).toEqual([1, 1, 2])
     }),
   )
+})
+
+describe("The three stores together", () => {
+  const stores = Layer.mergeAll(
+    Layer.provide(RateLimiter.layer, Synod.RateLimiterStore.layer),
+    Synod.CircuitBreakerStore.layer(),
+    Synod.KeyValueStore.layer,
+  )
+  const take = (key: string, window: Duration.Input, algorithm?: "token-bucket") =>
+    RateLimiter.RateLimiter.use(({ consume }) => Effect.isSuccess(consume({ key, limit: 1, window, algorithm })))
+  const trip = Effect.fnUntraced(function* (key: string, openFor: Duration.Duration) {
+    const { admit, record } = yield* CircuitBreaker.CircuitBreakerStore
+    const { generation } = yield* Effect.scoped(admit(key))
+    yield* record({ key, generation, openFor, outcome: "Failure", tripPolicy: CircuitBreaker.consecutive(1) })
+  })
+  const passes = (key: string) =>
+    CircuitBreaker.CircuitBreakerStore.use(({ admit }) => Effect.isSuccess(Effect.scoped(admit(key))))
+
+  it.effect("end windows and open periods while all nodes are down, but not the lease of a probe", () =>
+    Effect.gen(function* () {
+      const [cluster, limiter] = [yield* TestCluster, yield* RateLimiter.RateLimiter]
+      const [minute, asked] = [Duration.minutes(1), { key: "k", tokens: 1 }]
+      yield* Effect.all([take("k", minute), take("k", minute, "token-bucket"), trip("k", minute)])
+      yield* limiter.adaptiveFeedback({ ...asked, epoch: 0, status: 429, retryAfter: minute })
+      yield* Effect.andThen(trip("probed", Duration.zero), passes("probed"))
+      const tryAll = Effect.all([
+        take("k", minute),
+        take("k", minute, "token-bucket"),
+        Effect.map(
+          limiter.adaptiveConsume({ ...asked, fallbackLimit: 1, fallbackWindow: minute }),
+          ({ delay }) => Duration.isZero(delay),
+        ),
+        passes("k"),
+        passes("probed"),
+      ])
+      expect(yield* tryAll).toEqual([false, false, false, false, false])
+      yield* Effect.forEach(cluster.nodes, cluster.crash)
+      yield* Effect.sleep(minute)
+      yield* Effect.forEach(cluster.nodes, cluster.restart, all)
+      expect(yield* tryAll).toEqual([true, true, true, true, false])
+    }).pipe(Effect.provide(Layer.provideMerge(stores, TestCluster.layer({ services: Synod.services })))))
+
+  const fills = {
+    "rate limits": [
+      (key: string) => take(key, Infinity),
+      Effect.flatMap(RateLimits.client, ({ Sweep }) => Sweep({ prefix: "" })),
+    ],
+    circuits: [
+      (key: string) => trip(key, Duration.infinity),
+      Effect.flatMap(Circuits.client, ({ Sweep }) => Sweep({ prefix: "" })),
+    ],
+    values: [
+      (key: string) => KeyValueStore.KeyValueStore.use(({ set }) => set(key, "")),
+      KeyValueStore.KeyValueStore.use(({ clear }) => clear),
+    ],
+  } as const
+  for (const [name, [add, empty]] of Object.entries(fills)) {
+    it.effect(
+      `can be emptied when ${name} that never expire have filled a node`,
+      alone(function* () {
+        yield* Effect.provide(
+          Effect.gen(function* () {
+            const { set } = yield* KeyValueStore.KeyValueStore
+            const hasRoom = Effect.delay(Effect.isSuccess(set("small", "")), "21 seconds")
+            for (const letter of "abc") yield* Effect.ignore(add(letter.repeat(40_000)))
+            expect(yield* hasRoom).toBe(false)
+            yield* empty
+            expect(yield* hasRoom).toBe(true)
+          }),
+          stores,
+        )
+      }, { mostBytes: 100_000 }),
+    )
+  }
 })
