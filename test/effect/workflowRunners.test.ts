@@ -20,7 +20,7 @@ it.effect(
     yield* Effect.delay(first.kill, 3000)
     yield* Effect.sleep("31 seconds")
     expect(noted).toEqual(["book", "pay"])
-    expect(yield* Effect.timeout(second.run(execute()), 1000 + 35_000 / 8 + 4000)).toBe("pay 3")
+    expect(yield* Effect.timeout(second.run(execute()), 1010 + 4000)).toBe("pay 3")
     expect(noted).toEqual(["book", "pay", "pay"])
   }),
 )
@@ -80,9 +80,9 @@ it.effect(
     const branches = [Effect.andThen(step("pack", 500), step("ship")), step("pay", 2000)]
     const code = () => Effect.as(Effect.andThen(booking, Effect.all(branches, { concurrency: 2 })), "done")
     expect(yield* startAndStop(running(code))).toBeCloseTo(1900, -2)
-    expect(noted).toEqual(["book", "pack", "pay"])
+    expect(noted.toSorted()).toEqual(["book", "pack", "pay"])
     expect(yield* Effect.timeout((yield* runner(code)).run(execute()), 100)).toBe("done")
-    expect(noted).toEqual(["book", "pack", "pay", "ship"])
+    expect(noted.toSorted()).toEqual(["book", "pack", "pay", "ship"])
   }),
 )
 
@@ -146,7 +146,7 @@ it.effect.each([1, 2, 3])(
   "an execution that kills every runner lets the one beside it end: seed %i",
   (seed) =>
     inGroup(function* () {
-      const options = { lease: 800 }
+      const options = { lease: 4000 }
       let kills = 0
       const { step } = diary()
       const supervise = Effect.forever(Effect.gen(function* () {
@@ -165,9 +165,9 @@ it.effect.each([1, 2, 3])(
       yield* caller.run(Effect.andThen(start, execute("2", true)))
       const supervisor = yield* Effect.forkChild(supervise)
       expect(yield* Effect.timeout(caller.run(execute("2")), "1 minute")).toMatch(/^scan/)
-      expect(kills).toBeLessThan(7)
+      expect(kills).toBeLessThanOrEqual(2)
       yield* Fiber.interrupt(supervisor)
-      expect(yield* show()).toMatchObject({ lastError: "its runner was silent for longer than its lease of 800 ms" })
+      expect(yield* show()).toMatchObject({ lastError: "its runner was silent for longer than its lease of 4000 ms" })
     }, seed)(),
 )
 

@@ -1,10 +1,10 @@
 /**
  * How runners take executions, keep them and lose them. An execution may be the reason why its runner died. So each setback
- * delays it for longer, and by chance, which parts it from the executions that only ran beside it.
+ * delays it for longer, and by another time than its neighbours, which parts it from the executions that only ran beside it.
  *
  * @module
  */
-import { Effect, Iterable, Metric, Option, Random, Struct } from "effect"
+import { Effect, Iterable, Metric, Option, Struct } from "effect"
 import * as Table from "../../../model/Table.ts"
 import { abort } from "./endings.ts"
 import { type Execution, type Leased, signal, type State } from "./Execution.ts"
@@ -65,11 +65,20 @@ const setBack = (execution: Execution, problem: string): Execution => ({
 const isExhausted = ({ interruption, setbacks = 0 }: Execution): boolean =>
   setbacks >= (interruption === "none" ? 10 : 3)
 
-const longestDelayMs = 60 * 60 * 1000
+/** The multiples of the golden ratio spread evenly over an interval, however few or many there are. */
+const golden = (Math.sqrt(5) - 1) / 2
 
-/** Draws a delay of up to `firstMs` after the first setback, and up to four times as long after each further one. */
-const delayMsOf = ({ setbacks = 1 }: Execution, firstMs: number): Effect.Effect<number> =>
-  Random.nextIntBetween(1, Math.ceil(Math.min(firstMs * 4 ** (setbacks - 1), longestDelayMs)))
+const longestSpreadMs = 30 * 60 * 1000
+
+/**
+ * The delay after a setback. Executions that are set back together spread over `firstMs`. After each further setback, they
+ * wait longer and spread over four times as much.
+ */
+const delayMsOf = ({ executions }: State, { setbacks = 1, workflow }: Execution, firstMs: number): number => {
+  const others = Table.count(executions, { index: "status", prefix: ["retrying", workflow] })
+  const spreadMs = Math.max(Math.min(firstMs * 4 ** (setbacks - 1), longestSpreadMs), firstMs)
+  return 1 + Math.floor(spreadMs - firstMs + spreadMs * (others * golden % 1))
+}
 
 /** Effect's JSON for the result of an execution that is suspended after a failure. */
 const stuck = '{"_tag":"Suspended","failed":true}'
@@ -95,7 +104,7 @@ export const postpone = Effect.fnUntraced(
   function* (state: State, held: Held, problem: string, nowMs: number): Effect.fn.Return<Moved> {
     const execution = setBack(held, problem)
     if (isExhausted(execution)) return yield* setAside(state, execution, nowMs)
-    const untilMs = nowMs + (yield* delayMsOf(execution, 1000))
+    const untilMs = nowMs + delayMsOf(state, execution, 1000)
     return [store(state, { ...execution, stage: { _tag: "Delayed", sinceMs: nowMs, untilMs } }), []]
   },
 )
@@ -109,7 +118,7 @@ export const lapse = Effect.fnUntraced(
       yield* noteLoss(execution)
       return andThen(yield* setAside(state, lost, nowMs), (next) => [next, [signal.news(stage.ticket)]])
     }
-    const untilMs = nowMs + (yield* delayMsOf(lost, stage.leaseMs / 8))
+    const untilMs = nowMs + delayMsOf(state, lost, stage.leaseMs / 4)
     return [store(state, { ...execution, stage: { ...stage, phase: "lapsed", sinceMs: nowMs, untilMs } }), []]
   },
 )
