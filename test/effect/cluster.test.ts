@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import { Clock, Cron, Effect, Layer, Schedule, Schema, Stream } from "effect"
+import { Cause, Clock, Cron, Effect, Layer, Schedule, Schema, Stream } from "effect"
 import {
   ClusterCron,
   ClusterSchema,
@@ -19,7 +19,7 @@ import { spawn } from "../../src/effect/simulation/Process.ts"
 import { runner } from "../../src/effect/simulation/runner.ts"
 import * as Synod from "../../src/effect/mod.ts"
 import { OutcomeUnknown, ReplicatedClient } from "../../src/replicated/mod.ts"
-import { inGroup, open } from "./group.ts"
+import { counted, inGroup, lacking, open } from "./group.ts"
 
 const quick = {
   shardsPerGroup: 6,
@@ -51,8 +51,8 @@ describe("Effect Cluster on a group", () => {
       expect(yield* deleteProcessed({ entityType: "Clerk", completedBefore: 1, limit: 9 })).toBe(0)
       expect(yield* deleteProcessed({ entityType: "Clerk", completedBefore: Infinity, limit: 1 })).toBe(1)
       expect([yield* a.run(stamp("x")), yield* a.run(stamp("y"))]).toEqual([3, 2])
-      const counted = Effect.flatMap(Clerk.client, (clerk) => Stream.runCollect(clerk("1").Count()))
-      expect([yield* a.run(counted), yield* b.run(counted)]).toEqual([[1, 2, 3], [1, 2, 3]])
+      const count = Effect.flatMap(Clerk.client, (clerk) => Stream.runCollect(clerk("1").Count()))
+      expect([yield* a.run(count), yield* b.run(count)]).toEqual([[1, 2, 3], [1, 2, 3]])
     }),
   )
 
@@ -64,7 +64,7 @@ describe("Effect Cluster on a group", () => {
       const call: typeof client.call = (asked) =>
         Effect.filterOrFail(
           client.call(asked),
-          (exit) => asked.procedure !== "Claim" || !JSON.stringify(exit).includes("Stamp") || ++answers > 1,
+          (exit) => asked.procedure !== "Deliver" || !JSON.stringify(exit).includes("Stamp") || ++answers > 1,
           () => new OutcomeUnknown({ ...asked, problem: "lost" }),
         )
       const { run } = yield* Effect.provideService(spawn(office("a")), ReplicatedClient, { ...client, call })
@@ -73,25 +73,91 @@ describe("Effect Cluster on a group", () => {
   )
 
   for (
-    const [leaseMs, config, refreshedMs] of [[3000, quick, 4000], [35_000, { shardsPerGroup: 6 }, 10_000]] as const
+    const [leaseMs, config, refreshedMs, pollMs] of [[3000, quick, 4000, 500], [
+      35_000,
+      { shardsPerGroup: 6 },
+      10_000,
+      3000,
+    ]] as const
   ) {
     it.effect(
-      `takes over the shards of a killed runner within a lease of ${leaseMs} ms and a second`,
-      inGroup(function* () {
+      `takes over the shards of a killed runner after a lease of ${leaseMs} ms, and reports that`,
+      inGroup(function* ({ warnings }) {
         const first = yield* spawn(runner("a", config))
         const second = yield* Effect.delay(spawn(runner("b", config)), 990)
         const { hasShardId } = yield* second.run(Sharding.Sharding)
         // The worst moment is right after a refresh.
         yield* Effect.delay(first.kill, refreshedMs - 989)
+        const lost = [1, 2, 3, 4, 5, 6].filter((id) => !hasShardId(ShardId.make("default", id))).length
         const killedMs = yield* Clock.currentTimeMillis
         const hasAll = () => [1, 2, 3, 4, 5, 6].every((id) => hasShardId(ShardId.make("default", id)))
         yield* Effect.repeat(Effect.void, { until: hasAll, schedule: Schedule.spaced(20) })
         const tookMs = (yield* Clock.currentTimeMillis) - killedMs
         expect(tookMs).toBeGreaterThanOrEqual(leaseMs - 1)
-        expect(tookMs).toBeLessThan(leaseMs + 1000)
+        expect(tookMs).toBeLessThan(leaseMs + pollMs + 100)
+        expect([warnings.filter((line) => line.includes("silent")), yield* counted("synod_shard_lost_locks_total")])
+          .toEqual([[`runner a:1 fell silent, and lost ${lost} of its shards to b:1`], lost])
       }),
     )
   }
+
+  it.effect(
+    "leaves a runner its shards through a stall that is a little shorter than the lease",
+    inGroup(function* () {
+      const config = { shardsPerGroup: 6, refreshAssignmentsInterval: 1000 }
+      const [a, b] = [yield* spawn(runner("a", config)), yield* spawn(runner("b", config))]
+      const { getRunners } = yield* b.run(RunnerStorage.RunnerStorage)
+      yield* Effect.forkChild(Effect.delay(a.stall(34_800), 10_001))
+      expect(yield* Effect.delay(getRunners, 44_700)).toHaveLength(2)
+      expect(yield* Effect.delay(counted("synod_shard_lost_locks_total"), 20_000)).toBe(0)
+    }),
+  )
+
+  it.effect(
+    "works while some nodes have an older version",
+    inGroup(function* () {
+      const older = lacking("Post", "Answer", "Deliver", "Unclaim", "Purge", "PurgeEnded", "ReadReplies")
+      const { run } = yield* older(spawn(office("a")))
+      const count = Effect.flatMap(Clerk.client, (clerk) => Stream.runCollect(clerk("1").Count()))
+      expect([yield* run(stamp("x")), yield* run(count)]).toEqual([1, [1, 2, 3]])
+      const { deleteProcessed } = yield* run(MessageStorage.MessageStorage)
+      expect(yield* deleteProcessed({ entityType: "Clerk", completedBefore: Infinity, limit: Infinity })).toBe(2)
+    }),
+  )
+
+  it.effect(
+    "tells a caller the limit that its message or reply is over, and does not repeat the request",
+    inGroup(function* () {
+      const read = { payload: { text: Schema.String, times: Schema.Int }, success: Schema.String }
+      const Copier = Entity.make("Copier", [
+        Rpc.make("Plain", read),
+        Rpc.make("Atomic", read).annotate(ClusterSchema.WithTransaction, true),
+        Rpc.make("Streamed", { ...read, stream: true }),
+      ]).annotateRpcs(ClusterSchema.Persisted, true)
+      let runs = 0
+      const copy = ({ payload }: { readonly payload: { readonly text: string; readonly times: number } }) =>
+        Effect.sync(() => (runs++, payload.text.repeat(payload.times)))
+      const handlers = Copier.toLayer({
+        Plain: copy,
+        Atomic: copy,
+        Streamed: (asked) => Stream.fromEffect(copy(asked)),
+      })
+      const { run } = yield* spawn(Layer.provideMerge(handlers, runner("a", quick)))
+      const copier = (yield* run(Copier.client))("1")
+      const large = { text: "x", times: 1_200_000 }
+      const calls: ReadonlyArray<Effect.Effect<unknown, unknown>> = [
+        copier.Plain(large),
+        copier.Atomic(large),
+        Stream.runDrain(copier.Streamed(large)),
+        copier.Plain({ text: "x".repeat(large.times), times: 0 }),
+      ]
+      for (const call of calls) expect(Cause.pretty(yield* Effect.flip(Effect.sandbox(run(call))))).toContain("1048576")
+      // Escaped twice, these would not fit.
+      const quotes = '"'.repeat(400_000)
+      expect((yield* Effect.delay(run(copier.Plain({ text: quotes, times: 1 })), 5000)) === quotes).toBe(true)
+      expect(runs).toBe(4)
+    }),
+  )
 
   it.effect(
     "moves a singleton and a cron job away from a killed runner",
@@ -137,7 +203,7 @@ it.effect(
   }),
 )
 
-describe("The service of shards", () => {
+describe("The service of shards, for clients of any version", () => {
   const shards = ["s"]
   const of = (process: string) => ({ holder: { address: "the same", process }, shards, leaseMs: 1000, listedMs: 1000 })
   const message = (requestId: string, more: Partial<Envelope> = {}): Envelope => ({

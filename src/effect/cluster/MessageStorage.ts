@@ -6,11 +6,12 @@
 import { Context, Effect, Layer, Option } from "effect"
 import { ClusterError, type Envelope, MessageStorage, type Reply, ShardId, Snowflake } from "effect/cluster"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
-import { sweptRows } from "../../services/stores/rows.ts"
 import { wholeMs } from "../../services/stores/time.ts"
 import * as Mail from "../../services/stores/cluster/Mail.ts"
 import type { Delivery } from "../../services/stores/cluster/procedures.ts"
 import { Shards } from "../../services/stores/cluster/service.ts"
+import * as Mailboxes from "./Mailboxes.ts"
+import { RepliesRefused, withRefusals } from "./refusals.ts"
 import { ThisProcess } from "./ThisProcess.ts"
 
 const { refail } = ClusterError.PersistenceError
@@ -59,17 +60,21 @@ const HeldExits = Context.Reference<Array<Mail.Reply> | undefined>("@synod/synod
   defaultValue: () => undefined,
 })
 
-type Part<Name extends keyof MessageStorage.Encoded> = Pick<MessageStorage.Encoded, Name>
-type Group = Effect.Success<typeof Shards.client>
+/** Effect allows any number as a limit. */
+const wholeLimit = (limit = Infinity): number => Math.floor(Math.min(limit, Number.MAX_SAFE_INTEGER))
 
-const saving = (group: Group, process: string): Part<"saveEnvelope" | "saveReply" | "withTransaction"> => {
+type Part<Name extends keyof MessageStorage.Encoded> = Pick<MessageStorage.Encoded, Name>
+
+const saving = (
+  { answer, post }: ReturnType<typeof Mailboxes.writing>,
+): Part<"saveEnvelope" | "saveReply" | "withTransaction"> => {
+  const save = (replies: ReadonlyArray<Mail.Reply>) =>
+    Effect.catchTag(answer(replies), "Rejected", ({ problem }) => new RepliesRefused({ replies, problem }))
   const saveExits = (replies: ReadonlyArray<Mail.Reply>) =>
-    HeldExits.use((held) =>
-      held === undefined ? group.SaveReplies({ process, replies }) : Effect.sync(() => void held.push(...replies))
-    )
+    HeldExits.use((held) => held === undefined ? save(replies) : Effect.sync(() => void held.push(...replies)))
   return {
     saveEnvelope: Effect.fnUntraced(function* ({ deliverAt, envelope, primaryKey }) {
-      const duplicate = yield* refail(group.Save({
+      const duplicate = yield* refail(post({
         ...placeOf(envelope.address),
         requestId: envelope.requestId,
         kind: kindOf(envelope, primaryKey),
@@ -82,10 +87,7 @@ const saving = (group: Group, process: string): Part<"saveEnvelope" | "saveReply
         lastReceivedReply: readLastReply(duplicate.lastReply),
       })
     }),
-    saveReply: (reply) => {
-      const replies = [writeReply(reply)]
-      return refail(reply._tag === "WithExit" ? saveExits(replies) : group.SaveReplies({ process, replies }))
-    },
+    saveReply: (reply) => refail((reply._tag === "WithExit" ? saveExits : save)([writeReply(reply)])),
     withTransaction: Effect.fnUntraced(function* (effect) {
       const held: Array<Mail.Reply> = []
       const result = yield* Effect.provideService(effect, HeldExits, held)
@@ -95,53 +97,35 @@ const saving = (group: Group, process: string): Part<"saveEnvelope" | "saveReply
   }
 }
 
-const claiming = (group: Group, process: string): Part<"unprocessedMessages"> => {
-  /** Whether the answer to a claim was lost. Its messages would stay claimed, though this runner never saw them. */
-  let isInDoubt = false
-  return {
-    unprocessedMessages: Effect.fnUntraced(function* (shards, now, options) {
-      if (isInDoubt) yield* refail(group.UnclaimShards({ shards }))
-      isInDoubt = false
-      const entities = options?.addresses?.map(placeOf).map(Mail.keyOfAddress) ?? null
-      const limit = Math.floor(Math.min(options?.limit ?? Infinity, Number.MAX_SAFE_INTEGER))
-      return yield* Effect.onError(
-        readAll(group.Claim({ process, shards, entities, limit, nowMs: Math.floor(now) }), readDelivery),
-        () => Effect.sync(() => isInDoubt = true),
-      )
-    }),
-  }
-}
-
 const make = Effect.gen(function* () {
   const [group, process] = [yield* Shards.client, yield* ThisProcess]
-  return yield* MessageStorage.makeEncoded({
-    ...saving(group, process),
-    ...claiming(group, process),
-    unprocessedMessagesById: (ids, now) =>
-      readAll(group.Pending({ requestIds: ids.map(String), nowMs: Math.floor(now) }), readDelivery),
+  const [writing, reading] = [Mailboxes.writing(group, process), Mailboxes.reading(group)]
+  const claiming = Mailboxes.claiming(group, process)
+  const storage = yield* MessageStorage.makeEncoded({
+    ...saving(writing),
+    unprocessedMessages: (shards, now, options) => {
+      const [addresses, limit] = [options?.addresses?.map(placeOf), wholeLimit(options?.limit)]
+      return readAll(claiming.claim({ shards, addresses, limit, nowMs: Math.floor(now) }), readDelivery)
+    },
+    unprocessedMessagesById: (ids, now) => readAll(reading.pending(ids.map(String), Math.floor(now)), readDelivery),
     requestIdForPrimaryKey: (primaryKey) =>
       refail(
         Effect.map(group.RequestId({ primaryKey }), (id) => Option.map(Option.fromNullOr(id), Snowflake.Snowflake)),
       ),
     requestsForAddress: ({ address: { entityId, entityType }, tag }) =>
-      readAll(group.Requests({ entityType, entityId, tag }), readRequest),
-    repliesFor: (requestIds) => readAll(group.Replies({ requestIds, which: "open" }), readReply),
-    repliesForUnfiltered: (requestIds) => readAll(group.Replies({ requestIds, which: "all" }), readReply),
+      readAll(reading.requests({ entityType, entityId, tag }), readRequest),
+    repliesFor: (ids) => readAll(reading.replies(ids, "open"), readReply),
+    repliesForUnfiltered: (ids) => readAll(reading.replies(ids, "all"), readReply),
     clearReplies: (id, options) =>
       refail(group.Reopen({ requestId: String(id), expected: options?.expectedReplyId?.toString() ?? null })),
-    resetShards: (shards) => refail(group.UnclaimShards({ shards })),
-    resetAddresses: (addresses) => refail(group.UnclaimEntities({ entities: addresses.map(placeOf) })),
-    resetRequests: (ids) => refail(group.UnclaimRequests({ requestIds: ids.map(String) })),
-    clearAddress: ({ entityId, entityType }) =>
-      refail(Effect.repeat(group.SweepEntity({ entityType, entityId }), { while: (swept) => swept === sweptRows })),
-    deleteProcessed: Effect.fnUntraced(function* ({ completedBefore, entityType, limit: most }) {
-      for (let deleted = 0;; deleted += sweptRows) {
-        const limit = Math.min(Math.floor(most) - deleted, sweptRows)
-        const swept = yield* refail(group.SweepEnded({ entityType, beforeMs: wholeMs(completedBefore), limit }))
-        if (swept < sweptRows) return deleted + swept
-      }
-    }),
+    resetShards: (shards) => refail(claiming.unclaimShards(shards)),
+    resetAddresses: (addresses) => refail(claiming.unclaimEntities(addresses.map(placeOf))),
+    resetRequests: (ids) => refail(claiming.unclaimRequests(ids.map(String))),
+    clearAddress: ({ entityId, entityType }) => refail(writing.purge({ entityType, entityId })),
+    deleteProcessed: ({ completedBefore, entityType, limit }) =>
+      refail(writing.purgeEnded(entityType, wholeMs(completedBefore), wholeLimit(limit))),
   })
+  return withRefusals(storage)
 })
 
 /**

@@ -7,7 +7,7 @@ import { Clock, Context, Effect, Layer } from "effect"
 import { ClusterError, RunnerStorage, ShardingConfig } from "effect/cluster"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
-import { leaseMsOf, toMs } from "../../services/stores/time.ts"
+import { leaseMsOf } from "../../services/stores/time.ts"
 import { FencingTokens } from "./FencingTokens.ts"
 import { RecentLocks } from "./RecentLocks.ts"
 import { Shards } from "../../services/stores/cluster/service.ts"
@@ -19,20 +19,13 @@ const make = Effect.gen(function* () {
   const config = yield* ShardingConfig.ShardingConfig
   const [group, process, clock] = [yield* Shards.client, yield* ThisProcess, yield* Clock.Clock]
   const leaseMs = yield* leaseMsOf("shardLockExpiration", config.shardLockExpiration)
-  const thirdMs = Math.floor(leaseMs / 3)
-  // A silent runner leaves the registry before its locks expire, so the others already ask for them by then.
-  const listedMs = leaseMs - Math.min(toMs(config.refreshAssignmentsInterval), thirdMs)
-  // Effect asks for locks once per second. Waiting for one that is about to expire is faster.
-  const mostWaitMs = Math.min(toMs(config.shardLockRefreshInterval), thirdMs, 1000) / 2
 
   const tokens = new Map<string, number>()
   const recent = new RecentLocks(leaseMs)
   let calls = 0
 
   const acquire = Effect.fnUntraced(function* (address: string, shards: ReadonlyArray<string>) {
-    const ask = Effect.suspend(() => group.Acquire({ holder: { address, process }, shards, leaseMs, call: ++calls }))
-    const first = yield* ask
-    const { granted } = first.freeInMs < mostWaitMs ? yield* Effect.delay(ask, first.freeInMs + 1) : first
+    const { granted } = yield* group.Acquire({ holder: { address, process }, shards, leaseMs, call: ++calls })
     for (const { fencingToken, shard } of granted) {
       tokens.set(shard, fencingToken)
       recent.add(shard, monotonicMs(clock))
@@ -43,7 +36,7 @@ const make = Effect.gen(function* () {
   const refresh = Effect.fnUntraced(function* (address: string, asked: ReadonlySet<string>) {
     const shards = [...asked, ...recent.due(asked, monotonicMs(clock))]
     const kept = yield* Effect.onError(
-      group.Refresh({ holder: { address, process }, shards, leaseMs, listedMs }),
+      group.Refresh({ holder: { address, process }, shards, leaseMs, listedMs: leaseMs }),
       () => Effect.sync(() => recent.failed()),
     )
     return kept.filter((shard) => asked.has(shard))
@@ -54,7 +47,7 @@ const make = Effect.gen(function* () {
 
   const storage = RunnerStorage.makeEncoded({
     getRunners: refail(Effect.map(group.Runners(), (runners) => [...runners])),
-    register: (address, json, isHealthy) => refail(group.Register({ address, json, isHealthy, listedMs })),
+    register: (address, json, isHealthy) => refail(group.Register({ address, json, isHealthy, listedMs: leaseMs })),
     unregister: (address) => refail(group.Unregister({ address })),
     setRunnerHealth: (address, isHealthy) => refail(group.SetHealth({ address, isHealthy })),
     acquire: (address, shards) => refail(acquire(address, shards)),

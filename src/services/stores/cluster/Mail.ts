@@ -12,15 +12,15 @@ import { Millis } from "../time.ts"
 
 export const Entity = Schema.Struct({ entityType: Schema.String, entityId: Schema.String })
 
-/** The key of an entity in its shard. */
-export const keyOfAddress = (
-  { entityId, entityType, shard }: typeof Entity.Type & { readonly shard: string },
-): string => keyOf(shard, entityType, entityId)
+/** An entity in its shard. */
+export const Address = Schema.Struct({ ...Entity.fields, shard: Schema.String })
+export type Address = typeof Address.Type
+
+export const keyOfAddress = ({ entityId, entityType, shard }: Address): string => keyOf(shard, entityType, entityId)
 
 /** A request, or a message that steers one. A request keeps only its latest acknowledgement and its latest interrupt. */
 export const Envelope = Schema.Struct({
-  ...Entity.fields,
-  shard: Schema.String,
+  ...Address.fields,
   requestId: Schema.String,
   json: Schema.String,
   deliverAtMs: Millis,
@@ -38,6 +38,8 @@ const Message = Schema.Struct({
   order: Schema.Number,
   /** Until when the runner that read it last has it to itself; 0 if none has. */
   claimedUntilMs: Schema.Number,
+  /** Whether the date `deliverAtMs` has come. */
+  isDue: Schema.optionalKey(Schema.Boolean),
   /** When its request got its exit. */
   endedAtMs: Schema.NullOr(Schema.Number),
   /** For a request: the sequence number of its latest reply, and of the first that is not acknowledged. */
@@ -47,16 +49,20 @@ const Message = Schema.Struct({
 export type Message = typeof Message.Type
 
 /** From when a runner may read a message; 0 if it need not wait. */
-export const readableAtMs = ({ claimedUntilMs, deliverAtMs }: Message): number => Math.max(claimedUntilMs, deliverAtMs)
+const readableAtMs = ({ claimedUntilMs, deliverAtMs, isDue }: Message): number =>
+  Math.max(claimedUntilMs, isDue ? 0 : deliverAtMs)
 
 /** Whether a runner has work to do for a message. A stream rests until its last chunk is acknowledged. */
 export const isPending = ({ endedAtMs, firstUnacknowledged, lastReply }: Message): boolean =>
   endedAtMs === null && (lastReply === null || lastReply < firstUnacknowledged)
 
+const isReady = (message: Message): boolean => isPending(message) && readableAtMs(message) === 0
+
 const Messages = Table.schema(Message, {
   key: ({ kind, requestId }) => keyOf(requestId, kind._tag),
   indexes: {
-    ready: (message) => isPending(message) && readableAtMs(message) === 0 ? message.order : undefined,
+    ready: (message) => isReady(message) ? [message.shard, message.order] : undefined,
+    inbox: (message) => isReady(message) ? [keyOfAddress(message), message.order] : undefined,
     later: (message) => isPending(message) && readableAtMs(message) > 0 ? readableAtMs(message) : undefined,
     claimed: ({ claimedUntilMs, entityId, entityType, shard }) =>
       claimedUntilMs > 0 ? [shard, entityType, entityId] : undefined,

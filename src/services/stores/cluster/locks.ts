@@ -52,6 +52,12 @@ export const acquired = (
     return [{ shard, holder, call, expiresAtMs, fencingToken: (last?.fencingToken ?? 0) + 1 }]
   })
 
+/** The lock that a new one replaces, if its holder has not released it. */
+export const takenOver = (locks: Locks, { holder, shard }: Lock): Lock | undefined => {
+  const last = find(locks, shard)
+  return last !== undefined && last.expiresAtMs > 0 && !isOf(last, holder) ? last : undefined
+}
+
 /** The holder's locks of these shards. A lock that has expired counts until another runner takes it. */
 export const held = (locks: Locks, { holder, shards }: Asked): ReadonlyArray<Lock> =>
   shards.flatMap((shard) => find(locks, shard) ?? []).filter((lock) => isOf(lock, holder) && lock.expiresAtMs > 0)

@@ -1,15 +1,12 @@
 /**
- * Saves, delivers and deletes messages and replies.
+ * Saves, finds and deletes messages and replies.
  *
  * @module
  */
 import { Iterable, Option } from "effect"
 import * as Table from "../../../model/Table.ts"
-import { find, fitting, keyOf, without } from "../rows.ts"
-import { type Envelope, exitSequence, type Mail, type Message, type Reply } from "./Mail.ts"
-
-/** How long a runner has a message to itself, as in Effect's own stores. */
-const claimMs = 600_000
+import { find, keyOf, without } from "../rows.ts"
+import { type Envelope, exitSequence, isPending, type Mail, type Message, type Reply } from "./Mail.ts"
 
 const unread = { claimedUntilMs: 0, endedAtMs: null, lastReply: null, firstUnacknowledged: 0 }
 
@@ -19,13 +16,22 @@ export const requestOf = ({ messages }: Mail, requestId: string): Message | unde
 export const lastReplyOf = ({ replies }: Mail, { lastReply, requestId }: Message): Reply | undefined =>
   lastReply === null ? undefined : find(replies, [requestId, lastReply])
 
-/** All replies to a request, in order. */
-export const repliesOf = ({ replies }: Mail, requestId: string): Iterable<Reply> =>
-  Table.range(replies, { prefix: [requestId] })
+export const requestsOf = (mail: Mail, requestIds: ReadonlyArray<string>): ReadonlyArray<Message> =>
+  requestIds.flatMap((requestId) => requestOf(mail, requestId) ?? [])
 
-/** The exit of a request, and its chunks that are not acknowledged. */
-export const openRepliesOf = ({ replies }: Mail, { firstUnacknowledged, requestId }: Message): Iterable<Reply> =>
-  Table.range(replies, { prefix: [requestId], gte: [requestId, firstUnacknowledged] })
+/** Those of these requests for which a runner has work to do, in order. */
+export const pending = (mail: Mail, requestIds: ReadonlyArray<string>, nowMs: number): ReadonlyArray<Message> =>
+  requestsOf(mail, requestIds).filter((request) => isPending(request) && request.deliverAtMs <= nowMs)
+    .sort((a, b) => a.order - b.order)
+
+/** The replies to a request, in order. Open are its exit, and the chunks that are not acknowledged. */
+export const repliesOf = (
+  { replies }: Mail,
+  { firstUnacknowledged, requestId }: Message,
+  which: "all" | "open",
+  after?: readonly [requestId: string, sequence: number],
+): Iterable<Reply> =>
+  Table.range(replies, { prefix: [requestId], gte: [requestId, which === "all" ? 0 : firstUnacknowledged], gt: after })
 
 /** The request that this one repeats, if any. */
 export const originalOf = (mail: Mail, { kind, requestId }: Envelope): Message | undefined => {
@@ -43,7 +49,7 @@ export const save = (mail: Mail, envelope: Envelope): Mail => {
   const message = { ...envelope, ...unread, order: mail.saved, endedAtMs: request?.endedAtMs ?? null }
   const saved = { ...mail, messages: Table.set(mail.messages, message), saved: mail.saved + 1 }
   if (request === undefined || kind._tag !== "AckChunk") return saved
-  const chunk = Array.from(openRepliesOf(mail, request)).find(({ id }) => id === kind.replyId)
+  const chunk = Array.from(repliesOf(mail, request, "open")).find(({ id }) => id === kind.replyId)
   if (chunk === undefined) return mail
   return { ...saved, messages: Table.set(saved.messages, { ...request, firstUnacknowledged: chunk.sequence + 1 }) }
 }
@@ -77,45 +83,21 @@ export const reopen = (mail: Mail, requestId: string, expected: string | null): 
   return {
     ...mail,
     messages: Table.setMany(without(mail.messages, others), kept.map((message) => ({ ...message, ...unread }))),
-    replies: without(mail.replies, repliesOf(mail, requestId)),
+    replies: without(mail.replies, repliesOf(mail, request, "all")),
   }
 }
 
-/** Claims the oldest wanted messages that are readable. */
-export const claim = (
-  mail: Mail,
-  isWanted: (message: Message) => boolean,
-  { limit, nowMs }: { readonly limit: number; readonly nowMs: number },
-): readonly [Mail, ReadonlyArray<Message>] => {
-  const due = Table.range(mail.messages, { index: "later", lte: nowMs })
-  const oldest = [Table.range(mail.messages, { index: "ready" }), due]
-    .flatMap((messages) => Array.from(Iterable.take(Iterable.filter(messages, isWanted), limit)))
-    .sort((a, b) => a.order - b.order)
-  const claimed = fitting(oldest.slice(0, limit), ({ json }) => json.length)
-  const messages = Table.setMany(
-    mail.messages,
-    claimed.map((message) => ({ ...message, claimedUntilMs: nowMs + claimMs })),
-  )
-  return [{ ...mail, messages }, claimed]
-}
-
-/** Makes messages readable again. */
-export const unclaim = (mail: Mail, messages: Iterable<Message>): Mail => ({
-  ...mail,
-  messages: Table.setMany(mail.messages, Iterable.map(messages, (message) => ({ ...message, claimedUntilMs: 0 }))),
-})
-
-/** Makes all messages of these shards readable again. */
-export const unclaimShards = (mail: Mail, shards: ReadonlyArray<string>): Mail =>
-  unclaim(mail, Iterable.flatMap(shards, (shard) => Table.range(mail.messages, { index: "claimed", prefix: [shard] })))
+/** The requests of a type that have ended before a date, the earliest first. */
+export const endedBefore = ({ messages }: Mail, entityType: string, dateMs: number): Iterable<Message> =>
+  Table.range(messages, { index: "ended", prefix: [entityType], lt: [entityType, dateMs] })
 
 /** Deletes requests with everything that belongs to them. */
 export const discard = (mail: Mail, requests: ReadonlyArray<Message>): Mail => {
   const { messages, replies } = mail
-  const ids = requests.map(({ requestId }) => requestId)
+  const messagesOf = ({ requestId }: Message) => Table.range(messages, { prefix: keyOf(requestId) })
   return {
     ...mail,
-    messages: without(messages, Iterable.flatMap(ids, (id) => Table.range(messages, { prefix: keyOf(id) }))),
-    replies: without(replies, Iterable.flatMap(ids, (id) => repliesOf(mail, id))),
+    messages: without(messages, Iterable.flatMap(requests, messagesOf)),
+    replies: without(replies, Iterable.flatMap(requests, (request) => repliesOf(mail, request, "all"))),
   }
 }

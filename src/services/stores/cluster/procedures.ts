@@ -6,9 +6,10 @@
 import { Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { ReadOnly } from "../../../replicated/mod.ts"
+import { Embedded } from "../Embedded.ts"
 import { Millis } from "../time.ts"
 import { Holder } from "./locks.ts"
-import { Entity, Envelope, Reply } from "./Mail.ts"
+import { Address, Entity, Envelope, Reply } from "./Mail.ts"
 
 /** A runner tried to reply for a shard that another runner has taken over. */
 export class ShardLost extends Schema.TaggedError<ShardLost>()("ShardLost", { shard: Schema.String }) {
@@ -33,7 +34,7 @@ export class AlreadyAnswered
   }
 }
 
-const Strings = Schema.Array(Schema.String)
+export const Strings = Schema.Array(Schema.String)
 const address = Schema.String
 const locking = { holder: Holder, shards: Strings, leaseMs: Millis }
 
@@ -50,7 +51,7 @@ export const OfRunners = RpcGroup.make(
     payload: { ...locking, call: Schema.Natural },
     success: Schema.Struct({
       granted: Schema.Array(Schema.Struct({ shard: Schema.String, fencingToken: Schema.Natural })),
-      /** When the first of the other shards is free, unless its holder refreshes the lock. */
+      /** When the first of the other shards is free, unless its holder refreshes the lock. Older clients wait for that. */
       freeInMs: Schema.Finite,
     }),
   }),
@@ -58,48 +59,67 @@ export const OfRunners = RpcGroup.make(
   Rpc.make("Release", { payload: { holder: Holder, shard: Schema.NullOr(Schema.String), call: Schema.Natural } }),
 )
 
+// Each of these has an older form too, in which JSON travels as a string.
+
+export const saving = <Json extends Schema.Top>(json: Json) => ({
+  payload: { ...Envelope.fields, json },
+  error: RequestIdTaken,
+  success: Schema.NullOr(Schema.Struct({ originalId: Schema.String, lastReply: Schema.NullOr(json) })),
+})
+
+export const replying = <Json extends Schema.Top>(json: Json) => ({
+  payload: { process: Schema.String, replies: Schema.Array(Schema.Struct({ ...Reply.fields, json })) },
+  error: Schema.Union([ShardLost, AlreadyAnswered]),
+})
+
+export const delivery = <Json extends Schema.Top>(json: Json) => ({ json, lastReply: Schema.NullOr(json) })
+
+export const claiming = {
+  process: Schema.String,
+  shards: Strings,
+  entities: Schema.NullOr(Strings),
+  limit: Schema.Natural,
+  /** By the runner's clock. */
+  nowMs: Millis,
+}
+
+export const asked = {
+  pending: { requestIds: Strings, nowMs: Millis },
+  requests: { ...Entity.fields, tag: Schema.String },
+  replies: { requestIds: Strings, which: Schema.Literals(["all", "open"]) },
+}
+
 /** A message with the latest reply to it. */
-export const Delivery = Schema.Struct({ json: Schema.String, lastReply: Schema.NullOr(Schema.String) })
+export const Delivery = Schema.Struct({ ...delivery(Embedded), order: Schema.Natural })
 export type Delivery = typeof Delivery.Type
 
+/** A read in pages. The first call has no `after`, and each further one passes `next`. */
+const paged = <Fields extends Schema.Struct.Fields, Row extends Schema.Top, Cursor extends Schema.Top>(
+  fields: Fields,
+  row: Row,
+  cursor: Cursor,
+) => ({
+  payload: Schema.Struct({ ...fields, after: Schema.NullOr(cursor) }),
+  success: Schema.Struct({ rows: Schema.Array(row), next: Schema.NullOr(cursor) }),
+})
+
 export const OfMessages = RpcGroup.make(
-  Rpc.make("Save", {
-    payload: Envelope,
-    error: RequestIdTaken,
-    success: Schema.NullOr(Schema.Struct({ originalId: Schema.String, lastReply: Schema.NullOr(Schema.String) })),
-  }),
-  Rpc.make("SaveReplies", {
-    payload: { process: Schema.String, replies: Schema.Array(Reply) },
-    error: Schema.Union([ShardLost, AlreadyAnswered]),
-  }),
+  Rpc.make("Post", saving(Embedded)),
+  Rpc.make("Answer", replying(Embedded)),
   Rpc.make("Reopen", { payload: { requestId: Schema.String, expected: Schema.NullOr(Schema.String) } }),
-  Rpc.make("Claim", {
-    payload: {
-      process: Schema.String,
-      shards: Strings,
-      entities: Schema.NullOr(Strings),
-      limit: Schema.Natural,
-      /** By the runner's clock, like the times of delivery. */
-      nowMs: Millis,
-    },
-    success: Schema.Array(Delivery),
+  Rpc.make("Deliver", {
+    payload: claiming,
+    success: Schema.Struct({ rows: Schema.Array(Delivery), hasMore: Schema.Boolean }),
   }),
-  Rpc.make("UnclaimShards", { payload: { shards: Strings } }),
-  Rpc.make("UnclaimEntities", {
-    payload: { entities: Schema.Array(Schema.Struct({ ...Entity.fields, shard: Schema.String })) },
+  Rpc.make("Unclaim", {
+    payload: { shards: Strings, entities: Schema.Array(Address) },
+    success: Schema.Struct({ hasMore: Schema.Boolean }),
   }),
   Rpc.make("UnclaimRequests", { payload: { requestIds: Strings } }),
-  Rpc.make("SweepEntity", { payload: Entity, success: Schema.Natural }),
-  Rpc.make("SweepEnded", {
-    payload: { entityType: Schema.String, beforeMs: Millis, limit: Schema.Natural },
-    success: Schema.Natural,
-  }),
-  Rpc.make("Pending", { payload: { requestIds: Strings, nowMs: Millis }, success: Schema.Array(Delivery) })
-    .annotate(ReadOnly, true),
   Rpc.make("RequestId", { payload: { primaryKey: Schema.String }, success: Schema.NullOr(Schema.String) })
     .annotate(ReadOnly, true),
-  Rpc.make("Requests", { payload: { ...Entity.fields, tag: Schema.String }, success: Strings })
-    .annotate(ReadOnly, true),
-  Rpc.make("Replies", { payload: { requestIds: Strings, which: Schema.Literals(["all", "open"]) }, success: Strings })
+  Rpc.make("ReadPending", paged(asked.pending, Delivery, Schema.Natural)).annotate(ReadOnly, true),
+  Rpc.make("ReadRequests", paged(asked.requests, Embedded, Schema.String)).annotate(ReadOnly, true),
+  Rpc.make("ReadReplies", paged(asked.replies, Embedded, Schema.Tuple([Schema.String, Schema.Natural])))
     .annotate(ReadOnly, true),
 )

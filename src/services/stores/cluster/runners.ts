@@ -7,16 +7,19 @@ import { Schema } from "effect"
 import { unchecked } from "../../../model/storable/Storable.ts"
 import * as Table from "../../../model/Table.ts"
 
-export const Runners = Table.schema(
-  Schema.Struct({
-    address: Schema.String,
-    json: Schema.String,
-    isHealthy: Schema.Boolean,
-    machineId: Schema.Number,
-    expiresAtMs: Schema.Number,
-  }),
-  { key: ({ address }) => address, due: ({ expiresAtMs }) => expiresAtMs },
-).annotate(unchecked)
+const Runner = Schema.Struct({
+  address: Schema.String,
+  json: Schema.String,
+  isHealthy: Schema.Boolean,
+  machineId: Schema.Number,
+  expiresAtMs: Schema.Number,
+  /** Whether it has dropped out. A refresh brings it back. */
+  isSilent: Schema.optionalKey(Schema.Boolean),
+})
+type Runner = typeof Runner.Type
+
+export const Runners = Table.schema(Runner, { key: ({ address }) => address, due: ({ expiresAtMs }) => expiresAtMs })
+  .annotate(unchecked)
 export type Runners = typeof Runners.Type
 
 /** The id of a message has room for this many machines. */
@@ -30,9 +33,15 @@ export const machineIdAfter = (runners: Runners, last: number): number => {
   return next
 }
 
-/** Changes a runner, if it is registered. */
-export const amend = (
-  runners: Runners,
-  address: string,
-  change: { readonly isHealthy: boolean } | { readonly expiresAtMs: number },
-): Runners => Table.modify(runners, address, (runner) => ({ ...runner, ...change }))
+/** How long a runner that has dropped out can come back by a refresh. After that it must register again. */
+const rememberedMs = 3_600_000
+
+/** Drops a runner whose time is up, or forgets one that has stayed silent. */
+export const expire = (runners: Runners, runner: Runner): Runners =>
+  runner.isSilent
+    ? Table.remove(runners, runner.address)
+    : Table.set(runners, { ...runner, isSilent: true, expiresAtMs: runner.expiresAtMs + rememberedMs })
+
+/** Keeps a runner listed, if it is registered. */
+export const keepListed = (runners: Runners, address: string, expiresAtMs: number): Runners =>
+  Table.modify(runners, address, ({ isSilent: _, ...runner }) => ({ ...runner, expiresAtMs }))

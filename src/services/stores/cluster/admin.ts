@@ -1,0 +1,76 @@
+/**
+ * The procedures that count and delete messages, for operators and for `MessageStorage`.
+ *
+ * @module
+ */
+import { Iterable, Option, Schema } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import * as Table from "../../../model/Table.ts"
+import { ReadOnly } from "../../../replicated/mod.ts"
+import { keyOf, sweep, sweptRows, without } from "../rows.ts"
+import { Millis } from "../time.ts"
+import type { Message } from "./Mail.ts"
+import * as Mailing from "./mailing.ts"
+import type { Handlers, State } from "./State.ts"
+
+const entityType = Schema.String
+
+/** How many requests one call has deleted. Call again while `hasMore` is true. */
+export const Purged = Schema.Struct({ purged: Schema.Natural, hasMore: Schema.Boolean })
+export type Purged = typeof Purged.Type
+
+export const Procedures = RpcGroup.make(
+  /** Up to 1,000 entity types that have requests. For more, pass the last one as `after`. */
+  Rpc.make("List", {
+    payload: { after: Schema.optionalKey(entityType) },
+    success: Schema.Array(Schema.Struct({ entityType, open: Schema.Natural, ended: Schema.Natural })),
+  }).annotate(ReadOnly, true),
+  /** Deletes the requests to an entity, or to all of a type, also those that have not ended. */
+  Rpc.make("Purge", { payload: { entityType, entityId: Schema.optionalKey(Schema.String) }, success: Purged }),
+  /** Deletes requests that have ended before a date. */
+  Rpc.make("PurgeEnded", {
+    payload: { entityType, beforeMs: Millis, limit: Schema.optionalKey(Schema.Natural) },
+    success: Purged,
+  }),
+)
+
+/** Deletes a portion of rows. The replies of a long stream take several calls, and its request goes with the last one. */
+const purge = (state: State, requests: Iterable<Message>): readonly [State, Purged] => {
+  let { mail } = state
+  let [room, purged] = [sweptRows, 0]
+  for (const request of requests) {
+    const replies = Array.from(Iterable.take(Mailing.repliesOf(mail, request, "all"), room + 1))
+    if (replies.length >= room) {
+      mail = { ...mail, replies: without(mail.replies, replies.slice(0, -1)) }
+      return [{ ...state, mail }, { purged, hasMore: true }]
+    }
+    mail = Mailing.discard(mail, [request])
+    room -= 1 + replies.length
+    purged++
+  }
+  return [{ ...state, mail }, { purged, hasMore: false }]
+}
+
+export const handlers: Handlers<typeof Procedures> = {
+  *List(state, { after }) {
+    const { messages } = state.mail
+    // In a key, the length of an id follows the type, and a colon comes after all digits.
+    const typeAfter = (type: string | undefined) =>
+      Option.map(
+        Table.first(messages, { index: "entity", gt: type === undefined ? undefined : `${keyOf(type)}:` }),
+        ({ entityType }) => [entityType, entityType] as const,
+      )
+    const counted = sweep(Iterable.unfold(after, typeAfter)).map((entityType) => {
+      const ended = Table.count(messages, { index: "ended", prefix: [entityType] })
+      return { entityType, open: Table.count(messages, { index: "entity", prefix: keyOf(entityType) }) - ended, ended }
+    })
+    return [state, counted]
+  },
+  *Purge(state, { entityId, entityType }) {
+    const prefix = entityId === undefined ? keyOf(entityType) : keyOf(entityType, entityId)
+    return purge(state, Table.range(state.mail.messages, { index: "entity", prefix }))
+  },
+  *PurgeEnded(state, { beforeMs, entityType, limit = Infinity }) {
+    return purge(state, Iterable.take(Mailing.endedBefore(state.mail, entityType, beforeMs), limit))
+  },
+}
