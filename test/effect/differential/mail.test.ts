@@ -28,8 +28,9 @@ const compare = <Store, E>(
   script: (seed: number, pass: Pass) => Effect.Effect<ReadonlyArray<string>, unknown, Store | Scope.Scope>,
   theirs: Layer.Layer<Store, E>,
   ours: Layer.Layer<Store, never, ReplicatedClient>,
+  seeds = 2,
 ) =>
-  it.effect.each(blocks(1, 2).flat())(`${name}, seed %i`, (seed) =>
+  it.effect.each(blocks(1, seeds).flat())(`${name}, seed %i`, (seed) =>
     Effect.gen(function* () {
       const expected = yield* Effect.provide(script(seed, adjust), theirs)
       let actual: ReadonlyArray<string> = []
@@ -50,7 +51,7 @@ describe("A queue", () => {
 describe("The storage of messages", () => {
   const ours = Synod.MessageStorage.layer
   const onSql = Layer.provide(SqlMessageStorage.layer, sql)
-  compare("is like one on SQL", (seed, pass) => messagesScript(seed, pass, true), onSql, ours)
+  compare("is like one on SQL", (seed, pass) => messagesScript(seed, pass, true), onSql, ours, 5)
   const inMemory = Layer.provide(MessageStorage.layerMemory, config)
   compare("is like one in memory, without streams", (seed, pass) => messagesScript(seed, pass, false), inMemory, ours)
 })

@@ -71,6 +71,12 @@ export const saveReply = (mail: Mail, request: Message, reply: Reply): Mail => {
   return { ...mail, messages, replies: Table.set(mail.replies, reply) }
 }
 
+/** Deletes the acknowledgement of a request's last chunk, which the next reply makes pointless. */
+export const dropAcknowledgement = (mail: Mail, requestId: string): Mail => ({
+  ...mail,
+  messages: Table.remove(mail.messages, keyOf(requestId, "AckChunk")),
+})
+
 /**
  * Deletes the replies of a request, so that it runs again. With an expected reply, this happens only if that one is the
  * latest, and an interrupt that came after it still counts.

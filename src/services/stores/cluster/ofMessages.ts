@@ -43,13 +43,15 @@ export const ofMessages: Handlers<typeof OfMessages> = {
     if (original === undefined) return [{ ...state, mail: Mailing.save(state.mail, envelope) }, null]
     return [state, { originalId: original.requestId, lastReply: deliveryOf(state.mail, original).lastReply }]
   },
-  *Answer(state, { process, replies }) {
+  *Answer(state, { process, replies }, { dateMs }) {
     let { mail } = state
     for (const reply of replies) {
       const request = Mailing.requestOf(mail, reply.requestId)
       if (request === undefined || Mailing.lastReplyOf(mail, request)?.id === reply.id) continue
       if (isFenced(state.locks, request.shard, process)) return yield* new ShardLost({ shard: request.shard })
       if (request.endedAtMs !== null) return yield* new AlreadyAnswered({ requestId: reply.requestId })
+      // Entries without a date follow older rules.
+      if (dateMs !== undefined) mail = Mailing.dropAcknowledgement(mail, reply.requestId)
       mail = Mailing.saveReply(mail, request, reply)
     }
     return [{ ...state, mail }, undefined]
