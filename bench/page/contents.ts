@@ -95,7 +95,7 @@ export const contents: Contents = {
     without: ["both, per command (µs)"],
   }],
   "clients": [{ title: "The overhead of a call", rows: { "in flight": [1, 256] }, without: ["p50 (µs)", "p99 (µs)"] }],
-  "stores": [{ title: "Operations per second", rows: { callers: [1, 256] } }],
+  "stores": [{ title: "Operations per second" }],
   "stores-chaos": [
     { title: "Workflows while their runners are killed" },
     { title: "Shards while their runners are stalled and killed" },

@@ -1,5 +1,5 @@
 /**
- * The process of an application with an embedded node: `runnerMain.ts workflows LEASE-MS`, or `runnerMain.ts shards`.
+ * The process of an application with an embedded node: `runnerMain.ts workflows`, or `runnerMain.ts shards`.
  *
  * @module
  */
@@ -68,7 +68,7 @@ const ofShards = Layer.merge(witnesses, Layer.effectDiscard(observe)).pipe(
 
 /** Prints `true` once it has started. */
 const ofWorkflows = Layer.merge(
-  Layer.provide(errands, Synod.WorkflowEngine.layer({ lease: Number(Deno.args[1]) })),
+  Layer.provide(errands, Synod.WorkflowEngine.layer()),
   Layer.effectDiscard(Console.log("true")),
 )
 
