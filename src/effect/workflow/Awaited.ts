@@ -5,6 +5,7 @@
  * @module
  */
 import { Effect } from "effect"
+import { stepName } from "../../services/stores/workflow/Execution.ts"
 import type { RunLost } from "../../services/stores/workflow/procedures.ts"
 import type { Lease } from "./Lease.ts"
 
@@ -52,13 +53,15 @@ export class Awaited {
     })
   })
 
-  /** Whether this deferred was awaited, and is complete by now. */
-  hasCome(name: string): boolean {
-    return this.#deferreds.has(name) && this.#lease.steps.has(name)
+  /** Whether one of these deferreds was found incomplete, and is complete by now. */
+  hasCome(deferreds: Iterable<string>): boolean {
+    return Array.from(deferreds, stepName.deferred).some((name) =>
+      this.#deferreds.has(name) && this.#lease.steps.has(name)
+    )
   }
 
-  /** Whether another run would get further. Any event may be the end of a child. */
-  get isOvertaken(): boolean {
-    return this.#lease.events > this.#childSince || this.#deferreds.values().some((name) => this.hasCome(name))
+  /** Any event may be the end of a child. */
+  get mayChildHaveEnded(): boolean {
+    return this.#lease.events > this.#childSince
   }
 }

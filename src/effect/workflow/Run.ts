@@ -11,6 +11,7 @@ import { RunLost } from "../../services/stores/workflow/procedures.ts"
 import { Awaited } from "./Awaited.ts"
 import * as Json from "./json.ts"
 import type { Lease } from "./Lease.ts"
+import { Replay } from "./Replay.ts"
 
 const { WorkflowInstance } = WorkflowEngine
 type Instance = WorkflowEngine.WorkflowInstance
@@ -29,8 +30,11 @@ export const currentRun: Effect.Effect<Run | undefined> = Effect.map(
 export class Run {
   readonly lease: Lease
   readonly awaited: Awaited
+  readonly replay: Replay
   hasResult = false
   readonly #instance: WorkflowEngine.WorkflowInstance["Service"]
+  /** All activities of the run note here which deferreds they await. */
+  readonly #awaitedByActivities: WorkflowEngine.WorkflowInstance["Service"]["awaitedDeferreds"]
   /** The fiber of the code, until its finalizers start. */
   #code: Fiber.Fiber<unknown, unknown> | undefined
   readonly #activities = new Set<Fiber.Fiber<unknown>>()
@@ -47,7 +51,9 @@ export class Run {
   constructor(lease: Lease, workflow: Workflow.Any, onIdle: () => void) {
     this.lease = lease
     this.awaited = new Awaited(lease)
+    this.replay = new Replay(lease.steps.size > 0)
     this.#instance = WorkflowInstance.initial(workflow, lease.id)
+    this.#awaitedByActivities = WorkflowInstance.initial(workflow, lease.id).awaitedDeferreds
     this.#cut = lease.interruption === "unsafe" ? "needless" : "possible"
     this.#onIdle = onIdle
     lease.onChange = () => this.#changed()
@@ -56,6 +62,13 @@ export class Run {
   /** Whether the run only waits for others. */
   get isIdle(): boolean {
     return this.#waiting > 0 && this.#activities.size === 0
+  }
+
+  /** Whether another run would get further. */
+  get isOvertaken(): boolean {
+    const { awaited } = this
+    return awaited.mayChildHaveEnded || awaited.hasCome(this.#instance.awaitedDeferreds.keys()) ||
+      awaited.hasCome(this.#awaitedByActivities.keys())
   }
 
   /** Runs the code of the workflow. Releases what it has acquired in `Workflow.scope`, also if it suspends. */
@@ -103,15 +116,21 @@ export class Run {
 
   /** Runs an activity, unless its result is known. The first run reads the JSON too, so all runs see the same. */
   activity(activity: Activity.Any, attempt: number): Effect.Effect<Result, never, Instance> {
-    const { interruption, isRetiring, over, steps } = this.lease
+    const { over, steps } = this.lease
     if (over.isOpen()) return this.#stop
     const name = stepName.activity(activity.name, attempt)
     const known = steps.get(name)
-    if (known !== undefined) return completeWith(known)
+    if (known !== undefined) return this.replay.step(completeWith(known))
     // Older versions made every sleep a timer.
     if (activity.name.startsWith("DurableClock/") && steps.has(stepName.deferred(activity.name))) {
-      return Effect.succeed(new Workflow.Complete({ exit: Exit.void }))
+      return this.replay.step(Effect.succeed(new Workflow.Complete({ exit: Exit.void })))
     }
+    return Effect.andThen(this.replay.caughtUp, () => this.#start(activity, name))
+  }
+
+  #start(activity: Activity.Any, name: string): Effect.Effect<Result, never, Instance> {
+    const { interruption, isRetiring, over } = this.lease
+    if (over.isOpen()) return this.#stop
     // Only finalizers may start activities after an interruption, or in a runner that stops.
     if (this.#code !== undefined && interruption !== "none") return Effect.succeed(new Workflow.Suspended({}))
     if (this.#code !== undefined && isRetiring) return Effect.andThen(this.idly(over.await), this.#stop)
@@ -139,7 +158,7 @@ export class Run {
     return Effect.gen({ self: this }, function* () {
       while (true) {
         const change = this.#nextChange
-        const json = yield* this.unlessLost(this.awaited.deferred(name))
+        const json = yield* this.unlessLost(this.replay.step(this.awaited.deferred(name)))
         if (json !== null || this.#code !== undefined) return json
         yield* this.idly(change.await)
       }
@@ -149,14 +168,15 @@ export class Run {
   /** Acts on the latest events. If the code has missed a deferred that is now complete, it makes way for the next run. */
   readonly review: Effect.Effect<void, RunLost> = Effect.suspend(() =>
     Effect.map(this.awaited.review, () => {
-      const names = this.#instance.awaitedDeferreds.keys()
-      if (names.some((name) => this.awaited.hasCome(stepName.deferred(name)))) this.#preempt()
+      if (this.awaited.hasCome(this.#instance.awaitedDeferreds.keys())) this.#preempt()
     })
   )
 
   /** Once an activity has ended, nothing keeps its result from being saved. */
   #attempt({ executeEncoded, name: own }: Activity.Any, name: string): Effect.Effect<Result, never, Instance> {
     const { executionId, interrupted, workflow } = this.#instance
+    const awaitedDeferreds = this.#awaitedByActivities
+    const instance = { ...WorkflowInstance.initial(workflow, executionId), interrupted, awaitedDeferreds }
     const write = (exit: Exit.Exit<unknown, unknown>) =>
       Json.ofActivities.write(exit, `the result of activity "${own}"`)
     const save = (exit: Exit.Exit<unknown, unknown>) =>
@@ -165,7 +185,7 @@ export class Run {
         Effect.flatMap(completeWith),
       )
     return Workflow.intoResult(executeEncoded).pipe(
-      Effect.provideService(WorkflowInstance, { ...WorkflowInstance.initial(workflow, executionId), interrupted }),
+      Effect.provideService(WorkflowInstance, instance),
       Effect.flatMap((result) => result._tag === "Suspended" ? Effect.succeed(result) : save(result.exit)),
       Effect.uninterruptible,
     )

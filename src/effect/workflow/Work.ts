@@ -101,9 +101,9 @@ export class Work {
   })
 
   /** Saves the result of a run. Returns false if the execution need not suspend after all. */
-  #report({ awaited }: Run, { _tag }: Result, result: string, problem: string | null): Effect.Effect<boolean, RunLost> {
+  #report(run: Run, { _tag }: Result, result: string, problem: string | null): Effect.Effect<boolean, RunLost> {
     const [{ lease }, { group, keptMs }] = [this, this.#shared]
-    const { ticket } = lease
+    const [{ ticket }, { awaited }] = [lease, run]
     return Effect.gen({ self: this }, function* () {
       this.#isReporting = true
       if (_tag === "Complete") {
@@ -111,7 +111,7 @@ export class Work {
       }
       while (true) {
         yield* awaited.review
-        if (lease.interruption !== "none" || (problem === null && awaited.isOvertaken)) return this.#isReporting = false
+        if (lease.interruption !== "none" || (problem === null && run.isOvertaken)) return this.#isReporting = false
         const news = yield* lease.call(group.Pause({ ticket, seen: awaited.seen, result, problem }))
         if (news === null) return true
         lease.hear(news)

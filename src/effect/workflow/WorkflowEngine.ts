@@ -50,7 +50,9 @@ const starting = ({ group, signals }: Shared.Shared): Part<"execute" | "poll" | 
     const name = discard ? stepName.childStarted(key) : stepName.childEnded(key)
     const record = (text: string) => run?.unlessLost(run.lease.save(name, text)) ?? Effect.void
     const [recorded, events = 0] = [run?.lease.steps.get(name), run?.lease.events]
-    if (recorded !== undefined) return discard ? undefined : yield* json.result.read(recorded)
+    if (run !== undefined && recorded !== undefined) {
+      return yield* run.replay.step<unknown, never>(discard ? Effect.void : json.result.read(recorded))
+    }
     const payload = yield* json.payload.write(options.payload, `the payload of workflow "${workflow._tag}"`)
     const asked = { workflow: workflow._tag, id, payload, parent: detached === true ? null : run?.lease.key ?? null }
     const known = yield* ask(
@@ -88,7 +90,8 @@ const deferring = ({ group }: Shared.Shared): Part<"deferredResult" | "deferredD
   deferredDone: Effect.fnUntraced(function* ({ deferredName, executionId, exit, workflowName }) {
     const [execution, name] = [keyOf(workflowName, executionId), stepName.deferred(deferredName)]
     // A run that is lost must not decide a race.
-    const ticket = (yield* runOf(execution))?.lease.ticket ?? null
+    const run = yield* runOf(execution)
+    const ticket = run?.lease.ticket ?? null
     const what = `the value of deferred "${deferredName}"`
     const resolve = (json: string) =>
       ask(
@@ -96,7 +99,7 @@ const deferring = ({ group }: Shared.Shared): Part<"deferredResult" | "deferredD
           group.Complete({ step: { execution, name, json }, ticket })),
       )
     const written = yield* Effect.exit(Json.ofDeferreds.write(exit, what))
-    if (Exit.isSuccess(written)) return yield* resolve(written.value)
+    if (Exit.isSuccess(written)) return yield* run?.replay.step(resolve(written.value)) ?? resolve(written.value)
     // A value that is too long leaves the deferred open for a shorter one. But nobody will send one for a job or a race.
     const isJob = deferredName.startsWith("DurableQueue/")
     if (isJob || ticket !== null) yield* resolve(yield* Json.ofActivities.write(written, what))
