@@ -5,6 +5,7 @@ import process from "node:process"
 import { expect, it } from "vitest"
 import { Result, Schema } from "effect"
 import * as Yaml from "effect/encoding/Yaml"
+import { Amount } from "../../src/serve/settings/amount.ts"
 import { variableOf } from "../../src/serve/settings/load.ts"
 import { settings } from "../../src/serve/settings/settings.ts"
 import { follow, freePorts, temporaryDirectory } from "./program.ts"
@@ -20,6 +21,8 @@ const Variable = Schema.Struct({
 })
 
 const Probe = Schema.Struct({ httpGet: Schema.Struct({ path: Schema.String, port: Schema.Literal("clients") }) })
+
+const Memory = Schema.Struct({ memory: Amount })
 
 const HeadlessService = Schema.Struct({
   kind: Schema.Literal("Service"),
@@ -40,6 +43,7 @@ const StatefulSet = Schema.Struct({
           command: Schema.Array(Schema.String),
           args: Schema.Array(Schema.String),
           env: Schema.Array(Variable),
+          resources: Schema.Struct({ requests: Memory, limits: Memory }),
           startupProbe: Probe,
           livenessProbe: Probe,
           readinessProbe: Probe,
@@ -77,6 +81,12 @@ it("pods start together and find each other before they are ready", () => {
   expect(Object.keys(settings).map(variableOf)).toEqual(
     expect.arrayContaining(env.map(({ name }) => name).filter((name) => name.startsWith("SYNOD_"))),
   )
+})
+
+it("a pod gets all the memory that it may use, and its heap has three quarters of that", () => {
+  const [{ env, resources: { limits, requests } }] = find(StatefulSet, objectsWith([])).spec.template.spec.containers
+  expect(requests.memory).toBe(limits.memory)
+  expect(env).toContainEqual({ name: "DENO_V8_FLAGS", value: `--max-old-space-size=${0.75 * limits.memory / 2 ** 20}` })
 })
 
 it("pods become ready together on the first start, and later one by one, even with an empty volume", async () => {
