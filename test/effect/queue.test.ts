@@ -232,7 +232,8 @@ describe("The service of queues", () => {
     "lists jobs by queue and state, in pages",
     inGroup(function* () {
       const { List } = yield* Queues.client
-      yield* Effect.all([add("a", ["3", "2", "1"]), add("ab", ["4"]), add("ab", ["5"], 1000), claim("a")])
+      for (const id of ["3", "2", "1"]) yield* add("a", [id])
+      yield* Effect.all([add("ab", ["4"]), add("ab", ["5"], 1000), claim("a")])
       const ids = (filter: Parameters<typeof List>[0]) =>
         Stream.runCollect(
           Stream.paginate(filter, (asked) =>

@@ -4,7 +4,8 @@
  * @module
  */
 import { Effect, Fiber, FiberSet, Schedule } from "effect"
-import { endings, signal } from "../../services/stores/workflow/Execution.ts"
+import { signal } from "../../services/stores/workflow/Execution.ts"
+import { endings } from "../../services/stores/workflow/operators.ts"
 import type { Assignment } from "../../services/stores/workflow/procedures.ts"
 import { insist } from "../calls.ts"
 import { keepRenewing } from "../renewing.ts"

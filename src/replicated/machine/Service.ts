@@ -134,7 +134,7 @@ export interface Deadlines<State, Change, Used extends string = never> {
 }
 
 /** The present, in milliseconds since 1970: by the service's time, and by the node's date. */
-export interface Moment {
+export interface Now {
   readonly nowMs: number
   readonly dateMs: number
 }
@@ -146,7 +146,7 @@ export type Series = readonly [labels: { readonly [name: string]: string }, valu
 export interface Gauge<State> {
   readonly description: string
   /** Returns one value, or up to 2,000 series. The node waits for it, so do not go through all rows. */
-  readonly read: (state: State, moment: Moment) => number | Iterable<Series>
+  readonly read: (state: State, now: Now) => number | Iterable<Series>
 }
 
 /** Gauges by the names of their metrics. */

@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect, Iterable, Metric, Schema } from "effect"
-import type { Gauge, Moment } from "../machine/Service.ts"
+import type { Gauge, Now } from "../machine/Service.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
 import type { Report } from "./Defects.ts"
 
@@ -17,16 +17,16 @@ const check = Schema.decodeUnknownSync(
 )
 
 /** The series of a gauge, and one more than are shown if there are too many. */
-const seriesOf = ({ read }: Gauge<unknown>, state: unknown, moment: Moment) => {
-  const reading = read(state, moment)
+const seriesOf = ({ read }: Gauge<unknown>, state: unknown, now: Now) => {
+  const reading = read(state, now)
   return check(typeof reading === "number" ? [[{}, reading]] : Array.from(Iterable.take(reading, mostSeries + 1)))
 }
 
 /** Makes an effect that sets the gauges of all services. It leaves out a gauge that throws. */
-export const make = (machine: StateMachine, now: () => Moment, onDefect: Report): Effect.Effect<void> => {
+export const make = (machine: StateMachine, readClock: () => Now, onDefect: Report): Effect.Effect<void> => {
   const warned = new Set<string>()
-  const observe = Effect.fnUntraced(function* (name: string, gauge: Gauge<unknown>, state: unknown, moment: Moment) {
-    const series = seriesOf(gauge, state, moment)
+  const observe = Effect.fnUntraced(function* (name: string, gauge: Gauge<unknown>, state: unknown, now: Now) {
+    const series = seriesOf(gauge, state, now)
     for (const [attributes, value] of series.slice(0, mostSeries)) {
       yield* Metric.update(Metric.gauge(name, { description: gauge.description, attributes }), value)
     }
@@ -38,7 +38,7 @@ export const make = (machine: StateMachine, now: () => Moment, onDefect: Report)
     for (const instance of machine.services.values()) {
       for (const [name, gauge] of Object.entries(instance.service.gauges)) {
         yield* Effect.catchDefect(
-          observe(name, gauge, instance.value, now()),
+          observe(name, gauge, instance.value, readClock()),
           (defect) => Effect.sync(() => onDefect(`${instance.service.name}, the gauge ${name}`, defect)),
         )
       }

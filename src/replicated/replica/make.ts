@@ -292,7 +292,6 @@ export const make: (
       stopped: () => stopped,
       idle: () => retired ?? viewRequests.absence ?? idle,
     }
-    const now = () => ({ nowMs: Math.max(machine.nowMs, serviceClock.nowMs), dateMs: clock.currentTimeMillisUnsafe() })
     let clients = 0
     const nextClient = () => ++clients
     const gates = { self: id, parts: dependencies, guards, nextClient, after: timers.after, run: runFork, onDefect }
@@ -302,7 +301,7 @@ export const make: (
       obstacle: () => rules.obstacleTo(Rules.withCallers),
       hasOlderMember: () => rules.areUnknown(Rules.withCallers),
       identity: host?.identity,
-      gauges: Gauges.make(machine, now, onDefect),
+      gauges: Gauges.make(machine, () => serviceClock.read(), onDefect),
       failure: Deferred.await(failure),
     }
   },

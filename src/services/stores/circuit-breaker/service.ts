@@ -4,7 +4,8 @@
  * @module
  */
 import { Clock, Effect, Metric, Option, Random, Schema } from "effect"
-import { Rpc, RpcGroup } from "effect/rpc"
+import * as Rpc from "effect/rpc/Rpc"
+import * as RpcGroup from "effect/rpc/RpcGroup"
 import { unchecked } from "../../../model/storable/Storable.ts"
 import * as Table from "../../../model/Table.ts"
 import { ReplicatedService } from "../../../replicated/mod.ts"

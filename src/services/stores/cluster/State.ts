@@ -4,7 +4,7 @@
  * @module
  */
 import { Schema } from "effect"
-import type { RpcGroup } from "effect/rpc"
+import type * as RpcGroup from "effect/rpc/RpcGroup"
 import type { ReplicatedService } from "../../../replicated/mod.ts"
 import { Locks } from "./locks.ts"
 import { Mail } from "./Mail.ts"

@@ -4,7 +4,8 @@
  * @module
  */
 import { Iterable, Option, Schema } from "effect"
-import { Rpc, RpcGroup } from "effect/rpc"
+import * as Rpc from "effect/rpc/Rpc"
+import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Table from "../../../model/Table.ts"
 import { ReadOnly } from "../../../replicated/mod.ts"
 import { keyOf, sweep, sweptRows, without } from "../rows.ts"

@@ -5,7 +5,8 @@
  * @module
  */
 import { Iterable, Schema } from "effect"
-import { Rpc, RpcGroup } from "effect/rpc"
+import * as Rpc from "effect/rpc/Rpc"
+import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Table from "../../../model/Table.ts"
 import { ReadOnly } from "../../../replicated/mod.ts"
 import { fitting, keyOf, sweep } from "../rows.ts"

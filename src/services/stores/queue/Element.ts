@@ -7,6 +7,7 @@ import { Option, Schema } from "effect"
 import { unchecked } from "../../../model/storable/Storable.ts"
 import * as Table from "../../../model/Table.ts"
 import { keyOf } from "../rows.ts"
+import type { JobState } from "./operators.ts"
 
 export const Element = Schema.Struct({
   queue: Schema.String,
@@ -33,10 +34,6 @@ export const Element = Schema.Struct({
   ]),
 })
 export type Element = typeof Element.Type
-
-/** The state of an element, as operators see it. */
-export const JobState = Schema.Literals(["delayed", "ready", "running", "completed", "failed"])
-export type JobState = typeof JobState.Type
 
 const states: Record<Element["stage"]["_tag"], JobState> = {
   Scheduled: "delayed",

@@ -4,44 +4,30 @@
  * @module
  */
 import { Option, Schema } from "effect"
-import { Rpc, RpcGroup } from "effect/rpc"
+import * as Rpc from "effect/rpc/Rpc"
+import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Table from "../../../model/Table.ts"
 import { ReadOnly, type ReplicatedService } from "../../../replicated/mod.ts"
+import { pageOfNames } from "../counting.ts"
 import { Embedded } from "../Embedded.ts"
 import { find, keyOf, sweptRows, without } from "../rows.ts"
 import { Millis } from "../time.ts"
-import { type Element, JobState, sinceMsOf, type State, stateOf, store } from "./Element.ts"
+import { type Element, sinceMsOf, type State, stateOf, store } from "./Element.ts"
+import { JobNotFound, JobState, WrongJobState } from "./operators.ts"
+import { queuesOf, tallyOf } from "./tallies.ts"
 import { dateMsOf, enqueue, giveUp, type Now, nowOf } from "./transitions.ts"
 
 const name = { queue: Schema.String, id: Schema.String }
 
-/** A queue has no job with this id. */
-export class JobNotFound extends Schema.TaggedError<JobNotFound>()("JobNotFound", name) {
-  override get message(): string {
-    return `queue "${this.queue}" has no job "${this.id}"; it may have been completed or purged`
-  }
-}
-
-/** The state of a job does not allow what was asked. */
-export class WrongJobState extends Schema.TaggedError<WrongJobState>()("WrongJobState", { ...name, state: JobState }) {
-  override get message(): string {
-    const cure = this.state === "running" ? "wait for the attempt to end, or cancel it" : "offer it again to repeat it"
-    return `job "${this.id}" of queue "${this.queue}" is ${this.state}; ${cure}`
-  }
-}
-
-/** A job without its value. */
-export const Job = Schema.Struct({
+const Job = Schema.Struct({
   ...name,
   state: JobState,
-  /** The time since it ended, or else since it became ready: negative while it is delayed, and `null` if not known. */
   ageMs: Schema.NullOr(Schema.Finite),
   attempts: Schema.Natural,
   lastError: Schema.NullOr(Schema.String),
 })
-export type Job = typeof Job.Type
 
-const jobOf = (element: Element, now: Now): Job => ({
+const jobOf = (element: Element, now: Now): typeof Job.Type => ({
   queue: element.queue,
   id: element.id,
   state: stateOf(element),
@@ -50,9 +36,26 @@ const jobOf = (element: Element, now: Now): Job => ({
   lastError: element.lastError ?? null,
 })
 
+const Tally = Schema.Struct({
+  queue: Schema.String,
+  state: JobState,
+  count: Schema.Natural,
+  ageMs: Schema.NullOr(Schema.Finite),
+})
+
 const failsByState = { payload: name, error: Schema.Union([JobNotFound, WrongJobState]) }
 
 export const Procedures = RpcGroup.make(
+  /** Counts what `Purge` would delete, or all jobs. */
+  Rpc.make("Count", {
+    payload: {
+      queue: Schema.optionalKey(Schema.String),
+      state: Schema.optionalKey(JobState),
+      olderThanMs: Schema.optionalKey(Millis),
+      after: Schema.optionalKey(Schema.String),
+    },
+    success: Schema.Struct({ tallies: Schema.Array(Tally), next: Schema.NullOr(Schema.String) }),
+  }).annotate(ReadOnly, true),
   /** A page of jobs. Those of one queue and state come oldest first. Pass `next` as `after`, with the same filter. */
   Rpc.make("List", {
     payload: {
@@ -91,6 +94,14 @@ function* named({ elements }: State, { id, queue }: { readonly queue: string; re
 }
 
 export const handlers: ReplicatedService.Handlers<RpcGroup.Rpcs<typeof Procedures>, State, string> = {
+  *Count(state, { after, olderThanMs, queue, state: wanted }, call) {
+    const dateMs = dateMsOf(yield* nowOf(call))
+    const latestMs = olderThanMs === undefined ? undefined : dateMs - olderThanMs
+    const { names, next } = pageOfNames(queue === undefined ? queuesOf(state, after) : [queue])
+    const states = wanted === undefined ? JobState.literals : [wanted]
+    const tallies = names.flatMap((name) => states.map((one) => tallyOf(state, name, one, dateMs, latestMs)))
+    return [state, { tallies: tallies.filter(({ count }) => count > 0), next }]
+  },
   *List(state, { after, limit = 100, queue, state: wanted }, call) {
     const now = yield* nowOf(call)
     const range = wanted === undefined

@@ -13,6 +13,7 @@ import { sweep } from "../rows.ts"
 import * as Admin from "./admin.ts"
 import { Elements, State, store } from "./Element.ts"
 import { NoRoom, Procedures } from "./procedures.ts"
+import { gauges } from "./tallies.ts"
 import { release } from "./transitions.ts"
 import { handlers } from "./working.ts"
 
@@ -42,6 +43,7 @@ export const Queues = ReplicatedService.make("EffectQueues", {
       return [state, filled]
     },
   },
+  gauges,
   whenFull: {
     Claim: letIn,
     Take: letIn,

@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect, Metric } from "effect"
-import type { RpcGroup } from "effect/rpc"
+import type * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Table from "../../../model/Table.ts"
 import type { ReplicatedService } from "../../../replicated/mod.ts"
 import { freshId } from "../../Leases.ts"

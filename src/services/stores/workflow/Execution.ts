@@ -8,6 +8,7 @@ import { unchecked } from "../../../model/storable/Storable.ts"
 import * as Table from "../../../model/Table.ts"
 import { keyOf } from "../rows.ts"
 import { foreverMs } from "../time.ts"
+import type { Status } from "./operators.ts"
 
 /** Whether somebody has interrupted an execution. An unsafe interruption also stops the activities that are running. */
 export const Interruption = Schema.Literals(["none", "safe", "unsafe"])
@@ -88,22 +89,6 @@ export const Execution = Schema.Struct({
 })
 export type Execution = typeof Execution.Type
 
-/** The states that operators see. An execution that is stuck goes on only when somebody retries or cancels it. */
-export const Status = Schema.Literals([
-  "ready",
-  "running",
-  "retrying",
-  "suspended",
-  "stuck",
-  "completed",
-  "failed",
-  "cancelled",
-])
-export type Status = typeof Status.Type
-
-/** The states of executions that have ended. */
-export const endings: ReadonlyArray<Status> = ["completed", "failed", "cancelled"]
-
 /** How the results of successes begin, for those that do not say whether they have failed. */
 const success = '{"_tag":"Complete","exit":{"_tag":"Success"'
 
@@ -129,8 +114,14 @@ export const statusOf = ({ interruption, stage }: Execution): Status | undefined
 }
 
 /** Since when an execution is in its stage, by the service's time. Runners of older versions do not always say. */
-export const sinceMsOf = ({ stage }: Execution): number | undefined =>
+const sinceMsOf = ({ stage }: Execution): number | undefined =>
   "sinceMs" in stage && stage.sinceMs !== 0 ? stage.sinceMs : undefined
+
+/** How long an execution has been in its stage; `null` if that is not known. */
+export const ageMsOf = (execution: Execution, nowMs: number): number | null => {
+  const sinceMs = sinceMsOf(execution)
+  return sinceMs === undefined ? null : Math.max(nowMs - sinceMs, 0)
+}
 
 /** Children come first in line, since their parents take up room in runners while they wait. */
 export const rankOf = ({ depth }: Pick<Execution, "depth">): number => depth === undefined ? 0 : -depth

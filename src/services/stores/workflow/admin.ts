@@ -4,42 +4,26 @@
  * @module
  */
 import { Clock, Effect, Iterable, Option, Schema, Struct } from "effect"
-import { Rpc, RpcGroup } from "effect/rpc"
+import * as Rpc from "effect/rpc/Rpc"
+import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Table from "../../../model/Table.ts"
 import { ReadOnly, type ReplicatedService } from "../../../replicated/mod.ts"
+import { pageOfNames } from "../counting.ts"
 import { Embedded } from "../Embedded.ts"
 import { find, keyOf, sweptRows, without } from "../rows.ts"
 import { Millis } from "../time.ts"
 import { pageOf } from "./answers.ts"
 import { abort, clear } from "./endings.ts"
-import { type Execution, sinceMsOf, type State, Status, statusOf } from "./Execution.ts"
+import { ageMsOf, type Execution, type State, statusOf } from "./Execution.ts"
 import { withoutSetbacks } from "./leases.ts"
+import { ExecutionNotFound, Status, WrongExecutionState } from "./operators.ts"
 import { Page } from "./procedures.ts"
+import { inState, tallyOf, workflowsOf } from "./tallies.ts"
 import { andThen, answering, type Moved, resume, store } from "./transitions.ts"
 
 const named = { workflow: Schema.String, id: Schema.String }
 
-/** The group has no such execution. It has never started, or its result is no longer kept. */
-export class ExecutionNotFound extends Schema.TaggedError<ExecutionNotFound>()("ExecutionNotFound", named) {
-  override get message(): string {
-    const [id, workflow] = [this.id, this.workflow].map((text) => JSON.stringify(text))
-    return `there is no execution ${id} of ${workflow}: list the executions to find its id`
-  }
-}
-
-/** The execution is in a state in which this cannot be done. Nothing was done. */
-export class WrongExecutionState extends Schema.TaggedError<WrongExecutionState>()("WrongExecutionState", {
-  ...named,
-  state: Status,
-  problem: Schema.String,
-}) {
-  override get message(): string {
-    return `execution ${JSON.stringify(this.id)} of ${JSON.stringify(this.workflow)} is ${this.state}: ${this.problem}`
-  }
-}
-
-/** An execution in a list. `ageMs` is the time that it has been in its state, if that is known. */
-export const Summary = Schema.Struct({
+const Summary = Schema.Struct({
   ...named,
   state: Status,
   ageMs: Schema.NullOr(Schema.Number),
@@ -47,12 +31,28 @@ export const Summary = Schema.Struct({
   setbacks: Schema.Natural,
   lastError: Schema.NullOr(Schema.String),
 })
-export type Summary = typeof Summary.Type
+
+const Tally = Schema.Struct({
+  workflow: Schema.String,
+  state: Status,
+  count: Schema.Natural,
+  ageMs: Schema.NullOr(Schema.Number),
+})
 
 const filter = { workflow: Schema.optionalKey(Schema.String) }
 const refusal = Schema.Union([ExecutionNotFound, WrongExecutionState])
 
 export const Procedures = RpcGroup.make(
+  // Counts what `Purge` would delete, or all executions.
+  Rpc.make("Count", {
+    payload: {
+      ...filter,
+      state: Schema.optionalKey(Status),
+      olderThanMs: Schema.optionalKey(Millis),
+      after: Schema.optionalKey(Schema.String),
+    },
+    success: Schema.Struct({ tallies: Schema.Array(Tally), next: Schema.NullOr(Schema.String) }),
+  }).annotate(ReadOnly, true),
   // Within a state and a workflow, the oldest come first.
   Rpc.make("List", {
     payload: {
@@ -86,10 +86,9 @@ export const Procedures = RpcGroup.make(
   }),
 )
 
-const summariesOf = (execution: Execution, nowMs: number): ReadonlyArray<Summary> => {
+const summariesOf = (execution: Execution, nowMs: number): ReadonlyArray<typeof Summary.Type> => {
   const { id, interruption, problem: lastError = null, setbacks = 0, workflow } = execution
-  const [state, sinceMs] = [statusOf(execution), sinceMsOf(execution)]
-  const ageMs = sinceMs === undefined ? null : Math.max(nowMs - sinceMs, 0)
+  const [state, ageMs] = [statusOf(execution), ageMsOf(execution, nowMs)]
   return state ? [{ workflow, id, state, ageMs, isInterrupted: interruption !== "none", setbacks, lastError }] : []
 }
 
@@ -103,12 +102,6 @@ const lookUp = Effect.fnUntraced(
   },
 )
 
-/** The workflows that have executions in a state. Each costs O(log n). */
-export function* workflowsIn({ executions }: State, status: Status): Generator<string> {
-  const after = (gt?: readonly [Status, string]) => Table.first(executions, { index: "status", prefix: [status], gt })
-  for (let next = after(); Option.isSome(next); next = after([status, next.value.workflow])) yield next.value.workflow
-}
-
 /** Each may take a portion of steps with it. */
 const purgedAtOnce = 100
 
@@ -121,6 +114,14 @@ const purge = (state: State, key: string, nowMs: number): Moved => {
 }
 
 export const handlers: ReplicatedService.Handlers<RpcGroup.Rpcs<typeof Procedures>, State, string> = {
+  *Count(state, { after, olderThanMs, state: wanted, workflow }) {
+    const nowMs = yield* Clock.currentTimeMillis
+    const latestMs = olderThanMs === undefined ? undefined : nowMs - olderThanMs
+    const { names, next } = pageOfNames(workflow === undefined ? workflowsOf(state, after) : [workflow])
+    const states = wanted === undefined ? Status.literals : [wanted]
+    const tallies = names.flatMap((name) => states.map((status) => tallyOf(state, name, status, nowMs, latestMs)))
+    return [state, { tallies: tallies.filter(({ count }) => count > 0), next }]
+  },
   *List(state, { after, limit = 100, state: status, workflow }) {
     const nowMs = yield* Clock.currentTimeMillis
     const { next, rows } = status === undefined
@@ -161,14 +162,10 @@ export const handlers: ReplicatedService.Handlers<RpcGroup.Rpcs<typeof Procedure
   },
   *Purge(state, { olderThanMs, state: status, workflow }) {
     const nowMs = yield* Clock.currentTimeMillis
+    const latestMs = olderThanMs === undefined ? undefined : nowMs - olderThanMs
     const old = Iterable.flatMap(
-      workflow === undefined ? workflowsIn(state, status) : [workflow],
-      (name) =>
-        Table.range(state.executions, {
-          index: "status",
-          prefix: [status, name],
-          lte: olderThanMs === undefined ? undefined : [status, name, nowMs - olderThanMs],
-        }),
+      workflow === undefined ? workflowsOf(state) : [workflow],
+      (name) => Table.range(state.executions, inState(name, status, latestMs)),
     )
     const keys = Array.from(Iterable.take(old, purgedAtOnce), Struct.get("key"))
     const moved = keys.reduce((moved: Moved, key) => andThen(moved, (next) => purge(next, key, nowMs)), [state, []])

@@ -4,7 +4,8 @@
  * @module
  */
 import { Clock, Effect, Iterable, Option, Schema } from "effect"
-import { Rpc, RpcGroup } from "effect/rpc"
+import * as Rpc from "effect/rpc/Rpc"
+import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Table from "../../../model/Table.ts"
 import { ReadOnly, type ReplicatedService } from "../../../replicated/mod.ts"
 import { freshId } from "../../Leases.ts"

@@ -4,7 +4,8 @@
  * @module
  */
 import { Schema } from "effect"
-import { Rpc, RpcGroup } from "effect/rpc"
+import * as Rpc from "effect/rpc/Rpc"
+import * as RpcGroup from "effect/rpc/RpcGroup"
 import { ReadOnly } from "../../../replicated/mod.ts"
 import { Embedded } from "../Embedded.ts"
 import { Millis } from "../time.ts"

@@ -17,6 +17,7 @@ import { type Execution, initial, keyOfStep, signal, State } from "./Execution.t
 import { countFailure, extended, fence, heldBy, lapse, noteLoss, postpone, take, withoutSetbacks } from "./leases.ts"
 import * as Older from "./older.ts"
 import { Procedures } from "./procedures.ts"
+import { gauges } from "./tallies.ts"
 import { answering, complete, enqueue, fire, hasReady, type Moved, resume, start, store } from "./transitions.ts"
 
 /** Moves on an execution whose time has come. */
@@ -144,6 +145,7 @@ export const Workflows = ReplicatedService.make("EffectWorkflows", {
       return yield* expire(state, Option.getOrThrow(Table.first(state.executions, { index: "due" })))
     },
   },
+  gauges,
   // Only new executions must wait for room.
   whenFull: Object.fromEntries(
     [Procedures, Admin.Procedures, Older.Procedures]

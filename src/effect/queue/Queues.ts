@@ -1,0 +1,14 @@
+/**
+ * Lets a program see and mend the jobs of queues, as `synod queues` does.
+ *
+ * @module
+ */
+import type { Effect } from "effect"
+import type { ReplicatedClient, TypedClient } from "../../replicated/mod.ts"
+import type { Procedures } from "../../services/stores/queue/operators.ts"
+import { Queues } from "../../services/stores/queue/service.ts"
+
+export * from "../../services/stores/queue/operators.ts"
+
+/** A client of the procedures for operators. */
+export const client: Effect.Effect<TypedClient<Procedures>, never, ReplicatedClient> = Queues.client

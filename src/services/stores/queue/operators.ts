@@ -1,0 +1,96 @@
+/**
+ * What operators see of jobs, and what they can ask for.
+ *
+ * @module
+ */
+import { Schema } from "effect"
+import type { TaggedErrorClass } from "../../../internal/TaggedError.ts"
+import type * as Table from "../../../model/Table.ts"
+import type { Procedure } from "../../Procedure.ts"
+
+/** The states of jobs that are still to be done. */
+export const underWay = ["delayed", "ready", "running"] as const
+
+/** The states of jobs that have ended. */
+export const endings = ["completed", "failed"] as const
+
+/** The state of a job. */
+export type JobState = (typeof underWay | typeof endings)[number]
+export const JobState: Schema.Literals<ReadonlyArray<JobState>> = Schema.Literals([...underWay, ...endings])
+
+const JobNotFoundBase: TaggedErrorClass<JobNotFound, "JobNotFound", {
+  readonly queue: Schema.String
+  readonly id: Schema.String
+}> = Schema.TaggedError<JobNotFound>()("JobNotFound", { queue: Schema.String, id: Schema.String })
+
+/** A queue has no job with this id. */
+export class JobNotFound extends JobNotFoundBase {
+  override get message(): string {
+    return `queue "${this.queue}" has no job "${this.id}"; it may have been completed or purged`
+  }
+}
+
+const WrongJobStateBase: TaggedErrorClass<WrongJobState, "WrongJobState", {
+  readonly queue: Schema.String
+  readonly id: Schema.String
+  readonly state: typeof JobState
+}> = Schema.TaggedError<WrongJobState>()("WrongJobState", { queue: Schema.String, id: Schema.String, state: JobState })
+
+/** The state of a job does not allow what was asked. */
+export class WrongJobState extends WrongJobStateBase {
+  override get message(): string {
+    const cure = this.state === "running" ? "wait for the attempt to end, or cancel it" : "offer it again to repeat it"
+    return `job "${this.id}" of queue "${this.queue}" is ${this.state}; ${cure}`
+  }
+}
+
+/** Names a job. */
+export interface Named {
+  readonly queue: string
+  readonly id: string
+}
+
+/** A job without its value. */
+export interface Job extends Named {
+  readonly state: JobState
+  /** The time since it ended, or else since it became ready: negative while it is delayed, and `null` if not known. */
+  readonly ageMs: number | null
+  readonly attempts: number
+  readonly lastError: string | null
+}
+
+/** The jobs of a queue in one state. */
+export interface Tally {
+  readonly queue: string
+  readonly state: JobState
+  readonly count: number
+  /** The age of the oldest; `null` if none is known. */
+  readonly ageMs: number | null
+}
+
+/** Selects jobs. */
+export interface Filter {
+  readonly queue?: string
+  readonly state?: JobState
+}
+
+/** The procedures for operators. If an answer has a `next`, pass it as `after` to get more. */
+export type Procedures =
+  | Procedure<
+    "Count",
+    Filter & { readonly olderThanMs?: number; readonly after?: string },
+    { readonly tallies: ReadonlyArray<Tally>; readonly next: string | null }
+  >
+  | Procedure<
+    "List",
+    Filter & { readonly limit?: number; readonly after?: Table.Cursor },
+    { readonly jobs: ReadonlyArray<Job>; readonly next: Table.Cursor | null }
+  >
+  | Procedure<"Show", Named, Job & { readonly json: string | null }, JobNotFound>
+  | Procedure<"Retry", Named, void, JobNotFound | WrongJobState>
+  | Procedure<"Cancel", Named, void, JobNotFound | WrongJobState>
+  | Procedure<
+    "Purge",
+    Filter & { readonly state: JobState; readonly olderThanMs?: number },
+    { readonly purged: number; readonly hasMore: boolean }
+  >

@@ -1,0 +1,120 @@
+/**
+ * What operators see of executions, and what they can ask for.
+ *
+ * @module
+ */
+import { Schema } from "effect"
+import type { TaggedErrorClass } from "../../../internal/TaggedError.ts"
+import type * as Table from "../../../model/Table.ts"
+import type { Procedure } from "../../Procedure.ts"
+
+/** The states of executions that go on. One that is stuck does so only when somebody retries or cancels it. */
+export const underWay = ["ready", "running", "retrying", "suspended", "stuck"] as const
+
+/** The states of executions that have ended. */
+export const endings = ["completed", "failed", "cancelled"] as const
+
+/** The state of an execution. */
+export type Status = (typeof underWay | typeof endings)[number]
+export const Status: Schema.Literals<ReadonlyArray<Status>> = Schema.Literals([...underWay, ...endings])
+
+const ExecutionNotFoundBase: TaggedErrorClass<ExecutionNotFound, "ExecutionNotFound", {
+  readonly workflow: Schema.String
+  readonly id: Schema.String
+}> = Schema.TaggedError<ExecutionNotFound>()("ExecutionNotFound", { workflow: Schema.String, id: Schema.String })
+
+/** The group has no such execution. It has never started, or its result is no longer kept. */
+export class ExecutionNotFound extends ExecutionNotFoundBase {
+  override get message(): string {
+    const [id, workflow] = [this.id, this.workflow].map((text) => JSON.stringify(text))
+    return `there is no execution ${id} of ${workflow}: list the executions to find its id`
+  }
+}
+
+const WrongExecutionStateBase: TaggedErrorClass<WrongExecutionState, "WrongExecutionState", {
+  readonly workflow: Schema.String
+  readonly id: Schema.String
+  readonly state: typeof Status
+  readonly problem: Schema.String
+}> = Schema.TaggedError<WrongExecutionState>()("WrongExecutionState", {
+  workflow: Schema.String,
+  id: Schema.String,
+  state: Status,
+  problem: Schema.String,
+})
+
+/** The execution is in a state in which this cannot be done. Nothing was done. */
+export class WrongExecutionState extends WrongExecutionStateBase {
+  override get message(): string {
+    return `execution ${JSON.stringify(this.id)} of ${JSON.stringify(this.workflow)} is ${this.state}: ${this.problem}`
+  }
+}
+
+/** Names an execution. */
+export interface Named {
+  readonly workflow: string
+  readonly id: string
+}
+
+/** An execution in a list. */
+export interface Summary extends Named {
+  readonly state: Status
+  /** How long it has been in its state; `null` if that is not known. */
+  readonly ageMs: number | null
+  readonly isInterrupted: boolean
+  /** How many runners in a row have lost it or given it up. */
+  readonly setbacks: number
+  readonly lastError: string | null
+}
+
+/** An execution with the JSON of its payload and of its result, as far as it has them. */
+export interface Details extends Summary {
+  readonly payload: string | null
+  readonly result: string | null
+}
+
+/** The executions of a workflow in one state. */
+export interface Tally {
+  readonly workflow: string
+  readonly state: Status
+  readonly count: number
+  /** The age of the oldest; `null` if none is known. */
+  readonly ageMs: number | null
+}
+
+/** Selects executions. */
+export interface Filter {
+  readonly workflow?: string
+  readonly state?: Status
+}
+
+/** The procedures for operators. If an answer has a `next`, pass it as `after` to get more. */
+export type Procedures =
+  | Procedure<
+    "Count",
+    Filter & { readonly olderThanMs?: number; readonly after?: string },
+    { readonly tallies: ReadonlyArray<Tally>; readonly next: string | null }
+  >
+  | Procedure<
+    "List",
+    Filter & { readonly limit?: number; readonly after?: Table.Cursor },
+    { readonly executions: ReadonlyArray<Summary>; readonly next: Table.Cursor | null }
+  >
+  | Procedure<"Show", Named, Details, ExecutionNotFound>
+  | Procedure<
+    "Steps",
+    Named & { readonly after?: string },
+    { readonly steps: ReadonlyArray<{ readonly name: string; readonly json: string }>; readonly hasMore: boolean }
+  >
+  | Procedure<"Retry", Named, void, ExecutionNotFound | WrongExecutionState>
+  | Procedure<"Cancel", Named & { readonly force?: boolean }, void, ExecutionNotFound | WrongExecutionState>
+  | Procedure<
+    "Purge",
+    Filter & { readonly state: Status; readonly olderThanMs?: number },
+    { readonly purged: number; readonly hasMore: boolean }
+  >
+  | Procedure<
+    "PurgeUnstarted",
+    { readonly after?: Table.Cursor },
+    { readonly purged: number; readonly next: Table.Cursor | null }
+  >
