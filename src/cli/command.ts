@@ -16,6 +16,7 @@ import { membersCommand, protocolCommand } from "./command/members.ts"
 import { serveCommand, startCommand } from "./command/nodes.ts"
 import { simulateCommand, workerCommand } from "./command/simulate.ts"
 import { traceCommand } from "./command/trace.ts"
+import { queuesCommand, workflowsCommand } from "./command/work.ts"
 import { formatter, refuse } from "./command/ending.ts"
 import { isUnclear, joinValues, markValue, pathOf } from "./command/words.ts"
 import { release } from "../serve/version.ts"
@@ -30,7 +31,10 @@ export const synod = Command.make("synod").pipe(
       commands: [startCommand, serveCommand, membersCommand, protocolCommand, backupCommand, restoreCommand],
     },
     { group: "Tests", commands: [simulateCommand, chaosCommand, workerCommand, traceCommand] },
-    { group: "Clients", commands: [callCommand, kvCommand, lockCommand, statusCommand, benchCommand] },
+    {
+      group: "Clients",
+      commands: [callCommand, kvCommand, lockCommand, workflowsCommand, queuesCommand, statusCommand, benchCommand],
+    },
   ]),
 )
 
@@ -41,7 +45,9 @@ const hints: { readonly [command: string]: string } = {
   call: 'Put a payload that begins with "-" after --, as in: synod call SERVICE PROCEDURE -- -1',
   kv: 'Put a key or a value that begins with "-" after --, as in: synod kv put -- KEY VALUE',
   lock: "Put the command to run after --, as in: synod lock NAME -- COMMAND",
+  queues: 'Put a name or an id that begins with "-" after --, as in: synod queues show -- QUEUE ID',
   trace: 'Put a file whose name begins with "-" after --, as in: synod trace -- FILE',
+  workflows: 'Put a name or an id that begins with "-" after --, as in: synod workflows show -- WORKFLOW ID',
 }
 
 /** Whether the cause of an error may be a text that was taken for a flag. */

@@ -9,6 +9,7 @@ import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import * as View from "../model/View.ts"
 import type { NodeStatus } from "../replicated/client/ReplicatedClientService.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
+import { makingRoom } from "../replicated/wire/makingRoom.ts"
 import { print } from "./output.ts"
 import { rowsOfVersions, warningsOfVersions } from "./serviceVersions.ts"
 import { adviceOnVotes } from "./votes.ts"
@@ -94,7 +95,8 @@ export const status = Effect.gen(function* () {
     ({ part }) =>
       tables.flatMap((rows) => rows.length === 0 ? [] : [markdownTable(rows.map((row) => row.map(part)))]).join("\n\n"),
   )
-  for (const { node, warnings } of answers) {
+  for (const { keptBytes, mostBytes, node, warnings } of answers) {
+    if (mostBytes > 0 && keptBytes >= mostBytes) yield* Console.error(`${node}: it is full; ${makingRoom}`)
     for (const warning of warnings) yield* Console.error(`${node}: ${warning}`)
   }
   for (const warning of warningsOfVersions(versions)) yield* Console.error(warning)

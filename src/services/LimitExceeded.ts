@@ -6,6 +6,7 @@
 import { Effect, Schema } from "effect"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import type { Fullness } from "../replicated/ReplicatedService.ts"
+import { makingRoom } from "../replicated/wire/makingRoom.ts"
 
 const LimitExceededBase: TaggedErrorClass<LimitExceeded, "LimitExceeded", {
   readonly what: Schema.String
@@ -55,7 +56,7 @@ export const noRoom = ({ keptBytes, mostBytes, node }: Fullness): LimitExceeded 
     given: keptBytes,
     least: 0,
     most: mostBytes,
-    cure: "delete keys that are no longer needed, or give the node more memory (--max-old-space-size)",
+    cure: makingRoom,
   })
 
 /** The limit for names of locks, elections and claims. */

@@ -36,15 +36,16 @@ export const withOtherwise = (what: string, otherwise: string | number): string 
 const inWords = Schema.decodeOption(DurationInWords)
 
 /** A flag with a duration, in words. */
+export const anyDuration = (name: string, what: string): Flag.Flag<Duration.Duration> =>
+  Flag.filterMap(text(name, "DURATION", what), inWords, () => durations)
+
+/** A duration with a default. */
 export const duration = (
   name: string,
   what: string,
   otherwise: `${number} seconds`,
 ): Flag.Flag<Duration.Duration> =>
-  text(name, "DURATION", withOtherwise(what, otherwise)).pipe(
-    Flag.filterMap(inWords, () => durations),
-    Flag.withDefault(Duration.fromInputUnsafe(otherwise)),
-  )
+  anyDuration(name, withOtherwise(what, otherwise)).pipe(Flag.withDefault(Duration.fromInputUnsafe(otherwise)))
 
 /** A flag with a whole number from 1 to `most`. */
 export const count = (

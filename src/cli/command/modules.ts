@@ -22,6 +22,7 @@ export const lock = Effect.andThen(
 )
 export const measure = lazy<typeof import("../measure.ts")>(() => import("../measure.ts" satisfies string))
 export const members = lazy<typeof import("../members.ts")>(() => import("../members.ts" satisfies string))
+export const queues = lazy<typeof import("../work/queues.ts")>(() => import("../work/queues.ts" satisfies string))
 export const recover = lazy<typeof import("../recover.ts")>(() => import("../recover.ts" satisfies string))
 export const restore = lazy<typeof import("../restore.ts")>(() => import("../restore.ts" satisfies string))
 export const serve = lazy<typeof import("../serve.ts")>(() => import("../serve.ts" satisfies string))
@@ -32,3 +33,6 @@ export const simulate = Effect.andThen(
 export const start = lazy<typeof import("../start.ts")>(() => import("../start.ts" satisfies string))
 export const status = lazy<typeof import("../status.ts")>(() => import("../status.ts" satisfies string))
 export const trace = lazy<typeof import("../trace.ts")>(() => import("../trace.ts" satisfies string))
+export const workflows = lazy<typeof import("../work/workflows.ts")>(() =>
+  import("../work/workflows.ts" satisfies string)
+)

@@ -20,6 +20,7 @@ import type { Identification } from "./Identification.ts"
 import type { Leaders, Waiter } from "./Leaders.ts"
 import type { LiveQueries, LiveQuery } from "./LiveQueries.ts"
 import type { Located, StateMachine } from "../machine/StateMachine.ts"
+import { makingRoom } from "../wire/makingRoom.ts"
 import * as messages from "../wire/messages.ts"
 import type { Present } from "./Present.ts"
 import type { Outcome, Proposer } from "./Proposer.ts"
@@ -214,7 +215,8 @@ export class ClientConnection implements Connection {
       return undefined
     }
     if (procedure.whenFull === undefined) {
-      return messages.Unavailable({ id, why: `node "${full.node}" has no memory for more`, isFinal: true })
+      const why = `node "${full.node}" has no memory for more: ${makingRoom}`
+      return messages.Unavailable({ id, why, isFinal: true })
     }
     const error = procedure.whenFull(payload, full)
     if (error === undefined) return undefined

@@ -10,6 +10,7 @@ import * as Rules from "../machine/Rules.ts"
 import type { Fullness } from "../machine/Service.ts"
 import type { Catalog } from "../wire/Catalog.ts"
 import type { Digests } from "../wire/Digests.ts"
+import { makingRoom } from "../wire/makingRoom.ts"
 import type { CommonRules } from "./CommonRules.ts"
 import type { CommonServices } from "./CommonServices.ts"
 import type { Comparison } from "./Comparison.ts"
@@ -54,7 +55,7 @@ const fullnessLog = (budget: MemoryBudget): Effect.Effect<void> => {
     if (wasFull === (full !== undefined)) return Effect.void
     wasFull = !wasFull
     return full === undefined ? Effect.logInfo("there is memory for more data again") : Effect.logWarning(
-      `node "${full.node}" has no memory for more data, so writes are refused: delete some, or give the node more memory`,
+      `node "${full.node}" has no memory for more data, so writes are refused: ${makingRoom}`,
     )
   })
 }

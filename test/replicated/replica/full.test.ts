@@ -38,7 +38,7 @@ describe("Replica: a full node", () => {
         expect([10, 11]).toContain(keys)
         expect(refusal).toMatchObject({ _tag: "LimitExceeded", most: mostBytes })
         expect(refusal.message).toMatch(
-          /^the memory for data on node "a", in bytes, must be 0 to 100000, not \d{6}: delete keys that are no longer needed, or give the node more memory \(--max-old-space-size\)$/,
+          /^the memory for data on node "a", in bytes, must be 0 to 100000, not \d{6}: delete data that is no longer needed \(synod kv delete, synod workflows purge, synod queues purge\), or give the node more memory \(--max-old-space-size\)$/,
         )
         expect(yield* store.Get({ key: "key 0" })).toMatchObject({ value })
         expect(yield* store.Delete({ key: "key 0" })).toMatchObject({ deleted: true })

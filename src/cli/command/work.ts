@@ -1,0 +1,142 @@
+/**
+ * `synod workflows` and `synod queues`: see and mend the work of an Effect application.
+ *
+ * @module
+ */
+import { Effect, Option, Record } from "effect"
+import { Argument, Command, Flag } from "effect/cli"
+import { Rejected } from "../../replicated/client/errors.ts"
+import { saysNoProcedure, saysNoService } from "../../replicated/wire/wording.ts"
+import * as Jobs from "../../services/stores/queue/operators.ts"
+import { toMs } from "../../services/stores/time.ts"
+import * as Executions from "../../services/stores/workflow/operators.ts"
+import * as Many from "../work/many.ts"
+import type { Asking, Kind, Store } from "../work/Store.ts"
+import { asClient, type Client, client } from "./asClient.ts"
+import { usageError } from "./ending.ts"
+import { anyDuration, boolean, countOr, text } from "./flags.ts"
+import { withJson } from "./json.ts"
+import * as Modules from "./modules.ts"
+
+/** Runs a command as a client. A node that lacks the service or the procedure is of an older version. */
+const ask = (at: Client, command: Asking<void>) =>
+  asClient(
+    at,
+    Effect.mapError(command, (error) =>
+      error instanceof Rejected && (saysNoService(error.problem) || saysNoProcedure(error.problem))
+        ? new Error("a node is too old for this command: upgrade every node first (see synod status)")
+        : error),
+  )
+
+const isAgreed = boolean("yes", "Delete it. Without this flag, the command only says what it would delete")
+
+/** The parts that both commands have. */
+const partsOf = <State extends string>(kind: Kind<State>, load: Effect.Effect<{ readonly store: Store<State> }>) => {
+  const { endings, group, piece, underWay } = kind
+  const run = (at: Client, use: (store: Store<State>) => Asking<void>) =>
+    ask(at, Effect.flatMap(load, ({ store }) => use(store)))
+  const states = [...underWay, ...endings]
+  const name = Flag.optional(text(group, "NAME", `Only the ${piece}s of this ${group}`))
+  const state = Flag.Literals("state", states).pipe(
+    Flag.withMetavar("STATE"),
+    Flag.withDescription(`Only the ${piece}s in this state`),
+  )
+  const one = {
+    ...client,
+    name: Argument.String(group).pipe(Argument.withDescription(`The name of the ${group}`)),
+    id: Argument.String("id").pipe(Argument.withDescription(`The id of the ${piece}, as list shows it`)),
+  }
+
+  const list = Command.make(
+    "list",
+    {
+      ...client,
+      name,
+      state: Flag.optional(state),
+      limit: countOr(100, "limit", "COUNT", "How many to print, at most"),
+    },
+    ({ limit, name, state, ...at }) => {
+      const filter = { ...Record.getSomes({ name }), ...Record.getSomes({ state }) }
+      return run(at, (store) => Many.list(kind, store, filter, limit))
+    },
+  ).pipe(withJson, Command.withDescription(`Lists ${piece}s. Within a ${group} and a state, the oldest come first`))
+
+  const purge = Command.make(
+    "purge",
+    {
+      ...client,
+      name,
+      state,
+      olderThan: Flag.optional(anyDuration("older-than", `Only the ${piece}s of at least this age, such as "7 days"`)),
+      takesUnfinished: boolean("unfinished", `Allow a state in which ${piece}s have not ended. Their work is lost`),
+      isAgreed,
+    },
+    Effect.fnUntraced(function* ({ isAgreed, name, olderThan, state, takesUnfinished, ...at }) {
+      if (!endings.includes(state) && !takesUnfinished) {
+        const problem =
+          `These ${piece}s have not ended, because they are ${state}. Add --unfinished to delete them anyway`
+        return yield* usageError(`synod ${group}s purge`, problem)
+      }
+      const olderThanMs = Option.map(olderThan, toMs)
+      const doomed = { state, ...Record.getSomes({ name }), ...Record.getSomes({ olderThanMs }) }
+      yield* run(at, (store) => Many.purge(kind, store, doomed, isAgreed))
+    }),
+  ).pipe(withJson, Command.withDescription(`Deletes the ${piece}s in a state, for good`))
+
+  /** A command for one piece of work. */
+  const forOne = (verb: "show" | "retry" | "cancel", description: string) =>
+    Command.make(verb, one, ({ id, name, ...at }) => run(at, (store) => store[verb](name, id, false))).pipe(
+      withJson,
+      Command.withDescription(description),
+    )
+
+  const overview = Command.make(`${group}s`, client, (at) => run(at, (store) => Many.overview(kind, store))).pipe(
+    withJson,
+    Command.withDescription(`Counts the ${piece}s of Effect's ${group}s by state, or shows and mends them`),
+  )
+  return { overview, list, purge, forOne, one, run }
+}
+
+const workflows = partsOf<Executions.Status>(
+  { group: "workflow", piece: "execution", ...Executions },
+  Modules.workflows,
+)
+
+const cancelExecution = Command.make(
+  "cancel",
+  { ...workflows.one, isForced: boolean("force", "End it at once, without a runner and without its compensations") },
+  ({ id, isForced, name, ...at }) => workflows.run(at, ({ cancel }) => cancel(name, id, isForced)),
+).pipe(withJson, Command.withDescription("Interrupts an execution. A runner runs its compensations"))
+
+const unstarted = "the deferreds that were completed for executions which have not started"
+
+const purgeUnstarted = Command.make(
+  "purge-unstarted",
+  { ...client, isAgreed },
+  ({ isAgreed, ...at }) =>
+    ask(
+      at,
+      isAgreed
+        ? Effect.flatMap(Modules.workflows, ({ purgeUnstarted }) => purgeUnstarted)
+        : Effect.fail(new Error(`nothing was deleted: add --yes to delete ${unstarted}`)),
+    ),
+).pipe(withJson, Command.withDescription(`Deletes ${unstarted}`))
+
+export const workflowsCommand = workflows.overview.pipe(Command.withSubcommands([
+  workflows.list,
+  workflows.forOne("show", "Prints an execution with its payload, its last error and its steps"),
+  workflows.forOne("retry", "Lets an execution go on from its steps. One that has ended starts from the beginning"),
+  cancelExecution,
+  workflows.purge,
+  purgeUnstarted,
+]))
+
+const queues = partsOf<Jobs.JobState>({ group: "queue", piece: "job", ...Jobs }, Modules.queues)
+
+export const queuesCommand = queues.overview.pipe(Command.withSubcommands([
+  queues.list,
+  queues.forOne("show", "Prints a job with its value and its last error"),
+  queues.forOne("retry", "Makes a delayed or failed job ready now. A failed one gets all its attempts again"),
+  queues.forOne("cancel", "Makes a job fail. A worker that runs it is not interrupted"),
+  queues.purge,
+]))
