@@ -1,5 +1,5 @@
-/** A cluster that keeps Effect's stores. It has all commands of `synod`. */
+/** `synod`, with the simulated days of Effect's workflows and shards as further subjects of `simulate`. */
 import { main } from "@synod/synod/cli"
-import { services, subjects } from "@synod/synod/effect"
+import { subjects } from "@synod/synod/effect"
 
-if (import.meta.main) main({ services, subjects })
+if (import.meta.main) main({ subjects })

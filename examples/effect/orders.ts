@@ -28,7 +28,8 @@ const nodes = Effect.runSync(
 const urls = nodes.split(",").map((node) => `ws://${node}`)
 
 const Shop = Orders.pipe(
-  Layer.provideMerge(Synod.WorkflowEngine.layer()),
+  // A short lease, so that you need not wait 35 seconds after each kill.
+  Layer.provideMerge(Synod.WorkflowEngine.layer({ lease: "2 seconds" })),
   Layer.provide(Synod.Group.layerClient({ urls })),
 )
 

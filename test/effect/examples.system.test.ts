@@ -2,7 +2,8 @@
 import { expect, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { Group } from "../../src/effect/mod.ts"
-import { boot, freePorts, output, run, type Running, temporaryDirectory } from "../cli/program.ts"
+import { commandsOf, sh } from "../manual/page.ts"
+import { boot, freePorts, output, run, type Running, running, synodItself, temporaryDirectory } from "../cli/program.ts"
 
 const example = (name: string) => new URL(`../../examples/effect/${name}.ts`, import.meta.url).pathname
 
@@ -47,8 +48,8 @@ it("three processes of an API keep one limit, also after the leader is killed", 
   expect(answers).toEqual([...greetings, "Rate limit exceeded\n", "Rate limit exceeded\n"])
 })
 
-it("an order survives kill -9 at every step, and never goes back a step", async () => {
-  const { nodes, printed } = boot({}, example("group"))
+it("an order survives kill -9 at every step, and never goes back a step, and the commands for operators see it", async () => {
+  const { nodes, printed } = boot()
   await printed(/leads/)
   const start = () => run(["17"], { SYNOD_NODES: nodes }, example("orders"))
   const steps = ["reserve the goods", "charge the card", "time to cancel", "ship the parcel", "order 17 is on its way"]
@@ -62,6 +63,15 @@ it("an order survives kill -9 at every step, and never goes back a step", async 
   }
   expect(seen).toEqual(seen.toSorted())
   expect(new Set(seen)).toEqual(new Set([0, 1, 3, 4]))
+
+  const synod = running(synodItself).join(" ")
+  const said = commandsOf("docs/mending.md").map((line) => sh(line.replace("synod", synod), { SYNOD_NODES: nodes }))
+  expect(await Promise.all([...said, run([], { SYNOD_NODES: nodes }, example("mend")).ended])).toEqual([
+    expect.stringMatching(/^\| Order +(\| 0 +){5}\| 1 /m),
+    "there are no such executions",
+    "there are no such jobs, so nothing was deleted",
+    0,
+  ])
 })
 
 it("Effect Cluster goes on with a higher token after the runner of an entity is killed", async () => {
