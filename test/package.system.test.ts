@@ -132,6 +132,31 @@ describe("the project of synod init", () => {
   })
 })
 
+it("on the oldest Node and Effect that it allows, a program of one's own serves workflows and a failing job", async () => {
+  const cwd = temporaryDirectory()
+  const { engines, peerDependencies } = JSON.parse(readFileSync("package.json", "utf8"))
+  const [node, effect] = [engines.node, peerDependencies.effect].map((range) => range.replace(/^(>=|\^)/, ""))
+  writeFileSync(`${cwd}/package.json`, `{ "type": "module" }`)
+  const packages = [...globSync(`${project}/*.tgz`), `node@${node}`, `effect@${effect}`]
+  const installed = await execute("npm", ["install", "--no-audit", "--prefer-offline", ...packages], { cwd })
+  expect(installed, installed.err).toMatchObject({ code: 0 })
+  cpSync("examples/effect/group.ts", `${cwd}/group.ts`)
+  cpSync("test/package/shop.ts", `${cwd}/shop.ts`)
+  const oldest = `${cwd}/node_modules/.bin/node`
+  expect(await execute(oldest, ["--version"])).toMatchObject({ out: `v${node}` })
+
+  const port = freePorts()
+  const args = ["group.ts", "start", "--port", `${port}`]
+  const cluster = follow(spawn(oldest, args, { cwd, env, stdio: ["ignore", "pipe", "pipe"] }))
+  await cluster.printed(/leads, /)
+  const { code, err, out } = await execute(oldest, ["shop.ts", addressesAt(port)], { cwd, env })
+  expect(code, err).toBe(0)
+  expect(out.replaceAll("\n", ", ")).toBe(
+    "reserve, charge, charge, ship, shipped, reserve, release, declined, receipt bounced, receipt sent in attempt 2",
+  )
+  expect(await cluster.stop()).toBe(130)
+})
+
 it("its bench shows that Paxos commits in two round trips, and Multi-Paxos in one", async () => {
   const { code, out } = await execute("synod-bench", ["--quick"], { cwd: project, env })
   expect(code).toBe(0)

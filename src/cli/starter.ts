@@ -75,7 +75,7 @@ export const withTarball = (name: string): Starter => {
     name,
     private: true,
     type: "module",
-    engines: { node: ">=24" },
+    engines: { node: ">=24.3.0" },
     scripts: Object.fromEntries(tasks.map(([task, onNode]) => [task, onNode])),
     dependencies: { "@synod/synod": `file:${tarball}`, effect },
     devDependencies: { "@types/node": "24.19.3", typescript: "6.0.3" },
@@ -88,7 +88,7 @@ export const withTarball = (name: string): Starter => {
       "tsconfig.json": json({ compilerOptions }),
       ...common(
         name,
-        "On Node 24:\n",
+        "On Node 24.3 or later:\n",
         block(commands),
         "On Deno, after `npm install`:\n",
         block(onDeno),

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Cause, Context, Effect, Exit, Fiber, Latch, Scope } from "effect"
+import { type Cause, Context, Effect, Exit, Fiber, Latch, Scope } from "effect"
 import { type Activity, Workflow, WorkflowEngine } from "effect/workflow"
 import { stepName } from "../../services/stores/workflow/Execution.ts"
 import { RunLost } from "../../services/stores/workflow/procedures.ts"
