@@ -15,6 +15,6 @@ for (const seeds of blocks(count, 200)) {
       const index = comparisons.findIndex(({ verdict }) => verdict === "differs")
       if (index >= 0) expect.fail(`${replay(file, seeds[index]!)}\n${explain(yield* shrink(comparisons[index]!))}`)
       const unjudged = comparisons.filter(({ verdict }) => verdict !== "agrees")
-      expect(unjudged.length, unjudged.map(explain).join("\n\n")).toBeLessThanOrEqual(seeds.length / 25)
+      expect(unjudged.length, unjudged.map(explain).join("\n\n")).toBeLessThanOrEqual(Math.ceil(seeds.length / 40))
     }))
 }
