@@ -1,9 +1,9 @@
 /** What a later run of an execution must not do again. */
 import { expect, it } from "@effect/vitest"
-import { Effect, Schema } from "effect"
-import { Activity, DurableDeferred } from "effect/workflow"
+import { Effect, Exit, Schema } from "effect"
+import { Activity, DurableDeferred, Workflow, WorkflowEngine } from "effect/workflow"
 import { inGroup } from "./group.ts"
-import { diary, execute, grant, runner, start, Visa } from "./trips.ts"
+import { diary, execute, grant, runner, start, Trip, Visa } from "./trips.ts"
 
 it.effect(
   "an activity that lost a plain race does not start again in the next run",
@@ -32,5 +32,18 @@ it.effect(
     )
     yield* run(Effect.andThen(start, Effect.sleep(1000)))
     expect(runs).toBe(1)
+  }),
+)
+
+it.effect(
+  "under SuspendOnFailure, an unsafe interruption compensates once",
+  inGroup(function* () {
+    const { noted, step } = diary()
+    const booking = Workflow.withCompensation(step("book"), () => Effect.sync(() => void noted.push("cancel")))
+    const code = () => Effect.andThen(booking, step("pack", 5000))
+    const { run } = yield* runner(code, {}, Trip.annotate(Workflow.SuspendOnFailure, true))
+    yield* run(Effect.andThen(start, WorkflowEngine.WorkflowEngine.use((engine) => engine.interruptUnsafe(Trip, "1"))))
+    expect(Exit.hasInterrupts(yield* run(Effect.exit(execute())))).toBe(true)
+    expect(noted).toEqual(["book", "pack", "cancel"])
   }),
 )

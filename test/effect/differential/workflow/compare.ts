@@ -2,9 +2,9 @@
 import { Effect } from "effect"
 import { onEffect, onSynod } from "./engines.ts"
 import type { Sighting, Sightings } from "./observe.ts"
-import { type Execution, executionsOf, print, smaller } from "./Program.ts"
+import { type Execution, print, smaller, stepsOf } from "./Program.ts"
 
-/** A parent on Effect's engine may hear of its child's end 200 ms late, and a program has several children. */
+/** A parent on Effect's engine may hear of its child's end half a second late. */
 const toleranceMs = 1000
 
 /** The sightings that have no counterpart at about the same time. */
@@ -34,7 +34,7 @@ export type Verdict =
   | "depends on timing"
   /** After an interruption, Effect's engine may cut a compensation off. It then skips the rest, or replays for ever. */
   | "loses a compensation on Effect"
-  /** If a child ends while its parent runs, Effect's engine replays the parent once more, and so repeats unfinished work. */
+  /** Effect's engine also replays for a child whose result it has, or a deferred that has lost a plain race. */
   | "repeats more on Effect"
 
 export interface Comparison {
@@ -48,7 +48,8 @@ const cutsCompensationOff = (seen: Sightings): boolean =>
   seen.some(({ what }) => /^undo .* was interrupted$/.test(what))
 
 const repeatsMore = (program: Execution, effects: Sightings, ours: Sightings): boolean =>
-  executionsOf(program).slice(1).some(({ start }) => start === "awaited") && effects.length > ours.length &&
+  stepsOf(program).slice(1).some(({ kind }) => kind === "execution" || kind === "race") &&
+  effects.length > ours.length &&
   beyond(ours, effects, Infinity).length === 0 &&
   beyond(effects, ours, Infinity).every(({ what }) => /#\d (started|was interrupted)$/.test(what))
 

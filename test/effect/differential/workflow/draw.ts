@@ -20,7 +20,8 @@ class Drawing {
     const atMs = () => this.#between(500, this.#oneOf(30_000, 100_000, 200_000))
     const possible: ReadonlyArray<readonly [chance: number, Intervention]> = [
       [0.2, { kind: "interrupt", atMs: atMs() }],
-      [0.1, { kind: "interruptUnsafe", atMs: atMs() }],
+      // Under `SuspendOnFailure`, Effect's engine would end the execution twice, and so compensate twice.
+      [suspendsOnFailure ? 0 : 0.12, { kind: "interruptUnsafe", atMs: atMs() }],
       [suspendsOnFailure ? 0.8 : 0.1, { kind: "resume", atMs: atMs() }],
       ...deferreds.map((deferred) =>
         [0.8, { kind: "complete", deferred, outcome: this.#outcome(), atMs: atMs() }] as const

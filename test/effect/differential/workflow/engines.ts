@@ -43,6 +43,9 @@ const inTurns = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
 /** Only a program that is replayed for ever sends more. The storage then slows down, so that time passes. */
 const mostMessages = 500
 
+/** While a child compensates, its parent asks for the result with a back-off of up to a minute. Here it asks sooner. */
+const longestBackOffMs = 500
+
 /** Effect's storage in memory. Each call takes up to `latencyMs`, and `onDue` hears when a delayed message is due. */
 const storage = (latencyMs: number, onDue: Effect.Effect<unknown>) =>
   Layer.effect(
@@ -51,14 +54,19 @@ const storage = (latencyMs: number, onDue: Effect.Effect<unknown>) =>
       const [{ encoded }, scope] = [yield* MessageStorage.MemoryDriver, yield* Effect.scope]
       const slow = slowBy(latencyMs)
       let messages = 0
-      const remind = (atMs: number) =>
-        Effect.forkIn(Effect.flatMap(Clock.currentTimeMillis, (nowMs) => Effect.delay(onDue, atMs - nowMs)), scope)
+      const save = Effect.fnUntraced(function* (message: Parameters<typeof encoded.saveEnvelope>[0]) {
+        if (++messages > mostMessages) yield* Effect.sleep("1 minute")
+        if (!message.deliverAt) return yield* encoded.saveEnvelope(message)
+        const nowMs = yield* Clock.currentTimeMillis
+        const isForParent = message.envelope._tag === "Request" && message.envelope.tag === "resume"
+        const deliverAt = Math.min(message.deliverAt, isForParent ? nowMs + longestBackOffMs : Infinity)
+        const saved = yield* encoded.saveEnvelope({ ...message, deliverAt })
+        yield* Effect.forkIn(Effect.delay(onDue, deliverAt - nowMs), scope)
+        return saved
+      })
       return yield* MessageStorage.makeEncoded({
         ...encoded,
-        saveEnvelope: slow((message) => {
-          if (++messages > mostMessages) return Effect.delay(encoded.saveEnvelope(message), "1 minute")
-          return Effect.tap(encoded.saveEnvelope(message), message.deliverAt ? remind(message.deliverAt) : Effect.void)
-        }),
+        saveEnvelope: slow(save),
         saveReply: slow(encoded.saveReply),
         clearReplies: slow(encoded.clearReplies),
         requestIdForPrimaryKey: slow(encoded.requestIdForPrimaryKey),
