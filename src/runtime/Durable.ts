@@ -147,10 +147,16 @@ export const make = (role: Role, initial: object): Durable => {
     const writes = change.writes.map(({ index, value }) => ({ index, value: part.encode(value) }))
     return { _tag: "ChangeLog", log: key, firstIndex: change.firstIndex, endIndex: change.endIndex, writes }
   }
-  const collect = (parts: ReadonlyArray<Part>, instance: string, before: State, after: State): Array<Write> => {
-    const writes: Array<Write> = []
+  const collect = (
+    parts: ReadonlyArray<Part>,
+    instance: string,
+    before: State,
+    after: State,
+    writes: Array<Write> = [],
+  ): Array<Write> => {
     for (const part of parts) {
-      const [old, now] = [before[part.field], after[part.field]]
+      const old = before[part.field]
+      const now = after[part.field]
       const isSame = old === now && (unseen.size === 0 || !hasChanged(part, instance, now))
       const write = isSame ? undefined : writeOf(part, instance, old, now)
       if (write !== undefined) writes.push(write)
@@ -187,7 +193,7 @@ export const make = (role: Role, initial: object): Durable => {
       }),
     changes: (instance, before, after) => {
       const forced = collect(durable, instance, before as State, after as State)
-      return forced.length === 0 ? forced : [...forced, ...collect(lazy, instance, before as State, after as State)]
+      return forced.length === 0 ? forced : collect(lazy, instance, before as State, after as State, forced)
     },
     allChanges: (instance, before, after) => collect(all, instance, before as State, after as State),
     synced: (state, writes, texts) => {

@@ -3,7 +3,8 @@
  *
  * @module
  */
-import { Clock, Effect, Metric, Semaphore } from "effect"
+import { Clock, Effect, Semaphore } from "effect"
+import { bindMetric, type Update } from "../internal/bindMetric.ts"
 import type { StorageError, StorageService, Write } from "../storage/Storage.ts"
 import { syncSeconds } from "./metrics.ts"
 
@@ -14,6 +15,8 @@ export type Commit = (writes: ReadonlyArray<Write>) => Effect.Effect<void, Stora
 export const make: (storage: StorageService) => Effect.Effect<Commit> = Effect.fnUntraced(function* (storage) {
   const clock = yield* Clock.Clock
   const turn = yield* Semaphore.make(1)
+  const context = yield* Effect.context<never>()
+  let observe: Update | undefined
   let written = 0
   let synced = 0
   let sync: Effect.Effect<void, StorageError> = Effect.suspend(() => {
@@ -25,7 +28,9 @@ export const make: (storage: StorageService) => Effect.Effect<Commit> = Effect.f
       onFailure: (error) => sync = Effect.fail(error),
       onSuccess: () => {
         synced = upTo
-        return Metric.update(syncSeconds, Number(clock.monotonicTimeNanosUnsafe() - startedAt) / 1e9)
+        observe ??= bindMetric(syncSeconds, context)
+        observe(Number(clock.monotonicTimeNanosUnsafe() - startedAt) / 1e9)
+        return Effect.void
       },
     })
   })

@@ -4,6 +4,7 @@
  * @module
  */
 import { Context, Effect, Random } from "effect"
+import { bindMetric } from "../internal/bindMetric.ts"
 import * as Address from "../model/Address.ts"
 import { ChangesInPlace } from "../model/ChangesInPlace.ts"
 import type { NodeId } from "../model/NodeId.ts"
@@ -72,7 +73,7 @@ export const run: (
   const timers = yield* Timers
   const recorder = yield* Recorder
   const context = yield* Effect.context<never>()
-  const depth = metrics.mailboxDepth(role.name)
+  const setDepth = bindMetric(metrics.mailboxDepth(role.name), context)
   // Each role has its own random source, so its draws do not depend on those of other roles.
   const seed = yield* Random.nextInt
   const random = yield* Random.withSeed(Random.Random, `${seed} ${role.name}`)
@@ -102,7 +103,7 @@ export const run: (
   }
 
   // The current batch: the instances that took part, and the outputs that wait for the sync.
-  const touched = new Set<RoleInstance>()
+  let touched: Array<RoleInstance> = []
   let held: Array<{ readonly self: Address.Address; readonly output: Leaving }> = []
 
   const take = (instance: RoleInstance, outputs: ReadonlyArray<Output>) => {
@@ -132,7 +133,8 @@ export const run: (
     }
   }
   const handle = (instance: RoleInstance, stimulus: Stimulus, from: Address.Address) => {
-    touched.add(instance)
+    if (!instance.isTouched) touched.push(instance)
+    instance.isTouched = true
     const outputs = instance.handle(stimulus, from)
     if (recorder !== undefined && (instance.hasChanged || stimulus._tag === "Start")) {
       recorder({ _tag: "Changed", self: instance.self, state: instance.current })
@@ -161,9 +163,15 @@ export const run: (
   /** Ends the batch: runs `onDrained`, syncs the changes, and then releases the outputs. */
   const settle = (): Effect.Effect<void, StorageError> => {
     if (role.handlesDrained) { for (const instance of touched) handle(instance, drained, instance.self) }
-    const changes = Array.from(touched, (instance) => ({ state: instance.current, writes: instance.takeChanges() }))
-    const writes = changes.flatMap(({ writes }) => writes)
-    touched.clear()
+    const changes: Array<{ readonly state: object; readonly writes: ReadonlyArray<Write> }> = []
+    const writes: Array<Write> = []
+    for (const instance of touched) {
+      instance.isTouched = false
+      const own = instance.takeChanges()
+      if (own.length > 0) changes.push({ state: instance.current, writes: own })
+      for (const write of own) writes.push(write)
+    }
+    touched = []
     const outputs = held
     held = []
     if (writes.length === 0) {
@@ -177,7 +185,7 @@ export const run: (
     })
   }
   const turn: Turn = (batch) => {
-    depth.updateUnsafe(batch.length, context)
+    setDepth(batch.length)
     for (const item of batch) handleItem(item)
     return settle()
   }

@@ -15,6 +15,8 @@ import type { RoleTimers } from "./RoleTimers.ts"
 /** One instance of a role. The outputs of its last step are in `step.outputs`. */
 export class RoleInstance {
   readonly timers: RoleTimers
+  /** Whether it has taken part in the current batch. */
+  isTouched = false
   private readonly run: Run
   private readonly durable: Durable
   private readonly step: Redoable

@@ -4,7 +4,8 @@
  *
  * @module
  */
-import { Cause, Effect, Exit, Formatter, type Metric, type Schema, type Scope } from "effect"
+import { Cause, Effect, Exit, Formatter, type Schema, type Scope } from "effect"
+import { bindMetric, type Update } from "../internal/bindMetric.ts"
 import * as Address from "../model/Address.ts"
 import type { NodeId } from "../model/NodeId.ts"
 import { Recorder } from "../model/Trace.ts"
@@ -137,8 +138,8 @@ export const make: (options: {
           return false
         },
       })
-      const received = byTag((tag) => metrics.received(role.name, tag))
-      const sent = byTag((tag) => metrics.sent(role.name, tag))
+      const received = byTag((tag) => bindMetric(metrics.received(role.name, tag), context))
+      const sent = byTag((tag) => bindMetric(metrics.sent(role.name, tag), context))
       const encode = (from: Address.Address, message: Message.Any): unknown => {
         try {
           return out.encode(message)
@@ -150,11 +151,11 @@ export const make: (options: {
       /** Sends one message to several addresses. Encodes it once, and only if it leaves the node. */
       const send = (
         from: Address.Address,
-        to: Iterable<Address.Address>,
+        to: ReadonlyArray<Address.Address>,
         { message, whenQuiet }: Extract<Output, { readonly _tag: "Send" | "Broadcast" }>,
         unhurried: ReadonlyArray<NodeId> = [],
       ) => {
-        sent(message._tag).updateUnsafe(1, context)
+        sent(message._tag)(1)
         let encoded: unknown
         for (const address of to) {
           recorder?.({ _tag: "Sent", from, to: address, message })
@@ -173,7 +174,7 @@ export const make: (options: {
         }
       }
       return {
-        count: (message) => received(message._tag).updateUnsafe(1, context),
+        count: (message) => received(message._tag)(1),
         release: (self, output) => {
           switch (output._tag) {
             case "Send":
@@ -232,20 +233,22 @@ export const make: (options: {
       )),
   }
 
-  function* addresses(
+  function addresses(
     { among = members, includeSelf, role }: Extract<Output, { readonly _tag: "Broadcast" }>,
     instance: string,
-  ): Iterable<Address.Address> {
-    for (const member of among) if (includeSelf || member !== node) yield Address.make(member, role, instance)
+  ): ReadonlyArray<Address.Address> {
+    const all: Array<Address.Address> = []
+    for (const member of among) if (includeSelf || member !== node) all.push(Address.make(member, role, instance))
+    return all
   }
 })
 
 /** Makes one metric per tag, and remembers it. */
-const byTag = (make: (tag: string) => Metric.Counter<number>): (tag: string) => Metric.Counter<number> => {
-  const made = new Map<string, Metric.Counter<number>>()
+const byTag = (make: (tag: string) => Update): (tag: string) => Update => {
+  const made = new Map<string, Update>()
   return (tag) => {
-    const known = made.get(tag) ?? make(tag)
-    made.set(tag, known)
+    let known = made.get(tag)
+    if (known === undefined) made.set(tag, known = make(tag))
     return known
   }
 }

@@ -5,6 +5,7 @@
  */
 import { type Context, Effect } from "effect"
 import { Buffer } from "node:buffer"
+import { bindMetric } from "../../internal/bindMetric.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import type { Recorder } from "../../model/Trace.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
@@ -55,8 +56,8 @@ export class Peer {
   private readonly notConnected
   private readonly overflowed
   private readonly tooLarge
-  private readonly frames
-  private readonly bytes
+  private readonly countFrames
+  private readonly countBytes
   private readonly connected
 
   constructor(node: NodeId, shared: Shared) {
@@ -68,8 +69,8 @@ export class Peer {
     this.notConnected = metrics.dropped(node, "NotConnected")
     this.overflowed = metrics.dropped(node, "Overflow")
     this.tooLarge = metrics.dropped(node, "TooLarge")
-    this.frames = metrics.frames(node, "out")
-    this.bytes = metrics.bytes(node, "out")
+    this.countFrames = bindMetric(metrics.frames(node, "out"), shared.context)
+    this.countBytes = bindMetric(metrics.bytes(node, "out"), shared.context)
     this.connected = metrics.connected(node)
     for (const metric of [this.notConnected, this.overflowed, this.tooLarge, this.connected]) {
       metric.updateUnsafe(0, shared.context)
@@ -156,8 +157,8 @@ export class Peer {
     const frame = this.queue.takeFrame(Math.min(fullFrameBytes, this.shared.settings.frameBytes))
     if (frame === undefined) return
     this.isWriting = true
-    this.frames.updateUnsafe(1, this.shared.context)
-    this.bytes.updateUnsafe(frame.bytes, this.shared.context)
+    this.countFrames(1)
+    this.countBytes(frame.bytes)
     connection.send(frame.text, () => {
       if (connection !== this.connection) return
       this.isWriting = false

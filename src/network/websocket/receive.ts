@@ -4,6 +4,7 @@
  * @module
  */
 import { type Clock, type Context, Effect } from "effect"
+import { bindMetric } from "../../internal/bindMetric.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
@@ -40,8 +41,8 @@ export const receive = (
   deliver: (envelope: Envelope) => void,
 ): Effect.Effect<never, Closed> =>
   Effect.suspend(() => {
-    const frames = metrics.frames(peer, "in")
-    const bytes = metrics.bytes(peer, "in")
+    const countFrames = bindMetric(metrics.frames(peer, "in"), context)
+    const countBytes = bindMetric(metrics.bytes(peer, "in"), context)
     const isWithinRate = limiter(settings.framesPerSecond, () => monotonicMs(clock))
     const problem = `more than ${settings.framesPerSecond} frames within a second`
     const heartbeat = Heartbeat.start(timers, settings.heartbeatMs, {
@@ -55,8 +56,8 @@ export const receive = (
         if (!isWithinRate()) connection.close(new Closed({ end: "TooFast", problem }))
       },
       text: (text, size) => {
-        frames.updateUnsafe(1, context)
-        bytes.updateUnsafe(size, context)
+        countFrames(1)
+        countBytes(size)
         const datagrams = Wire.decode(text)
         if (datagrams === undefined) return connection.close(malformed)
         for (const datagram of datagrams) deliver(Wire.open(datagram, peer, settings.self))

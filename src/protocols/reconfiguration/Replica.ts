@@ -79,6 +79,12 @@ const receive = (state: State, message: Message.Any, situation: Situation, setup
   return omitsViewNumber ? deliver(state, message, situation, setup) : announce(state, [situation.from.node], situation)
 }
 
+const drained = { _tag: "Drained" } as const
+
+/** Most batches end without anything to do. Asking the replica for its program does not run that. */
+const actsWhenDrained = (state: State, situation: Situation, setup: Setup.Setup): boolean =>
+  state.mode._tag !== "Standby" && setup.stageOf(state).engine.role.handle(state, drained, situation) !== undefined
+
 type Schemas = Pick<Role<State>, "receives" | "sends" | "emits" | "fields" | "state">
 
 /** Compiling codecs is slow, so a process makes the Schemas once for each list of protocols. */
@@ -135,7 +141,7 @@ export const makeReplica = (cluster: Setup.Cluster, options: ReplicaOptions): Ro
             ? Copying.timeOut(state, situation, setup)
             : run(state, stimulus, situation, setup)
         case "Drained":
-          return state.mode._tag === "Standby" ? undefined : run(state, stimulus, situation, setup)
+          return actsWhenDrained(state, situation, setup) ? run(state, stimulus, situation, setup) : undefined
       }
     },
   }

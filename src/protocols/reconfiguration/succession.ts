@@ -14,7 +14,7 @@ import { become, cancelTimer, emit, randomInt, send } from "../../role/Command.t
 import { invariant } from "../../role/invariant.ts"
 import * as Message from "../../role/Message.ts"
 import { nested, type Outcome, release } from "../../role/nested.ts"
-import type { Stimulus } from "../../role/Role.ts"
+import { ignore, type Stimulus } from "../../role/Role.ts"
 import type { Output, Situation } from "../../role/Step.ts"
 import { tellOfSnapshot } from "../log/compacting.ts"
 import { Decided, Leaderless, Snapshotted, VoteRegained } from "../log/events.ts"
@@ -42,10 +42,10 @@ export function* run(state: State, stimulus: Stimulus, situation: Situation, set
 }
 
 /** Gives the replica a message of its own view. A quorum counts every node that answers, so only members may. */
-export function* deliver(state: State, message: Message.Any, situation: Situation, setup: Setup): Action {
-  if (state.mode._tag === "Standby" || !setup.stageOf(state).members.includes(situation.from.node)) return state
-  return yield* run(state, { _tag: "Message", message }, situation, setup)
-}
+export const deliver = (state: State, message: Message.Any, situation: Situation, setup: Setup): Action =>
+  state.mode._tag === "Standby" || !setup.stageOf(state).members.includes(situation.from.node)
+    ? ignore(state)
+    : run(state, { _tag: "Message", message }, situation, setup)
 
 /**
  * Every view starts as if a leader had decided the seal in this ballot, and had then handed over to the candidate.

@@ -103,9 +103,8 @@ export class DueWork<Frame> {
     this.rows.follow(this.worker.state().value)
   }
 
-  /** Begins a batch, and follows its rules from now on. */
+  /** Follows these rules from now on. */
   follow(rules: number): void {
-    this.handledRows = 0
     this.runsDeadlines = rules < Rules.dueInPortions || !this.isReplaced
     this.runsRows = rules >= Rules.dueInPortions || !this.isReplaced
   }

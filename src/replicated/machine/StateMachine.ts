@@ -6,6 +6,7 @@
  */
 import { Cause, type Context, Exit, Schema } from "effect"
 import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
+import { ActiveServices } from "./ActiveServices.ts"
 import { type Answer, done, refusals, tooManySessions } from "./answers.ts"
 import { type Batch, type Call, type Entry, IndexName } from "./Batch.ts"
 import * as History from "./History.ts"
@@ -112,6 +113,7 @@ export class StateMachine implements Moment {
   remembered: Remembered = new Remembered()
   /** By name, and sorted by name. */
   readonly services: ReadonlyMap<string, ServiceInstance>
+  readonly active: ActiveServices
   readonly unique: UniqueIndexes
   /** Counts runs of handlers and new sessions. It makes their random numbers and names differ. */
   protected ordinal = 0
@@ -137,6 +139,7 @@ export class StateMachine implements Moment {
       sorted.map((service) => [service.name, new ServiceInstance(service, onDefect, publish, onCopy, onSlowState)]),
     )
     this.inner = new InnerCalls(this.services)
+    this.active = new ActiveServices([...this.services.values()], this.inner)
   }
 
   /** When something is next due by the service's time, or a session or a key expires. */
@@ -149,14 +152,14 @@ export class StateMachine implements Moment {
   /** When a service is next due, for example because a lease expires; `Infinity` if none is. */
   get serviceDue(): number {
     let next = Infinity
-    for (const { dueWork } of this.services.values()) next = Math.min(next, dueWork.due)
+    for (const { dueWork } of this.active.services) next = Math.min(next, dueWork.due)
     return next
   }
 
   /** The same by the date. */
   get dateDue(): number {
     let next = Infinity
-    for (const { dueWork } of this.services.values()) next = Math.min(next, dueWork.dueDate)
+    for (const { dueWork } of this.active.services) next = Math.min(next, dueWork.dueDate)
     return next
   }
 
@@ -175,7 +178,7 @@ export class StateMachine implements Moment {
   /** How many due rows the latest valid batch has handled. */
   get handledRows(): number {
     let rows = 0
-    for (const { dueWork } of this.services.values()) rows += dueWork.handledRows
+    for (const { dueWork } of this.active.services) rows += dueWork.handledRows
     return rows
   }
 
@@ -215,11 +218,8 @@ export class StateMachine implements Moment {
     this.unique.enter(batch)
     this.sessions.expire(this.nowMs, this.limits)
     this.remembered.expire(this.nowMs)
-    for (const service of this.services.values()) {
-      service.history.enter(origin)
-      service.follow(rules)
-    }
-    for (const service of this.services.values()) this.runDue(service, seed)
+    this.active.enter(origin, rules)
+    for (const service of this.active.services) this.runDue(service, seed)
     const answers = entries.map((entry) => this.answer(entry, seed))
     stopAt(this.unique.conflict)
     return answers
@@ -303,6 +303,7 @@ export class StateMachine implements Moment {
     this.sessions = new Sessions(sessions)
     this.remembered = remembered
     for (const install of installs) install()
+    this.active.reset()
   }
 
   private answer(entry: Entry, seed: number): Answer {
@@ -374,6 +375,7 @@ export class StateMachine implements Moment {
 
   /** Prepares the next run of a handler. The services that it may call do their due work first, each for itself. */
   private next(service: ServiceInstance, seed: number, provided?: Context.Context<never>): Frame<ServiceInstance> {
+    this.active.add(service)
     const reach = this.inner.reachOf(service)
     for (const used of reach) this.runDue(used, seed)
     this.unique.watch(service.service.name, reach)

@@ -75,6 +75,7 @@ export class UniqueIndexes {
 
   /** Begins a batch. One that names nothing is from a version without tables, or else it is trusted. */
   enter({ rules = Rules.first, unique = rules < Rules.withTables ? [] : this.names }: Batch): void {
+    if (unique.length + this.names.length + this.latest.length === 0 && !this.hasChanged) return
     const surplus = (service: string, index: string) =>
       count(this.names, service, index) - count(unique, service, index)
     this.added = this.own.filter(({ index, service }) => surplus(service, index.name) > 0)

@@ -14,6 +14,7 @@ import {
   SchemaAST,
   SchemaRepresentation,
 } from "effect"
+import { memoize } from "effect/Function"
 import type * as Rpc from "effect/rpc/Rpc"
 import { messageOf } from "../../internal/messageOf.ts"
 import { ofText } from "../../model/digest/hash.ts"
@@ -33,10 +34,11 @@ const hasNoFields = ({ ast }: Schema.Constraint): boolean => {
 }
 
 /** `null` if JSON Schema cannot express it. */
-const textOf = (schema: Schema.Constraint): string | null =>
+const textOf = memoize((schema: Schema.Constraint): string | null =>
   Result.getOrNull(
     Result.try(() => JSON.stringify(Schema.toJsonSchemaDocument(hasNoFields(schema) ? noFields : schema, exact))),
   )
+)
 
 const described = new WeakMap<Service.Any, ServiceVersion>()
 

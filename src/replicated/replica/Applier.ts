@@ -164,6 +164,8 @@ export class Applier {
     compactor.applied(batch.value)
     if (answers !== undefined && machine.unique.hasChanged && machine.batches > 1) compactor.dropAll()
     this.sincePause += entries.length + (answers === undefined ? 0 : machine.handledRows)
-    budget.applied(bytes, entries.filter(({ _tag }) => _tag === "Call").length)
+    let calls = 0
+    for (const { _tag } of entries) if (_tag === "Call") calls++
+    budget.applied(bytes, calls)
   }
 }

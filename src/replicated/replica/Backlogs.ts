@@ -20,8 +20,8 @@ export class Backlogs {
   }
 
   /** Call it after each valid batch. Warns once per backlog. */
-  observe({ nowMs, services }: StateMachine): void {
-    for (const { dueWork: { handledRows }, service: { name } } of services.values()) {
+  observe({ active, nowMs }: StateMachine): void {
+    for (const { dueWork: { handledRows }, service: { name } } of active.services) {
       if (handledRows < rowsPerBatch) this.warnAtMs.delete(name)
       else this.continues(name, nowMs)
     }

@@ -4,6 +4,7 @@
  * @module
  */
 import { Cause, Clock, Context, Effect, FiberSet, Layer, Metric, type Scope } from "effect"
+import { bindMetric } from "../../internal/bindMetric.ts"
 import { isRefusal } from "../../network/websocket/Closed.ts"
 import type { Connection } from "../../network/websocket/Connection.ts"
 import type { ListenFailed } from "../../network/websocket/port.ts"
@@ -43,16 +44,15 @@ export const make: (
     const scheduler = new Scheduler(() => monotonicMs(clock), timers.after)
     const around: Dependencies = {
       settings,
-      context,
       timers,
       clock,
       scheduler,
       replica: yield* Replica,
       count: {
-        framesIn: metrics.frames("in"),
-        framesOut: metrics.frames("out"),
-        bytesIn: metrics.bytes("in"),
-        bytesOut: metrics.bytes("out"),
+        framesIn: bindMetric(metrics.frames("in"), context),
+        framesOut: bindMetric(metrics.frames("out"), context),
+        bytesIn: bindMetric(metrics.bytes("in"), context),
+        bytesOut: bindMetric(metrics.bytes("out"), context),
       },
     }
     for (const why of metrics.refusals) yield* Metric.update(metrics.refused(why), 0)

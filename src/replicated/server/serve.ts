@@ -3,7 +3,8 @@
  *
  * @module
  */
-import { type Clock, type Context, Effect, type Metric } from "effect"
+import { type Clock, Effect } from "effect"
+import type { Update } from "../../internal/bindMetric.ts"
 import { InFlight } from "../../internal/InFlight.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import { Closed } from "../../network/websocket/Closed.ts"
@@ -24,7 +25,6 @@ import type { Visit } from "./Visit.ts"
 /** The common parts of all connections of a server. */
 export interface Dependencies {
   readonly settings: Settings
-  readonly context: Context.Context<never>
   readonly timers: Timers
   readonly clock: Clock.Clock
   readonly replica: ReplicaService
@@ -34,10 +34,10 @@ export interface Dependencies {
 
 /** The metrics that each frame updates. */
 export interface Counters {
-  readonly framesIn: Metric.Counter<number>
-  readonly framesOut: Metric.Counter<number>
-  readonly bytesIn: Metric.Counter<number>
-  readonly bytesOut: Metric.Counter<number>
+  readonly framesIn: Update
+  readonly framesOut: Update
+  readonly bytesIn: Update
+  readonly bytesOut: Update
 }
 
 /** How often to ping a client. After three pings without a sign of life it counts as gone. */
@@ -53,7 +53,7 @@ const longFrame = 16_384
 export const serve = (
   connection: Connection,
   flow: Flow,
-  { clock, context, count, replica, scheduler, settings, timers }: Dependencies,
+  { clock, count, replica, scheduler, settings, timers }: Dependencies,
   visit?: Visit,
 ): Effect.Effect<never, Closed> =>
   Effect.suspend(() => {
@@ -70,8 +70,8 @@ export const serve = (
       visit?.keeps(flow.kept)
     }
     const outbox = new Outbox((frame) => {
-      count.framesOut.updateUnsafe(1, context)
-      count.bytesOut.updateUnsafe(frame.length, context)
+      count.framesOut(1)
+      count.bytesOut(frame.length)
       const isCounted = frame.length >= longFrame || visit !== undefined
       connection.send(frame, isCounted ? noteUnread : undefined)
       if (isCounted) noteUnread()
@@ -142,8 +142,8 @@ export const serve = (
         if (!isWithinRate()) end("TooFast", `more than ${framesPerSecond} frames within a second`)
       },
       text: (text, bytes) => {
-        count.framesIn.updateUnsafe(1, context)
-        count.bytesIn.updateUnsafe(bytes, context)
+        count.framesIn(1)
+        count.bytesIn(bytes)
         const requests = decodeRequests(text)
         if (typeof requests === "string") return end("Malformed", requests)
         visit?.received()

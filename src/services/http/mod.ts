@@ -61,14 +61,17 @@ export type Handler = (request: Request, access?: Access) => Promise<Response>
  */
 export const make: (options: Options) => Effect.Effect<Handler, never, ReplicatedClient | Scope.Scope> = Effect
   .fnUntraced(function* (options) {
-    const routes = routesOf(options, yield* ReplicatedClient)
+    const client = yield* ReplicatedClient
     const loggers = Layer.succeed(Logger.CurrentLoggers, yield* Logger.CurrentLoggers)
-    const { dispose, handler } = HttpRouter.toWebHandler(Layer.provide(routes, loggers), {
-      disableLogger: true,
-      routerConfig: { maxParamLength, caseSensitive: true },
-    })
-    yield* Effect.addFinalizer(() => Effect.promise(dispose))
-    return (request, access = {}) => handler(request, Context.make(Access, access))
+    const build = () =>
+      HttpRouter.toWebHandler(Layer.provide(routesOf(options, client), loggers), {
+        disableLogger: true,
+        routerConfig: { maxParamLength, caseSensitive: true },
+      })
+    // The router takes long to build, and many nodes never get such a request.
+    let router: ReturnType<typeof build> | undefined
+    yield* Effect.addFinalizer(() => Effect.promise(async () => await router?.dispose()))
+    return (request, access = {}) => (router ??= build()).handler(request, Context.make(Access, access))
   })
 
 /** The same with only the endpoints for keys, locks, elections and members. */
