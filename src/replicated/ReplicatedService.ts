@@ -25,6 +25,7 @@ import type {
 export { ReadOnly } from "./machine/ReadOnly.ts"
 export type { Local } from "./machine/Local.ts"
 export type * from "./machine/Service.ts"
+export { unavailable } from "./machine/Service.ts"
 
 /** A replicated service. A `Replica` runs it, and its clients call it. */
 export interface ReplicatedService<

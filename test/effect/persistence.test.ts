@@ -297,7 +297,7 @@ describe("The three stores together", () => {
           Effect.gen(function* () {
             const { set } = yield* KeyValueStore.KeyValueStore
             const hasRoom = Effect.delay(Effect.isSuccess(set("small", "")), "21 seconds")
-            for (const letter of "abc") yield* Effect.ignore(add(letter.repeat(40_000)))
+            yield* add("a".repeat(120_000))
             expect(yield* hasRoom).toBe(false)
             yield* empty
             expect(yield* hasRoom).toBe(true)

@@ -1,5 +1,5 @@
 import { expect, it } from "@effect/vitest"
-import { Array as Arr, Cause, Effect, Exit, Fiber, Schema } from "effect"
+import { Array as Arr, Cause, Clock, Effect, Exit, Fiber, Schema } from "effect"
 import { Activity, DurableClock, DurableDeferred, Workflow } from "effect/workflow"
 import { spawn } from "../../src/effect/simulation/Process.ts"
 import { Workflows } from "../../src/services/stores/workflow/service.ts"
@@ -26,6 +26,7 @@ it.effect.each(
       }),
     ],
     ["workflow", Effect.fail(tooLong)],
+    ["activity", giving("translate", "я".repeat(600_000))],
   ] as const,
 )(
   "a value of the %s that is too long fails with the limit, after the compensations",
@@ -54,7 +55,7 @@ it.effect(
 it.effect(
   "a value of almost 1 MiB fits although it is all quotes, and so does one that nests deeply",
   inGroup(function* () {
-    const quotes = '"'.repeat(1_040_000)
+    const quotes = '"'.repeat(520_000)
     const nested = Arr.range(1, 200).reduce((inner: Schema.Json) => [inner], 0)
     const deep = Activity.make({ name: "deep", success: Schema.Json, execute: Effect.succeed(nested) })
     const { run } = yield* runner(() => Effect.andThen(deep, giving("quote", quotes)))
@@ -174,4 +175,46 @@ it.effect(
     expect(yield* Effect.delay(caller.run(Trip.poll("1")), "55 seconds")).toMatchObject({ _tag: "Some" })
     expect(yield* Effect.delay(caller.run(Trip.poll("1")), "12 seconds")).toMatchObject({ _tag: "None" })
   }),
+)
+
+it.effect(
+  "a suspended execution shows the deferreds, sleeps and children that it waits for",
+  inGroup(function* () {
+    const waits = [
+      DurableDeferred.await(Visa),
+      DurableClock.sleep({ name: "rest", duration: "1 hour" }),
+      execute("child"),
+    ]
+    const { run } = yield* runner((id) =>
+      id === "1" ? Effect.as(Effect.all(waits, { concurrency: 3 }), "done") : DurableDeferred.await(Visa)
+    )
+    const untilMs = (yield* Clock.currentTimeMillis) + 3_600_000
+    yield* run(start)
+    expect((yield* (yield* Workflows.client).Show(one)).waitsFor.toSorted((a, b) => a.name < b.name ? -1 : 1)).toEqual([
+      { name: "child Trip child", untilMs: null },
+      { name: "deferred DurableClock/rest", untilMs: expect.closeTo(untilMs, -2) },
+      { name: "deferred Visa", untilMs: null },
+    ])
+  }),
+)
+
+it.effect(
+  "a full group stops handing out executions, still gives the results that it has, and goes on after a purge",
+  inGroup(
+    function* () {
+      const [group, caller] = [yield* Workflows.client, yield* spawn(engine)]
+      for (const id of Arr.range(1, 12)) yield* caller.run(execute(`${id}`, true))
+      yield* runner(() => Effect.succeed("x".repeat(1_000_000)), { concurrency: 1, retention: "1 day" })
+      const waiting = Effect.map(
+        Effect.delay(group.List({ state: "ready" }), "25 seconds"),
+        ({ executions }) => executions.length,
+      )
+      expect(yield* waiting).toBeGreaterThan(3)
+      expect(yield* Effect.timeout(caller.run(execute("1")), 1000)).toHaveLength(1_000_000)
+      yield* group.Purge({ state: "completed" })
+      expect(yield* Effect.andThen(waiting, waiting)).toBe(0)
+    },
+    1,
+    { mostBytes: 100_000 },
+  ),
 )

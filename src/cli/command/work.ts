@@ -125,7 +125,7 @@ const purgeUnstarted = Command.make(
 export const workflowsCommand = workflows.overview.pipe(Command.withSubcommands([
   workflows.list,
   workflows.forOne("show", "Prints an execution with its payload, its last error and its steps"),
-  workflows.forOne("retry", "Lets an execution go on from its steps. One that has ended starts from the beginning"),
+  workflows.forOne("retry", "Lets an execution go on from its steps. A failed or cancelled one starts over"),
   cancelExecution,
   workflows.purge,
   purgeUnstarted,

@@ -5,7 +5,7 @@
  */
 import { Effect } from "effect"
 import { counted } from "../../internal/counted.ts"
-import type { Named, Status, Summary } from "../../services/stores/workflow/operators.ts"
+import type { Details, Named, Status, Summary } from "../../services/stores/workflow/operators.ts"
 import { Workflows } from "../../services/stores/workflow/service.ts"
 import { print } from "../output.ts"
 import type { Filter, Store } from "./Store.ts"
@@ -24,6 +24,9 @@ const cellsOf = (execution: Summary): ReadonlyArray<string> => {
   return [workflow, id, stateOf(execution), ageOf(ageMs), startOf(lastError)]
 }
 
+const waitOf = ({ name, untilMs }: Details["waitsFor"][number]): string =>
+  untilMs === null ? name : `${name} until ${new Date(untilMs).toISOString()}`
+
 const stepsOf = Effect.fnUntraced(function* (named: Named) {
   const { Steps } = yield* Workflows.client
   const steps: Array<{ readonly name: string; readonly json: string }> = []
@@ -38,7 +41,7 @@ const stepsOf = Effect.fnUntraced(function* (named: Named) {
 
 const show = Effect.fnUntraced(function* (workflow: string, id: string) {
   const execution = yield* (yield* Workflows.client).Show({ workflow, id })
-  const { ageMs, lastError, payload, result, setbacks } = execution
+  const { ageMs, lastError, payload, result, setbacks, waitsFor } = execution
   const steps = yield* stepsOf({ workflow, id })
   const fields = fieldsOf({
     workflow,
@@ -46,6 +49,7 @@ const show = Effect.fnUntraced(function* (workflow: string, id: string) {
     state: stateOf(execution),
     age: ageOf(ageMs),
     setbacks: setbacks === 0 ? null : `${setbacks}`,
+    "waits for": waitsFor.length === 0 ? null : waitsFor.map(waitOf).join(", "),
     payload,
     result,
     "last error": lastError,

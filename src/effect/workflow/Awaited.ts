@@ -14,6 +14,7 @@ export class Awaited {
   seen: number
   readonly #lease: Lease
   readonly #deferreds = new Set<string>()
+  readonly #children = new Set<string>()
   /** The number of events before the run asked for the first child that was suspended. */
   #childSince = Infinity
 
@@ -38,7 +39,8 @@ export class Awaited {
   }
 
   /** Notes a child that was suspended when the run asked for it, after so many events. */
-  child(events: number): void {
+  child(name: string, events: number): void {
+    this.#children.add(name)
     this.#childSince = Math.min(this.#childSince, events)
   }
 
@@ -58,6 +60,12 @@ export class Awaited {
     return Array.from(deferreds, stepName.deferred).some((name) =>
       this.#deferreds.has(name) && this.#lease.steps.has(name)
     )
+  }
+
+  /** For operators: the first few of the children, and of these deferreds if they are incomplete. */
+  names(deferreds: Iterable<string>): ReadonlyArray<string> {
+    const open = Array.from(deferreds, stepName.deferred).filter((name) => !this.#lease.steps.has(name))
+    return [...open, ...this.#children].slice(0, 10).map((name) => name.slice(0, 200))
   }
 
   /** Any event may be the end of a child. */

@@ -68,11 +68,16 @@ export class Lease {
 
   /** Saves a step, so that no later run takes it again. Returns the first step of its name. */
   save(name: string, json: string): Effect.Effect<string, RunLost> {
-    return Effect.map(this.call(this.group.Save({ ticket: this.ticket, name, json })), ({ earlier, news }) => {
-      this.steps.set(name, earlier ?? json)
-      this.hear(news)
-      return earlier ?? json
-    })
+    // Its caller is uninterruptible, and must not hold up a runner that stops during an outage.
+    const lost = Effect.andThen(this.over.await, () => new RunLost())
+    return Effect.map(
+      Effect.raceFirst(this.call(this.group.Save({ ticket: this.ticket, name, json })), lost),
+      ({ earlier, news }) => {
+        this.steps.set(name, earlier ?? json)
+        this.hear(news)
+        return earlier ?? json
+      },
+    )
   }
 
   /** Takes the group's answer. `null` means that the lease is lost. Answers may overtake each other. */

@@ -64,6 +64,11 @@ export class Run {
     return this.#waiting > 0 && this.#activities.size === 0
   }
 
+  /** What the run waits for, in words. */
+  get waitsFor(): ReadonlyArray<string> {
+    return this.awaited.names([...this.#instance.awaitedDeferreds.keys(), ...this.#awaitedByActivities.keys()])
+  }
+
   /** Whether another run would get further. */
   get isOvertaken(): boolean {
     const { awaited } = this
@@ -178,7 +183,7 @@ export class Run {
     const awaitedDeferreds = this.#awaitedByActivities
     const instance = { ...WorkflowInstance.initial(workflow, executionId), interrupted, awaitedDeferreds }
     const write = (exit: Exit.Exit<unknown, unknown>) =>
-      Json.ofActivities.write(exit, `the result of activity "${own}"`)
+      Json.ofActivities.write(exit, { what: `the result of activity "${own}"`, beside: [name] })
     const save = (exit: Exit.Exit<unknown, unknown>) =>
       Effect.catchDefect(write(exit), (defect) => write(Exit.die(defect))).pipe(
         Effect.flatMap((json) => this.unlessLost(this.lease.save(name, json))),

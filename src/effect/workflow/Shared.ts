@@ -5,7 +5,7 @@
  */
 import { type Duration, Effect, type Scope } from "effect"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
-import { leaseMsOf, toMs } from "../../services/stores/time.ts"
+import { leaseMsOf, msOf } from "../../services/stores/time.ts"
 import { usualKeptMs } from "../../services/stores/workflow/endings.ts"
 import { type Group, Workflows } from "../../services/stores/workflow/service.ts"
 import { untilClosed } from "../calls.ts"
@@ -51,11 +51,15 @@ export const make = Effect.fnUntraced(
     if (!(concurrency >= 1 && (Number.isInteger(concurrency) || concurrency === Infinity))) {
       return yield* Effect.die(new RangeError(`"concurrency" is ${concurrency}: set a whole number from 1 on`))
     }
+    const keptMs = yield* msOf("retention", retention)
+    if (keptMs < leastKeptMs) {
+      yield* Effect.logWarning(`"retention" is ${keptMs} ms, but results are kept for at least a minute`)
+    }
     return {
       leaseMs: yield* leaseMsOf("lease", lease),
-      keptMs: Math.max(toMs(retention), leastKeptMs),
+      keptMs: Math.max(keptMs, leastKeptMs),
       concurrency,
-      terminationMs: toMs(terminationTimeout),
+      terminationMs: yield* msOf("terminationTimeout", terminationTimeout),
       group: yield* untilClosed(Workflows.client),
       signals: yield* Signals.make(Workflows),
     }

@@ -19,7 +19,7 @@ export type Registration = Parameters<WorkflowEngine.Encoded["register"]>
 type Result = Workflow.Result<unknown, unknown>
 
 /** A runner that cannot reach its group stops all the same. The lease then lapses. */
-const longestRelease = "5 seconds"
+const longestRelease = "2 seconds"
 
 const problemOf = (result: Result): string | null => {
   if (result._tag === "Complete") return Exit.isFailure(result.exit) ? Json.describe(result.exit.cause) : null
@@ -77,7 +77,8 @@ export class Work {
     const json = Json.ofWorkflow(workflow)
     const payload = yield* json.payload.read(this.#assignment.payload)
     yield* lease.load(this.#assignment.first)
-    const write = (result: Result) => json.result.write(result, `the result of workflow "${workflow._tag}"`)
+    const write = (result: Result) =>
+      json.result.write(result, { what: `the result of workflow "${workflow._tag}"`, beside: [problemOf(result)] })
     while (true) {
       const run = this.#run = new Run(lease, workflow, this.#onIdle)
       let success: string | undefined
@@ -112,7 +113,9 @@ export class Work {
       while (true) {
         yield* awaited.review
         if (lease.interruption !== "none" || (problem === null && run.isOvertaken)) return this.#isReporting = false
-        const news = yield* lease.call(group.Pause({ ticket, seen: awaited.seen, result, problem }))
+        const news = yield* lease.call(
+          group.Pause({ ticket, seen: awaited.seen, result, problem, awaited: run.waitsFor }),
+        )
         if (news === null) return true
         lease.hear(news)
       }

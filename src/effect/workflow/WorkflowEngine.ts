@@ -5,7 +5,7 @@
  */
 import { Effect, Exit, Layer, Option } from "effect"
 import { type Workflow, WorkflowEngine } from "effect/workflow"
-import type { ReplicatedClient } from "../../replicated/mod.ts"
+import { type ReplicatedClient, Unavailable } from "../../replicated/mod.ts"
 import { keyOf } from "../../services/stores/rows.ts"
 import { toMs } from "../../services/stores/time.ts"
 import { type Interruption, signal, stepName, type Trace } from "../../services/stores/workflow/Execution.ts"
@@ -32,6 +32,8 @@ const tracing: Effect.Effect<{ readonly trace?: Trace }> = Effect.match(Effect.c
   onSuccess: ({ sampled, spanId, traceId }) => ({ trace: { traceId, spanId, sampled } }),
 })
 
+const isRefused = (error: unknown): error is Unavailable => error instanceof Unavailable && error.isRefused === true
+
 const orPending = Effect.map((result: Result | null): Result => result ?? "pending")
 
 const starting = ({ group, signals }: Shared.Shared): Part<"execute" | "poll" | "awaitComplete"> => {
@@ -43,6 +45,14 @@ const starting = ({ group, signals }: Shared.Shared): Part<"execute" | "poll" | 
   const awaitResult = (key: string, needsEnd: boolean) =>
     signals.until(needsEnd ? signal.end(key) : signal.result(key), Effect.flatMap(poll(key), accept(key, needsEnd)))
 
+  /** A full group starts nothing, but it still has the executions that were started before. */
+  const unlessKnown = <E>(key: string, start: Effect.Effect<Result, E>) =>
+    Effect.catchIf(
+      start,
+      isRefused,
+      (refusal) => Effect.filterOrFail(group.ReadResult({ key }), (result) => result !== "unknown", () => refusal),
+    )
+
   const execute = Effect.fnUntraced(function* (...[workflow, options]: Parameters<WorkflowEngine.Encoded["execute"]>) {
     const { detached, discard, executionId: id } = options
     const [key, json, run] = [keyOf(workflow._tag, id), Json.ofWorkflow(workflow), yield* currentRun]
@@ -53,18 +63,20 @@ const starting = ({ group, signals }: Shared.Shared): Part<"execute" | "poll" | 
     if (run !== undefined && recorded !== undefined) {
       return yield* run.replay.step<unknown, never>(discard ? Effect.void : json.result.read(recorded))
     }
-    const payload = yield* json.payload.write(options.payload, `the payload of workflow "${workflow._tag}"`)
+    const payload = yield* json.payload.write(options.payload, {
+      what: `the payload of workflow "${workflow._tag}"`,
+      beside: [key, run?.lease.key ?? null],
+    })
     const asked = { workflow: workflow._tag, id, payload, parent: detached === true ? null : run?.lease.key ?? null }
-    const known = yield* ask(
-      orOlder(group.Execute({ ...asked, ...yield* tracing }), () => orPending(group.Start(asked))),
-    )
+    const start = orOlder(group.Execute({ ...asked, ...yield* tracing }), () => orPending(group.Start(asked)))
+    const known = yield* ask(asked.parent === null ? unlessKnown(key, start) : start)
     if (discard) return yield* Effect.asVoid(record("null"))
     // Effect would ask again and again while the execution is suspended. Only a parent or a schedule needs to know of that.
     const needsEnd = options.parent === undefined && workflow.suspendedRetrySchedule === undefined
     const wait = awaitResult(key, needsEnd)
     const result = (yield* accept(key, needsEnd)(known)) ?? (yield* run?.idly(wait) ?? wait)
     if (result.isFinal) yield* record(result.json)
-    else run?.awaited.child(events)
+    else run?.awaited.child(`child ${workflow._tag} ${id}`, events)
     return yield* json.result.read(result.json)
   })
   return {
@@ -92,23 +104,23 @@ const deferring = ({ group }: Shared.Shared): Part<"deferredResult" | "deferredD
     // A run that is lost must not decide a race.
     const run = yield* runOf(execution)
     const ticket = run?.lease.ticket ?? null
-    const what = `the value of deferred "${deferredName}"`
+    const place = { what: `the value of deferred "${deferredName}"`, beside: [execution, name] }
     const resolve = (json: string) =>
       ask(
         orOlder(group.Resolve({ execution, name, json, ticket }), () =>
           group.Complete({ step: { execution, name, json }, ticket })),
       )
-    const written = yield* Effect.exit(Json.ofDeferreds.write(exit, what))
+    const written = yield* Effect.exit(Json.ofDeferreds.write(exit, place))
     if (Exit.isSuccess(written)) return yield* run?.replay.step(resolve(written.value)) ?? resolve(written.value)
     // A value that is too long leaves the deferred open for a shorter one. But nobody will send one for a job or a race.
     const isJob = deferredName.startsWith("DurableQueue/")
-    if (isJob || ticket !== null) yield* resolve(yield* Json.ofActivities.write(written, what))
+    if (isJob || ticket !== null) yield* resolve(yield* Json.ofActivities.write(written, place))
     if (!isJob) yield* written
   }),
   scheduleClock: Effect.fnUntraced(function* (workflow, { clock, executionId }) {
     const [execution, name] = [keyOf(workflow._tag, executionId), stepName.deferred(clock.deferred.name)]
     if ((yield* runOf(execution))?.lease.steps.has(name)) return
-    const step = { execution, name, json: yield* Json.ofDeferreds.write(Exit.void, "a timer") }
+    const step = { execution, name, json: yield* Json.ofDeferreds.write(Exit.void, { what: "a timer", beside: [] }) }
     yield* ask(group.SetTimer({ step, afterMs: toMs(clock.duration) }))
   }),
 })

@@ -9,32 +9,42 @@ import * as JsonLength from "../../model/JsonLength.ts"
 import { exceeding } from "../../services/LimitExceeded.ts"
 import { Embedded } from "../../services/stores/Embedded.ts"
 
+/** Where a value goes: its name for a defect, and the other texts in its call. */
+export interface Place {
+  readonly what: string
+  readonly beside: ReadonlyArray<string | null>
+}
+
 /** A value that is too long or does not match its Schema is a defect: the engine's interface has no error for it. */
 export interface Json<A> {
-  /** `what` names the value, for the defect. */
-  readonly write: (value: A, what: string) => Effect.Effect<string>
+  readonly write: (value: A, place: Place) => Effect.Effect<string>
   readonly read: (json: string) => Effect.Effect<A>
 }
 
-/** The limit of a call, less the room for its other fields. */
-const most = 2 ** 20 - 256
+/** The bytes of a call, less those of its fixed fields. */
+const room = 2 ** 20 - 512
 
 const embed = Schema.encodeSync(Embedded)
+const encoder = new TextEncoder()
+const bytesOf = (json: Schema.Json): number => encoder.encode(JSON.stringify(json)).length
 
-/** Measures a text as a node would. One of half the limit needs no measuring. */
-const withinLimit = (json: string, what: string): Effect.Effect<string> => {
-  const cure = "a call carries at most 1 MiB, so keep the data elsewhere, and pass on where it is"
-  const refusal = json.length > most / 2 &&
-    exceeding(
-      { what: `the length of ${what}, in characters of JSON,`, least: 0, most, cure },
-      JsonLength.of(embed(json)),
-    )
+const cure = "a call carries at most 1 MiB, so keep the data elsewhere, and pass on where it is"
+
+/** Measures a text as a client and a node would. A short one needs no measuring. */
+const withinLimit = (json: string, { beside, what }: Place): Effect.Effect<string> => {
+  if (json.length < room / 8) return Effect.succeed(json)
+  const [sent, most] = [embed(json), room - bytesOf(beside)]
+  const limit = { what: `the length of ${what}, in bytes of JSON,`, least: 0, most, cure }
+  const refusal = exceeding(limit, Math.max(bytesOf(sent), JsonLength.of(sent)))
   return refusal ? Effect.die(refusal) : Effect.succeed(json)
 }
 
+/** A defect that was read from JSON has the stack of the decoder, which would mislead. */
+const framesOfEffect = /\n +at .*node_modules[\\/]effect[\\/].*/g
+
 /** A failure in words, for operators. */
 export const describe = (cause: Cause.Cause<unknown>): string =>
-  Cause.hasInterruptsOnly(cause) ? "it was interrupted" : Cause.pretty(cause).slice(0, 2000)
+  Cause.hasInterruptsOnly(cause) ? "it was interrupted" : Cause.pretty(cause).replace(framesOfEffect, "").slice(0, 2000)
 
 /**
  * Effect hands an engine Schemas without their types. The types of `WorkflowEngine` make each caller provide the services
@@ -44,14 +54,14 @@ const jsonOf = <A>({ ast }: Schema.Top): Json<A> => {
   const text = Schema.fromJsonString(Schema.toCodecJson(Schema.make<Schema.Codec<A, unknown>>(ast)))
   const [encode, decode] = [Schema.encodeEffect(text), Schema.decodeEffect(text)]
   return {
-    write: (value, what) => Effect.flatMap(Effect.orDie(encode(value)), (json) => withinLimit(json, what)),
+    write: (value, place) => Effect.flatMap(Effect.orDie(encode(value)), (json) => withinLimit(json, place)),
     read: (json) => Effect.orDie(decode(json)),
   }
 }
 
 const exitsWith = (defect: Schema.Top): Json<Exit.Exit<unknown, unknown>> => {
   const { read, write } = jsonOf<Exit.Exit<unknown, unknown>>(Schema.Exit(Schema.Any, Schema.Any, defect))
-  return { read, write: (exit, what) => write(Exit.map(exit, (value) => value ?? null), what) }
+  return { read, write: (exit, place) => write(Exit.map(exit, (value) => value ?? null), place) }
 }
 
 /** The exits of activities. Effect has encoded their values and errors. */

@@ -12,6 +12,9 @@ export interface Watch {
   readonly after: (delayMs: number, callback: () => void) => () => void
 }
 
+/** Readings of the clock are rounded by less than this. Such an error must not delay a deadline by a whole millisecond. */
+const roundingMs = 0.001
+
 /** Deadlines that all leave the same time. The oldest expires first, so one timer serves them all. */
 export class Deadlines<Key> {
   private readonly running = new InFlight<Key, number>()
@@ -57,9 +60,9 @@ export class Deadlines<Key> {
     const nowMs = this.watch.nowMs()
     const expired: Array<Key> = []
     for (const [key, deadlineMs] of this.running) {
-      if (deadlineMs > nowMs) {
+      if (deadlineMs - nowMs > roundingMs) {
         // Timers may fire slightly early by this clock. Without rounding up, the next one would fire at the same instant.
-        this.arm(Math.ceil(deadlineMs - nowMs))
+        this.arm(Math.ceil(deadlineMs - nowMs - roundingMs))
         break
       }
       this.running.delete(key)

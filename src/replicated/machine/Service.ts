@@ -89,9 +89,15 @@ export interface Fullness {
   readonly mostBytes: number
 }
 
+/** Returned by `whenFull`, it refuses a call with `Unavailable`, as if the procedure were not listed there. */
+export const unavailable: unique symbol = Symbol.for("@synod/synod/unavailable")
+
 /** The error that refuses a call while a node is full, by procedure; `undefined` lets in a call that needs no room. */
 export type WhenFull<Rpcs extends Rpc.Any> = {
-  readonly [R in Rpcs as R["_tag"]]?: (payload: Rpc.Payload<R>, full: Fullness) => Rpc.Error<R> | undefined
+  readonly [R in Rpcs as R["_tag"]]?: (
+    payload: Rpc.Payload<R>,
+    full: Fullness,
+  ) => Rpc.Error<R> | typeof unavailable | undefined
 }
 
 /** The result of work that was due: the new state, and the changes for watches. */

@@ -19,6 +19,7 @@ import type { Refusal } from "./CommonServices.ts"
 import type { Identification } from "./Identification.ts"
 import type { Leaders, Waiter } from "./Leaders.ts"
 import type { LiveQueries, LiveQuery } from "./LiveQueries.ts"
+import { unavailable } from "../machine/Service.ts"
 import type { Located, StateMachine } from "../machine/StateMachine.ts"
 import { makingRoom } from "../wire/makingRoom.ts"
 import * as messages from "../wire/messages.ts"
@@ -214,11 +215,11 @@ export class ClientConnection implements Connection {
     if (full === undefined || sessions.knows(session, request) || keys?.some((key) => remembered.knows(key, nowMs))) {
       return undefined
     }
-    if (procedure.whenFull === undefined) {
+    const error = procedure.whenFull === undefined ? unavailable : procedure.whenFull(payload, full)
+    if (error === unavailable) {
       const why = `node "${full.node}" has no memory for more: ${makingRoom}`
       return messages.Unavailable({ id, why, isFinal: true })
     }
-    const error = procedure.whenFull(payload, full)
     if (error === undefined) return undefined
     return isFirst
       ? messages.Answered({ id, exit: { _tag: "Failure", error: procedure.error.encode(error) }, ageMs: 0 })

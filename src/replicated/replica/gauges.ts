@@ -26,6 +26,9 @@ const seriesOf = ({ read }: Gauge<unknown>, state: unknown, now: Now) => {
 export const make = (machine: StateMachine, readClock: () => Now, onDefect: Report): Effect.Effect<void> => {
   const warned = new Set<string>()
   const observe = Effect.fnUntraced(function* (name: string, gauge: Gauge<unknown>, state: unknown, now: Now) {
+    if ((yield* Metric.MetricRegistry).values().some(({ id }) => id === name)) {
+      throw new Error("the node has another metric of that name; rename the gauge")
+    }
     const series = seriesOf(gauge, state, now)
     for (const [attributes, value] of series.slice(0, mostSeries)) {
       yield* Metric.update(Metric.gauge(name, { description: gauge.description, attributes }), value)

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Duration, Effect, Schema } from "effect"
+import { Duration, Effect, Formatter, Option, Schema } from "effect"
 
 /** Stands for an infinite duration: 35,000 years. Times that far ahead are still exact integers. */
 export const foreverMs = 2 ** 50
@@ -20,8 +20,17 @@ export const toMs = (duration: Duration.Input): number => wholeMs(Duration.toMil
 /** Nobody could renew a shorter lease in time. */
 const shortestLeaseMs = 100
 
+/** Reads an option. One that is no duration is a defect. */
+export const msOf = (option: string, duration: Duration.Input): Effect.Effect<number> =>
+  Option.match(Duration.fromInput(duration), {
+    onSome: (valid) => Effect.succeed(toMs(valid)),
+    onNone: () =>
+      Effect.die(new RangeError(`"${option}" is ${Formatter.format(duration)}: set a duration, such as "35 seconds"`)),
+  })
+
 /** Reads the option for a lease. One that is too short is a defect. */
 export const leaseMsOf = (option: string, lease: Duration.Input): Effect.Effect<number> =>
-  toMs(lease) >= shortestLeaseMs ? Effect.succeed(toMs(lease)) : Effect.die(
-    new RangeError(`"${option}" is ${toMs(lease)} ms, too short to renew in time: set ${shortestLeaseMs} ms or more`),
-  )
+  Effect.flatMap(msOf(option, lease), (ms) =>
+    ms >= shortestLeaseMs ? Effect.succeed(ms) : Effect.die(
+      new RangeError(`"${option}" is ${ms} ms, too short to renew in time: set ${shortestLeaseMs} ms or more`),
+    ))

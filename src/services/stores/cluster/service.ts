@@ -7,7 +7,7 @@
 import { Iterable, Record, Struct } from "effect"
 import * as Table from "../../../model/Table.ts"
 import { ReplicatedService } from "../../../replicated/mod.ts"
-import { letIn } from "../letIn.ts"
+import { fromReserve, letIn, whileReserveIsAmple } from "../letIn.ts"
 import { without } from "../rows.ts"
 import * as Admin from "./admin.ts"
 import { Locks } from "./locks.ts"
@@ -42,6 +42,12 @@ export const Shards = ReplicatedService.make("EffectShards", {
       }]
     },
   },
-  // Only new messages must wait for room.
-  whenFull: Record.map(Struct.omit(handlers, ["Post", "Save"]), () => letIn),
+  // New messages wait for room.
+  whenFull: {
+    ...Record.map(Struct.omit(handlers, ["Post", "Save"]), () => letIn),
+    Answer: fromReserve,
+    SaveReplies: fromReserve,
+    Deliver: whileReserveIsAmple,
+    Claim: whileReserveIsAmple,
+  },
 })

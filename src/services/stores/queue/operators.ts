@@ -39,7 +39,9 @@ const WrongJobStateBase: TaggedErrorClass<WrongJobState, "WrongJobState", {
 /** The state of a job does not allow what was asked. */
 export class WrongJobState extends WrongJobStateBase {
   override get message(): string {
-    const cure = this.state === "running" ? "wait for the attempt to end, or cancel it" : "offer it again to repeat it"
+    const cure = this.state === "running"
+      ? "wait for the attempt to end, or cancel it"
+      : "to repeat it, offer it under a new id"
     return `job "${this.id}" of queue "${this.queue}" is ${this.state}; ${cure}`
   }
 }

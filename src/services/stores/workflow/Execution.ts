@@ -81,6 +81,8 @@ export const Execution = Schema.Struct({
       result: Schema.String,
       hasFailed: Schema.Boolean,
       sinceMs: Schema.optionalKey(sinceMs),
+      /** The first few deferreds and children that it waits for. Only operators read this. */
+      awaited: Schema.optionalKey(Schema.Array(Schema.String)),
     }),
     Ended,
     /** Its steps are being deleted in portions. Then it is gone, or starts again. */

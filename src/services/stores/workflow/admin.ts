@@ -14,7 +14,7 @@ import { find, keyOf, sweptRows, without } from "../rows.ts"
 import { Millis } from "../time.ts"
 import { pageOf } from "./answers.ts"
 import { abort, clear } from "./endings.ts"
-import { ageMsOf, type Execution, type State, statusOf } from "./Execution.ts"
+import { ageMsOf, type Execution, keyOfStep, type State, statusOf } from "./Execution.ts"
 import { withoutSetbacks } from "./leases.ts"
 import { ExecutionNotFound, Status, WrongExecutionState } from "./operators.ts"
 import { Page } from "./procedures.ts"
@@ -65,7 +65,12 @@ export const Procedures = RpcGroup.make(
   }).annotate(ReadOnly, true),
   Rpc.make("Show", {
     payload: named,
-    success: Schema.Struct({ ...Summary.fields, payload: Schema.NullOr(Embedded), result: Schema.NullOr(Embedded) }),
+    success: Schema.Struct({
+      ...Summary.fields,
+      payload: Schema.NullOr(Embedded),
+      result: Schema.NullOr(Embedded),
+      waitsFor: Schema.Array(Schema.Struct({ name: Schema.String, untilMs: Schema.NullOr(Schema.Number) })),
+    }),
     error: ExecutionNotFound,
   }).annotate(ReadOnly, true),
   Rpc.make("Steps", { payload: { ...named, after: Schema.optionalKey(Schema.String) }, success: Page })
@@ -135,8 +140,12 @@ export const handlers: ReplicatedService.Handlers<RpcGroup.Rpcs<typeof Procedure
     return [state, { executions: rows.flatMap((row) => summariesOf(row, nowMs)), next: Option.getOrNull(next) }]
   },
   *Show(state, asked) {
-    const { execution: { payload, stage }, summary } = yield* lookUp(state, asked)
-    return [state, { ...summary, payload: payload || null, result: "result" in stage ? stage.result : null }]
+    const { execution: { key, payload, stage }, summary } = yield* lookUp(state, asked)
+    const waitsFor = ("awaited" in stage ? stage.awaited : []).map((name) => {
+      const timer = find(state.timers, keyOfStep({ execution: key, name }))
+      return { name, untilMs: timer?.atMs ?? null }
+    })
+    return [state, { ...summary, payload: payload || null, result: "result" in stage ? stage.result : null, waitsFor }]
   },
   *Steps(state, { after, id, workflow }) {
     return [state, pageOf(state, keyOf(workflow, id), after)]

@@ -71,6 +71,8 @@ export interface Summary extends Named {
 export interface Details extends Summary {
   readonly payload: string | null
   readonly result: string | null
+  /** Up to ten of the deferreds, sleeps and children that a suspended execution waits for. A sleep has its date. */
+  readonly waitsFor: ReadonlyArray<{ readonly name: string; readonly untilMs: number | null }>
 }
 
 /** The executions of a workflow in one state. */

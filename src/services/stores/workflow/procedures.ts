@@ -93,7 +93,7 @@ export const Procedures = RpcGroup.make(
   }),
   // Suspends the execution, unless more events have happened than the runner has seen. Then it answers with the news.
   Rpc.make("Pause", {
-    payload: { ticket, seen: Schema.Natural, result: json, problem },
+    payload: { ticket, seen: Schema.Natural, result: json, problem, awaited: Schema.Array(name) },
     success: Schema.NullOr(News),
     error: RunLost,
   }),

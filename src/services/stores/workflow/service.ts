@@ -4,11 +4,11 @@
  *
  * @module
  */
-import { Clock, Effect, Option, Schema } from "effect"
+import { Clock, Effect, Option, Record, Schema } from "effect"
 import * as Table from "../../../model/Table.ts"
 import { ReplicatedService } from "../../../replicated/mod.ts"
 import { freshId } from "../../Leases.ts"
-import { letIn } from "../letIn.ts"
+import { fromReserve, letIn, whileReserveIsAmple } from "../letIn.ts"
 import { find, fitting, keyOf } from "../rows.ts"
 import * as Admin from "./admin.ts"
 import { assignedLength, assignmentOf, newsOf, pageOf, resultOf } from "./answers.ts"
@@ -41,6 +41,10 @@ const expire = Effect.fnUntraced(function* (state: State, execution: Execution):
       return yield* Effect.die(new Error(`an execution that is ${stage._tag} is never due`))
   }
 })
+
+/** An end with a short result frees more than it takes. */
+const ending = (asked: { readonly result: string }, full: ReplicatedService.Fullness) =>
+  asked.result.length < 1024 ? undefined : fromReserve(asked, full)
 
 /** The service behind `WorkflowEngine`. */
 export const Workflows = ReplicatedService.make("EffectWorkflows", {
@@ -105,11 +109,11 @@ export const Workflows = ReplicatedService.make("EffectWorkflows", {
       if (held.setbacks === undefined && held.stage.phase === "held") return [saved, answer]
       return [store(saved, withoutSetbacks(extended(held, yield* Clock.currentTimeMillis))), answer]
     },
-    *Pause(state, { problem, result, seen, ticket }) {
+    *Pause(state, { awaited, problem, result, seen, ticket }) {
       const [held, sinceMs] = [yield* fence(state, ticket), yield* Clock.currentTimeMillis]
       if (held.stage.events > seen) return [state, newsOf(held)]
       if (problem !== null) yield* countFailure(held)
-      const stage = { _tag: "Suspended", result, hasFailed: problem !== null, sinceMs } as const
+      const stage = { _tag: "Suspended", result, hasFailed: problem !== null, sinceMs, awaited } as const
       const suspended = { ...withoutSetbacks(held), ...problem !== null && { problem }, stage }
       return [store(state, suspended), null, [signal.result(held.key)]]
     },
@@ -146,13 +150,27 @@ export const Workflows = ReplicatedService.make("EffectWorkflows", {
     },
   },
   gauges,
-  // Only new executions must wait for room.
-  whenFull: Object.fromEntries(
-    [Procedures, Admin.Procedures, Older.Procedures]
-      .flatMap(({ requests }) => Array.from(requests.keys()))
-      .filter((name) => name !== "Execute" && name !== "Start")
-      .map((name) => [name, letIn]),
-  ),
+  // New executions wait for room, unless they are children.
+  whenFull: {
+    ...Record.map(Admin.handlers, () => letIn),
+    Execute: (asked, full) => asked.parent === null ? ReplicatedService.unavailable : whileReserveIsAmple(asked, full),
+    Take: whileReserveIsAmple,
+    Claim: whileReserveIsAmple,
+    Save: fromReserve,
+    Record: fromReserve,
+    Resolve: fromReserve,
+    Complete: fromReserve,
+    SetTimer: fromReserve,
+    Finish: ending,
+    End: ending,
+    Resume: letIn,
+    Join: letIn,
+    Extend: letIn,
+    Renew: letIn,
+    Pause: letIn,
+    Suspend: letIn,
+    Release: letIn,
+  },
 })
 
 /** A client of the service. */
