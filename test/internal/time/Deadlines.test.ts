@@ -47,3 +47,20 @@ it("a timer that fires slightly early by the clock is set again, by a whole mill
   ring()
   expect(ends).toEqual(["key"])
 })
+
+it("a fraction that a sum has rounded up does not delay the next deadline by a millisecond", () => {
+  const delays: Array<number> = []
+  let [ring, nowMs] = [() => {}, 1735.455944]
+  const after = (delayMs: number, callback: () => void) => {
+    delays.push(delayMs)
+    ring = callback
+    return () => {}
+  }
+  const deadlines = new Deadlines<string>(1000, { after, nowMs: () => nowMs }, () => {})
+  deadlines.start("first")
+  nowMs = 2035.455944 + 1e-12
+  deadlines.start("second")
+  nowMs = 2735.455944
+  ring()
+  expect(delays).toEqual([1000, 300])
+})
