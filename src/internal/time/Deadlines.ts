@@ -60,9 +60,9 @@ export class Deadlines<Key> {
     const nowMs = this.watch.nowMs()
     const expired: Array<Key> = []
     for (const [key, deadlineMs] of this.running) {
-      if (deadlineMs > nowMs) {
+      if (deadlineMs - nowMs > roundingMs) {
         // Timers may fire slightly early by this clock. Without rounding up, the next one would fire at the same instant.
-        this.arm(Math.max(Math.ceil(deadlineMs - nowMs - roundingMs), 1))
+        this.arm(Math.ceil(deadlineMs - nowMs - roundingMs))
         break
       }
       this.running.delete(key)

@@ -40,7 +40,7 @@ it("a timer that fires slightly early by the clock is set again, by a whole mill
   }
   const deadlines = new Deadlines<string>(100, { after, nowMs: () => nowMs }, (keys) => ends.push(...keys))
   deadlines.start("key")
-  nowMs = 100 - 1e-10
+  nowMs = 99.99
   ring()
   expect([delays, ends]).toEqual([[100, 1], []])
   nowMs = 101

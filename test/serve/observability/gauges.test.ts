@@ -75,17 +75,20 @@ describe("The gauges of a service", () => {
       expect(yield* lines("words_endless")).toHaveLength(2000)
     })))
 
-  it.effect("are left out and counted as defects if they throw, or return something else", () =>
+  it.effect("are left out and counted as defects if they throw, return something else, or have another metric's name", () =>
     simulate(Effect.gen(function* () {
       const { lines } = yield* nodeWith({
         words_thrown: { description: "throws", read: () => JSON.parse("{") },
         words_untyped: { description: "has a number as a label", read: () => JSON.parse('[[{"n": 1}, 1]]') },
         words_count: count,
+        synod_leads: { description: "has the name of another metric", read: () => 77 },
       })
       expect(yield* lines("words_")).toEqual(["words_count 0"])
+      expect(yield* lines("synod_leads")).toEqual(["synod_leads 1"])
       expect(yield* lines('synod_service_defects_total{where="Words')).toEqual([
         expect.stringContaining("the gauge words_thrown"),
         expect.stringContaining("the gauge words_untyped"),
+        expect.stringContaining("the gauge synod_leads"),
       ])
     })))
 })
