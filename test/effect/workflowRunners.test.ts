@@ -4,14 +4,15 @@ import { Activity, DurableDeferred, Workflow, WorkflowEngine } from "effect/work
 import * as Synod from "../../src/effect/mod.ts"
 import { spawn } from "../../src/effect/simulation/Process.ts"
 import { Workflows } from "../../src/services/stores/workflow/service.ts"
-import { inGroup } from "./group.ts"
+import { counted, inGroup } from "./group.ts"
 import { diary, engine, execute, grant, runner, running, start, Trip, Visa } from "./trips.ts"
 
+const lostLeases = counted("synod_workflow_lost_leases_total", { workflow: "Trip" })
 const show = (id = "1") => Effect.flatMap(Workflows.client, (group) => group.Show({ workflow: "Trip", id }))
 
 it.effect(
   "another runner goes on soon after the lease, repeats only the unfinished activity, and compensates nothing",
-  inGroup(function* () {
+  inGroup(function* ({ warnings }) {
     const { booking, noted, step } = diary()
     const code = () => Effect.andThen(booking, step("pay", 4000))
     const first = yield* runner(code)
@@ -22,6 +23,8 @@ it.effect(
     expect(noted).toEqual(["book", "pay"])
     expect(yield* Effect.timeout(second.run(execute()), 1010 + 4000)).toBe("pay 3")
     expect(noted).toEqual(["book", "pay", "pay"])
+    expect(yield* lostLeases).toBe(1)
+    expect(warnings).toContainEqual(expect.stringContaining('execution "1" of "Trip" lost its lease'))
   }),
 )
 
@@ -49,6 +52,7 @@ it.effect.each([1, 2, 3])(
       yield* only.stall("90 seconds")
       yield* Effect.delay(only.cutOff("90 seconds"), "15 seconds")
       expect([yield* only.run(execute()), noted]).toEqual(["pay 1", ["pay", "fly"]])
+      expect(yield* lostLeases).toBe(0)
     }, seed)(),
 )
 
@@ -246,5 +250,19 @@ it.effect(
     const { run } = yield* runner(() => Effect.tap(step("pay"), DurableDeferred.await(Visa)))
     expect([yield* run(Effect.andThen(grant("yes"), execute())), noted]).toEqual(["paid before", []])
     expect(yield* group.Poll({ key: "4:Trip1:1" })).toMatchObject({ json: expect.stringContaining("paid before") })
+  }),
+)
+
+it.effect(
+  "an execution goes on although its runner could not give it back during an outage",
+  inGroup(function* (group) {
+    let attempts = 0
+    const flaky = Effect.suspend(() =>
+      ++attempts === 1 ? Effect.delay(Effect.die("on fire"), 1000) : Effect.succeed("paid")
+    )
+    const pay = Activity.make({ name: "pay", success: Schema.String, execute: flaky })
+    const { run } = yield* runner(() => pay, {}, Trip.annotate(Workflow.CaptureDefects, false))
+    yield* Effect.all([run(start), group.killAll, Effect.delay(group.restartAll, "20 seconds")])
+    expect(yield* Effect.timeout(run(execute()), "1 minute")).toBe("paid")
   }),
 )

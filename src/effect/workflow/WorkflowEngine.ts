@@ -38,12 +38,12 @@ const orPending = Effect.map((result: Result | null): Result => result ?? "pendi
 
 const starting = ({ group, signals }: Shared.Shared): Part<"execute" | "poll" | "awaitComplete"> => {
   const poll = (key: string) => ask(orOlder(group.ReadResult({ key }), () => orPending(group.Poll({ key }))))
-  const accept = (key: string, needsEnd: boolean) => (result: Result) => {
-    if (result === "unknown") return Effect.die(new Error(`the execution ${key} was purged before its result was read`))
+  const accept = (needsEnd: boolean) => (result: Result) => {
+    if (result === "unknown") return Effect.die(new Error("the execution was purged before its result was read"))
     return Effect.succeed(result !== "pending" && (result.isFinal || !needsEnd) ? result : null)
   }
   const awaitResult = (key: string, needsEnd: boolean) =>
-    signals.until(needsEnd ? signal.end(key) : signal.result(key), Effect.flatMap(poll(key), accept(key, needsEnd)))
+    signals.until(needsEnd ? signal.end(key) : signal.result(key), Effect.flatMap(poll(key), accept(needsEnd)))
 
   /** A full group starts nothing, but it still has the executions that were started before. */
   const unlessKnown = <E>(key: string, start: Effect.Effect<Result, E>) =>
@@ -74,7 +74,7 @@ const starting = ({ group, signals }: Shared.Shared): Part<"execute" | "poll" | 
     // Effect would ask again and again while the execution is suspended. Only a parent or a schedule needs to know of that.
     const needsEnd = options.parent === undefined && workflow.suspendedRetrySchedule === undefined
     const wait = awaitResult(key, needsEnd)
-    const result = (yield* accept(key, needsEnd)(known)) ?? (yield* run?.idly(wait) ?? wait)
+    const result = (yield* accept(needsEnd)(known)) ?? (yield* run?.idly(wait) ?? wait)
     if (result.isFinal) yield* record(result.json)
     else run?.awaited.child(`child ${workflow._tag} ${id}`, events)
     return yield* json.result.read(result.json)

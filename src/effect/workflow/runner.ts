@@ -69,6 +69,13 @@ export const serve = Effect.fnUntraced(function* (shared: Shared, ...registratio
     return { most: Math.min(most, takenAtOnce), mostRoots }
   }
 
+  /** The group counts an execution as this runner's if an answer was lost, or the call that gave it back. */
+  const releaseForgotten = (tickets: ReadonlyArray<string>) => {
+    const held = new Set(Array.from(works, ({ lease }) => lease.ticket))
+    const forgotten = tickets.filter((ticket) => !held.has(ticket))
+    return Effect.forEach(forgotten, (ticket) => insist(group.Release({ ticket, problem: null }), () => !isStopping))
+  }
+
   const takeSome = Effect.fnUntraced(function* (runner: string) {
     const wanted = { workflow, runner, number: requests, leaseMs, ...room() }
     hasMore = true
@@ -77,6 +84,7 @@ export const serve = Effect.fnUntraced(function* (shared: Shared, ...registratio
     requests++
     hasMore = answer.hasMore
     yield* Effect.forEach(answer.assignments, begin, { discard: true })
+    if (answer.kept.length > 0) yield* releaseForgotten(answer.kept)
     if (hasMore && (answer.assignments.length > 0 || wanted.mostRoots > 0)) yield* wakeUp.open
   }, Effect.uninterruptible)
 

@@ -131,18 +131,18 @@ const firstInLine = ({ executions }: State, { most, mostRoots, workflow }: Wante
 
 /**
  * Leases executions to a runner, as many as `fit` lets through. The same request gets the same ones again. A runner that
- * comes upon a lapsed lease of its own keeps it.
+ * comes upon a lapsed lease of its own keeps it, and is told so.
  */
 export const take = Effect.fnUntraced(function* (
   state: State,
   wanted: Wanted,
   fit: (executions: ReadonlyArray<Execution>) => ReadonlyArray<Execution>,
   nowMs: number,
-): Effect.fn.Return<readonly [State, taken: ReadonlyArray<Held>]> {
+): Effect.fn.Return<readonly [State, taken: ReadonlyArray<Held>, kept: ReadonlyArray<Held>]> {
   const { leaseMs, number, runner } = wanted
   const prefix = `${runner} ${number} `
   const earlier = Array.from(Table.range(state.executions, { index: "ticket", prefix })).filter(isHeld)
-  if (earlier.length > 0) return [earlier.map((held) => extended(held, nowMs)).reduce(store, state), earlier]
+  if (earlier.length > 0) return [earlier.map((held) => extended(held, nowMs)).reduce(store, state), earlier, []]
   const [taken, kept]: readonly [Array<Held>, Array<Held>] = [[], []]
   for (const execution of fit(firstInLine(state, wanted))) {
     if (isHeld(execution) && execution.stage.ticket.startsWith(`${runner} `)) {
@@ -156,5 +156,5 @@ export const take = Effect.fnUntraced(function* (
       stage: { _tag: "Leased", ticket, sinceMs: nowMs, untilMs, leaseMs, phase: "held", events: 0 },
     })
   }
-  return [[...taken, ...kept].reduce(store, state), taken]
+  return [[...taken, ...kept].reduce(store, state), taken, kept]
 })

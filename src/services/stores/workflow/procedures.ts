@@ -81,7 +81,11 @@ export const Procedures = RpcGroup.make(
   Rpc.make("Join", { success: Schema.String }),
   Rpc.make("Take", {
     payload: Wanted,
-    success: Schema.Struct({ assignments: Schema.Array(Assignment), hasMore: Schema.Boolean }),
+    success: Schema.Struct({
+      assignments: Schema.Array(Assignment),
+      kept: Schema.Array(ticket),
+      hasMore: Schema.Boolean,
+    }),
   }),
   Rpc.make("ReadSteps", { payload: { execution: key, after: Schema.optionalKey(name) }, success: Page })
     .annotate(ReadOnly, true),

@@ -88,9 +88,10 @@ export const Workflows = ReplicatedService.make("EffectWorkflows", {
     },
     *Take(state, wanted) {
       const nowMs = yield* Clock.currentTimeMillis
-      const [next, taken] = yield* take(state, wanted, (line) => fitting(line, assignedLength), nowMs)
+      const [next, taken, own] = yield* take(state, wanted, (line) => fitting(line, assignedLength), nowMs)
       const assignments = taken.map((held) => assignmentOf(state, held))
-      return [next, { assignments, hasMore: hasReady(next, wanted.workflow) }]
+      const kept = own.map(({ stage }) => stage.ticket)
+      return [next, { assignments, kept, hasMore: hasReady(next, wanted.workflow) }]
     },
     *ReadSteps(state, { after, execution }) {
       return [state, pageOf(state, execution, after)]
