@@ -141,7 +141,8 @@ export const handlers: ReplicatedService.Handlers<RpcGroup.Rpcs<typeof Procedure
   },
   *Show(state, asked) {
     const { execution: { key, payload, stage }, summary } = yield* lookUp(state, asked)
-    const waitsFor = ("awaited" in stage ? stage.awaited : []).map((name) => {
+    const { awaited = [] } = stage._tag === "Suspended" ? stage : {}
+    const waitsFor = awaited.map((name) => {
       const timer = find(state.timers, keyOfStep({ execution: key, name }))
       return { name, untilMs: timer?.atMs ?? null }
     })

@@ -93,7 +93,7 @@ it("a timer that fires a little early is set again for a whole step", () => {
   const requests = new Requests<string, string>(7, 100, { nowMs: () => nowMs, after }, Effect.fail("timeout"))
   const ends: Array<string> = []
   requests.open(() => ends.push("timeout"))
-  nowMs = 100 - 1e-10
+  nowMs = 99.99
   ring()
   expect([delays, ends]).toEqual([[100, 1], []])
   nowMs = 101
