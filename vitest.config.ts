@@ -4,7 +4,7 @@ import { BaseSequencer, type TestSpecification } from "vitest/node"
 
 /** Short files that run for long. In a clean checkout Vitest goes by size, and would run them last, beside idle cores. */
 const isLong = ({ moduleId }: TestSpecification): boolean =>
-  /\/(model|catalogue|package)(\.system)?\.test\.ts$/.test(moduleId)
+  /\/(model|catalogue|package|shrink)(\.system)?\.test\.ts$/.test(moduleId)
 
 class LongestFirst extends BaseSequencer {
   override async sort(files: Array<TestSpecification>): Promise<Array<TestSpecification>> {

@@ -41,3 +41,13 @@ const hasJson = (object: { readonly [key: string]: unknown }): boolean => {
   for (const key in object) if (!isJson(object[key])) return false
   return true
 }
+
+/** A copy of a JSON value that shares nothing with it. For a short value, `structuredClone` takes several times as long. */
+export const copyOf = (json: unknown): unknown => {
+  if (typeof json !== "object" || json === null) return json
+  if (Array.isArray(json)) return json.map(copyOf)
+  // A spread keeps a property named "__proto__" as a property, and an assignment then finds it.
+  const copy: Record<string, unknown> = { ...json }
+  for (const key in copy) if (typeof copy[key] === "object") copy[key] = copyOf(copy[key])
+  return copy
+}

@@ -244,7 +244,7 @@ describe("The service of queues", () => {
         )
       expect(yield* ids({})).toEqual(["2,1", "3,5", "4"])
       expect(yield* ids({ queue: "a" })).toEqual(["2,1", "3"])
-      expect(yield* ids({ state: "ready" })).toEqual(["1,2", "4"])
+      expect(yield* ids({ state: "ready" })).toEqual(["2,1", "4"])
       expect(yield* ids({ queue: "ab", state: "delayed" })).toEqual(["5"])
     }),
   )

@@ -64,7 +64,11 @@ export class Index {
 
   /** The lowest key, if there is any. */
   get lowest(): Key | undefined {
-    return this.tree.minKey()?.indexKey
+    return this.first?.indexKey
+  }
+
+  get first(): Entry | undefined {
+    return this.tree.minKey()
   }
 
   /** The key of a row here, or `undefined` if the row is missing or left out. */
@@ -80,6 +84,10 @@ export class Index {
 
   *within(side: Side, reverse: boolean): Generator<Entry> {
     for (const [entry] of Tree.within(this.tree, ({ indexKey, key }) => side(indexKey, key), reverse)) yield entry
+  }
+
+  firstWithin(side: Side, reverse: boolean): Entry | undefined {
+    return Tree.firstKey(this.tree, ({ indexKey, key }) => side(indexKey, key), reverse)
   }
 
   count(side: Side): number {

@@ -72,7 +72,7 @@ export const getBy: {
 } = Function.dual(
   3,
   (self: Table<unknown>, index: string, key: Key) =>
-    Iterable.head(rowsOf(self, { index, equals: checked(key, "the key") })),
+    Option.fromUndefinedOr(open(self).first({ index, equals: checked(key, "the key") })),
 )
 
 const rowsOf = (self: Table<unknown>, query: AnyRange = {}): Iterable<unknown> =>
@@ -120,7 +120,10 @@ export const count: {
 export const first: {
   <K extends Key, I extends Indexes>(query: NoInfer<Query<K, I>>): <Row>(self: Table<Row, K, I>) => Option.Option<Row>
   <Row, K extends Key, I extends Indexes>(self: Table<Row, K, I>, query?: NoInfer<Query<K, I>>): Option.Option<Row>
-} = Function.dual(isDataFirst, (self: Table<unknown>, query?: AnyRange) => Iterable.head(rowsOf(self, query)))
+} = Function.dual(
+  isDataFirst,
+  (self: Table<unknown>, query: AnyRange = {}) => Option.fromUndefinedOr(open(self).first(query)),
+)
 
 /** The first `limit` rows of a range, and where to continue. The limit must be at least 1. */
 export const page: {

@@ -37,6 +37,15 @@ export function* within<K, V>(tree: Tree<K, V>, side: (key: K) => number, revers
   }
 }
 
+/** The first key that `within` would yield, at a fraction of its cost. */
+export const firstKey = <K, V>(tree: Tree<K, V>, side: (key: K) => number, reverse: boolean): K | undefined => {
+  const probed: Tree<K | Probe<K>, V> = tree as Tree<K | Probe<K>, V>
+  const found = reverse
+    ? probed.nextLowerKey((key: K) => side(key) > 0 ? 1 : -1)
+    : probed.nextHigherKey((key: K) => side(key) < 0 ? -1 : 1)
+  return found === undefined || isProbe(found) || side(found) !== 0 ? undefined : found
+}
+
 /** A node of `sorted-btree`, which has no public way to count a range. An inner node holds the highest key of each child. */
 interface Node<K> {
   readonly keys: ReadonlyArray<K>

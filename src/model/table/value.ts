@@ -137,6 +137,15 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
     }
   }
 
+  /** The first row of a range, if it has any. */
+  first(range: AnyRange): unknown {
+    const [side, reverse] = [sideOf(range), range.reverse === true]
+    const key = range.index === undefined
+      ? Tree.firstKey(this.#rows, (key) => side(key, key), reverse)
+      : this.index(range.index).firstWithin(side, reverse)?.key
+    return key === undefined ? undefined : this.get(key)
+  }
+
   /** The number of rows in a range. */
   count(range: AnyRange): number {
     const side = sideOf(range)

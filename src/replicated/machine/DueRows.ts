@@ -67,6 +67,13 @@ const timeIn = (index: DueIndex, key: Key, moment: Moment): number =>
 /** The name of a table's index in `Skipped`. */
 const skippedName = ({ name }: DueTable, index: DueIndex): string => index === "due" ? name : `${index} of ${name}`
 
+/** It runs after every change of a table, and a range would take several times as long. */
+const firstIn = (rows: TableValue, index: DueIndex, after: Cursor | undefined): Cursor | undefined => {
+  if (after !== undefined) return Option.getOrUndefined(Iterable.head(rows.within({ index, after })))?.[0]
+  const { first } = rows.index(index)
+  return first && [first.indexKey, first.key]
+}
+
 /** A row that is due at some time, or at some date. */
 export class DueRow {
   readonly table: DueTable
@@ -168,9 +175,9 @@ export class DueRows {
       const rows = partAt(this.state, table.path)
       if (!hasDueRows(rows)) continue
       for (const index of rows.definition.dueIndexes) {
-        const head = Iterable.head(rows.within({ index, after: this.skipped?.after[skippedName(table, index)] }))
-        if (Option.isNone(head)) continue
-        const row = new DueRow(table, index, head.value[0])
+        const head = firstIn(rows, index, this.skipped?.after[skippedName(table, index)])
+        if (head === undefined) continue
+        const row = new DueRow(table, index, head)
         if (row.atMs < (this.first[index]?.atMs ?? Infinity)) this.first[index] = row
       }
     }

@@ -7,6 +7,7 @@ import { Context, Result, Schema, type SchemaAST } from "effect"
 import { memoize } from "effect/Function"
 import type * as Rpc from "effect/rpc/Rpc"
 import { isStreamSchema } from "effect/rpc/RpcSchema"
+import { copyOf } from "../../model/Json.ts"
 import * as Storable from "../../model/storable/Storable.ts"
 import { isAnyJson } from "../../model/storable/names.ts"
 import type { IndexDefinition } from "../../model/table/Index.ts"
@@ -120,7 +121,7 @@ const unshared = (schema: Schema.Codec<unknown, unknown>, options?: SchemaAST.Pa
   // No other option may loosen the checks, or change how old entries are read.
   const edge = Exact.make(schema, options?.errors && { errors: options.errors })
   const isShared = partsOf(Schema.toCodecJson(schema).ast).some(isAnyJson)
-  return isShared ? { ...edge, decode: (input) => edge.decode(structuredClone(input)) } : edge
+  return isShared ? { ...edge, decode: (input) => edge.decode(copyOf(input)) } : edge
 }
 
 const defectOf = (rpc: Rpc.Any): Procedure["defect"] => {

@@ -49,11 +49,15 @@ export const stateOf = ({ stage }: Element): JobState => states[stage._tag]
 /** When an element has ended, or else from when it may be taken; 0 if that is not known. */
 export const sinceMsOf = ({ readyAtMs = 0, stage }: Element): number => "atMs" in stage ? stage.atMs : readyAtMs
 
+/** Where an element stands among all others. */
+export const placeOf = (element: Element) =>
+  [element.queue, stateOf(element), sinceMsOf(element), element.order] as const
+
 export const Elements = Table.schema(Element, {
   key: ({ id, queue }) => keyOf(queue, id),
   indexes: {
-    queue: (element) => [element.queue, stateOf(element), sinceMsOf(element), element.order],
-    state: (element) => [stateOf(element), sinceMsOf(element)],
+    queue: placeOf,
+    ended: ({ stage }) => "atMs" in stage ? [stage._tag, stage.atMs] : undefined,
     ticket: ({ stage }) => "ticket" in stage ? stage.ticket : undefined,
   },
   due: ({ stage }) => "untilMs" in stage ? stage.untilMs : undefined,

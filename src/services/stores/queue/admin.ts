@@ -12,7 +12,7 @@ import { pageOfNames } from "../counting.ts"
 import { Embedded } from "../Embedded.ts"
 import { find, keyOf, sweptRows, without } from "../rows.ts"
 import { Millis } from "../time.ts"
-import { type Element, sinceMsOf, type State, stateOf, store } from "./Element.ts"
+import { type Element, placeOf, sinceMsOf, type State, stateOf, store } from "./Element.ts"
 import { JobNotFound, JobState, WrongJobState } from "./operators.ts"
 import { queuesOf, tallyOf } from "./tallies.ts"
 import { dateMsOf, enqueue, giveUp, type Now, nowOf } from "./transitions.ts"
@@ -83,11 +83,30 @@ export const Procedures = RpcGroup.make(
   }),
 )
 
-/** The jobs in a state, of one queue or of all, up to a date. */
-const inState = (queue: string | undefined, state: JobState, latestMs = Number.MAX_SAFE_INTEGER) =>
-  queue === undefined
-    ? { index: "state", prefix: [state], lte: [state, latestMs] } as const
-    : { index: "queue", prefix: [queue, state], lte: [queue, state, latestMs] } as const
+interface Selection {
+  readonly queue?: string | undefined
+  readonly state: JobState
+  readonly latestMs?: number | undefined
+  readonly after?: Table.Cursor | undefined
+}
+
+/** A page of the jobs in a state, up to a date: of one queue, or of one queue after another. */
+const pageOf = (
+  all: State,
+  { after, latestMs = Number.MAX_SAFE_INTEGER, queue, state }: Selection,
+  limit: number,
+): Table.Page<Element> => {
+  const rows: Array<Element> = []
+  for (const name of queue === undefined ? queuesOf(all) : [queue]) {
+    const range = { index: "queue", prefix: [name, state], lte: [name, state, latestMs], after } as const
+    for (const row of Table.range(all.elements, range)) {
+      const last = rows[limit - 1]
+      if (last !== undefined) return { rows, next: Option.some([placeOf(last), Table.keyOf(all.elements, last)]) }
+      rows.push(row)
+    }
+  }
+  return { rows, next: Option.none() }
+}
 
 function* named({ elements }: State, { id, queue }: { readonly queue: string; readonly id: string }) {
   return find(elements, keyOf(queue, id)) ?? (yield* new JobNotFound({ queue, id }))
@@ -104,10 +123,9 @@ export const handlers: ReplicatedService.Handlers<RpcGroup.Rpcs<typeof Procedure
   },
   *List(state, { after, limit = 100, queue, state: wanted }, call) {
     const now = yield* nowOf(call)
-    const range = wanted === undefined
-      ? { index: "queue", prefix: queue === undefined ? undefined : [queue] as const } as const
-      : inState(queue, wanted)
-    const { next, rows } = Table.page(state.elements, { ...range, after, limit })
+    const { next, rows } = wanted === undefined
+      ? Table.page(state.elements, { index: "queue", prefix: queue === undefined ? undefined : [queue], after, limit })
+      : pageOf(state, { queue, state: wanted, after }, limit)
     return [state, { jobs: rows.map((element) => jobOf(element, now)), next: Option.getOrNull(next) }]
   },
   *Show(state, name, call) {
@@ -132,7 +150,7 @@ export const handlers: ReplicatedService.Handlers<RpcGroup.Rpcs<typeof Procedure
   },
   *Purge(state, { olderThanMs, queue, state: wanted }, call) {
     const latestMs = olderThanMs === undefined ? undefined : dateMsOf(yield* nowOf(call)) - olderThanMs
-    const { next, rows } = Table.page(state.elements, { ...inState(queue, wanted, latestMs), limit: sweptRows })
+    const { next, rows } = pageOf(state, { queue, state: wanted, latestMs }, sweptRows)
     return [{ ...state, elements: without(state.elements, rows) }, {
       purged: rows.length,
       hasMore: Option.isSome(next),

@@ -33,13 +33,13 @@ const offer: Handler<"Add" | "Offer"> = function* (state, { delayMs, replacesEnd
 }
 
 /** Takes a ready element from the worker whose lease has run out, if there is one. */
-const reclaim = Effect.fnUntraced(function* (element: Element): Effect.fn.Return<Element> {
+function* reclaim(element: Element): ReplicatedService.Program<Element> {
   if (!("ticket" in element.stage)) return element
   const lastError = `its worker fell silent in attempt ${element.attempts}, and lost the lease`
   yield* Effect.logWarning(`job "${element.id}" of queue "${element.queue}": ${lastError}`)
   yield* countLostLease(element.queue)
   return { ...element, lastError }
-})
+}
 
 const take: Handler<"Claim" | "Take"> = function* (state, { leaseMs, maxAttempts, queue }, call) {
   const now = yield* nowOf(call)
@@ -66,7 +66,7 @@ function* settle(state: State, element: Element, outcome: Outcome, now: Now) {
     case "Completed":
       return element.isNamed
         ? store(state, complete(element, now))
-        : [{ ...state, elements: without(state.elements, [element]) }, undefined] as const
+        : [{ ...state, elements: Table.remove(state.elements, keyOf(element.queue, element.id)) }, undefined] as const
     case "Interrupted":
       return store(state, giveBack(element))
     case "Failed":
@@ -101,11 +101,8 @@ export const handlers: ReplicatedService.Handlers<Rpcs, State, string> = {
     return yield* settle(state, { ...element, lastError: reason }, outcome, yield* nowOf(call))
   },
   *Sweep(state, { ageMs, ended }, call) {
-    const [kind, latestMs] = [
-      ended === "Failed" ? "failed" : "completed",
-      dateMsOf(yield* nowOf(call)) - ageMs,
-    ] as const
-    const old = sweep(Table.range(state.elements, { index: "state", prefix: [kind], lte: [kind, latestMs] }))
+    const latestMs = dateMsOf(yield* nowOf(call)) - ageMs
+    const old = sweep(Table.range(state.elements, { index: "ended", prefix: [ended], lte: [ended, latestMs] }))
     return [{ ...state, elements: without(state.elements, old) }, old.length]
   },
 }
