@@ -67,6 +67,7 @@ const expectRange = (table: Seats, query: Parameters<typeof rangeOf>[1], ascendi
   const expected = JSON.stringify(query.reverse ? ascending.toReversed() : ascending)
   expect(JSON.stringify([...rangeOf(table, query)])).toBe(expected)
   expect(Table.count(table, query)).toBe(ascending.length)
+  expect(Option.getOrUndefined(Table.first(table, query))).toBe(query.reverse ? ascending.at(-1) : ascending[0])
   const paged: Array<Seat> = []
   let after: Table.Cursor | undefined
   do {
