@@ -37,7 +37,8 @@ const follow = Effect.fnUntraced(
     if (prepare === undefined) return []
     const operate = yield* prepare
     yield* operate(operations++)
-    yield* measure(operate, 16, 2 * durationMs)
+    // Three nodes and a client take several seconds to compile their code on two cores.
+    yield* measure(operate, 16, 7 * durationMs)
     return yield* Effect.forEach(callers, (count) => measure(operate, count, durationMs))
   },
   Effect.scoped,
