@@ -1,6 +1,6 @@
 /**
  * How runners take executions, keep them and lose them. An execution may be the reason why its runner died. So each setback
- * delays it for longer, and by another time than its neighbours, which parts it from the executions that only ran beside it.
+ * delays it for longer. Executions that shared the runner get different delays, so the healthy ones get away from it.
  *
  * @module
  */
