@@ -3,7 +3,7 @@ import { Array as Arr, Cause, Clock, Effect, Exit, Fiber, Schema } from "effect"
 import { Activity, DurableClock, DurableDeferred, Workflow } from "effect/workflow"
 import { spawn } from "../../src/effect/simulation/Process.ts"
 import { Workflows } from "../../src/services/stores/workflow/service.ts"
-import { inGroup } from "./group.ts"
+import { counted, inGroup } from "./group.ts"
 import { causeOf, diary, engine, execute, grant, runner, start, Trip, Visa } from "./trips.ts"
 
 const tooLong = "x".repeat(1_100_000)
@@ -93,6 +93,7 @@ it.effect(
     yield* run(Effect.flip(execute()))
     expect(yield* group.Show(one)).toMatchObject({ state: "failed", lastError: expect.stringContaining("sold out") })
     expect((yield* group.Steps(one)).steps).toHaveLength(101)
+    expect(yield* counted("synod_workflow_failures_total", { workflow: "Trip" })).toBe(1)
     isMended = true
     yield* group.Retry(one)
     expect([yield* run(execute()), count.runs]).toEqual(["done", 200])
