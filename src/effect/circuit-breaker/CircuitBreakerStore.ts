@@ -7,9 +7,9 @@ import { Duration, Effect, Layer } from "effect"
 import { CircuitBreaker } from "effect/persistence"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
-import { keepRenewing } from "../renewing.ts"
-import { foreverMs, leaseMsOf, toMs } from "../../services/stores/time.ts"
 import { Circuits } from "../../services/stores/circuit-breaker/service.ts"
+import { foreverMs, leaseMsOf, msOf, toMs } from "../../services/stores/time.ts"
+import { keepRenewing } from "../renewing.ts"
 
 /** The options of the store. */
 export interface Options {
@@ -31,7 +31,7 @@ const left = (ms: number): Duration.Duration => ms > foreverMs / 2 ? Duration.in
 const make = Effect.fnUntraced(function* ({ idleTimeToLive = "1 hour", probeLease = "10 seconds" }: Options) {
   const circuits = yield* Circuits.client
   const leaseMs = yield* leaseMsOf("probeLease", probeLease)
-  const idleMs = toMs(idleTimeToLive)
+  const idleMs = yield* msOf("idleTimeToLive", idleTimeToLive)
   return CircuitBreaker.CircuitBreakerStore.of({
     admit: Effect.fnUntraced(function* (key) {
       const answer = yield* orStoreError(circuits.Admit({ key, idleMs, leaseMs }))

@@ -16,6 +16,9 @@ import type { Transport } from "./Transport.ts"
 import { InvalidUrls, isSecure, type Options } from "./webSocketOptions.ts"
 
 const problemWith = (urls: ReadonlyArray<string>): string | undefined => {
+  if (!Array.isArray(urls)) {
+    return '"urls" is not an array; give one with the URL of each node, as in ["ws://host:port"]'
+  }
   if (urls.length === 0) return "no URL is given; give at least one"
   const wrong = urls.find((url) => !/^(ws|http)s?:$/.test(URL.parse(url)?.protocol ?? ""))
   return wrong === undefined

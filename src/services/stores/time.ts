@@ -20,13 +20,13 @@ export const toMs = (duration: Duration.Input): number => wholeMs(Duration.toMil
 /** Nobody could renew a shorter lease in time. */
 const shortestLeaseMs = 100
 
-/** Reads an option. One that is no duration is a defect. */
-export const msOf = (option: string, duration: Duration.Input): Effect.Effect<number> =>
-  Option.match(Duration.fromInput(duration), {
-    onSome: (valid) => Effect.succeed(toMs(valid)),
-    onNone: () =>
-      Effect.die(new RangeError(`"${option}" is ${Formatter.format(duration)}: set a duration, such as "35 seconds"`)),
-  })
+/** Reads an option. One that is no duration is a defect. So are NaN and a negative one, which would count as 0. */
+export const msOf = (option: string, given: Duration.Input): Effect.Effect<number> => {
+  const duration = Option.getOrUndefined(Duration.fromInput(given))
+  return duration === undefined || Number.isNaN(given) || Duration.isNegative(duration)
+    ? Effect.die(new RangeError(`"${option}" is ${Formatter.format(given)}: set a duration, such as "35 seconds"`))
+    : Effect.succeed(toMs(duration))
+}
 
 /** Reads the option for a lease. One that is too short is a defect. */
 export const leaseMsOf = (option: string, lease: Duration.Input): Effect.Effect<number> =>

@@ -1,0 +1,34 @@
+/** The options of the stores. */
+import { expect, it } from "@effect/vitest"
+import { Cause, type Duration, Effect, Layer } from "effect"
+import * as Synod from "../../src/effect/mod.ts"
+import type { ReplicatedClient } from "../../src/replicated/mod.ts"
+import { alone } from "./alone.ts"
+
+type WithDuration = (duration: Duration.Input) => Layer.Layer<never, never, ReplicatedClient>
+
+const durations: ReadonlyArray<readonly [store: string, option: string, WithDuration]> = [
+  ["workflows", "lease", (lease) => Synod.WorkflowEngine.layer({ lease })],
+  ["workflows", "retention", (retention) => Synod.WorkflowEngine.layer({ retention })],
+  ["workflows", "terminationTimeout", (terminationTimeout) => Synod.WorkflowEngine.layer({ terminationTimeout })],
+  ["queues", "lease", (lease) => Synod.PersistedQueueStore.layer({ lease })],
+  ["circuits", "probeLease", (probeLease) => Synod.CircuitBreakerStore.layer({ probeLease })],
+  ["circuits", "idleTimeToLive", (idleTimeToLive) => Synod.CircuitBreakerStore.layer({ idleTimeToLive })],
+]
+
+it.effect.each(durations)("%s refuse a %s that is no duration", ([, option, layerWith]) =>
+  alone(function* () {
+    for (const [given, shown] of [["30d" as Duration.Input, '"30d"'], [NaN, "NaN"], [-1, "-1"]] as const) {
+      const cause = yield* Effect.flip(Effect.sandbox(Layer.build(layerWith(given))))
+      expect(Cause.pretty(cause)).toContain(`"${option}" is ${shown}: set a duration, such as "35 seconds"`)
+    }
+  })())
+
+it.effect.each(["ws://127.0.0.1:7", undefined])(
+  "a client refuses %s as its list of URLs",
+  (urls) =>
+    Effect.gen(function* () {
+      const refusal = yield* Effect.flip(Layer.build(Synod.Group.layerClient({ urls: urls as never })))
+      expect(refusal).toMatchObject({ _tag: "InvalidUrls", message: expect.stringContaining('"urls" is not an array') })
+    }),
+)
