@@ -6,8 +6,9 @@ import * as Synod from "../../src/effect/mod.ts"
 import { ReplicatedClient } from "../../src/replicated/mod.ts"
 import { Shards } from "../../src/services/stores/cluster/service.ts"
 import { Bench, exitOf } from "../replicated/Bench.ts"
+import { alone } from "./alone.ts"
 import { addressOf, chunkOf, exitOf as endOf, idOf, requestOf } from "./differential/mail/messages.ts"
-import { inGroup, open } from "./group.ts"
+import { inGroup, lacking, open } from "./group.ts"
 
 const range = (length: number) => Array.from({ length }, (_, count) => count)
 const address = addressOf("T", "1", 1)
@@ -108,6 +109,23 @@ it.effect(
   ),
 )
 
+it.effect(
+  "a full node stops handing out messages before it stops saving replies, and goes on after a purge",
+  alone(function* () {
+    const { storage } = yield* watched
+    yield* Effect.forEach(range(30), (count) => storage.saveRequest(requestOf(count, address)))
+    const reply = (count: number) => storage.saveReply(chunkOf(100 + count, idOf(count), 0, "x".repeat(1_000_000)))
+    const works = (count: number) =>
+      Effect.delay(Effect.forEach([storage.unprocessedMessages(shards), reply(count)], Effect.isSuccess), "21 seconds")
+    expect(yield* Effect.andThen(reply(0), works(1))).toEqual([true, true])
+    expect(yield* Effect.andThen(Effect.forEach([2, 3, 4, 5, 6], reply), works(7))).toEqual([false, true])
+    yield* Effect.forEach(range(26).slice(8), reply)
+    expect(yield* works(26)).toEqual([false, false])
+    yield* storage.clearAddress(address)
+    expect(yield* works(26)).toEqual([true, true])
+  }, { mostBytes: 100_000 }),
+)
+
 /** The service alone, with as many requests in one shard. */
 const withRequests = (count: number, deliverAtMs = 0) => {
   const bench = new Bench(Shards)
@@ -158,3 +176,27 @@ it("the replies of a long stream are deleted in portions", () => {
   const purge = () => call("Purge", { entityType: "T" })
   expect([purge(), purge()]).toEqual([{ purged: 0, hasMore: true }, { purged: 1, hasMore: false }])
 })
+
+it.effect(
+  "a long stream is reset in portions, and only if its last reply is the expected one",
+  alone(function* () {
+    const [group, { storage }] = [yield* Shards.client, yield* watched]
+    const requestId = `${idOf(0)}`
+    const replies = range(2500).map((sequence) => ({ requestId, id: `${sequence}`, sequence, sentAtMs: 0, json: "{}" }))
+    yield* Effect.andThen(storage.saveRequest(requestOf(0, address)), group.Answer({ process: "p", replies }))
+    const left = Effect.map(group.Replies({ requestIds: [requestId], which: "all" }), ({ length }) => length)
+    expect([yield* group.Rewind({ requestId, expected: "7" }), yield* left]).toEqual([{ hasMore: false }, 2500])
+    expect([yield* group.Rewind({ requestId, expected: "2499" }), yield* left]).toEqual([{ hasMore: true }, 1501])
+    yield* storage.clearReplies(idOf(0))
+    expect([yield* left, (yield* storage.unprocessedMessages(shards)).length]).toEqual([0, 1])
+  }),
+)
+
+it.effect(
+  "a request is reset while some node has an older version",
+  alone(function* () {
+    const { storage } = yield* lacking("Rewind")(watched)
+    yield* Effect.andThen(storage.saveRequest(requestOf(0, address)), storage.saveReply(endOf(1, idOf(0))))
+    expect(yield* Effect.andThen(storage.clearReplies(idOf(0)), storage.unprocessedMessages(shards))).toHaveLength(1)
+  }),
+)

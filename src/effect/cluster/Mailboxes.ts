@@ -66,6 +66,8 @@ export const writing = (group: Group, process: string) => ({
   post: (envelope: Envelope) => orOlder(group.Post(envelope), () => group.Save(envelope)),
   answer: (replies: ReadonlyArray<Reply>) =>
     orOlder(group.Answer({ process, replies }), () => group.SaveReplies({ process, replies })),
+  reopen: (asked: Parameters<Group["Rewind"]>[0]) =>
+    orOlder(Effect.asVoid(Effect.repeat(group.Rewind(asked), whileMore)), () => group.Reopen(asked)),
   purge: (entity: typeof Entity.Type) =>
     Effect.repeat(orOlder(group.Purge(entity), () => Effect.map(group.SweepEntity(entity), asPurged)), whileMore),
   purgeEnded: Effect.fnUntraced(function* (entityType: string, beforeMs: number, most: number) {

@@ -6,10 +6,10 @@
 import { Context, Effect, Layer, Option } from "effect"
 import { ClusterError, type Envelope, MessageStorage, type Reply, ShardId, Snowflake } from "effect/cluster"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
-import { wholeMs } from "../../services/stores/time.ts"
 import * as Mail from "../../services/stores/cluster/Mail.ts"
 import type { Delivery } from "../../services/stores/cluster/procedures.ts"
 import { Shards } from "../../services/stores/cluster/service.ts"
+import { wholeMs } from "../../services/stores/time.ts"
 import * as Mailboxes from "./Mailboxes.ts"
 import { RepliesRefused, withRefusals } from "./refusals.ts"
 import { ThisProcess } from "./ThisProcess.ts"
@@ -117,7 +117,7 @@ const make = Effect.gen(function* () {
     repliesFor: (ids) => readAll(reading.replies(ids, "open"), readReply),
     repliesForUnfiltered: (ids) => readAll(reading.replies(ids, "all"), readReply),
     clearReplies: (id, options) =>
-      refail(group.Reopen({ requestId: String(id), expected: options?.expectedReplyId?.toString() ?? null })),
+      refail(writing.reopen({ requestId: String(id), expected: options?.expectedReplyId?.toString() ?? null })),
     resetShards: (shards) => refail(claiming.unclaimShards(shards)),
     resetAddresses: (addresses) => refail(claiming.unclaimEntities(addresses.map(placeOf))),
     resetRequests: (ids) => refail(claiming.unclaimRequests(ids.map(String))),

@@ -5,12 +5,12 @@
  */
 import { Clock, Context, Effect, Layer } from "effect"
 import { ClusterError, RunnerStorage, ShardingConfig } from "effect/cluster"
-import type { ReplicatedClient } from "../../replicated/mod.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
+import type { ReplicatedClient } from "../../replicated/mod.ts"
+import { Shards } from "../../services/stores/cluster/service.ts"
 import { leaseMsOf } from "../../services/stores/time.ts"
 import { FencingTokens } from "./FencingTokens.ts"
 import { RecentLocks } from "./RecentLocks.ts"
-import { Shards } from "../../services/stores/cluster/service.ts"
 import { ThisProcess } from "./ThisProcess.ts"
 
 const { refail } = ClusterError.PersistenceError

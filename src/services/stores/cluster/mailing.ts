@@ -79,18 +79,22 @@ export const dropAcknowledgement = (mail: Mail, requestId: string): Mail => ({
 
 /**
  * Deletes the replies of a request, so that it runs again. With an expected reply, this happens only if that one is the
- * latest, and an interrupt that came after it still counts.
+ * latest, and an interrupt that came after it still counts. If it has `most` replies or more, only the first ones go.
  */
-export const reopen = (mail: Mail, requestId: string, expected: string | null): Mail => {
+export const reopen = (
+  mail: Mail,
+  { expected, requestId }: { readonly requestId: string; readonly expected: string | null },
+  most: number,
+): readonly [Mail, hasMore: boolean] => {
   const request = requestOf(mail, requestId)
-  if (request === undefined || (expected !== null && lastReplyOf(mail, request)?.id !== expected)) return mail
+  if (request === undefined || (expected !== null && lastReplyOf(mail, request)?.id !== expected)) return [mail, false]
+  const replies = Array.from(Iterable.take(repliesOf(mail, request, "all"), most))
+  // The latest reply stays, so that the next call finds the expected one.
+  if (replies.length === most) return [{ ...mail, replies: without(mail.replies, replies.slice(0, -1)) }, true]
   const others = steering(mail, requestId)
   const kept = [request, ...others.filter(({ kind }) => expected !== null && kind._tag === "Interrupt")]
-  return {
-    ...mail,
-    messages: Table.setMany(without(mail.messages, others), kept.map((message) => ({ ...message, ...unread }))),
-    replies: without(mail.replies, repliesOf(mail, request, "all")),
-  }
+  const messages = Table.setMany(without(mail.messages, others), kept.map((message) => ({ ...message, ...unread })))
+  return [{ ...mail, messages, replies: without(mail.replies, replies) }, false]
 }
 
 /** The requests of a type that have ended before a date, the earliest first. */

@@ -56,8 +56,9 @@ export const ofMessages: Handlers<typeof OfMessages> = {
     }
     return [{ ...state, mail }, undefined]
   },
-  *Reopen(state, { expected, requestId }) {
-    return [{ ...state, mail: Mailing.reopen(state.mail, requestId, expected) }, undefined]
+  *Rewind(state, asked) {
+    const [mail, hasMore] = Mailing.reopen(state.mail, asked, sweptRows)
+    return [{ ...state, mail }, { hasMore }]
   },
   *Deliver(state, asked, { dateMs = asked.nowMs }) {
     const mail = Claims.wake(state.mail, dateMs)

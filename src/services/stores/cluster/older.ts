@@ -23,6 +23,7 @@ const Deliveries = Schema.Array(Schema.Struct(delivery(Schema.String)))
 export const Procedures = RpcGroup.make(
   Rpc.make("Save", saving(Schema.String)),
   Rpc.make("SaveReplies", replying(Schema.String)),
+  Rpc.make("Reopen", { payload: asked.reopening }),
   Rpc.make("Claim", { payload: claiming, success: Deliveries }),
   Rpc.make("UnclaimShards", { payload: { shards: Strings } }),
   Rpc.make("UnclaimEntities", { payload: { entities: Schema.Array(Address) } }),
@@ -39,6 +40,10 @@ export const Procedures = RpcGroup.make(
 export const handlers: Handlers<typeof Procedures> = {
   Save: (state, envelope, call) => ofMessages.Post(state, envelope, call),
   SaveReplies: (state, replies, call) => ofMessages.Answer(state, replies, call),
+  *Reopen(state, asked) {
+    const [mail] = Mailing.reopen(state.mail, asked, Infinity)
+    return [{ ...state, mail }, undefined]
+  },
   *Claim(state, asked) {
     const [{ limit, nowMs }, isOpen] = [asked, isOpenTo(state, asked)]
     const entities = asked.entities && new Set(asked.entities)

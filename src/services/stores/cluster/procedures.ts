@@ -85,6 +85,7 @@ export const claiming = {
 }
 
 export const asked = {
+  reopening: { requestId: Schema.String, expected: Schema.NullOr(Schema.String) },
   pending: { requestIds: Strings, nowMs: Millis },
   requests: { ...Entity.fields, tag: Schema.String },
   replies: { requestIds: Strings, which: Schema.Literals(["all", "open"]) },
@@ -107,7 +108,7 @@ const paged = <Fields extends Schema.Struct.Fields, Row extends Schema.Top, Curs
 export const OfMessages = RpcGroup.make(
   Rpc.make("Post", saving(Embedded)),
   Rpc.make("Answer", replying(Embedded)),
-  Rpc.make("Reopen", { payload: { requestId: Schema.String, expected: Schema.NullOr(Schema.String) } }),
+  Rpc.make("Rewind", { payload: asked.reopening, success: Schema.Struct({ hasMore: Schema.Boolean }) }),
   Rpc.make("Deliver", {
     payload: claiming,
     success: Schema.Struct({ rows: Schema.Array(Delivery), hasMore: Schema.Boolean }),
