@@ -10,10 +10,10 @@ import { sweptRows } from "../services/stores/rows.ts"
 export const keepRenewing = <Ticket>(
   leaseMs: number,
   held: () => Iterable<Ticket>,
-  renew: (tickets: ReadonlyArray<Ticket>) => Effect.Effect<unknown, unknown>,
+  renew: (tickets: ReadonlyArray<Ticket>) => Effect.Effect<unknown, Error>,
 ): Effect.Effect<void, never, Scope.Scope> =>
   Effect.suspend(() => Effect.forEach(Arr.chunksOf(held(), sweptRows), renew, { discard: true })).pipe(
-    Effect.ignore,
+    Effect.catch(({ message }) => Effect.logWarning(`cannot renew the leases of this process: ${message}`)),
     Effect.schedule(Schedule.spaced(leaseMs / 5)),
     Effect.forkScoped,
     Effect.asVoid,

@@ -75,17 +75,20 @@ export const counted = (name: string, attributes: Record<string, string> = {}): 
         .reduce((sum, series) => sum + (series.type === "Counter" ? Number(series.state.count) : 0), 0),
   )
 
-/** Runs an effect with a client whose nodes lack these procedures, as those of an older version do. */
-export const lacking = (...procedures: ReadonlyArray<string>) =>
+/** Runs an effect with a client whose nodes refuse these procedures. */
+export const refusing = (problem: string, ...procedures: ReadonlyArray<string>) =>
   Effect.updateService(ReplicatedClient, (client) => {
     const refuse = ({ procedure, service }: { readonly service: string; readonly procedure: string }) =>
-      new Rejected({ service, procedure, problem: `service "${service}" has no procedure "${procedure}"` })
+      new Rejected({ service, procedure, problem })
     return {
       ...client,
       call: (asked) => procedures.includes(asked.procedure) ? refuse(asked) : client.call(asked),
       query: (asked, ...more) => procedures.includes(asked.procedure) ? refuse(asked) : client.query(asked, ...more),
     }
   })
+
+/** Runs an effect with a client whose nodes lack these procedures, as those of an older version do. */
+export const lacking = (...procedures: ReadonlyArray<string>) => refusing('it has no procedure "New"', ...procedures)
 
 /** Builds a store of its own, as another process would. */
 export const open = <Key, Store, Also, R>(

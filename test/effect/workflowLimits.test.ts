@@ -1,9 +1,11 @@
 import { expect, it } from "@effect/vitest"
-import { Array as Arr, Cause, Clock, Effect, Exit, Fiber, Schema } from "effect"
+import { Array as Arr, Cause, Clock, Effect, Exit, Fiber, Layer, Schedule, Schema } from "effect"
+import { PersistedQueue } from "effect/persistence"
 import { Activity, DurableClock, DurableDeferred, Workflow } from "effect/workflow"
+import * as Synod from "../../src/effect/mod.ts"
 import { spawn } from "../../src/effect/simulation/Process.ts"
 import { Workflows } from "../../src/services/stores/workflow/service.ts"
-import { counted, inGroup } from "./group.ts"
+import { counted, inGroup, refusing } from "./group.ts"
 import { causeOf, diary, engine, execute, grant, runner, start, Trip, Visa } from "./trips.ts"
 
 const tooLong = "x".repeat(1_100_000)
@@ -49,6 +51,25 @@ it.effect(
     const token = DurableDeferred.tokenFromExecutionId(Job, { workflow: Trip, executionId: "2" })
     yield* run(DurableDeferred.succeed(Job, { token, value: tooLong }))
     expect(yield* run(causeOf("2"))).toContain(limit)
+  }),
+)
+
+it.effect(
+  "a job whose payload is too long fails its workflow with the limit, after the compensations",
+  inGroup(function* () {
+    const queues = yield* Layer.build(Layer.provide(PersistedQueue.layer, Synod.PersistedQueueStore.layer()))
+    const jobs = yield* Effect.provide(
+      PersistedQueue.make({ name: "DurableQueue/jobs", schema: Schema.String }),
+      queues,
+    )
+    // As `DurableQueue.process` does. It computes its id by a promise, which a simulation cannot wait for.
+    const job = Effect.orDie(Effect.retry(jobs.offer(tooLong, { id: "1" }), Schedule.spaced(500)))
+    const { booking, noted } = diary()
+    const { run } = yield* runner(() => Effect.as(Effect.andThen(booking, job), "done"))
+    expect(yield* Effect.timeout(run(causeOf()), 1000)).toMatch(
+      new RegExp(`job of queue "DurableQueue/jobs".*${limit}`),
+    )
+    expect(noted).toEqual(["book", "cancel"])
   }),
 )
 
@@ -175,6 +196,17 @@ it.effect(
     yield* runner(code)
     expect(yield* Effect.delay(caller.run(Trip.poll("1")), "55 seconds")).toMatchObject({ _tag: "Some" })
     expect(yield* Effect.delay(caller.run(Trip.poll("1")), "12 seconds")).toMatchObject({ _tag: "None" })
+  }),
+)
+
+it.effect(
+  "a runner that cannot delete old results says so, and tries again",
+  inGroup(function* ({ warnings }) {
+    yield* refusing("not today", "Purge")(runner(() => Effect.succeed("done")))
+    yield* Effect.sleep("7 seconds")
+    expect(warnings).toEqual(
+      Arr.replicate(expect.stringMatching(/^cannot delete the old results of Trip.*not today/), 2),
+    )
   }),
 )
 

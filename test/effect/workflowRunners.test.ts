@@ -4,7 +4,7 @@ import { Activity, DurableDeferred, Workflow, WorkflowEngine } from "effect/work
 import * as Synod from "../../src/effect/mod.ts"
 import { spawn } from "../../src/effect/simulation/Process.ts"
 import { Workflows } from "../../src/services/stores/workflow/service.ts"
-import { counted, inGroup } from "./group.ts"
+import { counted, inGroup, refusing } from "./group.ts"
 import { diary, engine, execute, grant, runner, running, start, Trip, Visa } from "./trips.ts"
 
 const lostLeases = counted("synod_workflow_lost_leases_total", { workflow: "Trip" })
@@ -68,6 +68,15 @@ it.effect(
   }),
 )
 
+it.effect(
+  "a runner that cannot renew its leases says so",
+  inGroup(function* ({ warnings }) {
+    const { run } = yield* refusing("not today", "Extend")(runner(() => diary().step("pay", 8000)))
+    yield* run(execute())
+    expect(warnings).toEqual([expect.stringMatching(/^cannot renew the leases .*not today/)])
+  }),
+)
+
 /** Starts a trip in a runner, and stops that in good order. Returns how long the stop took. */
 const startAndStop = Effect.fnUntraced(function* (layer: ReturnType<typeof running>) {
   const scope = yield* Scope.make()
@@ -127,15 +136,19 @@ it.effect(
   }),
 )
 
-it.effect(
-  "parents that wait for their children do not take all room",
-  inGroup(function* () {
-    const { run } = yield* runner((id) => id.length < 3 ? execute(`${id}.`) : Effect.succeed("deep"), {
-      concurrency: 2,
-    })
-    const all = Effect.forEach(["1", "2", "3", "4", "5"], (id) => execute(id), { concurrency: 5 })
-    expect(yield* Effect.timeout(run(all), 100)).toEqual(Arr.replicate("deep", 5))
-  }),
+const inActivity = (id: string) =>
+  Activity.make({ name: "ask", success: Schema.String, error: Schema.String, execute: execute(id) })
+
+it.effect.each([["in their code", execute], ["in an activity", inActivity]] as const)(
+  "parents that wait for their children %s do not take all room",
+  ([, child]) =>
+    inGroup(function* () {
+      const { run } = yield* runner((id) => id.length < 3 ? child(`${id}.`) : Effect.succeed("deep"), {
+        concurrency: 2,
+      })
+      const all = Effect.forEach(["1", "2", "3", "4", "5"], (id) => execute(id), { concurrency: 5 })
+      expect(yield* Effect.timeout(run(all), 100)).toEqual(Arr.replicate("deep", 5))
+    })(),
 )
 
 it.effect.each([0, -1, 1.5, NaN])("a concurrency of %d is refused", (concurrency) =>

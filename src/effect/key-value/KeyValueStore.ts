@@ -8,8 +8,8 @@ import { Base64 } from "effect/encoding"
 import { KeyValueStore } from "effect/persistence"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
-import { sweptRows } from "../../services/stores/rows.ts"
 import { digestOf, type Value, Values } from "../../services/stores/key-value/service.ts"
+import { sweptRows } from "../../services/stores/rows.ts"
 import { orOlder } from "../calls.ts"
 
 const valueOf = (given: string | Uint8Array): Value =>

@@ -7,13 +7,14 @@ import { Cause, type Duration, Effect, Exit, Layer, Predicate, RcMap, Semaphore 
 import { PersistedQueue } from "effect/persistence"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
+import { type Failure, type Outcome, reasonLength } from "../../services/stores/queue/procedures.ts"
+import { Queues } from "../../services/stores/queue/service.ts"
+import { sweptRows } from "../../services/stores/rows.ts"
+import { leaseMsOf, toMs } from "../../services/stores/time.ts"
 import { insist, orOlder, untilClosed } from "../calls.ts"
 import { keepRenewing } from "../renewing.ts"
 import * as Signals from "../Signals.ts"
-import { sweptRows } from "../../services/stores/rows.ts"
-import { leaseMsOf, toMs } from "../../services/stores/time.ts"
-import { type Failure, type Outcome, reasonLength } from "../../services/stores/queue/procedures.ts"
-import { Queues } from "../../services/stores/queue/service.ts"
+import { withinLimit } from "../workflow/json.ts"
 
 /** The options of the store. */
 export interface Options {
@@ -73,9 +74,10 @@ const make = Effect.fnUntraced(function* ({ lease = "2 minutes" }: Options) {
     yield* Effect.addFinalizer((exit) =>
       report(queues, taker, taken, exit).pipe(
         Effect.timeout(leaseMs),
-        Effect.catch(() =>
-          Effect.logWarning(`job "${taken.id}" of queue "${taker.name}" may run again: its outcome was not confirmed`)
-        ),
+        Effect.ignore({
+          log: "Warn",
+          message: `job "${taken.id}" of queue "${taker.name}" may run again: its outcome was not confirmed`,
+        }),
         Effect.ensuring(Effect.sync(() => held.delete(taken.ticket))),
       )
     )
@@ -96,7 +98,10 @@ const make = Effect.fnUntraced(function* ({ lease = "2 minutes" }: Options) {
         delayMs: toMs(delay ?? 0),
         replacesEnded: deduplicate === "untilExecuted",
       }
-      return orStoreError(orOlder(queues.Add(offered), () => queues.Offer(offered)))
+      const add = orStoreError(orOlder(queues.Add(offered), () => queues.Offer(offered)))
+      if (!name.startsWith("DurableQueue/")) return add
+      // A workflow repeats an offer that fails for ever. A defect ends it.
+      return Effect.andThen(withinLimit(offered.json, { what: `a job of queue "${name}"`, beside: [name, id] }), add)
     },
     take: Effect.fnUntraced(function* (taker) {
       const ready = yield* poll(taker)

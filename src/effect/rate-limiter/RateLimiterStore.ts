@@ -7,8 +7,8 @@ import { Duration, Effect, Layer } from "effect"
 import { RateLimiter } from "effect/persistence"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
-import { foreverMs, toMs } from "../../services/stores/time.ts"
 import { RateLimits } from "../../services/stores/rate-limiter/service.ts"
+import { foreverMs, toMs } from "../../services/stores/time.ts"
 
 const orStoreError = Effect.mapError((cause) =>
   new RateLimiter.RateLimiterError({

@@ -21,6 +21,8 @@ const CurrentRun = Context.Reference<Run | undefined>("@synod/synod/effect/Curre
   defaultValue: () => undefined,
 })
 
+const IsInActivity = Context.Reference("@synod/synod/effect/IsInActivity", { defaultValue: () => false })
+
 /** The run that this fiber belongs to. A fiber that outlives its run is a caller like any other. */
 export const currentRun: Effect.Effect<Run | undefined> = Effect.map(
   CurrentRun,
@@ -38,30 +40,35 @@ export class Run {
   /** The fiber of the code, until its finalizers start. */
   #code: Fiber.Fiber<unknown, unknown> | undefined
   readonly #activities = new Set<Fiber.Fiber<unknown>>()
-  /** How many branches wait for something other than an activity. */
-  #waiting = 0
+  /** How many branches wait for something other than an activity: in the code, and inside activities. */
+  readonly #waiting = { inCode: 0, inActivities: 0 }
   /** An unsafe interruption cuts off a run that began before it. The next run then finds the compensations. */
   #cut: "possible" | "done" | "needless"
   /** A defect of an activity that the workflow does not capture. */
   #fatal: Cause.Cause<never> | undefined
   #nextChange = Latch.makeUnsafe()
-  readonly #onIdle: () => void
+  readonly #onRoom: () => void
 
-  /** `onIdle` is called when the run begins to wait for others. */
-  constructor(lease: Lease, workflow: Workflow.Any, onIdle: () => void) {
+  /** `onRoom` is called when the run begins to make room. */
+  constructor(lease: Lease, workflow: Workflow.Any, onRoom: () => void) {
     this.lease = lease
     this.awaited = new Awaited(lease)
     this.replay = new Replay(lease.steps.size > 0)
     this.#instance = WorkflowInstance.initial(workflow, lease.id)
     this.#awaitedByActivities = WorkflowInstance.initial(workflow, lease.id).awaitedDeferreds
     this.#cut = lease.interruption === "unsafe" ? "needless" : "possible"
-    this.#onIdle = onIdle
+    this.#onRoom = onRoom
     lease.onChange = () => this.#changed()
   }
 
+  /** Whether a child may take the run's room. An activity that waits for a child cannot end without that. */
+  get makesRoom(): boolean {
+    return this.#isIdle || this.#waiting.inActivities > 0
+  }
+
   /** Whether the run only waits for others. */
-  get isIdle(): boolean {
-    return this.#waiting > 0 && this.#activities.size === 0
+  get #isIdle(): boolean {
+    return this.#waiting.inCode > 0 && this.#activities.size === 0
   }
 
   /** What the run waits for, in words. */
@@ -112,11 +119,13 @@ export class Run {
 
   /** Waits for others. Meanwhile the run takes up no room, and a runner that stops hands it over. */
   idly<A, R>(wait: Effect.Effect<A, never, R>): Effect.Effect<A, never, R> {
-    const begin = Effect.sync(() => {
-      this.#waiting++
+    const begin = Effect.map(IsInActivity, (isInActivity) => {
+      const where = isInActivity ? "inActivities" : "inCode"
+      this.#waiting[where]++
       this.#considerIdle()
+      return where
     })
-    return Effect.acquireUseRelease(begin, () => wait, () => Effect.sync(() => this.#waiting--))
+    return Effect.acquireUseRelease(begin, () => wait, (where) => Effect.sync(() => this.#waiting[where]--))
   }
 
   /** Runs an activity, unless its result is known. The first run reads the JSON too, so all runs see the same. */
@@ -190,7 +199,7 @@ export class Run {
         Effect.flatMap(completeWith),
       )
     return Workflow.intoResult(executeEncoded).pipe(
-      Effect.provideService(WorkflowInstance, instance),
+      Effect.provideContext(Context.add(Context.make(WorkflowInstance, instance), IsInActivity, true)),
       Effect.flatMap((result) => result._tag === "Suspended" ? Effect.succeed(result) : save(result.exit)),
       Effect.uninterruptible,
     )
@@ -222,9 +231,8 @@ export class Run {
   }
 
   #considerIdle(): void {
-    if (!this.isIdle) return
-    if (this.lease.isRetiring) this.lease.end()
-    else this.#onIdle()
+    if (this.#isIdle && this.lease.isRetiring) this.lease.end()
+    else if (this.makesRoom) this.#onRoom()
   }
 
   #preempt(): void {

@@ -24,7 +24,7 @@ export interface Options {
    */
   readonly retention?: Duration.Input
   /**
-   * The most executions of each workflow that this process runs at once. A parent that only waits makes room for children.
+   * The most executions of each workflow that this process runs at once. A parent that waits makes room for children.
    * Default: 10,000.
    */
   readonly concurrency?: number

@@ -6,7 +6,7 @@
 import { Cause, Effect, Exit, type Latch, Tracer } from "effect"
 import { Workflow, type WorkflowEngine } from "effect/workflow"
 import { signal } from "../../services/stores/workflow/Execution.ts"
-import { type Assignment, RunLost } from "../../services/stores/workflow/procedures.ts"
+import { type Assignment, type News, RunLost } from "../../services/stores/workflow/procedures.ts"
 import { insist } from "../calls.ts"
 import * as Json from "./json.ts"
 import { Lease } from "./Lease.ts"
@@ -36,23 +36,24 @@ export class Work {
   readonly #shared: Shared
   readonly #registration: Registration
   readonly #assignment: Assignment
-  readonly #onIdle: () => void
+  readonly #onRoom: () => void
 
-  constructor(shared: Shared, registration: Registration, assignment: Assignment, onIdle: () => void) {
+  constructor(shared: Shared, registration: Registration, assignment: Assignment, onRoom: () => void) {
     this.lease = new Lease(shared.group, assignment)
     this.#shared = shared
     this.#registration = registration
     this.#assignment = assignment
-    this.#onIdle = onIdle
+    this.#onRoom = onRoom
   }
 
-  /** Whether the execution only waits for others. */
-  get isIdle(): boolean {
-    return this.#run?.isIdle === true
+  /** Whether a child may take the execution's room in the runner. */
+  get makesRoom(): boolean {
+    return this.#run?.makesRoom === true
   }
 
-  /** Makes sure that the run learns of events which a renewal has reported. */
-  noteRenewal(): void {
+  /** Takes the answer to a renewal, and makes sure that the run learns of its events. */
+  noteRenewal(news: News | null): void {
+    this.lease.hear(news)
     if (this.#run !== undefined && this.#run.awaited.seen < this.lease.events) this.#news?.openUnsafe()
   }
 
@@ -80,7 +81,7 @@ export class Work {
     const write = (result: Result) =>
       json.result.write(result, { what: `the result of workflow "${workflow._tag}"`, beside: [problemOf(result)] })
     while (true) {
-      const run = this.#run = new Run(lease, workflow, this.#onIdle)
+      const run = this.#run = new Run(lease, workflow, this.#onRoom)
       let success: string | undefined
       // A success that cannot be saved is a failure, and must be one before the compensations are skipped.
       const result = yield* run.perform(Effect.tap(
@@ -96,8 +97,8 @@ export class Work {
   })
 
   readonly #catchUp = Effect.gen({ self: this }, function* () {
-    const [news = null] = yield* this.lease.call(this.#shared.group.Extend({ tickets: [this.lease.ticket] }))
-    this.lease.hear(news)
+    const { lease } = this
+    for (const news of yield* lease.call(this.#shared.group.Extend({ tickets: [lease.ticket] }))) lease.hear(news)
     if (this.#run !== undefined) yield* this.#run.review
   })
 
@@ -112,7 +113,10 @@ export class Work {
       }
       while (true) {
         yield* awaited.review
-        if (lease.interruption !== "none" || (problem === null && run.isOvertaken)) return this.#isReporting = false
+        if (lease.interruption !== "none" || (problem === null && run.isOvertaken)) {
+          this.#isReporting = false
+          return false
+        }
         const news = yield* lease.call(
           group.Pause({ ticket, seen: awaited.seen, result, problem, awaited: run.waitsFor }),
         )

@@ -31,7 +31,7 @@ const bytesOf = (json: Schema.Json): number => encoder.encode(JSON.stringify(jso
 const cure = "a call carries at most 1 MiB, so keep the data elsewhere, and pass on where it is"
 
 /** Measures a text as a client and a node would. A short one needs no measuring. */
-const withinLimit = (json: string, { beside, what }: Place): Effect.Effect<string> => {
+export const withinLimit = (json: string, { beside, what }: Place): Effect.Effect<string> => {
   if (json.length < room / 8) return Effect.succeed(json)
   const [sent, most] = [embed(json), room - bytesOf(beside)]
   const limit = { what: `the length of ${what}, in bytes of JSON,`, least: 0, most, cure }

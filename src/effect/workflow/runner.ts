@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Effect, Fiber, FiberSet, Schedule } from "effect"
+import { Array as Arr, Effect, Fiber, FiberSet, Schedule } from "effect"
 import { signal } from "../../services/stores/workflow/Execution.ts"
 import { endings } from "../../services/stores/workflow/operators.ts"
 import type { Assignment } from "../../services/stores/workflow/procedures.ts"
@@ -21,10 +21,9 @@ const keepPurging = ({ group, keptMs }: Shared, workflow: string) =>
   Effect.forEach(
     endings,
     (state) =>
-      Effect.repeat(group.Purge({ workflow, state, olderThanMs: keptMs }), { while: ({ hasMore }) => hasMore }),
+      Effect.repeat(insist(group.Purge({ workflow, state, olderThanMs: keptMs })), { while: ({ hasMore }) => hasMore }),
   ).pipe(
-    // The next round makes up for one that fails.
-    Effect.ignore,
+    Effect.catch(({ message }) => Effect.logWarning(`cannot delete the old results of ${workflow} now: ${message}`)),
     Effect.repeat(Schedule.spaced(Math.min(keptMs / 10, 60 * 60 * 1000))),
     Effect.forkScoped,
   )
@@ -42,11 +41,7 @@ export const serve = Effect.fnUntraced(function* (shared: Shared, ...registratio
   const renew = (some: ReadonlyArray<Work>) =>
     Effect.map(
       group.Extend({ tickets: some.map(({ lease }) => lease.ticket) }),
-      (news) =>
-        some.forEach((work, index) => {
-          work.lease.hear(news[index] ?? null)
-          work.noteRenewal()
-        }),
+      (news) => Arr.zipWith(some, news, (work, one) => work.noteRenewal(one)),
     )
   yield* keepRenewing(leaseMs, () => works, renew)
   yield* keepPurging(shared, workflow)
@@ -58,13 +53,13 @@ export const serve = Effect.fnUntraced(function* (shared: Shared, ...registratio
     return FiberSet.run(fibers, Effect.ensuring(work.perform, Effect.sync(() => works.delete(work) && onRoom())))
   }
 
-  /** Executions that only wait make room for children, or parents could take all room and wait for ever. */
+  /** Executions that wait make room for children, or parents could take all room and wait for ever. */
   const room = () => {
     const mostRoots = Math.min(Math.max(concurrency - works.size, 0), takenAtOnce)
     let most = concurrency - works.size
     for (const work of works) {
       if (most >= takenAtOnce) break
-      if (work.isIdle) most++
+      if (work.makesRoom) most++
     }
     return { most: Math.min(most, takenAtOnce), mostRoots }
   }
