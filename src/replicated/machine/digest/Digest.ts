@@ -53,13 +53,16 @@ class Compiler {
         return this.union(ast)
       case "Declaration":
         return this.declared(ast)
-      case "Suspend": {
-        let difference: Difference | undefined
-        return (now, before) => now === before ? 0 : (difference ??= this.of(ast.thunk()))(now, before)
-      }
+      case "Suspend":
+        return this.onFirstUse(ast.thunk)
       default:
         return Differences.ofPrimitives
     }
+  }
+
+  private onFirstUse(ast: () => SchemaAST.AST): Difference {
+    let difference: Difference | undefined
+    return (now, before) => now === before ? 0 : (difference ??= this.of(ast()))(now, before)
   }
 
   private object({ indexSignatures: [index, ...others], propertySignatures }: SchemaAST.Objects): Difference {
@@ -93,7 +96,7 @@ class Compiler {
 
   private declared(ast: SchemaAST.Declaration): Difference {
     const rows = rowsOf(ast)
-    if (rows !== undefined) return Differences.ofRows(rows.changed, this.of(rows.row))
+    if (rows !== undefined) return Differences.ofRows(rows.changed, this.onFirstUse(() => rows.row))
     if (isAnyJson(ast)) return Differences.ofJson
     const [first, second = first] = ast.typeParameters
     if (first === undefined || second === undefined) return whole(ast)
