@@ -9,6 +9,7 @@ interface Modules {
   readonly "node:buffer": typeof import("node:buffer")
   readonly "node:crypto": typeof import("node:crypto")
   readonly "node:http": typeof import("node:http")
+  readonly "node:timers": typeof import("node:timers")
   readonly "node:tls": typeof import("node:tls")
   readonly "node:v8": typeof import("node:v8")
   readonly "node:zlib": typeof import("node:zlib")

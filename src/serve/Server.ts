@@ -5,7 +5,7 @@
  */
 import process from "node:process"
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
-import { Cause, Context, Effect, Exit, Layer, Predicate, Schema, Scope } from "effect"
+import { Cause, Context, Effect, Exit, Layer, Predicate, Scheduler, Schema, Scope } from "effect"
 import { messageOf } from "../internal/messageOf.ts"
 import { unknownOptionIn } from "../internal/options.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
@@ -15,7 +15,7 @@ import { check as checkServices } from "../replicated/replica/options.ts"
 import * as Application from "./application/Application.ts"
 import type { ServerDisk } from "./disk/ServerDisk.ts"
 import { Members } from "./membership/Members.ts"
-import type { ServerNetwork } from "./network/ServerNetwork.ts"
+import { ServerNetwork } from "./network/ServerNetwork.ts"
 import * as Node from "./node.ts"
 import { withFormat } from "./observability/logging.ts"
 import * as Protocols from "./protocols.ts"
@@ -75,7 +75,9 @@ const start = Effect.fnUntraced(
     if (!isJoining) yield* warn(yield* selfOf(settings))
     const scope = yield* Scope.fork(yield* Effect.scope)
     // Nodes in one program must not share any layer.
-    const node = yield* Layer.buildWithScope(Layer.fresh(Node.layer(options)), scope)
+    const build = Layer.buildWithScope(Layer.fresh(Node.layer(options)), scope)
+    const { scheduler = yield* Scheduler.Scheduler } = yield* ServerNetwork
+    const node = yield* Effect.provideService(build, Scheduler.Scheduler, scheduler)
     // A node that joins has only now learned its address.
     if (isJoining) yield* warn(Context.get(node, Members).self)
     yield* run(settings).pipe(

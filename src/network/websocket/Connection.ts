@@ -12,6 +12,7 @@ import type { WebSocket } from "ws"
 import { builtin } from "../../internal/builtin.ts"
 import { Closed, codes, type End, isMisfitCode, reasonOf } from "./Closed.ts"
 import type { Dialogue } from "./Handshake.ts"
+import { pacer } from "./Pacer.ts"
 import { type Side, textFrame } from "./textFrame.ts"
 
 const { isUtf8 } = builtin("node:buffer")
@@ -96,6 +97,7 @@ export class Connection implements Dialogue {
       if (text.includes(replacement) && !isUtf8(data)) {
         return this.close(new Closed({ end: "Malformed", problem: "the frame is not valid UTF-8" }))
       }
+      pacer.noteFrame()
       this.sign()
       if (!this.isOver) this.take(text, data.length)
     })

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Effect, Layer } from "effect"
+import type { Effect, Layer, Scheduler } from "effect"
 import type { Network } from "../../network/mod.ts"
 import type { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import type { Replica, ReplicatedClient } from "../../replicated/mod.ts"
@@ -29,6 +29,8 @@ export interface Ports {
  * @internal
  */
 export interface ServerNetworkService {
+  /** Runs the fibers of a node. Default: that of the program. */
+  readonly scheduler?: Scheduler.Scheduler
   /** Checks the settings that concern the network, and opens nothing. */
   readonly portsOf: (settings: Settings) => Effect.Effect<Ports, Error>
 }

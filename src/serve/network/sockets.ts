@@ -5,6 +5,7 @@
  */
 import { Effect, FileSystem, Layer, Option } from "effect"
 import { lazy } from "../../internal/lazy.ts"
+import { scheduler } from "../../network/websocket/Pacer.ts"
 import * as Port from "../../network/websocket/port.ts"
 import type { Transport } from "../../replicated/client/Transport.ts"
 import type { Member } from "../settings/Member.ts"
@@ -66,6 +67,7 @@ const checkFree = ({ listen: hostname }: Settings) => ({ clientPort, peerPort }:
 export const make: Effect.Effect<ServerNetworkService, never, FileSystem.FileSystem> = Effect.map(
   FileSystem.FileSystem,
   (files) => ({
+    scheduler,
     portsOf: Effect.fnUntraced(function* (settings: Settings) {
       const peers = yield* networkOf(settings)
       const clients = Layer.provide(yield* portOf(settings), Layer.succeed(FileSystem.FileSystem, files))
