@@ -36,6 +36,8 @@ export interface NetworkService {
    * A datagram to a node that is not attached is lost.
    */
   readonly send: (envelope: Envelope) => void
+  /** For a network that gathers the datagrams of a turn: sends them now, because the sender will be busy for a while. */
+  readonly flush?: (() => void) | undefined
   /**
    * Attaches a node: `deliver` receives its datagrams, and must return at once. The node is detached when the scope
    * closes. Datagrams that arrive while no node of that name is attached are lost.

@@ -140,6 +140,7 @@ export const make: (
         commit,
         note,
         texts,
+        flush: () => network.flush?.(),
         spans: options.spans ?? false,
         ...router.open(role, mailbox),
       }

@@ -38,6 +38,8 @@ export interface Host {
   readonly texts: TextStorage | undefined
   /** Sends a message, or passes an event to its listeners. */
   readonly release: (self: Address.Address, output: Leaving) => void
+  /** Lets the messages that were sent so far leave without waiting for others. */
+  readonly flush: () => void
   /** Counts a handled message. */
   readonly count: (message: Message.Any) => void
   /** Whether to trace each batch as a span. */
@@ -163,6 +165,8 @@ export const run: (
   /** Ends the batch: runs `onDrained`, syncs the changes, and then releases the outputs. */
   const settle = (): Effect.Effect<void, StorageError> => {
     if (role.handlesDrained) { for (const instance of touched) handle(instance, drained, instance.self) }
+    // Peers can work on the early messages while this node encodes and syncs its changes.
+    host.flush()
     const changes: Array<{ readonly state: object; readonly writes: ReadonlyArray<Write> }> = []
     const writes: Array<Write> = []
     for (const instance of touched) {

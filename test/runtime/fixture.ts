@@ -70,8 +70,10 @@ export class TestDisk {
 export class Wire {
   readonly sent: Array<Envelope> = []
   readonly attached = new Map<NodeId, (envelope: Envelope) => void>()
+  onFlush = () => {}
   readonly network: NetworkService = {
     send: (envelope) => void this.sent.push(envelope),
+    flush: () => this.onFlush(),
     attach: (node, deliver) =>
       Effect.asVoid(Effect.acquireRelease(
         Effect.suspend(() => {

@@ -60,6 +60,17 @@ describe("Node: persist before send", () => {
       })
     ))
 
+  it("the network sends the early messages of a batch before the disk gets its changes", () =>
+    onStage((stage) =>
+      Effect.gen(function* () {
+        yield* stage.start(puppet)
+        const flushes: Array<unknown> = []
+        stage.wire.onFlush = () => void flushes.push([stage.wire.lines, [...stage.disk.writes]])
+        yield* stage.do("P", keep(1), sayBeforeSync(1), say(2), sayBeforeSync(3))
+        expect(flushes).toEqual([[[said(1), said(3)], []]])
+      })
+    ))
+
   it("a message marked `beforeSync` still waits for the durable changes of earlier steps", () =>
     onStage((stage) =>
       Effect.gen(function* () {

@@ -8,11 +8,11 @@ import type { Timers } from "../../internal/time/Timers.ts"
 import type { Queue } from "./Queue.ts"
 import type { Settings } from "./settings.ts"
 
-/** The longest delay: enough for several round trips on a local network. */
-const maxDelayMs = 10
+/** The longest delay: enough for a dozen round trips with a sync, and a fraction of the time between two heartbeats. */
+const maxDelayMs = 25
 
 /** A queue of this size need not wait: the cost of its frame is small beside that of its messages. */
-const enoughBytes = 16_384
+const enoughBytes = 65_536
 
 /** One delay at a time. `onEnd` runs when it is over. */
 export class CoalescingDelay {

@@ -146,10 +146,15 @@ export class Peer {
     if (this.isScheduled || this.isWriting) return
     if (envelope.unhurried === true && this.coalescing.start(this.queue)) return
     this.isScheduled = true
-    queueMicrotask(this.write)
+    queueMicrotask(this.flush)
   }
 
-  private readonly write = () => {
+  /** Sends now what would leave at the end of this turn. */
+  readonly flush = (): void => {
+    if (this.isScheduled) this.write()
+  }
+
+  private write(): void {
     this.isScheduled = false
     this.coalescing.cancel()
     const { connection } = this

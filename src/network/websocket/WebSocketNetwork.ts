@@ -163,6 +163,9 @@ export const make: (
         if (known !== undefined) return known.peer.send(envelope)
         shared.recorder?.({ _tag: "Lost", ...envelope, why: "no such peer" })
       },
+      flush: () => {
+        for (const { peer } of peers.values()) peer.flush()
+      },
       attach: (node, given) =>
         Effect.asVoid(Effect.acquireRelease(
           Effect.suspend(() => {

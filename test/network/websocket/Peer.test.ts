@@ -114,11 +114,23 @@ it.effect("Peer: low-priority messages leave with the next other one, in order, 
     expect(old.frames).toEqual([["first", "second", "at once"], ["third"]])
   }))
 
-it.effect("Peer: a low-priority message leaves after 10 ms at the latest", () =>
+it.effect("Peer: a flush sends at once what was due, and lets low-priority messages wait", () =>
+  Effect.gen(function* () {
+    const { old, peer, say } = yield* connected
+    peer.send(datagram("a", "b", "due"))
+    peer.flush()
+    expect(old.frames).toEqual([["due"]])
+    old.leave()
+    yield* say("in no hurry", { unhurried: true })
+    peer.flush()
+    expect(old.frames).toEqual([["due"]])
+  }))
+
+it.effect("Peer: a low-priority message leaves after 25 ms at the latest", () =>
   Effect.gen(function* () {
     const { old, pass, say } = yield* connected
     yield* say("first", { unhurried: true })
-    yield* pass(9)
+    yield* pass(24)
     yield* say("second", { unhurried: true })
     expect(old.frames).toEqual([])
     yield* pass(1)
@@ -129,7 +141,7 @@ it.effect("Peer: low-priority messages leave at once if they fill a frame (RFC 8
   Effect.gen(function* () {
     const { old, say } = yield* connected
     yield* say("short", { unhurried: true })
-    yield* say("x".repeat(16_384), { unhurried: true })
+    yield* say("x".repeat(65_536), { unhurried: true })
     expect(old.frames).toMatchObject([["short", /^x+$/]])
   }))
 
@@ -164,11 +176,11 @@ it.effect("Peer: low-priority messages are lost with the connection, and their t
     expect(timers).toEqual([])
     peer.open(young)
     yield* pass(5)
-    yield* say("waits for 10 ms", { unhurried: true })
-    yield* pass(9)
+    yield* say("waits for 25 ms", { unhurried: true })
+    yield* pass(24)
     expect([old.frames, young.frames]).toEqual([[], []])
     yield* pass(1)
-    expect(young.frames).toEqual([["waits for 10 ms"]])
+    expect(young.frames).toEqual([["waits for 25 ms"]])
   }))
 
 it.effect("Peer: a message for a quiet moment leaves after 10 ms, without a further delay", () =>
