@@ -52,7 +52,7 @@ export function* beat<State extends LogState, Leading extends State & Leads>(
   yield* broadcastToPeers(situation.self.role, Confirm({ ballot, chosen, round, ...numbered(beats) }))
   // A leader that is a quorum by itself needs no answer.
   const unanswered = mode.heard.length < rules.quorums.phase2 ? mode.unanswered + 1 : 0
-  return { ...state, mode: { ...mode, beats, unanswered } }
+  return { ...state, mode: { ...mode, beats, unanswered, spare: [] } }
 }
 
 /** Notes that a member has answered, until a quorum has. */

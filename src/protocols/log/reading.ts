@@ -87,7 +87,9 @@ export function* confirmed<State extends LogState, Leading extends State & Leads
   if (by.length < quorums.phase2) return { ...heard, mode: { ...mode, rounds } }
   const confirmed = Math.max(mode.confirmed, round + 1)
   const leaseEndMs = lease === null ? 0 : Math.max(mode.leaseEndMs, Lease.endOf(asked, lease))
-  return { ...heard, mode: { ...mode, rounds, confirmed, leaseEndMs } }
+  // A small world has no numbers for heartbeats, and no priorities. There this would only add states.
+  const spare = mode.beats === 0 ? mode.spare : members.filter((member) => !by.includes(member))
+  return { ...heard, mode: { ...mode, rounds, confirmed, spare, leaseEndMs } }
 }
 
 /** Asks a quorum on behalf of all reads that came since the last round, and answers the reads whose round is confirmed. */
@@ -116,7 +118,8 @@ function* ask<State extends LogState, Leading extends State & Leads>(
   const needsOthers = quorums.phase2 > 1
   if (needsOthers) {
     const ballot = rules.ballotOf(state, situation)
-    yield* broadcastToPeers(self.role, Confirm({ ballot, chosen, round, ...numbered(mode.beats) }))
+    const question = Confirm({ ballot, chosen, round, ...numbered(mode.beats) })
+    yield* broadcastToPeers(self.role, question, { unhurried: mode.spare })
   }
   const rounds = Log.append(mode.rounds, { end, slot: readSlot(state), by: [self.node], askedMs: mode.clockMs })
   return { ...state, mode: { ...mode, rounds, confirmed: needsOthers ? mode.confirmed : round + 1 } }

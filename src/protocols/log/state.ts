@@ -101,6 +101,8 @@ export interface Lead {
   readonly rounds: Log.Log<Round>
   /** A quorum has confirmed all rounds below this one. */
   readonly confirmed: number
+  /** The members that the last round did not need. Questions to them need not hurry until the next heartbeat. */
+  readonly spare: ReadonlyArray<NodeId>
   /** The latest time that a read has brought from the leader's clock; 0 without leases. */
   readonly clockMs: number
   /** The leader holds its lease until its clock shows this time. */
@@ -116,6 +118,7 @@ export const leadFields: { readonly [K in keyof Lead]: Schema.Codec<Lead[K], unk
   probe: Schema.NullOr(Probe),
   rounds: Log.schema(Round),
   confirmed: Schema.Int,
+  spare: Schema.Array(NodeId),
   clockMs: Schema.Finite,
   leaseEndMs: Schema.Finite,
 }
@@ -129,6 +132,7 @@ export const newLead = (self: NodeId): Lead => ({
   probe: null,
   rounds: Log.empty(),
   confirmed: 0,
+  spare: [],
   clockMs: 0,
   leaseEndMs: 0,
 })

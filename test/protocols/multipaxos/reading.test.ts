@@ -36,6 +36,24 @@ it("a leader asks once for all reads of a batch, and answers when a quorum has c
   expect(cluster.answers).toEqual([answered("a", 1, 7, 8, 9)])
 })
 
+it("a leader first asks those who confirmed the last round, and all after a heartbeat", () => {
+  const cluster = lead()
+  const unhurried = (request: number) => {
+    cluster.forget()
+    read(cluster, "a", request)
+    return cluster.outputs("a").flatMap((output) => output._tag === "Broadcast" ? [output.unhurried] : [])
+  }
+  cluster.fire("a", "Heartbeat")
+  expect(unhurried(0)).toEqual([[]])
+  cluster.deliver(among("a", "b"))
+  expect(unhurried(1)).toEqual([["c"]])
+  cluster.deliver(among("a", "c"))
+  expect(cluster.answers).toEqual([answered("a", 0, 1)])
+  expect(unhurried(2)).toEqual([["b"]])
+  cluster.fire("a", "Heartbeat")
+  expect(unhurried(3)).toEqual([[]])
+})
+
 it("a leader and one other of five are no quorum, however often the other confirms", () => {
   const cluster = lead("abcde")
   read(cluster, "a", 0)
