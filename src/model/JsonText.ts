@@ -18,7 +18,7 @@ interface Known {
 const known = new InFlight<unknown, Known>()
 
 /** For a shorter command, finding it in a message takes as long as writing it again. */
-const leastLength = 4096
+const leastLength = 16_384
 
 /** How deep a command may lie in a message. One that lies deeper is written again. */
 const mostDepth = 6

@@ -8,7 +8,7 @@ const counting = () => {
   const command = {
     get value() {
       count.reads++
-      return '"\n\u4e2d'.repeat(2000)
+      return '"\n\u4e2d'.repeat(8000)
     },
   }
   return { command, count, length: JsonLength.of(command) }

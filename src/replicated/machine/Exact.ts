@@ -5,6 +5,7 @@
  * @module
  */
 import { Exit, Schema, SchemaAST } from "effect"
+import { isAnyJson } from "../../model/storable/names.ts"
 import * as Edge from "../../runtime/Edge.ts"
 import { partsOf } from "./parts.ts"
 
@@ -29,7 +30,7 @@ export const make = <A>(schema: Schema.Codec<A, unknown>, options?: SchemaAST.Pa
   }
 }
 
-/** The names of a struct's properties, provided that none of them is an object. */
+/** The names of a struct's properties, provided that no other struct is inside it. */
 const namesOf = (ast: SchemaAST.AST): ReadonlySet<PropertyKey> | undefined => {
   const [whole, ...parts] = partsOf(ast)
   if (whole === undefined || !SchemaAST.isObjects(whole) || whole.indexSignatures.length > 0) return undefined
@@ -49,9 +50,10 @@ const isFlat = (ast: SchemaAST.AST): boolean => {
     case "TemplateLiteral":
     case "Never":
     case "Union":
+    case "Arrays":
       return true
     default:
-      return false
+      return isAnyJson(ast)
   }
 }
 

@@ -8,7 +8,7 @@
  * @module
  */
 import { closeSync, constants, fdatasync, fdatasyncSync, openSync, readSync, writeSync } from "node:fs"
-import { crc32 } from "node:zlib"
+import CRC32 from "crc-32"
 import { Damage } from "./failures.ts"
 import { ownerOnly } from "./files.ts"
 
@@ -24,7 +24,6 @@ export class Marker {
   /** The start of its checksums. */
   private readonly seed: number
   private readonly bytes = new Uint8Array(length)
-  private readonly encoder = new TextEncoder()
   /** The count that was written last; `undefined` if there is none, or if the last write failed. */
   private count: number | undefined
   /** The last count that was forced to the disk, or is on its way there. */
@@ -35,7 +34,7 @@ export class Marker {
 
   private constructor(file: number, owner: string) {
     this.file = file
-    this.seed = crc32(`synced\n${owner}\n`)
+    this.seed = CRC32.str(`synced\n${owner}\n`)
   }
 
   /** Opens the marker of an owner. `create` makes the file if there is none. */
@@ -84,7 +83,8 @@ export class Marker {
   private put(count: number): void {
     this.count = undefined
     const text = String(count).padStart(digits, "0")
-    this.encoder.encodeInto(`${text} ${this.checksumOf(text)}\n`, this.bytes)
+    const line = `${text} ${this.checksumOf(text)}\n`
+    for (let at = 0; at < length; at++) this.bytes[at] = line.charCodeAt(at)
     if (writeSync(this.file, this.bytes, 0, length, 0) !== length) {
       throw new Error(`"synced" was only written in part: No space left`)
     }
@@ -106,7 +106,8 @@ export class Marker {
     })
   }
 
+  /** For so few digits, a call of the host's zlib takes longer than JavaScript. */
   private checksumOf(count: string): string {
-    return crc32(count, this.seed).toString(16).padStart(8, "0")
+    return (CRC32.str(count, this.seed) >>> 0).toString(16).padStart(8, "0")
   }
 }
