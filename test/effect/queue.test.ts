@@ -250,6 +250,17 @@ describe("The service of queues", () => {
   )
 
   it.effect(
+    "keeps the last error of a job that it cancels",
+    inGroup(function* () {
+      const { Cancel, Fail } = yield* Queues.client
+      const taken = yield* Effect.andThen(add("jobs", ["x"], 0), claim("jobs"))
+      yield* Fail({ ticket: `${taken?.ticket}`, outcome: { _tag: "Retry", delayMs: 1000 }, reason: "Error: no stamp" })
+      yield* Cancel({ queue: "jobs", id: "x" })
+      expect(yield* show("x")).toMatchObject({ state: "failed", lastError: "cancelled after Error: no stamp" })
+    }),
+  )
+
+  it.effect(
     "cancels a running job for good, and retries a failed one with all its attempts",
     inGroup(function* () {
       const { Cancel, Retry, Settle } = yield* Queues.client

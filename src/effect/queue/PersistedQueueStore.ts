@@ -7,7 +7,7 @@ import { Cause, type Duration, Effect, Exit, Layer, Predicate, RcMap, Semaphore 
 import { PersistedQueue } from "effect/persistence"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
-import { type Failure, type Outcome, reasonLength } from "../../services/stores/queue/procedures.ts"
+import { type Failure, nameOf, type Outcome, reasonLength } from "../../services/stores/queue/procedures.ts"
 import { Queues } from "../../services/stores/queue/service.ts"
 import { sweptRows } from "../../services/stores/rows.ts"
 import { leaseMsOf, toMs } from "../../services/stores/time.ts"
@@ -47,7 +47,7 @@ const report = Effect.fnUntraced(function* (
   if (Cause.hasInterruptsOnly(exit.cause)) return yield* insist(settle({ _tag: "Interrupted" }))
   const unread = undecodable(exit.cause)
   if (unread !== undefined) {
-    yield* Effect.logWarning(`job "${id}" of queue "${taker.name}" has failed: this worker cannot decode it`, unread)
+    yield* Effect.logWarning(`${nameOf(taker.name, id)} has failed: this worker cannot decode it`, unread)
   }
   const outcome: Failure = unread !== undefined || attempts >= taker.maxAttempts
     ? { _tag: "Failed" }
@@ -76,7 +76,7 @@ const make = Effect.fnUntraced(function* ({ lease = "2 minutes" }: Options) {
         Effect.timeout(leaseMs),
         Effect.ignore({
           log: "Warn",
-          message: `job "${taken.id}" of queue "${taker.name}" may run again: its outcome was not confirmed`,
+          message: `${nameOf(taker.name, taken.id)} may run again: its outcome was not confirmed`,
         }),
         Effect.ensuring(Effect.sync(() => held.delete(taken.ticket))),
       )

@@ -14,6 +14,7 @@ import { find, keyOf, sweptRows, without } from "../rows.ts"
 import { Millis } from "../time.ts"
 import { type Element, placeOf, sinceMsOf, type State, stateOf, store } from "./Element.ts"
 import { JobNotFound, JobState, WrongJobState } from "./operators.ts"
+import { reasonLength } from "./procedures.ts"
 import { queuesOf, tallyOf } from "./tallies.ts"
 import { dateMsOf, enqueue, giveUp, type Now, nowOf } from "./transitions.ts"
 
@@ -146,7 +147,8 @@ export const handlers: ReplicatedService.Handlers<RpcGroup.Rpcs<typeof Procedure
     const was = stateOf(element)
     if (was === "failed") return [state, undefined]
     if (was === "completed") return yield* new WrongJobState({ ...name, state: was })
-    return store(state, giveUp({ ...element, lastError: "cancelled" }, yield* nowOf(call)))
+    const lastError = element.lastError === undefined ? "cancelled" : `cancelled after ${element.lastError}`
+    return store(state, giveUp({ ...element, lastError: lastError.slice(0, reasonLength) }, yield* nowOf(call)))
   },
   *Purge(state, { olderThanMs, queue, state: wanted }, call) {
     const latestMs = olderThanMs === undefined ? undefined : dateMsOf(yield* nowOf(call)) - olderThanMs

@@ -12,6 +12,10 @@ import { Millis } from "../time.ts"
 /** A node is full, so the reason of a failure is not kept. `Settle` ends the attempt without one. */
 export class NoRoom extends Schema.TaggedError<NoRoom>()("NoRoom", {}) {}
 
+/** Names a job in a log. */
+export const nameOf = (queue: string, id: string): string =>
+  `job ${JSON.stringify(id)} of queue ${JSON.stringify(queue)}`
+
 /** The longest reason of a failure, in UTF-16 units. */
 export const reasonLength = 2048
 

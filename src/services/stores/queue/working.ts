@@ -10,7 +10,7 @@ import type { ReplicatedService } from "../../../replicated/mod.ts"
 import { freshId } from "../../Leases.ts"
 import { find, keyOf, sweep, without } from "../rows.ts"
 import { type Element, heldWith, readyIn, type State, store } from "./Element.ts"
-import type { Outcome, Procedures } from "./procedures.ts"
+import { nameOf, type Outcome, type Procedures } from "./procedures.ts"
 import { complete, dateMsOf, enqueue, giveBack, giveUp, lease, type Now, nowOf } from "./transitions.ts"
 
 type Rpcs = RpcGroup.Rpcs<typeof Procedures>
@@ -36,7 +36,7 @@ const offer: Handler<"Add" | "Offer"> = function* (state, { delayMs, replacesEnd
 function* reclaim(element: Element): ReplicatedService.Program<Element> {
   if (!("ticket" in element.stage)) return element
   const lastError = `its worker fell silent in attempt ${element.attempts}, and lost the lease`
-  yield* Effect.logWarning(`job "${element.id}" of queue "${element.queue}": ${lastError}`)
+  yield* Effect.logWarning(`${nameOf(element.queue, element.id)}: ${lastError}`)
   yield* countLostLease(element.queue)
   return { ...element, lastError }
 }
