@@ -4,6 +4,7 @@
  * @module
  */
 import { Effect, type Scope } from "effect"
+import { median } from "../harness/median.ts"
 import {
   type Options,
   type Process,
@@ -102,19 +103,16 @@ export const measureRound: (
 
 /** The median of each figure over the rounds. */
 export const medianOf = (rounds: ReadonlyArray<Round>): Round => {
-  const median = (of: (round: Round) => number) => {
-    const sorted = rounds.map(of).sort((a, b) => a - b)
-    return sorted[sorted.length >> 1] ?? NaN
-  }
+  const of = (figure: (round: Round) => number) => median(rounds.map(figure))
   return {
-    callsPerSecond: median(({ callsPerSecond }) => callsPerSecond),
-    p50Micros: median(({ p50Micros }) => p50Micros),
-    p99Micros: median(({ p99Micros }) => p99Micros),
-    busiestMicros: median(({ busiestMicros }) => busiestMicros),
-    otherMicros: median(({ otherMicros }) => otherMicros),
-    nodesMicros: median(({ nodesMicros }) => nodesMicros),
-    loaderMicros: median(({ loaderMicros }) => loaderMicros),
-    busiestMiB: median(({ busiestMiB }) => busiestMiB),
-    otherMiB: median(({ otherMiB }) => otherMiB),
+    callsPerSecond: of(({ callsPerSecond }) => callsPerSecond),
+    p50Micros: of(({ p50Micros }) => p50Micros),
+    p99Micros: of(({ p99Micros }) => p99Micros),
+    busiestMicros: of(({ busiestMicros }) => busiestMicros),
+    otherMicros: of(({ otherMicros }) => otherMicros),
+    nodesMicros: of(({ nodesMicros }) => nodesMicros),
+    loaderMicros: of(({ loaderMicros }) => loaderMicros),
+    busiestMiB: of(({ busiestMiB }) => busiestMiB),
+    otherMiB: of(({ otherMiB }) => otherMiB),
   }
 }

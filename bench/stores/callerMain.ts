@@ -5,12 +5,12 @@
  */
 import process from "node:process"
 import { createInterface } from "node:readline"
-import { Effect, Logger, Schema } from "effect"
+import { Effect, Exit, Logger, Schema, Scope } from "effect"
 import { leaveAsyncContext } from "../../src/runtime/mod.ts"
 import * as Latency from "../harness/Latency.ts"
 import { backends } from "./backends.ts"
 import type { Operate } from "./operations.ts"
-import { Backend, Order } from "./orders.ts"
+import { Backend, type Operation, Order } from "./orders.ts"
 
 leaveAsyncContext()
 const [backend, url] = Schema.decodeUnknownSync(Schema.Tuple([Backend, Schema.String]))(Deno.args)
@@ -31,17 +31,22 @@ const measure = Effect.fnUntraced(function* (operate: Operate, callers: number, 
   return { perSecond: count / (performance.now() - startMs) * 1000, p99Ms: p99Micros / 1000 }
 })
 
+/** The store of the last order. It stays open until an order names another operation. */
+let open: { readonly operation: Operation; readonly scope: Scope.Closeable; readonly operate: Operate } | undefined
+
+/** Returns the figures, or `null` if Effect has no such store on this backend. */
 const follow = Effect.fnUntraced(
   function* ({ callers, durationMs, operation }: Order) {
     const prepare = stores[operation]
-    if (prepare === undefined) return []
-    const operate = yield* prepare
-    yield* operate(operations++)
-    // Three nodes and a client take several seconds to compile their code on two cores.
-    yield* measure(operate, 16, 7 * durationMs)
-    return yield* Effect.forEach(callers, (count) => measure(operate, count, durationMs))
+    if (prepare === undefined) return null
+    if (open?.operation !== operation) {
+      if (open !== undefined) yield* Scope.close(open.scope, Exit.void)
+      const scope = yield* Scope.make()
+      open = { operation, scope, operate: yield* Scope.provide(prepare, scope) }
+      yield* open.operate(operations++)
+    }
+    return yield* measure(open.operate, callers, durationMs)
   },
-  Effect.scoped,
   Effect.timeout("2 minutes"),
   Effect.provideService(Logger.LogToStderr, true),
 )

@@ -30,8 +30,13 @@ const values = Persistence.BackingPersistence.use(({ make }) => make("bench"))
 
 export const set = Effect.map(values, (store): Operate => (number) => store.set(keyOf(number), { text }, undefined))
 
-/** Reads what `set` has written. */
-export const get = Effect.map(values, (store): Operate => (number) => store.get(keyOf(number)))
+/** Writes all keys first. Synod's client finds the leader that way, as it does in any program that also writes. */
+export const get = Effect.gen(function* () {
+  const store = yield* values
+  const all = Array.from({ length: keys }, (_, number) => keyOf(number))
+  yield* Effect.forEach(all, (key) => store.set(key, { text }, undefined), { concurrency: 16, discard: true })
+  return (number: number) => store.get(keyOf(number))
+})
 
 export const offerAndTake = Effect.map(
   Effect.flatMap(PersistedQueue.makeFactory, (factory) => factory.make({ name: "bench", schema: Schema.String })),

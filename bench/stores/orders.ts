@@ -20,9 +20,8 @@ export const Operation = Schema.Literals([
 ])
 export type Operation = typeof Operation.Type
 
-export const Order = Schema.Struct({ operation: Operation, callers: Schema.Array(Schema.Int), durationMs: Schema.Int })
+export const Order = Schema.Struct({ operation: Operation, callers: Schema.Int, durationMs: Schema.Int })
 export type Order = typeof Order.Type
 
-/** The figures for each number of callers; none if Effect has no such store on this backend. */
-export const Figures = Schema.Array(Schema.Struct({ perSecond: Schema.Finite, p99Ms: Schema.Finite }))
+export const Figures = Schema.Struct({ perSecond: Schema.Finite, p99Ms: Schema.Finite })
 export type Figures = typeof Figures.Type

@@ -3,9 +3,10 @@
  *
  * @module
  */
-import { Effect } from "effect"
+import { Effect, Schema } from "effect"
 import { start } from "../../src/internal/process/Process.ts"
 import { Effort } from "../harness/Effort.ts"
+import { median } from "../harness/median.ts"
 import { platform } from "../harness/platform.ts"
 import { progress } from "../harness/Progress.ts"
 import type { Section } from "../harness/Report.ts"
@@ -14,13 +15,19 @@ import { versionOf } from "../harness/versionOf.ts"
 import { type Backend, Figures, Operation, type Order } from "../stores/orders.ts"
 import { startPostgres, startRedis, startSynod } from "../stores/servers.ts"
 
-const callers = [1, 16, 256]
+const loads = [1, 16, 256]
+
+/** Three nodes and a client take several seconds to compile their code on two cores. */
+const efforts = {
+  full: { warmUpMs: 7000, durationMs: 700, rounds: 5 },
+  quick: { warmUpMs: 700, durationMs: 100, rounds: 1 },
+} as const satisfies Record<Effort, unknown>
 
 const callerOf = (backend: Backend, url: string) =>
   start({ command: Deno.execPath(), args: ["run", "--quiet", "-A", "bench/stores/callerMain.ts", backend, url] })
 
 const run = Effect.gen(function* () {
-  const durationMs = (yield* Effort) === "full" ? 1000 : 100
+  const { durationMs, rounds, warmUpMs } = efforts[yield* Effort]
   const systems = {
     "Synod": yield* callerOf("synod", yield* startSynod),
     "Redis": yield* callerOf("redis", yield* startRedis()),
@@ -28,33 +35,38 @@ const run = Effect.gen(function* () {
     "PostgreSQL": yield* callerOf("postgres", yield* startPostgres),
   }
   const [redis, postgres] = [yield* versionOf("redis-server", "--version"), yield* versionOf("pg_config", "--version")]
-  const measured = yield* Effect.forEach(
-    Operation.literals,
-    Effect.fnUntraced(function* (operation) {
-      yield* progress(operation)
-      const order: Order = { operation, callers, durationMs }
-      const figures = yield* Effect.forEach(
-        Object.values(systems),
-        ({ hear, say }) => Effect.andThen(say(order), hear(Figures)),
-      )
-      return { operation, figures }
-    }),
-  )
-  const section = (title: string, figure: keyof Figures[number], digits: number): Section => ({
+  const inTurn = (order: Order) =>
+    Effect.forEach(Object.values(systems), ({ hear, say }) => Effect.andThen(say(order), hear(Schema.NullOr(Figures))))
+  const measured: Array<Order & { readonly all: ReadonlyArray<ReadonlyArray<Figures | null>> }> = []
+  for (const operation of Operation.literals) {
+    yield* progress(operation)
+    yield* inTurn({ operation, callers: 16, durationMs: warmUpMs })
+    for (const callers of loads) {
+      const order = { operation, callers, durationMs }
+      measured.push({ ...order, all: yield* Effect.replicateEffect(inTurn(order), rounds) })
+    }
+  }
+  const section = (title: string, figure: keyof Figures, digits: number): Section => ({
     title,
     measured:
       `Synod has three nodes. Redis ${redis} and PostgreSQL ${postgres} have one server each, and "synced" means ` +
       `\`appendfsync always\`. They take turns under load. Each caller makes one operation at a time, for ${durationMs} ms ` +
-      "after a warm-up. A dash means that Effect has no such store.",
+      `in each round. A figure is the median of ${rounds} rounds after a warm-up. ` +
+      "A dash means that Effect has no such store.",
     table: {
       columns: [
         { title: "operation" },
         { title: "callers" },
         ...Object.keys(systems).map((title) => ({ title, digits })),
       ],
-      rows: measured.flatMap(({ figures, operation }) =>
-        callers.map((count, index) => [operation, count, ...figures.map((system) => system[index]?.[figure] ?? null)])
-      ),
+      rows: measured.map(({ all, callers, operation }) => [
+        operation,
+        callers,
+        ...Object.keys(systems).map((_, system) => {
+          const figures = all.flatMap((round) => round[system]?.[figure] ?? [])
+          return figures.length === 0 ? null : median(figures)
+        }),
+      ]),
     },
   })
   return {
