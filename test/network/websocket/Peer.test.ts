@@ -108,7 +108,7 @@ it.effect("Peer: low-priority messages leave with the next other one, in order, 
     expect(old.frames).toEqual([["first", "second", "at once"]])
     old.leave()
     yield* say("third", { unhurried: true })
-    yield* pass(9)
+    yield* pass(24)
     expect(old.frames).toHaveLength(1)
     yield* pass(1)
     expect(old.frames).toEqual([["first", "second", "at once"], ["third"]])

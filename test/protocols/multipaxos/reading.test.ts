@@ -37,7 +37,7 @@ it("a leader asks once for all reads of a batch, and answers when a quorum has c
 })
 
 it("a leader first asks those who confirmed the last round, and all after a heartbeat", () => {
-  const cluster = lead()
+  const cluster = lead("abc", { nonces: 100 })
   const unhurried = (request: number) => {
     cluster.forget()
     read(cluster, "a", request)
