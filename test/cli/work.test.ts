@@ -132,8 +132,9 @@ describe("synod workflows", () => {
     "cancels without a runner only by force, and counts workflows whose names begin alike",
     alone(function* () {
       yield* Effect.all([start("Trip", "1"), start("Trip", "2"), start("Trip4", "1"), start("", "1")])
-      yield* said(executions.cancel("Trip", "1", false))
+      expect(yield* said(executions.cancel("Trip", "1", false))).toEqual([expect.stringContaining("add --force")])
       yield* said(executions.cancel("Trip", "2", true))
+      expect(yield* said(executions.cancel("Trip", "2", false))).toEqual(["the execution was cancelled already"])
       yield* Effect.sleep("5 seconds")
       expect((yield* said(Many.overview(ofExecutions, executions), true)).map((line) => JSON.parse(line))).toEqual(
         [["", "ready"], ["Trip", "ready"], ["Trip", "cancelled"], ["Trip4", "ready"]].map(([workflow, state]) => (

@@ -20,7 +20,7 @@ it.effect.each(durations)("%s refuse a %s that is no duration", ([, option, laye
   alone(function* () {
     for (const [given, shown] of [["30d" as Duration.Input, '"30d"'], [NaN, "NaN"], [-1, "-1"]] as const) {
       const cause = yield* Effect.flip(Effect.sandbox(Layer.build(layerWith(given))))
-      expect(Cause.pretty(cause)).toContain(`"${option}" is ${shown}: set a duration, such as "35 seconds"`)
+      expect(Cause.pretty(cause)).toContain(`"${option}" is ${shown}: set a duration, such as "2 minutes"`)
     }
   })())
 
@@ -32,3 +32,9 @@ it.effect.each(["ws://127.0.0.1:7", undefined])(
       expect(refusal).toMatchObject({ _tag: "InvalidUrls", message: expect.stringContaining('"urls" is not an array') })
     }),
 )
+
+it.effect("a client refuses a timeout that is no duration", () =>
+  Effect.gen(function* () {
+    const client = Synod.Group.layerClient({ urls: ["ws://127.0.0.1:7"], timeout: "5s" as never })
+    expect(Cause.pretty(yield* Effect.flip(Effect.sandbox(Layer.build(client))))).toContain('"timeout" is "5s": set a')
+  }))

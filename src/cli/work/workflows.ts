@@ -51,7 +51,7 @@ const show = Effect.fnUntraced(function* (workflow: string, id: string) {
     setbacks: setbacks === 0 ? null : `${setbacks}`,
     "waits for": waitsFor.length === 0 ? null : waitsFor.map(waitOf).join(", "),
     payload,
-    result,
+    result: execution.state === "suspended" ? null : result,
     "last error": lastError,
   })
   const rows = steps.map(({ json, name }) => [name, startOf(json)])
@@ -83,12 +83,17 @@ export const store: Store<Status> = {
     yield* print({ workflow, id }, "the execution will run again")
   }),
   cancel: Effect.fnUntraced(function* (workflow, id, force) {
-    yield* (yield* Workflows.client).Cancel({ workflow, id, force })
+    const { Cancel, Show } = yield* Workflows.client
+    const wasCancelled = (yield* Show({ workflow, id })).state === "cancelled"
+    yield* Cancel({ workflow, id, force })
     yield* print(
       { workflow, id },
-      force
+      wasCancelled
+        ? "the execution was cancelled already"
+        : force
         ? "the execution is cancelled, without its compensations"
-        : "the execution is told to cancel: it ends once a runner has run its compensations",
+        : "the execution is told to cancel: a runner waits for its running activities, and then runs its compensations. " +
+          "To end it at once without them, add --force",
     )
   }),
   purge: (doomed) => Effect.flatMap(Workflows.client, ({ Purge }) => Purge(withWorkflow(doomed))),

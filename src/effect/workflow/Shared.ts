@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { type Duration, Effect, type Scope } from "effect"
+import { type Duration, Effect, Formatter, type Scope } from "effect"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
 import { leaseMsOf, msOf } from "../../services/stores/time.ts"
 import { usualKeptMs } from "../../services/stores/workflow/endings.ts"
@@ -49,7 +49,9 @@ export const make = Effect.fnUntraced(
     const { concurrency = 10_000, lease = "35 seconds", retention = usualKeptMs, terminationTimeout = "15 seconds" } =
       options
     if (!(concurrency >= 1 && (Number.isInteger(concurrency) || concurrency === Infinity))) {
-      return yield* Effect.die(new RangeError(`"concurrency" is ${concurrency}: set a whole number from 1 on`))
+      return yield* Effect.die(
+        new RangeError(`"concurrency" is ${Formatter.format(concurrency)}: set a whole number from 1 on`),
+      )
     }
     const keptMs = yield* msOf("retention", retention)
     if (keptMs < leastKeptMs) {

@@ -3,7 +3,20 @@
  *
  * @module
  */
-import { Clock, Context, Duration, Effect, Layer, PubSub, Random, type Scope, Stream, SubscriptionRef } from "effect"
+import {
+  Clock,
+  Context,
+  Duration,
+  Effect,
+  Formatter,
+  Layer,
+  Option,
+  PubSub,
+  Random,
+  type Scope,
+  Stream,
+  SubscriptionRef,
+} from "effect"
 import { NodeId } from "../../model/NodeId.ts"
 import { Deadlines } from "../../internal/time/Deadlines.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
@@ -68,6 +81,10 @@ export const make: (
     transports,
     { cluster, isFirstNearest = false, metrics = false, timeout = "10 seconds", transportTo } = {},
   ) {
+    if (Option.isNone(Duration.fromInput(timeout))) {
+      const problem = `"timeout" is ${Formatter.format(timeout)}: set a duration, such as "10 seconds"`
+      return yield* Effect.die(new RangeError(problem))
+    }
     releaseAsyncResources()
     const clock = yield* Clock.Clock
     const { after } = yield* Timers

@@ -24,7 +24,7 @@ const shortestLeaseMs = 100
 export const msOf = (option: string, given: Duration.Input): Effect.Effect<number> => {
   const duration = Option.getOrUndefined(Duration.fromInput(given))
   return duration === undefined || Number.isNaN(given) || Duration.isNegative(duration)
-    ? Effect.die(new RangeError(`"${option}" is ${Formatter.format(given)}: set a duration, such as "35 seconds"`))
+    ? Effect.die(new RangeError(`"${option}" is ${Formatter.format(given)}: set a duration, such as "2 minutes"`))
     : Effect.succeed(toMs(duration))
 }
 
