@@ -205,7 +205,9 @@ it.effect(
     const quotes = '"'.repeat(400_000)
     yield* run(offer(quotes, { id: "quotes" }))
     expect((yield* run(take())).startsWith(`${quotes} #1`)).toBe(true)
-    expect((yield* Effect.flip(run(offer("x".repeat(1_200_000), { id: "large" })))).message).toContain("1048576")
+    expect((yield* Effect.flip(run(offer("x".repeat(1_200_000), { id: "large" })))).message).toMatch(
+      /job of queue "jobs".*a call carries at most 1 MiB/,
+    )
   }),
 )
 

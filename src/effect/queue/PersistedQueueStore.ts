@@ -7,14 +7,16 @@ import { Cause, type Duration, Effect, Exit, Layer, Predicate, RcMap, Semaphore 
 import { PersistedQueue } from "effect/persistence"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
-import { type Failure, nameOf, type Outcome, reasonLength } from "../../services/stores/queue/procedures.ts"
+import { type Failure, isDurable, nameOf, type Outcome, reasonLength } from "../../services/stores/queue/procedures.ts"
 import { Queues } from "../../services/stores/queue/service.ts"
 import { sweptRows } from "../../services/stores/rows.ts"
 import { leaseMsOf, toMs } from "../../services/stores/time.ts"
 import { insist, orOlder, untilClosed } from "../calls.ts"
 import { keepRenewing } from "../renewing.ts"
 import * as Signals from "../Signals.ts"
+import { offerFor } from "../workflow/jobs.ts"
 import { withinLimit } from "../workflow/json.ts"
+import { currentRun } from "../workflow/Run.ts"
 
 /** The options of the store. */
 export interface Options {
@@ -89,19 +91,22 @@ const make = Effect.fnUntraced(function* ({ lease = "2 minutes" }: Options) {
     Effect.repeat(queues.Sweep({ ended, ageMs: toMs(age) }), { while: (swept) => swept === sweptRows })
 
   return PersistedQueue.PersistedQueueStore.of({
-    offer: ({ deduplicate, delay, element, id, isCustomId, name }) => {
-      const offered = {
-        queue: name,
-        id,
-        isNamed: isCustomId,
-        json: JSON.stringify(element ?? null),
-        delayMs: toMs(delay ?? 0),
-        replacesEnded: deduplicate === "untilExecuted",
+    offer: ({ deduplicate, delay, element, id, isCustomId: isNamed, name: queue }) => {
+      const json = JSON.stringify(element ?? null)
+      const add = (replacesEnded: boolean) => {
+        const offered = { queue, id, isNamed, json, delayMs: toMs(delay ?? 0), replacesEnded }
+        return orOlder(queues.Add(offered), () => Effect.as(queues.Offer(offered), false))
       }
-      const add = orStoreError(orOlder(queues.Add(offered), () => queues.Offer(offered)))
-      if (!name.startsWith("DurableQueue/")) return add
+      const measure = () => withinLimit(json, { what: `a job of queue "${queue}"`, beside: [queue, id] })
+      const plain = add(deduplicate === "untilExecuted").pipe(
+        Effect.tapErrorTag("Rejected", () => Effect.catchDefect(measure(), Effect.fail)),
+        Effect.asVoid,
+        orStoreError,
+      )
+      if (!isDurable(queue)) return plain
       // A workflow repeats an offer that fails for ever. A defect ends it.
-      return Effect.andThen(withinLimit(offered.json, { what: `a job of queue "${name}"`, beside: [name, id] }), add)
+      const offer = Effect.flatMap(currentRun, (run) => run === undefined ? plain : offerFor(run, { queue, id }, add))
+      return Effect.andThen(measure(), offer)
     },
     take: Effect.fnUntraced(function* (taker) {
       const ready = yield* poll(taker)

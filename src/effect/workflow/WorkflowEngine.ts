@@ -6,6 +6,7 @@
 import { Effect, Exit, Layer, Option } from "effect"
 import { type Workflow, WorkflowEngine } from "effect/workflow"
 import { type ReplicatedClient, Unavailable } from "../../replicated/mod.ts"
+import { isDurable } from "../../services/stores/queue/procedures.ts"
 import { keyOf } from "../../services/stores/rows.ts"
 import { toMs } from "../../services/stores/time.ts"
 import { type Interruption, signal, stepName, type Trace } from "../../services/stores/workflow/Execution.ts"
@@ -104,7 +105,9 @@ const deferring = ({ group }: Shared.Shared): Part<"deferredResult" | "deferredD
     // A run that is lost must not decide a race.
     const run = yield* runOf(execution)
     const ticket = run?.lease.ticket ?? null
-    const place = { what: `the value of deferred "${deferredName}"`, beside: [execution, name] }
+    const isJob = isDurable(deferredName)
+    const what = `${isJob ? "the result of job" : "the value of deferred"} "${deferredName}"`
+    const place = { what, beside: [execution, name] }
     const resolve = (json: string) =>
       ask(
         orOlder(group.Resolve({ execution, name, json, ticket }), () =>
@@ -113,7 +116,6 @@ const deferring = ({ group }: Shared.Shared): Part<"deferredResult" | "deferredD
     const written = yield* Effect.exit(Json.ofDeferreds.write(exit, place))
     if (Exit.isSuccess(written)) return yield* run?.replay.step(resolve(written.value)) ?? resolve(written.value)
     // A value that is too long leaves the deferred open for a shorter one. But nobody will send one for a job or a race.
-    const isJob = deferredName.startsWith("DurableQueue/")
     if (isJob || ticket !== null) yield* resolve(yield* Json.ofActivities.write(written, place))
     if (!isJob) yield* written
   }),

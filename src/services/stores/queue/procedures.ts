@@ -12,6 +12,9 @@ import { Millis } from "../time.ts"
 /** A node is full, so the reason of a failure is not kept. `Settle` ends the attempt without one. */
 export class NoRoom extends Schema.TaggedError<NoRoom>()("NoRoom", {}) {}
 
+/** Whether a queue, or a deferred, is one that Effect's `DurableQueue` has made for workflows. */
+export const isDurable = (name: string): boolean => name.startsWith("DurableQueue/")
+
 /** Names a job in a log. */
 export const nameOf = (queue: string, id: string): string =>
   `job ${JSON.stringify(id)} of queue ${JSON.stringify(queue)}`
@@ -47,7 +50,8 @@ const taking = <Json extends Schema.Top>(json: Json) => ({
 })
 
 export const Procedures = RpcGroup.make(
-  Rpc.make("Add", offering(Embedded)),
+  // Says whether a completed job has the id, so that nothing was added.
+  Rpc.make("Add", { ...offering(Embedded), success: Schema.Boolean }),
   Rpc.make("Claim", taking(Embedded)),
   Rpc.make("Renew", { payload: { tickets: Schema.Array(ticket), leaseMs: Millis } }),
   Rpc.make("Settle", { payload: { ticket, outcome: Outcome } }),

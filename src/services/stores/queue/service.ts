@@ -8,11 +8,11 @@
 import { Clock, Schema } from "effect"
 import * as Table from "../../../model/Table.ts"
 import { ReplicatedService } from "../../../replicated/mod.ts"
-import { letIn } from "../letIn.ts"
+import { fromReserve, letIn } from "../letIn.ts"
 import { sweep } from "../rows.ts"
 import * as Admin from "./admin.ts"
 import { Elements, State, store } from "./Element.ts"
-import { NoRoom, Procedures } from "./procedures.ts"
+import { isDurable, NoRoom, Procedures } from "./procedures.ts"
 import { gauges } from "./tallies.ts"
 import { release } from "./transitions.ts"
 import { handlers } from "./working.ts"
@@ -45,6 +45,8 @@ export const Queues = ReplicatedService.make("EffectQueues", {
   },
   gauges,
   whenFull: {
+    // The job of an execution is work that is under way.
+    Add: (asked, full) => isDurable(asked.queue) ? fromReserve(asked, full) : ReplicatedService.unavailable,
     Claim: letIn,
     Take: letIn,
     Renew: letIn,

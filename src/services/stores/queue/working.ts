@@ -25,11 +25,14 @@ const countLostLease = counter("synod_queue_lost_leases_total", "Jobs that were 
 /** The most elements without attempts that one call gives up. */
 const mostGivenUp = 100
 
-const offer: Handler<"Add" | "Offer"> = function* (state, { delayMs, replacesEnded, ...offered }, call) {
+function* add(...[state, { delayMs, replacesEnded, ...offered }, call]: Parameters<Handler<"Add">>) {
   const known = find(state.elements, keyOf(offered.queue, offered.id))
-  if (known !== undefined && !(replacesEnded && "atMs" in known.stage)) return [state, undefined]
+  if (known !== undefined && !(replacesEnded && "atMs" in known.stage)) {
+    return [state, known.stage._tag === "Completed", []] as const
+  }
   const element = enqueue(state.elements, { ...offered, order: state.offers, attempts: 0 }, delayMs, yield* nowOf(call))
-  return store({ ...state, offers: state.offers + 1 }, element)
+  const [next, , filled] = store({ ...state, offers: state.offers + 1 }, element)
+  return [next, false, filled] as const
 }
 
 /** Takes a ready element from the worker whose lease has run out, if there is one. */
@@ -79,8 +82,11 @@ function* settle(state: State, element: Element, outcome: Outcome, now: Now) {
 }
 
 export const handlers: ReplicatedService.Handlers<Rpcs, State, string> = {
-  Add: offer,
-  Offer: offer,
+  Add: add,
+  *Offer(...asked) {
+    const [next, , filled] = yield* add(...asked)
+    return [next, undefined, filled]
+  },
   Claim: take,
   Take: take,
   *Renew(state, { leaseMs, tickets }, call) {

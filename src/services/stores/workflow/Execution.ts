@@ -68,6 +68,8 @@ export const Execution = Schema.Struct({
   trace: Schema.optionalKey(Trace),
   /** How many runners in a row have lost it or given it up, without saving a step. */
   setbacks: Schema.optionalKey(Schema.Number),
+  /** When an operator last started it over, or one of its ancestors. */
+  retriedMs: Schema.optionalKey(Schema.Number),
   /** The latest setback or failure, in words. */
   problem: Schema.optionalKey(Schema.String),
   stage: Schema.Union([

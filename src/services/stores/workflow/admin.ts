@@ -13,7 +13,7 @@ import { Embedded } from "../Embedded.ts"
 import { find, keyOf, sweptRows, without } from "../rows.ts"
 import { Millis } from "../time.ts"
 import { pageOf } from "./answers.ts"
-import { abort, clear } from "./endings.ts"
+import { abort, clear, startOver } from "./endings.ts"
 import { ageMsOf, type Execution, keyOfStep, type State, statusOf } from "./Execution.ts"
 import { withoutSetbacks } from "./leases.ts"
 import { ExecutionNotFound, Status, WrongExecutionState } from "./operators.ts"
@@ -159,7 +159,7 @@ export const handlers: ReplicatedService.Handlers<RpcGroup.Rpcs<typeof Procedure
     if (execution.payload === "") {
       return yield* refuse("an older version did not keep its payload; purge it, and execute it again")
     }
-    return answering(clear(state, { ...fresh, interruption: "none" }, true, nowMs), undefined)
+    return answering(startOver(state, execution, nowMs, nowMs), undefined)
   },
   *Cancel(state, { force = false, ...asked }) {
     const { execution, nowMs, refuse, summary } = yield* lookUp(state, asked)

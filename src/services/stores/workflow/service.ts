@@ -12,13 +12,24 @@ import { fromReserve, letIn, whileReserveIsAmple } from "../letIn.ts"
 import { find, fitting, keyOf } from "../rows.ts"
 import * as Admin from "./admin.ts"
 import { assignedLength, assignmentOf, newsOf, pageOf, resultOf } from "./answers.ts"
-import { clear, end, tidy } from "./endings.ts"
+import { clear, end, renewChild, tidy } from "./endings.ts"
 import { type Execution, initial, keyOfStep, signal, State } from "./Execution.ts"
 import { countFailure, extended, fence, heldBy, lapse, noteLoss, postpone, take, withoutSetbacks } from "./leases.ts"
 import * as Older from "./older.ts"
 import { Procedures } from "./procedures.ts"
 import { gauges } from "./tallies.ts"
-import { answering, complete, enqueue, fire, hasReady, type Moved, resume, start, store } from "./transitions.ts"
+import {
+  andThen,
+  answering,
+  complete,
+  enqueue,
+  fire,
+  hasReady,
+  type Moved,
+  resume,
+  start,
+  store,
+} from "./transitions.ts"
 
 /** Moves on an execution whose time has come. */
 const expire = Effect.fnUntraced(function* (state: State, execution: Execution): Effect.fn.Return<Moved> {
@@ -58,8 +69,10 @@ export const Workflows = ReplicatedService.make("EffectWorkflows", {
     *Execute(state, { parent, ...asked }) {
       const above = parent === null ? undefined : find(state.executions, parent)
       const placed = above === undefined ? asked : { ...asked, depth: (above.depth ?? 0) + 1 }
-      const moved = start(state, placed, parent, yield* Clock.currentTimeMillis)
-      return answering(moved, resultOf(moved[0], keyOf(asked.workflow, asked.id)))
+      const [key, nowMs] = [keyOf(asked.workflow, asked.id), yield* Clock.currentTimeMillis]
+      const renewed: Moved = above === undefined ? [state, []] : renewChild(state, key, above, nowMs)
+      const moved = andThen(renewed, (next) => start(next, placed, parent, nowMs))
+      return answering(moved, resultOf(moved[0], key))
     },
     *ReadResult(state, { key }) {
       return [state, resultOf(state, key)]
