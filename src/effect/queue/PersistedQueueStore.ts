@@ -76,10 +76,9 @@ const make = Effect.fnUntraced(function* ({ lease = "2 minutes" }: Options) {
     yield* Effect.addFinalizer((exit) =>
       report(queues, taker, taken, exit).pipe(
         Effect.timeout(leaseMs),
-        Effect.ignore({
-          log: "Warn",
-          message: `${nameOf(taker.name, taken.id)} may run again: its outcome was not confirmed`,
-        }),
+        Effect.catch((error) =>
+          Effect.logWarning(`${nameOf(taker.name, taken.id)} may run again: its outcome was not confirmed`, error)
+        ),
         Effect.ensuring(Effect.sync(() => held.delete(taken.ticket))),
       )
     )
