@@ -19,8 +19,10 @@ export const offerFor = <E extends Error>(
   add: (replacesEnded: boolean) => Effect.Effect<boolean, E>,
 ): Effect.Effect<void> =>
   run.unlessLost(Effect.gen(function* () {
-    const [{ lease }, result] = [run, stepName.deferred(`${queue}/${id}`)]
-    if (lease.steps.has(result) || !(yield* lease.call(add(false)))) return
-    if ((yield* lease.call(lease.group.ReadStep({ execution: lease.key, name: result }))) !== null) return
-    yield* lease.call(add(true))
+    const [{ lease }, deferred] = [run, stepName.deferred(`${queue}/${id}`)]
+    if (lease.steps.has(deferred)) return
+    const wasCompleted = yield* lease.call(add(false))
+    if (!wasCompleted) return
+    yield* lease.lookUp(deferred)
+    if (!lease.steps.has(deferred)) yield* lease.call(add(true))
   }))

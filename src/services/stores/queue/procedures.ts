@@ -50,7 +50,7 @@ const taking = <Json extends Schema.Top>(json: Json) => ({
 })
 
 export const Procedures = RpcGroup.make(
-  // Says whether a completed job has the id, so that nothing was added.
+  // Returns true if it added nothing because a completed job has this id.
   Rpc.make("Add", { ...offering(Embedded), success: Schema.Boolean }),
   Rpc.make("Claim", taking(Embedded)),
   Rpc.make("Renew", { payload: { tickets: Schema.Array(ticket), leaseMs: Millis } }),

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Schema } from "effect"
+import { Schema, Struct } from "effect"
 import { unchecked } from "../../../model/storable/Storable.ts"
 import * as Table from "../../../model/Table.ts"
 import { keyOf } from "../rows.ts"
@@ -68,7 +68,7 @@ export const Execution = Schema.Struct({
   trace: Schema.optionalKey(Trace),
   /** How many runners in a row have lost it or given it up, without saving a step. */
   setbacks: Schema.optionalKey(Schema.Number),
-  /** When an operator last started it over, or one of its ancestors. */
+  /** When an operator last retried it or one of its ancestors, after a failure. */
   retriedMs: Schema.optionalKey(Schema.Number),
   /** The latest setback or failure, in words. */
   problem: Schema.optionalKey(Schema.String),
@@ -92,6 +92,9 @@ export const Execution = Schema.Struct({
   ]),
 })
 export type Execution = typeof Execution.Type
+
+/** An execution that has made progress. */
+export const withoutSetbacks = (execution: Execution): Execution => Struct.omit(execution, ["setbacks", "problem"])
 
 /** How the results of successes begin, for those that do not say whether they have failed. */
 const success = '{"_tag":"Complete","exit":{"_tag":"Success"'

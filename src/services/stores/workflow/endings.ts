@@ -6,7 +6,7 @@
 import { Iterable, Struct } from "effect"
 import * as Table from "../../../model/Table.ts"
 import { find, keyOf, without } from "../rows.ts"
-import { type Ended, type Execution, signal, type State } from "./Execution.ts"
+import { type Ended, type Execution, signal, type State, withoutSetbacks } from "./Execution.ts"
 import { andThen, announceEnd, enqueue, type Moved, store } from "./transitions.ts"
 
 /** How long a result is kept if no runner says otherwise. */
@@ -80,10 +80,10 @@ export const clear = (state: State, execution: Execution, restarts: boolean, now
 
 /** Starts an execution that has failed from the beginning, because of an operator's retry at `retriedMs`. */
 export const startOver = (state: State, execution: Execution, retriedMs: number, nowMs: number): Moved =>
-  clear(state, { ...Struct.omit(execution, ["setbacks", "problem"]), interruption: "none", retriedMs }, true, nowMs)
+  clear(state, { ...withoutSetbacks(execution), interruption: "none", retriedMs }, true, nowMs)
 
-/** Starts a child over if it had failed before its parent was retried. The parent would only get the old failure again. */
-export const renewChild = (state: State, key: string, { retriedMs }: Execution, nowMs: number): Moved => {
+/** Starts a child over if it failed before its parent was retried. Otherwise the parent would get the old failure again. */
+export const retryChild = (state: State, key: string, { retriedMs }: Execution, nowMs: number): Moved => {
   const child = find(state.executions, key)
   if (retriedMs === undefined || child?.stage._tag !== "Ended") return [state, []]
   const { hasFailed = false, sinceMs = 0 } = child.stage

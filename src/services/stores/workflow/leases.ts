@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Effect, Iterable, Metric, Option, Struct } from "effect"
+import { Effect, Iterable, Metric, Option } from "effect"
 import * as Table from "../../../model/Table.ts"
 import { abort } from "./endings.ts"
 import { type Execution, type Leased, signal, type State } from "./Execution.ts"
@@ -30,9 +30,6 @@ export const extended = (held: Held, nowMs: number): Held => ({
   ...held,
   stage: { ...held.stage, phase: "held", untilMs: nowMs + held.stage.leaseMs },
 })
-
-/** An execution that has made progress. */
-export const withoutSetbacks = (execution: Execution): Execution => Struct.omit(execution, ["setbacks", "problem"])
 
 const counter = (name: string, description: string) => {
   const total = Metric.counter(name, { description, incremental: true })

@@ -12,9 +12,9 @@ import { fromReserve, letIn, whileReserveIsAmple } from "../letIn.ts"
 import { find, fitting, keyOf } from "../rows.ts"
 import * as Admin from "./admin.ts"
 import { assignedLength, assignmentOf, newsOf, pageOf, resultOf } from "./answers.ts"
-import { clear, end, renewChild, tidy } from "./endings.ts"
-import { type Execution, initial, keyOfStep, signal, State } from "./Execution.ts"
-import { countFailure, extended, fence, heldBy, lapse, noteLoss, postpone, take, withoutSetbacks } from "./leases.ts"
+import { clear, end, retryChild, tidy } from "./endings.ts"
+import { type Execution, initial, keyOfStep, signal, State, withoutSetbacks } from "./Execution.ts"
+import { countFailure, extended, fence, heldBy, lapse, noteLoss, postpone, take } from "./leases.ts"
 import * as Older from "./older.ts"
 import { Procedures } from "./procedures.ts"
 import { gauges } from "./tallies.ts"
@@ -70,8 +70,8 @@ export const Workflows = ReplicatedService.make("EffectWorkflows", {
       const above = parent === null ? undefined : find(state.executions, parent)
       const placed = above === undefined ? asked : { ...asked, depth: (above.depth ?? 0) + 1 }
       const [key, nowMs] = [keyOf(asked.workflow, asked.id), yield* Clock.currentTimeMillis]
-      const renewed: Moved = above === undefined ? [state, []] : renewChild(state, key, above, nowMs)
-      const moved = andThen(renewed, (next) => start(next, placed, parent, nowMs))
+      const retried: Moved = above === undefined ? [state, []] : retryChild(state, key, above, nowMs)
+      const moved = andThen(retried, (next) => start(next, placed, parent, nowMs))
       return answering(moved, resultOf(moved[0], key))
     },
     *ReadResult(state, { key }) {
