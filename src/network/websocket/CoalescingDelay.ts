@@ -8,7 +8,7 @@ import type { Timers } from "../../internal/time/Timers.ts"
 import type { Queue } from "./Queue.ts"
 import type { Settings } from "./settings.ts"
 
-/** The longest delay: enough for a dozen round trips with a sync, and a fraction of the time between two heartbeats. */
+/** The longest delay: enough for several commits on a local network. */
 const maxDelayMs = 25
 
 /** A queue of this size need not wait: the cost of its frame is small beside that of its messages. */

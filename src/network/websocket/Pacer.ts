@@ -2,7 +2,7 @@
  * Decides when the work for an incoming frame runs.
  *
  * Roles put their work off until the event loop has read all sockets, so that several frames share one sync. While frames
- * come one at a time, that wait gains nothing. It then makes a put about a twentieth slower.
+ * come one at a time, that wait only costs time.
  *
  * @module
  */
@@ -30,7 +30,7 @@ const afterOutput: Defer = (task) => {
 const enoughScore = 8
 const penalty = 4
 
-/** One frame in so many still waits, which shows whether others would join it. */
+/** Every so often a frame still waits, to find out whether others would join it. */
 const framesPerProbe = 16
 
 /** The most waits that one frame may skip. So a fiber that yields again and again cannot starve the sockets. */
