@@ -4,14 +4,16 @@
  * @module
  */
 import { Context } from "effect"
+import type { Protocol } from "../protocols/Protocol.ts"
 import type { Invariant } from "../replicated/Invariant.ts"
 import type { Application } from "../serve/application/Application.ts"
 import type { Services } from "../serve/services.ts"
 import type { Subject } from "../testing/campaign/Subject.ts"
 
-/** A program's own services, background work and routes, and its invariants and subjects for `simulate`. */
+/** A program's own services, protocols, background work and routes, and its invariants and subjects for `simulate`. */
 export interface Extensions extends Application {
   readonly services: Services
+  readonly protocols?: ReadonlyArray<Protocol>
   readonly invariants?: ReadonlyArray<Invariant> | undefined
   readonly subjects: ReadonlyArray<Subject>
 }

@@ -12,6 +12,7 @@ import * as NodeStdio from "@effect/platform-node-shared/NodeStdio"
 import * as NodeTerminal from "@effect/platform-node-shared/NodeTerminal"
 import { Effect, Layer } from "effect"
 import { unknownOptionIn } from "../internal/options.ts"
+import type { Protocol } from "../protocols/Protocol.ts"
 import type { Invariant } from "../replicated/Invariant.ts"
 import type { Subject } from "../testing/campaign/mod.ts"
 import { leaveAsyncContext } from "../runtime/AsyncContext.ts"
@@ -37,6 +38,8 @@ export interface Options extends Application {
    * none.
    */
   readonly services?: Services
+  /** Protocols besides the ready-made ones. Every command that takes the name of a protocol knows them. Default: none. */
+  readonly protocols?: ReadonlyArray<Protocol>
   /** What `simulate` checks after every entry of the log. Default: none. */
   readonly invariants?: ReadonlyArray<Invariant>
   /**
@@ -66,9 +69,17 @@ export interface Options extends Application {
  */
 export const main = (options: Options = {}): void => {
   if (!isInvoked()) return
-  const { invariants, openRoutes, routes, services = [], singletons, subjects = [] } = options
+  const { invariants, openRoutes, protocols = [], routes, services = [], singletons, subjects = [] } = options
   // Only a warning, because programs that pass further fields have always run.
-  const unknown = unknownOptionIn(options, ["services", "invariants", "subjects", "singletons", "routes", "openRoutes"])
+  const unknown = unknownOptionIn(options, [
+    "services",
+    "protocols",
+    "invariants",
+    "subjects",
+    "singletons",
+    "routes",
+    "openRoutes",
+  ])
   if (unknown !== undefined) process.stderr.write(`main: ${unknown}\n`)
   // The fibers of a node live for as long as it does.
   leaveAsyncContext()
@@ -76,7 +87,7 @@ export const main = (options: Options = {}): void => {
   const problem = problemWithArguments(process.argv.slice(2))
   const ran = problem === undefined ? run(process.argv.slice(2)) : refuse(problem)
   ran.pipe(
-    Effect.provideService(Extensions, { services, invariants, subjects, singletons, routes, openRoutes }),
+    Effect.provideService(Extensions, { services, protocols, invariants, subjects, singletons, routes, openRoutes }),
     Effect.provide(platform),
     NodeRuntime.runMain,
   )

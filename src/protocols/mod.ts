@@ -6,6 +6,7 @@
 export * from "./AtomicCommit.ts"
 export * from "./Consensus.ts"
 export * from "./FailureDetector.ts"
+export * from "./Register.ts"
 export * from "./ReplicatedLog.ts"
 export * from "./Views.ts"
 
@@ -21,8 +22,14 @@ export * as ThreePhaseCommit from "./three-phase-commit/mod.ts"
 export * as PaxosCommit from "./paxos-commit/mod.ts"
 export * as Detectors from "./failure-detector/mod.ts"
 
-// The parts that they share
+// A protocol as a value, which every tool takes
+export type { Claims, LogClaims, Sizes } from "./Claims.ts"
+export type { Protocol } from "./Protocol.ts"
+export * as ConsensusProtocol from "./consensus/ConsensusProtocol.ts"
 export * as LogProtocol from "./log/LogProtocol.ts"
+export * as RegisterProtocol from "./register/RegisterProtocol.ts"
+
+// The parts that protocols share
 export * as LogParts from "./log/mod.ts"
 export * as OrderedLog from "./log/ordered/mod.ts"
 export * as CommitParts from "./commit/mod.ts"

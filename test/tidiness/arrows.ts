@@ -5,14 +5,17 @@ import { importedBy, lineOf, nodesOf, parse } from "./syntax.ts"
 
 const table = "the table in test/tidiness/rooms.ts"
 
-/** The folder of a protocol. All protocols may use `log` and `commit`, which hold their common parts. */
+/** The folder of a protocol. */
 const protocolOf = (path: string): string | undefined => /^src\/protocols\/([^/]+)\//.exec(path)?.[1]
+
+/** The folders with the common parts, which all protocols may use. */
+const common = ["log", "commit", "consensus", "register"]
 
 const isBetweenProtocols = (path: string, target: string): boolean => {
   const [from, to] = [protocolOf(path), protocolOf(target)]
   // The one exception: this file runs the roles of Paxos, so that members can decide their views without a copy of it.
   if (path === "src/protocols/primary-backup/Decree.ts" && to === "paxos") return false
-  return from !== undefined && to !== undefined && to !== from && to !== "log" && to !== "commit"
+  return from !== undefined && to !== undefined && to !== from && !common.includes(to)
 }
 
 const refuse = (room: Room, path: string, specifier: string): { fault: string; cure: string } | undefined => {

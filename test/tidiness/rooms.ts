@@ -37,11 +37,11 @@ export const rooms: ReadonlyArray<Room> = [
   room("network", ["model", "internal/time", "modules of Node"]),
   room("storage", ["model"]),
   room("runtime", ["role", "model", "network", "storage", "internal/time"]),
-  room("protocol layers", protocols, { files: /^src\/protocols\/(.+\/)?(layer|\w+Layer|LogProtocol|mod)\.ts$/ }),
+  room("protocol layers", protocols, { files: /^src\/protocols\/(.+\/)?(layer|\w+Layer|\w*Protocol|mod)\.ts$/ }),
   room("detector role", ["role", "model"], { files: /^src\/protocols\/DetectorRole\.ts$/, pure: true }),
   // Includes what every node does for the clients of a log.
   room("protocol interfaces", ["detector role", ...contracts], {
-    files: /^src\/protocols\/(log\/client\/)?[^/]+\.ts$/,
+    files: /^src\/protocols\/((log\/client\/)?[^/]+|consensus\/Pending)\.ts$/,
     pure: true,
   }),
   room("protocols", ["detector role", "role", "model"], { pure: true }),

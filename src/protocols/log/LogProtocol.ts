@@ -8,6 +8,7 @@ import type { Network } from "../../network/Network.ts"
 import type * as Message from "../../role/Message.ts"
 import type { Role } from "../../role/Role.ts"
 import type { Storage } from "../../storage/Storage.ts"
+import { type LogClaims, usualOfLog } from "../Claims.ts"
 import { ReplicatedLog, type ReplicatedLogService } from "../ReplicatedLog.ts"
 import type { Rules } from "./Action.ts"
 import type { Engine } from "./Engine.ts"
@@ -16,12 +17,8 @@ import type { ReplicaOptions } from "./ReplicaOptions.ts"
 import type { Replaceable } from "./restore.ts"
 
 /** A protocol for a replicated log. */
-export interface LogProtocol extends Protocol {
-  /**
-   * How many members may be without their disks at the same time and still get their votes back, in a cluster of this
-   * size.
-   */
-  readonly disksThatMayBeLost: (members: number) => number
+export interface LogProtocol extends Protocol, LogClaims {
+  readonly kind: "log"
   /**
    * The cell on a replica's disk that holds the latest leadership in which it takes part, such as `Raft.term/`: a round, or a
    * ballot. It is there as soon as the replica has voted.
@@ -39,7 +36,7 @@ export interface LogProtocol extends Protocol {
 
 /** What makes a protocol. */
 export interface Definition<State extends Replaceable, Receives extends Message.Any>
-  extends Pick<LogProtocol, "name" | "disksThatMayBeLost" | "latest" | "leastToElect"> {
+  extends Pick<LogProtocol, "name" | "latest" | "leastToElect">, Partial<LogClaims> {
   readonly makeReplica: (options: ReplicaOptions) => Role<State, Receives>
   readonly rulesOf: (options: ReplicaOptions) => Pick<Rules<State>, "isOrdered" | "ballotOf" | "enter">
 }
@@ -48,7 +45,9 @@ export interface Definition<State extends Replaceable, Receives extends Message.
 export const make = <State extends Replaceable, Receives extends Message.Any>(
   { makeReplica, rulesOf, ...protocol }: Definition<State, Receives>,
 ): LogProtocol => ({
+  ...usualOfLog(protocol),
   ...protocol,
+  kind: "log",
   makeReplica,
   check: (options) => check({ ...protocol, makeReplica }, options),
   make: (options) => makeNode({ ...protocol, makeReplica }, options),

@@ -8,12 +8,7 @@ import { Ballot } from "../../model/Ballot.ts"
 import * as Message from "../../role/Message.ts"
 import { Proposal } from "./Proposal.ts"
 
-/** A client asks its node's proposer to get a value chosen, unless another has been. */
-export interface Propose {
-  readonly _tag: "Propose"
-  readonly value: Schema.Json
-}
-export const Propose: Message.Message<Propose> = Message.make("Propose", { value: Schema.Json })
+export { Decided, Learn, Propose } from "../consensus/messages.ts"
 
 /** Phase 1a: a proposer asks an acceptor to reject every ballot below `ballot` from now on. */
 export interface Prepare {
@@ -59,16 +54,3 @@ export interface Ask {
   readonly _tag: "Ask"
 }
 export const Ask: Message.Message<Ask> = Message.make("Ask", {})
-
-/** Asks a learner for the chosen value. It answers as soon as it knows. */
-export interface Learn {
-  readonly _tag: "Learn"
-}
-export const Learn: Message.Message<Learn> = Message.make("Learn", {})
-
-/** A learner knows the chosen value. It sends this to everybody who asked, and emits it once. */
-export interface Decided {
-  readonly _tag: "Decided"
-  readonly value: Schema.Json
-}
-export const Decided: Message.Message<Decided> = Message.make("Decided", { value: Schema.Json })

@@ -15,6 +15,8 @@ export const viewstamped: LogProtocol.LogProtocol = LogProtocol.make({
   latest: "Viewstamped.view/",
   makeReplica,
   rulesOf,
+  // The first change of view leads to view 1.
+  firstLeader: 1,
   // A member without a disk needs an answer from every other member, so two of them would wait for each other.
   disksThatMayBeLost: (members) => members > 1 ? 1 : 0,
 })

@@ -9,6 +9,7 @@
  * @module
  */
 import { Schema } from "effect"
+import type { FaultClass } from "../../model/FaultClass.ts"
 import { NodeId } from "../../model/NodeId.ts"
 
 const Likelihood = Schema.Finite.check(Schema.isBetween({ minimum: 0, maximum: 1 }))
@@ -154,8 +155,7 @@ export const Fault: Schema.Codec<Fault, unknown> = Schema.Union([
   Schema.TaggedStruct("Collide", lasting),
 ])
 
-/** The class of a fault, from mildest to worst. A protocol that tolerates one class tolerates those before it. */
-export type FaultClass = "crash" | "omission" | "timing" | "response" | "arbitrary"
+export type { FaultClass }
 
 const classes: { readonly [Tag in Fault["_tag"]]: FaultClass } = {
   Crash: "crash",

@@ -1,0 +1,47 @@
+/**
+ * The protocols of this program. Every command finds them here.
+ *
+ * @module
+ */
+import { Effect, Schema } from "effect"
+import type { TaggedErrorClass } from "../internal/TaggedError.ts"
+import { multiPaxos } from "../protocols/multipaxos/layer.ts"
+import { paxos } from "../protocols/paxos/layer.ts"
+import type { Protocol } from "../protocols/Protocol.ts"
+import { raft } from "../protocols/raft/layer.ts"
+import { viewstamped } from "../protocols/viewstamped/layer.ts"
+import { Extensions } from "./Extensions.ts"
+
+/** The protocols that every program has. */
+const readyMade: ReadonlyArray<Protocol> = [paxos, multiPaxos, raft, viewstamped]
+
+/** The ready-made protocols, then the program's own. */
+export const Protocols: Effect.Effect<ReadonlyArray<Protocol>> = Effect.map(
+  Extensions,
+  ({ protocols: own = [] }) => [...readyMade, ...own],
+)
+
+const UnknownProtocolBase: TaggedErrorClass<UnknownProtocol, "UnknownProtocol", {
+  readonly given: Schema.String
+  readonly known: Schema.$Array<Schema.String>
+}> = Schema.TaggedError<UnknownProtocol>()("UnknownProtocol", {
+  given: Schema.String,
+  known: Schema.Array(Schema.String),
+})
+
+/** The program has no protocol of this name. */
+export class UnknownProtocol extends UnknownProtocolBase {
+  override get message(): string {
+    return `this program has no protocol "${this.given}": choose one of ${this.known.join(", ")}, or pass yours to ` +
+      "main({ protocols }) and run that program"
+  }
+}
+
+/** The protocol of this name. */
+export const protocolNamed = (given: string): Effect.Effect<Protocol, UnknownProtocol> =>
+  Effect.flatMap(Protocols, (all) => {
+    const found = all.find(({ name }) => name === given)
+    return found === undefined
+      ? new UnknownProtocol({ given, known: all.map(({ name }) => name) })
+      : Effect.succeed(found)
+  })

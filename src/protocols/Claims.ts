@@ -1,0 +1,87 @@
+/**
+ * What a protocol claims about itself. Every tool draws its faults and judges by these claims.
+ *
+ * @module
+ */
+import type { FaultClass } from "../model/FaultClass.ts"
+
+/** The numbers of members with which a protocol works. */
+export interface Sizes {
+  readonly least: number
+  readonly most: number
+}
+
+/** The claims of every protocol. */
+export interface Claims {
+  /** Default: from 1, without a limit. */
+  readonly sizes: Sizes
+  /** Whether it works with any two quorums that meet, and not only with majorities. Default: true. */
+  readonly flexibleQuorums: boolean
+  /** The classes of faults under which it stays safe. Default: crash, omission and timing. */
+  readonly bears: ReadonlyArray<FaultClass>
+  /** How many members may be gone for good while the others go on, in a cluster of this size. Default: a minority. */
+  readonly nodesThatMayFail: (members: number) => number
+  /**
+   * How many members may be without their disks at the same time and still get their votes back, in a cluster of this
+   * size. Default: none.
+   */
+  readonly disksThatMayBeLost: (members: number) => number
+  /**
+   * Who leads a new cluster: the member at this index, the first one whose election timeout ends (`"elected"`), or
+   * `"nobody"` in a protocol without a leader. Default: `"elected"` for a log, and otherwise `"nobody"`.
+   */
+  readonly firstLeader: number | "elected" | "nobody"
+  /** Whether the others go on without the leader. If not, the first leader must always come back. Default: true. */
+  readonly failOver: boolean
+}
+
+/** The claims of a protocol for a replicated log. */
+export interface LogClaims extends Claims {
+  /** Whether a leader that resigns hands over to another member. Default: like `failOver`. */
+  readonly handOver: boolean
+  /**
+   * How reads are linearizable. `"confirmed"`: the leader asks the others for each one. `"leased"`: it may also hold a
+   * lease. `"none"`: they are not, so no service can run on this log. Default: `"leased"`.
+   */
+  readonly reads: "leased" | "confirmed" | "none"
+}
+
+/** The claims that an author leaves out. */
+export const usual: Claims = {
+  sizes: { least: 1, most: Infinity },
+  flexibleQuorums: true,
+  bears: ["crash", "omission", "timing"],
+  nodesThatMayFail: (members) => Math.floor((members - 1) / 2),
+  disksThatMayBeLost: () => 0,
+  firstLeader: "nobody",
+  failOver: true,
+}
+
+/** The claims that the author of a log leaves out. */
+export const usualOfLog = ({ failOver = true }: Partial<LogClaims>): LogClaims => ({
+  ...usual,
+  firstLeader: failOver ? "elected" : 0,
+  handOver: failOver,
+  reads: "leased",
+})
+
+/** The sizes as they follow "works with": "3 to 5 members". */
+export const formatSizes = ({ least, most }: Sizes): string =>
+  most === Infinity
+    ? `${least} or more members`
+    : least === most
+    ? `exactly ${least} members`
+    : `${least} to ${most} members`
+
+/** Why a protocol cannot run on this many members; `undefined` if it can. */
+export const problemWithSize = (
+  { name, sizes }: Pick<Claims, "sizes"> & { readonly name: string },
+  members: number,
+): string | undefined =>
+  members >= sizes.least && members <= sizes.most
+    ? undefined
+    : `${name} works with ${formatSizes(sizes)}, not with ${members}`
+
+/** The size that is nearest to this one among those with which a protocol works. */
+export const nearestSize = ({ sizes: { least, most } }: Pick<Claims, "sizes">, members: number): number =>
+  Math.min(Math.max(members, least), most)

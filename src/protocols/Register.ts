@@ -1,0 +1,35 @@
+/**
+ * Registers: named values that nodes read, write and swap, without a log.
+ *
+ * @module
+ */
+import { Context, type Effect, Schema } from "effect"
+import type { TaggedErrorClass } from "../internal/TaggedError.ts"
+
+const UnknownOutcomeBase: TaggedErrorClass<UnknownOutcome, "UnknownOutcome", { readonly key: Schema.String }> = Schema
+  .TaggedError<UnknownOutcome>()("UnknownOutcome", { key: Schema.String })
+
+/** The call timed out, or another one got in its way. It may have taken effect, or may still do so. */
+export class UnknownOutcome extends UnknownOutcomeBase {
+  override get message(): string {
+    return `a call on "${this.key}" did not complete, but it may take effect: read the register before you repeat it`
+  }
+}
+
+/** The interface of every protocol for registers. A register starts as `null`, and each one is linearizable. */
+export interface RegisterService {
+  readonly read: (key: string) => Effect.Effect<Schema.Json, UnknownOutcome>
+  readonly write: (key: string, value: Schema.Json) => Effect.Effect<void, UnknownOutcome>
+  /** Writes the value only if the register holds the expected one, and returns whether it did. */
+  readonly compareAndSwap: (
+    key: string,
+    expected: Schema.Json,
+    value: Schema.Json,
+  ) => Effect.Effect<boolean, UnknownOutcome>
+}
+
+const RegisterBase: Context.ServiceClass<Register, "@synod/synod/protocols/Register", RegisterService> = Context
+  .Service<Register, RegisterService>()("@synod/synod/protocols/Register")
+
+/** This node's registers, whatever the protocol. */
+export class Register extends RegisterBase {}

@@ -1,0 +1,35 @@
+/**
+ * A protocol for registers as a value.
+ *
+ * @module
+ */
+import { type Effect, Layer, type Scope } from "effect"
+import type { Network } from "../../network/Network.ts"
+import type { Storage } from "../../storage/Storage.ts"
+import { usual } from "../Claims.ts"
+import { Register, type RegisterService } from "../Register.ts"
+import type { Definition, Options, Refused, Roles } from "../Roles.ts"
+import { make as makeNode } from "./layer.ts"
+
+export type { Definition, Options, Patience, Refused, RoleOptions } from "../Roles.ts"
+export * from "./messages.ts"
+
+/** A protocol behind `Register`. One of its roles receives `Change`, which it answers with `Changed` or `Abandoned`. */
+export interface RegisterProtocol extends Roles {
+  readonly kind: "register"
+  /** Starts a node and returns its `Register`. The node stops with the scope. */
+  readonly make: (options: Options) => Effect.Effect<RegisterService, Refused, Network | Storage | Scope.Scope>
+  /** Starts a node and provides its `Register`. */
+  readonly layer: (options: Options) => Layer.Layer<Register, Refused, Network | Storage>
+}
+
+/** The protocol that these roles speak. */
+export const make = (definition: Definition): RegisterProtocol => {
+  const roles = { ...usual, ...definition }
+  return {
+    ...roles,
+    kind: "register",
+    make: (options) => makeNode(roles, options),
+    layer: (options) => Layer.effect(Register, makeNode(roles, options)),
+  }
+}

@@ -1,0 +1,52 @@
+/**
+ * The roles of a protocol on a node, behind the `Register` interface.
+ *
+ * @module
+ */
+import { Effect, Equal, Option, Random, type Schema, type Scope } from "effect"
+import type { Network } from "../../network/Network.ts"
+import type { Storage } from "../../storage/Storage.ts"
+import { type RegisterService, UnknownOutcome } from "../Register.ts"
+import { type Options, receiverOf, type Refused, type Roles, start } from "../Roles.ts"
+import { Abandoned, Change, Changed, type Operation } from "./messages.ts"
+
+/** Starts a node and returns its `Register`. The node stops when the scope closes. */
+export const make: (
+  protocol: Roles,
+  options: Options,
+) => Effect.Effect<RegisterService, Refused, Network | Storage | Scope.Scope> = Effect.fnUntraced(
+  function* (protocol, options) {
+    const { timeout = "5 seconds" } = options
+    const { node, roles } = yield* start(protocol, options)
+    const proposer = receiverOf(roles, Change({ request: 0, operation: { _tag: "Read" } })).name
+    const waiting = new Map<number, (before: Option.Option<Schema.Json>) => void>()
+    // Answers to the requests of an earlier run may still arrive.
+    let last = yield* Random.nextIntBetween(0, 2 ** 52)
+    const client = yield* node.endpoint({
+      name: "Register",
+      receives: [Changed, Abandoned],
+      onMessage: (answer) =>
+        waiting.get(answer.request)?.(answer._tag === "Changed" ? Option.some(answer.before) : Option.none()),
+    })
+
+    /** Returns the value that the operation found. */
+    const change = (key: string, operation: Operation): Effect.Effect<Schema.Json, UnknownOutcome> =>
+      Effect.suspend(() => {
+        const request = ++last
+        const unknown = () => Effect.fail(new UnknownOutcome({ key }))
+        return Effect.callback<Schema.Json, UnknownOutcome>((resume) => {
+          waiting.set(request, (before) => resume(Option.match(before, { onNone: unknown, onSome: Effect.succeed })))
+          client.send(proposer, key, Change({ request, operation }))
+        }).pipe(
+          Effect.timeoutOrElse({ duration: timeout, orElse: unknown }),
+          Effect.ensuring(Effect.sync(() => waiting.delete(request))),
+        )
+      })
+    return {
+      read: (key) => change(key, { _tag: "Read" }),
+      write: (key, value) => Effect.asVoid(change(key, { _tag: "Write", value })),
+      compareAndSwap: (key, expected, value) =>
+        Effect.map(change(key, { _tag: "CompareAndSwap", expected, value }), Equal.equals(expected)),
+    }
+  },
+)
