@@ -8,6 +8,7 @@ import { purity } from "./purity.ts"
 import type { File, Rule } from "./rule.ts"
 import { size } from "./size.ts"
 import { strictness } from "./strictness.ts"
+import { variants } from "./variants.ts"
 
 /** A file, other files of the tree, and the faults that a rule finds, each as `line: fault`. */
 export interface Case {
@@ -203,6 +204,18 @@ const entriesCases: ReadonlyArray<Case> = [
   ),
 ]
 
+const exported = { path: "deno.json", text: `{ "exports": { "./role": "./src/role/mod.ts" } }` }
+const variant = about(variants, "src/variants/chain/Link.ts")
+
+const variantsCases: ReadonlyArray<Case> = [
+  variant(`import "effect"\nimport "effect/Schema"\nimport "../../role/mod.ts"\nimport "./parts/messages.ts"`),
+  variant(`\nimport type { Role } from "../../role/Role.ts"`, "2: imports src/role/Role.ts, which is no public entry"),
+  variant(`export * from "../../internal/mod.ts"`, "1: imports src/internal/mod.ts, which is no public entry"),
+  variant(`import "../caspaxos/Acceptor.ts"`, "1: imports src/variants/caspaxos/Acceptor.ts, which is no public entry"),
+  variant(`import "sorted-btree"`, "1: imports sorted-btree, which is no public entry"),
+  about(variants, "src/variants/mod.ts")(`export * from "./chain/Link.ts"`),
+].map((one) => ({ ...one, others: [exported] }))
+
 const pinned = about(pins, "deno.json")
 
 const pinsCases: ReadonlyArray<Case> = [
@@ -239,6 +252,7 @@ export const cases: ReadonlyArray<Case> = [
   ...honestyCases,
   ...addressCases,
   ...entriesCases,
+  ...variantsCases,
   ...pinsCases,
   ...versionsCases,
 ]

@@ -1,8 +1,10 @@
-import type { Rule } from "./rule.ts"
+import type { File, Rule } from "./rule.ts"
 
 const configuration = "deno.json"
 
-const exportsOf = (text: string): ReadonlySet<string> => {
+/** The paths of the files that deno.json exports. */
+export const exportedBy = (tree: ReadonlyArray<File>): ReadonlySet<string> => {
+  const text = tree.find((file) => file.path === configuration)?.text ?? `{ "exports": {} }`
   const { exports }: { readonly exports: Record<string, string> } = JSON.parse(text)
   return new Set(Object.values(exports).map((path) => path.replace(/^\.\//, "")))
 }
@@ -11,7 +13,7 @@ const exportsOf = (text: string): ReadonlySet<string> => {
 export const entries: Rule = {
   name: "deno.json exports every mod.ts of src, and nothing else",
   check: (tree) => {
-    const exported = exportsOf(tree.find((file) => file.path === configuration)?.text ?? `{ "exports": {} }`)
+    const exported = exportedBy(tree)
     const entry = new Set(tree.map((file) => file.path).filter((path) => /^src\/(.+\/)?mod\.ts$/.test(path)))
     return [
       ...Array.from(

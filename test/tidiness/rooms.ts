@@ -45,6 +45,8 @@ export const rooms: ReadonlyArray<Room> = [
     pure: true,
   }),
   room("protocols", ["detector role", "role", "model"], { pure: true }),
+  // Of these rooms, only the public entries: see variants.ts.
+  room("variants", ["protocol layers", "role", "model"], { pure: true }),
   room("replicated/wire", ["runtime", "role", "model", "modules of Node"]),
   room("replicated/machine", ["replicated/wire", "protocol interfaces", "runtime", "role", "model", "encodings"], {
     pure: true,
@@ -86,7 +88,15 @@ export const rooms: ReadonlyArray<Room> = [
     "network",
   ]),
   // Programs and adapters. Neither imports the other.
-  room("cli", [...tools("chaos", "campaign", "faults"), "serve", ...services, ...protocols, "trace", "internal"]),
+  room("cli", [
+    ...tools("chaos", "campaign", "faults"),
+    "serve",
+    "variants",
+    ...services,
+    ...protocols,
+    "trace",
+    "internal",
+  ]),
   room("effect", [...tools("campaign", "simulation"), "serve", ...services, ...protocols]),
 ]
 

@@ -8,6 +8,7 @@ import { purity } from "./purity.ts"
 import type { Rule } from "./rule.ts"
 import { size } from "./size.ts"
 import { strictness } from "./strictness.ts"
+import { variants } from "./variants.ts"
 
 /** Rules that nobody has to remember, because a test checks them. */
 export const rules: ReadonlyArray<Rule> = [
@@ -20,6 +21,7 @@ export const rules: ReadonlyArray<Rule> = [
   assertion,
   addresses,
   entries,
+  variants,
   pins,
   versions,
 ]
