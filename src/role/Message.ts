@@ -24,41 +24,52 @@ export interface Message<in out A extends Any> extends Kind<A> {
    * edge. A `_tag` among the fields is ignored, so another type's message can be spread into them.
    */
   (fields: Omit<A, "_tag">): A
+  /** Names the message's type, as in `typeof Prepare.Type`. It has no value at run time. */
+  readonly Type: A
 }
 
 /** The union of these message types. */
 export type Of<Kinds extends ReadonlyArray<Kind>> = Kinds[number]["schema"]["Type"]
 
+/** The Schema of each field of a message or a state. */
+// Not an interface: an interface is not assignable to the fields of `Schema.Struct`, whose keys may be symbols.
+export type Fields = {
+  readonly [field: string]: Schema.Codec<unknown, unknown>
+}
+
+/** The type of a message with this tag and these fields. */
+export type Tagged<Tag extends string, F extends Fields> = { readonly _tag: Tag } & Schema.Struct.Type<F>
+
 /**
- * Defines a message type; name it as in the paper. Annotate the constant with the message's interface, so that the
- * compiler checks the fields against it.
+ * Defines a message type that is written down as an interface too. The compiler checks the fields against it. An export
+ * of a package on JSR needs this form, since it must state its type.
+ */
+export function make<A extends Any = never>(
+  tag: NoInfer<A["_tag"]>,
+  fields: NoInfer<{ readonly [K in Exclude<keyof A, "_tag">]-?: Schema.Codec<A[K], unknown> }>,
+): Message<A>
+/**
+ * Defines a message type; name it as in the paper. Its type follows from the fields: `typeof Prepare.Type`.
  *
  * @example
  * ```ts
  * import { Ballot, Message } from "@synod/synod/role"
  *
- * interface Prepare {
- *   readonly _tag: "Prepare"
- *   readonly ballot: Ballot.Ballot
- * }
- * const Prepare: Message.Message<Prepare> = Message.make("Prepare", { ballot: Ballot.Ballot })
+ * const Prepare = Message.make("Prepare", { ballot: Ballot.Ballot })
  *
- * Prepare({ ballot: Ballot.zero })
+ * const prepare: typeof Prepare.Type = Prepare({ ballot: Ballot.zero })
  * ```
  */
-export const make = <A extends Any>(
-  tag: A["_tag"],
-  fields: { readonly [K in Exclude<keyof A, "_tag">]-?: Schema.Codec<A[K], unknown> },
-): Message<A> => {
-  const construct = (values: Omit<A, "_tag">) => {
+export function make<const Tag extends string, F extends Fields>(tag: Tag, fields: F): Message<Tagged<Tag, F>>
+export function make(tag: string, fields: Fields): Kind {
+  const construct = (values: object): Any => {
     // The tag comes first when the message is stored or sent.
     const message = { _tag: tag, ...values }
     message._tag = tag
-    // TypeScript cannot see that the tag and the checked fields together make up `A`.
-    return message as A
+    return message
   }
   const schema: Schema.Top = Schema.TaggedStruct(tag, fields)
-  return Object.assign(construct, { tag, schema: schema as Schema.Codec<A, unknown> })
+  return Object.assign(construct, { tag, schema: schema as Schema.Codec<Any, unknown> })
 }
 
 /**

@@ -80,12 +80,9 @@ interface ModeHandlers<State, Next, Receives extends Message.Any, M, T extends s
 }
 
 /** The fields of a state, each with its Schema. */
-// Not an interface: an interface is not assignable to the fields of `Schema.Struct`, whose keys may be symbols.
-export type Fields = {
-  readonly [field: string]: Schema.Codec<unknown, unknown>
-}
+export type Fields = Message.Fields
 
-/** The type of a state with these fields. */
+/** The type of a state with these fields: `Role.StateOf<typeof fields>`. */
 export type StateOf<F extends Fields> = { readonly [K in keyof F]: F[K]["Type"] }
 
 /** The definition that `Role.make` takes. */
@@ -198,16 +195,8 @@ const modeOf = (state: object): string => (state as { readonly mode: Message.Any
  * import { Message, reply, Role } from "@synod/synod/role"
  * import { Schema } from "effect"
  *
- * interface Ping {
- *   readonly _tag: "Ping"
- * }
- * const Ping: Message.Message<Ping> = Message.make("Ping", {})
- *
- * interface Pong {
- *   readonly _tag: "Pong"
- *   readonly count: number
- * }
- * const Pong: Message.Message<Pong> = Message.make("Pong", { count: Schema.Int })
+ * const Ping = Message.make("Ping", {})
+ * const Pong = Message.make("Pong", { count: Schema.Int })
  *
  * // Answers each Ping with the number of Pings so far, and remembers that number across crashes.
  * const Counter = Role.make("Counter", {
