@@ -5,17 +5,29 @@
  */
 import { availableParallelism } from "node:os"
 import { Effect, Option, Schema, Stdio } from "effect"
-import { Campaign, Coverage, Finding, Plan, shrink, Team, Verdict, withNodeCount } from "../testing/campaign/mod.ts"
+import {
+  Campaign,
+  Coverage,
+  Finding,
+  Plan,
+  shrink,
+  type Subject,
+  Team,
+  Verdict,
+  withNodeCount,
+} from "../testing/campaign/mod.ts"
 import { endOf, isIdle } from "../testing/campaign/shrink.ts"
 import { Schedule } from "../testing/faults/Schedule.ts"
 import { counted } from "../internal/counted.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { write } from "../internal/files.ts"
+import * as Claims from "../protocols/Claims.ts"
 import { Extensions } from "./Extensions.ts"
 import { print } from "./output.ts"
 import * as Progress from "./progress.ts"
 import * as Self from "./self.ts"
-import { nameOn, problemWithInvariants, subjectName, Subjects } from "./subjects.ts"
+import { Protocols } from "./protocols.ts"
+import { Choice, nameOn, problemWithInvariants, subjectName, Subjects } from "./subjects.ts"
 
 /** How long to search for the smallest schedule. A day may take many seconds, and the search tries some hundreds. */
 const searchMs = 180_000
@@ -70,15 +82,44 @@ export const checkTogether = (
     : new Contradiction({ problem: `--seed repeats a single day: remove ${idle.join(", ")}` })
 }
 
-const chosen = Effect.fnUntraced(function* ({ nodes, protocol, service, trace }: Options) {
+/** The subject that tests a service on a protocol. It fails with the reason if there is none. */
+const serviceOn = Effect.fnUntraced(function* (service: Subject, protocol: Subject, all: ReadonlyArray<Subject>) {
+  if (service.protocol?.name === protocol.name) return service
+  const refuse = (reason: string) =>
+    new Contradiction({ problem: `${service.name} cannot be simulated on ${protocol.name}: ${reason}` })
+  const value = (yield* Protocols).find(({ name }) => name === protocol.name)
+  if (value === undefined) {
+    return yield* refuse("that is only a subject. If it is a protocol for a log, pass it to main({ protocols })")
+  }
+  if (value.kind !== "log") return yield* refuse(`a service needs a log, and that is a ${value.kind} protocol`)
+  if (value.reads === "none") return yield* refuse("a service needs linearizable reads, and that protocol claims none")
+  if (service.protocol !== undefined) {
+    return yield* refuse(`it runs on ${service.protocol.name}; name the service alone`)
+  }
+  const found = all.find(({ name }) => name === nameOn(service.name, value.name))
+  return found ?? (yield* refuse("its subject chooses the protocol itself; make it with ofService"))
+})
+
+/** The subjects that the flags name, or the usual ones. */
+const named = Effect.fnUntraced(function* (options: Options) {
+  const { all, usual } = yield* Choice
+  const find = (kind: Subject["kind"], name: string) => {
+    const found = all.find((subject) => subject.kind === kind && subject.name === subjectName(name, all))
+    return found === undefined
+      ? Team.find(usual.filter((subject) => subject.kind === kind), name)
+      : Effect.succeed(found)
+  }
+  const protocol = Option.isSome(options.protocol) ? yield* find("protocol", options.protocol.value) : undefined
+  const service = Option.isSome(options.service) ? yield* find("service", options.service.value) : undefined
+  if (protocol === undefined) return service === undefined ? usual : [service]
+  return service === undefined ? [protocol] : [protocol, yield* serviceOn(service, protocol, all)]
+})
+
+const chosen = Effect.fnUntraced(function* (options: Options) {
+  const { nodes, trace } = options
   const problem = problemWithInvariants(yield* Extensions)
   if (problem !== undefined) return yield* new Contradiction({ problem })
-  const all = yield* Subjects
-  const onProtocol = Option.map(service, (name) => subjectName(nameOn(name, Option.getOrUndefined(protocol)), all))
-  const named = Object.entries({ protocol, service: onProtocol }).flatMap(([kind, name]) =>
-    Option.isSome(name) ? [Team.find(all.filter((subject) => subject.kind === kind), name.value)] : []
-  )
-  const subjects = named.length === 0 ? all : yield* Effect.all(named)
+  const subjects = yield* named(options)
   if (Option.isSome(trace) && subjects.length > 1) {
     const problem = `--trace writes a single file, but there are ${subjects.length} protocols and services: ` +
       "choose one with --protocol or --service"
@@ -119,6 +160,10 @@ const showProgress = (progress: Progress.Report) => (standing: Campaign.Standing
     progress(standingInWords(standing)),
   )
 
+/** A day may fail only because its protocol claims more than it can do. */
+const claimsOf = ({ setup: { nodes }, subject: { protocol } }: Plan.Plan): ReadonlyArray<string> =>
+  protocol === undefined ? [] : [`claims of ${protocol.name}: ${Claims.format(protocol, nodes.length)}`]
+
 /** Shrinks the schedule of a failed day, writes its trace, and explains how to repeat it. */
 const report = Effect.fnUntraced(
   function* (failed: Verdict.Verdict, options: Options & Pick<Campaign.Options, "subjects">, team: Team.Team) {
@@ -153,6 +198,7 @@ const report = Effect.fnUntraced(
         `  but a short day passes: the schedule below has an idle strike that keeps it going until ${atMs} ms`
       ),
       `settings: ${JSON.stringify(verdict.mix)}`,
+      ...claimsOf(plan),
       `Again:   ${again}`,
       untold === undefined ? `Picture: ${picture(file)}` : `No trace: ${untold}`,
     ]
@@ -222,7 +268,11 @@ export const day = Effect.fnUntraced(function* (options: DayOptions) {
       ? yield* traced(trace.value, plan)
       : yield* Team.alone([subject]).live({ ...given, subject: subject.name, seed })
     isWell &&= Verdict.isPassed(verdict)
-    yield* print(verdict, wordsOf(verdict, Option.map(trace, picture), Option.isSome(schedule)))
+    yield* print(
+      verdict,
+      wordsOf(verdict, Option.map(trace, picture), Option.isSome(schedule)) +
+        (Verdict.isPassed(verdict) ? "" : claimsOf(plan).map((line) => `\n${line}`).join("")),
+    )
   }
   return isWell
 })

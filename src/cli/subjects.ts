@@ -4,29 +4,29 @@
  * @module
  */
 import { Effect } from "effect"
+import type { Protocol } from "../protocols/Protocol.ts"
+import { builtIn as inEveryNode } from "../serve/protocols.ts"
+import { builtIn } from "../serve/services.ts"
 import {
   CommitProtocols,
   election,
   keyValue,
   lockServer,
-  multiPaxos,
   ofCommit,
+  ofProtocol,
   ofService,
-  paxos,
+  onProtocol,
   primaryBackup,
   primaryBackupPaxos,
-  raft,
   type Subject,
   views,
-  viewstamped,
 } from "../testing/campaign/mod.ts"
 import { Surroundings } from "../testing/campaign/services/Script.ts"
-import * as Protocols from "../serve/protocols.ts"
-import { builtIn } from "../serve/services.ts"
 import { Extensions } from "./Extensions.ts"
+import { Protocols } from "./protocols.ts"
 
-/** The protocols besides the default one, on which services are tested too: as in `key-value-raft`. */
-const others = Protocols.names.filter((name) => name !== Protocols.defaultName).map((name) => Protocols.byName[name])
+/** The protocol on which a service runs unless another is chosen. */
+const [usual] = inEveryNode
 
 /** A name without its case and hyphens. The subject of the service `KeyValue` is `key-value`. */
 const plain = (name: string): string => name.replaceAll("-", "").toLowerCase()
@@ -38,49 +38,71 @@ export const subjectName = (name: string, subjects: ReadonlyArray<Subject>): str
 }
 
 /** The name of the subject that tests a service on a protocol. */
-export const nameOn = (service: string, protocol: string | undefined): string =>
-  others.some(({ name }) => name === protocol) ? `${service}-${protocol}` : service
+export const nameOn = (service: string, protocol: string): string =>
+  protocol === usual.name ? service : `${service}-${protocol}`
 
-/** The ready-made protocols and services. */
-const readyMade: ReadonlyArray<Subject> = [
-  paxos(),
-  multiPaxos(),
-  raft(),
-  viewstamped(),
-  ...CommitProtocols.all.map((protocol) => ofCommit(protocol)),
-  views(),
-  primaryBackup(),
-  primaryBackupPaxos(),
-  ...[keyValue, lockServer, election].flatMap((service) => [
-    service(),
-    ...others.map((protocol) => service({ protocol })),
-  ]),
-]
+/** A service on each of these protocols that can carry one, as in `key-value-raft`. */
+const onEach = (service: Subject, protocols: ReadonlyArray<Protocol>): ReadonlyArray<Subject> =>
+  protocols.flatMap((protocol) =>
+    service.takesProtocol === true && protocol.kind === "log" && protocol.reads !== "none" && protocol !== usual
+      ? [onProtocol(service, protocol)]
+      : []
+  )
 
-/** The subjects of a program: its own, then its services, then the ready-made ones. Each name appears once. */
-const subjectsOf = (
-  { invariants = [], openRoutes, routes, services, singletons = {}, subjects: own }: Extensions,
-): ReadonlyArray<Subject> => {
-  const ofServices = services.flatMap((service) => {
-    const onDefault = ofService(service)
-    // A service that has its own subject may not pass with random requests.
-    if (own.some(({ name }) => name === onDefault.name)) return []
-    return [onDefault, ...others.map((protocol) => ofService(service, { protocol }))]
-  })
+/** The first subject of each name. */
+const distinct = (subjects: ReadonlyArray<Subject>): ReadonlyArray<Subject> =>
+  subjects.filter(({ name }, index) => subjects.findIndex((other) => other.name === name) === index)
+
+/** What a program can simulate. */
+export interface Choice {
+  /** What `simulate` tests if nothing is named. */
+  readonly usual: ReadonlyArray<Subject>
+  /** Also every service on every protocol. */
+  readonly all: ReadonlyArray<Subject>
+}
+
+/** The subjects of a program: its own, then its services, then the protocols and the ready-made services. */
+export const Choice: Effect.Effect<Choice> = Effect.gen(function* () {
+  const {
+    invariants = [],
+    openRoutes,
+    protocols: ownProtocols = [],
+    routes,
+    services,
+    singletons = {},
+    subjects: own,
+  } = yield* Extensions
+  const protocols = yield* Protocols
+  // A service that has its own subject may not pass with random requests.
+  const lacksOwn = (subject: Subject) => !own.some(({ name }) => name === subject.name)
+  const ofServices = services.map((service) => ofService(service)).filter(lacksOwn)
+  const readyMade = [keyValue(), lockServer(), election()].filter(lacksOwn)
+  const onUsual = (service: Subject) => [service, ...onEach(service, [...inEveryNode, ...ownProtocols])]
+  const usual = [
+    ...own,
+    ...ofServices.flatMap(onUsual),
+    ...ownProtocols.map((protocol) => ofProtocol(protocol)),
+    primaryBackup(),
+    primaryBackupPaxos(),
+    ...protocols.map((protocol) => ofProtocol(protocol)),
+    ...CommitProtocols.all.map((protocol) => ofCommit(protocol)),
+    views(),
+    ...readyMade.flatMap(onUsual),
+  ]
+  const others = [...own, ...ofServices, ...readyMade].flatMap((service) => onEach(service, protocols))
   const application = [
     ...Object.keys(singletons).map((name) => `the singleton "${name}"`),
     ...(routes ?? openRoutes) === undefined ? [] : ["the program's routes"],
   ]
-  const surroundings = { services, invariants, application }
-  const all = [...own, ...ofServices, ...readyMade].map((subject) => ({
+  const surround = (subject: Subject): Subject => ({
     ...subject,
-    draw: Effect.provideService(subject.draw, Surroundings, surroundings),
-  }))
-  return [...new Map(all.toReversed().map((subject) => [subject.name, subject])).values()].toReversed()
-}
+    draw: Effect.provideService(subject.draw, Surroundings, { services, invariants, application }),
+  })
+  return { usual: distinct(usual).map(surround), all: distinct([...usual, ...others]).map(surround) }
+})
 
 /** The subjects that this program can simulate. */
-export const Subjects: Effect.Effect<ReadonlyArray<Subject>> = Effect.map(Extensions, subjectsOf)
+export const Subjects: Effect.Effect<ReadonlyArray<Subject>> = Effect.map(Choice, ({ all }) => all)
 
 /** Names an invariant that is about a service which the program does not run, if there is one. */
 export const problemWithInvariants = ({ invariants = [], services }: Extensions): string | undefined => {

@@ -40,10 +40,11 @@ export interface LogClaims extends Claims {
   /** Whether a leader that resigns hands over to another member. Default: like `failOver`. */
   readonly handOver: boolean
   /**
-   * How reads are linearizable. `"confirmed"`: the leader asks the others for each one. `"leased"`: it may also hold a
-   * lease. `"none"`: they are not, so no service can run on this log. Default: `"leased"`.
+   * How reads are linearizable. `"confirmed"`: the leader asks a quorum, as the common parts of logs do. `"leased"`: it may
+   * also hold a lease. `"custom"`: in a way of the protocol's own. `"none"`: they are not, so no service can run on this log.
+   * Default: `"leased"`.
    */
-  readonly reads: "leased" | "confirmed" | "none"
+  readonly reads: "leased" | "confirmed" | "custom" | "none"
 }
 
 /** The claims that an author leaves out. */
@@ -85,3 +86,14 @@ export const problemWithSize = (
 /** The size that is nearest to this one among those with which a protocol works. */
 export const nearestSize = ({ sizes: { least, most } }: Pick<Claims, "sizes">, members: number): number =>
   Math.min(Math.max(members, least), most)
+
+/** The claims in one line, as an author would write them, for a cluster of this size. */
+export const format = (claims: Claims | LogClaims, members: number): string =>
+  [
+    `bears: ${claims.bears.join(", ")}`,
+    `nodesThatMayFail: ${claims.nodesThatMayFail(members)} of ${members}`,
+    `disksThatMayBeLost: ${claims.disksThatMayBeLost(members)} of ${members}`,
+    `flexibleQuorums: ${claims.flexibleQuorums}`,
+    `failOver: ${claims.failOver}`,
+    ..."reads" in claims ? [`handOver: ${claims.handOver}`, `reads: ${claims.reads}`] : [],
+  ].join("; ")

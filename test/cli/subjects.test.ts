@@ -9,11 +9,11 @@ import { Tally } from "./tally.ts"
 
 it.effect.each(
   [
-    ["KeyValue", undefined, "key-value"],
+    ["KeyValue", "multi-paxos", "key-value"],
     ["KeyValue", "raft", "key-value-raft"],
-    ["Election", undefined, "election"],
-    ["key-value", undefined, "key-value"],
-    ["Nothing", undefined, "Nothing"],
+    ["Election", "multi-paxos", "election"],
+    ["key-value", "multi-paxos", "key-value"],
+    ["Nothing", "multi-paxos", "Nothing"],
   ] as const,
 )(
   "--service %s, on %s, means %s",

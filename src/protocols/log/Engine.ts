@@ -4,6 +4,7 @@
  * @module
  */
 import type { Ballot } from "../../model/Ballot.ts"
+import type { Quorums } from "../../model/Quorum.ts"
 import type { Role } from "../../role/Role.ts"
 import type { Situation } from "../../role/Step.ts"
 import type { Replaceable } from "./restore.ts"
@@ -12,6 +13,8 @@ import type { Replaceable } from "./restore.ts"
 export interface Engine {
   readonly role: Role<Replaceable>
   readonly isOrdered: boolean
+  /** The quorums that the rules count with. Default: those of the settings. */
+  readonly quorums?: Quorums
   /** The latest leadership in which the replica takes part. */
   ballotOf(state: Replaceable, situation: Situation): Ballot
   /** The state of a replica that takes part in this leadership. */

@@ -112,14 +112,17 @@ class Day implements Stage {
     { heal, strike }: Nemesis.Nemesis<unknown>,
   ): Effect.Effect<ReadonlyArray<NodeId>, unknown> {
     return Effect.gen({ self: this }, function* () {
-      const { schedule, setup: { minority } } = this.#plan
+      const { schedule, setup } = this.#plan
+      const { away: mayStayAway = nodes.length - majority(nodes.length).phase1, limits: { needed = [] }, minority } =
+        setup
       const doomed = Schedule.doomed(schedule, nodes)
-      const rank = (node: NodeId) => doomed.includes(node) ? 2 : schedule.faulty.includes(node) ? 1 : 0
+      const rank = (node: NodeId) =>
+        needed.includes(node) ? -1 : doomed.includes(node) ? 2 : schedule.faulty.includes(node) ? 1 : 0
       // A node that lost its disk needs all other nodes before it can vote again. So it is the first to stay away, or
       // no node stays away.
       const order = (yield* Random.shuffle(nodes)).toSorted((a, b) => rank(a) - rank(b))
-      const healed = minority === "recovers too" ? nodes.length - doomed.length : majority(nodes.length).phase1
-      const away = order.splice(healed)
+      const healed = nodes.length - (minority === "recovers too" ? doomed.length : mayStayAway)
+      const away = order.splice(Math.max(healed, needed.length))
       yield* heal(order)
       if (minority === "is down") yield* Effect.forEach(away, crash, all)
       if (minority === "is cut off") yield* strike({ _tag: "Partition", groups: [order] })

@@ -7,6 +7,7 @@ import type { Effect, Scope } from "effect"
 import type * as Draw from "../faults/Draw.ts"
 import type { FaultClass } from "../faults/Fault.ts"
 import type { NodeId } from "../../model/NodeId.ts"
+import type { Protocol } from "../../protocols/Protocol.ts"
 import type { Target } from "../simulation/Nemesis.ts"
 import type { Trace } from "../../trace/mod.ts"
 import type { Situations } from "./Situations.ts"
@@ -21,6 +22,10 @@ export interface Subject {
   readonly bears: ReadonlyArray<FaultClass>
   /** Situations that a campaign should reach. Each one completes the sentence "The campaign has seen …". */
   readonly situations: ReadonlyArray<string>
+  /** The protocol by whose claims its days are drawn and judged, if it has one. */
+  readonly protocol?: Protocol
+  /** Whether it is a service whose `draw` follows `onProtocol`. Default: false. */
+  readonly takesProtocol?: boolean
   /** Draws the sizes, settings and load of a day. */
   readonly draw: Effect.Effect<Setup>
   /** The number of nodes on every day, if `withNodeCount` has fixed it. */
@@ -39,6 +44,8 @@ export interface Setup {
   readonly limits: Omit<Draw.Options, "nodes" | "durationMs" | "bears">
   /** What happens to the minority after the last fault. Nodes that the quorums need do not stay away. */
   readonly minority: Minority
+  /** How many nodes are down or cut off then. None of them is among `limits.needed`. Default: all but a majority. */
+  readonly away?: number
   /**
    * The claimed liveness: every node of a connected majority completes a new operation within this time, in
    * milliseconds.

@@ -1,9 +1,10 @@
 /**
- * What the subjects of logs and services claim. It is only data, so a program can list subjects without loading the
- * simulator.
+ * The situations that the subjects of logs and services should reach, by the claims of their protocol. `sizes.ts` draws
+ * sizes and faults by those claims.
  *
  * @module
  */
+import type { LogClaims } from "../../protocols/Claims.ts"
 import type { Subject } from "./Subject.ts"
 
 /** The situations that a campaign of any protocol for a log should reach. */
@@ -21,6 +22,20 @@ export const clientSituations = [
   "a call retried on another node",
   "a client that lost its connection to a node",
 ] as const
+
+const losesDisks = ({ disksThatMayBeLost, sizes }: LogClaims): boolean =>
+  disksThatMayBeLost(Math.min(Math.max(5, sizes.least), sizes.most)) > 0
+
+/** The situations that only some protocols can reach. */
+const needs: { readonly [situation: string]: (claims: LogClaims) => boolean } = {
+  "a leader that hands over": ({ failOver, handOver }) => failOver && handOver,
+  "a vote lost with a disk and regained": losesDisks,
+  "a read index given": ({ reads }) => reads !== "none",
+}
+
+/** Those of the situations that a protocol with these claims can reach. */
+export const reachable = (claims: LogClaims, situations: ReadonlyArray<string>): ReadonlyArray<string> =>
+  situations.filter((situation) => needs[situation]?.(claims) ?? true)
 
 /** The claims of a service that should also reach these situations. */
 export const serviceClaims = (situations: ReadonlyArray<string>): Omit<Subject, "draw" | "name"> => ({

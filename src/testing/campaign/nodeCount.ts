@@ -6,6 +6,7 @@
 import { Context, Effect, Random, Schema } from "effect"
 import { counted } from "../../internal/counted.ts"
 import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
+import { type Claims, formatSizes, nearestSize } from "../../protocols/Claims.ts"
 import { oneOf } from "./chance.ts"
 import type { Subject } from "./Subject.ts"
 
@@ -19,8 +20,11 @@ export interface Fewest {
   readonly because: string
 }
 
+/** Says why a subject cannot run with this many nodes; `undefined` if it can. */
+type Objection = (nodes: number) => string | undefined
+
 /** Replaces the number of nodes that a seed has drawn. */
-const Choose = Context.Reference<(drawn: number, fewest: Fewest | undefined) => number>("synod/campaign/NodeCount", {
+const Choose = Context.Reference<(drawn: number, objection: Objection) => number>("synod/campaign/NodeCount", {
   defaultValue: () => (drawn) => drawn,
 })
 
@@ -31,7 +35,31 @@ const Choose = Context.Reference<(drawn: number, fewest: Fewest | undefined) => 
 export const drawNodeCount = (
   usual: readonly [number, ...ReadonlyArray<number>],
   fewest?: Fewest,
-): Effect.Effect<number> => Effect.zipWith(Choose, oneOf(...usual), (choose, drawn) => choose(drawn, fewest))
+): Effect.Effect<number> =>
+  Effect.zipWith(
+    Choose,
+    oneOf(...usual),
+    (choose, drawn) =>
+      choose(drawn, (nodes) =>
+        fewest === undefined || nodes >= fewest.nodes
+          ? undefined
+          : `it needs at least ${fewest.nodes}, because ${fewest.because}`),
+  )
+
+/** Like `drawNodeCount`, within the sizes that a protocol claims. */
+export const drawNodeCountWithin = (
+  claims: Pick<Claims, "sizes">,
+  usual: readonly [number, ...ReadonlyArray<number>],
+): Effect.Effect<number> =>
+  Effect.zipWith(
+    Choose,
+    oneOf(...usual),
+    (choose, drawn) =>
+      choose(
+        nearestSize(claims, drawn),
+        (nodes) => nearestSize(claims, nodes) === nodes ? undefined : `it works with ${formatSizes(claims.sizes)}`,
+      ),
+  )
 
 const WrongNodeCountBase: TaggedErrorClass<WrongNodeCount, "WrongNodeCount", {
   readonly subject: Schema.String
@@ -55,14 +83,13 @@ export const withNodeCount: (subject: Subject, nodes: number) => Effect.Effect<S
   .fnUntraced(function* (subject, nodes) {
     const refuse = (problem: string) => new WrongNodeCount({ subject: subject.name, nodes, problem })
     if (!Number.isInteger(nodes) || nodes < 1 || nodes > maxNodes) return yield* refuse(`choose 1 to ${maxNodes}`)
-    const needs: Array<Fewest | undefined> = []
-    const probe = Effect.provideService(subject.draw, Choose, (drawn, fewest) => {
-      needs.push(fewest)
+    const objections: Array<string | undefined> = []
+    const probe = Effect.provideService(subject.draw, Choose, (drawn, objection) => {
+      objections.push(objection(nodes))
       return drawn
     })
     yield* Random.withSeed(probe, subject.name)
-    if (needs.length === 0) return yield* refuse("it chooses its nodes itself; call drawNodeCount in its draw")
-    const unmet = needs.find((fewest) => fewest !== undefined && nodes < fewest.nodes)
-    if (unmet !== undefined) return yield* refuse(`it needs at least ${unmet.nodes}, because ${unmet.because}`)
+    if (objections.length === 0) return yield* refuse("it chooses its nodes itself; call drawNodeCount in its draw")
+    for (const objection of objections) if (objection !== undefined) return yield* refuse(objection)
     return { ...subject, nodeCount: nodes, draw: Effect.provideService(subject.draw, Choose, () => nodes) }
   })

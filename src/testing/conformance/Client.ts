@@ -17,6 +17,13 @@ export class Client {
   readonly #proposed: Array<Schema.Json> = []
   readonly #acknowledged: Array<Decided<number>> = []
 
+  /** Whether the log claims linearizable reads. If not, `read` does nothing. */
+  readonly reads: boolean
+
+  constructor(reads: boolean) {
+    this.reads = reads
+  }
+
   /** The slot after the last acknowledged command. */
   get end(): Slot.Slot {
     return Slot.Slot.make(Math.max(0, ...this.#acknowledged.map(({ slot }) => slot + 1)))
@@ -42,6 +49,7 @@ export class Client {
   /** Asks for a read index, which must cover all acknowledged commands. */
   read(node: Node): Effect.Effect<void, unknown> {
     return Effect.suspend(() => {
+      if (!this.reads) return Effect.void
       const { end } = this
       return Effect.map(retrying(`a read index at ${node.id}`, node.log.readIndex), (slot) => {
         assert.ok(slot >= end, `${node.id} gave the read index ${slot} after slot ${end - 1} was acknowledged`)

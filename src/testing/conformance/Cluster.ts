@@ -117,11 +117,11 @@ export const leaderOf = (nodes: ReadonlyArray<Node>): Effect.Effect<Node, unknow
 
 /** Starts the nodes `a`, `b`, `c` and so on, and waits for a leader. */
 export const start = Effect.fnUntraced(
-  function* (subject: Subject, size: 3 | 5): Effect.fn.Return<Cluster, unknown, Network | Scope.Scope> {
+  function* (subject: Subject, size: number): Effect.fn.Return<Cluster, unknown, Network | Scope.Scope> {
     const faults: Faults = { isolated: null, isUnreliable: false }
     const network = yield* withFaults(faults)
     yield* Effect.provideService(subject.setUp ?? Effect.void, Network, network)
-    const members = Array.from("abcde".slice(0, size), (name) => NodeId.make(name))
+    const members = Array.from({ length: size }, (_, index) => NodeId.make((10 + index).toString(36)))
     const nodes = yield* Effect.forEach(members, (id) => startNode(subject, { ...settings, id, members }, network))
     const leader = yield* leaderOf(nodes)
     const [first, second, ...rest] = nodes.filter((node) => node !== leader)

@@ -4,10 +4,11 @@
  * @module
  */
 import { Effect, References } from "effect"
+import { formatSizes, nearestSize, usual } from "../../protocols/Claims.ts"
 import { Client } from "./Client.ts"
 import * as Cluster from "./Cluster.ts"
 import { scenarios } from "./scenarios.ts"
-import type { Subject } from "./Subject.ts"
+import { has, type Subject } from "./Subject.ts"
 import { inMemory, overWebSockets, type Transport } from "./Transport.ts"
 
 /** A test, to be registered with a test runner. */
@@ -33,13 +34,22 @@ export const tests = (
   subject: Subject,
   transports: ReadonlyArray<Transport> = [inMemory(), overWebSockets],
 ): ReadonlyArray<Test> => {
-  const claimed = scenarios.filter(({ needs }) => !subject.lacks?.some((ability) => ability === needs))
+  const { sizes = usual.sizes } = subject
+  if (sizes.most < 3) {
+    const problem = `the conformance suite needs a leader and two followers, and this log works with ${
+      formatSizes(sizes)
+    }: simulate it instead`
+    return [{ name: "the log can run on three nodes", run: () => Promise.reject(new Error(problem)) }]
+  }
+  const claimed = scenarios
+    .map((scenario) => ({ ...scenario, nodes: nearestSize({ sizes }, scenario.nodes ?? 3) }))
+    .filter(({ needs = [], nodes }) => needs.every((ability) => has(subject, ability, nodes)))
   // Nodes warn of the faults that the tests cause.
   const quietly = Effect.provideService(References.MinimumLogLevel, "Error")
   return transports.flatMap((transport) =>
-    claimed.map(({ name, nodes = 3, run }) => {
+    claimed.map(({ name, nodes, run }) => {
       const test = Effect.gen(function* () {
-        yield* run(yield* Cluster.start(subject, nodes), new Client())
+        yield* run(yield* Cluster.start(subject, nodes), new Client(has(subject, "reads", nodes)))
       })
       return {
         name: `${name} (${transport.name})`,

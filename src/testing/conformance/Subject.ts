@@ -6,12 +6,13 @@
 import type { Duration, Effect, Scope } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
 import type { Network } from "../../network/Network.ts"
+import type { LogClaims } from "../../protocols/Claims.ts"
 import type { Pace } from "../../protocols/log/settings.ts"
 import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
 import type { Storage } from "../../storage/Storage.ts"
 
 /** Something that a correct log may lack. */
-export type Ability = "fail-over" | "hand-over" | "recovery from a lost disk"
+export type Ability = "fail-over" | "hand-over" | "recovery from a lost disk" | "progress without a follower" | "reads"
 
 /** The settings with which a test starts a node. */
 export interface Member {
@@ -25,12 +26,27 @@ export interface Member {
   readonly rejoin: boolean
 }
 
-/** A replicated log under test. Every `LogProtocol` is one. */
-export interface Subject {
+/** A replicated log under test. Every `LogProtocol` is one. Its claims decide which tests it gets. */
+export interface Subject extends Partial<LogClaims> {
   /** Starts a node, which stops with the scope. It must return without waiting for other members. */
   readonly make: (member: Member) => Effect.Effect<ReplicatedLogService, unknown, Network | Storage | Scope.Scope>
-  /** The tests of these abilities are left out. Default: none. */
+  /** The tests of these abilities are left out, whatever it claims. Default: none. */
   readonly lacks?: ReadonlyArray<Ability>
   /** Starts other nodes that the members need, such as a view service. Tests never stop them. Default: none. */
   readonly setUp?: Effect.Effect<unknown, unknown, Network | Scope.Scope>
+}
+
+/** Whether a subject claims an ability on this many nodes. One that is silent about an ability claims it. */
+export const has = (subject: Subject, ability: Ability, nodes: number): boolean => {
+  const { disksThatMayBeLost = () => 1, failOver = true, handOver = true, lacks = [], nodesThatMayFail = () => 1 } =
+    subject
+  const goesOn = nodesThatMayFail(nodes) > 0
+  const claimed: Record<Ability, boolean> = {
+    "fail-over": failOver && goesOn,
+    "hand-over": failOver && handOver,
+    "recovery from a lost disk": disksThatMayBeLost(nodes) > 0 && goesOn,
+    "progress without a follower": goesOn,
+    "reads": subject.reads !== "none",
+  }
+  return claimed[ability] && !lacks.includes(ability)
 }

@@ -15,7 +15,7 @@ export interface Scenario {
   readonly name: string
   /** Default: 3. */
   readonly nodes?: 3 | 5
-  readonly needs?: Ability
+  readonly needs?: ReadonlyArray<Ability>
   readonly run: (cluster: Cluster, client: Client) => Effect.fn.Return<void, unknown>
 }
 
@@ -38,7 +38,7 @@ const answersNothing = Effect.fnUntraced(function* (client: Client, { id, log }:
   const attempts = [Effect.isSuccess(log.propose(client.command())), Effect.isSuccess(log.readIndex)]
   const [wrote, read] = yield* awaiting(`${id} to time out`, Effect.all(attempts, { concurrency: "unbounded" }))
   assert.ok(!wrote, `${id} acknowledged a command while it was cut off`)
-  assert.ok(!read, `${id} gave a read index while it was cut off`)
+  assert.ok(!(read && client.reads), `${id} gave a read index while it was cut off`)
 })
 
 /** All tests. */
@@ -65,6 +65,7 @@ export const scenarios: ReadonlyArray<Scenario> = [{
   },
 }, {
   name: "reads: a read index covers every acknowledged command, also at a node that has missed it",
+  needs: ["reads", "progress without a follower"],
   *run({ faults, followers: [behind], leader, nodes }, client) {
     faults.isolated = behind
     yield* client.write(leader, 3)
@@ -83,7 +84,7 @@ export const scenarios: ReadonlyArray<Scenario> = [{
   },
 }, {
   name: "lost leader: the others report a new one, and keep every acknowledged command",
-  needs: "fail-over",
+  needs: ["fail-over"],
   *run({ followers: [follower], leader, nodes }, client) {
     const successors = Stream.filter(follower.log.leaderChanges, Option.exists((id) => id !== leader.id))
     const reported = yield* Effect.forkChild(Effect.flatMap(Stream.runHead(successors), Effect.fromOption))
@@ -97,7 +98,7 @@ export const scenarios: ReadonlyArray<Scenario> = [{
   },
 }, {
   name: "deposed leader: it gives up what it held alone, and takes its successor's log",
-  needs: "fail-over",
+  needs: ["fail-over"],
   *run({ faults, followers, leader, nodes }, client) {
     yield* client.write(leader)
     faults.isolated = leader
@@ -109,7 +110,7 @@ export const scenarios: ReadonlyArray<Scenario> = [{
   },
 }, {
   name: "hand-over: another node leads after the leader resigns, and no command is lost",
-  needs: "hand-over",
+  needs: ["hand-over"],
   *run({ leader, nodes }, client) {
     yield* client.write(leader)
     const writing = yield* Effect.forkChild(writeAtOnce(client, nodes, 3))
@@ -120,6 +121,7 @@ export const scenarios: ReadonlyArray<Scenario> = [{
   },
 }, {
   name: "catching up: the log goes on without a follower, which then gets what it has missed",
+  needs: ["progress without a follower"],
   *run({ followers: [away], leader, nodes }, client) {
     yield* away.crash
     yield* client.write(leader, 30)
@@ -150,6 +152,7 @@ export const scenarios: ReadonlyArray<Scenario> = [{
   },
 }, {
   name: "snapshots: a node that has missed compacted slots gets the snapshot, and goes on from its end",
+  needs: ["progress without a follower"],
   *run({ faults, followers: [away, other], leader, nodes }, client) {
     faults.isolated = away
     yield* client.write(leader, 10)
@@ -182,7 +185,7 @@ export const scenarios: ReadonlyArray<Scenario> = [{
   },
 }, {
   name: "lost disk: a leader that comes back empty gets the log again, and then its copy counts",
-  needs: "recovery from a lost disk",
+  needs: ["recovery from a lost disk"],
   *run({ followers: [follower, other], leader }, client) {
     yield* client.write(leader, 5)
     yield* leader.crash

@@ -26,6 +26,8 @@ export interface Options {
    * lies.
    */
   readonly canLose: number
+  /** The nodes that are never among them, such as a leader that nobody replaces. Default: none. */
+  readonly needed?: ReadonlyArray<NodeId>
   /** Whether those nodes may have faults that never end. Default: true. */
   readonly canLoseForEver?: boolean
   /** Whether a node can rejoin after losing its disk. */
@@ -94,9 +96,9 @@ const downAtOnce = (down: ReadonlyArray<Strike>, strike: Strike): number => {
 
 /** Draws a schedule; the same random source gives the same schedule. */
 export const schedule = (random: Random.Random, options: Options): Schedule => {
-  const { canLose, canLoseForEver = true, durationMs, maxDown, nodes } = options
+  const { canLose, canLoseForEver = true, durationMs, maxDown, needed = [], nodes } = options
   const dice = new Dice(random)
-  const faulty = dice.shuffled(nodes).slice(0, canLose)
+  const faulty = dice.shuffled(nodes).filter((node) => !needed.includes(node)).slice(0, canLose)
   const mix = mixOf(dice, options)
   const meanMs = dice.spread(durationMs / 200, durationMs / 10)
   const hasEternal = dice.isDrawn(1 / 4) && canLoseForEver

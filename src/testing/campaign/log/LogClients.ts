@@ -38,6 +38,8 @@ export interface Habits {
   readonly compactEvery: number
   /** The length of one part of a snapshot, in characters. */
   readonly partLength: number
+  /** Whether clients ask for read indexes. Default: true. */
+  readonly reads?: boolean
 }
 
 /** The state that readers compute from the log: the number of commands, and a digest of them. */
@@ -122,6 +124,7 @@ export class LogClients implements LogHistory.LogHistory {
   /** Asks a node for a read index, which must cover every slot that was decided before. Returns whether it gave one. */
   readIndex(node: NodeId): Effect.Effect<boolean> {
     return Effect.suspend(() => {
+      if (this.#habits.reads === false) return Effect.succeed(true)
       const end = this.#end
       const read = this.#on(node)(Effect.flatMap(ReplicatedLog, ({ readIndex }) => readIndex))
       return Effect.match(read, {

@@ -4,12 +4,12 @@
  * @module
  */
 import { Effect, Random } from "effect"
+import type { Claims, LogClaims } from "../../../protocols/Claims.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import type { Pace } from "../../../protocols/log/settings.ts"
 import { oneOf } from "../chance.ts"
-import { drawNodeCount } from "../nodeCount.ts"
 import { drawRhythm, type Rhythm } from "../quiet.ts"
-import { type Sizes, sizesOf } from "../sizes.ts"
+import { drawSizes, type Sizes, spareOf } from "../sizes.ts"
 
 /** The longest time that a follower waits for its leader, as by default. */
 export const electionTimeoutMs = 1000
@@ -46,20 +46,18 @@ export interface Mix extends Sizes {
 }
 
 /** How many nodes may fail for good or lose their disks. Data on a single node would be lost with it. */
-export const canLose = ({ canLoseDisks, nodes, quorums }: Mix): number => {
-  const spare = nodes - Math.max(quorums.phase1, quorums.phase2)
-  return canLoseDisks ? Math.min(spare, 1) : spare
-}
+export const canLose = (claims: Claims, mix: Mix): number =>
+  mix.canLoseDisks ? Math.min(spareOf(claims, mix), 1) : spareOf(claims, mix)
 
-/** Draws the settings, with quorums that this protocol takes. Over good links, the nodes can handle the load. */
-export const drawFor = ({ leastToElect = () => 1 }: LogProtocol): Effect.Effect<Mix> =>
-  Effect.map(draw, (mix) => {
-    const phase1 = leastToElect(mix.nodes)
+/** Draws settings that this protocol takes. Over good links, the nodes can handle the load. */
+export const drawFor = (protocol: LogProtocol): Effect.Effect<Mix> =>
+  Effect.map(draw(protocol), (mix) => {
+    const phase1 = protocol.leastToElect?.(mix.nodes) ?? 1
     return phase1 <= mix.quorums.phase1 ? mix : { ...mix, quorums: { phase1, phase2: mix.nodes + 1 - phase1 } }
   })
 
-const draw: Effect.Effect<Mix> = Effect.gen(function* () {
-  const { minority, nodes, quorums } = yield* sizesOf(yield* drawNodeCount(usualNodeCounts))
+const draw: (claims: LogClaims) => Effect.Effect<Mix> = Effect.fnUntraced(function* (claims) {
+  const { minority, nodes, quorums } = yield* drawSizes(claims, usualNodeCounts)
   return {
     nodes,
     quorums,
@@ -81,7 +79,7 @@ const draw: Effect.Effect<Mix> = Effect.gen(function* () {
     detector: yield* oneOf<Mix["detector"]>("none", "none", "heartbeat", "phi-accrual"),
     // If a single node can form a quorum, its promises and choices would be lost with its disk.
     canLoseDisks: Math.min(quorums.phase1, quorums.phase2) > 1 && (yield* Random.nextBoolean),
-    leaseMs: yield* oneOf(null, electionTimeoutMs / 2),
+    leaseMs: yield* oneOf(null, claims.reads === "leased" ? electionTimeoutMs / 2 : null),
     rhythm: yield* drawRhythm,
   }
 })

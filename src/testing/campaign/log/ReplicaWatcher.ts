@@ -7,19 +7,15 @@ import { Schema } from "effect"
 import * as Ballot from "../../../model/Ballot.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import type { TraceEvent } from "../../../model/Trace.ts"
-import type { Answer, Event } from "../../../protocols/log/Action.ts"
+import type { Event } from "../../../protocols/log/Action.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import type { Replaceable } from "../../../protocols/log/restore.ts"
-import type { Internal as OfMultiPaxos } from "../../../protocols/multipaxos/Action.ts"
-import { multiPaxos } from "../../../protocols/multipaxos/layer.ts"
-import type { Internal as OfRaft } from "../../../protocols/raft/election.ts"
-import type { Internal as OfViewstamped } from "../../../protocols/viewstamped/viewChange.ts"
 import type { Contents } from "../../../storage/Storage.ts"
 import type { Stage } from "../Subject.ts"
 import type { Watcher } from "../watchedCluster.ts"
+import { type Said, type Vocabulary, vocabularyOf } from "./vocabulary.ts"
 
-/** The messages that replicas send and receive. */
-export type Said = OfMultiPaxos | OfRaft | OfViewstamped | Answer
+export type { Said }
 
 /** The messages by which a node supports a candidate. */
 export const votes: ReadonlySet<Said["_tag"]> = new Set(["Promise", "Vote", "DoViewChange"])
@@ -39,11 +35,13 @@ export abstract class ReplicaWatcher implements Watcher {
   protected readonly protocol: LogProtocol
   /** The name of the role. A node may have other roles, such as a failure detector. */
   protected readonly replica: string
+  protected readonly vocabulary: Vocabulary
   #hasReported = false
 
   constructor(stage: Stage, protocol: LogProtocol) {
     this.stage = stage
     this.protocol = protocol
+    this.vocabulary = vocabularyOf(protocol)
     this.replica = protocol.latest.slice(0, protocol.latest.indexOf("."))
   }
 
@@ -63,19 +61,22 @@ export abstract class ReplicaWatcher implements Watcher {
 
   loaded(_node: NodeId, _found: Contents, _isFirst: boolean): void {}
 
-  // The role of a replica has only these messages, events and states.
+  // The role of a replica has only these events and states. Messages of a protocol's own are left out.
   observe(event: TraceEvent): void {
     const { replica } = this
     switch (event._tag) {
       case "Sent": {
         const { from, message, to } = event
-        if (from.role === replica && to.role === replica) this.sent(from.node, to.node, message as Said)
-        else if (from.role === replica || to.role === replica) this.served(from.node, to.node, message as Said)
+        if (!this.vocabulary.isKnown(message)) return
+        if (from.role === replica && to.role === replica) this.sent(from.node, to.node, message)
+        else if (from.role === replica || to.role === replica) this.served(from.node, to.node, message)
         return
       }
       case "Received": {
         const { from, message, to } = event
-        if (from.role === replica && to.role === replica) this.received(from.node, to.node, message as Said)
+        if (from.role === replica && to.role === replica && this.vocabulary.isKnown(message)) {
+          this.received(from.node, to.node, message)
+        }
         return
       }
       case "Emitted":
@@ -88,7 +89,7 @@ export abstract class ReplicaWatcher implements Watcher {
 
   /** A leadership without the name of its leader, unless leaders of the same round differ by their names. */
   protected rank(ballot: Ballot.Ballot): Ballot.Ballot {
-    return this.protocol.name === multiPaxos.name ? ballot : ofRound(ballot.round)
+    return this.vocabulary.keepsBallots ? ballot : ofRound(ballot.round)
   }
 
   /** The rank of the leadership in which the sender of a message takes part. */

@@ -102,7 +102,8 @@ export class Votes extends ReplicaWatcher {
   /** A node that has all answers may vote, even if it crashed before it could say so. */
   #isWaiting(node: NodeId): boolean {
     const { answers } = this.#voterOf(node)
-    return answers !== undefined && answers.size < this.#members.length - 1
+    // A protocol that recovers by other messages is not judged here.
+    return this.vocabulary.tags.has("Rejoined") && answers !== undefined && answers.size < this.#members.length - 1
   }
 
   #elects(from: NodeId, node: NodeId, ballot: Ballot.Ballot): void {

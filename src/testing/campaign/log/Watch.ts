@@ -11,7 +11,6 @@ import * as Quorum from "../../../model/Quorum.ts"
 import type { TraceEvent } from "../../../model/Trace.ts"
 import type { Event } from "../../../protocols/log/Action.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
-import { multiPaxos } from "../../../protocols/multipaxos/layer.ts"
 import { Entry } from "../../../protocols/log/Entry.ts"
 import type { Snapshotted } from "../../../protocols/log/events.ts"
 import * as Image from "../../../protocols/log/Image.ts"
@@ -76,7 +75,7 @@ export class Watch extends ReplicaWatcher {
 
   readonly #quorums: Quorum.Quorums
 
-  constructor(stage: Stage, protocol: LogProtocol = multiPaxos, quorums: Quorum.Quorums = Quorum.majority(1)) {
+  constructor(stage: Stage, protocol: LogProtocol, quorums: Quorum.Quorums = Quorum.majority(1)) {
     super(stage, protocol)
     this.#quorums = quorums
   }
@@ -232,7 +231,7 @@ export class Watch extends ReplicaWatcher {
     const claims = this.#claimsOf(node)
     if (slot !== claims.nextSlot) this.#violated(`${node} decides slot ${slot} instead of ${claims.nextSlot}`)
     claims.nextSlot = slot + 1
-    if (claims.leads !== undefined && this.protocol.name === multiPaxos.name) {
+    if (claims.leads !== undefined && this.vocabulary.tags.has("Accepted")) {
       const count = 1 + (claims.acceptors.get(`${Ballot.format(claims.leads)} ${slot}`)?.size ?? 0)
       const { phase2 } = this.#quorums
       if (count < phase2) this.#violated(`${node} takes slot ${slot} as chosen with ${count} of ${phase2} acceptances`)

@@ -21,6 +21,7 @@ import { names, together, watchedCluster } from "../watchedCluster.ts"
 import { Confirmations } from "./Confirmations.ts"
 import { Copies } from "./Copies.ts"
 import { electionTimeoutMs, type Mix } from "./Mix.ts"
+import { quorumsOf } from "./vocabulary.ts"
 import { Votes } from "./Votes.ts"
 import { Watch } from "./Watch.ts"
 
@@ -80,11 +81,15 @@ export const startCluster = <R, E>(
     return node(id, Layer.provide(log, clockAhead(members.indexOf(id))))
   }
   return Effect.flatMap(Clock.Clock, (clock) => {
+    const own = quorumsOf(protocol, quorums)
+    const isConfirmed = protocol.reads === "leased" || protocol.reads === "confirmed"
     const watcher = together(
-      new Watch(stage, protocol, quorums),
-      new Copies(stage, protocol, options),
+      new Watch(stage, protocol, own),
+      new Copies(stage, protocol, { members, quorums: own }),
       new Votes(stage, protocol, options),
-      new Confirmations(stage, protocol, { ...mix, nowMs: () => monotonicMs(clock) }),
+      ...isConfirmed
+        ? [new Confirmations(stage, protocol, { ...mix, quorums: own, nowMs: () => monotonicMs(clock) })]
+        : [],
     )
     return watchedCluster({ nodes: members, layer, links: calm, syncTime, defects, traffic }, watcher, tampering)
   })

@@ -11,6 +11,8 @@ import * as MultiPaxos from "../../../protocols/multipaxos/layer.ts"
 import * as Raft from "../../../protocols/raft/layer.ts"
 import * as Viewstamped from "../../../protocols/viewstamped/layer.ts"
 import { oneOf } from "../chance.ts"
+import { lenient } from "../node/situations.ts"
+import { neededOf, spareOf } from "../sizes.ts"
 import type { Subject } from "../Subject.ts"
 import type { Tampering } from "../Tampering.ts"
 import { Traffic } from "../Traffic.ts"
@@ -21,7 +23,7 @@ import { awaitFounding, foundAgain } from "./founding.ts"
 import { boundMs, canLose, drawFor, type Mix } from "./Mix.ts"
 import { awaitReaders, checkHeldReaders } from "./settling.ts"
 import * as Operator from "./operator.ts"
-import { logSituations as situations } from "../claims.ts"
+import { logSituations as situations, reachable } from "../claims.ts"
 import * as LogClients from "./LogClients.ts"
 
 /** Whether replicas can wait for their vote on an empty disk. Such replicas keep the field `whole` on disk. */
@@ -53,40 +55,44 @@ const drawMix = Effect.fnUntraced(function* (protocol: LogProtocol) {
 })
 
 /** Multi-Paxos as a subject. `tampering` can plant a bug. */
-export const multiPaxos = (tampering?: Tampering): Subject => ofProtocol(MultiPaxos.multiPaxos, tampering)
+export const multiPaxos = (tampering?: Tampering): Subject => ofLog(MultiPaxos.multiPaxos, tampering)
 
 /** Raft as a subject. `tampering` can plant a bug. */
-export const raft = (tampering?: Tampering): Subject => ofProtocol(Raft.raft, tampering)
+export const raft = (tampering?: Tampering): Subject => ofLog(Raft.raft, tampering)
 
 /** Viewstamped Replication as a subject. `tampering` can plant a bug. */
-export const viewstamped = (tampering?: Tampering): Subject => ofProtocol(Viewstamped.viewstamped, tampering)
+export const viewstamped = (tampering?: Tampering): Subject => ofLog(Viewstamped.viewstamped, tampering)
 
 /** Any protocol that is built from the common parts of logs as a subject. `tampering` can plant a bug. */
-export const ofProtocol = (protocol: LogProtocol, tampering?: Tampering): Subject => ({
+export const ofLog = (protocol: LogProtocol, tampering?: Tampering): Subject => ({
   name: protocol.name,
   kind: "protocol",
-  bears: ["crash", "omission", "timing"],
-  situations: [...situations, ...LogClients.situations],
+  protocol,
+  bears: protocol.bears,
+  situations: reachable(protocol, [...situations, ...LogClients.situations]),
   draw: Effect.gen(function* () {
     const mix = yield* drawMix(protocol)
     const { founds, maxDown, maxDrift, minority, nodes } = mix
     const canLoseDisks = mix.canLoseDisks && protocol.disksThatMayBeLost(nodes) > 0
     // One of two members may lose its disk, but the other cannot go on without it.
-    const usual = { canLose: canLoseDisks ? 1 : canLose(mix), canLoseForEver: canLose(mix) > 0, canLoseDisks }
+    const spare = canLose(protocol, mix)
+    const usual = { canLose: canLoseDisks ? 1 : spare, canLoseForEver: spare > 0, canLoseDisks }
     // Founders need each other. So faults may strike before they have their votes only if every node comes back whole.
     const strikesFounders = founds && minority === "recovers too" && !canLoseDisks
     const losses = strikesFounders ? { ...usual, canLose: 0 } : usual
     return {
       mix,
       nodes: names(nodes),
-      limits: { ...losses, maxDown, maxDrift },
+      limits: { ...losses, maxDown, maxDrift, needed: neededOf(protocol, names(nodes)) },
       minority,
+      away: spareOf(protocol, mix),
       boundMs,
       restoreMs: boundMs,
-      start: Effect.fnUntraced(function* (stage) {
+      start: Effect.fnUntraced(function* (given) {
+        const stage = lenient(given)
         const traffic = new Traffic()
         const cluster = yield* startCluster(protocol, mix, (_, log) => log, stage, tampering, traffic)
-        const logClients = new LogClients.LogClients(cluster, mix, stage)
+        const logClients = new LogClients.LogClients(cluster, { ...mix, reads: protocol.reads !== "none" }, stage)
         if (founds && !strikesFounders) yield* awaitFounding(cluster.nodes, (node) => logClients.votes(node))
         for (const node of cluster.nodes) yield* Effect.forkScoped(logClients.reader(node))
         const clients = yield* Effect.forEach(cluster.nodes, (node) => Effect.forkScoped(logClients.client(node)))

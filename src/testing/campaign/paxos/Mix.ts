@@ -6,8 +6,8 @@
 import { Effect } from "effect"
 import type { Patience } from "../../../protocols/paxos/mod.ts"
 import { oneOf } from "../chance.ts"
-import { drawNodeCount } from "../nodeCount.ts"
-import { type Sizes, sizesOf } from "../sizes.ts"
+import { usual } from "../../../protocols/Claims.ts"
+import { drawSizes, type Sizes } from "../sizes.ts"
 
 /** How long a proposer waits for an answer before it retries, and a learner before it asks the others. */
 export const timeoutMs = 100
@@ -47,7 +47,7 @@ export interface Mix extends Sizes {
 
 /** Draws the settings. */
 export const draw: Effect.Effect<Mix> = Effect.gen(function* () {
-  const { minority, nodes, quorums } = yield* sizesOf(yield* drawNodeCount([3, 5]))
+  const { minority, nodes, quorums } = yield* drawSizes(usual, [3, 5])
   return {
     nodes,
     quorums,

@@ -19,6 +19,7 @@ import { startCluster } from "../log/cluster.ts"
 import { canLose, drawFor } from "../log/Mix.ts"
 import * as Operator from "../log/operator.ts"
 import type { Base } from "../node/software.ts"
+import { neededOf, spareOf } from "../sizes.ts"
 import type { Setup } from "../Subject.ts"
 import { names } from "../watchedCluster.ts"
 import { answerMs, loadOf } from "./load.ts"
@@ -44,12 +45,15 @@ export const draw: (base: Base, script: Script, maxDrift: number) => Effect.Effe
   .fnUntraced(function* ({ log, protocol, tampering }, script, maxDrift) {
     const drawn = yield* drawFor(protocol)
     const mix = { ...drawn, ...yield* drawHabits, maxDrift: Math.min(drawn.maxDrift, maxDrift) }
-    const { canLoseDisks, compactAfterLength, maxDown, minority, sessionTimeToLiveMs } = mix
+    const canLoseDisks = mix.canLoseDisks && protocol.disksThatMayBeLost(mix.nodes) > 0
+    const needed = neededOf(protocol, names(mix.nodes))
+    const { compactAfterLength, maxDown, minority, sessionTimeToLiveMs } = mix
     return {
       mix,
       nodes: names(mix.nodes),
-      limits: { canLose: canLose(mix), canLoseDisks, maxDown, maxDrift: mix.maxDrift },
+      limits: { canLose: canLose(protocol, mix), canLoseDisks, maxDown, maxDrift: mix.maxDrift, needed },
       minority,
+      away: spareOf(protocol, mix),
       boundMs: answerMs,
       restoreMs: answerMs,
       start: Effect.fnUntraced(function* (stage) {

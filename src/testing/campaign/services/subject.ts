@@ -3,13 +3,13 @@
  *
  * @module
  */
-import { Effect } from "effect"
+import { Context, Effect } from "effect"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { multiPaxos } from "../../../protocols/multipaxos/layer.ts"
 import type { ReplicatedLogService } from "../../../protocols/ReplicatedLog.ts"
 import type { Invariant } from "../../../replicated/Invariant.ts"
 import type * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
-import { serviceClaims } from "../claims.ts"
+import { reachable, serviceClaims } from "../claims.ts"
 import { forwarding } from "../node/forwarding.ts"
 import { drawFor, limitsOf, machinesOf } from "../node/Mix.ts"
 import { recoveryMs } from "../node/Recovery.ts"
@@ -81,26 +81,49 @@ const drawDeployed: (base: Base, script: Script, maxDrift: number) => Effect.Eff
     }
   })
 
+/** The protocol under a service. */
+const Under = Context.Reference<LogProtocol>("synod/campaign/Under", { defaultValue: () => multiPaxos })
+
+/** The same service with the same clients, on another protocol. Its name then ends with that of the protocol. */
+export const onProtocol = (subject: Subject, protocol: LogProtocol): Subject => {
+  const bears = subject.bears.filter((one) => protocol.bears.includes(one))
+  const isOfNode = (situation: string) => nodeSituations.some((one) => one === situation)
+  const situations = reachable(protocol, subject.situations)
+  return {
+    ...subject,
+    name: `${subject.name}-${protocol.name}`,
+    protocol,
+    takesProtocol: false,
+    bears,
+    situations: OnBareLog.isDeployable(protocol) ? situations : situations.filter((one) => !isOfNode(one)),
+    draw: Effect.provideService(subject.draw, Under, protocol),
+  }
+}
+
 /**
- * Makes a subject from a service. Its nodes tolerate what the protocol of the log tolerates, and the accidents of their
+ * Makes a subject from a service. Its nodes tolerate what the protocol of the log claims, and the accidents of their
  * operator. Its clients must get correct answers. A protocol that a node would refuse runs without that node.
  */
 export const ofService = (
   service: ReplicatedService.Any,
   { invariants = [], log = (same) => same, maxDrift, protocol, situations = [], tampering, workload }: Options = {},
 ): Subject => {
-  const base = { protocol: protocol ?? multiPaxos, tampering, log }
-  const isDeployed = protocol === undefined || OnBareLog.isDeployable(protocol)
-  return {
-    name: [kebab(service.name), ...protocol === undefined ? [] : [protocol.name]].join("-"),
-    ...serviceClaims([...isDeployed ? nodeSituations : [], ...situations]),
-    draw: Effect.flatMap(Surroundings, (program) => {
+  const subject: Subject = {
+    name: kebab(service.name),
+    takesProtocol: true,
+    ...serviceClaims([...nodeSituations, ...situations]),
+    draw: Effect.gen(function* () {
+      const [program, base] = [yield* Surroundings, { protocol: yield* Under, tampering, log }]
       const script = scriptOf(service, workload, { ...program, invariants: [...program.invariants, ...invariants] })
       const idle = invariants.find((invariant) => !script.invariants.includes(invariant))
       if (idle !== undefined) {
-        return Effect.die(new Error(`the invariant "${idle.name}" is not about ${service.name}; pass it to main`))
+        return yield* Effect.die(
+          new Error(`the invariant "${idle.name}" is not about ${service.name}; pass it to main`),
+        )
       }
-      return (isDeployed ? drawDeployed : OnBareLog.draw)(base, script, maxDrift ?? Infinity)
+      const draw = OnBareLog.isDeployable(base.protocol) ? drawDeployed : OnBareLog.draw
+      return yield* draw(base, script, maxDrift ?? Infinity)
     }),
   }
+  return protocol === undefined ? subject : onProtocol(subject, protocol)
 }
