@@ -80,6 +80,8 @@ export type Ending =
 export interface Counterexample {
   /** The model's name. */
   readonly model: string
+  /** The model's members, if it names them. */
+  readonly members?: ReadonlyArray<string>
   /** The name of the broken property. */
   readonly property: string
   /** How it is broken. */

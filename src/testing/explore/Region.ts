@@ -37,14 +37,14 @@ export class Region<H> {
   private end: number | undefined
 
   constructor(search: Search<H>, { holds, name, whenever }: Property<H>) {
-    const { states, successors, tables } = this.search = search
+    const { states, tables } = this.search = search
     this.goal = new Judge(tables, `property "${name}"`, holds)
     this.trigger = whenever && new Judge(tables, `property "${name}"`, whenever)
     this.duties = new Duties(tables.layout.world.fairness, tables.histories.events)
     this.vertices = new Int32Array(states.count).fill(unknown)
     if (whenever !== undefined) return
     this.asked = states.count
-    successors.starts({ transition: (next) => this.enter(next, outside), defect: () => {} })
+    search.starts({ transition: (next) => this.enter(next, outside), defect: () => {} })
   }
 
   get bytes(): number {

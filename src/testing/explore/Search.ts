@@ -60,6 +60,7 @@ export class Search<H> implements Visitor {
   bound: Report["bound"]
   readonly asymmetry: Asymmetry<H> | undefined
   private readonly limits: Limits
+  private readonly origin: Int32Array | undefined
   private readonly symmetry: Symmetry<H> | undefined
   private readonly constraint: Judge<H> | undefined
   private always: ReadonlyArray<Open<H>>
@@ -75,7 +76,10 @@ export class Search<H> implements Visitor {
    */
   private readonly guesses = new Int32Array(guessMask + 1)
 
-  constructor(tables: Tables.Tables<H>, { constraint, name, properties, symmetry }: Model<H>, limits: Limits) {
+  /** With an `origin`, the search begins in the state with that row instead of the model's starts. */
+  constructor(tables: Tables.Tables<H>, model: Model<H>, limits: Limits, origin?: Int32Array) {
+    const { constraint, name, properties, symmetry } = model
+    this.origin = origin
     this.tables = tables
     this.states = new States(tables.width)
     this.successors = new Successors(tables)
@@ -90,7 +94,7 @@ export class Search<H> implements Visitor {
     this.always = open("Always")
     this.sometimes = open("Sometimes")
     this.unreached = new Set(this.sometimes.map(({ name }) => name))
-    this.successors.starts(this)
+    this.starts(this)
     this.asymmetry?.checkTransitions(undefined)
     if (this.states.count === 0 && this.beyond > 0) {
       throw new InvalidModel({ model: name, problem: "its constraint is false at the start; make it weaker" })
@@ -110,6 +114,12 @@ export class Search<H> implements Visitor {
 
   private get isStopped(): boolean {
     return this.violations.length > 0 && !this.limits.keepGoing
+  }
+
+  /** Visits the states in which the search begins. */
+  starts(visitor: Visitor): void {
+    if (this.origin === undefined) this.successors.starts(visitor)
+    else visitor.transition(this.origin.slice(), [], false)
   }
 
   /** Explores up to this many states. */

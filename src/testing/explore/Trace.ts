@@ -3,14 +3,10 @@
  *
  * @module
  */
-import type { Schema } from "effect"
-import * as Address from "../../model/Address.ts"
-import { toJson } from "../../trace/json.ts"
-import type { Counterexample, Ending, Happening, MessageSnapshot, Snapshot, Transition } from "./Counterexample.ts"
-import type { Envelope, Handled, Torn } from "./Event.ts"
+import type { Counterexample, Ending, Transition } from "./Counterexample.ts"
 import { InvalidModel } from "./InvalidModel.ts"
-import { at } from "../../internal/rows/Ints.ts"
 import type { Search } from "./Search.ts"
+import { happeningOf, snapshotOf } from "./snapshots.ts"
 import type { Visitor } from "./Visitor.ts"
 import type { Tables } from "./Tables.ts"
 
@@ -69,80 +65,18 @@ export class Tracer<H> {
 
   private counterexample(property: string, all: ReadonlyArray<Transition>, ending: Ending): Counterexample {
     // A handler may fail in the very first step.
-    const unstarted = { happenings: [], state: this.snapshot(this.search.successors.unstarted()) }
+    const unstarted = { happenings: [], state: snapshotOf(this.tables, this.search.successors.unstarted()) }
     const [start = unstarted, ...transitions] = all
-    return { model: this.tables.layout.world.name, property, ending, start, transitions }
+    const { members, name } = this.tables.layout.world
+    return { model: name, ...(members && { members }), property, ending, start, transitions }
   }
 
   private follow(walk: Walk<H>, id: number, fits: Fits = () => true): Transition {
     const events = walk.goTo(id, fits)
-    return { happenings: events.flatMap((event) => this.happening(event)), state: this.snapshot(walk.row) }
-  }
-
-  private snapshot(row: Int32Array): Snapshot {
-    const { histories, history, layout, parts, sites } = this.tables
-    const roles = layout.slots.flatMap(({ index, role, self }) => {
-      const local = parts.locals[sites.locals[at(row, index)] ?? 0]
-      if (local === undefined) return []
-      const timers = local.timers.flatMap((timer) => role.timers[timer] ?? [])
-      return { node: self.node, role: role.name, down: local.down, timers, state: local.json }
-    })
-    const messages = sites.allLetters(row.subarray(0, layout.slots.length)).flatMap((letter) => {
-      const { envelope, json } = parts.letters[letter] ?? {}
-      return envelope === undefined || json === undefined ? [] : messageSnapshot(envelope, json)
-    })
-    return { roles, messages, history: toJson(histories.values[at(row, history)]) }
-  }
-
-  private happening(id: number): ReadonlyArray<Happening> {
-    const event = this.tables.histories.events[id]
-    if (event === undefined) return []
-    switch (event._tag) {
-      case "Handled":
-      case "Torn":
-        return [this.handled(event)]
-      case "Lost":
-        return [{ _tag: "Lost", ...messageSnapshot(event.envelope, this.encoded(event.envelope)) }]
-      default:
-        return [event]
-    }
-  }
-
-  /** Encodes a message by its sender, because its receiver may not know it, or by its receiver if a client sent it. */
-  private encoded({ from, message, to }: Envelope): Schema.Json {
-    const { parts } = this.tables
-    const [sender, receiver] = [parts.target(from), parts.target(to)]
-    if (sender !== undefined) return parts.codecsOf(sender.role).sends.encode(message)
-    return receiver === undefined ? null : parts.codecsOf(receiver.role).receives.encode(message)
-  }
-
-  private handled(event: Handled | Torn): Happening {
-    const { from, self, sent, stimulus } = event
-    const slot = this.tables.layout.slotAt.get(self.node)?.get(self.role)
-    if (slot === undefined) throw new Error(`the model has no ${Address.format(self)}`)
-    const { emits, sends, state } = this.tables.parts.codecsOf(slot.role)
-    const before = state.encode(event.before)
-    return {
-      _tag: event._tag,
-      node: self.node,
-      role: self.role,
-      stimulus: stimulus._tag === "Message"
-        ? { _tag: stimulus._tag, message: this.encoded({ from, to: self, message: stimulus.message }) }
-        : { ...stimulus },
-      from: Address.format(from),
-      before,
-      after: event._tag === "Torn" ? before : state.encode(event.after),
-      sent: sent.map((envelope) => messageSnapshot(envelope, sends.encode(envelope.message))),
-      emitted: event._tag === "Torn" ? [] : event.emitted.map((emitted) => emits.encode(emitted)),
-    }
+    const { tables } = this
+    return { happenings: events.map((event) => happeningOf(tables, event)), state: snapshotOf(tables, walk.row) }
   }
 }
-
-const messageSnapshot = ({ from, to }: Envelope, message: Schema.Json): MessageSnapshot => ({
-  from: Address.format(from),
-  to: Address.format(to),
-  message,
-})
 
 /** Follows one behaviour state by state. With symmetry, it finds the actual states behind the representatives. */
 class Walk<H> {
@@ -168,7 +102,7 @@ class Walk<H> {
       defect: () => {},
     }
     if (this.isStarted) search.successors.from(this.row, 0, visitor)
-    else search.successors.starts(visitor)
+    else search.starts(visitor)
     if (found === undefined) {
       throw new InvalidModel({
         model: search.tables.layout.world.name,

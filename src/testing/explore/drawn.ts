@@ -4,7 +4,9 @@
  * @module
  */
 import type { Schema } from "effect"
+import { counted } from "../../internal/counted.ts"
 import { diff } from "../../trace/Change.ts"
+import { inOrderOf } from "../../trace/lanes.ts"
 import type { Note } from "../../trace/Notes.ts"
 import { Ties } from "../../trace/tie.ts"
 import { nodeOf, type Trace, version } from "../../trace/Trace.ts"
@@ -87,26 +89,25 @@ class Drawing {
   }
 }
 
-/** Converts the counterexample to a trace. Its time is the number of the step, and 0 is the start. */
-export const draw = (counterexample: Counterexample): Trace => {
-  const { model, property, start, transitions } = counterexample
+/** Converts a behaviour to a trace. Its time is the number of the step, and 0 is the start. */
+export const drawBehaviour = (
+  { members = [], model, start, transitions }: Omit<Counterexample, "property" | "ending">,
+): Trace => {
   const drawing = new Drawing()
-  const nodes = [...new Set(start.state.roles.map(({ node }) => node))]
+  const nodes = inOrderOf(members, start.state.roles.map(({ node }) => node))
   for (const node of nodes) drawing.notes.push({ _tag: "Started", at: 0, node })
   for (const [step, transition] of [start, ...transitions].entries()) drawing.follow(step, transition)
   const ties = new Ties("any")
   const events = drawing.notes.map((note) => ties.tie(note))
-  return {
-    format: "synod-trace",
-    version,
-    title: model,
-    clock: "steps",
-    nodes: [...nodes, environment],
-    events,
-    verdict: {
-      title: `"${property}" is violated after ${transitions.length === 1 ? "1 step" : `${transitions.length} steps`}`,
-      text: ending(counterexample).replace(/:$/, "."),
-      operations: [],
-    },
-  }
+  return { format: "synod-trace", version, title: model, clock: "steps", nodes: [...nodes, environment], events }
 }
+
+/** Converts the counterexample to a trace. Its time is the number of the step, and 0 is the start. */
+export const draw = (counterexample: Counterexample): Trace => ({
+  ...drawBehaviour(counterexample),
+  verdict: {
+    title: `"${counterexample.property}" is violated after ${counted(counterexample.transitions.length, "step")}`,
+    text: ending(counterexample).replace(/:$/, "."),
+    operations: [],
+  },
+})

@@ -42,7 +42,8 @@ export function* exploration<H>(model: Model<H>, layout: Layout, limits: Limits)
   }
 }
 
-function* counterexamplesOf<H>(
+/** The counterexamples of a search that is done. If it was exhaustive, this checks the liveness properties too. */
+export function* counterexamplesOf<H>(
   search: Search<H>,
   { properties }: Model<H>,
   { keepGoing }: Limits,
