@@ -5,17 +5,7 @@
  */
 import { availableParallelism } from "node:os"
 import { Effect, Option, Schema, Stdio } from "effect"
-import {
-  Campaign,
-  Coverage,
-  Finding,
-  Plan,
-  shrink,
-  type Subject,
-  Team,
-  Verdict,
-  withNodeCount,
-} from "../testing/campaign/mod.ts"
+import { Campaign, Coverage, Finding, Plan, shrink, Team, Verdict, withNodeCount } from "../testing/campaign/mod.ts"
 import { endOf, isIdle } from "../testing/campaign/shrink.ts"
 import { Schedule } from "../testing/faults/Schedule.ts"
 import { counted } from "../internal/counted.ts"
@@ -26,17 +16,14 @@ import { Extensions } from "./Extensions.ts"
 import { print } from "./output.ts"
 import * as Progress from "./progress.ts"
 import * as Self from "./self.ts"
-import { Protocols } from "./protocols.ts"
-import { Choice, nameOn, problemWithInvariants, subjectName, Subjects } from "./subjects.ts"
+import { named, type Names } from "./namedSubjects.ts"
+import { problemWithInvariants, Subjects } from "./subjects.ts"
 
 /** How long to search for the smallest schedule. A day may take many seconds, and the search tries some hundreds. */
 const searchMs = 180_000
 
 /** What to simulate, and for how long. */
-export interface Options {
-  /** The name of one protocol or service. Without either name, all are simulated. */
-  readonly protocol: Option.Option<string>
-  readonly service: Option.Option<string>
+export interface Options extends Names {
   /** The number of nodes, instead of the one that each seed draws. */
   readonly nodes: Option.Option<number>
   /** How long faults strike on each day, in virtual milliseconds. */
@@ -81,39 +68,6 @@ export const checkTogether = (
     ? Effect.void
     : new Contradiction({ problem: `--seed repeats a single day: remove ${idle.join(", ")}` })
 }
-
-/** The subject that tests a service on a protocol. It fails with the reason if there is none. */
-const serviceOn = Effect.fnUntraced(function* (service: Subject, protocol: Subject, all: ReadonlyArray<Subject>) {
-  if (service.protocol?.name === protocol.name) return service
-  const refuse = (reason: string) =>
-    new Contradiction({ problem: `${service.name} cannot be simulated on ${protocol.name}: ${reason}` })
-  const value = (yield* Protocols).find(({ name }) => name === protocol.name)
-  if (value === undefined) {
-    return yield* refuse("that is only a subject. If it is a protocol for a log, pass it to main({ protocols })")
-  }
-  if (value.kind !== "log") return yield* refuse(`a service needs a log, and that is a ${value.kind} protocol`)
-  if (value.reads === "none") return yield* refuse("a service needs linearizable reads, and that protocol claims none")
-  if (service.protocol !== undefined) {
-    return yield* refuse(`it runs on ${service.protocol.name}; name the service alone`)
-  }
-  const found = all.find(({ name }) => name === nameOn(service.name, value.name))
-  return found ?? (yield* refuse("its subject chooses the protocol itself; make it with ofService"))
-})
-
-/** The subjects that the flags name, or the usual ones. */
-const named = Effect.fnUntraced(function* (options: Options) {
-  const { all, usual } = yield* Choice
-  const find = (kind: Subject["kind"], name: string) => {
-    const found = all.find((subject) => subject.kind === kind && subject.name === subjectName(name, all))
-    return found === undefined
-      ? Team.find(usual.filter((subject) => subject.kind === kind), name)
-      : Effect.succeed(found)
-  }
-  const protocol = Option.isSome(options.protocol) ? yield* find("protocol", options.protocol.value) : undefined
-  const service = Option.isSome(options.service) ? yield* find("service", options.service.value) : undefined
-  if (protocol === undefined) return service === undefined ? usual : [service]
-  return service === undefined ? [protocol] : [protocol, yield* serviceOn(service, protocol, all)]
-})
 
 const chosen = Effect.fnUntraced(function* (options: Options) {
   const { nodes, trace } = options

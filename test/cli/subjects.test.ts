@@ -1,9 +1,11 @@
 /** The subjects of a program, and the names by which `synod simulate` knows them. */
 import { expect, it } from "@effect/vitest"
-import { Effect, Layer } from "effect"
+import { Effect, Layer, Option } from "effect"
 import { Invariant, KeyValue } from "@synod/synod"
+import { Raft } from "@synod/synod/protocols"
+import { named } from "../../src/cli/namedSubjects.ts"
 import { Extensions } from "../../src/cli/Extensions.ts"
-import { Day, Plan, Team, withNodeCount } from "../../src/testing/campaign/mod.ts"
+import { Day, ofService, Plan, Team, withNodeCount } from "../../src/testing/campaign/mod.ts"
 import { nameOn, problemWithInvariants, subjectName, Subjects } from "../../src/cli/subjects.ts"
 import { Tally } from "./tally.ts"
 
@@ -41,3 +43,39 @@ it.effect("a day judges the program's invariants, and names the singletons and r
       expect.stringContaining("routes"),
     ])
   }))
+
+it.effect("a service with clients of its own can be simulated on the program's protocol, and keeps its own draw", () =>
+  Effect.gen(function* () {
+    const tally = ofService(Tally)
+    const own = { ...tally, draw: Effect.map(tally.draw, (setup) => ({ ...setup, boundMs: 1 })) }
+    const program = {
+      services: [Tally],
+      subjects: [own],
+      protocols: [{ ...Raft.raft, name: "mine", sizes: { least: 5, most: 5 } }],
+    }
+    const found = yield* Team.find(yield* Effect.provideService(Subjects, Extensions, program), "tally-mine")
+    const { setup } = yield* Plan.plan(found, 1)
+    expect(setup).toMatchObject({ boundMs: 1, mix: { nodes: 5 } })
+  }))
+
+it.effect.each(
+  [
+    ["key-value", "paxos", "a service needs a log"],
+    ["key-value", "two-phase-commit", "that is only a subject"],
+    ["key-value", "blind", "a service needs linearizable reads"],
+    ["key-value-raft", "viewstamped", "it runs on raft"],
+  ] as const,
+)(
+  "--service %s --protocol %s is refused, and runs no other protocol",
+  ([service, protocol, reason]) =>
+    Effect.gen(function* () {
+      const program = {
+        services: [],
+        subjects: [],
+        protocols: [{ ...Raft.raft, name: "blind", reads: "none" as const }],
+      }
+      const flags = { service: Option.some(service), protocol: Option.some(protocol) }
+      const { message } = yield* Effect.flip(Effect.provideService(named(flags), Extensions, program))
+      expect(message).toContain(reason)
+    }),
+)

@@ -12,7 +12,7 @@ const subjects: ReadonlyArray<Subject & { readonly name: string }> = [
   multiPaxos,
   raft,
   viewstamped,
-  { ...sequencer, lacks: ["fail-over", "hand-over", "recovery from a lost disk"] },
+  { ...sequencer, failOver: false },
 ]
 
 for (const subject of subjects) {
@@ -21,6 +21,31 @@ for (const subject of subjects) {
     for (const { name, run } of LogConformance.tests(subject)) it.concurrent(name, run)
   })
 }
+
+describe("The suite leaves out", () => {
+  const namesOf = (subject: Subject) =>
+    LogConformance.tests(subject, [inMemory()]).map(({ name }) => name.split(":")[0])
+  const missingFrom = (subject: Subject) => [...new Set(namesOf(raft)).difference(new Set(namesOf(subject)))]
+
+  it.each(
+    [
+      [{ failOver: false }, ["lost leader", "deposed leader", "hand-over"]],
+      [{ handOver: false }, ["hand-over"]],
+      [{ disksThatMayBeLost: () => 0 }, ["lost disk"]],
+      [{ reads: "none" }, ["reads"]],
+      [{ nodesThatMayFail: () => 0 }, ["reads", "lost leader", "deposed leader", "catching up", "lost disk"]],
+      [{ lacks: ["hand-over"] }, ["hand-over"]],
+    ] as const,
+  )(
+    "what a log with %o does not claim",
+    (claims, missing) => expect(missingFrom({ ...raft, ...claims })).toEqual(missing),
+  )
+
+  it("everything for a log of two members, and says why", async () => {
+    const tests = LogConformance.tests({ ...raft, sizes: { least: 2, most: 2 } })
+    await expect(Promise.all(tests.map(({ run }) => run()))).rejects.toThrow("works with exactly 2 members")
+  })
+})
 
 const changed = (change: (log: ReplicatedLogService, id: string) => Partial<ReplicatedLogService>): Subject => ({
   make: (member) => Effect.map(raft.make(member), (log) => ({ ...log, ...change(log, member.id) })),
@@ -36,10 +61,15 @@ describe("The suite fails a log", () => {
   finds(
     "that claims a fail-over and has none",
     "lost leader",
-    sequencer,
+    { ...sequencer, failOver: true },
     /waited a minute for b to report a new leader/,
   )
-  finds("that claims a hand-over and has none", "hand-over", sequencer, /waited a minute for a to hand over/)
+  finds(
+    "that claims a hand-over and has none",
+    "hand-over",
+    { ...sequencer, failOver: true, handOver: true },
+    /waited a minute for a to hand over/,
+  )
   finds(
     "whose nodes disagree",
     "agreement",
