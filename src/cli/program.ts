@@ -19,6 +19,7 @@ import { leaveAsyncContext } from "../runtime/AsyncContext.ts"
 import { problemWithArguments } from "./arguments.ts"
 import { run } from "./command.ts"
 import { refuse } from "./command/ending.ts"
+import { checkProtocols } from "./command/modules.ts"
 import { stopAtHangup } from "./hangup.ts"
 import { isInvoked } from "./invocation.ts"
 import type { Application } from "../serve/application/Application.ts"
@@ -84,9 +85,13 @@ export const main = (options: Options = {}): void => {
   // The fibers of a node live for as long as it does.
   leaveAsyncContext()
   stopAtHangup()
-  const problem = problemWithArguments(process.argv.slice(2))
-  const ran = problem === undefined ? run(process.argv.slice(2)) : refuse(problem)
-  ran.pipe(
+  const args = process.argv.slice(2)
+  const ofProtocols = options.protocols === undefined
+    ? Effect.undefined
+    : Effect.flatMap(checkProtocols, ({ problemWithProtocols }) => problemWithProtocols)
+  ofProtocols.pipe(
+    Effect.map((problem) => problem ?? problemWithArguments(args)),
+    Effect.flatMap((problem) => problem === undefined ? run(args) : refuse(problem)),
     Effect.provideService(Extensions, { services, protocols, invariants, subjects, singletons, routes, openRoutes }),
     Effect.provide(platform),
     NodeRuntime.runMain,

@@ -36,3 +36,6 @@ export const trace = lazy<typeof import("../trace.ts")>(() => import("../trace.t
 export const workflows = lazy<typeof import("../work/workflows.ts")>(() =>
   import("../work/workflows.ts" satisfies string)
 )
+export const checkProtocols = lazy<typeof import("../checkProtocols.ts")>(() =>
+  import("../checkProtocols.ts" satisfies string)
+)

@@ -20,6 +20,8 @@ export * from "./messages.ts"
  */
 export interface ConsensusProtocol extends Roles {
   readonly kind: "consensus"
+  /** The `makeRoles` that its nodes run. `main` refuses a copy that has replaced only the other field. */
+  readonly madeOf: Roles["makeRoles"]
   /** Starts a node and returns its `Consensus`. The node stops with the scope. */
   readonly make: (options: Options) => Effect.Effect<ConsensusService, Refused, Network | Storage | Scope.Scope>
   /** Starts a node and provides its `Consensus`. */
@@ -32,6 +34,7 @@ export const make = (definition: Definition): ConsensusProtocol => {
   return {
     ...roles,
     kind: "consensus",
+    madeOf: roles.makeRoles,
     make: (options) => makeNode(roles, options),
     layer: (options) => Layer.effect(Consensus, makeNode(roles, options)),
   }

@@ -19,6 +19,8 @@ import type { Replaceable } from "./restore.ts"
 /** A protocol for a replicated log. */
 export interface LogProtocol extends Protocol, LogClaims {
   readonly kind: "log"
+  /** The `makeReplica` that its nodes run. `main` refuses a copy that has replaced only the other field. */
+  readonly madeOf: Protocol["makeReplica"]
   /**
    * The cell on a replica's disk that holds the latest leadership in which it takes part, such as `Raft.term/`: a round, or a
    * ballot. It is there as soon as the replica has voted.
@@ -48,6 +50,7 @@ export const make = <State extends Replaceable, Receives extends Message.Any>(
   ...usualOfLog(protocol),
   ...protocol,
   kind: "log",
+  madeOf: makeReplica,
   makeReplica,
   check: (options) => check({ ...protocol, makeReplica }, options),
   make: (options) => makeNode({ ...protocol, makeReplica }, options),

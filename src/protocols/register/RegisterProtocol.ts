@@ -17,6 +17,8 @@ export * from "./messages.ts"
 /** A protocol behind `Register`. One of its roles receives `Change`, which it answers with `Changed` or `Abandoned`. */
 export interface RegisterProtocol extends Roles {
   readonly kind: "register"
+  /** The `makeRoles` that its nodes run. `main` refuses a copy that has replaced only the other field. */
+  readonly madeOf: Roles["makeRoles"]
   /** Starts a node and returns its `Register`. The node stops with the scope. */
   readonly make: (options: Options) => Effect.Effect<RegisterService, Refused, Network | Storage | Scope.Scope>
   /** Starts a node and provides its `Register`. */
@@ -29,6 +31,7 @@ export const make = (definition: Definition): RegisterProtocol => {
   return {
     ...roles,
     kind: "register",
+    madeOf: roles.makeRoles,
     make: (options) => makeNode(roles, options),
     layer: (options) => Layer.effect(Register, makeNode(roles, options)),
   }

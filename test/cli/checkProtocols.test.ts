@@ -1,0 +1,49 @@
+/** The mistakes that people make when they pass protocols to `main`. */
+import { expect, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { ConsensusProtocol, LogProtocol, Paxos, Raft, Viewstamped } from "@synod/synod/protocols"
+import { problemWithProtocols } from "../../src/cli/checkProtocols.ts"
+import { Extensions } from "../../src/cli/Extensions.ts"
+import { rulesOf } from "../../src/protocols/raft/rules.ts"
+
+const problemWith = (protocols: unknown) =>
+  Effect.provideService(problemWithProtocols, Extensions, { services: [], subjects: [], protocols: protocols as never })
+
+const mine = { ...Raft.raft, name: "mine" }
+
+it.effect("a renamed protocol of each kind, with other claims, is taken", () =>
+  Effect.gen(function* () {
+    const claims = { sizes: { least: 5, most: 5 }, failOver: false, firstLeader: 0 }
+    expect(yield* problemWith([{ ...mine, ...claims }, { ...Paxos.paxos, name: "paxos-2" }])).toBeUndefined()
+  }))
+
+it.effect.each(
+  [
+    ["one protocol in place of a list", mine, "protocols must be a list"],
+    ["a module in place of its protocol", [mine, Raft], "entry 2 of protocols is not a protocol"],
+    ["a name with a space", [{ ...mine, name: "My Raft" }], "use small letters, digits and hyphens"],
+    ["the name of a built-in protocol", [{ ...Raft.raft, failOver: false }], 'two protocols are named "raft"'],
+    ["the same name twice", [mine, { ...mine }], 'two protocols are named "mine"'],
+    ["a misspelled claim", [{ ...mine, failover: false }], 'no tool reads its field "failover"'],
+    ["a number for a function", [{ ...mine, nodesThatMayFail: 1 }], "nodesThatMayFail must be a function"],
+    ["half a node", [{ ...mine, nodesThatMayFail: (n: number) => n / 2 }], "nodesThatMayFail must be a function"],
+    ["a list of sizes", [{ ...mine, sizes: [3, 5] }], "sizes must be like"],
+    ["an unknown fault", [{ ...mine, bears: ["byzantine"] }], "bears must be a list out of"],
+    ["a name for the first leader", [{ ...mine, firstLeader: "a" }], "firstLeader must be the index"],
+    ["reads as a flag", [{ ...mine, reads: true }], "reads must be"],
+    ["a copy with new roles", [{ ...mine, makeReplica: Viewstamped.makeReplica }], "would run the old ones"],
+    [
+      "the wrong field for the round",
+      [LogProtocol.make({ ...mine, makeReplica: Raft.makeReplica, rulesOf, latest: "term" })],
+      "one of Raft.term/",
+    ],
+    [
+      "no role for the clients",
+      [ConsensusProtocol.make({ name: "deaf", makeRoles: () => [Paxos.Acceptor] })],
+      "no role receives the clients' Propose",
+    ],
+  ] as const,
+)(
+  "%s is refused",
+  ([, protocols, problem]) => Effect.map(problemWith(protocols), (said) => expect(said).toContain(problem)),
+)
