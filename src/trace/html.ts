@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { script } from "./page/script.ts"
+import { scriptOf } from "./page/script.ts"
 import { style } from "./page/style.ts"
 import { type Operation, sizeOf, type Trace } from "./Trace.ts"
 
@@ -14,6 +14,9 @@ const escape = (text: string): string => text.replace(/[&<>"']/g, (character) =>
 
 /** JSON that cannot end the HTML element around it. */
 const inert = (trace: Trace): string => JSON.stringify(trace).replaceAll("<", "\\u003c")
+
+/** The expression by which the script reads that JSON. */
+const recorded = `JSON.parse(document.getElementById("trace").textContent)`
 
 const clocks: { readonly [clock in Trace["clock"]]: string } = {
   virtual: "virtual time",
@@ -42,23 +45,49 @@ ${listed(trace).map((operation) => row(trace, operation)).join("\n")}
 const button = (id: string, label: string, text: string): string =>
   `<button type="button" class="icon" id="${id}" aria-label="${label}" title="${label}">${text}</button>`
 
-/** Renders the whole page. */
+/** What a page that lets its reader act adds to that of a recorded trace. */
+export interface Additions {
+  /** HTML below the title, in place of the trace's size. */
+  readonly subtitle: string
+  /** HTML between the diagram and the states. */
+  readonly controls: string
+  readonly style: string
+  /** Modules for the script, as in `scriptOf`. */
+  readonly parts: ReadonlyArray<object>
+  /** The name of the function among them that is called with the trace, the document and the window. */
+  readonly main: string
+  /** The sources that the script may connect to, as a content security policy names them. */
+  readonly connects: string
+}
+
+/** Renders the page of a recorded trace. */
 export const html = (trace: Trace): string =>
+  htmlWith(trace, {
+    subtitle: `<p>${escape(about(trace))}</p>`,
+    controls: "",
+    style: "",
+    parts: [],
+    main: "showRecorded",
+    connects: "'none'",
+  })
+
+/** Renders a trace's page with these additions. */
+export const htmlWith = (trace: Trace, added: Additions): string =>
   `<!doctype html>
 <html lang="en">
 <head>
 <meta charset="utf-8">
-<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'">
+<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; connect-src ${added.connects}">
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <meta name="color-scheme" content="light dark">
 <title>${escape(trace.title)} · Synod trace</title>
-<style>${style}</style>
+<style>${style}${added.style}</style>
 </head>
 <body>
 <header>
 <div>
-<h1>${escape(trace.title)}</h1>
-<p>${escape(about(trace))}</p>
+<h1 id="title">${escape(trace.title)}</h1>
+${added.subtitle}
 </div>
 <div class="tools">
 <div class="group" id="axis">
@@ -79,6 +108,7 @@ ${table(trace)}
 <figure>
 <div id="stage" role="img" tabindex="0" aria-label="Space-time diagram: nodes as lanes, messages as arrows. Choose a step with the arrow keys. Its events are listed below."></div>
 <div id="tip" role="tooltip" hidden></div>
+<div id="tags" role="group" aria-label="Types of messages. Press one to hide or show it."></div>
 </figure>
 <div class="steps" role="group" aria-label="Steps">
 <div class="group">
@@ -98,12 +128,12 @@ ${button("last", "Last step (End)", "⇥")}
 <li><b>●</b>message handled</li><li><b>◆</b>timer fired</li><li><b>▴</b>event emitted</li><li><b>○</b>started</li><li><b>✕</b>stopped or lost</li>
 <li><kbd>←</kbd> <kbd>→</kbd> step</li><li><kbd>+</kbd> <kbd>−</kbd> zoom</li>
 </ul>
-<div id="tags" role="group" aria-label="Messages shown"></div>
 </div>
+${added.controls}
 <section id="states" aria-label="State of each role"></section>
 </main>
 <script type="application/json" id="trace">${inert(trace)}</script>
-<script>${script}</script>
+<script>${scriptOf(added.parts, `${added.main}(${recorded}, document, window)`)}</script>
 </body>
 </html>
 `

@@ -17,6 +17,8 @@ const format = "synod-trace-lines"
  */
 export interface NodeNotes {
   readonly node: string
+  /** The members that the node last started with, if it noted them. */
+  readonly members?: ReadonlyArray<string>
   readonly notes: ReadonlyArray<Note>
 }
 
@@ -24,7 +26,8 @@ export interface NodeNotes {
  * The header that a node writes when it starts. It begins with a line break, in case an earlier process left a line
  * unfinished.
  */
-export const headOf = (node: string): string => `\n${JSON.stringify({ format, version, node })}\n`
+export const headOf = (node: string, members?: ReadonlyArray<string>): string =>
+  `\n${JSON.stringify({ format, version, node, members })}\n`
 
 /** Encodes a note as a line. */
 export const lineOf = (note: Note): string => `${JSON.stringify(note)}\n`
@@ -32,7 +35,10 @@ export const lineOf = (note: Note): string => `${JSON.stringify(note)}\n`
 /** Whether a text consists of such lines, and is not a trace. */
 export const isLines = (text: string): boolean => text.trimStart().startsWith(`{"format":"${format}"`)
 
-const Head: Schema.Codec<{ readonly node: string }, unknown> = Schema.Struct({ node: NodeId })
+const Head: Schema.Codec<Omit<NodeNotes, "notes">, unknown> = Schema.Struct({
+  node: NodeId,
+  members: Schema.optionalKey(Schema.Array(NodeId)),
+})
 const decodeHead = Schema.decodeUnknownEffect(Head)
 // A note is an event without an `id`.
 const decodeEvent = Schema.decodeUnknownEffect(Event)
@@ -58,6 +64,7 @@ export const decodeLines: (text: string) => Effect.Effect<NodeNotes, InvalidTrac
     const lines = text.split("\n").filter((line) => line !== "")
     const notes: Array<Note> = []
     let node = ""
+    let members: NodeNotes["members"]
     for (const [index, line] of lines.entries()) {
       const at = (problem: string) => new InvalidTrace({ problem: `line ${index + 1}: ${problem}` })
       const isLast = index + 1 === lines.length || isLines(lines[index + 1] ?? "")
@@ -74,6 +81,7 @@ export const decodeLines: (text: string) => Effect.Effect<NodeNotes, InvalidTrac
           return yield* at(`it is from node "${head.node}", but earlier lines are from "${node}"`)
         }
         node = head.node
+        members = head.members
         const last = notes.at(-1)
         if (last !== undefined && last._tag !== "Stopped") notes.push({ _tag: "Stopped", at: last.at, node })
       } else {
@@ -83,6 +91,6 @@ export const decodeLines: (text: string) => Effect.Effect<NodeNotes, InvalidTrac
       }
     }
     if (node === "") return yield* new InvalidTrace({ problem: "it does not name its node" })
-    return { node, notes }
+    return { node, ...members && { members }, notes }
   },
 )

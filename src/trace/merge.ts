@@ -5,9 +5,9 @@
  */
 import type { Event } from "./Event.ts"
 import { textOf } from "./json.ts"
+import { lanesOf } from "./lanes.ts"
 import type { NodeNotes } from "./lines.ts"
 import type { Note } from "./Notes.ts"
-import { nodesIn } from "./record.ts"
 import { Ties } from "./tie.ts"
 import { type Trace, version } from "./Trace.ts"
 
@@ -83,7 +83,7 @@ export const merge = (all: ReadonlyArray<NodeNotes>, title: string): Trace => {
     title,
     clock: "real",
     ...Number.isFinite(began) ? { beganAt: new Date(began).toISOString() } : {},
-    nodes: nodesIn(events),
+    nodes: lanesOf(all.flatMap(({ members = [] }) => members), events),
     events,
   }
 }

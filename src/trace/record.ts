@@ -4,10 +4,10 @@
  * @module
  */
 import type { TraceEvent } from "../model/Trace.ts"
-import type { Event } from "./Event.ts"
+import { lanesOf } from "./lanes.ts"
 import { Notes } from "./Notes.ts"
 import { Ties } from "./tie.ts"
-import { type Fault, nodesOf, type Trace, version } from "./Trace.ts"
+import { type Fault, type Trace, version } from "./Trace.ts"
 
 /** An event and its time in milliseconds. */
 export interface Entry {
@@ -16,7 +16,11 @@ export interface Entry {
 }
 
 /** The parts of a trace besides its events. */
-export type About = Pick<Trace, "title"> & Partial<Pick<Trace, "clock" | "operations" | "verdict" | "faults">>
+export interface About
+  extends Pick<Trace, "title">, Partial<Pick<Trace, "clock" | "operations" | "verdict" | "faults">> {
+  /** The members, in the order of their lanes. Other nodes follow by name. */
+  readonly members?: ReadonlyArray<string>
+}
 
 const isEndOf = (fault: string) => ({ event }: Entry): boolean =>
   (event._tag === "FaultEnded" || event._tag === "FaultBegan") && event.fault === fault
@@ -27,10 +31,6 @@ const faultsOf = (entries: ReadonlyArray<Entry>): ReadonlyArray<Fault> =>
     const end = entries.slice(index + 1).find(isEndOf(event.fault))
     return [{ label: event.label, nodes: event.nodes, from: atMs, ...end === undefined ? {} : { to: end.atMs } }]
   })
-
-/** All nodes that the events name, sorted. */
-export const nodesIn = (events: ReadonlyArray<Event>): ReadonlyArray<string> =>
-  [...new Set(events.flatMap(nodesOf))].sort()
 
 /**
  * Makes the trace of a run. Its clock is virtual by default.
@@ -44,7 +44,10 @@ export const nodesIn = (events: ReadonlyArray<Event>): ReadonlyArray<string> =>
  * const page = Effect.map(run, ({ trace }) => tracePage(traceOf(trace, { title: "One second" })))
  * ```
  */
-export const fromEntries = (entries: ReadonlyArray<Entry>, { clock = "virtual", ...about }: About): Trace => {
+export const fromEntries = (
+  entries: ReadonlyArray<Entry>,
+  { clock = "virtual", members = [], ...about }: About,
+): Trace => {
   const notes = new Notes()
   const ties = new Ties("any")
   const events = entries.flatMap(({ atMs, event }) => notes.take(atMs, event)).map((note) => ties.tie(note))
@@ -53,7 +56,7 @@ export const fromEntries = (entries: ReadonlyArray<Entry>, { clock = "virtual", 
     format: "synod-trace",
     version,
     clock,
-    nodes: nodesIn(events),
+    nodes: lanesOf(members, events),
     events,
     ...about,
     ...faults.length === 0 ? {} : { faults },

@@ -32,6 +32,13 @@ describe("merge", () => {
     expect(events.at(-1)).toMatchObject({ _tag: "Received", id: 2 })
   })
 
+  it.effect("puts the lanes in the order of the members that the nodes have noted", () =>
+    Effect.gen(function* () {
+      const linesOf = (node: string) => Lines.headOf(node, ["west", "north", "east"]) + Lines.lineOf(started(0, node))
+      const all = yield* Effect.forEach(["east", "west"], (node) => Lines.decodeLines(linesOf(node)))
+      expect(merge(all, "").nodes).toEqual(["west", "east"])
+    }))
+
   it("continues if identical messages make every node wait for another", () => {
     const back = (at: number): Note => ({ _tag: "Sent", at, from: "R@b", to: "R@a", message: 1 })
     const gotBack = (at: number): Note => ({ _tag: "Received", at, from: "R@b", to: "R@a", message: 1 })

@@ -37,6 +37,15 @@ const colours = `(() => {
   return new Set(new Uint32Array(data.buffer)).size
 })()`
 
+/** The colour and the dashes of each line, when the diagram is drawn again. */
+const linesDrawn = `new Promise((resolve) => {
+  const pen = document.querySelector("canvas").getContext("2d")
+  const lines = []
+  pen.stroke = () => lines.push(pen.strokeStyle + " " + pen.getLineDash())
+  dispatchEvent(new Event("resize"))
+  requestAnimationFrame(() => resolve(lines))
+})`
+
 /** The contrast between two colours of the page (WCAG 2.2, 1.4.3). */
 const contrastOf = (front: string, back: string) =>
   `(() => {
@@ -255,6 +264,26 @@ describe("the page of a trace", () => {
       }
     },
   )
+
+  it("tells the types of messages apart by colour and by pattern, and has a legend of them", async () => {
+    const tags = ["Prepare", "Promise", "Accept"]
+    const ends = { from: "R@a", to: "R@b" }
+    const events = tags.flatMap((_tag, id) =>
+      [{ _tag: "Sent", at: 2 * id, id, ...ends, message: { _tag } }, {
+        _tag: "Received",
+        at: 2 * id + 1,
+        id,
+        ...ends,
+      }] as const
+    )
+    const { page } = await open(html({ ...trace, clock: "steps", nodes: ["a", "b"], events }))
+    expect(await page.locator("#tags button").allTextContents()).toEqual(tags)
+    const legend = await page.locator("#tags .sample").evaluateAll((all) => all.map((one) => one.getAttribute("style")))
+    expect(new Set(legend.map((style) => style?.replace(/series-\d/g, ""))).size).toBe(3)
+    const lines = await page.evaluate<ReadonlyArray<string>>(linesDrawn)
+    expect(legend.map((style) => /series-\d/.exec(style ?? "")?.[0])).toEqual(["series-1", "series-2", "series-3"])
+    expect(lines).toEqual(expect.arrayContaining(["#0072b2 ", "#bd7800 9,4", "#009e73 2,3"]))
+  })
 
   it("fits a narrow window", async () => {
     const { errors, page } = await open(html(trace), { width: 360, height: 740 })

@@ -61,6 +61,13 @@ describe("fromEntries", () => {
       }
     }))
 
+  it("puts the lanes in the order of the members, and other nodes after them", () => {
+    const entries = ["a", "z", "c", "b"].map((node) =>
+      ({ atMs: 0, event: { _tag: "Started", node: NodeId.make(node) } }) as const
+    )
+    expect(fromEntries(entries, { title: "", members: ["z", "b"] }).nodes).toEqual(["z", "b", "a", "c"])
+  })
+
   it("faults begin and end when the network says so", () => {
     const began = { _tag: "FaultBegan", fault: "p", label: "parted", nodes: [a.node] } as const
     const ended = { _tag: "FaultEnded", fault: "p" } as const

@@ -5,7 +5,6 @@
  */
 import { closeSync, openSync, writeSync } from "node:fs"
 import { Clock, Effect, type FileSystem, Layer, Option } from "effect"
-import type { NodeId } from "../../model/NodeId.ts"
 import { Recorder } from "../../model/Trace.ts"
 import * as Lines from "../../trace/lines.ts"
 import { Notes } from "../../trace/Notes.ts"
@@ -39,14 +38,14 @@ const open = (directory: string, file: string) => {
  * Writes the events of each turn of the event loop at its end, so that hardly any are missing if the process is killed.
  * If the disk fails or the file grows too long, tracing ends and the node goes on.
  */
-const recorder = Effect.fnUntraced(function* (node: NodeId, directory: string) {
+const recorder = Effect.fnUntraced(function* ({ members, node }: Settings, directory: string) {
   const clock = yield* Clock.Clock
   const runFork = Effect.runForkWith(yield* Effect.context<never>())
   const path = `${directory}/${node}.jsonl`
   const file = yield* open(directory, path)
   const encoder = new TextEncoder()
   const notes = new Notes()
-  let waiting = Lines.headOf(node)
+  let waiting = Lines.headOf(node, members.map(({ id }) => id))
   let room = maxBytes
   let isOver = false
   const end = (why: string) => {
@@ -77,8 +76,8 @@ const recorder = Effect.fnUntraced(function* (node: NodeId, directory: string) {
 })
 
 /** Traces the node if the settings name a directory. */
-export const layer = ({ node, traceDirectory }: Settings): Layer.Layer<never, InvalidSetting, FileSystem.FileSystem> =>
-  Option.match(traceDirectory, {
+export const layer = (settings: Settings): Layer.Layer<never, InvalidSetting, FileSystem.FileSystem> =>
+  Option.match(settings.traceDirectory, {
     onNone: () => Layer.empty,
-    onSome: (directory) => Layer.effect(Recorder, recorder(node, directory)),
+    onSome: (directory) => Layer.effect(Recorder, recorder(settings, directory)),
   })

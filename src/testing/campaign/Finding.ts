@@ -59,8 +59,9 @@ export const trace: (plan: Plan) => Effect.Effect<readonly [verdict: Verdict.Ver
   .fnUntraced(function* (plan) {
     const { told, trace, verdict } = yield* Effect.orDie(live(plan, { record: true }))
     const title = `${verdict.subject}, seed ${verdict.seed}`
+    const members = plan.setup.nodes
     if (Verdict.isPassed(verdict)) {
-      return [verdict, Trace.encode(fromEntries(trace, { title, operations: told.operations }))]
+      return [verdict, Trace.encode(fromEntries(trace, { title, members, operations: told.operations }))]
     }
     const untilMs = wentWrongMs(told, verdict)
     const entries = told.isWithoutCluster
@@ -71,5 +72,5 @@ export const trace: (plan: Plan) => Effect.Effect<readonly [verdict: Verdict.Ver
     const operations = told.operations.filter(isShown)
     const text = verdict.violations.map(Verdict.format).join("\n")
     const wrong = { title: `${title} went wrong`, text, operations: told.wrong }
-    return [verdict, Trace.encode(fromEntries(entries, { title, operations, verdict: wrong }))]
+    return [verdict, Trace.encode(fromEntries(entries, { title, members, operations, verdict: wrong }))]
   })

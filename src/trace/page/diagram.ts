@@ -6,7 +6,7 @@
 import type { Event } from "../Event.ts"
 import { tell } from "../tell.ts"
 import type { Arrow, Since, Step, Track } from "./picture.ts"
-import { colorOf, cross, label, type Scene } from "./scene.ts"
+import { colorOf, cross, label, type Scene, strokeOf } from "./scene.ts"
 import { xOfStep } from "./view.ts"
 
 /** Calls `each` for every value that lasts over visible steps, with its position. */
@@ -64,10 +64,10 @@ export const lanesAndModes = (scene: Scene): void => {
     pen.fillStyle = ink.rule
     pen.fillRect(layout.gutter, top, view.width, 1)
   }
-  for (const track of view.picture.tracks.values()) paintTrack(scene, track)
+  for (const track of view.picture.tracks.values()) if (layout.y.has(track.place)) paintTrack(scene, track)
 }
 
-/** Draws a message as an arrow. The arrow of a lost message ends early. */
+/** Draws a message as an arrow. It ends early with a cross if the message is lost, and with a ring if it never arrives. */
 export const paintArrow = (scene: Scene, arrow: Arrow): void => {
   const { ink, layout, pen, view } = scene
   const y = layout.y.get(arrow.from) ?? 0
@@ -80,11 +80,12 @@ export const paintArrow = (scene: Scene, arrow: Arrow): void => {
   const part = arrives ? 1 : isLost ? 0.62 : 0.4
   const [toX, toY] = [x + (end - x) * part, y + (target - y) * part]
   const isChosen = arrow.sent === view.step || arrow.end === view.step
-  const color = isLost ? ink.alarm : isChosen ? ink.accent : ink.ink
-  pen.globalAlpha = isChosen ? 1 : (isLost ? 0.75 : 0.34) * scene.ease
+  const { dashes, series } = strokeOf(view.picture, arrow.tag)
+  const color = ink.series[series] ?? ink.ink
+  pen.globalAlpha = isChosen ? 1 : scene.ease
   pen.strokeStyle = color
-  pen.lineWidth = isChosen ? 2 : 1.2
-  pen.setLineDash(arrives ? [] : [5, 3])
+  pen.lineWidth = isChosen ? 2.6 : 1.4
+  pen.setLineDash(dashes)
   pen.beginPath()
   pen.moveTo(x, y)
   pen.lineTo(toX, toY)
@@ -100,6 +101,14 @@ export const paintArrow = (scene: Scene, arrow: Arrow): void => {
     tip(-0.4)
     pen.fill()
   } else if (isLost) cross(scene, toX, toY, isChosen ? 4 : 2 + 2 * scene.ease, ink.alarm)
+  else if (!arrives) {
+    pen.fillStyle = ink.card
+    pen.lineWidth = 1.4
+    pen.beginPath()
+    pen.arc(toX, toY, 2.5, 0, 2 * Math.PI)
+    pen.fill()
+    pen.stroke()
+  }
   pen.globalAlpha = 1
   const { from, id, to } = arrow
   const message = view.picture.messages.get(id) ?? null
@@ -134,7 +143,7 @@ export const paintArrows = (scene: Scene): void => {
     const end = arrow.end === undefined ? x + 26 : xOfStep(view, layout, arrow.end)
     const [y, target] = [layout.y.get(arrow.from) ?? 0, layout.y.get(arrow.to) ?? 0]
     const middle = Math.max(layout.gutter + 44, Math.min(view.width - 44, (x + end) / 2))
-    label(scene, arrow.tag, middle, (y + target) / 2, arrow.why !== undefined ? ink.alarm : ink.accent)
+    label(scene, arrow.tag, middle, (y + target) / 2, arrow.why !== undefined ? ink.alarm : ink.ink)
   }
 }
 

@@ -54,10 +54,30 @@ export const stepByKey = (key: string, step: number, last: number): number | und
   }
 }
 
-/** Shows a trace on the page. */
-export const show = (trace: Trace, page: Page, frame: Frame): void => {
-  const picture = pictureOf(trace)
-  const last = Math.max(0, picture.steps.length - 1)
+/** Keeps the chosen step in the page's URL, as `hashOf` writes it. */
+export const keeperOf = (frame: Frame, hashOf: () => string): () => void => {
+  let keeping = 0
+  return () => {
+    // Safari throws if the URL changes more than 100 times in 30 seconds. So only a step where the user stops is kept.
+    frame.clearTimeout(keeping)
+    keeping = frame.setTimeout(() => frame.history.replaceState(null, "", hashOf()), 500)
+  }
+}
+
+/** A page that shows a trace. */
+export interface Viewer {
+  /** What it shows now. */
+  readonly view: Readonly<View>
+  /** Goes to a step, as the user can. */
+  go(step: number): void
+  /** Shows another trace, at this step. */
+  replace(trace: Trace, step: number): void
+}
+
+/** Shows a trace on the page. Calls `onMove` whenever the user goes to a step. */
+export const show = (trace: Trace, page: Page, frame: Frame, onMove: () => void): Viewer => {
+  let picture = pictureOf(trace)
+  const last = () => Math.max(0, picture.steps.length - 1)
   const stage = byId(page, "stage")
   const canvas: Canvas = page.createElement("canvas")
   stage.append(canvas)
@@ -70,7 +90,6 @@ export const show = (trace: Trace, page: Page, frame: Frame): void => {
   let ink = inkOf(page, frame)
   let spots: ReadonlyArray<Spot> = []
   let isDue = false
-  let keeping = 0
 
   const draw = () => {
     isDue = false
@@ -106,13 +125,11 @@ export const show = (trace: Trace, page: Page, frame: Frame): void => {
     byId(page, "states").replaceChildren(...cards.map((track) => cardOf(page, picture, track, view.step, colorOf)))
   }
   const go = (step: number) => {
-    view.step = Math.max(0, Math.min(last, step))
+    view.step = Math.max(0, Math.min(last(), step))
     follow(view, layout)
     showMoment()
     redraw()
-    // Safari throws if the URL changes more than 100 times in 30 seconds. So only a step where the user stops is kept.
-    frame.clearTimeout(keeping)
-    keeping = frame.setTimeout(() => frame.history.replaceState(null, "", `#${view.step}`), 500)
+    onMove()
   }
   const zoom = (factor: number, x = xOfStep(view, layout, view.step)) => {
     zoomBy(view, layout, factor, x)
@@ -184,7 +201,7 @@ export const show = (trace: Trace, page: Page, frame: Frame): void => {
   }, { passive: false })
   page.addEventListener("keydown", (input) => {
     if (input.altKey || input.ctrlKey || input.metaKey) return
-    const step = stepByKey(input.key, view.step, last)
+    const step = stepByKey(input.key, view.step, last())
     if (step !== undefined) go(step)
     else if (input.key === "+" || input.key === "=") zoom(1.4)
     else if (input.key === "-") zoom(1 / 1.4)
@@ -192,12 +209,11 @@ export const show = (trace: Trace, page: Page, frame: Frame): void => {
     input.preventDefault()
   })
   const click = (id: string, act: () => void) => byId(page, id).addEventListener("click", act)
-  slider.max = String(last)
   slider.addEventListener("input", () => go(Number(slider.value)))
   click("first", () => go(0))
   click("previous", () => go(view.step - 1))
   click("next", () => go(view.step + 1))
-  click("last", () => go(last))
+  click("last", () => go(last()))
   click("closer", () => zoom(1.4))
   click("farther", () => zoom(1 / 1.4))
   click("order", () => choose("order"))
@@ -210,14 +226,29 @@ export const show = (trace: Trace, page: Page, frame: Frame): void => {
   frame.matchMedia("(prefers-color-scheme: dark)").addEventListener("change", retheme)
   frame.addEventListener("resize", measure)
 
-  byId(page, "axis").hidden = trace.clock === "steps"
-  showVerdict(page, trace, (at) => go(stepAt(picture, at)))
-  offerTags(page, picture, view.hidden, redraw)
-  measure()
-  choose("order")
-  retheme()
+  const present = () => {
+    slider.max = String(last())
+    byId(page, "axis").hidden = picture.trace.clock === "steps"
+    showVerdict(page, picture.trace, (at) => go(stepAt(picture, at)))
+    offerTags(page, picture, view.hidden, redraw)
+    measure()
+    choose(view.axis)
+    retheme()
+  }
+  const replace = (other: Trace, step: number) => {
+    view.picture = picture = pictureOf(other)
+    view.step = step
+    present()
+  }
+  present()
+  return { view, go, replace }
+}
+
+/** Shows a recorded trace, at the step that the URL names. */
+export const showRecorded = (trace: Trace, page: Page, frame: Frame): void => {
+  const viewer: Viewer = show(trace, page, frame, keeperOf(frame, () => `#${viewer.view.step}`))
   const asked = Number(frame.location.hash.slice(1))
-  if (Number.isInteger(asked) && asked > 0) go(asked)
+  if (Number.isInteger(asked) && asked > 0) viewer.go(asked)
 }
 
 /** Whether the page is dark, by the user's choice or else by the system's setting. */

@@ -59,6 +59,7 @@ export interface Picture {
   readonly isUp: ReadonlyMap<string, ReadonlyArray<Since<boolean>>>
   readonly messages: ReadonlyMap<number, Schema.Json>
   readonly modes: ReadonlyArray<string>
+  /** The types of the messages, in the order in which they are first sent. More steps do not change that order. */
   readonly tags: ReadonlyArray<string>
 }
 
@@ -192,7 +193,7 @@ export const pictureOf = (trace: Trace): Picture => {
     isUp,
     messages,
     modes: [...new Set([...tracks.values()].flatMap(({ modes }) => modes.map(({ is }) => is)))],
-    tags: [...new Set(arrows.map(({ tag }) => tag))].sort(),
+    tags: [...new Set(Array.from(sent.values(), ({ tag }) => tag))],
   }
 }
 

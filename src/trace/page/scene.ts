@@ -4,6 +4,7 @@
  * @module
  */
 import type { Pen } from "./dom.ts"
+import type { Picture } from "./picture.ts"
 import type { Layout, View } from "./view.ts"
 
 /** The colours of the current theme. */
@@ -47,6 +48,31 @@ export const fonts = {
 /** The colour of a mode. It stays the same throughout a picture. */
 export const colorOf = ({ ink, view }: Pick<Scene, "ink" | "view">, mode: string): string =>
   ink.series[view.picture.modes.indexOf(mode) % ink.series.length] ?? ink.faint
+
+/** How the arrows of one type of message are drawn. */
+export interface Stroke {
+  /** The index of its colour among the series. */
+  readonly series: number
+  /** The lengths of its dashes and gaps in turn. A solid line has none. */
+  readonly dashes: ReadonlyArray<number>
+}
+
+/** There are seven patterns and six colours, so 42 types of messages all look different. */
+export const patterns: ReadonlyArray<ReadonlyArray<number>> = [
+  [],
+  [9, 4],
+  [2, 3],
+  [10, 3, 2, 3],
+  [4, 4],
+  [18, 4],
+  [8, 3, 2, 3, 2, 3],
+]
+
+/** The stroke of a type of message. Its pattern tells it from the others without its colour. */
+export const strokeOf = ({ tags }: Picture, tag: string): Stroke => {
+  const index = Math.max(0, tags.indexOf(tag))
+  return { series: index % 6, dashes: patterns[index % patterns.length] ?? [] }
+}
 
 /** Draws text on its own background, so that it can be read on top of lines. */
 export const label = ({ ink, pen }: Scene, text: string, x: number, y: number, color: string): void => {

@@ -17,7 +17,7 @@ import * as scene from "./scene.ts"
 import * as state from "./state.ts"
 import * as view from "./view.ts"
 
-const parts: ReadonlyArray<readonly [name: string, value: unknown]> = [
+const parts: ReadonlyArray<object> = [
   words,
   tell,
   state,
@@ -30,13 +30,14 @@ const parts: ReadonlyArray<readonly [name: string, value: unknown]> = [
   panel,
   aside,
   main,
-].flatMap((part) => Object.entries(part))
+]
 
 const declared = ([name, value]: readonly [string, unknown]): string =>
   `const ${name} = ${typeof value === "function" ? String(value) : JSON.stringify(value)}`
 
-/** Shows the trace whose JSON is in the element `trace`. */
-export const script: string = `"use strict"
-${parts.map(declared).join("\n")}
-show(JSON.parse(document.getElementById("trace").textContent), document, window)
+/** The script that declares the page's parts and some more, and then runs the statement `start`. */
+export const scriptOf = (more: ReadonlyArray<object>, start: string): string =>
+  `"use strict"
+${[...parts, ...more].flatMap((part) => Object.entries(part)).map(declared).join("\n")}
+${start}
 `

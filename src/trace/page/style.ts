@@ -1,5 +1,5 @@
 /**
- * The page's style. The colours of the modes can be distinguished with common forms of colour blindness (after Okabe
+ * The page's style. The colours of modes and messages can be distinguished with common forms of colour blindness (after Okabe
  * and Ito, "Color Universal Design", 2008). They are lighter in the dark theme.
  *
  * @module
@@ -76,7 +76,9 @@ output { display: inline-block; font-variant-numeric: tabular-nums; font-size: 0
 .legend ul:empty { display: none }
 #modes li::before, .mode::before { content: ""; display: inline-block; width: 0.8em; height: 0.8em; margin-right: 0.4em; border-radius: 3px; background: var(--mode) }
 .marks b { color: var(--ink); margin-right: 0.3em }
-#tags { display: flex; flex-wrap: wrap; gap: 0.3rem }
+.sample { display: inline-block; flex: none; width: 30px; height: 2px; margin-right: 0.45em; vertical-align: middle }
+#tags { display: flex; flex-wrap: wrap; gap: 0.3rem; padding: 0.5rem 0.7rem; border-top: 1px solid var(--rule) }
+#tags:empty { display: none }
 #tags button { min-height: 1.7rem; padding: 0 0.55rem; font-size: 0.8rem; border-radius: 99px }
 #tags button[aria-pressed="false"] { color: var(--faint); background: transparent; text-decoration: line-through }
 #states { display: grid; grid-template-columns: repeat(auto-fill, minmax(min(21rem, 100%), 1fr)); gap: 0.8rem; padding-bottom: 3rem }

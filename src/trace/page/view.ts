@@ -11,7 +11,7 @@ export type Axis = "order" | "time"
 
 /** The visible part of the picture. Lengths are in CSS pixels. */
 export interface View {
-  readonly picture: Picture
+  picture: Picture
   axis: Axis
   /** Pixels per step, or per millisecond if steps are spaced by time. */
   zoom: number
