@@ -10,10 +10,11 @@ import { paxos } from "../protocols/paxos/layer.ts"
 import type { Protocol } from "../protocols/Protocol.ts"
 import { raft } from "../protocols/raft/layer.ts"
 import { viewstamped } from "../protocols/viewstamped/layer.ts"
+import { casPaxos, fastPaxos } from "../variants/mod.ts"
 import { Extensions } from "./Extensions.ts"
 
 /** The protocols that every program has. */
-const readyMade: ReadonlyArray<Protocol> = [paxos, multiPaxos, raft, viewstamped]
+const readyMade: ReadonlyArray<Protocol> = [paxos, multiPaxos, raft, viewstamped, fastPaxos, casPaxos]
 
 /** The ready-made protocols, then the program's own. */
 export const Protocols: Effect.Effect<ReadonlyArray<Protocol>> = Effect.map(

@@ -3,4 +3,5 @@
  *
  * @module
  */
-export {}
+export { casPaxos } from "./caspaxos/protocol.ts"
+export { fastPaxos } from "./fast-paxos/protocol.ts"

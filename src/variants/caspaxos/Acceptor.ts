@@ -1,0 +1,38 @@
+/**
+ * The acceptor of CASPaxos. It stores one state of the register, and no log.
+ *
+ * @module
+ */
+import { Ballot, reply, Role } from "../../role/mod.ts"
+import { Accept, Accepted, Conflict, empty, Prepare, Promise, Proposal } from "./messages.ts"
+
+/** The acceptor. It rejects every ballot below `promised`. */
+export const Acceptor = Role.make("Acceptor", {
+  receives: [Prepare, Accept],
+  sends: [Promise, Accepted, Conflict],
+  state: { promised: Ballot.Ballot, accepted: Proposal },
+  durable: ["promised", "accepted"],
+  initial: () => ({ promised: Ballot.zero, accepted: empty }),
+  on: {
+    // Return a conflict, or persist the ballot as a promise and confirm with the accepted state.
+    *Prepare(state, { ballot }) {
+      if (Ballot.isLessThan(ballot, state.promised)) {
+        yield* reply(Conflict({ ballot, promised: state.promised }))
+        return state
+      }
+      yield* reply(Promise({ ballot, accepted: state.accepted }))
+      return { ...state, promised: ballot }
+    },
+
+    // Return a conflict, or mark the state as accepted and confirm.
+    *Accept(state, { proposal }) {
+      const { ballot } = proposal
+      if (Ballot.isLessThan(ballot, state.promised)) {
+        yield* reply(Conflict({ ballot, promised: state.promised }))
+        return state
+      }
+      yield* reply(Accepted({ ballot }))
+      return { promised: ballot, accepted: proposal }
+    },
+  },
+})
