@@ -4,11 +4,20 @@
  * @module
  */
 import type { Protocol } from "../../protocols/Protocol.ts"
+import { ofConsensus } from "./consensus/subject.ts"
 import { ofLog } from "./log/subject.ts"
-import { paxos } from "./paxos/subject.ts"
+import { ofRegister } from "./register/subject.ts"
 import type { Subject } from "./Subject.ts"
 import type { Tampering } from "./Tampering.ts"
 
 /** A protocol as a subject, whose days are drawn and judged by its claims. `tampering` can plant a bug. */
-export const ofProtocol = (protocol: Protocol, tampering?: Tampering): Subject =>
-  protocol.kind === "log" ? ofLog(protocol, tampering) : paxos(tampering)
+export const ofProtocol = (protocol: Protocol, tampering?: Tampering): Subject => {
+  switch (protocol.kind) {
+    case "log":
+      return ofLog(protocol, tampering)
+    case "consensus":
+      return ofConsensus(protocol, tampering)
+    case "register":
+      return ofRegister(protocol, tampering)
+  }
+}

@@ -3,13 +3,15 @@
  *
  * @module
  */
-import { Clock, Effect, Random } from "effect"
-import type { ConsensusHistory } from "../../checking/mod.ts"
+import { Effect, Random } from "effect"
+import { ConsensusHistory } from "../../checking/mod.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import { Consensus } from "../../../protocols/Consensus.ts"
 import type { Cluster } from "../../simulation/mod.ts"
 import type { Stage } from "../Subject.ts"
-import type { Mix } from "./Mix.ts"
+import type { Judged } from "../Verdict.ts"
+import { currentInstances, type Mix } from "./Mix.ts"
+import type { Clients } from "./ofRoles.ts"
 
 /** The situations that a campaign of any consensus protocol should reach. */
 export const situations = [
@@ -18,7 +20,7 @@ export const situations = [
 ] as const
 
 /** Clients of a consensus protocol. They record what they propose and learn. */
-export class ConsensusClients implements ConsensusHistory.ConsensusHistory {
+export class ConsensusClients implements Clients, ConsensusHistory.ConsensusHistory {
   readonly proposed = new Map<string, Set<string>>()
   readonly learned: Array<ConsensusHistory.Learned> = []
   #count = 0
@@ -38,7 +40,7 @@ export class ConsensusClients implements ConsensusHistory.ConsensusHistory {
 
   /** Proposes for all current instances at a node until it has learned their values. */
   insist(node: NodeId): Effect.Effect<void> {
-    return Effect.flatMap(this.#turn, (instances) => this.#settle(node, instances))
+    return Effect.flatMap(currentInstances(this.#mix), (instances) => this.#settle(node, instances))
   }
 
   /** Proposes for all instances of the day at a node until it has learned their values. */
@@ -49,18 +51,17 @@ export class ConsensusClients implements ConsensusHistory.ConsensusHistory {
   /** Proposes at a node from time to time, for a random current instance, over all the node's lives. */
   client(node: NodeId): Effect.Effect<never> {
     const think = Effect.flatMap(Random.nextBetween(0, 2 * this.#mix.thinkMs), Effect.sleep)
-    const instance = Effect.flatMap(this.#turn, (instances) => Effect.orDie(Random.choice(instances)))
+    const instance = Effect.flatMap(currentInstances(this.#mix), (instances) => Effect.orDie(Random.choice(instances)))
     const proposal = Effect.flatMap(instance, (instance) => this.#propose(node, instance))
     return Effect.forever(Effect.andThen(think, Effect.forkChild(proposal)))
   }
 
-  /** The current instances. */
-  get #turn(): Effect.Effect<ReadonlyArray<string>> {
-    const { instances, turnMs } = this.#mix
-    return Effect.map(
-      Clock.currentTimeMillis,
-      (nowMs) => Array.from({ length: instances }, (_, index) => `i${Math.floor(nowMs / turnMs)}.${index}`),
-    )
+  verdict(): ReadonlyArray<string> {
+    return ConsensusHistory.violations(this)
+  }
+
+  judged(): Judged {
+    return { "agreement and validity of an instance": new Set(this.learned.map(({ instance }) => instance)).size }
   }
 
   /** Proposes a new value. Returns whether the node has learned the chosen value. */

@@ -1,12 +1,12 @@
 /**
- * The settings of a day of Paxos. Each seed draws its own mix of sizes and load.
+ * The settings of a day of a protocol without a log. Each seed draws its own mix of sizes and load.
  *
  * @module
  */
-import { Effect } from "effect"
-import type { Patience } from "../../../protocols/paxos/mod.ts"
+import { Clock, Effect, Random } from "effect"
+import type { Claims } from "../../../protocols/Claims.ts"
+import type { Patience } from "../../../protocols/Roles.ts"
 import { oneOf } from "../chance.ts"
-import { usual } from "../../../protocols/Claims.ts"
 import { drawSizes, type Sizes } from "../sizes.ts"
 
 /** How long a proposer waits for an answer before it retries, and a learner before it asks the others. */
@@ -32,7 +32,7 @@ export const restoreMs: number = 20 * clientTimeoutMs
 
 /** The settings of a day. Times are in milliseconds. */
 export interface Mix extends Sizes {
-  /** Clients propose to this many instances at a time. After `turnMs` they move on to new ones. */
+  /** Clients use this many instances or registers at a time. After `turnMs` they move on to new ones. */
   readonly instances: number
   readonly turnMs: number
   readonly syncMs: number
@@ -43,11 +43,13 @@ export interface Mix extends Sizes {
   readonly maxDown: number
   /** How far the rate of a clock may differ from 1. */
   readonly maxDrift: number
+  /** Whether nodes come back with empty disks. */
+  readonly canLoseDisks: boolean
 }
 
-/** Draws the settings. */
-export const draw: Effect.Effect<Mix> = Effect.gen(function* () {
-  const { minority, nodes, quorums } = yield* drawSizes(usual, [3, 5])
+/** Draws settings that a protocol with these claims takes. */
+export const draw: (claims: Claims) => Effect.Effect<Mix> = Effect.fnUntraced(function* (claims) {
+  const { minority, nodes, quorums } = yield* drawSizes(claims, [3, 5])
   return {
     nodes,
     quorums,
@@ -59,5 +61,17 @@ export const draw: Effect.Effect<Mix> = Effect.gen(function* () {
     minority,
     maxDown: yield* oneOf(1, Math.floor(nodes / 2), nodes),
     maxDrift: yield* oneOf(0, 0.5),
+    // If a single node can form a quorum, its promises and choices would be lost with its disk.
+    canLoseDisks: claims.disksThatMayBeLost(nodes) > 0 && Math.min(quorums.phase1, quorums.phase2) > 1 &&
+      (yield* Random.nextBoolean),
   }
 })
+
+/** The names of the instances that clients use now. */
+export const currentInstances = (
+  { instances, turnMs }: Pick<Mix, "instances" | "turnMs">,
+): Effect.Effect<ReadonlyArray<string>> =>
+  Effect.map(
+    Clock.currentTimeMillis,
+    (nowMs) => Array.from({ length: instances }, (_, index) => `i${Math.floor(nowMs / turnMs)}.${index}`),
+  )
