@@ -108,7 +108,7 @@ const warnOfDifferences = (status: Status) =>
     `node ${status.node} differs from another replica, and the backup holds its snapshot: see docs/divergence.md`,
   )
 
-const cure = "Try again when synod status shows a leader. Without a majority, copy a stopped node (docs/backup.md)"
+const cure = "Try again when synod status shows a leader. If it never does, copy a stopped node (docs/backup.md)"
 
 /** Asks one node after the other, and all of them again while the timeout lasts. */
 const copyFromAny = Effect.fnUntraced(function* (file: string, target: string, reach: Reach, options: Options) {

@@ -9,12 +9,16 @@ import { format } from "../testing/chaos/report.ts"
 import { counted } from "../internal/counted.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { Json, print } from "./output.ts"
-import * as Protocols from "../serve/settings/protocolNames.ts"
+import { nearestSize } from "../protocols/Claims.ts"
+import { builtIn, problemWithFounders } from "../serve/protocols.ts"
+import { logNamed, NotDeployable } from "./logs.ts"
 import * as Self from "./self.ts"
 
 /** What to run, and for how long. */
-export interface Options extends Pick<Chaos, "nodes" | "seconds" | "service"> {
-  readonly protocol: Protocols.Name
+export interface Options extends Pick<Chaos, "seconds" | "service"> {
+  /** Default: three, or the nearest number with which the protocol works. */
+  readonly nodes: Option.Option<number>
+  readonly protocol: string
   /** The seconds between two changes of the members or the protocol. Default: no changes. */
   readonly changeEvery: Option.Option<number>
   /** Default: a random one. */
@@ -69,7 +73,16 @@ const directoryFor = Effect.fnUntraced(function* (keepData: Options["keepData"],
 
 /** Runs the cluster, and fails if there were violations. */
 export const chaos = Effect.fnUntraced(function* (options: Options) {
-  const { keepData, nodes, protocol, seconds, seed: given, service } = options
+  const { keepData, protocol, seconds, seed: given, service } = options
+  const claims = yield* logNamed(protocol)
+  if (!claims.bears.includes("crash")) {
+    return yield* new NotDeployable({
+      problem: `${protocol} does not claim to bear crashes, and chaos kills nodes: simulate it instead`,
+    })
+  }
+  const nodes = Option.getOrElse(options.nodes, () => nearestSize(claims, 3))
+  const problem = problemWithFounders(claims, nodes)
+  if (problem !== undefined) return yield* new NotDeployable({ problem: `--nodes: ${problem}` })
   const console = yield* Console.Console
   const json = yield* Json
   const seed = Option.isSome(given) ? given.value : yield* Random.nextIntBetween(0, 2 ** 31)
@@ -77,8 +90,13 @@ export const chaos = Effect.fnUntraced(function* (options: Options) {
   const directory = yield* directoryFor(keepData, () => stays)
   const say = (line: string) => json ? undefined : console.log(line)
   say(`seed ${seed}: ${nodes} nodes of ${protocol}, ${seconds} s; disks and logs are in ${directory}. Ctrl-C ends it`)
+  // The built-in protocols bear every fault that is drawn for another.
+  const protocols = [...new Set([...builtIn, claims])]
   const changes = Option.getOrUndefined(
-    Option.map(options.changeEvery, (every) => ({ everyMs: 1000 * every, protocols: Protocols.names })),
+    Option.map(
+      options.changeEvery,
+      (every) => ({ everyMs: 1000 * every, protocols: protocols.map(({ name }) => name) }),
+    ),
   )
   const report = yield* run({
     changes,
@@ -87,6 +105,7 @@ export const chaos = Effect.fnUntraced(function* (options: Options) {
     seed,
     service,
     protocol,
+    claims,
     directory,
     program: Self.program(),
     print: say,

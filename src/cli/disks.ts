@@ -22,10 +22,9 @@ const DisksLostBase: TaggedErrorClass<DisksLost, "DisksLost", {
 /** More disks are missing than the cluster can recover. */
 export class DisksLost extends DisksLostBase {
   override get message(): string {
-    return `the disks of ${
-      this.nodes.join(", ")
-    } are not in "${this.directory}", and only ${this.most} at a time can be ` +
-      "replaced: put them back, restore a backup (docs/backup.md), or remove the directory to start with an empty cluster"
+    const limit = this.most === 0 ? "the protocol can replace none" : `only ${this.most} at a time can be replaced`
+    return `the disks of ${this.nodes.join(", ")} are not in "${this.directory}", and ${limit}` +
+      ": put them back, restore a backup (docs/backup.md), or remove the directory to start with an empty cluster"
   }
 }
 

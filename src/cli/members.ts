@@ -8,9 +8,10 @@ import { markdownTable } from "markdown-table"
 import { counted } from "../internal/counted.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { majority } from "../model/Quorum.ts"
-import { Change, type Health, missingMajority, noMajority, type Roster } from "../model/Reconfiguration.ts"
+import { Change, type Health, lacksQuorum, missingMajority, quorumOf, type Roster } from "../model/Reconfiguration.ts"
 import * as View from "../model/View.ts"
 import * as Members from "../replicated/client/Members.ts"
+import { lazy } from "../internal/lazy.ts"
 import { print } from "./output.ts"
 
 /** The members that seem to be away may be well, and serve without the node that says so. */
@@ -28,7 +29,7 @@ const roleOf = ({ leader, view }: Roster, { lag, node, votes }: Health): string 
 
 /** The view, and how many failures the cluster can still take. */
 export const summaryOf = (roster: Roster): string => {
-  const { nodes, view: { members, number, protocol } } = roster
+  const { nodes, tolerance, view: { members, number, protocol } } = roster
   const view = `View ${number} runs ${protocol}.`
   if (nodes.some(({ state }) => state === "not upgraded")) {
     return `${view} Until all nodes are upgraded, only synod status shows their health.`
@@ -36,11 +37,18 @@ export const summaryOf = (roster: Roster): string => {
   const missing = missingMajority(roster)
   if (missing !== undefined) {
     const isOneAway = nodes.some(({ node, state }) => state === "away" && View.find(members, node) !== undefined)
-    return `${view} No majority answers: ${missing}. ${isOneAway ? cureOfNoMajority : cureOfNoVotes}`
+    return `${view} No ${quorumOf(roster)} answers: ${missing}. ${isOneAway ? cureOfNoMajority : cureOfNoVotes}`
   }
   const voters = nodes.filter(({ node, votes }) => votes && View.find(members, node) !== undefined)
-  const spare = voters.length - majority(members.length).phase2
-  return `${view} The cluster can lose ${spare === 0 ? "no further member" : counted(spare, "member")} and still serve.`
+  const needed = tolerance === undefined ? majority(members.length).phase2 : members.length - tolerance.failures
+  const spare = voters.length - needed
+  if (tolerance !== undefined && spare <= 0) {
+    return `${view} The protocol does not promise to serve if a further member is lost.`
+  }
+  const lost = spare === 0 ? "no further member" : counted(spare, "member")
+  return `${view} The cluster can lose ${lost}${
+    tolerance?.failOver === false ? ", but not its leader," : ""
+  } and still serve.`
 }
 
 /** Prints the members with their state. */
@@ -76,10 +84,10 @@ const howToUndo = (change: Change): string => {
 export class ChangeUnconfirmed extends ChangeUnconfirmedBase {
   override get message(): string {
     const { change, problem } = this
-    const cause = problem.includes(noMajority)
+    const cause = lacksQuorum(problem)
       ? `For now ${problem}. ${cureOfNoMajority}`
       : `The cluster has not answered in time (${problem}).`
-    return `the change is not confirmed, but may still take effect. ${cause} Once a majority answers, synod members ` +
+    return `the change is not confirmed, but may still take effect. ${cause} Once the cluster answers, synod members ` +
       `shows whether it has. To finish it, repeat the command. To undo it, ${howToUndo(change)}.`
   }
 }
@@ -95,4 +103,18 @@ export const change = (asked: Change) =>
         ? new ChangeUnconfirmed({ change: asked, problem: error.problem })
         : error
     ),
+  )
+
+const Logs = lazy<typeof import("./logs.ts")>(() => import("./logs.ts" satisfies string))
+
+/** Changes the protocol. The cluster decides which names there are, but this program may know why it refuses one. */
+export const changeProtocol = (protocol: string) =>
+  Effect.tapErrorTag(
+    change({ _tag: "Protocol", protocol }),
+    "ChangeRefused",
+    ({ problem }) =>
+      problem.startsWith("there is no protocol")
+        ? Effect.catchTag(Effect.flatMap(Logs, ({ logNamed }) => logNamed(protocol)), "UnknownProtocol", () =>
+          Effect.void)
+        : Effect.void,
   )

@@ -1,11 +1,12 @@
 /**
- * The last resort for a cluster that has lost its majority for good: a new cluster of one node goes on with the disk of
+ * The last resort for a cluster that can never serve again: a new cluster of one node goes on with the disk of
  * a survivor.
  *
  * @module
  */
 import { Console, Effect, Option, Stdio, Stream } from "effect"
 import { counted } from "../internal/counted.ts"
+import { problemWithSize } from "../protocols/Claims.ts"
 import { create, NotRestored, prepare } from "./restore.ts"
 
 /** The survivor's directory, and the new cluster. */
@@ -13,6 +14,8 @@ export interface Options {
   readonly from: string
   readonly cluster: string
   readonly directory: string
+  /** Default: that of the survivor. */
+  readonly protocol: Option.Option<string>
   /** Whether the operator has agreed already. */
   readonly isAgreed: boolean
 }
@@ -27,8 +30,14 @@ const agrees = Effect.gen(function* () {
 /** Says what may be lost, asks, and creates the new disk. */
 export const recover = Effect.fnUntraced(function* ({ isAgreed, ...options }: Options) {
   const { cluster, directory, from } = options
-  const prepared = yield* prepare({ ...options, protocol: Option.none() })
+  const prepared = yield* prepare(options)
   const { backup: { node }, initial: { dropped, logEnd, protocol } } = prepared
+  const misfit = problemWithSize(prepared.protocol, 1)
+  if (misfit !== undefined) {
+    const problem =
+      `the new cluster begins with one node, and ${misfit}. Choose another with --protocol, and change back later`
+    return yield* new NotRestored({ from, problem })
+  }
   yield* Console.error([
     `Cluster ${cluster} will go on with the ${counted(logEnd, "slot")} that node ${node} knows to be decided.`,
     "This may lose writes that were acknowledged:",

@@ -16,6 +16,7 @@ import * as ViewsDisk from "../protocols/reconfiguration/diskLayer.ts"
 import * as BackupFile from "../serve/backup/Reader.ts"
 import { Storage, type Write } from "../storage/mod.ts"
 import { readBackup, SqliteDisk, SqliteStorage } from "../storage/sqlite/mod.ts"
+import { logNamed, Logs } from "./logs.ts"
 import { print } from "./output.ts"
 import * as Protocols from "../serve/protocols.ts"
 
@@ -29,7 +30,7 @@ export interface Options {
   /** An empty directory, or one that does not exist yet. */
   readonly directory: string
   /** The protocol of the new cluster. Default: that of the backup. */
-  readonly protocol: Option.Option<Protocols.Name>
+  readonly protocol: Option.Option<string>
 }
 
 const NotRestoredBase: TaggedErrorClass<NotRestored, "NotRestored", {
@@ -80,48 +81,45 @@ const readFile: (file: string) => Effect.Effect<Backup, string, FileSystem.FileS
 )
 
 /** Reads the copy of a node's directory. Fails with the problem if it is not safe to restore. */
-const readCopy: (directory: string) => Effect.Effect<Backup, string> = Effect.fnUntraced(function* (directory) {
-  const { cluster, contents, isReplaced, node } = yield* Effect.mapError(
-    readBackup(directory),
-    ({ problem }) => problem,
-  )
-  const disk = yield* ViewsDisk.make(Protocols.builtIn, node)
-  const foreign = [...contents.cells.keys(), ...contents.logs.keys()].find((key) => !disk.keys.includes(key))
-  if (foreign !== undefined) {
-    return yield* Effect.fail(
-      `it contains "${foreign}", which does not belong to a replica; use the program that wrote it`,
+const readCopy: (directory: string, known: Protocols.Protocols) => Effect.Effect<Backup, string> = Effect.fnUntraced(
+  function* (directory, known) {
+    const { cluster, contents, isReplaced, node } = yield* Effect.mapError(
+      readBackup(directory),
+      ({ problem }) => problem,
     )
-  }
-  const kept = yield* Effect.mapError(disk.read(contents), ({ message }) => message)
-  if (!kept.state.whole || (isReplaced && kept.ballot.round === 0)) {
-    return yield* Effect.fail(
-      "its node had lost its disk and had not recovered yet, or a restore into it did not finish. Data may be missing, " +
-        "so use a copy from another node",
-    )
-  }
-  return { cluster, node, protocol: kept.protocol ?? Protocols.defaultName, kept }
-})
-
-/** Turns a backup into the state of a new cluster. Fails with the problem. */
-const stateOf: (backup: Backup, asked: Options["protocol"]) => Effect.Effect<InitialState, string> = Effect.fnUntraced(
-  function* ({ kept, node, protocol: old }, asked) {
-    const protocol = Option.getOrElse(asked, () => old)
-    if (!Protocols.builtIn.some(({ name }) => name === protocol)) {
+    const disk = yield* ViewsDisk.make(known, node)
+    const foreign = [...contents.cells.keys(), ...contents.logs.keys()].find((key) => !disk.keys.includes(key))
+    if (foreign !== undefined) {
       return yield* Effect.fail(
-        `its cluster ran ${JSON.stringify(protocol)}, which this program does not know; choose another with --protocol`,
+        `it contains "${foreign}", which does not belong to a replica; use the program that wrote it`,
       )
     }
-    const disk = yield* ViewsDisk.make(Protocols.builtIn, node)
-    const { dropped, state } = restored(kept.state)
-    return {
-      protocol,
-      writes: yield* Effect.orDie(disk.found({ ...kept, state }, protocol)),
-      snapshotEnd: state.snapshot.end,
-      logEnd: state.chosen,
-      dropped,
+    const kept = yield* Effect.mapError(disk.read(contents), ({ message }) => message)
+    if (!kept.state.whole || (isReplaced && kept.ballot.round === 0)) {
+      return yield* Effect.fail(
+        "its node had lost its disk and had not recovered yet, or a restore into it did not finish. Data may be missing, " +
+          "so use a copy from another node",
+      )
     }
+    return { cluster, node, protocol: kept.protocol ?? Protocols.defaultName, kept }
   },
 )
+
+/** Turns a backup into the state of a new cluster. */
+const stateOf: (backup: Backup, protocol: string, known: Protocols.Protocols) => Effect.Effect<InitialState> = Effect
+  .fnUntraced(
+    function* ({ kept, node }, protocol, known) {
+      const disk = yield* ViewsDisk.make(known, node)
+      const { dropped, state } = restored(kept.state)
+      return {
+        protocol,
+        writes: yield* Effect.orDie(disk.found({ ...kept, state }, protocol)),
+        snapshotEnd: state.snapshot.end,
+        logEnd: state.chosen,
+        dropped,
+      }
+    },
+  )
 
 /** The disk to create. */
 type Target = Pick<Options, "cluster" | "directory" | "node">
@@ -153,6 +151,8 @@ const make = ({ cluster, directory, node }: Target, writes: ReadonlyArray<Write>
 /** Checks the options and reads the backup. Changes nothing. */
 export const prepare = Effect.fnUntraced(function* (options: Omit<Options, "node">) {
   const { cluster, directory, from, protocol: asked } = options
+  const known = yield* Protocols.including(yield* Logs)
+  const chosen = yield* Effect.transposeOption(Option.map(asked, logNamed))
   const files = yield* FileSystem.FileSystem
   const notRestored = (problem: string) => new NotRestored({ from, problem })
   const names = yield* Effect.catch(files.readDirectory(directory), (error) => {
@@ -168,13 +168,21 @@ export const prepare = Effect.fnUntraced(function* (options: Omit<Options, "node
     )
   }
   const { type } = yield* Effect.mapError(files.stat(from), (error) => notRestored(problemOf(error)))
-  const backup = yield* Effect.mapError(type === "Directory" ? readCopy(from) : readFile(from), notRestored)
+  const backup = yield* Effect.mapError(type === "Directory" ? readCopy(from, known) : readFile(from), notRestored)
   if (backup.cluster === cluster) {
     return yield* notRestored(
       `it belongs to cluster "${cluster}" itself, and other nodes of that cluster may still exist; choose another name`,
     )
   }
-  return { backup, initial: yield* Effect.mapError(stateOf(backup, asked), notRestored) }
+  const protocol = Option.getOrUndefined(chosen) ?? known.find(({ name }) => name === backup.protocol)
+  if (protocol === undefined) {
+    return yield* notRestored(
+      `its cluster ran ${
+        JSON.stringify(backup.protocol)
+      }, which this program does not know; choose another with --protocol`,
+    )
+  }
+  return { backup, protocol, initial: yield* stateOf(backup, protocol.name, known) }
 })
 
 /** Creates the directory, and prints what is in it. */

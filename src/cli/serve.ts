@@ -13,6 +13,7 @@ import * as Server from "../serve/Server.ts"
 import { gather, parse, type Sources } from "../serve/settings/load.ts"
 import { release, Version } from "../serve/version.ts"
 import { Extensions } from "./Extensions.ts"
+import { logNamed, Logs } from "./logs.ts"
 import * as Self from "./self.ts"
 
 const Telemetry = lazy<typeof import("../serve/observability/telemetry.ts")>(() =>
@@ -30,9 +31,10 @@ const version = Effect.map(Self.commit, (commit) => commit === "unknown" ? relea
 const run = Effect.fnUntraced(function* (settings: Server.Settings, { variables, warnings }: OpenTelemetry) {
   for (const warning of warnings) yield* Effect.logWarning(warning)
   const { invariants: _invariants, subjects: _subjects, ...own } = yield* Extensions
+  const protocols = yield* Logs
   const failure = yield* Deferred.make<never, Server.ServerFailed>()
   const onFailure = (error: Server.ServerFailed) => Effect.asVoid(Deferred.fail(failure, error))
-  const node = Server.layer({ ...own, settings, spans: isTraced(variables), onFailure }).pipe(
+  const node = Server.layer({ ...own, protocols, settings, spans: isTraced(variables), onFailure }).pipe(
     Layer.provide([ServerNetwork.layerWebSocket, ServerDisk.layerSqlite, Layer.effect(Version, version)]),
   )
   return yield* Effect.provide(Deferred.await(failure), node)
@@ -42,6 +44,8 @@ const run = Effect.fnUntraced(function* (settings: Server.Settings, { variables,
 export const serve = Effect.fnUntraced(function* (sources: Sources) {
   const given = yield* gather(sources)
   const settings = yield* parse(given)
+  // The node itself refuses a name that it does not know.
+  yield* Effect.catchTag(logNamed(settings.protocol), "UnknownProtocol", () => Effect.void)
   const openTelemetry = openTelemetryOf(sources.environment)
   const logger = Logger.layer([settings.log === "json" ? Logger.consoleJson : Logger.consolePretty()])
   return yield* run(given, openTelemetry).pipe(

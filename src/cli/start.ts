@@ -22,13 +22,15 @@ import { ChildProcess } from "effect/process"
 import { counted } from "../internal/counted.ts"
 import { NodeId } from "../model/NodeId.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
+import { nearestSize } from "../protocols/Claims.ts"
 import { filesOf } from "../storage/sqlite/files.ts"
 import { type DisksLost, disksOf } from "./disks.ts"
 import { makeDataDirectory, NotWritten, problemOf, write } from "../internal/files.ts"
 import type { Member } from "../serve/settings/Member.ts"
 import { variableOf } from "../serve/settings/load.ts"
 import { printWords } from "./output.ts"
-import * as Protocols from "../serve/protocols.ts"
+import { problemWithFounders } from "../serve/protocols.ts"
+import { logNamed, NotDeployable } from "./logs.ts"
 import * as Self from "./self.ts"
 import type { Settings } from "../serve/settings/settings.ts"
 
@@ -38,8 +40,9 @@ export interface Options {
   readonly directory: string
   /** The first port for peers. The ports for clients begin 100 above it. */
   readonly port: number
-  readonly nodes: number
-  readonly protocol: Protocols.Name
+  /** Default: three, or the nearest number with which the protocol works. */
+  readonly nodes: Option.Option<number>
+  readonly protocol: string
 }
 
 const ClusterEndedBase: TaggedErrorClass<ClusterEnded, "ClusterEnded", {
@@ -84,7 +87,7 @@ const explain = (lost: DisksLost, members: ReadonlyArray<Member>): DisksLost | S
 /** The exit code of a process that ended in order after a signal. */
 const interrupted = 130
 
-const membersOf = ({ nodes, port }: Options): ReadonlyArray<Member> =>
+const membersOf = (nodes: number, port: number): ReadonlyArray<Member> =>
   Array.from({ length: nodes }, (_, index) => ({
     id: NodeId.make(String.fromCharCode("a".charCodeAt(0) + index)),
     host: "127.0.0.1",
@@ -136,7 +139,11 @@ export const start = Effect.fnUntraced(function* (options: Options) {
   const files = yield* FileSystem.FileSystem
   const { join } = yield* Path.Path
   const { directory } = options
-  const members = membersOf(options)
+  const protocol = yield* logNamed(options.protocol)
+  const nodes = Option.getOrElse(options.nodes, () => nearestSize(protocol, 3))
+  const problem = problemWithFounders(protocol, nodes)
+  if (problem !== undefined) return yield* new NotDeployable({ problem: `--nodes: ${problem}` })
+  const members = membersOf(nodes, options.port)
   const isData = (name: string) => name === "secret" || name === "unfinished" || /^[a-z]$/.test(name)
   const secret = yield* makeDataDirectory(directory, isData).pipe(
     Effect.andThen(secretIn(directory)),
@@ -152,7 +159,6 @@ export const start = Effect.fnUntraced(function* (options: Options) {
   const unfinished = join(directory, "unfinished")
   if (![...isThere.values()].includes(true)) yield* write(unfinished, "")
   const isBegun = Effect.map(files.exists(unfinished), (isUnfinished) => !isUnfinished)
-  const protocol = Protocols.byName[options.protocol]
   const disks = yield* Effect.fromResult(disksOf(directory, isThere, yield* isBegun, protocol)).pipe(
     Effect.mapError((lost) => explain(lost, members)),
   )

@@ -69,6 +69,8 @@ export interface Roster {
   /** The node that answers. Earlier versions do not say. */
   readonly seenBy?: NodeId
   readonly nodes: ReadonlyArray<Health>
+  /** How many members may fail, and whether the leader may be one of them. Absent if the protocol serves with any majority. */
+  readonly tolerance?: { readonly failures: number; readonly failOver: boolean }
 }
 export const Roster: Schema.Codec<Roster, unknown> = Schema.Struct({
   view: View,
@@ -82,20 +84,38 @@ export const Roster: Schema.Codec<Roster, unknown> = Schema.Struct({
     lag: Schema.NullOr(Schema.Natural),
     problem: Schema.optionalKey(Schema.String),
   })),
+  tolerance: Schema.optionalKey(Schema.Struct({ failures: Schema.Natural, failOver: Schema.Boolean })),
 })
 
 /** The `problem` of an error contains this if a change has found no majority. */
 export const noMajority = "no majority"
 
-/** Why the node that answers finds no majority of members that vote; `undefined` if it finds one, or may. */
-export const missingMajority = ({ nodes, seenBy, view: { members } }: Roster): string | undefined => {
+/** The members that a cluster needs in order to serve, as the word after "a" or "no". */
+export const quorumOf = ({ tolerance }: Pick<Roster, "tolerance">): string =>
+  tolerance === undefined ? "majority" : "quorum"
+
+/** Whether the `problem` of an error says that a change has found too few members. */
+export const lacksQuorum = (problem: string): boolean => problem.includes(noMajority) || problem.includes("no quorum")
+
+/** Why the node that answers finds too few members that vote; `undefined` if it finds enough, or may. */
+export const missingMajority = (roster: Roster): string | undefined => {
+  const { leader, nodes, seenBy, tolerance, view: { members, protocol } } = roster
   const health = nodes.filter(({ node }) => find(members, node) !== undefined)
   const lacking = health.filter(({ state, votes }) => !votes && state !== "not upgraded")
-  const needed = majority(members.length).phase2
-  if (members.length - lacking.length >= needed) return undefined
+  const needed = tolerance === undefined ? majority(members.length).phase2 : members.length - tolerance.failures
+  const areEnough = members.length - lacking.length >= needed
+  // A protocol may do better than it claims.
+  const mayServe = tolerance === undefined
+    ? areEnough
+    : leader !== null || (tolerance.failOver ? areEnough : lacking.length === 0)
+  if (mayServe) return undefined
   const away = namesOf(lacking.filter(({ state }) => state === "away"))
   return [
-    `the cluster needs the votes of ${needed} of its ${counted(members.length, "member")}`,
+    areEnough
+      ? `${protocol} needs its leader`
+      : `the cluster ${tolerance === undefined ? "needs" : "may need"} the votes of ${needed} of its ${
+        counted(members.length, "member")
+      }`,
     ...away.length === 0 ? [] : [`${seenBy ?? "the node that answers"} does not reach ${away.join(", ")}`],
     ...lacking.flatMap(({ node, state }) => state === "away" ? [] : [`${node} has no vote yet`]),
   ].join(", and ")

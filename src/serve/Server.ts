@@ -18,6 +18,7 @@ import { Members } from "./membership/Members.ts"
 import { ServerNetwork } from "./network/ServerNetwork.ts"
 import * as Node from "./node.ts"
 import { withFormat } from "./observability/logging.ts"
+import { Parts } from "./Parts.ts"
 import * as Protocols from "./protocols.ts"
 import { run } from "./running.ts"
 import * as Services from "./services.ts"
@@ -80,7 +81,7 @@ const start = Effect.fnUntraced(
     const node = yield* Effect.provideService(build, Scheduler.Scheduler, scheduler)
     // A node that joins has only now learned its address.
     if (isJoining) yield* warn(Context.get(node, Members).self)
-    yield* run(settings).pipe(
+    yield* run(settings, (yield* Parts).protocols(options.protocols)).pipe(
       Effect.provideContext(node),
       Effect.catchDefect((defect) => Effect.andThen(Effect.logError(Cause.die(defect)), Effect.fail(defect))),
       Effect.catch((cause) => Effect.andThen(Scope.close(scope, Exit.void), () => onFailure(failed(cause)))),

@@ -7,9 +7,9 @@ import { Effect, Layer, Option } from "effect"
 import * as Location from "../model/Location.ts"
 import type { NodeId } from "../model/NodeId.ts"
 import { majority } from "../model/Quorum.ts"
-import { votesAtOnce } from "../protocols/log/emptyDisk.ts"
 import type { Options as LogOptions } from "../protocols/log/layer.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
+import { problemWithSize } from "../protocols/Claims.ts"
 import { settle } from "../protocols/log/settings.ts"
 import * as Reconfiguration from "../protocols/reconfiguration/mod.ts"
 import { SqliteDisk } from "../storage/sqlite/SqliteDisk.ts"
@@ -18,7 +18,7 @@ import * as Learners from "./membership/learners.ts"
 import type { Reach } from "./membership/lookUp.ts"
 import { Members } from "./membership/Members.ts"
 import { withinCluster } from "./membership/withinCluster.ts"
-import type { Protocols } from "./protocols.ts"
+import { builtIn, problemWithFounders, problemWithReads, type Protocols } from "./protocols.ts"
 import { InvalidSetting } from "./settings/load.ts"
 import type { Settings } from "./settings/settings.ts"
 
@@ -38,48 +38,73 @@ const optionsOf = (settings: Settings, founders: ReadonlyArray<NodeId>, isReplac
   }
 }
 
-/**
- * Refuses a protocol that votes on an empty disk before it has asked the other members. On a replaced disk it would
- * break its promises. In a new cluster, the others would take it for a member of an older one.
- */
-const checkEmptyDisk = Effect.fnUntraced(function* ({ engineOf, name }: LogProtocol, options: LogOptions) {
-  const { founds, id, members, pace, rejoin } = options
-  if (founds !== true && rejoin !== true) return
-  if (!votesAtOnce(engineOf(yield* settle(majority(members.length), pace, options)), members, id)) return
-  const problem = `"${name}" votes at once on an empty disk: let it wait for the other members, as OrderedLog.Rejoin ` +
-    "does (docs/log-protocol.md)"
-  return yield* new InvalidSetting({ setting: "protocol", problem })
-})
+/** Why a node with these settings cannot run a protocol; `undefined` if it can. */
+const misfit = ({ lease }: Settings, protocol: LogProtocol): InvalidSetting | undefined => {
+  const problem = problemWithReads(protocol)
+  if (problem !== undefined) return new InvalidSetting({ setting: "protocol", problem })
+  if (Option.isSome(lease) && protocol.reads !== "leased") {
+    return new InvalidSetting({
+      setting: "lease",
+      problem: `${protocol.name} holds no leases: start all nodes without one`,
+    })
+  }
+}
+
+/** The protocol of this name, if a node with these settings can run it. */
+const runnable = (
+  settings: Settings,
+  protocols: Protocols,
+  wanted: string,
+): Effect.Effect<LogProtocol, InvalidSetting> => {
+  const protocol = protocols.find(({ name }) => name === wanted)
+  if (protocol !== undefined) return misfit(settings, protocol) ?? Effect.succeed(protocol)
+  const problem = `there is no protocol "${wanted}": use ${protocols.map(({ name }) => name).join(", ")}`
+  return new InvalidSetting({ setting: "protocol", problem })
+}
+
+const checkPace = (settings: Settings) => {
+  const options = optionsOf(settings, [settings.node], false)
+  return Effect.asVoid(settle(majority(1), options.pace, options))
+}
+
+const checkFounders = (protocol: LogProtocol, founders: number) => {
+  const problem = problemWithFounders(protocol, founders)
+  return problem === undefined ? Effect.void : new InvalidSetting({ setting: "members", problem })
+}
 
 /** Checks the settings of the log. It skips the members if the node will take them from its disk or from its cluster. */
 export const check = Effect.fnUntraced(function* (settings: Settings, protocols: Protocols) {
-  const { disk, join, members, node } = settings
-  const protocol = protocols.find(({ name }) => name === settings.protocol)
-  if (protocol === undefined) {
-    const problem = `there is no protocol "${settings.protocol}": use ${protocols.map(({ name }) => name).join(", ")}`
-    return yield* new InvalidSetting({ setting: "protocol", problem })
-  }
-  if (disk === "existing" || join.length > 0) return yield* protocol.check(optionsOf(settings, [node], false))
+  const { disk, join, members } = settings
+  const protocol = yield* runnable(settings, protocols, settings.protocol)
+  if (disk === "existing" || join.length > 0) return yield* checkPace(settings)
   if (disk === "replaced" && members.length === 1) {
     const problem =
       `"members" names no other node, so this one cannot get its data back. If the cluster has grown, start this node ` +
       "with --join and the address of another one. Otherwise restore a backup"
     return yield* new InvalidSetting({ setting: "disk", problem })
   }
-  const options = optionsOf(settings, members.map(({ id }) => id), disk === "replaced")
-  // A cluster that has changed may have an even number of members.
-  yield* protocol.check(disk === "new" ? options : { ...options, quorums: majority(members.length) })
-  yield* checkEmptyDisk(protocol, options)
+  // A cluster that has changed may have another size.
+  if (disk === "new") yield* checkFounders(protocol, members.length)
+  const options = optionsOf(settings, members.map(({ id }) => id), false)
+  yield* protocol.check({ ...options, founds: false, quorums: majority(members.length) })
 })
 
 /** The log and its views. */
 export const layer = (settings: Settings, protocols: Protocols, spans: boolean, reach: Reach) =>
   Layer.unwrap(Effect.gen(function* () {
     const { isReplaced } = yield* SqliteDisk
-    const { first, identity, self } = yield* Members
+    const { book, first, identity, self } = yield* Members
+    // The cluster may have changed its protocol. A restored disk learns its members only now.
+    const problem = problemWithSize(yield* runnable(settings, protocols, book.view.protocol), book.view.members.length)
+    if (problem !== undefined) return yield* new InvalidSetting({ setting: "members", problem })
+    const problems = new Map(protocols.map((protocol) => [protocol.name, misfit(settings, protocol)?.message]))
     const options = optionsOf(settings, first.founders, yield* isReplaced)
     const obstacleOf = Learners.obstacleOf(withinCluster(reach, identity))
     const address = Location.format(self)
-    const log = Reconfiguration.layer({ ...options, first, protocols, address, spans, obstacleOf })
+    const log = Reconfiguration.layer({
+      ...{ ...options, first, protocols, address, spans, obstacleOf },
+      common: builtIn.map(({ name }) => name),
+      problemWith: (name) => problems.get(name),
+    })
     return Layer.provideMerge(CheckedViews.layer, log)
   }))

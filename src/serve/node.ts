@@ -6,6 +6,7 @@
 import { Effect, Layer } from "effect"
 import { Timers } from "../internal/time/Timers.ts"
 import { ReplicatedLog } from "../protocols/ReplicatedLog.ts"
+import { Views } from "../protocols/Views.ts"
 import { atClientPort } from "../replicated/client/Discovery.ts"
 import * as Transport from "../replicated/client/Transport.ts"
 import * as Catalogs from "../replicated/machine/catalog.ts"
@@ -66,6 +67,7 @@ const replicaOf = ({ services, settings }: Options, reach: Reach) =>
     const { sizeBytes } = yield* SqliteDisk
     const members = yield* Members
     const { status } = yield* ReplicatedLog
+    const { warning = Effect.undefined } = yield* Views
     const peers = yield* PeerStatus.make(
       () => othersOf(members),
       withinCluster(reach, members.identity),
@@ -81,7 +83,7 @@ const replicaOf = ({ services, settings }: Options, reach: Reach) =>
       diskBytes: Effect.orElseSucceed(sizeBytes, () => 0),
       diskFormat: (yield* ServerDisk).format,
       version: yield* Version,
-      warnings: members.warnings,
+      warnings: Effect.zipWith(members.warnings, warning, (all, own) => own === undefined ? all : [...all, own]),
     })
   }))
 

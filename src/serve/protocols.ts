@@ -7,24 +7,23 @@ import { Effect, Schema } from "effect"
 import type { NonEmptyReadonlyArray } from "effect/Array"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { majority } from "../model/Quorum.ts"
+import { problemWithSize } from "../protocols/Claims.ts"
 import { settle } from "../protocols/log/settings.ts"
+import { goesByMajority } from "../protocols/reconfiguration/claims.ts"
 import { clashAmong } from "../protocols/reconfiguration/clashes.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import { multiPaxos } from "../protocols/multipaxos/layer.ts"
+import type { Protocol } from "../protocols/Protocol.ts"
 import { raft } from "../protocols/raft/layer.ts"
 import { viewstamped } from "../protocols/viewstamped/layer.ts"
-import type { Name } from "./settings/protocolNames.ts"
 
-export * from "./settings/protocolNames.ts"
+export { defaultProtocol as defaultName } from "./settings/settings.ts"
 
 /** The protocols of a node. The first one gives the node's disk and messages their names, so it must never change. */
 export type Protocols = NonEmptyReadonlyArray<LogProtocol>
 
 /** The protocols that every node knows. */
 export const builtIn: Protocols = [multiPaxos, raft, viewstamped]
-
-/** The same protocols, by name. */
-export const byName: { readonly [name in Name]: LogProtocol } = { "multi-paxos": multiPaxos, raft, viewstamped }
 
 const ProtocolsClashBase: TaggedErrorClass<ProtocolsClash, "ProtocolsClash", { readonly problem: Schema.String }> =
   Schema
@@ -42,7 +41,24 @@ export const including: (own: ReadonlyArray<LogProtocol>) => Effect.Effect<Proto
   .fnUntraced(function* (own) {
     // Codecs are cached by the identity of this list.
     if (own.length === 0) return builtIn
+    const other = own.find((protocol): boolean => !("engineOf" in protocol))
+    if (other !== undefined) return yield* new ProtocolsClash({ problem: keepsNoLog(other) })
     const all: Protocols = [...builtIn, ...own]
     const problem = clashAmong(all, yield* Effect.orDie(settle(majority(1))))
     return problem === undefined ? all : yield* new ProtocolsClash({ problem })
   })
+
+/** Why no node runs a protocol of another kind. */
+export const keepsNoLog = ({ kind, name }: Protocol): string =>
+  `${name} is a ${kind} protocol and keeps no log, so no service can run on it. Use it with explore, simulate or compare`
+
+/** Why no node runs this log; `undefined` if one can. */
+export const problemWithReads = ({ name, reads }: LogProtocol): string | undefined =>
+  reads === "none" ? `${name} claims no linearizable reads, and services need them: choose another protocol` : undefined
+
+/** Why this many nodes cannot found a cluster; `undefined` if they can. */
+export const problemWithFounders = (protocol: LogProtocol, founders: number): string | undefined => {
+  const addsNothing = founders % 2 === 0 && founders > protocol.sizes.least && goesByMajority(protocol, founders)
+  return problemWithSize(protocol, founders) ??
+    (addsNothing ? `${founders} members tolerate no more failures than ${founders - 1}; add or drop one` : undefined)
+}

@@ -7,6 +7,7 @@ import { Effect, Option, Stream } from "effect"
 import { ReplicatedLog } from "../protocols/ReplicatedLog.ts"
 import { Replica } from "../replicated/mod.ts"
 import { Members } from "./membership/Members.ts"
+import type { Protocols } from "./protocols.ts"
 import type { Settings } from "./settings/settings.ts"
 
 /** Logs the leader, and each change. */
@@ -23,14 +24,16 @@ const logLeaders = Effect.fnUntraced(function* ({ node }: Settings) {
   )
 })
 
-/** Logs what a started node does, until it fails. When interrupted, a leader hands over first. */
-export const run = Effect.fnUntraced(function* (settings: Settings) {
+/** Logs what a started node does, until it fails. When interrupted, a leader hands over first, if its protocol can. */
+export const run = Effect.fnUntraced(function* (settings: Settings, protocols: Protocols) {
   const { failure } = yield* Replica
   const { book, conflict, noteViolation } = yield* Members
   const { leader, resign } = yield* ReplicatedLog
   // A leader that is stopped hands over before it disconnects its clients.
   const handOver = Effect.gen(function* () {
-    if (book.view.members.length === 1 || !Option.contains(yield* leader, settings.node)) return
+    const { members, protocol } = book.view
+    if (!protocols.some(({ handOver, name }) => name === protocol && handOver)) return
+    if (members.length === 1 || !Option.contains(yield* leader, settings.node)) return
     // Logging fails if the terminal has been closed.
     yield* Effect.ignoreCause(Effect.logInfo("stops, and hands over to another leader"))
     yield* resign

@@ -5,14 +5,17 @@ import { command } from "./inProcess.ts"
 import { temporaryDirectory } from "./program.ts"
 
 describe("synod start", () => {
-  it.each(["0", "2", "27"])(
-    "refuses to start %s nodes",
-    async (count) => {
-      const { code, err } = await command("start", "--nodes", count)
-      expect(code).toBe(1)
-      expect(err).toContain(`Invalid value for flag --nodes: "${count}". Expected: an odd number from 1 to 25`)
-    },
-  )
+  it.each([
+    ["--nodes", "0", "Expected: a whole number from 1 to 25"],
+    ["--nodes", "2", "--nodes: 2 members tolerate no more failures than 1"],
+    ["--nodes", "27", "Expected: a whole number from 1 to 25"],
+    ["--protocol", "zab", 'this program has no protocol "zab"'],
+    ["--protocol", "paxos", "paxos is a consensus protocol and keeps no log"],
+  ])("refuses %s %s", async (flag, value, words) => {
+    const { code, err } = await command("start", flag, value)
+    expect(code).toBe(1)
+    expect(err).toContain(words)
+  })
 
   it("explains why it cannot make its directory", async () => {
     const file = `${temporaryDirectory()}/file`

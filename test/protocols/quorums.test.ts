@@ -20,7 +20,7 @@ import { makeServer } from "../../src/protocols/primary-backup/Server.ts"
 import { makeSite } from "../../src/protocols/three-phase-commit/mod.ts"
 import { makeCoordinator } from "../../src/protocols/two-phase-commit/mod.ts"
 import type { Message, Role } from "../../src/role/mod.ts"
-import { byName } from "../../src/serve/protocols.ts"
+import { builtIn } from "../../src/serve/protocols.ts"
 import { Actor } from "./Actor.ts"
 import { ballot, clientOf, id, Replicas, slot, to } from "./log/Replicas.ts"
 
@@ -45,7 +45,7 @@ const membersNeeded = <State extends LogState, Own extends Message.Any>(
   })
 }
 
-for (const { makeReplica, name } of [byName["multi-paxos"], byName.raft, byName.viewstamped]) {
+for (const { makeReplica, name } of builtIn) {
   describe(`${name} counts a member once`, () => {
     const start = (settings: Partial<ReplicaOptions> = {}) =>
       new Replicas(makeReplica as (options: ReplicaOptions) => Role.Role<Replaceable, Common>, five, settings)

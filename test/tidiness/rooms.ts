@@ -38,7 +38,8 @@ export const rooms: ReadonlyArray<Room> = [
   room("storage", ["model"]),
   room("runtime", ["role", "model", "network", "storage", "internal/time"]),
   room("protocol layers", protocols, { files: /^src\/protocols\/(.+\/)?(layer|\w+Layer|\w*Protocol|mod)\.ts$/ }),
-  room("detector role", ["role", "model"], { files: /^src\/protocols\/DetectorRole\.ts$/, pure: true }),
+  // With the claims of protocols, which roles and interfaces both need.
+  room("detector role", ["role", "model"], { files: /^src\/protocols\/(Claims|DetectorRole)\.ts$/, pure: true }),
   // Includes what every node does for the clients of a log.
   room("protocol interfaces", ["detector role", ...contracts], {
     files: /^src\/protocols\/((log\/client\/)?[^/]+|consensus\/Pending)\.ts$/,
@@ -81,7 +82,15 @@ export const rooms: ReadonlyArray<Room> = [
     "trace",
     "internal",
   ]),
-  room("testing/chaos", [...tools("faults", "checking"), ...services, "storage", "model", "internal/time", "internal"]),
+  room("testing/chaos", [
+    ...tools("faults", "checking"),
+    ...services,
+    "detector role",
+    "storage",
+    "model",
+    "internal/time",
+    "internal",
+  ]),
   room("testing", [
     ...tools("checking", "faults", "explore", "pictures", "worlds", "simulation", "conformance", "cluster", "campaign"),
     "trace",

@@ -6,7 +6,6 @@
 import { Effect, Schema } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { NodeId } from "../../model/NodeId.ts"
-import * as Protocols from "../../serve/settings/protocolNames.ts"
 import { asClient, client, reachOf } from "./asClient.ts"
 import { runCommand } from "./ending.ts"
 import { text } from "./flags.ts"
@@ -49,9 +48,7 @@ export const restoreCommand = Command.make(
       ),
       node: text("node", "NAME", "The name of a node of the new cluster").pipe(Flag.withSchema(NodeId)),
       directory: text("directory", "PATH", "The directory for that node's disk. It must be empty, or not exist yet"),
-      protocol: Flag.Literals("protocol", Protocols.names).pipe(
-        Flag.withMetavar("NAME"),
-        Flag.withDescription("The protocol of the new cluster (default: that of the backup)"),
+      protocol: text("protocol", "NAME", "The protocol of the new cluster (default: that of the backup)").pipe(
         Flag.optional,
       ),
     },

@@ -15,12 +15,7 @@ export const chaosCommand = Command.make(
   {
     options: {
       seconds: countOr(60, "seconds", "SECONDS", "How long faults strike", 86_400),
-      nodes: Flag.Literals("nodes", ["3", "5"]).pipe(
-        Flag.withMetavar("COUNT"),
-        Flag.withDescription(withOtherwise("How many nodes", 3)),
-        Flag.map(Number),
-        Flag.withDefault(3),
-      ),
+      nodes: count("nodes", "COUNT", withOtherwise("How many nodes", 3), 7).pipe(Flag.optional),
       seed: Flag.Int("seed").pipe(
         Flag.withMetavar("SEED"),
         Flag.withDescription("Draw the same faults again. Their effects still depend on timing"),

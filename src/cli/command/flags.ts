@@ -7,7 +7,7 @@ import { Config, Duration, Schema } from "effect"
 import { Flag } from "effect/cli"
 import { DurationInWords, durations } from "../../serve/settings/duration.ts"
 import { variableOf } from "../../serve/settings/load.ts"
-import * as Protocols from "../../serve/settings/protocolNames.ts"
+import { defaultProtocol } from "../../serve/settings/settings.ts"
 
 /** A flag with a text. `metavar` stands for the text in the help. */
 export const text = (name: string, metavar: string, what: string): Flag.Flag<string> =>
@@ -67,14 +67,11 @@ export const countOr = (
 ): Flag.Flag<number> => count(name, metavar, withOtherwise(what, otherwise), most).pipe(Flag.withDefault(otherwise))
 
 /** The protocol of the nodes that a command starts. */
-export const protocol: Flag.Flag<Protocols.Name> = Flag.Literals("protocol", Protocols.names).pipe(
-  Flag.withMetavar("NAME"),
-  Flag.withDescription(
-    withOtherwise(
-      "The protocol by which the nodes agree: multi-paxos, raft or viewstamped [env: SYNOD_PROTOCOL]",
-      Protocols.defaultName,
-    ),
+export const protocol: Flag.Flag<string> = text(
+  "protocol",
+  "NAME",
+  withOtherwise(
+    "The protocol by which the nodes agree, such as raft or one of your own [env: SYNOD_PROTOCOL]",
+    defaultProtocol,
   ),
-  Flag.withFallbackConfig(Config.Literals(Protocols.names, variableOf("protocol"))),
-  Flag.withDefault(Protocols.defaultName),
-)
+).pipe(Flag.withFallbackConfig(Config.String(variableOf("protocol"))), Flag.withDefault(defaultProtocol))

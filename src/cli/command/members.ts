@@ -9,7 +9,6 @@ import * as Location from "../../model/Location.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import type { Change } from "../../model/Reconfiguration.ts"
 import { contactOf, Members } from "../../serve/settings/Member.ts"
-import * as Protocols from "../../serve/settings/protocolNames.ts"
 import { asClient, client } from "./asClient.ts"
 import { runCommand } from "./ending.ts"
 import { boolean, text } from "./flags.ts"
@@ -74,6 +73,9 @@ const recoverCommand = Command.make(
         Flag.withSchema(Schema.NonEmptyString),
       ),
       directory: text("directory", "PATH", "The directory for the new disk. It must be empty, or not exist yet"),
+      protocol: text("protocol", "NAME", "The protocol of the new cluster (default: that of the survivor)").pipe(
+        Flag.optional,
+      ),
       isAgreed: boolean("yes", "Do not ask"),
     },
     json,
@@ -82,7 +84,7 @@ const recoverCommand = Command.make(
 ).pipe(
   withJson,
   Command.withDescription(
-    "The last resort if the majority is lost for good: goes on from one survivor. It may lose writes",
+    "The last resort if the cluster can never serve again: goes on from one survivor. It may lose writes",
   ),
 )
 
@@ -96,7 +98,8 @@ export const protocolCommand = Command.make(
   "protocol",
   {
     ...client,
-    protocol: Argument.Literals("name", Protocols.names).pipe(Argument.withDescription(Protocols.names.join(", "))),
+    protocol: Argument.String("name").pipe(Argument.withDescription("A protocol that all nodes know, such as raft")),
   },
-  ({ protocol, ...at }) => asClient(at, change({ _tag: "Protocol", protocol })),
+  ({ protocol, ...at }) =>
+    asClient(at, Effect.flatMap(Modules.members, ({ changeProtocol }) => changeProtocol(protocol))),
 ).pipe(withJson, Command.withDescription("Changes the protocol of the cluster while it serves"))

@@ -9,7 +9,7 @@ import { Command, Flag } from "effect/cli"
 import { flagOf } from "../../serve/settings/load.ts"
 import { type Setting, settings } from "../../serve/settings/settings.ts"
 import { runCommand } from "./ending.ts"
-import { countOr, protocol, text, withOtherwise } from "./flags.ts"
+import { count, countOr, protocol, text, withOtherwise } from "./flags.ts"
 import * as Modules from "./modules.ts"
 
 export const serveCommand = Command.make(
@@ -48,13 +48,9 @@ export const startCommand = Command.make(
       Flag.withDefault(".synod"),
     ),
     port: countOr(7100, "port", "PORT", "The first port for peers. The ports for clients begin 100 above it", 65_000),
-    // Letters name the nodes. An even number tolerates no more failures than the odd one below it.
-    nodes: Flag.Int("nodes").pipe(
-      Flag.withMetavar("COUNT"),
-      Flag.withDescription(withOtherwise("How many nodes, an odd number", 3)),
-      Flag.filter((nodes) => nodes % 2 === 1 && nodes > 0 && nodes < 26, () => "an odd number from 1 to 25"),
-      Flag.withDefault(3),
-    ),
+    // Letters name the nodes.
+    nodes: count("nodes", "COUNT", withOtherwise("How many nodes: an odd number, if they decide by majority", 3), 25)
+      .pipe(Flag.optional),
     protocol,
   },
   (options) => runCommand(Effect.flatMap(Modules.start, ({ start }) => start(options))),

@@ -14,6 +14,7 @@ import type { Situation } from "../../role/Step.ts"
 import { Compact, ProposalRefused, ProposalsUnresolved, Propose, ReadIndex, ReadRefused } from "../log/messages.ts"
 import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
 import * as Copying from "./copying.ts"
+import * as EmptyDisk from "./emptyDisk.ts"
 import { announce, gossip, report } from "./gossip.ts"
 import {
   Announce,
@@ -22,16 +23,18 @@ import {
   Fetch,
   FetchedParts,
   FetchedSlots,
+  Greeting,
   type InView,
   inView,
   isInView,
   Poll,
   Report,
+  Sidelined,
 } from "./messages.ts"
 import { isOfClient } from "./outputs.ts"
 import * as Setup from "./Setup.ts"
 import { type Action, durable, fieldsOf, initial, Standby, type State } from "./state.ts"
-import { deliver, run, start } from "./succession.ts"
+import { deliver, run, start, startReplica } from "./succession.ts"
 
 /** How many messages of later views a node keeps. They save the first election of a view from a timeout. */
 const maxEarly = 16
@@ -75,6 +78,9 @@ const receive = (state: State, message: Message.Any, situation: Situation, setup
   if (Message.is(FetchedParts, message)) return Copying.takeParts(state, message, situation, setup)
   if (Message.is(FetchedSlots, message)) return Copying.takeSlots(state, message, situation, setup)
   if (Message.is(Poll, message)) return report(state, message, situation, setup)
+  if (Message.is(Greeting, message)) {
+    return EmptyDisk.meet(state, message, situation, (met) => startReplica(met, situation, setup))
+  }
   // Any other message belongs to view 1.
   return omitsViewNumber ? deliver(state, message, situation, setup) : announce(state, [situation.from.node], situation)
 }
@@ -104,7 +110,7 @@ const schemasOf = (protocols: Setup.Cluster["protocols"], options: ReplicaOption
   return {
     receives: Schema.Union([stamped, receives, Message.union(between)]),
     sends: Schema.Union([stamped, sends, Message.union(between), Report.schema]),
-    emits: Schema.Union([emits, Entered.schema]),
+    emits: Schema.Union([emits, Entered.schema, Sidelined.schema]),
     fields,
     state: state as Schema.Codec<State, unknown>,
   }
@@ -123,7 +129,7 @@ export const makeReplica = (cluster: Setup.Cluster, options: ReplicaOptions): Ro
     ...schemas,
     name: defaultRole.name,
     timers: [...ofAll("timers"), "Gossip", "Fetch"],
-    durable: [...ofAll("durable"), ...durable],
+    durable: [...new Set([...ofAll("durable"), ...durable])],
     lazy: [...ofAll("lazy")],
     handlesDrained: true,
     unchecked: roles.every(isUnchecked),
@@ -136,10 +142,11 @@ export const makeReplica = (cluster: Setup.Cluster, options: ReplicaOptions): Ro
         case "Message":
           return receive(state, stimulus.message, situation, setup)
         case "Timer":
-          if (stimulus.name === "Gossip") return gossip(state, state.mode._tag === "Leader", situation, setup)
-          return stimulus.name === "Fetch"
-            ? Copying.timeOut(state, situation, setup)
-            : run(state, stimulus, situation, setup)
+          if (stimulus.name === "Fetch") return Copying.timeOut(state, situation, setup)
+          if (stimulus.name !== "Gossip") return run(state, stimulus, situation, setup)
+          return EmptyDisk.unmetBy(state).length > 0
+            ? EmptyDisk.greet(state, situation, setup)
+            : gossip(state, state.mode._tag === "Leader", situation, setup)
         case "Drained":
           return actsWhenDrained(state, situation, setup) ? run(state, stimulus, situation, setup) : undefined
       }

@@ -13,10 +13,11 @@ import type { InvalidNode } from "../../runtime/Node.ts"
 import type { Running } from "../log/layer.ts"
 import { Signal } from "../Signal.ts"
 import type { ViewsService } from "../Views.ts"
+import { goesByMajority } from "./claims.ts"
 import { Poll, Report } from "./messages.ts"
 import { isBegun, type Plan, plan, promote } from "./plan.ts"
 import * as Seal from "./seal.ts"
-import { healthOf, type Survey, whereMembersRun } from "./survey.ts"
+import { healthOf, protocolOf, type Survey, whereMembersRun } from "./survey.ts"
 
 type Followed = Pick<ViewsService, "current" | "changes">
 
@@ -24,31 +25,33 @@ type Followed = Pick<ViewsService, "current" | "changes">
 type ObstacleOf = (learner: View.Contact, decided: Slot) => Effect.Effect<string | undefined>
 
 /** Makes an effect that asks all nodes of the view for a report. It waits for the shortest election timeout at most. */
-const makeSurvey = Effect.fnUntraced(function* ({ log, node, role, settings }: Running, { current }: Followed) {
-  const open = new Map<number, Map<NodeId, Report>>()
-  const reported = new Signal<never>()
-  const client = yield* node.endpoint({
-    name: "Views",
-    receives: [Report],
-    onMessage: (report, from) => {
-      open.get(report.nonce)?.set(from.node, report)
-      reported.notify()
-    },
-  })
-  return Effect.gen(function* () {
-    const view = yield* current
-    const { decided, leader } = yield* log.status
-    const nonce = yield* Random.nextIntBetween(0, settings.nonces)
-    const reports = new Map<NodeId, Report>()
-    open.set(nonce, reports)
-    client.send(role, "", Poll({ client: client.address, nonce }))
-    yield* reported.until(() => View.nodesOf(view).every(({ node }) => reports.has(node))).pipe(
-      Effect.timeoutOption(settings.electionTimeout.minMs),
-      Effect.ensuring(Effect.sync(() => open.delete(nonce))),
-    )
-    return { view, leader: Option.getOrNull(leader), decided, reports } satisfies Survey
-  })
-})
+const makeSurvey = Effect.fnUntraced(
+  function* ({ log, node, role, settings }: Running, { current }: Followed, protocols: Survey["protocols"]) {
+    const open = new Map<number, Map<NodeId, Report>>()
+    const reported = new Signal<never>()
+    const client = yield* node.endpoint({
+      name: "Views",
+      receives: [Report],
+      onMessage: (report, from) => {
+        open.get(report.nonce)?.set(from.node, report)
+        reported.notify()
+      },
+    })
+    return Effect.gen(function* () {
+      const view = yield* current
+      const { decided, leader } = yield* log.status
+      const nonce = yield* Random.nextIntBetween(0, settings.nonces)
+      const reports = new Map<NodeId, Report>()
+      open.set(nonce, reports)
+      client.send(role, "", Poll({ client: client.address, nonce }))
+      yield* reported.until(() => View.nodesOf(view).every(({ node }) => reports.has(node))).pipe(
+        Effect.timeoutOption(settings.electionTimeout.minMs),
+        Effect.ensuring(Effect.sync(() => open.delete(nonce))),
+      )
+      return { view, leader: Option.getOrNull(leader), decided, reports, protocols } satisfies Survey
+    })
+  },
+)
 
 /** Turns a step that promotes a learner into a wait, if that learner has an obstacle. */
 const unlessHindered = (step: Plan, { decided, view }: Survey, obstacleOf: ObstacleOf): Effect.Effect<Plan> => {
@@ -58,16 +61,24 @@ const unlessHindered = (step: Plan, { decided, view }: Survey, obstacleOf: Obsta
   return Effect.map(obstacleOf(promoted, decided), (note) => note === undefined ? step : { _tag: "Wait", note })
 }
 
+/** What the protocol of the view tolerates, unless it serves with any majority. */
+const toleranceOf = (survey: Survey): Pick<Roster, "tolerance"> => {
+  const { members: { length }, protocol: name } = survey.view
+  const protocol = protocolOf(survey, name)
+  const { failOver, nodesThatMayFail } = protocol
+  return goesByMajority(protocol, length) ? {} : { tolerance: { failures: nodesThatMayFail(length), failOver } }
+}
+
 /** Serves the changes that this node is asked for. While the node leads, it also promotes learners that have caught up. */
 export const make: (
   running: Running,
   views: Followed,
-  protocols: ReadonlyArray<string>,
+  protocols: Survey["protocols"],
   obstacleOf: ObstacleOf,
 ) => Effect.Effect<ViewsService, InvalidNode, Scope.Scope> = Effect.fnUntraced(
   function* (running, views, protocols, obstacleOf) {
     const { log, node, settings } = running
-    const survey = yield* makeSurvey(running, views)
+    const survey = yield* makeSurvey(running, views, protocols)
     const waitMs = settings.electionTimeout.minMs
 
     /** Proposes a view. Whatever becomes of the proposal, the next survey shows it. */
@@ -87,7 +98,7 @@ export const make: (
       const found = yield* survey
       const isCurrent = [...found.reports.values()].some(({ chosen, view }) => view === number && chosen >= slot)
       if (!isCurrent || (yield* views.current).number !== number) return progress("waiting for the next view to start")
-      const step = yield* unlessHindered(plan(found, change, protocols), found, obstacleOf)
+      const step = yield* unlessHindered(plan(found, change), found, obstacleOf)
       if (step._tag === "Refuse") return yield* new ChangeRefused({ problem: step.note })
       if (step._tag === "Done") return progress(step.note, true)
       if (step._tag === "Seal") yield* propose(step.next)
@@ -116,6 +127,7 @@ export const make: (
       leader: found.leader,
       seenBy: node.id,
       nodes: [...whereMembersRun(found), ...found.view.learners].map((contact) => healthOf(found, contact)),
+      ...toleranceOf(found),
     }))
     return { ...views, advance, roster }
   },

@@ -74,7 +74,7 @@ export function* timeOut(state: State, situation: Situation, setup: Setup): Acti
 
 /** Whether the node is a member that has not started its replica, because it copies. */
 const isWaiting = (state: State, { self }: Situation, setup: Setup): boolean =>
-  state.mode._tag === "Standby" && setup.stageOf(state).members.includes(self.node)
+  state.mode._tag === "Standby" && state.current !== null && setup.stageOf(state).members.includes(self.node)
 
 /** Ends the copy of such a member. */
 const startVoting = (state: State, situation: Situation, setup: Setup): Action => {
@@ -139,7 +139,7 @@ export function* takeSlots(state: State, fetched: FetchedSlots, situation: Situa
   const isBroken = Log.firstIndex(state.copy.log) > Log.firstIndex(noSlots(state))
   const copy = { ...state.copy, log: isBroken ? noSlots(state) : Log.appendAll(state.copy.log, entries) }
   const end = Log.endIndex(copy.log)
-  const isNew = isStandby && state.current === null
+  const isNew = state.current === null && !setup.stageOf(state).members.includes(situation.self.node)
   if (end < view.start && !isNew) return yield* askOn(state, copy, situation, setup)
   yield* cancelTimer("Fetch")
   yield* reportUnresolved(state)

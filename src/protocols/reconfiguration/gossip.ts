@@ -41,6 +41,12 @@ export function* gossip(state: State, leads: boolean, situation: Situation, setu
   return yield* announce(state, View.namesOf(nodes), situation)
 }
 
+/** The protocols that this node can run, if it knows others than the common ones. */
+const uncommon = ({ common, problemWith, protocols }: Setup): Pick<Report, "protocols"> =>
+  protocols.every(({ name }) => common?.includes(name) ?? true)
+    ? {}
+    : { protocols: protocols.map(({ name }) => name).filter((name) => problemWith?.(name) === undefined) }
+
 /** Reports to the client. If the client is on this node, asks all other nodes of the view to report too. */
 export function* report(state: State, poll: Poll, situation: Situation, setup: Setup): Action {
   const { chosen, disk, incoming, mode, whole } = state
@@ -50,7 +56,7 @@ export function* report(state: State, poll: Poll, situation: Situation, setup: S
   }
   const copied = incoming && Math.floor(100 * Image.arrived(state) / incoming.image.length)
   const votes = whole && mode._tag !== "Standby"
-  const { address } = setup
-  yield* send(poll.client, Report({ nonce: poll.nonce, view: view.number, chosen, disk, votes, address, copied }))
+  const own = { view: view.number, chosen, disk, votes, address: setup.address, copied }
+  yield* send(poll.client, Report({ nonce: poll.nonce, ...own, ...uncommon(setup) }))
   return state
 }

@@ -17,10 +17,12 @@ import { ReplicatedLog, type ReplicatedLogService } from "../ReplicatedLog.ts"
 import { Signal } from "../Signal.ts"
 import { Views } from "../Views.ts"
 import * as Changes from "./changeLayer.ts"
-import { Entered } from "./messages.ts"
+import { claimsOf } from "./claims.ts"
+import { Entered, Sidelined } from "./messages.ts"
 import { makeReplica } from "./Replica.ts"
 import * as Seal from "./seal.ts"
 import type { Cluster } from "./Setup.ts"
+import { protocolOf } from "./survey.ts"
 
 /** How a node takes part in a cluster that changes. Quorums are majorities, and timeouts detect failures. */
 export interface Options extends Cluster, Omit<LogLayer.Options, "members" | "quorums" | "detector"> {
@@ -39,16 +41,27 @@ const problemWith = ({ first: { founders, protocol }, protocols }: Cluster): str
 
 const reserved = Effect.die(new Error(`a command has the key "${Seal.key}", which views reserve; rename that key`))
 
+const sidelined = ({ address, id }: Options, { protocol }: View.View): string =>
+  `${id} has lost its disk, and ${protocol} does not give such a member its vote back. While the others serve, run ` +
+  `synod members replace ${id} ${id}=${address}. If they cannot serve without ${id}, see synod members recover --help`
+
 /** Starts a node. It stops with the scope. */
 export const make: (
   options: Options,
 ) => Effect.Effect<Context.Context<ReplicatedLog | Views>, LogLayer.Refused, Network | Storage | Scope.Scope> = Effect
   .fnUntraced(function* (options) {
-    const { first, id, obstacleOf = () => Effect.undefined, pace, protocols } = options
+    const { common, first, id, obstacleOf = () => Effect.undefined, pace, protocols } = options
     const problem = problemWith(options)
     if (problem !== undefined) return yield* new InvalidConfiguration({ members: first.founders, problem })
     const settings = yield* settle(majority(first.members.length), pace, options)
+    const known = protocols.map((protocol) => ({
+      ...claimsOf(protocol),
+      isCommon: common?.includes(protocol.name) ?? true,
+      problem: options.problemWith?.(protocol.name),
+    }))
     let view = first
+    let isSidelined = false
+    const runFork = Effect.runForkWith(yield* Effect.context<never>())
     const entered = new Signal<never>()
     const running = yield* LogLayer.run({ ...options, members: [id], admitsAll: true }, {
       name: () => view.protocol,
@@ -56,7 +69,12 @@ export const make: (
       settings,
       isAlone: () => view.members.length === 1,
       onEvent: (event) => {
+        if (is(Sidelined, event)) {
+          isSidelined = true
+          runFork(Effect.logWarning(sidelined(options, view)))
+        }
         if (!is(Entered, event)) return
+        isSidelined = false
         view = event.view
         entered.notify()
       },
@@ -74,11 +92,13 @@ export const make: (
       propose: (command) => Seal.is(command) ? reserved : log.propose(command),
       status: Effect.map(log.status, (status) => ({
         ...status,
-        votes: status.votes && View.find(view.members, id) !== undefined,
+        votes: status.votes && !isSidelined && View.find(view.members, id) !== undefined,
       })),
+      resign: Effect.suspend(() => protocolOf({ protocols: known }, view.protocol).handOver ? log.resign : Effect.void),
     }
-    const views = yield* Changes.make(running, { current, changes }, protocols.map(({ name }) => name), obstacleOf)
-    return Context.make(ReplicatedLog, joined).pipe(Context.add(Views, views))
+    const views = yield* Changes.make(running, { current, changes }, known, obstacleOf)
+    const warning = Effect.map(current, () => isSidelined ? sidelined(options, view) : undefined)
+    return Context.make(ReplicatedLog, joined).pipe(Context.add(Views, { ...views, warning }))
   })
 
 /**

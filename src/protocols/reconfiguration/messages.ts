@@ -83,6 +83,13 @@ export const FetchedParts: Message.Message<FetchedParts> = Message.make("Fetched
   parts: Schema.Array(Schema.String),
 })
 
+/** A founder runs, and has admitted the receiver. */
+export interface Greeting {
+  readonly _tag: "Greeting"
+  readonly isAnswer: boolean
+}
+export const Greeting: Message.Message<Greeting> = Message.make("Greeting", { isAnswer: Schema.Boolean })
+
 /** Asks for a report to the client. The client's own node passes it on to all others of its view. */
 export interface Poll {
   readonly _tag: "Poll"
@@ -103,6 +110,8 @@ export interface Report {
   readonly address: string
   /** How much of a snapshot the node has copied, in percent; `null` unless it is copying one. */
   readonly copied: number | null
+  /** The names of the protocols that the node can run. Absent if it knows only the common ones. */
+  readonly protocols?: ReadonlyArray<string>
 }
 export const Report: Message.Message<Report> = Message.make("Report", {
   nonce: Schema.Natural,
@@ -112,6 +121,7 @@ export const Report: Message.Message<Report> = Message.make("Report", {
   votes: Schema.Boolean,
   address: Schema.String,
   copied: Schema.NullOr(Schema.Natural),
+  protocols: Schema.optionalKey(Schema.Array(Schema.String)),
 })
 
 /** This node is in a view, and holds all slots before its start. Emitted after each start, too. */
@@ -121,8 +131,14 @@ export interface Entered {
 }
 export const Entered: Message.Message<Entered> = Message.make("Entered", { view: View })
 
+/** This member has lost its disk, and has no vote for the rest of the view. It follows `Entered`. */
+export interface Sidelined {
+  readonly _tag: "Sidelined"
+}
+export const Sidelined: Message.Message<Sidelined> = Message.make("Sidelined", {})
+
 /** The messages that nodes exchange across views. */
-export type Between = Announce | Fetch | FetchedSlots | FetchedParts | Poll
+export type Between = Announce | Fetch | FetchedSlots | FetchedParts | Greeting | Poll
 
 /** The kinds of those messages. */
-export const between = [Announce, Fetch, FetchedSlots, FetchedParts, Poll] as const
+export const between = [Announce, Fetch, FetchedSlots, FetchedParts, Greeting, Poll] as const

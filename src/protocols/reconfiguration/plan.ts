@@ -2,7 +2,7 @@
  * Works out the next step of a change from the current view and the health of its nodes.
  *
  * Safety does not depend on this file: the log may seal a view with any successor. It keeps the cluster available, by
- * proposing only views in which a majority is up and holds the state.
+ * proposing only views in which enough members are up and hold the state, by the claims of their protocol.
  *
  * The view may hold the first half of an earlier change. A plan corrects that half where the new change contradicts it,
  * or refuses. It never removes a member that the new change does not name.
@@ -14,8 +14,10 @@ import type { NodeId } from "../../model/NodeId.ts"
 import { majority } from "../../model/Quorum.ts"
 import type { Change, Health } from "../../model/Reconfiguration.ts"
 import * as View from "../../model/View.ts"
+import { problemWithSize } from "../Claims.ts"
+import type { Known } from "./claims.ts"
 import { meantBy } from "./misspelling.ts"
-import { healthOf, type Survey, whereMembersRun } from "./survey.ts"
+import { healthOf, protocolOf, type Survey, whereMembersRun } from "./survey.ts"
 
 /** The next step of a change. */
 export type Plan =
@@ -63,7 +65,7 @@ const successor = (survey: Survey, goal: View.Proposal, candidate: NodeId): View
   }
 }
 
-/** Proposes the view with these changes, if a majority of its members is in sync. One that is `moving` counts as away. */
+/** Proposes the view with these changes, if enough of its members are in sync. One that is `moving` counts as away. */
 const seal = (survey: Survey, changes: Partial<View.Proposal>, note: string, moving?: NodeId): Plan => {
   const { leader, view } = survey
   const reports = new Map([...survey.reports].filter(([node]) => node !== moving))
@@ -71,16 +73,25 @@ const seal = (survey: Survey, changes: Partial<View.Proposal>, note: string, mov
   const health = goal.members.map((member) => healthOf({ ...survey, reports }, member))
   const inState = (state: Health["state"]) => health.filter((node) => node.state === state)
   const [ready, away] = [inState("in sync"), inState("away")]
-  const needed = majority(health.length).phase2
+  const protocol = protocolOf(survey, goal.protocol)
+  const misfit = problemWithSize(protocol, health.length)
+  if (misfit !== undefined) return refuse(misfit)
+  const head = protocol.failOver || typeof protocol.firstLeader !== "number" ? undefined : health[protocol.firstLeader]
+  if (head?.state === "away") {
+    return refuse(`${protocol.name} has no fail-over, and its leader ${head.node} would be away. First start it`)
+  }
+  const needed = health.length - protocol.nodesThatMayFail(health.length)
   const need = `a cluster of ${list(health)} needs ${counted(needed, "member")} to serve`
   if (health.length - away.length < needed) {
     return refuse(
       `${need}, and ${list(away)} would be away. ` +
-        "First start, replace or remove the members that are away, or add another one",
+        (protocol.nodesThatMayFail(health.length + 2) === 0
+          ? "First start or remove the members that are away"
+          : "First start, replace or remove the members that are away, or add another one"),
     )
   }
   const candidate = View.find(ready, leader) ?? ready.find(({ votes }) => votes) ?? ready[0]
-  if (candidate === undefined || ready.length < needed) {
+  if (candidate === undefined || ready.length < Math.min(needed, majority(health.length).phase2)) {
     return wait(`waiting for ${list(inState("catching up"))} to catch up, because ${need}`)
   }
   return { _tag: "Seal", note, next: successor(survey, goal, candidate.node) }
@@ -180,6 +191,9 @@ const enlist = (survey: Survey, learner: View.Learner): Plan => {
   if (view.members.length + others.length >= maxNodes && replaces === null) {
     return refuse(`a cluster has at most ${maxNodes} nodes. Remove one first`)
   }
+  const growth = [...others, learner].filter(({ replaces }) => replaces === null).length
+  const misfit = problemWithSize(protocolOf(survey, view.protocol), view.members.length + growth)
+  if (misfit !== undefined) return refuse(misfit)
   const earlier = View.find(view.learners, node)
   const note = [
     earlier === undefined ? `adding ${node} as a learner` : `the learner ${node} is now to run at ${address}`,
@@ -209,7 +223,8 @@ const add = (survey: Survey, asked: View.Learner): Plan => {
 const relocate = (survey: Survey, { address, node }: View.Contact): Plan => {
   const { members, learners } = survey.view
   const isThere = survey.reports.get(node)?.address === address
-  if (!isThere && isMember(survey.view, node) && majority(members.length).phase2 === members.length) {
+  const needsAll = protocolOf(survey, survey.view.protocol).nodesThatMayFail(members.length) === 0
+  if (!isThere && isMember(survey.view, node) && needsAll) {
     return refuse(
       `a cluster of ${list(members)} cannot serve while ${node} moves. Replace ${node} with a new node, ` +
         "or stop it and change its address in the settings (docs/replacing-a-node.md)",
@@ -222,26 +237,52 @@ const relocate = (survey: Survey, { address, node }: View.Contact): Plan => {
   return taken(nodesOf(survey), address) ?? seal(survey, changes, `moving ${node} to ${address}`, moving)
 }
 
+/** Names the new disk of a member that its protocol does not take back. It copies the state in the next view. */
+const reinstate = (survey: Survey, node: NodeId): Plan | undefined => {
+  const { members, protocol } = survey.view
+  const [member, report] = [View.find(members, node), survey.reports.get(node)]
+  if (member === undefined || report === undefined || report.disk === member.disk) return undefined
+  const isSidelined = members.length > 1 && protocolOf(survey, protocol).disksThatMayBeLost(members.length) === 0
+  return isSidelined ? seal(survey, {}, `giving ${node} a vote on its new disk`) : undefined
+}
+
 const move = (survey: Survey, contact: View.Contact): Plan => {
   const { view } = survey
   const { address, node } = contact
   const known = View.find(nodesOf(survey), node)
   if (known === undefined) return unknown(view, node)
   const step = beingReplaced(view, node) ?? (known.address === address ? undefined : relocate(survey, contact)) ??
-    recordAddresses(survey) ?? awaitNode(survey, known)
+    recordAddresses(survey) ?? reinstate(survey, node) ?? awaitNode(survey, known)
   if (step !== undefined) return step
   // Nobody has voted in a new view, so a member that lost its disk need not wait for answers from all others there.
   const lacksVote = isMember(view, node) && !healthOf(survey, known).votes
   return lacksVote ? seal(survey, {}, `${node} has caught up`) : done(`${node} runs at ${address}`)
 }
 
-const changeProtocol = (survey: Survey, protocol: string, known: ReadonlyArray<string>): Plan => {
-  if (protocol === survey.view.protocol) return done(`the cluster runs ${protocol}`)
-  if (!known.includes(protocol)) return refuse(`there is no protocol "${protocol}". Choose from ${known.join(", ")}`)
-  return seal(survey, { protocol }, `changing from ${survey.view.protocol} to ${protocol}`)
+/** Refuses a protocol unless every node can run it. One that cannot would stop as it enters the view. */
+const unfit = ({ reports, view }: Survey, { isCommon, name, problem }: Known): Plan | undefined => {
+  if (problem !== undefined) return refuse(problem)
+  const nodes = View.nodesOf(view)
+  const lacking = nodes.filter(({ node }) => !(reports.get(node)?.protocols?.includes(name) ?? isCommon))
+  const silent = lacking.filter(({ node }) => !reports.has(node))
+  if (silent.length > 0) return refuse(`${list(silent)} may not know ${name}. First start or remove what is away`)
+  return lacking.length === 0 ? undefined : refuse(
+    `${list(lacking)} cannot run ${name}. First give all nodes the same program and settings`,
+  )
 }
 
-const towards = (survey: Survey, change: Change, protocols: ReadonlyArray<string>): Plan => {
+const changeProtocol = (survey: Survey, protocol: string): Plan => {
+  const { protocols, view } = survey
+  if (protocol === view.protocol) return done(`the cluster runs ${protocol}`)
+  const known = protocols.find(({ name }) => name === protocol)
+  if (known === undefined) {
+    const names = protocols.flatMap(({ name, problem }) => problem === undefined ? [name] : [])
+    return refuse(`there is no protocol "${protocol}". Choose from ${names.join(", ")}`)
+  }
+  return unfit(survey, known) ?? seal(survey, { protocol }, `changing from ${view.protocol} to ${protocol}`)
+}
+
+const towards = (survey: Survey, change: Change): Plan => {
   switch (change._tag) {
     case "Add":
       return add(survey, { node: change.node, address: change.address, replaces: null })
@@ -254,7 +295,7 @@ const towards = (survey: Survey, change: Change, protocols: ReadonlyArray<string
     case "Move":
       return move(survey, change)
     case "Protocol":
-      return changeProtocol(survey, change.protocol, protocols)
+      return changeProtocol(survey, change.protocol)
   }
 }
 
@@ -267,9 +308,9 @@ export const isBegun = (view: View.View, change: Change): boolean => {
   return joining(view, { node, address, replaces: change._tag === "Replace" ? change.old : null }) !== undefined
 }
 
-/** The next step towards a change. `protocols` are the names of those that the nodes know. */
-export const plan = (survey: Survey, change: Change, protocols: ReadonlyArray<string>): Plan => {
-  const step = towards(survey, change, protocols)
+/** The next step towards a change. */
+export const plan = (survey: Survey, change: Change): Plan => {
+  const step = towards(survey, change)
   // Without this, two running commands that contradict each other would correct each other for ever.
   const isOverruled = "isBegun" in change && change.isBegun && !isBegun(survey.view, change) && step._tag !== "Done"
   return isOverruled ? refuse("a later change has overruled it. Repeat it if you still want it") : step

@@ -16,11 +16,15 @@ import { Entry } from "../log/Entry.ts"
 import type { Replaceable } from "../log/restore.ts"
 import type { InView } from "./messages.ts"
 
-/** The node runs no replica: it is a learner, the view does not list it, or it still copies slots of that view. */
+/** The node runs no replica: it is a learner, the view does not list it, it still copies, or its disk is empty. */
 export interface Standby {
   readonly _tag: "Standby"
+  /** The other founders that this one has not met yet. */
+  readonly unmet?: ReadonlyArray<NodeId>
 }
-export const Standby: Message.Message<Standby> = Message.make("Standby", {})
+export const Standby: Message.Message<Standby> = Message.make("Standby", {
+  unmet: Schema.optionalKey(Schema.Array(NodeId)),
+})
 
 /** Decided slots on their way from another node. */
 export interface Copy {
@@ -56,8 +60,8 @@ export type Action<A = State> = AnyProgram<A>
 /** The own fields of a new node. */
 export const initial: Own = { firstProtocol: "", current: null, disk: 0, copy: null, early: [] }
 
-/** The own fields that are on disk before a message leaves. */
-export const durable: ReadonlyArray<keyof Own> = ["firstProtocol", "current", "disk"]
+/** The fields that views need on disk before a message leaves. A protocol without rules for a lost disk may not store `whole`. */
+export const durable: ReadonlyArray<keyof State> = ["firstProtocol", "current", "disk", "whole"]
 
 /** The Schema of each own field, given that of the replicas' messages. */
 export const fieldsOf = (message: Schema.Codec<InView, unknown>): Fields => ({

@@ -20,6 +20,7 @@ import { tellOfSnapshot } from "../log/compacting.ts"
 import { Decided, Leaderless, Snapshotted, VoteRegained } from "../log/events.ts"
 import { Handover, Heartbeat, ProposalsUnresolved } from "../log/messages.ts"
 import type { Replaceable } from "../log/restore.ts"
+import { holdBack } from "./emptyDisk.ts"
 import { announce, gossip } from "./gossip.ts"
 import { Entered } from "./messages.ts"
 import * as Outputs from "./outputs.ts"
@@ -135,28 +136,45 @@ export function* enter(
   return state.mode._tag === "Leader" ? yield* run(state, { _tag: "Drained" }, situation, setup) : state
 }
 
-/** Starts the replica of the current view if this node is a member, and copies no more. */
+/** Starts the replica of the current view if this node is a member, copies no more, and may vote on its disk. */
 function* begin(state: State, situation: Situation, setup: Setup): Action {
-  const stage = setup.stageOf(state)
-  const { engine, members, view } = stage
-  const { chosen, log, pending } = state
+  const { members, view } = setup.stageOf(state)
   const isMember = members.includes(situation.self.node)
   const isWaiting = isMember && state.copy !== null
   if (!isWaiting) {
     yield* emit(Entered({ view }))
     yield* gossip(state, view.candidate === situation.self.node, situation, setup)
   }
-  if (!isMember || isWaiting) {
-    yield* emit(Leaderless({}))
-    for (const { client, request } of pending) yield* send(client, ProposalsUnresolved({ requests: [request] }))
-    return yield* become({ ...state, pending: Log.empty() }, Standby({}))
-  }
-  // A replica that starts reports its whole log. Readers know that already, so the replica sees only the end.
-  const short = { ...state, log: Log.dropBefore(log, chosen) }
+  const idle: State = { ...state, pending: Log.empty() }
+  const standBy = !isMember || isWaiting ? become(idle, Standby({})) : holdBack(idle, situation, setup)
+  if (standBy === undefined) return yield* startReplica(state, situation, setup)
+  yield* emit(Leaderless({}))
+  for (const { client, request } of state.pending) yield* send(client, ProposalsUnresolved({ requests: [request] }))
+  return yield* standBy
+}
+
+/** Starts the replica of the current view. It may lead at once, and so add entries and decide them. */
+export function* startReplica(state: State, situation: Situation, setup: Setup): Action {
+  const stage = setup.stageOf(state)
+  const { engine, members, view } = stage
+  const { chosen, log } = state
+  const start = { self: situation.self, members }
+  const mode = state.mode._tag === "Standby" ? engine.role.initial(start).mode : state.mode
+  // A replica that starts reports its whole log. Readers know that already, so it sees only the last decided entry.
+  const short = { ...state, mode, log: Log.dropBefore(log, Math.max(chosen - 1, Log.firstIndex(log))) }
   const started = yield* nested(engine.role, short, { _tag: "Start" }, { ...situation, members })
-  const outputs = started.outputs.filter((output) => output._tag !== "Emit" || !Message.is(Snapshotted, output.event))
-  yield* release(Outputs.translate({ state, outputs }, stage))
-  return { ...state, ...started.state, log }
+  const isKnown = (event: Message.Any) =>
+    Message.is(Snapshotted, event) || (Message.is(Decided, event) && event.slot < chosen)
+  const outputs = started.outputs.filter((output) => output._tag !== "Emit" || !isKnown(output.event))
+  const { log: after } = started.state
+  const whole = after === short.log
+    ? log
+    : Log.appendAll(Log.truncateFrom(log, chosen), Log.slice(after, chosen, Log.endIndex(after)))
+  const outcome = { state: { ...state, ...started.state, log: whole }, outputs }
+  const next = Seal.successorOf(view, outcome.state, chosen)
+  if (next !== undefined) return yield* leave(state, outcome, next, situation, setup)
+  yield* release(Outputs.translate(outcome, stage))
+  return outcome.state
 }
 
 /** Reports the decided slots from one on. */

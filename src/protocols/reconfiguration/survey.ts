@@ -7,6 +7,8 @@ import type { NodeId } from "../../model/NodeId.ts"
 import type { Health } from "../../model/Reconfiguration.ts"
 import type { Slot } from "../../model/Slot.ts"
 import * as View from "../../model/View.ts"
+import { violated } from "../../role/invariant.ts"
+import type { Known } from "./claims.ts"
 import type { Report } from "./messages.ts"
 
 /** The answers to one poll. */
@@ -17,7 +19,13 @@ export interface Survey {
   readonly decided: Slot
   /** The reports of the nodes that answered in time. Each node has one, however often it answered. */
   readonly reports: ReadonlyMap<NodeId, Report>
+  /** The protocols that the node knows. */
+  readonly protocols: ReadonlyArray<Known>
 }
+
+/** A protocol that the node knows, such as that of its view. */
+export const protocolOf = ({ protocols }: Pick<Survey, "protocols">, name: string): Known =>
+  protocols.find((known) => known.name === name) ?? violated(`the node does not know the protocol "${name}"`)
 
 /** A node that is in sync lacks at most this many slots. Under load, some are always on their way. */
 const maxLag = 128

@@ -8,8 +8,8 @@ import {
   type Change,
   type ChangeRefused,
   missingMajority,
-  noMajority,
   type Progress,
+  quorumOf,
   type Roster,
 } from "../../model/Reconfiguration.ts"
 import type { Edge } from "../../runtime/Edge.ts"
@@ -73,8 +73,9 @@ const step = Effect.fnUntraced(
   function* (change: Change, isFirst: boolean, onStall: (progress: Progress) => Effect.Effect<unknown>) {
     let missing: string | undefined
     const diagnose = Effect.flatMap(rosterOf(null), (roster) => {
-      missing = missingMajority(roster)
-      const note = `waiting for a majority: ${missing}`
+      const why = missingMajority(roster)
+      missing = why && `${quorumOf(roster)}: ${why}`
+      const note = `waiting for a ${missing}`
       return missing === undefined ? Effect.void : onStall({ isDone: false, view: roster.view.number, note })
     })
     // A failed diagnosis changes nothing: the step reports its own error.
@@ -84,7 +85,7 @@ const step = Effect.fnUntraced(
       "Unavailable",
       ({ mayTakeEffect = !isFirst, problem }) =>
         new Unavailable({
-          problem: missing === undefined ? problem : `there is ${noMajority}: ${missing}`,
+          problem: missing === undefined ? problem : `there is no ${missing}`,
           mayTakeEffect,
         }),
     )

@@ -30,7 +30,7 @@ const isAboutUrl = (problem: string): boolean => /^\w+:\/\//.test(problem)
 export class Unavailable extends UnavailableBase {
   override get message(): string {
     if (this.mayTakeEffect === true) {
-      return "the change is not confirmed, but may still take effect. Once a majority answers, the list of members shows " +
+      return "the change is not confirmed, but may still take effect. Once the cluster answers, the list of members shows " +
         `whether it has: then repeat the change, or ask for the opposite (${this.problem})`
     }
     if (this.isRefused === true) return `the call was refused, and nothing was done: ${this.problem}`

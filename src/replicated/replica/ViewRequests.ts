@@ -70,7 +70,7 @@ export class ViewRequests {
       onFailure: (error) =>
         error._tag === "ChangeRefused"
           ? answered({ _tag: "Failure", error: Members.refusal.encode(error) })
-          : messages.Unavailable({ id, why: "a change needs a majority of the members, and this node finds none" }),
+          : messages.Unavailable({ id, why: "a change needs a quorum of the members, and this node finds none" }),
     })
   }
 }

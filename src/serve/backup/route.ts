@@ -34,7 +34,7 @@ const respond = Effect.fnUntraced(
   },
   Effect.catch((error) =>
     Effect.succeed(unavailable(
-      error._tag === "NodeFailed" ? "this node has failed" : "no majority confirms that this node is up to date",
+      error._tag === "NodeFailed" ? "this node has failed" : "no quorum confirms that this node is up to date",
     ))
   ),
 )

@@ -8,7 +8,6 @@ import { NodeId } from "../../model/NodeId.ts"
 import { Amount } from "./amount.ts"
 import { DurationInWords } from "./duration.ts"
 import { ClientPorts, ListenHost, type Member, Members } from "./Member.ts"
-import * as Protocols from "./protocolNames.ts"
 
 /** A setting. */
 export interface Setting<out A> {
@@ -77,6 +76,9 @@ const otherwise = <A>(value: A, inWords: string, ...[what, metavar, config]: Des
   config: Config.withDefault(config, value),
 })
 
+/** The protocol of a node, a disk or a peer that names none. */
+export const defaultProtocol = "multi-paxos"
+
 const pem = (name: string) => Config.NonEmptyString(name)
 
 /** Every setting, in the order in which they are shown. */
@@ -119,9 +121,9 @@ export const settings: { readonly [Name in keyof Settings]: Setting<Settings[Nam
     Config.Literals(["new", "existing", "replaced"], "disk"),
   ),
   protocol: otherwise(
-    Protocols.defaultName,
-    Protocols.defaultName,
-    "The protocol with which a new cluster starts: multi-paxos, raft or viewstamped. The same on every node. Change it later with synod protocol",
+    defaultProtocol,
+    defaultProtocol,
+    "The protocol with which a new cluster starts, such as raft or one of your own. The same on every node. Change it later with synod protocol",
     "NAME",
     Config.NonEmptyString("protocol"),
   ),

@@ -9,9 +9,10 @@ import { Clock, Effect, Fiber, Layer, Random } from "effect"
 import type { Schedule } from "../faults/mod.ts"
 import { beginnings } from "../faults/Schedule.ts"
 import { NodeId } from "../../model/NodeId.ts"
+import type { Claims } from "../../protocols/Claims.ts"
 import * as WebSocketClient from "../../replicated/client/mod.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
-import { draw } from "./draw.ts"
+import { draw, ofBuiltIn } from "./draw.ts"
 import { recovers } from "./health.ts"
 import * as KeyValueLoad from "./KeyValueLoad.ts"
 import * as LiveNemesis from "./LiveNemesis.ts"
@@ -36,6 +37,8 @@ export interface Options {
   readonly service: keyof typeof loads
   /** The protocol of the log, as `synod serve` takes it. Default: that of a node that is not told another. */
   readonly protocol?: string
+  /** The claims of that protocol. They limit the faults and the changes. Default: those of the built-in protocols. */
+  readonly claims?: Claims
   /** Changes the members and the protocol during the run. Default: they stay the same. */
   readonly changes?: Operator.Options | undefined
   /** The main module of the program that the nodes run: `synod`, or a program with the same command line. */
@@ -166,13 +169,13 @@ const countFaults = ({ strikes }: Schedule.Schedule): Report["faults"] => {
 export const run: (options: Options) => Effect.Effect<Report, NotLive | WebSocketClient.InvalidUrls> = Effect
   .fnUntraced(
     function* (options) {
-      const { connect = byWebSocket, directory, print, seconds, seed, service } = options
+      const { claims = ofBuiltIn, connect = byWebSocket, directory, print, seconds, seed, service } = options
       const nodes = namesOf(options.nodes)
       const clock = yield* Clock.Clock
       const nowMs = () => monotonicMs(clock)
       const { elections, reporter, violations } = reporterOf(print, nowMs)
       const schedule = options.schedule ??
-        (yield* draw(nodes, seconds * 1000, options.changes && Operator.faultsApartMs))
+        (yield* draw(nodes, seconds * 1000, options.changes && Operator.faultsApartMs, claims))
       writeFileSync(`${directory}/schedule.json`, JSON.stringify(schedule, undefined, 2))
 
       yield* check(schedule)
@@ -194,7 +197,9 @@ export const run: (options: Options) => Effect.Effect<Report, NotLive | WebSocke
       const changes: Record<string, number> = {}
       const count = (tag: string) => void (changes[tag] = (changes[tag] ?? 0) + 1)
       const operator = options.changes &&
-        (yield* Effect.forkChild(Effect.provideContext(Operator.operate(cluster, options.changes, count), monitor)))
+        (yield* Effect.forkChild(
+          Effect.provideContext(Operator.operate({ ...cluster, claims }, options.changes, count), monitor),
+        ))
       yield* nemesis.run(schedule)
       yield* Effect.sleep(Math.max(0, endMs - nowMs()))
 

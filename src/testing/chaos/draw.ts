@@ -7,9 +7,16 @@
 import { Effect, Random } from "effect"
 import type { Fault, Schedule } from "../faults/mod.ts"
 import { Dice } from "../faults/Dice.ts"
+import { classOf } from "../faults/Fault.ts"
 import { type Kind, kinds } from "../faults/Kinds.ts"
 import type { NodeId } from "../../model/NodeId.ts"
+import { type Claims, usual } from "../../protocols/Claims.ts"
 import { isNeverLive } from "./NotLive.ts"
+
+type Claimed = Pick<Claims, "bears" | "disksThatMayBeLost">
+
+/** The claims of the protocols that every node has. */
+export const ofBuiltIn: Claims = { ...usual, disksThatMayBeLost: (members) => members > 1 ? 1 : 0 }
 
 /** The shortest and the longest duration of a fault. */
 const [shortestMs, longestMs] = [200, 6000]
@@ -30,10 +37,14 @@ const inPart = (fault: Fault.Fault): Fault.Fault => {
   }
 }
 
-const possible = kinds.filter(({ tag }) => !isNeverLive(tag))
+/** The kinds that a live cluster can have, and that the protocol claims to bear. A damaged disk ends as a lost one. */
+const kindsFor = ({ bears, disksThatMayBeLost }: Claimed, nodes: number): ReadonlyArray<Kind> =>
+  kinds.filter(({ tag, takes }) =>
+    !isNeverLive(tag) && (takes === "disk" ? disksThatMayBeLost(nodes) > 0 : bears.includes(classOf(tag)))
+  )
 
 /** Chooses the kinds of faults of a storm: about two thirds of them, so that storms differ. */
-const mixOf = (dice: Dice): ReadonlyArray<Kind> => {
+const mixOf = (dice: Dice, possible: ReadonlyArray<Kind>): ReadonlyArray<Kind> => {
   const mix = possible.filter(() => dice.isDrawn(2 / 3))
   return mix.length > 0 ? mix : possible
 }
@@ -77,19 +88,21 @@ const amnesiaMs = 5500
 /** Draws the faults of one storm, with kinds and a pace of its own. All of them end within it. */
 const storm = (
   dice: Dice,
+  possible: ReadonlyArray<Kind>,
   nodes: ReadonlyArray<NodeId>,
   faulty: ReadonlyArray<NodeId>,
   durationMs: number,
   leastApartMs: number,
 ): ReadonlyArray<Schedule.Strike> => {
-  const mix = mixOf(dice)
+  const mix = mixOf(dice, possible)
   const meanMs = Math.max(leastApartMs, dice.spread(leastMeanMs, mostMeanMs))
+  const mayPart = possible.some(({ tag }) => tag === "Partition")
   const strikes: Array<Schedule.Strike> = []
   const diskIsBackMs = new Map<NodeId, number>()
   for (let atMs = dice.below(meanMs); atMs < durationMs - shortestMs; atMs += 1 + dice.below(2 * meanMs)) {
     const [forgetful] = faulty
     const isFree = atMs + amnesiaMs < durationMs && diskIsBackMs.values().every((backMs) => backMs <= atMs)
-    if (forgetful !== undefined && isFree && dice.isDrawn(amnesiaLikelihood)) {
+    if (forgetful !== undefined && isFree && mayPart && dice.isDrawn(amnesiaLikelihood)) {
       strikes.push(...amnesia(dice, atMs, forgetful, nodes))
       for (const node of nodes) diskIsBackMs.set(node, atMs + amnesiaMs)
       continue
@@ -112,21 +125,25 @@ const storm = (
 const [stormMs, calmMs] = [60_000, 10_000]
 
 /**
- * Draws a schedule of this length. All nodes may be down at once, but only one of them ever loses its disk.
- * Two nodes that lack their disks at the same time cannot recover (multipaxos/README.md, "A lost disk").
+ * Draws a schedule of this length. All nodes may be down at once, but all come back. Only one of them ever loses its disk, and
+ * only if the protocol claims to bear that. Two nodes that lack their disks at the same time cannot recover (multipaxos/README.md, "A lost disk").
  * On average, faults are at least `leastApartMs` apart.
  */
 export const draw: (
   nodes: ReadonlyArray<NodeId>,
   durationMs: number,
   leastApartMs?: number,
-) => Effect.Effect<Schedule.Schedule> = Effect.fnUntraced(function* (nodes, durationMs, leastApartMs = 0) {
-  const dice = new Dice(yield* Random.Random)
-  const faulty = dice.shuffled(nodes).slice(0, 1)
-  const strikes: Array<Schedule.Strike> = []
-  for (let fromMs = 0; fromMs < durationMs; fromMs += stormMs + calmMs) {
-    const drawn = storm(dice, nodes, faulty, Math.min(stormMs, durationMs - fromMs), leastApartMs)
-    strikes.push(...drawn.map((strike) => ({ ...strike, atMs: fromMs + strike.atMs })))
-  }
-  return { faulty, strikes }
-})
+  claims?: Claimed,
+) => Effect.Effect<Schedule.Schedule> = Effect.fnUntraced(
+  function* (nodes, durationMs, leastApartMs = 0, claims = ofBuiltIn) {
+    const dice = new Dice(yield* Random.Random)
+    const possible = kindsFor(claims, nodes.length)
+    const faulty = dice.shuffled(nodes).slice(0, Math.min(1, claims.disksThatMayBeLost(nodes.length)))
+    const strikes: Array<Schedule.Strike> = []
+    for (let fromMs = 0; fromMs < durationMs; fromMs += stormMs + calmMs) {
+      const drawn = storm(dice, possible, nodes, faulty, Math.min(stormMs, durationMs - fromMs), leastApartMs)
+      strikes.push(...drawn.map((strike) => ({ ...strike, atMs: fromMs + strike.atMs })))
+    }
+    return { faulty, strikes }
+  },
+)

@@ -8,6 +8,7 @@ import { Effect, Random, Schedule } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
 import type { Change } from "../../model/Reconfiguration.ts"
 import * as View from "../../model/View.ts"
+import type { Claims } from "../../protocols/Claims.ts"
 import { Members, type ReplicatedClient } from "../../replicated/mod.ts"
 import type { LiveNode } from "./LiveNode.ts"
 import type { RunReporter } from "./RunReporter.ts"
@@ -26,6 +27,11 @@ export interface Cluster {
   readonly reporter: RunReporter
 }
 
+/** The nodes, and the claims of the protocol that bears least among those that they may run. */
+export interface Claimed extends Cluster {
+  readonly claims: Claims
+}
+
 /** A change takes several steps, each with a majority. Under denser faults hardly any would finish. */
 export const faultsApartMs = 5000
 
@@ -37,18 +43,22 @@ const pick = <A>(all: ReadonlyArray<A>): Effect.Effect<A> => Effect.orDie(Random
 const oneIn = (count: number): Effect.Effect<boolean> => Effect.map(Random.next, (drawn) => drawn * count < 1)
 
 /** The changes of members that fit a view. Learners come first, so that no change is left open for long. */
-const changesOf = ({ learners, members }: View.View, contacts: Cluster["contacts"]): ReadonlyArray<Change> => {
+const changesOf = (
+  { learners, members }: View.View,
+  { claims: { sizes }, contacts }: Claimed,
+): ReadonlyArray<Change> => {
   if (learners.length > 0) return learners.map(({ address, node }) => ({ _tag: "Add", node, address }))
   const outside = contacts.filter(({ node }) => View.find(members, node) === undefined)
   return members.flatMap(({ node: old }): ReadonlyArray<Change> => [
     ...outside.flatMap((contact) => [{ _tag: "Add", ...contact }, { _tag: "Replace", old, ...contact }] as const),
-    ...members.length > leastMembers ? [{ _tag: "Remove", node: old } as const] : [],
+    ...members.length > Math.max(leastMembers, sizes.least) ? [{ _tag: "Remove", node: old } as const] : [],
   ])
 }
 
 /** Carries out one change or two at once, and calls `count` for each that is done. */
 const round = Effect.fnUntraced(
-  function* ({ contacts, nodes, reporter }: Cluster, { protocols }: Options, count: (tag: string) => void) {
+  function* (cluster: Claimed, { protocols }: Options, count: (tag: string) => void) {
+    const { nodes, reporter } = cluster
     const { leader, view } = yield* Members.list
     const strike = (node: NodeId | null, fault: "down" | "diskLost", what: string) => {
       const live = node === null ? undefined : nodes.get(node)
@@ -74,7 +84,7 @@ const round = Effect.fnUntraced(
       _tag: "Protocol",
       protocol: yield* pick(protocols.filter((name) => name !== view.protocol)),
     }
-    const change = yield* pick([protocol, ...changesOf(view, contacts)])
+    const change = yield* pick([protocol, ...changesOf(view, cluster)])
     const asked = [change, ...yield* pick([[], [change], [protocol]])]
     yield* Effect.forEach(asked, carryOut, { concurrency: "unbounded" })
     for (const { _tag } of new Set(asked)) count(_tag)
@@ -85,7 +95,7 @@ const round = Effect.fnUntraced(
 
 /** Starts a change at each interval, or as soon as the last one is done, until it is interrupted. */
 export const operate = (
-  cluster: Cluster,
+  cluster: Claimed,
   options: Options,
   count: (tag: string) => void,
 ): Effect.Effect<unknown, never, ReplicatedClient> =>

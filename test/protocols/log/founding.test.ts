@@ -2,7 +2,7 @@
 import { expect, it } from "vitest"
 import type { Common, Replaceable, ReplicaOptions } from "../../../src/protocols/log/mod.ts"
 import type { Role } from "../../../src/role/mod.ts"
-import { byName } from "../../../src/serve/protocols.ts"
+import { builtIn } from "../../../src/serve/protocols.ts"
 import { among, type Flight, Replicas } from "./Replicas.ts"
 
 type Cluster = Replicas<Replaceable, Common>
@@ -30,7 +30,7 @@ const elect = (cluster: Cluster, names: string) => {
   }
 }
 
-for (const { makeReplica, name } of [byName["multi-paxos"], byName.raft, byName.viewstamped]) {
+for (const { makeReplica, name } of builtIn) {
   const start = (names: string, settings: Partial<ReplicaOptions> = { founds: true }): Cluster =>
     new Replicas(makeReplica as (options: ReplicaOptions) => Role.Role<Replaceable, Common>, names, settings)
 

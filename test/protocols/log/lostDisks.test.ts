@@ -1,11 +1,11 @@
 /** Members that lose their disks at the worst moments, step by step. */
 import { expect, it } from "vitest"
-import { byName } from "../../../src/serve/protocols.ts"
+import { builtIn } from "../../../src/serve/protocols.ts"
 import type { Common, Replaceable, ReplicaOptions } from "../../../src/protocols/log/mod.ts"
 import type { Role } from "../../../src/role/mod.ts"
 import { among, type Flight, Replicas, to } from "./Replicas.ts"
 
-for (const { disksThatMayBeLost, makeReplica, name } of [byName["multi-paxos"], byName.raft, byName.viewstamped]) {
+for (const { disksThatMayBeLost, makeReplica, name } of builtIn) {
   const start = (names: string, settings: Partial<ReplicaOptions> = {}) =>
     new Replicas(makeReplica as (options: ReplicaOptions) => Role.Role<Replaceable, Common>, names, settings)
   /** Elects a leader among these members, and returns its name. */

@@ -2,13 +2,19 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Slot, View } from "../../../src/model/mod.ts"
 import type { Change } from "../../../src/model/Reconfiguration.ts"
+import { usualOfLog } from "../../../src/protocols/Claims.ts"
 import type { Report } from "../../../src/protocols/reconfiguration/messages.ts"
 import { meantBy } from "../../../src/protocols/reconfiguration/misspelling.ts"
 import { isBegun, type Plan, plan, promote } from "../../../src/protocols/reconfiguration/plan.ts"
 import { healthOf, type Survey } from "../../../src/protocols/reconfiguration/survey.ts"
 import { id } from "../log/machines.ts"
 
-const protocols = ["multi-paxos", "raft"]
+const protocols = ["multi-paxos", "raft"].map((name) => ({
+  ...usualOfLog({}),
+  name,
+  isCommon: true,
+  problem: undefined,
+}))
 const zero = Slot.Slot.make(0)
 
 /** The nodes that run, each with its address. */
@@ -29,6 +35,7 @@ const surveyOf = (view: View.View, running: Running): Survey => ({
   view,
   leader: null,
   decided: zero,
+  protocols,
   reports: new Map(
     Object.entries(running).filter(([node]) => View.lists(view, id(node))).map(([node, address]) => {
       const votes = View.find(view.members, id(node)) !== undefined
@@ -49,7 +56,7 @@ const surveyOf = (view: View.View, running: Running): Survey => ({
 
 /** Takes steps until the change is done, waits or is refused. */
 const run = (view: View.View, change: Change, running: Running, steps = 8): { view: View.View; end: Plan } => {
-  const end = plan(surveyOf(view, running), change, protocols)
+  const end = plan(surveyOf(view, running), change)
   return end._tag !== "Seal" || steps === 0
     ? { view, end }
     : run({ ...end.next, start: zero }, change, running, steps - 1)
@@ -75,7 +82,7 @@ const namesOf = (contacts: ReadonlyArray<View.Contact>) => View.namesOf(contacts
 describe("after any interrupted changes", () => {
   const places = (name: string) => [`at ${name}`, "at b", "elsewhere"]
   const changes: ReadonlyArray<Change> = [
-    ...protocols.map((protocol) => ({ _tag: "Protocol", protocol } as const)),
+    ...protocols.map(({ name: protocol }) => ({ _tag: "Protocol", protocol } as const)),
     ...Array.from("bcde").flatMap((name) => [
       remove(name),
       ...places(name).flatMap((address) => [
@@ -278,7 +285,7 @@ describe("a node that lags", () => {
       reports,
       ([node, report]) => [node, { ...report, chosen: decided, ...changes[node] }] as const,
     )
-    return { view, leader: null, decided, reports: new Map(changed) }
+    return { view, leader: null, decided, reports: new Map(changed), protocols }
   }
 
   it.each([
@@ -287,11 +294,11 @@ describe("a node that lags", () => {
     ["a view", { view: 1 }, "d is catching up: 0 slots to go"],
     ["a snapshot", { chosen: zero, copied: 40 }, "d is catching up: 40 % of the snapshot copied"],
   ])("by %s", (_, d, note) => {
-    expect(plan(lagging({ d }), add("d"), protocols).note).toBe(note)
+    expect(plan(lagging({ d }), add("d")).note).toBe(note)
   })
 
   it("holds up a view that needs it for a majority", () => {
-    expect(plan(lagging({ b: { chosen: zero } }), remove("c"), protocols)).toEqual({
+    expect(plan(lagging({ b: { chosen: zero } }), remove("c"))).toEqual({
       _tag: "Wait",
       note: "waiting for b to catch up, because a cluster of a, b needs 2 members to serve",
     })
@@ -303,7 +310,7 @@ describe("a node that lags", () => {
   })
 
   it("without a vote gets a new view when it is replaced by itself", () => {
-    expect(plan(lagging({ b: { votes: false } }), replace("b", "b"), protocols)._tag).toBe("Seal")
+    expect(plan(lagging({ b: { votes: false } }), replace("b", "b"))._tag).toBe("Seal")
   })
 })
 
@@ -336,13 +343,13 @@ describe("the first step", () => {
       `there is no protocol "zab". Choose from multi-paxos, raft`,
     ],
   ])("says what it does, or why it does nothing: %#", (view, running, change, note) => {
-    expect(plan(surveyOf(view, running), change, protocols).note).toBe(note)
+    expect(plan(surveyOf(view, running), change).note).toBe(note)
   })
 
   it("is refused if the cluster is full, unless the new node replaces a member", () => {
     const stepIn = (size: number, change: Change) => {
       const names = Array.from({ length: size }, (_, index) => `n${index}`)
-      return plan(surveyOf(founded(names), up(names)), change, protocols).note
+      return plan(surveyOf(founded(names), up(names)), change).note
     }
     expect([stepIn(24, add("new")), stepIn(25, add("new")), stepIn(25, replace("n0", "new"))]).toEqual([
       "adding new as a learner",

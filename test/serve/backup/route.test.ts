@@ -92,6 +92,6 @@ it.effect("a node gives no backup if no majority confirms it, or if it does not 
       yield* TestClock.adjust("1 minute")
       const response = yield* Fiber.join(asking)
       expect(yield* Effect.promise(() => response.json()))
-        .toMatchObject({ status: 503, detail: "no majority confirms that this node is up to date" })
+        .toMatchObject({ status: 503, detail: "no quorum confirms that this node is up to date" })
     }
   }))

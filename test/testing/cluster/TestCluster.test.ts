@@ -155,19 +155,11 @@ const withField = (field: string): LogProtocol.LogProtocol => ({
   },
 })
 
-/** Raft that votes at once, whatever its disk has lost. */
-const hasty: LogProtocol.LogProtocol = {
-  ...Raft.raft,
-  name: "hasty",
-  engineOf: (options) => Raft.raft.engineOf({ ...options, founds: false, rejoin: false }),
-}
-
 it.effect.each<readonly [TestClusterOptions, string]>([
   [{ protocol: "zab" }, `there is no protocol "zab": use multi-paxos, raft, viewstamped`],
   [{ protocols: [Raft.raft] }, `two protocols are named "raft"`],
   [{ protocols: [withField("term")] }, `"mine" and "raft" both have a field "term", with different Schemas`],
   [{ protocols: [withField("current")] }, `"mine" has a field "current", which views reserve`],
-  [{ protocols: [hasty], protocol: "hasty" }, `"hasty" votes at once on an empty disk`],
   [JSON.parse(`{ "service": [] }`), `there is no option "service"`],
   [{ services: [KeyValue] }, `two services are named "KeyValue"`],
 ])(

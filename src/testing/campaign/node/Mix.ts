@@ -7,9 +7,11 @@ import { Effect, Random } from "effect"
 import { NodeId } from "../../../model/NodeId.ts"
 import { majority } from "../../../model/Quorum.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
+import { problemWithFounders } from "../../../serve/protocols.ts"
 import { oneOf, pick } from "../chance.ts"
 import * as LogMix from "../log/Mix.ts"
 import { drawEveryMs } from "../log/operator.ts"
+import { neededOf, spareOf } from "../sizes.ts"
 import type { Setup } from "../Subject.ts"
 
 /** The kinds of accidents. */
@@ -40,6 +42,10 @@ type OfLog = "nodes" | "minority" | "syncMs" | "defects" | "thinkMs" | "rhythm" 
 export interface Mix extends Pick<LogMix.Mix, OfLog | "canLoseDisks"> {
   /** How many nodes may fail for good or lose their disks. */
   readonly canLose: number
+  /** Set if a cluster of this size is founded at once, although the size is even. */
+  readonly isFoundedWhole?: true
+  /** The nodes that always come back with their disks, if there are any. */
+  readonly needed?: ReadonlyArray<NodeId>
   /** With `"tight"`, windows and batches are small, and replicas keep no slots below a snapshot. */
   readonly pace: "default" | "tight"
   readonly clients: number
@@ -61,8 +67,9 @@ const machines = (count: number): ReadonlyArray<NodeId> =>
 /** The members when faults begin. */
 export const membersOf = ({ nodes }: Pick<Mix, "nodes">): ReadonlyArray<NodeId> => machines(nodes)
 
-/** A new cluster has an odd number of members. Any other size is reached by a node that joins. */
-export const foundersOf = ({ nodes }: Mix): ReadonlyArray<NodeId> => machines(nodes % 2 === 1 ? nodes : nodes - 1)
+/** A new cluster that decides by majority has an odd number of members. Any other size is reached by a node that joins. */
+export const foundersOf = ({ isFoundedWhole, nodes }: Mix): ReadonlyArray<NodeId> =>
+  machines(nodes % 2 === 1 || isFoundedWhole ? nodes : nodes - 1)
 
 const needSpare: ReadonlyArray<Accident["kind"] | undefined> = ["interrupted command", "corrected command"]
 
@@ -77,17 +84,34 @@ export const strangersOf = (mix: Mix): ReadonlyArray<NodeId> => {
   return hasStrangers ? machines(count).map((name) => NodeId.make(`other-${name}`)) : []
 }
 
+/** The members to which an accident of this kind may happen, by the claims of the protocol. */
+const victimsOf = (protocol: LogProtocol, nodes: number, kind: Accident["kind"]): ReadonlyArray<NodeId> => {
+  const { disksThatMayBeLost, nodesThatMayFail, sizes } = protocol
+  const all = membersOf({ nodes })
+  const dispensable = all.filter((node) => !neededOf(protocol, all).includes(node))
+  switch (kind) {
+    case "old copy of a stopped node":
+    case "old copy of a running node":
+      // The cure is an empty disk.
+      return disksThatMayBeLost(nodes) > 0 ? dispensable : []
+    case "long absence":
+      return nodesThatMayFail(nodes) > 0 ? dispensable : []
+    case "corrected command":
+      return nodes < sizes.most ? all : []
+    case "full node":
+      return nodes === 1 || nodes > sizes.least ? all : []
+    case "reused address":
+      // The stranger is a cluster of one.
+      return sizes.least === 1 ? all : []
+    default:
+      return all
+  }
+}
+
 const drawAccident = Effect.fnUntraced(function* (protocol: LogProtocol, nodes: number) {
-  const kinds = accidentKinds.filter((kind) => {
-    // The cure of an old copy is an empty disk.
-    if (kind.startsWith("old copy")) return protocol.disksThatMayBeLost(nodes) > 0
-    return kind !== "long absence" || majority(nodes).phase2 < nodes
-  })
-  return {
-    kind: yield* pick(kinds),
-    node: yield* pick(membersOf({ nodes })),
-    pauseMs: yield* oneOf(500, 2000, 5000),
-  } satisfies Accident
+  const kind = yield* pick(accidentKinds.filter((kind) => victimsOf(protocol, nodes, kind).length > 0))
+  const node = yield* pick(victimsOf(protocol, nodes, kind))
+  return { kind, node, pauseMs: yield* oneOf(500, 2000, 5000) } satisfies Accident
 })
 
 /** A new cluster needs all its founders with their disks, so no fault of such a day lasts. */
@@ -109,13 +133,19 @@ export const drawFor: (protocol: LogProtocol) => Effect.Effect<Mix> = Effect.fnU
   const work = yield* oneOf<"none" | "changes" | "accident">("none", "none", "changes", "accident", "accident")
   const clients = yield* oneOf(1, 3, 5)
   // An accident is the one thing that may go wrong for good, and its cure needs all nodes.
-  const spare = work === "accident" ? 0 : nodes - majority(nodes).phase2
+  const claimed = spareOf(protocol, { nodes, quorums: majority(nodes) })
+  const needed = neededOf(protocol, membersOf({ nodes }))
+  // After a change of members, a protocol without fail-over may need any of them.
+  const spare = work === "accident" || (work === "changes" && needed.length > 0) ? 0 : claimed
+  const survivesMinority = claimed >= nodes - majority(nodes).phase2 && needed.length < nodes
   const canLoseDisks = spare > 0 && protocol.disksThatMayBeLost(nodes) > 0 && (yield* Random.nextBoolean)
   const mix: Mix = {
     ...{ nodes, syncMs, defects, thinkMs, rhythm, maxDown, maxDrift, leaseMs, clients, canLoseDisks },
+    ...nodes % 2 === 0 && problemWithFounders(protocol, nodes) === undefined && { isFoundedWhole: true },
+    ...needed.length > 0 && { needed },
     canLose: canLoseDisks || work === "changes" ? Math.min(spare, 1) : spare,
     // After changes, a majority of the machines need not be a majority of the members.
-    minority: work === "none" ? minority : "recovers too",
+    minority: work === "none" && survivesMinority ? minority : "recovers too",
     pace: yield* oneOf<Mix["pace"]>("default", "tight", "tight"),
     forwarded: yield* oneOf(0, 1, clients),
     compactAfterLength: yield* oneOf(1000, 5000, 1_000_000),
@@ -129,9 +159,10 @@ export const drawFor: (protocol: LogProtocol) => Effect.Effect<Mix> = Effect.fnU
 })
 
 /** The faults that a day may have. */
-export const limitsOf = ({ canLose, canLoseDisks, maxDown, maxDrift }: Mix): Setup["limits"] => ({
+export const limitsOf = ({ canLose, canLoseDisks, maxDown, maxDrift, needed }: Mix): Setup["limits"] => ({
   canLose,
   canLoseDisks,
   maxDown,
   maxDrift,
+  ...needed && { needed },
 })

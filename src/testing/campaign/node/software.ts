@@ -12,7 +12,7 @@ import type { StateMachine } from "../../../replicated/machine/StateMachine.ts"
 import * as Catalogs from "../../../replicated/machine/catalog.ts"
 import { Replica } from "../../../replicated/mod.ts"
 import type { Parts } from "../../../serve/Parts.ts"
-import { builtIn, type Protocols } from "../../../serve/protocols.ts"
+import { builtIn, including, type Protocols } from "../../../serve/protocols.ts"
 import { readyMade, type Services } from "../../../serve/services.ts"
 import type { Tampering } from "../Tampering.ts"
 import type { Mix } from "./Mix.ts"
@@ -40,11 +40,14 @@ const tightened = (protocol: LogProtocol): LogProtocol => ({
 })
 
 // Codecs are compiled once for each list of protocols, so all days share these lists.
-const alone = memoize((protocol: LogProtocol): Protocols => [protocol])
+const besideBuiltIn = memoize((protocol: LogProtocol): Protocols =>
+  Effect.runSync(Effect.orElseSucceed(including([protocol]), (): Protocols => [protocol]))
+)
 const allTightened = memoize(([first, ...rest]: Protocols): Protocols => [tightened(first), ...rest.map(tightened)])
 
-/** The protocols that the nodes know. Any other than the built-in ones runs alone, because it may share their names. */
-export const protocolsOf = ({ protocol }: Software): Protocols => builtIn.includes(protocol) ? builtIn : alone(protocol)
+/** The protocols that the nodes know. One that clashes with the built-in ones, as a copy with a planted bug does, runs alone. */
+export const protocolsOf = ({ protocol }: Software): Protocols =>
+  builtIn.includes(protocol) ? builtIn : besideBuiltIn(protocol)
 
 /** The services that the replicas run, in place of the ready-made ones. */
 const servicesOf = ({ services: own }: Software): Services => [

@@ -15,7 +15,7 @@ import * as Deployment from "./Deployment.ts"
 import { foundersOf, membersOf, type Mix } from "./Mix.ts"
 import { add, Operator } from "./Operator.ts"
 import { Recovery } from "./Recovery.ts"
-import { protocolsOf, type Software } from "./software.ts"
+import type { Software } from "./software.ts"
 
 /** The clients of a day. */
 export interface Load {
@@ -45,7 +45,7 @@ const grow = Effect.fnUntraced(function* (operator: Operator, initial: Deploymen
 const work = (operator: Operator, software: Software): Effect.Effect<void> => {
   const { faultsEnded, mix: { accident, changeEveryMs } } = operator
   if (changeEveryMs !== null) {
-    const next = change(operator, protocolsOf(software).map(({ name }) => name))
+    const next = change(operator, software)
     return Effect.raceFirst(
       Effect.forever(Effect.andThen(operator.pause(changeEveryMs), next)),
       Deferred.await(faultsEnded),

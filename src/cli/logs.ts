@@ -1,0 +1,52 @@
+/**
+ * The protocols of this program that a node can run.
+ *
+ * @module
+ */
+import { Effect, Schema } from "effect"
+import type { TaggedErrorClass } from "../internal/TaggedError.ts"
+import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
+import type { Protocol } from "../protocols/Protocol.ts"
+import { builtIn, including, keepsNoLog, problemWithReads } from "../serve/protocols.ts"
+import { Extensions } from "./Extensions.ts"
+import { protocolNamed, Protocols, type UnknownProtocol } from "./protocols.ts"
+
+const NotDeployableBase: TaggedErrorClass<NotDeployable, "NotDeployable", { readonly problem: Schema.String }> = Schema
+  .TaggedError<NotDeployable>()("NotDeployable", { problem: Schema.String })
+
+/** A cluster cannot run a protocol, or not at this size. */
+export class NotDeployable extends NotDeployableBase {
+  override get message(): string {
+    return this.problem
+  }
+}
+
+const isLog = (protocol: Protocol): protocol is LogProtocol => protocol.kind === "log"
+
+/**
+ * The logs that a node of this program knows besides the built-in ones. A ready-made variant is left out if it clashes with
+ * one of the program's own.
+ */
+export const Logs: Effect.Effect<ReadonlyArray<LogProtocol>> = Effect.gen(function* () {
+  const { protocols = [] } = yield* Extensions
+  const own = protocols.filter((protocol) => isLog(protocol) && !builtIn.includes(protocol)).filter(isLog)
+  const variants = (yield* Protocols).filter(isLog).filter((log) => !builtIn.includes(log) && !own.includes(log))
+  const fits = (variant: LogProtocol) =>
+    own.length === 0 ? Effect.succeed(true) : Effect.isSuccess(including([variant, ...own]))
+  return [...yield* Effect.filter(variants, fits), ...own]
+})
+
+/** The log of this name, if a node of this program can run it. */
+export const logNamed: (name: string) => Effect.Effect<LogProtocol, UnknownProtocol | NotDeployable> = Effect
+  .fnUntraced(function* (name) {
+    const protocol = yield* protocolNamed(name)
+    if (!isLog(protocol)) return yield* new NotDeployable({ problem: keepsNoLog(protocol) })
+    const known = yield* Effect.mapError(
+      including(yield* Logs),
+      ({ message }) => new NotDeployable({ problem: message }),
+    )
+    const problem = known.includes(protocol)
+      ? problemWithReads(protocol)
+      : `the ready-made ${name} clashes with a protocol of this program: run it from a program without that one`
+    return problem === undefined ? protocol : yield* new NotDeployable({ problem })
+  })
