@@ -9,6 +9,7 @@ import { backupCommand, restoreCommand } from "./command/backups.ts"
 import { callCommand } from "./command/call.ts"
 import { chaosCommand } from "./command/chaos.ts"
 import { benchCommand, lockCommand, statusCommand } from "./command/clients.ts"
+import { exploreCommand } from "./command/explore.ts"
 import { switches } from "./command/flags.ts"
 import { initCommand } from "./command/init.ts"
 import { kvCommand } from "./command/kv.ts"
@@ -30,7 +31,7 @@ export const synod = Command.make("synod").pipe(
       group: "Nodes",
       commands: [startCommand, serveCommand, membersCommand, protocolCommand, backupCommand, restoreCommand],
     },
-    { group: "Tests", commands: [simulateCommand, chaosCommand, workerCommand, traceCommand] },
+    { group: "Tests", commands: [exploreCommand, simulateCommand, chaosCommand, workerCommand, traceCommand] },
     {
       group: "Clients",
       commands: [callCommand, kvCommand, lockCommand, workflowsCommand, queuesCommand, statusCommand, benchCommand],

@@ -50,9 +50,13 @@ export {
   CommitWorlds,
   FailureDetectorWorlds,
   MultiPaxosWorlds,
+  NotExplorable,
   PaxosWorlds,
   PrimaryBackupWorlds,
   RaftWorlds,
+  type Size as WorldSize,
+  type StandardWorld,
+  standardWorlds,
   ViewstampedWorlds,
   ViewWorlds,
 } from "./worlds/mod.ts"

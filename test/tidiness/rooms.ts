@@ -70,7 +70,14 @@ export const rooms: ReadonlyArray<Room> = [
   room("status line", [], { files: /^src\/testing\/explore\/terminal\.ts$/ }),
   room("testing/explore", ["status line", "trace", "role", "model"], { pure: true }),
   room("testing/pictures", ["testing/explore", "trace"]),
-  room("testing/worlds", ["testing/explore", "protocols", "role", "model"], { pure: true }),
+  room("testing/worlds", [
+    ...tools("explore", "checking"),
+    "protocols",
+    "protocol interfaces",
+    "protocol layers",
+    "role",
+    "model",
+  ], { pure: true }),
   room("testing/simulation", ["testing/faults", "trace", ...contracts]),
   room("testing/conformance", ["testing/simulation", ...protocols]),
   room("testing/cluster", ["testing/simulation", "serve", ...services, ...protocols, "internal"]),
@@ -98,7 +105,7 @@ export const rooms: ReadonlyArray<Room> = [
   ]),
   // Programs and adapters. Neither imports the other.
   room("cli", [
-    ...tools("chaos", "campaign", "faults"),
+    ...tools("chaos", "campaign", "faults", "explore", "worlds"),
     "serve",
     "variants",
     ...services,

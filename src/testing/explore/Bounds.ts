@@ -4,7 +4,7 @@
  * @module
  */
 import type { Layout } from "./Layout.ts"
-import type { Crashes } from "./Model.ts"
+import type { Crashes, Firings } from "./Model.ts"
 
 /** The column of each bounded choice in the budgets. */
 export interface Columns {
@@ -25,18 +25,22 @@ export interface Columns {
 const times = (crashes: Crashes = 0): number => typeof crashes === "number" ? crashes : crashes.times
 
 /** Assigns a column to each bounded choice of a model. */
-export const columnsOf = ({ slots, world }: Layout): Columns => {
+export const columnsOf = ({ nodes, slots, world }: Layout): Columns => {
   const limits: Array<number> = []
   const column = (limit = 0) => limits.push(limit) - 1
   const unlimited = column(Infinity)
-  const named = new Map(Object.entries(world.timers ?? {}).map(([name, limit]) => [name, column(limit)]))
+  const byNode = (firings: Firings): ReadonlyArray<number> =>
+    typeof firings === "number"
+      ? new Array<number>(nodes.length).fill(column(firings))
+      : nodes.map((node) => column(firings[node]))
+  const named = new Map(Object.entries(world.timers ?? {}).map(([name, firings]) => [name, byNode(firings)]))
   return {
     unlimited,
     loss: column(world.faults?.loss),
     duplication: column(world.faults?.duplication),
     restarts: column(times(world.faults?.restarts)),
     stops: column(times(world.faults?.stops)),
-    timers: slots.map(({ role }) => role.timers.map((name) => named.get(name) ?? unlimited)),
+    timers: slots.map(({ node, role }) => role.timers.map((name) => named.get(name)?.[node] ?? unlimited)),
     clients: (world.clients ?? []).map((client) => column(client.times ?? 1)),
     limits,
   }

@@ -4,6 +4,7 @@
  * @module
  */
 import * as Address from "../../model/Address.ts"
+import { invariant } from "../../role/invariant.ts"
 import { spent } from "./Budgets.ts"
 import { crashable, type Slot } from "./Layout.ts"
 import { type Client, environment } from "./Model.ts"
@@ -22,6 +23,8 @@ export interface Choice {
   readonly column: number
   /** Whether it never has to happen. */
   readonly isOptional: boolean
+  /** Whether it delivers one of the model's `urgent` messages. */
+  readonly isUrgent?: boolean
   /**
    * Its rank among the choices of all sites: requests, then letters from old to new, timers and actions, and crashes.
    * So a counterexample tells its steps in a natural order.
@@ -48,7 +51,8 @@ const addressOf = ({ name, node }: Client): Address.Address => Address.make(envi
 /** Lists the choices at a site that the budgets allow. */
 export class Choices<H> {
   private readonly tables: Tables<H>
-  private readonly requests: ReadonlyArray<Choice>
+  /** By client. */
+  readonly requests: ReadonlyArray<Choice>
   /** By slot. The first slot of a node stands for the node. */
   private readonly crashes: ReadonlyMap<number, ReadonlyArray<Choice>>
   /** By letter. */
@@ -70,9 +74,10 @@ export class Choices<H> {
       ),
       ({ slot }) => slot,
     )
-    this.requests = (layout.world.clients ?? []).flatMap((client, i, { length }) => {
+    this.requests = (layout.world.clients ?? []).map((client, i, { length }) => {
       const to = layout.slotAt.get(client.node)?.get(client.role.name)
-      return to === undefined ? [] : {
+      invariant(to !== undefined, `client ${client.name} asks a role that the model does not have`)
+      return {
         kind: "request",
         slot: to.index,
         subject: parts.letter(addressOf(client), to, client.message, parts.codecsOf(client.role).receives),
@@ -84,16 +89,17 @@ export class Choices<H> {
     })
   }
 
-  /** The requests to a site, and what can happen to its letters. */
+  /** The requests without a guard to a site, and what can happen to its letters. */
   messages({ index }: Slot, site: number, budgets: number): ReadonlyArray<Choice> {
-    const choices = this.requests.filter(({ slot }) => slot === index)
+    const { clients } = this.tables.layout.world
+    const choices = this.requests.filter(({ slot }, i) => slot === index && clients?.[i]?.when === undefined)
     for (const letter of this.tables.sites.receivable(site)) {
       choices.push(...this.fates[letter] ??= this.fatesOf(index, letter))
     }
     return this.affordable(choices, budgets)
   }
 
-  /** Everything that can happen at a site, except for guarded actions. */
+  /** Everything that can happen at a site, except for guarded actions and requests. */
   all(slot: Slot, site: number, budgets: number): ReadonlyArray<Choice> {
     const { columns, layout, parts, sites } = this.tables
     const local = parts.locals[sites.locals[site] ?? 0]
@@ -110,10 +116,19 @@ export class Choices<H> {
   }
 
   private fatesOf(slot: number, letter: number): ReadonlyArray<Choice> {
-    const { columns, layout, sites } = this.tables
-    const fate = (kind: Choice["kind"], consumes: number, column: number): Choice => (
-      { kind, slot, subject: letter, consumes, column, isOptional: kind !== "delivery", rank: sites.queue(letter) }
-    )
+    const { columns, layout, parts, sites } = this.tables
+    const envelope = parts.letters[letter]?.envelope
+    const isUrgent = envelope !== undefined && layout.world.urgent?.(envelope) === true
+    const fate = (kind: Choice["kind"], consumes: number, column: number): Choice => ({
+      kind,
+      slot,
+      subject: letter,
+      consumes,
+      column,
+      isOptional: kind !== "delivery",
+      isUrgent: isUrgent && kind === "delivery",
+      rank: sites.queue(letter),
+    })
     return layout.world.network === "set" ? [fate("delivery", noLetter, columns.unlimited)] : [
       fate("delivery", letter, columns.unlimited),
       fate("duplicate", noLetter, columns.duplication),

@@ -1,5 +1,5 @@
 /**
- * Actions with a guard. A guard may read the whole state, so a site alone does not say whether they are possible.
+ * Actions and requests with a guard. A guard may read the whole state, so a site alone does not say whether they are possible.
  *
  * @module
  */
@@ -7,14 +7,26 @@ import type { Choice, Choices } from "./Choices.ts"
 import { Judge } from "./Judge.ts"
 import type { Tables } from "./Tables.ts"
 
-/** An action of one slot, and its guard. */
+/** An action or a request of one slot, and its guard. */
 export interface Guarded<H> {
   readonly choice: Choice
   readonly guard: Judge<H>
 }
 
-/** The guarded actions of all slots. */
-export const guardedActions = <H>(tables: Tables<H>, choices: Choices<H>): ReadonlyArray<Guarded<H>> => {
+/** The guarded requests and actions of all slots. */
+export const guardedChoices = <H>(tables: Tables<H>, choices: Choices<H>): ReadonlyArray<Guarded<H>> => [
+  ...guardedRequests(tables, choices),
+  ...guardedActions(tables, choices),
+]
+
+const guardedRequests = <H>(tables: Tables<H>, { requests }: Choices<H>): ReadonlyArray<Guarded<H>> =>
+  requests.flatMap((choice, index) => {
+    const { name, node, when } = tables.layout.world.clients?.[index] ?? {}
+    if (node === undefined || when === undefined) return []
+    return { choice, guard: new Judge(tables, `guard of "${name}"`, (view) => !view.down(node) && when(view)) }
+  })
+
+const guardedActions = <H>(tables: Tables<H>, choices: Choices<H>): ReadonlyArray<Guarded<H>> => {
   const { members, slots, world } = tables.layout
   return slots.flatMap((slot) =>
     slot.actions.flatMap((index) => {

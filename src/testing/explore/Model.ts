@@ -15,7 +15,7 @@ import type * as Message from "../../role/Message.ts"
 import type * as Role from "../../role/Role.ts"
 import type { AnyProgram, Situation } from "../../role/Step.ts"
 import * as Trace from "../../trace/Trace.ts"
-import type { Event } from "./Event.ts"
+import type { Envelope, Event } from "./Event.ts"
 import { always, eventually, leadsTo, type Makers, type Property, sometimes, type View } from "./Property.ts"
 
 /**
@@ -32,6 +32,9 @@ export type Network = "set" | "multiset" | "ordered"
  * How often nodes may crash in one behaviour, in total. A number allows every node to crash; `nodes` restricts them.
  */
 export type Crashes = number | { readonly times: number; readonly nodes: ReadonlyArray<string> }
+
+/** How often a timer may fire: over all nodes, or at each node. It never fires at a node that is left out. */
+export type Firings = number | { readonly [node: string]: number }
 
 /** Budgets for the faults of one behaviour. Each is 0 (the default), a whole number or Infinity. */
 export interface Faults {
@@ -64,6 +67,8 @@ export interface Client {
   readonly times?: number
   /** Whether it may also never be sent. Default: false. */
   readonly optional?: boolean
+  /** The guard: whether it may be sent now. A request with a guard is never part of a batch. Default: always. */
+  when?(view: View): boolean
 }
 
 /** Makes a client request. The type checks that the role can receive the message. */
@@ -75,6 +80,7 @@ export const client = <State extends object, Receives extends Message.Any>(
     readonly message: NoInfer<Receives>
     readonly times?: number
     readonly optional?: boolean
+    when?(view: View): boolean
   },
 ): Client => ({ ...request, name })
 
@@ -167,14 +173,19 @@ export interface World {
   readonly batch?: number
   /** The faults that may happen. Default: none. */
   readonly faults?: Faults
-  /** How often the timers of each name may fire in one behaviour, over all nodes. Default: without limit. */
-  readonly timers?: { readonly [name: string]: number }
+  /** How often the timers of each name may fire in one behaviour. Default: without limit. */
+  readonly timers?: { readonly [name: string]: Firings }
   /**
    * Whether timeouts are longer than all message delays: a timer then fires only while no message can be delivered.
    * Since messages interrupt it, only strong fairness forces it to fire. Messages to a stopped node vanish.
    * Default: false.
    */
   readonly timely?: boolean
+  /**
+   * The messages that arrive before anything else happens, at one role after the other. This leaves out behaviours, and
+   * makes a model much smaller. Default: none.
+   */
+  readonly urgent?: (envelope: Envelope) => boolean
   /** What `eventually` and `leadsTo` may assume. Default: no fairness. */
   readonly fairness?: Fairness
   /**
@@ -204,6 +215,8 @@ export interface Model<H = unknown> extends World {
   constraint?(view: View): boolean
   /** The properties to check, with different names. */
   readonly properties: ReadonlyArray<Property<NoInfer<H>>>
+  /** Whether the search ends once every property has held. All of them must be `sometimes`. Default: false. */
+  readonly untilReached?: boolean
 }
 
 /** A model as `make` takes it. */
@@ -219,6 +232,10 @@ export const make = <H = undefined>({ properties, ...rest }: Definition<H>): Mod
   ...rest,
   properties: typeof properties === "function" ? properties({ always, sometimes, eventually, leadsTo }) : properties,
 })
+
+/** The same model without the type of its history, so that it can stand in a list with other models. */
+// The explorer shows the properties only values of the model's own history.
+export const erase = <H>(model: Model<H>): Model => model as Model
 
 /** Assigns the same roles to each of these nodes. */
 export const everywhere = (

@@ -50,6 +50,8 @@ export interface Report extends Progress {
   readonly growth: ReadonlyArray<Growth>
   /** The transitions that lead beyond the model's constraint. They are not among `transitions`. */
   readonly beyond: number
+  /** Whether the search ended when every property had held, because the model says `untilReached`. */
+  readonly endedEarly: boolean
   /** What else the model's author should know about this result. */
   readonly warnings: ReadonlyArray<string>
   /** With symmetry, the number of states that the representatives stand for; otherwise the same as `states`. */
@@ -69,8 +71,9 @@ const count = (n: number): string => n.toLocaleString("en-US")
 
 const seconds = (ms: number): string => ms < 1000 ? `${ms} ms` : `${(ms / 1000).toFixed(1)} s`
 
-const verdict = ({ beyond, bound, counterexamples, unreached, verdict }: Report): string => {
+const verdict = ({ beyond, bound, counterexamples, endedEarly, unreached, verdict }: Report): string => {
   if (verdict === "not exhausted") return `not exhausted: ${bound} was reached, so nothing is proved`
+  if (verdict === "holds" && endedEarly) return "every goal is reached, and the search ends there"
   if (verdict === "holds") return `every property holds ${beyond > 0 ? "within the constraint" : "in every behaviour"}`
   if (counterexamples.length > 0) return "violated"
   return `violated: no reachable state satisfies ${unreached.map((name) => `"${name}"`).join(" or ")}`

@@ -61,6 +61,7 @@ export class Search<H> implements Visitor {
   readonly asymmetry: Asymmetry<H> | undefined
   private readonly limits: Limits
   private readonly origin: Int32Array | undefined
+  private readonly untilReached: boolean
   private readonly symmetry: Symmetry<H> | undefined
   private readonly constraint: Judge<H> | undefined
   private always: ReadonlyArray<Open<H>>
@@ -78,12 +79,13 @@ export class Search<H> implements Visitor {
 
   /** With an `origin`, the search begins in the state with that row instead of the model's starts. */
   constructor(tables: Tables.Tables<H>, model: Model<H>, limits: Limits, origin?: Int32Array) {
-    const { constraint, name, properties, symmetry } = model
+    const { constraint, name, properties, symmetry, untilReached = false } = model
     this.origin = origin
     this.tables = tables
     this.states = new States(tables.width)
     this.successors = new Successors(tables)
     this.limits = limits
+    this.untilReached = untilReached
     this.symmetry = symmetry && new Symmetry(tables, symmetry)
     this.asymmetry = this.symmetry && new Asymmetry(tables, this.symmetry, this.successors)
     this.constraint = constraint && new Judge(tables, "constraint", constraint)
@@ -112,8 +114,13 @@ export class Search<H> implements Visitor {
       this.tables.parts.orders.matter
   }
 
+  /** Whether the search has ended because it has reached all that its model asks for. */
+  get hasReached(): boolean {
+    return this.untilReached && this.unreached.size === 0
+  }
+
   private get isStopped(): boolean {
-    return this.violations.length > 0 && !this.limits.keepGoing
+    return (this.violations.length > 0 && !this.limits.keepGoing) || this.hasReached
   }
 
   /** Visits the states in which the search begins. */

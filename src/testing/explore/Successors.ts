@@ -7,7 +7,7 @@ import { Batches } from "./Batches.ts"
 import { type Choice, Choices, crashRank } from "./Choices.ts"
 import { Crashes } from "./Crashes.ts"
 import { Draft } from "./Draft.ts"
-import { type Guarded, guardedActions } from "./Guards.ts"
+import { type Guarded, guardedChoices } from "./Guards.ts"
 import { type Move, Moves, type Post } from "./Moves.ts"
 import type { Remains } from "./Outcome.ts"
 import type { Tables } from "./Tables.ts"
@@ -26,6 +26,7 @@ export class Successors<H> {
   /** Whether the model has guards or batches. */
   private readonly hasOthers: boolean
   private readonly isTimely: boolean
+  private readonly hasUrgent: boolean
   /** The moves that `gather` has found, followed by stale ones. */
   private readonly gathered: Array<Move> = []
 
@@ -36,9 +37,10 @@ export class Successors<H> {
     this.moves = new Moves(tables, choices)
     this.crashes = new Crashes(tables, this.draft)
     this.batches = new Batches(tables, this.draft, this.crashes, choices)
-    this.guarded = guardedActions(tables, choices)
+    this.guarded = guardedChoices(tables, choices)
     this.hasOthers = this.guarded.length > 0 || (tables.layout.world.batch ?? 1) > 1
     this.isTimely = tables.layout.world.timely ?? false
+    this.hasUrgent = tables.layout.world.urgent !== undefined
   }
 
   get bytes(): number {
@@ -64,6 +66,7 @@ export class Successors<H> {
     const { draft: { row }, gathered, tables: { width } } = this
     for (let i = 0; i < width; i++) row[i] = rows[start + i] ?? 0
     const count = this.gather(row)
+    if (this.hasUrgent && this.takeUrgent(row, count, visitor)) return
     const timersWait = this.isTimely && gathered.slice(0, count).some(isDelivery)
     let hasOthers = this.hasOthers
     for (let i = 0; i < count; i++) {
@@ -76,6 +79,14 @@ export class Successors<H> {
       this.take(row, move, visitor)
     }
     if (hasOthers) this.takeOthers(row, visitor)
+  }
+
+  /** Delivers the urgent messages of the first role that has any among the gathered moves. Returns whether one has. */
+  private takeUrgent(row: Int32Array, count: number, visitor: Visitor): boolean {
+    const urgent = this.gathered.filter(({ choice }, i) => i < count && choice.isUrgent === true)
+    const first = Math.min(...urgent.map(({ slot }) => slot))
+    for (const move of urgent) if (move.slot === first) this.take(row, move, visitor)
+    return urgent.length > 0
   }
 
   /** Gathers the moves that change the state, sorted by rank, and returns their number. */
@@ -132,7 +143,7 @@ export class Successors<H> {
   /** Takes the steps that are not among the moves of a site. */
   private takeOthers(row: Int32Array, visitor: Visitor): void {
     for (const { choice, guard } of this.guarded) {
-      if (!guard.holds(row)) continue
+      if (!this.draft.has(choice.column) || !guard.holds(row)) continue
       for (const move of this.moves.ofChoice(row, choice)) if (this.changes(row, move)) this.take(row, move, visitor)
     }
     this.batches.visit(visitor)

@@ -94,6 +94,7 @@ const findingsOf = <H>(
     bound,
     growth: bound === "maxStates" || bound === "maxBytes" ? growth(tables) : [],
     beyond,
+    endedEarly: search.hasReached,
     warnings: [
       ...distinct.map(orderWarning),
       ...asymmetry?.ofRoles === undefined ? [] : [`counts and verdict may be wrong: ${asymmetry.ofRoles}`],

@@ -60,8 +60,14 @@ function* faults<H>(model: Model<H>): Generator<string> {
     "faults.duplication": duplication,
     "faults.restarts": crashes(restarts).times,
     "faults.stops": crashes(stops).times,
-    ...model.timers,
   })
+  for (const [name, firings] of Object.entries(model.timers ?? {})) {
+    if (typeof firings === "number") budgets.push([name, firings])
+    else {
+      yield* known(`timers.${name}`, Object.keys(firings), model)
+      for (const [node, times] of Object.entries(firings)) budgets.push([`${name} at ${node}`, times])
+    }
+  }
   for (const [name, budget] of budgets) {
     if (!isBudget(budget)) yield `${name} is ${budget}; use a whole number from 0, or Infinity`
   }
@@ -112,6 +118,9 @@ function* choices<H>(model: Model<H>): Generator<string> {
 function* properties<H>(model: Model<H>): Generator<string> {
   const repeated = firstRepeated(model.properties.map(({ name }) => name))
   if (repeated !== undefined) yield `two properties are named ${repeated}; rename one`
+  if (model.untilReached === true && model.properties.some(({ _tag }) => _tag !== "Sometimes")) {
+    yield "`untilReached` ends the search early, so it can check only `sometimes`; move the others to another model"
+  }
   if (model.history === undefined) return
   try {
     text(model.history.initial)
@@ -160,6 +169,12 @@ const tagsOf = (ast: SchemaAST.AST): ReadonlyArray<string> => {
 function* symmetry<H>(model: Model<H>): Generator<string> {
   const sets = model.symmetry ?? []
   yield* known("symmetry", sets.flat(), model)
+  if (sets.length > 0 && model.urgent !== undefined) {
+    yield "urgent messages arrive in the order of the nodes, but symmetry cannot tell nodes apart; remove one of the two"
+  }
+  if (sets.length > 0 && Object.values(model.timers ?? {}).some((firings) => typeof firings !== "number")) {
+    yield "a timer has a budget per node, but symmetry cannot tell nodes apart; give one budget for all nodes"
+  }
   const groups = [
     model.members ?? Object.keys(model.nodes),
     crashes(model.faults?.restarts ?? 0).nodes,

@@ -9,8 +9,7 @@ import { always, type Property, sometimes } from "../explore/Property.ts"
 import * as Address from "../../model/Address.ts"
 import * as Log from "../../model/Log.ts"
 import { majority, type Quorums } from "../../model/Quorum.ts"
-import { cancelTimer, setTimer } from "../../role/Command.ts"
-import { ignore, type Role, type Stimulus } from "../../role/Role.ts"
+import type { Role, Stimulus } from "../../role/Role.ts"
 import type { Situation } from "../../role/Step.ts"
 import { Decided } from "../../protocols/log/events.ts"
 import { agree, decidedIsHeld, type Decisions, record, valid } from "../../protocols/log/invariants.ts"
@@ -19,6 +18,7 @@ import type { Common } from "../../protocols/log/Action.ts"
 import type { ReplicaOptions } from "../../protocols/log/ReplicaOptions.ts"
 import { type LogState, PreCandidate } from "../../protocols/log/state.ts"
 import type * as Message from "../../role/Message.ts"
+import { wipeable } from "./wipeable.ts"
 
 const isDecided = Schema.is(Decided.schema)
 
@@ -135,31 +135,10 @@ const confined = <State extends Replaceable, Own extends Message.Any>(
 /** The command that a client sends after the disk is lost, distinct from the one that it sent before. */
 const again = (command: string): string => `${command} again`
 
-/** A replica that may lose its disk. It then starts again as `afresh`, and knows that its disk was replaced. */
-const wipeable = <State extends Replaceable, Own extends Message.Any>(
+/** A replica that knows at its first start that its disk was replaced. */
+const bereft = <State extends Replaceable, Own extends Message.Any>(
   replica: Role<State, Common | Own>,
-  afresh: Role<State, Common | Own>,
-): Role<State, Common | Own> => ({
-  ...replica,
-  timers: [...replica.timers, "Wipe"],
-  handle(state, stimulus, situation) {
-    const start = (state: State, situation: Situation) =>
-      replica.handle(state, { _tag: "Start" }, situation) ?? ignore(state)
-    if (stimulus._tag === "Start") {
-      return (function* () {
-        yield* setTimer("Wipe", 0)
-        return yield* start(state, situation)
-      })()
-    }
-    if (stimulus._tag === "Timer" && stimulus.name === "Wipe") {
-      return (function* () {
-        for (const timer of replica.timers) yield* cancelTimer(timer)
-        return yield* start({ ...afresh.initial(situation), whole: false }, situation)
-      })()
-    }
-    return replica.handle(state, stimulus, situation)
-  },
-})
+): Role<State, Common | Own> => ({ ...replica, initial: (start) => ({ ...replica.initial(start), whole: false }) })
 
 const isAsked = ({ _tag }: Message.Any): boolean => _tag === "Propose" || _tag === "ReadIndex"
 
@@ -224,7 +203,7 @@ export const stage = <State extends Replaceable, Own extends Message.Any>(
     const asked = commands[node] ?? []
     const mayDo = confined(preVotes ? role : impatient(role), mayStand[node] ?? never, isLost)
     const replica = withPending(mayDo, asked)
-    return node === wiped ? wipeable(replica, withPending(mayDo, asked.map(again))) : replica
+    return node === wiped ? wipeable(replica, bereft(withPending(mayDo, asked.map(again)))) : replica
   }
   const first = [...Object.values(commands), ...Object.values(requests)].flat()
   const proposed = [...first, ...wiped === undefined ? [] : first.map(again)]

@@ -5,7 +5,7 @@
  */
 import { Schema } from "effect"
 import * as Model from "../explore/Model.ts"
-import { always, sometimes } from "../explore/Property.ts"
+import { always, type Property, sometimes } from "../explore/Property.ts"
 import * as Address from "../../model/Address.ts"
 import { agree, type Decisions } from "../../protocols/log/invariants.ts"
 import { ReadAt, ReadIndex } from "../../protocols/log/messages.ts"
@@ -62,6 +62,15 @@ export const readings: Model.History<Readings> = {
 
 const isCurrent = ({ answers, decidedBefore }: Read) => answers.every((slot) => slot >= decidedBefore)
 
+/** No read is stale, and none is early. */
+export const linearizableReads: ReadonlyArray<Property<Readings>> = [
+  always(
+    "a read covers all slots that were decided before it was asked",
+    ({ history }) => Object.values(history.reads).every(isCurrent),
+  ),
+  always("a read is answered only with decided slots", ({ history }) => !history.isEarly),
+]
+
 const client = Address.make(Model.environment, "Reader")
 
 /** The readers of a small world. */
@@ -88,11 +97,7 @@ export const readsOn = <State extends object, Own extends Message.Any>(
     clients: asked,
     history: readings,
     properties: [
-      always(
-        "a read covers all slots that were decided before it was asked",
-        ({ history }) => Object.values(history.reads).every(isCurrent),
-      ),
-      always("a read is answered only with decided slots", ({ history }) => !history.isEarly),
+      ...linearizableReads,
       always(
         "agreement: no two replicas decide different commands for a slot",
         ({ history }) => agree(history.decisions),

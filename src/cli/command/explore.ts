@@ -1,0 +1,48 @@
+/**
+ * `synod explore`: checks every behaviour of a protocol in small worlds.
+ *
+ * @module
+ */
+import { Effect } from "effect"
+import { Command, Flag } from "effect/cli"
+import { exitWith, runCommand } from "./ending.ts"
+import { count, countOr, text } from "./flags.ts"
+import { json, withJson } from "./json.ts"
+import * as Modules from "./modules.ts"
+
+const exitCodes = { holds: 0, violated: 1, "not exhausted": 2 } as const
+
+export const exploreCommand = Command.make(
+  "explore",
+  {
+    protocol: text("protocol", "NAME", "The protocol, such as raft (default: those that this program passes to main)")
+      .pipe(Flag.optional),
+    world: text("world", "NAME", "Only this world, such as progress (default: all of them)").pipe(Flag.optional),
+    nodes: count(
+      "nodes",
+      "COUNT",
+      "How many nodes there are (default: 3, or the nearest size that the protocol allows)",
+    )
+      .pipe(Flag.optional),
+    commands: count("commands", "COUNT", "How many commands, values or writes compete (default: 2)").pipe(
+      Flag.optional,
+    ),
+    crashes: Flag.Int("crashes").pipe(
+      Flag.withMetavar("COUNT"),
+      Flag.withDescription("How often a node may crash and restart (default: 1)"),
+      Flag.optional,
+    ),
+    maxStates: countOr(5_000_000, "max-states", "COUNT", "Give up a world after this many states"),
+    trace: text("trace", "FILE", "Where to write the steps to a violation, for synod trace").pipe(Flag.optional),
+    json,
+  },
+  ({ json: _, ...options }) =>
+    runCommand(Effect.flatMap(Modules.explore, ({ explore }) => explore(options))).pipe(
+      Effect.map((verdict) => exitWith(exitCodes[verdict])),
+    ),
+).pipe(
+  withJson,
+  Command.withDescription(
+    "Checks every behaviour of a protocol in small worlds. Exits with 1 on a violation, and with 2 if it gave up a world",
+  ),
+)

@@ -1,0 +1,64 @@
+/**
+ * What every replicated log promises, judged by the events and answers of its interface.
+ *
+ * @module
+ */
+import { Equal } from "effect"
+import * as Log from "../../../model/Log.ts"
+import type { Engine } from "../../../protocols/log/Engine.ts"
+import { Leading } from "../../../protocols/log/events.ts"
+import { agree, valid } from "../../../protocols/log/invariants.ts"
+import type * as Model from "../../explore/Model.ts"
+import { emittedIn } from "../../explore/narrow.ts"
+import { always, type Property, type View } from "../../explore/Property.ts"
+import { type Readings, readings } from "../logReads.ts"
+
+/** The decisions, the reads, and every leadership that a replica has announced. */
+export interface Annals extends Readings {
+  /** The nodes that have led, by round. */
+  readonly leaders: { readonly [round: number]: ReadonlyArray<string> }
+}
+
+/** Records the annals. */
+export const annals: Model.History<Annals> = {
+  initial: { ...readings.initial, leaders: {} },
+  record: (history, event) => {
+    let { leaders } = history
+    for (const { ballot: { node, round } } of emittedIn(event, Leading)) {
+      leaders = { ...leaders, [round]: [...new Set(leaders[round]).add(node)].sort() }
+    }
+    return { ...readings.record(history, event), leaders }
+  },
+}
+
+/** Whether a replica has decided this command. */
+export const isDecided = (command: string) => ({ history }: View<Annals>): boolean =>
+  history.decisions.flat(2).includes(command)
+
+/** Whether each decided slot is on this many disks. A disk that was lost counts until its node votes again. */
+const isHeld = ({ role }: Engine, copies: number) => ({ history, states }: View<Annals>): boolean =>
+  history.decisions.every((decided, slot) =>
+    decided.every((commands) =>
+      states(role).filter(({ log, whole }) =>
+        !whole || slot < Log.firstIndex(log) || Equal.equals(Log.get(log, slot)?.commands, commands)
+      ).length >= copies
+    )
+  )
+
+/** The safety of a log whose clients propose these commands, and whose decisions must be on this many disks. */
+export const safety = (
+  engine: Engine,
+  proposed: ReadonlyArray<string>,
+  copies: number,
+): ReadonlyArray<Property<Annals>> => [
+  always("agreement: no two replicas decide different commands for a slot", ({ history }) => agree(history.decisions)),
+  always("validity: only proposed commands are decided", ({ history }) => valid(history.decisions, proposed)),
+  always(`durability: a decided command stays on ${copies} or more disks`, isHeld(engine, copies)),
+  // In a log that is not ordered, a leadership is a round and a node. So it has one leader by definition.
+  ...engine.isOrdered
+    ? [
+      always<Annals>("each round has one leader", ({ history }) =>
+        Object.values(history.leaders).every((nodes) => nodes.length === 1)),
+    ]
+    : [],
+]

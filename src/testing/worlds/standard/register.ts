@@ -1,0 +1,123 @@
+/**
+ * The standard worlds of a register.
+ *
+ * @module
+ */
+import { Equal, Schema } from "effect"
+import { majority } from "../../../model/Quorum.ts"
+import { apply, Change, Changed, type Operation } from "../../../protocols/register/messages.ts"
+import { patience, receiverOf, type Roles } from "../../../protocols/Roles.ts"
+import * as Model from "../../explore/Model.ts"
+import { sentIn } from "../../explore/narrow.ts"
+import { always, sometimes, type View } from "../../explore/Property.ts"
+import { type Cast, everyTimer, isLocal, type StandardWorld, world, worstNetwork } from "./Cast.ts"
+import { outageOf } from "./outage.ts"
+
+/** An operation that a client has asked for. */
+interface Call {
+  readonly request: number
+  readonly operation: Operation
+  /** The requests that had been answered by then. */
+  readonly after: ReadonlyArray<number>
+  /** The value that it found, for each answer. Without one, it may take effect at any time, or never. */
+  readonly found: ReadonlyArray<Schema.Json>
+}
+
+/** The calls in the order of their requests, which leaves out every order that linearizability ignores. */
+type Calls = ReadonlyArray<Call>
+
+const isChange = Schema.is(Change.schema)
+
+const answered = (calls: Calls): ReadonlyArray<number> =>
+  calls.filter(({ found }) => found.length > 0).map(({ request }) => request)
+
+const calls: Model.History<Calls> = {
+  initial: [],
+  record: (history, event) => {
+    let calls = history
+    if ("stimulus" in event && event.from.node === Model.environment && event.stimulus._tag === "Message") {
+      const { message } = event.stimulus
+      if (isChange(message)) {
+        const call = { request: message.request, operation: message.operation, after: answered(calls), found: [] }
+        calls = [...calls, call].sort((a, b) => a.request - b.request)
+      }
+    }
+    for (const { message: { before, request }, to } of sentIn(event, Changed)) {
+      const isNews = (call: Call) => call.request === request && !call.found.some(Equal.equals(before))
+      if (to.node !== Model.environment) continue
+      calls = calls.map((call) => isNews(call) ? { ...call, found: [...call.found, before] } : call)
+    }
+    return calls
+  },
+}
+
+/** Whether these calls can take effect one after the other on a register with this value. It tries every order. */
+const isLinearizable = (open: Calls, value: Schema.Json = null): boolean =>
+  answered(open).length === 0 ||
+  open.some((call) =>
+    call.found.every(Equal.equals(value)) &&
+    open.every(({ request }) => !call.after.includes(request)) &&
+    isLinearizable(open.filter((other) => other !== call), apply(call.operation, value))
+  )
+
+const isAnswered = ({ history }: View<Calls>): boolean => answered(history).length > 0
+
+/** The standard worlds of a register. */
+export const ofRegister = ({ makeRoles }: Roles, cast: Cast): ReadonlyArray<StandardWorld> => {
+  const { claims, crashes, first, last, members, second, values } = cast
+  const roles = makeRoles({ size: members.length, quorums: majority(members.length), patience })
+  const read: Operation = { _tag: "Read" }
+  const write: Operation = { _tag: "Write", value: "x" }
+  const role = receiverOf(roles, Change({ request: 0, operation: read }))
+  const call = (node: string, operation: Operation, request: number) =>
+    Model.client(`request ${request}`, { node, role, message: Change({ request, operation }) })
+  const swaps = (nodes: ReadonlyArray<string>) =>
+    values.map((value, i) =>
+      call(nodes[i % nodes.length] ?? first, { _tag: "CompareAndSwap", expected: null, value }, i)
+    )
+  const following = (request: number) => ({ history }: View<Calls>) => answered(history).includes(request)
+  const common = {
+    ...worstNetwork(claims),
+    nodes: Model.everywhere(members, ...roles),
+    timers: everyTimer(roles, 0),
+    urgent: isLocal,
+    history: calls,
+    properties: [
+      always<Calls>("the clients' history is linearizable", ({ history }) => isLinearizable(history)),
+      sometimes("an operation is answered", isAnswered),
+    ],
+  }
+  const outage = outageOf(cast, roles)
+  return [
+    world("Two nodes try to swap the first value, and nodes crash and restart.", {
+      ...common,
+      name: "duel",
+      clients: swaps([first, second]),
+      faults: { restarts: { times: crashes, nodes: [last] } },
+    }),
+    world("One node swaps several times, and crashes and restarts.", {
+      ...common,
+      name: "comeback",
+      clients: swaps([first]),
+      faults: { restarts: { times: crashes, nodes: [first] } },
+    }),
+    world("One node writes, while two others read one after the other.", {
+      ...common,
+      name: "reads",
+      clients: [call(first, write, 0), call(second, read, 1), { ...call(last, read, 2), when: following(1) }],
+    }),
+    world("One node writes, another then reads, and every timer may fire once.", {
+      ...common,
+      name: "timers",
+      clients: [call(first, write, 0), { ...call(second, read, 1), when: following(0) }],
+      timers: everyTimer(roles, 1),
+    }),
+    world(`A write is answered ${outage.about}.`, {
+      ...outage.world,
+      nodes: common.nodes,
+      clients: members.map((node) => ({ ...call(node, write, 0), when: outage.asks(node) })),
+      history: calls,
+      properties: outage.goals("a write is answered", isAnswered),
+    }),
+  ]
+}

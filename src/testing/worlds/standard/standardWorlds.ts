@@ -1,0 +1,72 @@
+/**
+ * Small worlds for any protocol, made from its claims and its interface.
+ *
+ * @module
+ */
+import { Effect, Schema } from "effect"
+import type { TaggedErrorClass } from "../../../internal/TaggedError.ts"
+import { nearestSize, problemWithSize } from "../../../protocols/Claims.ts"
+import type { Protocol } from "../../../protocols/Protocol.ts"
+import { castOf, names, type Size, type StandardWorld } from "./Cast.ts"
+import { ofConsensus } from "./consensus.ts"
+import { ofLog } from "./log.ts"
+import { ofRegister } from "./register.ts"
+
+const NotExplorableBase: TaggedErrorClass<NotExplorable, "NotExplorable", {
+  readonly protocol: Schema.String
+  readonly problem: Schema.String
+}> = Schema.TaggedError<NotExplorable>()("NotExplorable", { protocol: Schema.String, problem: Schema.String })
+
+/** The protocol has no standard world like the one that was asked for. */
+export class NotExplorable extends NotExplorableBase {
+  override get message(): string {
+    return `cannot explore ${this.protocol}: ${this.problem}`
+  }
+}
+
+function* problems(protocol: Protocol, size: Size): Generator<string> {
+  for (const what of ["nodes", "commands"] as const) {
+    const [given, most] = [size[what], names[what].length]
+    if (!Number.isInteger(given) || given < 1 || given > most) yield `give 1 to ${most} ${what}, not ${given}`
+  }
+  if (!Number.isSafeInteger(size.crashes) || size.crashes < 0) yield `give 0 or more crashes, not ${size.crashes}`
+  if (size.crashes > 0 && !protocol.bears.includes("crash")) yield "it does not claim to bear crashes, so give 0"
+  const problem = problemWithSize(protocol, size.nodes)
+  if (problem !== undefined) yield problem
+}
+
+/**
+ * The standard worlds of a protocol. Each has only faults that the protocol claims to bear, and checks what its
+ * interface promises.
+ *
+ * @example
+ * ```ts
+ * import { Raft } from "@synod/synod/protocols"
+ * import { Explore, standardWorlds } from "@synod/synod/testing"
+ * import { Effect } from "effect"
+ *
+ * const reports = Effect.flatMap(
+ *   standardWorlds(Raft.raft, { crashes: 0 }),
+ *   Effect.forEach((world) => Explore.check(world)),
+ * )
+ * ```
+ */
+export const standardWorlds = (
+  protocol: Protocol,
+  { nodes = nearestSize(protocol, 3), commands = 2, crashes = protocol.bears.includes("crash") ? 1 : 0 }: {
+    readonly [K in keyof Size]?: Size[K] | undefined
+  } = {},
+): Effect.Effect<ReadonlyArray<StandardWorld>, NotExplorable> =>
+  Effect.suspend(() => {
+    const size = { nodes, commands, crashes }
+    for (const problem of problems(protocol, size)) return new NotExplorable({ protocol: protocol.name, problem })
+    const cast = castOf(protocol, size)
+    switch (protocol.kind) {
+      case "log":
+        return Effect.succeed(ofLog(protocol, cast))
+      case "consensus":
+        return Effect.succeed(ofConsensus(protocol, cast))
+      case "register":
+        return Effect.succeed(ofRegister(protocol, cast))
+    }
+  })
