@@ -4,8 +4,9 @@
  * @module
  */
 import { type Duration, Effect, Schema, type Scope } from "effect"
+import { messageOf } from "../internal/messageOf.ts"
 import * as Configuration from "../model/Configuration.ts"
-import type { InvalidQuorums, Quorums } from "../model/Quorum.ts"
+import { InvalidQuorums, majority, type Quorums } from "../model/Quorum.ts"
 import type { Network, NodeIdTaken } from "../network/Network.ts"
 import { invariant } from "../role/invariant.ts"
 import type * as Message from "../role/Message.ts"
@@ -75,19 +76,46 @@ export interface Started {
   readonly roles: ReadonlyArray<Role>
 }
 
+/** Examples of the messages between an interface and the roles behind it. */
+export interface Dialogue {
+  readonly requests: ReadonlyArray<Message.Any>
+  readonly answer: Message.Any
+}
+
+/** The configuration of a node, if the protocol claims to work with it. */
+const configure = Effect.fnUntraced(function* (protocol: Roles, { members, quorums }: Options) {
+  const problem = members.length === 0 ? undefined : problemWithSize(protocol, members.length)
+  if (problem !== undefined) return yield* new Configuration.InvalidConfiguration({ members, problem })
+  const configuration = yield* Configuration.make(members, quorums)
+  const { phase1, phase2 } = configuration.quorums
+  const usual = majority(members.length)
+  if (protocol.flexibleQuorums || (phase1 === usual.phase1 && phase2 === usual.phase2)) return configuration
+  const only = `${protocol.name} works only with majorities; make both ${usual.phase1}`
+  return yield* new InvalidQuorums({ acceptors: members.length, phase1, phase2, problem: only })
+})
+
+/** Makes the roles. Throws if they cannot serve the clients. */
+const rolesOf = (protocol: Roles, options: RoleOptions, { answer, requests }: Dialogue): ReadonlyArray<Role> => {
+  const roles = protocol.makeRoles(options)
+  for (const request of requests) receiverOf(roles, request)
+  const isAnswered = roles.some(({ sends }) => Schema.is(sends)(answer))
+  invariant(isAnswered, `no role sends the clients ${answer._tag}: add it to the "sends" of one`)
+  return roles
+}
+
 /** Starts the roles on a node, until the scope closes. */
 export const start: (
   protocol: Roles,
+  dialogue: Dialogue,
   options: Options,
 ) => Effect.Effect<Started, Refused, Network | Storage | Scope.Scope> = Effect.fnUntraced(
-  function* (protocol, { patience: given = patience, quorums, timeout: _, ...options }) {
-    const size = options.members.length
-    const configuration = yield* Configuration.make(options.members, quorums)
-    const problem = problemWithSize(protocol, size)
-    if (problem !== undefined) {
-      return yield* new Configuration.InvalidConfiguration({ members: options.members, problem })
-    }
-    const roles = protocol.makeRoles({ size, quorums: configuration.quorums, patience: given })
-    return { roles, node: yield* Node.make({ ...options, roles }) }
+  function* (protocol, dialogue, options) {
+    const { patience: given = patience, quorums: _, timeout: __, ...ofNode } = options
+    const { members, quorums } = yield* configure(protocol, options)
+    const roles = yield* Effect.try({
+      try: () => rolesOf(protocol, { size: members.length, quorums, patience: given }, dialogue),
+      catch: (cause) => new Node.InvalidNode({ node: options.id, problem: `in ${protocol.name}, ${messageOf(cause)}` }),
+    })
+    return { roles, node: yield* Node.make({ ...ofNode, roles }) }
   },
 )

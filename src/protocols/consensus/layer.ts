@@ -8,9 +8,12 @@ import { Timers } from "../../internal/time/Timers.ts"
 import type { Network } from "../../network/Network.ts"
 import type { Storage } from "../../storage/Storage.ts"
 import { type ConsensusService, Timeout } from "../Consensus.ts"
-import { type Options, receiverOf, type Refused, type Roles, start } from "../Roles.ts"
+import { type Dialogue, type Options, receiverOf, type Refused, type Roles, start } from "../Roles.ts"
 import { Decided, Learn, Propose } from "./messages.ts"
 import { Pending } from "./Pending.ts"
+
+const proposal = Propose({ value: null })
+const dialogue: Dialogue = { requests: [proposal, Learn({})], answer: Decided({ value: null }) }
 
 /** Starts a node and returns its `Consensus`. The node stops when the scope closes. */
 export const make: (
@@ -19,9 +22,8 @@ export const make: (
 ) => Effect.Effect<ConsensusService, Refused, Network | Storage | Scope.Scope> = Effect.fnUntraced(
   function* (protocol, options) {
     const { timeout = "5 seconds" } = options
-    const { node, roles } = yield* start(protocol, options)
-    const proposer = receiverOf(roles, Propose({ value: null })).name
-    const learner = receiverOf(roles, Learn({})).name
+    const { node, roles } = yield* start(protocol, dialogue, options)
+    const [proposer, learner] = [receiverOf(roles, proposal).name, receiverOf(roles, Learn({})).name]
     const { after } = yield* Timers
     const pending = yield* Effect.acquireRelease(
       Effect.sync(() => new Pending(after)),

@@ -3,12 +3,23 @@
  *
  * @module
  */
-import { Effect, Equal, Option, Random, type Schema, type Scope } from "effect"
+import { Effect, Equal, Formatter, Option, Random, Schema, type Scope } from "effect"
 import type { Network } from "../../network/Network.ts"
 import type { Storage } from "../../storage/Storage.ts"
 import { type RegisterService, UnknownOutcome } from "../Register.ts"
-import { type Options, receiverOf, type Refused, type Roles, start } from "../Roles.ts"
+import { type Dialogue, type Options, receiverOf, type Refused, type Roles, start } from "../Roles.ts"
 import { Abandoned, Change, Changed, type Operation } from "./messages.ts"
+
+const read = Change({ request: 0, operation: { _tag: "Read" } })
+const dialogue: Dialogue = { requests: [read], answer: Changed({ request: 0, before: null }) }
+
+const isJson = Schema.is(Schema.Json)
+
+/** A copy, so that a caller and the roles never share an object. Throws if the value is not JSON. */
+const copyOf = (value: Schema.Json): Schema.Json => {
+  if (isJson(value)) return structuredClone(value)
+  throw new TypeError(`a register holds only JSON, and ${Formatter.format(value)} is not: encode it first`)
+}
 
 /** Starts a node and returns its `Register`. The node stops when the scope closes. */
 export const make: (
@@ -17,8 +28,8 @@ export const make: (
 ) => Effect.Effect<RegisterService, Refused, Network | Storage | Scope.Scope> = Effect.fnUntraced(
   function* (protocol, options) {
     const { timeout = "5 seconds" } = options
-    const { node, roles } = yield* start(protocol, options)
-    const proposer = receiverOf(roles, Change({ request: 0, operation: { _tag: "Read" } })).name
+    const { node, roles } = yield* start(protocol, dialogue, options)
+    const proposer = receiverOf(roles, read).name
     const waiting = new Map<number, (before: Option.Option<Schema.Json>) => void>()
     // Answers to the requests of an earlier run may still arrive.
     let last = yield* Random.nextIntBetween(0, 2 ** 52)
@@ -43,10 +54,13 @@ export const make: (
         )
       })
     return {
-      read: (key) => change(key, { _tag: "Read" }),
-      write: (key, value) => Effect.asVoid(change(key, { _tag: "Write", value })),
+      read: (key) => Effect.map(change(key, { _tag: "Read" }), copyOf),
+      write: (key, value) => Effect.suspend(() => Effect.asVoid(change(key, { _tag: "Write", value: copyOf(value) }))),
       compareAndSwap: (key, expected, value) =>
-        Effect.map(change(key, { _tag: "CompareAndSwap", expected, value }), Equal.equals(expected)),
+        Effect.suspend(() => {
+          const swap = { _tag: "CompareAndSwap", expected: copyOf(expected), value: copyOf(value) } as const
+          return Effect.map(change(key, swap), Equal.equals(swap.expected))
+        }),
     }
   },
 )
