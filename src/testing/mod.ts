@@ -61,8 +61,8 @@ export {
   ViewWorlds,
 } from "./worlds/mod.ts"
 
-// The tests that every replicated log must pass
-export { inMemory, LogConformance, overWebSockets } from "./conformance/mod.ts"
+// The tests that every protocol must pass
+export { Conformance, inMemory, LogConformance, overWebSockets } from "./conformance/mod.ts"
 
 // Traces
 export { fromEntries as traceOf, html as tracePage, Trace } from "../trace/mod.ts"

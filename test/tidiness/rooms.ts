@@ -79,7 +79,7 @@ export const rooms: ReadonlyArray<Room> = [
     "model",
   ], { pure: true }),
   room("testing/simulation", ["testing/faults", "trace", ...contracts]),
-  room("testing/conformance", ["testing/simulation", ...protocols]),
+  room("testing/conformance", ["testing/simulation", "testing/checking", ...protocols]),
   room("testing/cluster", ["testing/simulation", "serve", ...services, ...protocols, "internal"]),
   room("testing/campaign", [
     ...tools("simulation", "cluster", "faults", "checking"),
