@@ -67,7 +67,7 @@ describe("synod simulate", () => {
   it("finds a planted bug, shrinks its schedule, and prints the command that repeats it", async () => {
     const cwd = temporaryDirectory()
     const planted = programOf("../testing/campaign/planted.ts")
-    const hunt = ["simulate", "--protocol", "multi-paxos", "--seeds", "20", "--duration", "15 seconds", "--json"]
+    const hunt = ["simulate", "--protocol", "multi-paxos", "--seeds", "20", "--duration", "4 seconds", "--json"]
     const found = await output(planted, [...hunt, "--nodes", "3"], cwd)
     expect(found.code).toBe(1)
     const { failures: [failed], reports: [report] } = Report(JSON.parse(found.out))
@@ -92,9 +92,11 @@ describe("synod simulate", () => {
   })
 
   it("reports a failure even if its trace cannot be written", async () => {
-    const hunt = ["simulate", "--protocol", "multi-paxos", "--seeds", "20", "--duration", "15 seconds"]
+    const hunt = ["simulate", "--protocol", "multi-paxos", "--seeds", "20", "--duration", "4 seconds"]
     const { code, out } = await output(programOf("../testing/campaign/planted.ts"), [
       ...hunt,
+      "--nodes",
+      "3",
       "--trace",
       "/nowhere/a.json",
     ])

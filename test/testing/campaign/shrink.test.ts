@@ -76,12 +76,14 @@ describe("shrink", () => {
 
   it.effect("finds the minimal strikes for a disk that reports a sync too early", () =>
     Effect.gen(function* () {
-      const durationMs = 15_000
+      const [durationMs, nodes] = [8000, 3]
       const subject = hastyMultiPaxos.name
       const team = Team.alone([hastyMultiPaxos])
       let seed = 0
-      let failed = yield* team.live({ subject, seed, durationMs })
-      while (Verdict.isPassed(failed) && seed < 20) failed = yield* team.live({ subject, seed: ++seed, durationMs })
+      let failed = yield* team.live({ subject, seed, nodes, durationMs })
+      while (Verdict.isPassed(failed) && seed < 20) {
+        failed = yield* team.live({ subject, seed: ++seed, nodes, durationMs })
+      }
       expect(failed.violations).not.toEqual([])
 
       const { verdict: { schedule, violations } } = yield* shrink(failed, durationMs, team)
@@ -89,7 +91,7 @@ describe("shrink", () => {
       expect(schedule.strikes.length).toBeLessThan(failed.schedule.strikes.length)
       for (const strike of schedule.strikes) {
         const strikes = schedule.strikes.filter((other) => other !== strike)
-        const without = yield* team.live({ subject, seed, durationMs, schedule: { ...schedule, strikes } })
+        const without = yield* team.live({ subject, seed, nodes, durationMs, schedule: { ...schedule, strikes } })
         expect(without.violations.filter(({ kind }) => kind === violations[0]?.kind)).toEqual([])
       }
     }))
