@@ -8,7 +8,11 @@ import { createRequire } from "node:module"
 import process from "node:process"
 
 rmSync("dist", { recursive: true, force: true })
-const compiler = createRequire(import.meta.url).resolve("typescript/bin/tsc")
+// The tests need the API of TypeScript 6, so the native compiler has another name here.
+const compiler = createRequire(import.meta.url).resolve("typescript-7/package.json").replace(
+  /package\.json$/,
+  "bin/tsc",
+)
 // Deno would apply a file named tsconfig.json to the sources too.
 const { status } = spawnSync(process.execPath, [compiler, "--project", "tsconfig.build.json"], { stdio: "inherit" })
 if (status !== 0) process.exit(status ?? 1)
@@ -17,7 +21,7 @@ const rewrite = (file, pattern, replacement) =>
   writeFileSync(file, readFileSync(file, "utf8").replace(pattern, replacement))
 
 for (const name of readdirSync("dist", { recursive: true, encoding: "utf8" })) {
-  // TypeScript 6.0.3 writes the names of the built files into JavaScript only. Deno needs them in declarations too.
+  // TypeScript writes the names of the built files into JavaScript only. Deno needs them in declarations too.
   if (name.endsWith(".d.ts")) rewrite(`dist/${name}`, /((?:from|import)[ (]"\.{1,2}\/[^"]+)\.ts"/g, '$1.js"')
   // It renames lazy imports (src/internal/lazy.ts) at run time, which bundlers cannot follow.
   if (name.endsWith(".js")) {

@@ -30,7 +30,7 @@ beforeAll(async () => {
     "effect@4.2.1",
     "esbuild@0.25.5",
     "node@24",
-    "typescript@6.0.3",
+    "typescript@7.1.2",
     "@types/node@24.19.3",
   ], { cwd: project, env })
   expect(installed, installed.err).toMatchObject({ code: 0 })

@@ -78,7 +78,7 @@ export const withTarball = (name: string): Starter => {
     engines: { node: ">=24.3.0" },
     scripts: Object.fromEntries(tasks.map(([task, onNode]) => [task, onNode])),
     dependencies: { "@synod/synod": `file:${tarball}`, effect },
-    devDependencies: { "@types/node": "24.19.3", typescript: "6.0.3" },
+    devDependencies: { "@types/node": "24.19.3", typescript: "7.1.2" },
   }
   const onDeno = lines(tasks.map(([, , onDeno, does]) => [onDeno, does]))
   return {
