@@ -14,22 +14,9 @@ import type { Role } from "../role/Role.ts"
 import * as Node from "../runtime/Node.ts"
 import type { Storage } from "../storage/Storage.ts"
 import { type Claims, problemWithSize } from "./Claims.ts"
+import { type Patience, patience } from "./Patience.ts"
 
-/** The timeouts of the roles. Safety does not depend on them. */
-export interface Patience {
-  /** How long a phase may take before it counts as failed. */
-  readonly timeout: Duration.Input
-  /** About how long a proposer waits after its first failure. */
-  readonly backoff: Duration.Input
-  /**
-   * How long a learner waits before it asks the acceptors, if somebody wants the value. It should be longer than the
-   * two phases.
-   */
-  readonly poll: Duration.Input
-}
-
-/** Timeouts for round trips of up to half a second. */
-export const patience: Patience = { timeout: "1 second", backoff: "10 millis", poll: "1 second" }
+export { type Patience, patience }
 
 /** The settings of the roles, the same at every member. */
 export interface RoleOptions {

@@ -38,8 +38,8 @@ export const rooms: ReadonlyArray<Room> = [
   room("storage", ["model"]),
   room("runtime", ["role", "model", "network", "storage", "internal/time"]),
   room("protocol layers", protocols, { files: /^src\/protocols\/(.+\/)?(layer|\w+Layer|\w*Protocol|mod)\.ts$/ }),
-  // With the claims of protocols, which roles and interfaces both need.
-  room("detector role", ["role", "model"], { files: /^src\/protocols\/(Claims|DetectorRole)\.ts$/, pure: true }),
+  // With the claims and timeouts of protocols, which roles and interfaces both need.
+  room("detector role", ["role", "model"], { files: /^src\/protocols\/(Claims|DetectorRole|Patience)\.ts$/, pure: true }),
   // Includes what every node does for the clients of a log.
   room("protocol interfaces", ["detector role", ...contracts], {
     files: /^src\/protocols\/((log\/client\/)?[^/]+|consensus\/Pending)\.ts$/,
