@@ -14,13 +14,16 @@ import { casPaxos, fastPaxos } from "../variants/mod.ts"
 import { Extensions } from "./Extensions.ts"
 
 /** The protocols that every program has. */
-const readyMade: ReadonlyArray<Protocol> = [paxos, multiPaxos, raft, viewstamped, fastPaxos, casPaxos]
+const standard: ReadonlyArray<Protocol> = [paxos, multiPaxos, raft, viewstamped]
+
+/** Further ready-made protocols. One of the program's own replaces that of the same name. */
+const variants: ReadonlyArray<Protocol> = [fastPaxos, casPaxos]
 
 /** The ready-made protocols, then the program's own. */
-export const Protocols: Effect.Effect<ReadonlyArray<Protocol>> = Effect.map(
-  Extensions,
-  ({ protocols: own = [] }) => [...readyMade, ...own],
-)
+export const Protocols: Effect.Effect<ReadonlyArray<Protocol>> = Effect.map(Extensions, ({ protocols: own = [] }) => {
+  const kept = variants.filter((variant) => own.every(({ name }) => name !== variant.name))
+  return [...new Set([...standard, ...kept, ...own])]
+})
 
 const UnknownProtocolBase: TaggedErrorClass<UnknownProtocol, "UnknownProtocol", {
   readonly given: Schema.String

@@ -4,6 +4,7 @@ import { Effect } from "effect"
 import { ConsensusProtocol, LogProtocol, Paxos, Raft, Viewstamped } from "@synod/synod/protocols"
 import { problemWithProtocols } from "../../src/cli/checkProtocols.ts"
 import { Extensions } from "../../src/cli/Extensions.ts"
+import { protocolNamed } from "../../src/cli/protocols.ts"
 import { rulesOf } from "../../src/protocols/raft/rules.ts"
 
 const problemWith = (protocols: unknown) =>
@@ -15,6 +16,14 @@ it.effect("a renamed protocol of each kind, with other claims, is taken", () =>
   Effect.gen(function* () {
     const claims = { sizes: { least: 5, most: 5 }, failOver: false, firstLeader: 0 }
     expect(yield* problemWith([{ ...mine, ...claims }, { ...Paxos.paxos, name: "paxos-2" }])).toBeUndefined()
+  }))
+
+it.effect("a protocol of the program's own takes the place of a ready-made variant with its name", () =>
+  Effect.gen(function* () {
+    const own = { ...Paxos.paxos, name: "fast-paxos" }
+    const program = { services: [], subjects: [], protocols: [own, Raft.raft] }
+    expect(yield* problemWith(program.protocols)).toBeUndefined()
+    expect(yield* Effect.provideService(protocolNamed("fast-paxos"), Extensions, program)).toBe(own)
   }))
 
 it.effect.each(
