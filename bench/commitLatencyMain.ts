@@ -10,11 +10,11 @@ import { parseArgs } from "node:util"
 import * as NodeRuntime from "@effect/platform-node-shared/NodeRuntime"
 import { Console, Effect } from "effect"
 import { leaveAsyncContext } from "../src/runtime/AsyncContext.ts"
+import { describe, machine } from "../src/testing/compare/report/Machine.ts"
+import { suiteText } from "../src/testing/compare/report/terminal.ts"
 import { Effort } from "./harness/Effort.ts"
-import { describe, machine } from "./harness/Machine.ts"
 import { runSuite } from "./harness/Suite.ts"
 import { TemporaryParent } from "./harness/temporaryDirectory.ts"
-import { suiteText } from "./harness/terminal.ts"
 import { commitLatency } from "./suites/commit-latency.ts"
 
 const { values: { quick } } = parseArgs({ options: { quick: { type: "boolean", default: false } } })

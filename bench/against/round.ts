@@ -5,8 +5,8 @@
  */
 import { Effect, type FileSystem, type PlatformError } from "effect"
 import type { ProcessFailed, Spawner } from "../../src/internal/process/Process.ts"
+import { mean } from "../../src/testing/compare/report/mean.ts"
 import { Effort } from "../harness/Effort.ts"
-import { mean } from "../harness/mean.ts"
 import type { Program } from "./Program.ts"
 import * as SideCluster from "./SideCluster.ts"
 import { inTurn, type Side, type Sides, together } from "./Sides.ts"

@@ -5,7 +5,7 @@
  */
 import { Array as Arr } from "effect"
 import { counted } from "../../src/internal/counted.ts"
-import type { Section } from "../harness/Report.ts"
+import type { Section } from "../../src/testing/compare/report/Report.ts"
 import { type Better, compare, verdictOf } from "./ratio.ts"
 import { type Figures, manyClients } from "./round.ts"
 import type { Sides } from "./Sides.ts"

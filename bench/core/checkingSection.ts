@@ -13,9 +13,9 @@ import {
   Recorder,
 } from "../../src/testing/checking/mod.ts"
 import { etcdHistories, keyValueHistories } from "../../test/testing/checking/recorded.ts"
+import type { Section } from "../../src/testing/compare/report/Report.ts"
 import { measure } from "../harness/measure.ts"
 import { progress } from "../harness/Progress.ts"
-import type { Section } from "../harness/Report.ts"
 
 /** The history of clients that use a register without a pause. Each operation takes effect at its start or at its end. */
 const busyRegister = (clients: number, operations: number): History.History<Models.RegisterInput, Models.Value> => {

@@ -5,9 +5,9 @@
  * @module
  */
 import { Effect, Fiber, Scheduler } from "effect"
+import type { Section } from "../../src/testing/compare/report/Report.ts"
 import { measureEffect, type Measurement } from "../harness/measure.ts"
 import { progress } from "../harness/Progress.ts"
-import type { Section } from "../harness/Report.ts"
 import { byTake, byTakeAll, inTurns, ofMany, ofOne } from "./readers.ts"
 
 const traced = Effect.fn("bench.traced")(function* (value: number) {

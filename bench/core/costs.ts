@@ -3,8 +3,8 @@
  *
  * @module
  */
+import type { Cell, Table } from "../../src/testing/compare/report/Report.ts"
 import type { Measurement } from "../harness/measure.ts"
-import type { Cell, Table } from "../harness/Report.ts"
 
 /** A named cost. */
 export type Cost = readonly [name: string, measurement: Measurement]

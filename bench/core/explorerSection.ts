@@ -4,9 +4,9 @@
  * @module
  */
 import { Effect } from "effect"
+import type { Section } from "../../src/testing/compare/report/Report.ts"
 import { Effort } from "../harness/Effort.ts"
 import { progress } from "../harness/Progress.ts"
-import type { Section } from "../harness/Report.ts"
 import { type ExplorerCost, measureExplorer } from "./explorer.ts"
 
 const sectionOf = (costs: ReadonlyArray<ExplorerCost>, rounds: number): Section => ({

@@ -4,9 +4,9 @@
  * @module
  */
 import { Effect } from "effect"
-import { formatNumber } from "../harness/figure.ts"
+import { formatNumber } from "../../src/testing/compare/report/figure.ts"
+import type { Section } from "../../src/testing/compare/report/Report.ts"
 import { progress } from "../harness/Progress.ts"
-import type { Section } from "../harness/Report.ts"
 import { type LogCost, measureLog } from "./log.ts"
 
 const sectionOf = (costs: ReadonlyArray<LogCost>): Section => {

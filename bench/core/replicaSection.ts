@@ -6,9 +6,9 @@
 import { Effect } from "effect"
 import * as Image from "../../src/replicated/machine/snapshot/Image.ts"
 import { standard } from "../../src/replicated/machine/Limits.ts"
+import type { Section } from "../../src/testing/compare/report/Report.ts"
 import { measure, measureEffect } from "../harness/measure.ts"
 import { progress } from "../harness/Progress.ts"
-import type { Section } from "../harness/Report.ts"
 import { type Cost, costTable } from "./costs.ts"
 import { asking, withReplica } from "./replica.ts"
 

@@ -6,7 +6,7 @@
 import { Clock, Effect, type Scope } from "effect"
 import { Link } from "../../src/network/mod.ts"
 import { Cluster, Simulation } from "../../src/testing/simulation/mod.ts"
-import { logs, type ReplicatedLog } from "../cluster/protocols.ts"
+import { logs, type ReplicatedLog } from "../protocols.ts"
 import { Effort } from "../harness/Effort.ts"
 import { heartbeatNode, members } from "./heartbeat.ts"
 

@@ -4,8 +4,8 @@
  * @module
  */
 import { Effect } from "effect"
+import type { Section } from "../../src/testing/compare/report/Report.ts"
 import { progress } from "../harness/Progress.ts"
-import type { Section } from "../harness/Report.ts"
 import { measureSimulation, type SimulationSpeed } from "./simulation.ts"
 
 const nanosPerSecond = 1e9

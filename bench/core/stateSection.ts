@@ -5,9 +5,9 @@
  */
 import { Effect, HashMap, Schema } from "effect"
 import * as Storable from "../../src/model/storable/Storable.ts"
+import type { Section } from "../../src/testing/compare/report/Report.ts"
 import { measure } from "../harness/measure.ts"
 import { progress } from "../harness/Progress.ts"
-import type { Section } from "../harness/Report.ts"
 import { type Cost, costTable } from "./costs.ts"
 
 const Item = Schema.Struct({ revision: Schema.Int })

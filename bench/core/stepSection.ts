@@ -13,9 +13,9 @@ import { runStep } from "../../src/role/runStep.ts"
 import type { Step } from "../../src/role/Step.ts"
 import * as Node from "../../src/runtime/Node.ts"
 import { Storage } from "../../src/storage/Storage.ts"
+import type { Section } from "../../src/testing/compare/report/Report.ts"
 import { measure, measureEffect } from "../harness/measure.ts"
 import { progress } from "../harness/Progress.ts"
-import type { Section } from "../harness/Report.ts"
 import { costTable } from "./costs.ts"
 
 const node = NodeId.make("a")

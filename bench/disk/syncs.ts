@@ -4,7 +4,7 @@
  * @module
  */
 import { open } from "../../src/storage/sqlite/Directory.ts"
-import * as Latency from "../harness/Latency.ts"
+import * as Latency from "../../src/testing/compare/report/Latency.ts"
 import { commit, optionsFor, remove } from "./directory.ts"
 import { appends } from "./records.ts"
 

@@ -4,10 +4,10 @@
  * @module
  */
 import { Effect, Schema } from "effect"
+import type { Section } from "../../src/testing/compare/report/Report.ts"
+import { type ProcessFailed, type Spawner, start } from "../../src/internal/process/Process.ts"
 import { Effort } from "../harness/Effort.ts"
 import { progress } from "../harness/Progress.ts"
-import type { Section } from "../harness/Report.ts"
-import { type ProcessFailed, type Spawner, start } from "../../src/internal/process/Process.ts"
 import type { Load } from "./closedLoop.ts"
 import type { Way } from "./ways.ts"
 

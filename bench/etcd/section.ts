@@ -5,7 +5,7 @@
  */
 import { Effect, type FileSystem, type PlatformError } from "effect"
 import type { ProcessFailed, Spawner } from "../../src/internal/process/Process.ts"
-import type { Section, Table } from "../harness/Report.ts"
+import type { Section, Table } from "../../src/testing/compare/report/Report.ts"
 import { versionOf } from "../harness/versionOf.ts"
 import { sectionsOf, speedOf } from "../live/callTables.ts"
 import { concurrencies, fill, mixes, shape } from "../live/Load.ts"

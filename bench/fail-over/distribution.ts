@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Cell, Column } from "../harness/Report.ts"
+import type { Cell, Column } from "../../src/testing/compare/report/Report.ts"
 
 /** The columns that `cells` fills. */
 export const columns: ReadonlyArray<Column> = [

@@ -12,7 +12,7 @@ import * as PrimaryBackup from "../../src/protocols/primary-backup/mod.ts"
 import { Replica, ReplicatedClient } from "../../src/replicated/mod.ts"
 import { ViewService } from "../../src/services/view/mod.ts"
 import { Cluster, Simulation } from "../../src/testing/simulation/mod.ts"
-import { membersOf } from "../cluster/Cluster.ts"
+import { membersOf } from "../../src/testing/compare/cluster/machines.ts"
 
 /** What to measure. */
 export interface Trial {

@@ -10,7 +10,7 @@ import type { LogProtocol } from "../../src/protocols/log/LogProtocol.ts"
 import type { Refused } from "../../src/protocols/log/layer.ts"
 import { ReplicatedLog } from "../../src/protocols/mod.ts"
 import { Cluster, Simulation } from "../../src/testing/simulation/mod.ts"
-import { membersOf } from "../cluster/Cluster.ts"
+import { membersOf } from "../../src/testing/compare/cluster/machines.ts"
 
 /** A leader crashes, or it hands over and stops. */
 export type End = "kill" | "stop"

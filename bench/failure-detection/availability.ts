@@ -8,7 +8,7 @@ import type { NodeId } from "../../src/model/NodeId.ts"
 import * as MultiPaxos from "../../src/protocols/multipaxos/mod.ts"
 import { ReplicatedLog } from "../../src/protocols/mod.ts"
 import { Cluster, Simulation } from "../../src/testing/simulation/mod.ts"
-import { membersOf } from "../cluster/Cluster.ts"
+import { membersOf } from "../../src/testing/compare/cluster/machines.ts"
 import { everyMs, type Links } from "./candidates.ts"
 import type { Sample } from "./quality.ts"
 

@@ -5,10 +5,10 @@
  */
 import { Effect } from "effect"
 import type * as MultiPaxos from "../../src/protocols/multipaxos/mod.ts"
+import { mean } from "../../src/testing/compare/report/mean.ts"
+import type { Plot, Section } from "../../src/testing/compare/report/Report.ts"
 import { Effort } from "../harness/Effort.ts"
-import { mean } from "../harness/mean.ts"
 import { progress } from "../harness/Progress.ts"
-import type { Plot, Section } from "../harness/Report.ts"
 import { type Availability, availabilityOf, type Options } from "./availability.ts"
 import { candidates, everyMs, kinds, type Links, links, timeoutsMs } from "./candidates.ts"
 import type { Sample } from "./quality.ts"

@@ -9,7 +9,7 @@ import { FailureDetector } from "../../src/protocols/mod.ts"
 import * as FailureDetection from "../../src/protocols/failure-detector/mod.ts"
 import type { NodeId } from "../../src/model/NodeId.ts"
 import { Cluster, Simulation } from "../../src/testing/simulation/mod.ts"
-import { membersOf } from "../cluster/Cluster.ts"
+import { membersOf } from "../../src/testing/compare/cluster/machines.ts"
 import { type Candidate, everyMs, type Links } from "./candidates.ts"
 
 /** The time without crashes, and the number of crashes after it. */

@@ -4,10 +4,10 @@
  * @module
  */
 import { Effect } from "effect"
+import { mean } from "../../src/testing/compare/report/mean.ts"
+import type { Plot, Section } from "../../src/testing/compare/report/Report.ts"
 import { Effort } from "../harness/Effort.ts"
-import { mean } from "../harness/mean.ts"
 import { progress } from "../harness/Progress.ts"
-import type { Plot, Section } from "../harness/Report.ts"
 import { type Candidate, candidates, everyMs, kinds, type Links, links } from "./candidates.ts"
 import { type Quality, qualityOf, type Sample } from "./quality.ts"
 

@@ -3,8 +3,8 @@
  *
  * @module
  */
-import { formatNumber } from "../harness/figure.ts"
-import type { Column, Plot, Section, SuiteReport } from "../harness/Report.ts"
+import { formatNumber } from "../../src/testing/compare/report/figure.ts"
+import type { Column, Plot, Section, SuiteReport } from "../../src/testing/compare/report/Report.ts"
 import { rateOf, type Refusal } from "../live/Load.ts"
 import type { Figures, Loads } from "./measureSize.ts"
 

@@ -4,7 +4,7 @@
  * @module
  */
 import { type Array, Cause, Clock, Effect, Schema } from "effect"
-import { SuiteReport, type SuiteResult } from "./Report.ts"
+import { SuiteReport, type SuiteResult } from "../../src/testing/compare/report/Report.ts"
 
 /** A measurement that ends in a report. */
 export interface Suite {

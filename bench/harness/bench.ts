@@ -4,13 +4,13 @@
  * @module
  */
 import { Console, DateTime, Effect, FileSystem, Path, type PlatformError, Schema } from "effect"
+import { html, withCode } from "../../src/testing/compare/report/html.ts"
+import { machine } from "../../src/testing/compare/report/Machine.ts"
+import { type BenchReport, BenchReportJson, formatVersion } from "../../src/testing/compare/report/Report.ts"
+import { headText, suiteText } from "../../src/testing/compare/report/terminal.ts"
 import { Effort } from "./Effort.ts"
-import { html } from "./html.ts"
-import { machine } from "./Machine.ts"
 import { progress } from "./Progress.ts"
-import { type BenchReport, BenchReportJson, formatVersion } from "./Report.ts"
 import { runSuite, type Suite } from "./Suite.ts"
-import { headText, suiteText } from "./terminal.ts"
 
 /** The suites of a run, and its result files. */
 export interface BenchOptions {
@@ -50,7 +50,7 @@ const save = Effect.fn("bench.save")(function* (report: BenchReport, options: Be
   const files = yield* FileSystem.FileSystem
   const json = yield* Effect.orDie(Schema.encodeEffect(BenchReportJson)(report))
   yield* files.writeFileString(options.jsonFile, json).pipe(orResultFileError(options.jsonFile))
-  yield* files.writeFileString(options.htmlFile, html(report)).pipe(orResultFileError(options.htmlFile))
+  yield* files.writeFileString(options.htmlFile, html(report, withCode)).pipe(orResultFileError(options.htmlFile))
 })
 
 /**

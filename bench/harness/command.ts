@@ -6,7 +6,7 @@
 import { Console, Effect, Option, Schema, Struct } from "effect"
 import { Argument, CliError, Command, Flag } from "effect/cli"
 import { against } from "../against/suite.ts"
-import { ChosenLogs, logs } from "../cluster/protocols.ts"
+import { allLogs, ChosenLogs, logs } from "../protocols.ts"
 import { pageOf, writePage } from "../page/page.ts"
 import { bench } from "./bench.ts"
 import type { Suite, Suites } from "./Suite.ts"
@@ -55,7 +55,7 @@ const flags = {
     Flag.withDescription(`Write the results as a web page to this file. Default: ${latest.html}`),
     Flag.optional,
   ),
-  protocol: Flag.Literals("protocol", logs.map(({ protocol }) => protocol.name)).pipe(
+  protocol: Flag.Literals("protocol", allLogs.map(({ protocol }) => protocol.name)).pipe(
     Flag.withMetavar("NAME"),
     Flag.withDescription("Measure throughput, campaigns and clusters of `synod serve` with this protocol only"),
     Flag.optional,
@@ -73,7 +73,7 @@ const measure = <E extends Error, R>(
   { html, json, protocol, quick }: Flags,
   prepare: Effect.Effect<ReadonlyArray<Suite>, E, R>,
 ) => {
-  const log = logs.find((log) => Option.contains(protocol, log.protocol.name))
+  const log = allLogs.find((log) => Option.contains(protocol, log.protocol.name))
   return Effect.flatMap(prepare, (suites) =>
     bench({
       suites,

@@ -5,7 +5,7 @@
  */
 import { Schema } from "effect"
 import { NodeId } from "../../src/model/NodeId.ts"
-import { protocols } from "../cluster/protocols.ts"
+import { protocols } from "../protocols.ts"
 
 /** The settings of one node. */
 export const Bare = Schema.Struct({

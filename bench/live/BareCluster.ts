@@ -4,13 +4,13 @@
  * @module
  */
 import { Effect, type FileSystem, type PlatformError, Schema, type Scope } from "effect"
-import { membersOf } from "../cluster/Cluster.ts"
+import { membersOf } from "../../src/testing/compare/cluster/machines.ts"
+import { type ProcessFailed, type Spawner, start } from "../../src/internal/process/Process.ts"
+import { temporaryDirectory } from "../harness/temporaryDirectory.ts"
 import { Bare } from "./Bare.ts"
 import { Ready } from "./Load.ts"
 import type { LoadedCluster } from "./LoadedCluster.ts"
-import { temporaryDirectory } from "../harness/temporaryDirectory.ts"
 import { freePorts, hostname } from "./ports.ts"
-import { type ProcessFailed, type Spawner, start } from "../../src/internal/process/Process.ts"
 
 /** Starts the cluster. Its first node takes the orders. */
 export const startBare: (

@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect, type Scope } from "effect"
-import { median } from "../harness/median.ts"
+import { median } from "../../src/testing/compare/report/median.ts"
 import {
   type Options,
   type Process,

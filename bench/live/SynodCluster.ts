@@ -6,12 +6,12 @@
 import { Effect, type FileSystem, type PlatformError, type Scope } from "effect"
 import { variableOf } from "../../src/serve/settings/load.ts"
 import type { NodeId } from "../../src/model/NodeId.ts"
-import { membersOf } from "../cluster/Cluster.ts"
-import { ChosenLogs, type ReplicatedLog } from "../cluster/protocols.ts"
-import { type LoadedCluster, type Site, startLoaded, startLoader } from "./LoadedCluster.ts"
-import { temporaryDirectory } from "../harness/temporaryDirectory.ts"
-import { freePorts, hostname } from "./ports.ts"
+import { membersOf } from "../../src/testing/compare/cluster/machines.ts"
 import { type Process, type ProcessFailed, type Spawner, start } from "../../src/internal/process/Process.ts"
+import { ChosenLogs, type ReplicatedLog } from "../protocols.ts"
+import { temporaryDirectory } from "../harness/temporaryDirectory.ts"
+import { type LoadedCluster, type Site, startLoaded, startLoader } from "./LoadedCluster.ts"
+import { freePorts, hostname } from "./ports.ts"
 
 /** The addresses of a new cluster, and a way to start its nodes. */
 export interface Place extends Site {

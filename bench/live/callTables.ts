@@ -4,7 +4,7 @@
  * @module
  */
 import { String } from "effect"
-import type { Plot, Section } from "../harness/Report.ts"
+import type { Plot, Section } from "../../src/testing/compare/report/Report.ts"
 import type { Calls } from "./measureCalls.ts"
 
 const plotOf = (

@@ -4,8 +4,8 @@
  * @module
  */
 import { Console, Effect, Schema, Stream } from "effect"
-import { load } from "../cluster/load.ts"
-import * as Latency from "../harness/Latency.ts"
+import { load } from "../../src/testing/compare/cluster/load.ts"
+import * as Latency from "../../src/testing/compare/report/Latency.ts"
 import { Gaps } from "./Gaps.ts"
 import { keyBytes, Order, type Outcome, rangeKeys } from "./Load.ts"
 import { zipf } from "./zipf.ts"

@@ -4,11 +4,11 @@
  * @module
  */
 import { Effect, type FileSystem, type PlatformError } from "effect"
-import { ChosenLogs } from "../cluster/protocols.ts"
-import type { Section } from "../harness/Report.ts"
+import type { Section } from "../../src/testing/compare/report/Report.ts"
+import type { ProcessFailed, Spawner } from "../../src/internal/process/Process.ts"
+import { ChosenLogs } from "../protocols.ts"
 import { mixes } from "./Load.ts"
 import { measureCalls } from "./measureCalls.ts"
-import type { ProcessFailed, Spawner } from "../../src/internal/process/Process.ts"
 import { sectionsOf } from "./callTables.ts"
 import { startSynod } from "./SynodCluster.ts"
 

@@ -4,14 +4,14 @@
  * @module
  */
 import { Effect, type FileSystem, type PlatformError } from "effect"
-import { type Protocol, protocols } from "../cluster/protocols.ts"
+import type { Section } from "../../src/testing/compare/report/Report.ts"
+import type { ProcessFailed, Spawner } from "../../src/internal/process/Process.ts"
+import { protocols, type Titled } from "../protocols.ts"
 import { Effort } from "../harness/Effort.ts"
 import { progress } from "../harness/Progress.ts"
-import type { Section } from "../harness/Report.ts"
 import { startBare } from "./BareCluster.ts"
 import { mixes, timed } from "./Load.ts"
 import { order } from "./LoadedCluster.ts"
-import type { ProcessFailed, Spawner } from "../../src/internal/process/Process.ts"
 
 /** The delay that is added to each round trip, in milliseconds. */
 const roundTripsMs = [0, 1, 10, 50]
@@ -22,7 +22,7 @@ const efforts = {
 } as const satisfies Record<Effort, unknown>
 
 const measure = Effect.fnUntraced(
-  function* ({ name }: Protocol, roundTripMs: number) {
+  function* ({ name }: Titled, roundTripMs: number) {
     yield* progress(`${name}, ${roundTripMs} ms added per round trip`)
     const { loader } = yield* startBare({ protocol: name, delayMs: roundTripMs / 2 })
     const { durationMs, warmUpMs } = efforts[yield* Effort]

@@ -4,12 +4,12 @@
  * @module
  */
 import { Effect, type FileSystem, type PlatformError } from "effect"
+import type { Section } from "../../src/testing/compare/report/Report.ts"
+import type { ProcessFailed, Spawner } from "../../src/internal/process/Process.ts"
 import type { Effort } from "../harness/Effort.ts"
 import { progress } from "../harness/Progress.ts"
-import type { Section } from "../harness/Report.ts"
 import { mixes } from "./Load.ts"
 import { measureCalls, type Rounds } from "./measureCalls.ts"
-import type { ProcessFailed, Spawner } from "../../src/internal/process/Process.ts"
 import { plotsOf } from "./callTables.ts"
 import { startSynod } from "./SynodCluster.ts"
 

@@ -4,8 +4,8 @@
  * @module
  */
 import { Array as Arr, Effect, Equal, Struct } from "effect"
-import { describe } from "../harness/Machine.ts"
-import type { BenchReport, Machine, SuiteResult } from "../harness/Report.ts"
+import { describe } from "../../src/testing/compare/report/Machine.ts"
+import type { BenchReport, Machine, SuiteResult } from "../../src/testing/compare/report/Report.ts"
 import { commandOf, PageRefused } from "./PageRefused.ts"
 
 /** The results of a suite that did not fail. */

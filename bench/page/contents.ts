@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Cell } from "../harness/Report.ts"
+import type { Cell } from "../../src/testing/compare/report/Report.ts"
 
 /** A section of a suite's results, or a part of it. Columns are named as they are printed, with their unit. */
 export interface Excerpt {
@@ -31,7 +31,17 @@ const pings = { rows: { "ping interval (ms)": [100] }, without: [...gaps, "longe
 export const contents: Contents = {
   "commit-latency": [
     { title: "Round trips and milliseconds" },
-    { title: "Between regions", rows: { regions: ["3 regions"] } },
+    {
+      title: "Between regions",
+      rows: { regions: ["3 regions"] },
+      without: ["Raft (ms)", "Viewstamped Replication (ms)"],
+    },
+    {
+      title: "Latency by rate of conflicts",
+      rows: { protocol: ["Paxos", "Multi-Paxos", "Fast Paxos", "CASPaxos"] },
+      without: ["75% (ms)"],
+      hasNotes: true,
+    },
   ],
   "throughput": [{ title: "Commands per second", without: ["16 clients", "64 clients", "ratio, 16", "ratio, 64"] }],
   "core": [

@@ -3,10 +3,10 @@
  *
  * @module
  */
-import { describe } from "../harness/Machine.ts"
-import type { Machine } from "../harness/Report.ts"
+import { describe } from "../../src/testing/compare/report/Machine.ts"
+import type { Machine } from "../../src/testing/compare/report/Report.ts"
+import { tableText } from "../../src/testing/compare/report/terminal.ts"
 import type { Suite } from "../harness/Suite.ts"
-import { tableText } from "../harness/terminal.ts"
 import { commandOf } from "./PageRefused.ts"
 
 /** A suite, as the table of suites lists it. */
@@ -20,7 +20,7 @@ export const introduction = (machine: Machine, suites: ReadonlyArray<Listed>): s
 
 \`deno task bench\` measures commit latency. \`deno task bench <suite>\` runs another suite, and \`deno task bench all\` runs every one, which
 takes over an hour. \`--quick\` gives noisier figures sooner. \`--protocol raft\` measures throughput, campaigns and clusters of \`synod serve\`
-with that protocol only.
+with that protocol only. For your own protocol or your own regions, use [\`synod compare\`](comparing.md).
 
 ${
     tableText({

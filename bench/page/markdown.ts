@@ -4,8 +4,8 @@
  * @module
  */
 import { Effect } from "effect"
-import type { Machine } from "../harness/Report.ts"
-import { notesText, paragraphs, sectionText } from "../harness/terminal.ts"
+import type { Machine } from "../../src/testing/compare/report/Report.ts"
+import { notesText, paragraphs, sectionText } from "../../src/testing/compare/report/terminal.ts"
 import type { Contents } from "./contents.ts"
 import { excerptOf } from "./excerpt.ts"
 import { introduction, type Listed } from "./introduction.ts"

@@ -4,7 +4,7 @@
  * @module
  */
 import { Array as Arr, Effect, FileSystem, type PlatformError, Schema } from "effect"
-import { BenchReport, BenchReportJson } from "../harness/Report.ts"
+import { BenchReport, BenchReportJson } from "../../src/testing/compare/report/Report.ts"
 import type { Suites } from "../harness/Suite.ts"
 import { type Contents, contents } from "./contents.ts"
 import type { Listed } from "./introduction.ts"

@@ -4,10 +4,10 @@
  * @module
  */
 import { Clock, Effect } from "effect"
+import * as Latency from "../../src/testing/compare/report/Latency.ts"
+import type { Section } from "../../src/testing/compare/report/Report.ts"
 import { Effort } from "../harness/Effort.ts"
-import * as Latency from "../harness/Latency.ts"
 import { progress } from "../harness/Progress.ts"
-import type { Section } from "../harness/Report.ts"
 import * as Echo from "./Echo.ts"
 
 const pairs: ReadonlyArray<{ readonly accepting: Echo.Kind; readonly connecting: Echo.Kind }> = [

@@ -12,9 +12,9 @@ import { Slot } from "../../src/model/Slot.ts"
 import { Accept, Accepted } from "../../src/protocols/multipaxos/messages.ts"
 import { Heartbeat, Propose } from "../../src/protocols/log/messages.ts"
 import * as Message from "../../src/role/Message.ts"
+import type { Section } from "../../src/testing/compare/report/Report.ts"
 import { measure } from "../harness/measure.ts"
 import { progress } from "../harness/Progress.ts"
-import type { Section } from "../harness/Report.ts"
 
 const messages = Schema.Array(Message.union([Propose, Accept, Accepted, Heartbeat]))
 

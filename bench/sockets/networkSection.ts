@@ -6,11 +6,11 @@
 import { Clock, Effect, References } from "effect"
 import * as Address from "../../src/model/Address.ts"
 import { NodeId } from "../../src/model/NodeId.ts"
-import { connectedNetworks } from "../cluster/machines.ts"
+import { connectedNetworks } from "../../src/testing/compare/cluster/machines.ts"
+import * as Latency from "../../src/testing/compare/report/Latency.ts"
+import type { Section } from "../../src/testing/compare/report/Report.ts"
 import { Effort } from "../harness/Effort.ts"
-import * as Latency from "../harness/Latency.ts"
 import { progress } from "../harness/Progress.ts"
-import type { Section } from "../harness/Report.ts"
 
 const [a, b] = [NodeId.make("a"), NodeId.make("b")]
 

@@ -4,9 +4,9 @@
  * @module
  */
 import { Effect } from "effect"
+import type { Section } from "../../src/testing/compare/report/Report.ts"
 import { Effort } from "../harness/Effort.ts"
 import { platform } from "../harness/platform.ts"
-import type { Section } from "../harness/Report.ts"
 import type { Suite } from "../harness/Suite.ts"
 import { type Filled, filled, type Kind } from "../live/fills.ts"
 

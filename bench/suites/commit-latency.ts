@@ -3,30 +3,28 @@
  *
  * @module
  */
-import { Effect } from "effect"
-import { contentionSection } from "../commit-latency/contentionSection.ts"
-import { realTime } from "../commit-latency/realTime.ts"
-import { realTimeSection } from "../commit-latency/realTimeSection.ts"
-import { regionsSection } from "../commit-latency/regionsSection.ts"
-import { summarySection } from "../commit-latency/summarySection.ts"
+import { Effect, FileSystem } from "effect"
+import { suite } from "../../src/testing/compare/Comparison.ts"
+import { run } from "../../src/testing/compare/run.ts"
+import { Effort } from "../harness/Effort.ts"
 import { platform } from "../harness/platform.ts"
+import { Progress } from "../harness/Progress.ts"
 import type { Suite } from "../harness/Suite.ts"
+import { TemporaryParent } from "../harness/temporaryDirectory.ts"
+import { readyMade } from "../protocols.ts"
 
-/** The default suite. It also runs on Node, as `synod-bench`. */
+/** The default suite: what `synod compare` measures. It also runs on Node, as `synod-bench`. */
 export const commitLatency: Suite = {
-  name: "commit-latency",
-  title: "Commit latency",
-  description: "Round trips and time of a commit, by protocol",
+  ...suite,
   run: Effect.gen(function* () {
-    // In memory first: that warms up the code for the live nodes.
-    const measured = { "in memory": yield* realTime("in memory"), live: yield* realTime("live") }
-    return {
-      sections: [
-        yield* summarySection(measured.live),
-        yield* regionsSection,
-        yield* contentionSection,
-        realTimeSection(measured),
-      ],
-    }
+    const directory = yield* TemporaryParent
+    yield* (yield* FileSystem.FileSystem).makeDirectory(directory, { recursive: true })
+    const { failed, notes, sections } = yield* run({
+      protocols: readyMade.map(({ name, protocol }) => ({ ...protocol, name })),
+      live: { directory },
+      quick: (yield* Effort) === "quick",
+      onStep: yield* Progress,
+    })
+    return failed.length === 0 ? { sections, notes } : yield* Effect.fail(new Error(notes.join("\n")))
   }).pipe(Effect.provide(platform)),
 }

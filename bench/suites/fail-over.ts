@@ -4,13 +4,13 @@
  * @module
  */
 import { Effect } from "effect"
-import { ChosenLogs } from "../cluster/protocols.ts"
+import type { Section } from "../../src/testing/compare/report/Report.ts"
+import { ChosenLogs } from "../protocols.ts"
 import { cells, columns } from "../fail-over/distribution.ts"
 import { type End, simulatedGaps } from "../fail-over/simulated.ts"
 import { Effort } from "../harness/Effort.ts"
 import { platform } from "../harness/platform.ts"
 import { progress } from "../harness/Progress.ts"
-import type { Section } from "../harness/Report.ts"
 import type { Suite } from "../harness/Suite.ts"
 import { failOver, type FailOvers } from "../live/failOver.ts"
 

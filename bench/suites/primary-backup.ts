@@ -5,11 +5,11 @@
  */
 import { Duration, Effect } from "effect"
 import { Link } from "../../src/network/mod.ts"
+import type { Section } from "../../src/testing/compare/report/Report.ts"
 import { cells, columns } from "../fail-over/distribution.ts"
 import { measure } from "../fail-over/pings.ts"
 import { Effort } from "../harness/Effort.ts"
 import { progress } from "../harness/Progress.ts"
-import type { Section } from "../harness/Report.ts"
 import type { Suite } from "../harness/Suite.ts"
 
 const steady = { ...Link.perfect, delay: Link.constant(5) }

@@ -5,10 +5,10 @@
  */
 import { Duration, Effect } from "effect"
 import { output, ProcessFailed } from "../../src/internal/process/Process.ts"
+import type { SuiteReport } from "../../src/testing/compare/report/Report.ts"
 import { Effort } from "../harness/Effort.ts"
 import { platform } from "../harness/platform.ts"
 import { progress } from "../harness/Progress.ts"
-import type { SuiteReport } from "../harness/Report.ts"
 import type { Suite } from "../harness/Suite.ts"
 import { temporaryDirectory } from "../harness/temporaryDirectory.ts"
 import { versionOf } from "../harness/versionOf.ts"

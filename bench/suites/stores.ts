@@ -5,11 +5,11 @@
  */
 import { Effect, Schema } from "effect"
 import { start } from "../../src/internal/process/Process.ts"
+import { median } from "../../src/testing/compare/report/median.ts"
+import type { Section } from "../../src/testing/compare/report/Report.ts"
 import { Effort } from "../harness/Effort.ts"
-import { median } from "../harness/median.ts"
 import { platform } from "../harness/platform.ts"
 import { progress } from "../harness/Progress.ts"
-import type { Section } from "../harness/Report.ts"
 import type { Suite } from "../harness/Suite.ts"
 import { versionOf } from "../harness/versionOf.ts"
 import { type Backend, Figures, Operation, type Order } from "../stores/orders.ts"

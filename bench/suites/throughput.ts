@@ -4,8 +4,8 @@
  * @module
  */
 import { Effect } from "effect"
-import { ChosenLogs } from "../cluster/protocols.ts"
-import type { Plot, Section } from "../harness/Report.ts"
+import type { Plot, Section } from "../../src/testing/compare/report/Report.ts"
+import { ChosenLogs } from "../protocols.ts"
 import type { Suite } from "../harness/Suite.ts"
 import { concurrencies, type Group, measureGroups, type Throughput } from "../throughput/measureGroups.ts"
 

@@ -4,10 +4,10 @@
  * @module
  */
 import { Effect } from "effect"
+import type { Section } from "../../src/testing/compare/report/Report.ts"
 import { Effort } from "../harness/Effort.ts"
 import { platform } from "../harness/platform.ts"
 import { progress } from "../harness/Progress.ts"
-import type { Section } from "../harness/Report.ts"
 import type { Suite } from "../harness/Suite.ts"
 import { viewChanges } from "../live/viewChanges.ts"
 

@@ -5,12 +5,12 @@
  */
 import { Effect } from "effect"
 import process from "node:process"
-import { load } from "../cluster/load.ts"
-import * as Log from "../cluster/log.ts"
-import { inMemory } from "../cluster/machines.ts"
-import type { ReplicatedLog } from "../cluster/protocols.ts"
+import { load } from "../../src/testing/compare/cluster/load.ts"
+import { type Edge, start } from "../../src/testing/compare/cluster/start.ts"
+import { inMemory } from "../../src/testing/compare/cluster/machines.ts"
+import * as Latency from "../../src/testing/compare/report/Latency.ts"
+import type { ReplicatedLog } from "../protocols.ts"
 import { Effort } from "../harness/Effort.ts"
-import * as Latency from "../harness/Latency.ts"
 import { progress } from "../harness/Progress.ts"
 
 /** How many clients propose at the same time. The lowest number shows the latency of the code, the highest its capacity. */
@@ -25,7 +25,7 @@ const efforts = {
 export interface Group {
   readonly log: ReplicatedLog
   readonly nodes: number
-  readonly edge: Log.Edge
+  readonly edge: Edge
 }
 
 /** The throughput of a group with a number of clients. */
@@ -45,7 +45,7 @@ export const measureGroups = Effect.fnUntraced(
     const { roundMs, rounds, warmUpMs } = efforts[yield* Effort]
     const leaders = yield* Effect.forEach(groups, (group) =>
       Effect.gen(function* () {
-        const [commit] = yield* Log.start(group.log.protocol, yield* inMemory(group.nodes), group.edge)
+        const [commit] = yield* start(group.log.protocol, yield* inMemory(group.nodes), { edge: group.edge })
         return { group, commit: commit ?? (yield* Effect.die("a group has a leader")) }
       }), { concurrency: "unbounded" })
     const loads = concurrencies.flatMap((clients) =>

@@ -9,6 +9,7 @@ import { backupCommand, restoreCommand } from "./command/backups.ts"
 import { callCommand } from "./command/call.ts"
 import { chaosCommand } from "./command/chaos.ts"
 import { benchCommand, lockCommand, statusCommand } from "./command/clients.ts"
+import { compareCommand } from "./command/compare.ts"
 import { exploreCommand } from "./command/explore.ts"
 import { switches } from "./command/flags.ts"
 import { initCommand } from "./command/init.ts"
@@ -31,7 +32,10 @@ export const synod = Command.make("synod").pipe(
       group: "Nodes",
       commands: [startCommand, serveCommand, membersCommand, protocolCommand, backupCommand, restoreCommand],
     },
-    { group: "Tests", commands: [exploreCommand, simulateCommand, chaosCommand, workerCommand, traceCommand] },
+    {
+      group: "Tests",
+      commands: [exploreCommand, simulateCommand, compareCommand, chaosCommand, workerCommand, traceCommand],
+    },
     {
       group: "Clients",
       commands: [callCommand, kvCommand, lockCommand, workflowsCommand, queuesCommand, statusCommand, benchCommand],

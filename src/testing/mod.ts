@@ -64,6 +64,9 @@ export {
 // The tests that every protocol must pass
 export { Conformance, inMemory, LogConformance, overWebSockets } from "./conformance/mod.ts"
 
+// Commit latency, protocol beside protocol
+export * as Compare from "./compare/Compare.ts"
+
 // Traces
 export { fromEntries as traceOf, html as tracePage, Trace } from "../trace/mod.ts"
 export { words as formatValue } from "../trace/words.ts"

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Exit, Fiber } from "effect"
 import { runSuite, type Suite } from "../../bench/harness/Suite.ts"
-import { section } from "./fixture.ts"
+import { section } from "../testing/compare/fixture.ts"
 
 const suite = (run: Suite["run"]): Suite => ({ name: "some", title: "Some", description: "A suite.", run })
 

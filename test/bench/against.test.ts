@@ -8,7 +8,7 @@ import { sectionOf } from "../../bench/against/section.ts"
 import { inTurn, type Side } from "../../bench/against/Sides.ts"
 import { Effort } from "../../bench/harness/Effort.ts"
 import { Progress } from "../../bench/harness/Progress.ts"
-import { Section } from "../../bench/harness/Report.ts"
+import { Section } from "../../src/testing/compare/report/Report.ts"
 
 /** Rounds in which the tree has these multiples of the commit's figure. */
 const roundsOf = (...ratios: ReadonlyArray<number>) => ratios.map((ratio) => ({ tree: 100 * ratio, commit: 100 }))

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { logs } from "../../bench/cluster/protocols.ts"
+import { logs } from "../../bench/protocols.ts"
 import { simulatedGaps } from "../../bench/fail-over/simulated.ts"
 
 describe.each(logs)("time without commits: $name", ({ protocol }) => {

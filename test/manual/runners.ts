@@ -12,6 +12,7 @@ export const runners: ReadonlyArray<readonly [line: RegExp, runner: string]> = [
   ],
   [/^synod (members|protocol)\b/, "test/manual/members.system.test.ts"],
   [/^(deno task certificates|cat new\/authority\.pem) /, "test/cli/tls.system.test.ts"],
+  [/^synod compare\b/, "test/cli/compare.test.ts"],
   [/^OTEL_\w+=/, "test/serve/observability/openTelemetry.test.ts"],
   [/^kubectl /, "needs Kubernetes; test/cli/kubernetes.system.test.ts starts the pods of the manifest"],
   [/^npm i -g /, "changes the machine"],

@@ -98,14 +98,16 @@ export const rooms: ReadonlyArray<Room> = [
     "internal/time",
     "internal",
   ]),
+  room("testing/compare", ["testing/simulation", ...protocols, "internal"]),
   room("testing", [
+    "testing/compare",
     ...tools("checking", "faults", "explore", "pictures", "worlds", "simulation", "conformance", "cluster", "campaign"),
     "trace",
     "network",
   ]),
   // Programs and adapters. Neither imports the other.
   room("cli", [
-    ...tools("chaos", "campaign", "faults", "explore", "worlds"),
+    ...tools("chaos", "compare", "campaign", "faults", "explore", "worlds"),
     "serve",
     "variants",
     ...services,

@@ -5,8 +5,8 @@
  */
 import { Effect, Schedule } from "effect"
 import { output } from "../../../src/internal/process/Process.ts"
+import type { Section } from "../../../src/testing/compare/report/Report.ts"
 import { Effort } from "../../harness/Effort.ts"
-import type { Section } from "../../harness/Report.ts"
 import { type Place, place } from "../../live/SynodCluster.ts"
 import { leaseMs, shards, Sighting } from "./Sighting.ts"
 

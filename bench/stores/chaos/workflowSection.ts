@@ -6,8 +6,8 @@
 import { Array as Arr, Effect, Layer, Schema } from "effect"
 import * as WorkflowEngine from "../../../src/effect/workflow/WorkflowEngine.ts"
 import * as WebSocketClient from "../../../src/replicated/client/mod.ts"
+import type { Section } from "../../../src/testing/compare/report/Report.ts"
 import { Effort } from "../../harness/Effort.ts"
-import type { Section } from "../../harness/Report.ts"
 import { place } from "../../live/SynodCluster.ts"
 import { Errand } from "./Errand.ts"
 

@@ -1,0 +1,86 @@
+/**
+ * Compares the protocols of this program, and writes the results.
+ *
+ * @module
+ */
+import { Effect, FileSystem, Option, Path, type Stdio } from "effect"
+import { NotWritten, problemOf, write } from "../internal/files.ts"
+import { multiPaxos } from "../protocols/multipaxos/layer.ts"
+import { paxos } from "../protocols/paxos/layer.ts"
+import * as Compare from "../testing/compare/Compare.ts"
+import { Extensions } from "./Extensions.ts"
+import { Json, printWords } from "./output.ts"
+import { reporter, show } from "./progress.ts"
+import { protocolNamed, Protocols } from "./protocols.ts"
+
+/** The flags of the command. */
+export interface Options {
+  readonly protocols: ReadonlyArray<string>
+  readonly regions: Option.Option<string>
+  readonly leader: Option.Option<string>
+  readonly nodes: number
+  readonly quick: boolean
+  readonly isSimulated: boolean
+  /** A directory. */
+  readonly output: string
+}
+
+/** The two that every comparison has, then those that are named, or else the program's own, or else all. */
+const chosen = Effect.fnUntraced(function* (named: ReadonlyArray<string>) {
+  const { protocols: own = [] } = yield* Extensions
+  const others = named.length > 0
+    ? yield* Effect.forEach(named, protocolNamed)
+    : own.length > 0
+    ? own
+    : yield* Protocols
+  return [...new Set([paxos, multiPaxos, ...others])]
+})
+
+const regionsIn = Effect.fnUntraced(function* (file: string) {
+  const { readFile } = yield* FileSystem.FileSystem
+  const bytes = yield* Effect.mapError(
+    readFile(file),
+    (error) => new Compare.InvalidRegions({ file, problems: [problemOf(error)] }),
+  )
+  return yield* Compare.readRegions(bytes, file)
+})
+
+/** Fails before the measurement, and not after it. */
+const prepare = Effect.fnUntraced(
+  function* (directory: string) {
+    const { access, makeDirectory } = yield* FileSystem.FileSystem
+    yield* makeDirectory(directory, { recursive: true })
+    yield* access(directory, { writable: true })
+  },
+  (effect, file) => Effect.mapError(effect, (error) => new NotWritten({ file, problem: problemOf(error) })),
+)
+
+/** Prints the comparison and writes its files. Returns whether every protocol committed. */
+export const compare = Effect.fnUntraced(
+  function* ({ isSimulated, leader, nodes, output, quick, ...options }: Options) {
+    const protocols = yield* chosen(options.protocols)
+    const regions = Option.isSome(options.regions) ? yield* regionsIn(options.regions.value) : undefined
+    yield* prepare(output)
+    const [report, terminal] = [yield* reporter, yield* Effect.context<Stdio.Stdio>()]
+    const comparison = yield* Compare.run({
+      protocols,
+      regions,
+      leader: Option.getOrUndefined(leader),
+      nodes,
+      quick,
+      // The directory for temporary files may be in memory, where a sync costs nothing.
+      live: isSimulated ? undefined : { directory: output },
+      onStep: (step) => Effect.provideContext(report(`Measuring: ${step}`), terminal),
+    }).pipe(Effect.ensuring(show("")))
+
+    const isJson = yield* Json
+    const json = Compare.json(comparison)
+    yield* printWords(({ part, whole }) => isJson ? part(json) : whole(Compare.text(comparison)))
+    const { join } = yield* Path.Path
+    const [jsonFile, pageFile] = [join(output, "compare.json"), join(output, "compare.html")]
+    yield* write(jsonFile, json)
+    yield* write(pageFile, Compare.page(comparison))
+    if (!isJson) yield* printWords(({ part }) => `\nWritten to ${part(jsonFile)} and ${part(pageFile)}`)
+    return comparison.failed.length === 0
+  },
+)

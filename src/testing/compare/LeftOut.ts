@@ -1,0 +1,59 @@
+/**
+ * Why a protocol is missing from a part of the comparison.
+ *
+ * @module
+ */
+import { Cause, Effect, Logger, Result } from "effect"
+import { messageOf } from "../../internal/messageOf.ts"
+import { problemWithSize } from "../../protocols/Claims.ts"
+import type { Protocol } from "../../protocols/Protocol.ts"
+
+/** A protocol that was not measured on one network. */
+export interface LeftOut {
+  readonly protocol: string
+  readonly network: string
+  readonly reason: string
+  /** Whether it ran and failed. Otherwise it claims not to work with that many nodes. */
+  readonly hasFailed: boolean
+}
+
+/** Measures a protocol on a network, or says why that is impossible. */
+export const attempt = <A, R>(
+  protocol: Protocol,
+  { name: network, nodes }: { readonly name: string; readonly nodes: number },
+  measure: Effect.Effect<A, unknown, R>,
+): Effect.Effect<Result.Result<A, LeftOut>, never, R> => {
+  const leftOut = (reason: string, hasFailed: boolean) =>
+    Effect.succeed(Result.fail({ protocol: protocol.name, network, reason, hasFailed }))
+  const problem = problemWithSize(protocol, nodes)
+  if (problem !== undefined) return leftOut(problem, false)
+  return Effect.catchCause(
+    Effect.map(measure, Result.succeed),
+    (cause) => Cause.hasInterruptsOnly(cause) ? Effect.interrupt : leftOut(messageOf(Cause.squash(cause)), true),
+  )
+}
+
+/** Silences the log. If the effect fails, its error also tells the first warning, which is the likely cause. */
+export const explained = <A, R>(effect: Effect.Effect<A, unknown, R>): Effect.Effect<A, Error, R> =>
+  Effect.suspend(() => {
+    let first: string | undefined
+    const logger = Logger.make(({ cause, logLevel, message }) => {
+      if (logLevel !== "Warn" && logLevel !== "Error" && logLevel !== "Fatal") return
+      first ??= cause.reasons.length === 0 ? `${message}` : `${message}: ${messageOf(Cause.squash(cause))}`
+    })
+    return effect.pipe(
+      Effect.provide(Logger.layer([logger])),
+      Effect.mapError((error) =>
+        new Error(messageOf(error) + (first === undefined ? "" : `. A node logged: ${first}`))
+      ),
+    )
+  })
+
+/** One sentence for each protocol and reason. */
+export const notesOn = (all: ReadonlyArray<LeftOut>): ReadonlyArray<string> =>
+  Array.from(Map.groupBy(all, ({ protocol }) => protocol)).flatMap(([protocol, own]) =>
+    Array.from(
+      Map.groupBy(own, ({ reason }) => reason),
+      ([reason, same]) => `${protocol} is left out (${same.map(({ network }) => network).join(", ")}): ${reason}.`,
+    )
+  )

@@ -1,0 +1,74 @@
+/**
+ * The options of a comparison, checked and with their defaults.
+ *
+ * @module
+ */
+import { Effect, Schema } from "effect"
+import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
+import type { Protocol } from "../../protocols/Protocol.ts"
+import { at } from "./at.ts"
+import { fiveRegions, lan, threeRegions } from "./regions/published.ts"
+import { keyOf, mostNodes, problemWith, type Topology } from "./regions/Topology.ts"
+
+/** What to compare. */
+export interface Options {
+  /** The crossings are those with the first log that has a leader. */
+  readonly protocols: ReadonlyArray<Protocol>
+  /** One node runs in each region. Default: three and five regions of the world, and a LAN for conflicts. */
+  readonly regions?: Topology | undefined
+  /** The region of the leader. Default: the first one, and for conflicts the best one. */
+  readonly leader?: string | undefined
+  /** The number of nodes for counting round trips, and in real time. Default: 3. */
+  readonly nodes?: number | undefined
+  /** Measures in real time too. Live nodes keep their disks under this directory while they run. Default: no. */
+  readonly live?: { readonly directory: string } | undefined
+  /** Whether to take fewer samples. Default: false. */
+  readonly quick?: boolean | undefined
+  /** Hears of each step before it begins. */
+  readonly onStep?: ((step: string) => Effect.Effect<void>) | undefined
+}
+
+const InvalidComparisonBase: TaggedErrorClass<InvalidComparison, "InvalidComparison", {
+  readonly problem: Schema.String
+}> = Schema.TaggedError<InvalidComparison>()("InvalidComparison", { problem: Schema.String })
+
+/** The options ask for something impossible. */
+export class InvalidComparison extends InvalidComparisonBase {
+  override get message(): string {
+    return `cannot compare: ${this.problem}`
+  }
+}
+
+/** The networks of a comparison. */
+export interface Plan {
+  readonly nodes: number
+  /** Those whose places are regions. */
+  readonly worldwide: ReadonlyArray<Topology>
+  readonly topologies: ReadonlyArray<Topology>
+  /** A region of all those that are worldwide, spelled as there. */
+  readonly leader: string
+}
+
+/** Checks the options. Of the default topologies, it keeps those that have the region of the leader. */
+export const plan = ({ leader, nodes = 3, protocols, regions }: Options): Effect.Effect<Plan, InvalidComparison> => {
+  const refuse = (problem: string) => Effect.fail(new InvalidComparison({ problem }))
+  const twice = protocols.find(({ name }, index) => protocols.findIndex((other) => other.name === name) < index)
+  if (protocols.length === 0) return refuse("there are no protocols: give at least one")
+  if (twice !== undefined) return refuse(`two protocols are named "${twice.name}": rename one`)
+  if (!Number.isInteger(nodes) || nodes < 2 || nodes > mostNodes) {
+    return refuse(`the number of nodes is ${nodes}: give a whole number from 2 to ${mostNodes}`)
+  }
+  const problem = regions === undefined ? undefined : problemWith(regions)
+  if (problem !== undefined) return refuse(problem)
+
+  const known = (regions ?? fiveRegions).regions
+  const region = leader === undefined ? at(known, 0) : known.find((region) => keyOf(region) === keyOf(leader))
+  if (region === undefined) {
+    return refuse(`there is no region "${leader}" for the leader: choose one of "${known.join('", "')}"`)
+  }
+  if (regions !== undefined) {
+    return Effect.succeed({ nodes, leader: region, worldwide: [regions], topologies: [regions] })
+  }
+  const worldwide = [threeRegions, fiveRegions].filter(({ regions }) => regions.includes(region))
+  return Effect.succeed({ nodes, leader: region, worldwide, topologies: [lan, ...worldwide] })
+}

@@ -1,0 +1,69 @@
+/**
+ * A report as text. Its tables are aligned Markdown, which reads well in a terminal and can be pasted into a page.
+ *
+ * @module
+ */
+import { DateTime } from "effect"
+import { markdownTable } from "markdown-table"
+import { formatCell, formatColumn, formatElapsed, isNumeric } from "./figure.ts"
+import { describe } from "./Machine.ts"
+import type { BenchReport, Section, SuiteResult, Table } from "./Report.ts"
+
+const wide = /[\p{Script=Han}\p{Script=Hiragana}\p{Script=Katakana}\p{Script=Hangul}\p{Emoji_Presentation}]/u
+
+/** About how many columns of a terminal a text takes. */
+const widthOf = (text: string): number =>
+  Array.from(text.replace(/[\p{Mn}\p{Cf}]/gu, "")).reduce(
+    (width, character) => width + (wide.test(character) ? 2 : 1),
+    0,
+  )
+
+/** A table with its figures aligned right. */
+export const tableText = (table: Table): string =>
+  markdownTable(
+    [
+      table.columns.map(formatColumn),
+      ...table.rows.map((row) => table.columns.map((column, index) => formatCell(row[index] ?? null, column))),
+    ].map((row) => row.map((text) => text.replaceAll("|", "\\|"))),
+    { align: isNumeric(table).map((numeric) => numeric ? "r" : "l"), stringLength: widthOf },
+  )
+
+/** Joins the parts that are not empty, with blank lines between them. */
+export const paragraphs = (...parts: ReadonlyArray<string>): string => parts.filter((part) => part !== "").join("\n\n")
+
+const lineWidth = 110
+
+/** Breaks lines between words. A word that is longer than a line stays whole. */
+const wrap = (text: string, indent = ""): string =>
+  text.split(" ").reduce<ReadonlyArray<string>>((lines, word) => {
+    const line = lines.at(-1)
+    return line === undefined || line.length + 1 + word.length > lineWidth
+      ? [...lines, line === undefined ? word : indent + word]
+      : [...lines.slice(0, -1), `${line} ${word}`]
+  }, []).join("\n")
+
+/** Notes as a list. */
+export const notesText = (notes: ReadonlyArray<string> = []): string =>
+  notes.map((note) => wrap(`- ${note}`, "  ")).join("\n")
+
+/** A table under its heading and its explanation, and above its notes. */
+export const sectionText = (section: Section): string =>
+  paragraphs(`### ${section.title}`, wrap(section.measured), tableText(section.table), notesText(section.notes))
+
+/** The results of a suite, or the reason for its failure. */
+export const suiteText = (result: SuiteResult): string => {
+  const head = paragraphs(
+    `## ${result.title} (${result.name}, ${formatElapsed(result.elapsedMs)})`,
+    wrap(result.description),
+  )
+  return result._tag === "Failed"
+    ? paragraphs(head, `Failed: ${result.cause}`)
+    : paragraphs(head, ...result.report.sections.map(sectionText), notesText(result.report.notes))
+}
+
+/** The time and the machine of the run. */
+export const headText = (report: BenchReport): string =>
+  paragraphs(
+    `# Synod bench, ${DateTime.formatIso(report.startedAt)}${report.quick ? " (quick)" : ""}`,
+    describe(report.machine),
+  )

@@ -1,0 +1,100 @@
+/**
+ * Compares protocols: first in simulations, and then, for those that commit there, in real time.
+ *
+ * @module
+ */
+import { Array, Clock, DateTime, Effect, type FileSystem } from "effect"
+import type { Protocol } from "../../protocols/Protocol.ts"
+import { hasLeader } from "./cluster/start.ts"
+import type { Comparison } from "./Comparison.ts"
+import { attempt, notesOn } from "./LeftOut.ts"
+import { type InvalidComparison, type Options, type Plan, plan } from "./plan.ts"
+import { proposersOf } from "./proposers.ts"
+import { type Machines, realTime } from "./realTime.ts"
+import { uniform } from "./regions/Topology.ts"
+import { machine } from "./report/Machine.ts"
+import { conflictsSection } from "./sections/conflicts.ts"
+import { contentionSection } from "./sections/contention.ts"
+import { leaderSection } from "./sections/leader.ts"
+import { realTimeSection } from "./sections/realTime.ts"
+import { regionsSection } from "./sections/regions.ts"
+import { type Counted, summarySection } from "./sections/summary.ts"
+import { survey } from "./survey.ts"
+import { costAt } from "./virtual.ts"
+
+const silent = () => Effect.void
+
+/** Every round trip takes 10 ms, so a latency shows their number. */
+const count = (protocol: Protocol, nodes: number) => {
+  const topology = uniform(nodes, 10)
+  const counts = Effect.forEach(proposersOf(protocol), (proposer) =>
+    Effect.map(
+      costAt({ protocol, topology, leader: 0 }, proposer.place),
+      ({ ms, ...work }): Counted => ({ ...proposer, ...work, roundTrips: ms / 10 }),
+    ))
+  return attempt(protocol, { name: topology.name, nodes }, counts)
+}
+
+const surveyAll = ({ leader: given, onStep = silent, protocols, quick }: Options, { leader, topologies }: Plan) =>
+  Effect.forEach(Array.cartesian(topologies, protocols), ([topology, protocol]) => {
+    const { name, regions } = topology
+    // The machines of a LAN are all alike.
+    const place = given !== undefined && regions.includes(leader) ? regions.indexOf(leader) : undefined
+    const surveyed = survey(protocol, topology, { leader: place, conflicts: quick ? 20 : 200 })
+    return Effect.andThen(
+      onStep(`${protocol.name}, ${name}`),
+      attempt(protocol, { name, nodes: regions.length }, surveyed),
+    )
+  })
+
+const inRealTime = Effect.fnUntraced(
+  function* ({ live, onStep = silent, protocols, quick = false }: Options, nodes: number) {
+    const on = (machines: Machines) =>
+      live === undefined
+        ? Effect.succeed({ measured: [], leftOut: [] })
+        : Effect.andThen(onStep(`real time, ${machines}`), realTime(machines, { ...live, protocols, nodes, quick }))
+    // In memory first: that warms up the code for the live nodes.
+    const [first, second] = [yield* on("in memory"), yield* on("live")]
+    return {
+      measured: { "in memory": first.measured, live: second.measured },
+      leftOut: [...first.leftOut, ...second.leftOut],
+    }
+  },
+)
+
+/** Measures the protocols. One that cannot run or never commits is named in the notes, and the others are shown. */
+export const run: (options: Options) => Effect.Effect<Comparison, InvalidComparison, FileSystem.FileSystem> = Effect
+  .fnUntraced(function* (options) {
+    const planned = yield* plan(options)
+    const { leader, nodes, worldwide } = planned
+    const [startedAt, beganNanos] = [yield* DateTime.now, yield* Clock.monotonicTimeNanos]
+
+    const counts = yield* Effect.forEach(options.protocols, (protocol) => count(protocol, nodes))
+    const counted = Array.getSuccesses(counts).flat()
+    const isCounted = (protocol: Protocol) => counted.some((one) => one.protocol === protocol)
+    const timed = yield* inRealTime({ ...options, protocols: options.protocols.filter(isCounted) }, nodes)
+    const attempts = yield* surveyAll(options, planned)
+    const surveys = Array.getSuccesses(attempts)
+    const regional = surveys.filter(({ topology }) => worldwide.includes(topology))
+
+    const leftOut = [...Array.getFailures(counts), ...timed.leftOut, ...Array.getFailures(attempts)]
+    const hasFailed = (protocol: Protocol) =>
+      leftOut.some((one) => one.protocol === protocol.name && one.hasFailed) ||
+      !(isCounted(protocol) || surveys.some((one) => one.protocol === protocol))
+    return {
+      sections: [
+        summarySection(nodes, counted, timed.measured.live),
+        regionsSection(regional, leader),
+        leaderSection(regional.filter(({ protocol }) => hasLeader(protocol)), leader),
+        conflictsSection(surveys, options.leader !== undefined),
+        contentionSection(surveys),
+        realTimeSection(nodes, timed.measured),
+      ].filter(({ table }) => table.rows.length > 0),
+      notes: notesOn(leftOut),
+      failed: options.protocols.filter(hasFailed).map(({ name }) => name),
+      startedAt,
+      elapsedMs: Math.round(Number((yield* Clock.monotonicTimeNanos) - beganNanos) / 1e6),
+      quick: options.quick ?? false,
+      machine: yield* machine,
+    }
+  })

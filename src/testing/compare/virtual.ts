@@ -1,0 +1,158 @@
+/**
+ * Commits in virtual time, where only messages take time.
+ *
+ * @module
+ */
+import { Clock, Context, Effect, Option } from "effect"
+import type { NodeId } from "../../model/NodeId.ts"
+import { Link, type Links, Network } from "../../network/mod.ts"
+import type { Protocol } from "../../protocols/Protocol.ts"
+import { Storage } from "../../storage/Storage.ts"
+import { Simulation } from "../simulation/mod.ts"
+import { at } from "./at.ts"
+import { type Host, inMemory, membersOf } from "./cluster/machines.ts"
+import { start } from "./cluster/start.ts"
+import { inTime, timingFor } from "./cluster/Timing.ts"
+import { explained } from "./LeftOut.ts"
+import { longestRoundTripMs, roundTripMs, type Topology } from "./regions/Topology.ts"
+import { mean } from "./report/mean.ts"
+
+/** A protocol with one node in each place of a topology. */
+export interface Deployment {
+  readonly protocol: Protocol
+  readonly topology: Topology
+  /** The place of the leader, if the protocol has one. */
+  readonly leader: number
+}
+
+/** The latency of one commit. */
+export interface CommitLatency {
+  /** The place of the node that proposed. */
+  readonly place: number
+  readonly ms: number
+}
+
+/** What all nodes together have done. */
+export interface Work {
+  /** Messages from one node to another. */
+  readonly messages: number
+  readonly syncs: number
+}
+
+/** A simulated group. Its time passes in turns of one heartbeat each. */
+interface Group {
+  /** Proposes a command at each of these places at once. They conflict. Returns when the next turn begins. */
+  readonly turn: (...places: ReadonlyArray<number>) => Effect.Effect<ReadonlyArray<CommitLatency>, unknown>
+  /** The work so far. */
+  readonly work: () => Work
+}
+
+/** Each direction takes exactly half of the round trip, and no message is lost. */
+const linksOf = (topology: Topology): Links => {
+  const members = membersOf(topology.regions.length)
+  return (from: NodeId, to: NodeId) => ({
+    ...Link.perfect,
+    delay: Link.constant(roundTripMs(topology, members.indexOf(from), members.indexOf(to)) / 2),
+  })
+}
+
+const counting = (work: { messages: number; syncs: number }) => ({ id, services }: Host): Host => {
+  const [network, storage] = [Context.get(services, Network), Context.get(services, Storage)]
+  const send: typeof network.send = (envelope) => {
+    if (envelope.from.node !== envelope.to.node) work.messages++
+    network.send(envelope)
+  }
+  const sync = Effect.andThen(Effect.sync(() => work.syncs++), storage.sync)
+  return { id, services: Context.make(Network, { ...network, send }).pipe(Context.add(Storage, { ...storage, sync })) }
+}
+
+const nowMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1e6)
+
+/** Turns begin between two heartbeats, because a heartbeat may repeat a command, and so take a short cut. */
+const startGroup = Effect.fnUntraced(function* ({ leader, protocol, topology }: Deployment) {
+  const nodes = topology.regions.length
+  const timing = timingFor(nodes, longestRoundTripMs(topology))
+  const work = { messages: 0, syncs: 0 }
+  const machines = (yield* inMemory(nodes, linksOf(topology))).map(counting(work))
+  const commits = yield* start(protocol, machines, { leader, timing })
+  yield* Effect.sleep(timing.heartbeatMs * 2.25)
+  let turns = 0
+  const turn = Effect.fnUntraced(function* (...places: ReadonlyArray<number>) {
+    const [subject, beganMs] = [`turn-${++turns}`, yield* nowMs]
+    // In whole microseconds, so that equal latencies compare as equal.
+    const elapsedMs = Effect.map(nowMs, (ms) => Math.round((ms - beganMs) * 1e3) / 1e3)
+    const timed = (place: number) =>
+      Effect.map(Effect.andThen(at(commits, place)(`from ${place}`, subject), elapsedMs), (ms) => ({ place, ms }))
+    const problem = places.length > 1
+      ? "of two commands at once, one was never committed"
+      : "a command was never committed"
+    const latencies = yield* inTime(Effect.forEach(places, timed, { concurrency: "unbounded" }), timing, problem)
+    yield* Effect.sleep(timing.heartbeatMs - (yield* elapsedMs) % timing.heartbeatMs)
+    return latencies
+  })
+  return { turn, work: () => ({ ...work }) } satisfies Group
+})
+
+const simulate = <A>(
+  deployment: Deployment,
+  seed: number,
+  measure: (group: Group) => Effect.Effect<A, unknown>,
+): Effect.Effect<A, unknown> =>
+  explained(Effect.flatMap(startGroup(deployment), measure)).pipe(
+    (program) => Simulation.run(program, { seed, maxStepsAtOneTime: 200_000 }),
+    Effect.catchTag("Stalled", () => Effect.fail(new Error("its nodes go on without end while no time passes"))),
+    (run) => inTime(run, { limitMs: 120_000 }, "its simulation did not end within two minutes"),
+    Effect.map(({ value }) => Option.getOrThrow(value)),
+  )
+
+/** Each node in turn commits one command while the others are idle. Returns the milliseconds by place. */
+export const alone = (deployment: Deployment): Effect.Effect<ReadonlyArray<number>, unknown> =>
+  simulate(
+    deployment,
+    1,
+    ({ turn }) =>
+      Effect.forEach(deployment.topology.regions, (_, place) => Effect.map(turn(place), (all) => at(all, 0).ms)),
+  )
+
+/** Every pair of nodes in turn proposes at the same moment. All of that happens once per seed. */
+export const contended = (
+  deployment: Deployment,
+  seeds: number,
+): Effect.Effect<ReadonlyArray<ReadonlyArray<CommitLatency>>, unknown> => {
+  const places = deployment.topology.regions.map((_, place) => place)
+  const pairs = places.flatMap((one) => places.slice(one + 1).map((other) => [one, other]))
+  const duels = (seed: number) =>
+    simulate(deployment, seed, ({ turn }) => Effect.forEach(pairs, (pair) => turn(...pair)))
+  return Effect.map(Effect.forEach(Array.from({ length: seeds }, (_, seed) => seed), duels), (all) => all.flat())
+}
+
+/** The mean latency and work of a commit. */
+export interface Cost extends Work {
+  readonly ms: number
+}
+
+const costed = 4
+
+/** The cost of a commit at one place. The work of idle nodes in the same time is subtracted. */
+export const costAt = (deployment: Deployment, place: number): Effect.Effect<Cost, unknown> =>
+  simulate(
+    deployment,
+    1,
+    Effect.fnUntraced(function* ({ turn, work }) {
+      const phase = Effect.fnUntraced(function* (...places: ReadonlyArray<number>) {
+        const before = work()
+        const latencies = (yield* Effect.replicateEffect(turn(...places), costed)).flat()
+        const { messages, syncs } = work()
+        return { latencies, messages: messages - before.messages, syncs: syncs - before.syncs }
+      })
+      const idle = yield* phase()
+      // A commit may finish the work of the one before it, so the first one is not typical.
+      yield* turn(place)
+      const busy = yield* phase(place)
+      return {
+        ms: mean(busy.latencies.map(({ ms }) => ms)),
+        messages: (busy.messages - idle.messages) / costed,
+        syncs: (busy.syncs - idle.syncs) / costed,
+      }
+    }),
+  )

@@ -1,0 +1,56 @@
+/** `synod compare` within this process. */
+import process from "node:process"
+import { expect, it } from "@effect/vitest"
+import { Effect, FileSystem, Schema } from "effect"
+import { TestConsole } from "effect/testing"
+import { run } from "../../src/cli/command.ts"
+import { Extensions } from "../../src/cli/Extensions.ts"
+import type { Protocol } from "../../src/protocols/Protocol.ts"
+import { raft } from "../../src/protocols/raft/mod.ts"
+import { BenchReportJson } from "../../src/testing/compare/report/Report.ts"
+import { platform } from "./inProcess.ts"
+
+/** Runs the command of a program with these protocols, in a new directory. */
+const compare = Effect.fnUntraced(
+  function* (protocols: ReadonlyArray<Protocol>, ...flags: ReadonlyArray<string>) {
+    const files = yield* FileSystem.FileSystem
+    const directory = yield* files.makeTempDirectoryScoped()
+    const before = process.exitCode
+    yield* Effect.addFinalizer(() => Effect.sync(() => process.exitCode = before))
+    yield* files.writeFileString(`${directory}/rtt.csv`, ";dublin;ohio\nohio;80 ms\nmumbai;120,5;200")
+    yield* Effect.provideService(
+      run(["compare", "--simulated", "--quick", "--regions", `${directory}/rtt.csv`, "-o", directory, ...flags]),
+      Extensions,
+      { services: [], subjects: [], protocols },
+    )
+    return {
+      code: process.exitCode,
+      out: (yield* TestConsole.logLines).join("\n"),
+      json: yield* files.readFileString(`${directory}/compare.json`),
+      page: yield* files.readFileString(`${directory}/compare.html`),
+    }
+  },
+  Effect.scoped,
+  Effect.provide(platform),
+)
+
+it.effect("shows the program's own protocols beside Paxos and Multi-Paxos, and writes the page", () =>
+  Effect.gen(function* () {
+    const { code, out, page } = yield* compare([{ ...raft, name: "mine" }], "--leader", "ohio")
+    expect(code).toBe(0)
+    expect(out).toMatch(/^\| regions +\| proposing in \| paxos \(ms\) \| multi-paxos \(ms\) \| mine \(ms\) \|$/m)
+    expect(out).toMatch(/^\| 3 regions \| mumbai +\| +241\.0 \| +280\.0 \| +280\.0 \|$/m)
+    expect(page).toContain("<svg")
+  }))
+
+it.effect("prints the JSON that it writes, and exits with 1 if a protocol that it was given ran nowhere", () =>
+  Effect.gen(function* () {
+    const own = [{ ...raft, name: "large", sizes: { least: 7, most: 7 } }, { ...raft, name: "other" }]
+    const { code, json, out } = yield* compare(own, "--json", "--protocol", "large", "--protocol", "paxos")
+    expect(code).toBe(1)
+    expect(out).toBe(json)
+    expect(json).not.toContain('"other"')
+    expect(Schema.decodeSync(BenchReportJson)(json).suites).toMatchObject([
+      { report: { notes: [expect.stringContaining("large works with exactly 7 members, not with 3")] } },
+    ])
+  }))

@@ -1,0 +1,135 @@
+import { Buffer } from "node:buffer"
+import { describe, expect, it } from "@effect/vitest"
+import { Effect, Random } from "effect"
+import { readRegions } from "../../../src/testing/compare/regions/read.ts"
+
+const read = (file: string | Uint8Array) => readRegions(typeof file === "string" ? Buffer.from(file) : file, "rtt.csv")
+
+const problemsOf = (file: string | Uint8Array) => Effect.map(Effect.flip(read(file)), ({ problems }) => problems)
+
+const expected = {
+  regions: ["Dublin", "Ohio", "São Paulo"],
+  roundTripMs: [[0, 80.5, 120], [80.5, 0, 200], [120, 200, 0]],
+}
+
+describe("a table of round trips", () => {
+  it.effect.each(Object.entries({
+    "both directions, as their mean": ",Dublin,Ohio,São Paulo\nDublin,0,80,120\nOhio,81,0,200\nSão Paulo,120,200,0",
+    "a triangle without its empty row and column": ";Dublin;Ohio\nOhio;80,5\nSão Paulo;120;200",
+    "the other triangle without them": "\tOhio\tSão Paulo\nDublin\t80.5\t120\nOhio\t\t200",
+    "no corner": "Dublin,Ohio,São Paulo\nDublin,0,80.5,120\nOhio,,0,200\nSão Paulo,,,0",
+    "rows in another order, case and spacing": ",Dublin,Ohio,São Paulo\nsa\u0303o paulo ,120,200\nOHIO,80.5\nDublin",
+    "round trips within a region": ",Dublin,Ohio,São Paulo\nDublin,2,80.5,120\nOhio,,3.1,200\nSão Paulo,,,1",
+    "units in the header, and a remark below":
+      ",Ohio (ms),São Paulo (ms)\nDublin,80.500,120\nOhio,,200\n\nSource: ping",
+    "Windows-1252": Buffer.from(";Dublin;Ohio\r\nOhio;80,5\r\nSão Paulo;120;200", "latin1"),
+  }))("may have %s", ([, file]) => Effect.map(read(file), (topology) => expect(topology).toMatchObject(expected)))
+
+  it.effect.each([
+    [
+      ',a,b\na,0,"1,234"',
+      'row 2, column C (a to b): "1,234" may mean 1234 ms or a thousandth of that. Write 1234 or 1,2340',
+    ],
+    [";a;b\na;0;1.234", 'row 2, column C (a to b): "1.234" may mean 1234 ms'],
+    [",a,b\n\na,0,-80", 'row 3, column C (a to b): "-80" is negative'],
+    [",a,b\na,0,0.08 s", 'row 2, column C (a to b): "0.08 s" is not a number'],
+    [",a,b\na,0,80000", 'row 2, column C (a to b): "80000" is over 10 seconds'],
+    [",a,b\na,0,80\nb,0,0", "row 3, column B (b to a): a round trip cannot take 0 ms"],
+    [",a,b\na,0,80\nb,800,0", "row 2, column C (a to b) says 80 ms, but row 3, column B (b to a) says 800 ms"],
+    [",a,b\na,90,80", "row 2, column B (a to a): 90 ms is longer than the way to another region"],
+    [",a,b,c\na,0,80,n/a\nb,,0,9", "row 2, column D: the round trip between a and c is missing"],
+    [",a,b,A\na,0,80,1", 'row 1, column D: "A" is named twice, first in row 1, column B'],
+    [",a,b\na,0,80\nb,80,0\nb,81,0", 'row 4, column A: "b" is named twice'],
+    [
+      ",a,b\na,0,80,5\nb,,0",
+      'row 2, column D: "5" stands under no region. Remove it, or put a decimal comma in quotes',
+    ],
+    [",a,b\na,0,80\nb,80,0\nMean,40,40", 'row 4, column A: "Mean" has a row but no column'],
+    [",a,b\na,0,80\n,80,0", "row 3 names no region"],
+    ["Round trips in µs\n,a,b\na,0,800", 'row 1, column A: "Round trips in µs" names another unit'],
+    [',a,b\n"a,0,80', "row 2 has a quote that is never closed"],
+    [",a\na,0", "from 2 to 15 of them, not 1"],
+    ["0,80\n80,0", "Name the regions in the first row"],
+    ["", "it has no table of round trips"],
+    ["PK\u0003\u0004\u0000\u0000", "Save the sheet as CSV"],
+  ])(
+    "is refused: %j",
+    ([file = "", problem = ""]) =>
+      Effect.map(problemsOf(file), (problems) => expect(problems).toEqual([expect.stringContaining(problem)])),
+  )
+})
+
+const pick = <A>(...choices: ReadonlyArray<A>) => Effect.orDie(Random.choice(choices))
+
+const names = ["us-east-1", "São Paulo", "東京", "Washington, DC", 'the "edge"', "a;b", "<b>&", "7", "x", "=A1", "`id`"]
+
+/** A random topology, and the cells of one way to write it. */
+const drawTable = Effect.gen(function* () {
+  const regions = (yield* Random.shuffle(names)).slice(0, yield* Random.nextIntBetween(2, 7))
+  const drawn = yield* Effect.replicateEffect(Random.nextIntBetween(1, 40_000), 49)
+  const msOf = (from: number, to: number) =>
+    from === to ? 0 : Number(drawn[7 * Math.min(from, to) + Math.max(from, to)]) / 100
+  const roundTripMs = regions.map((_, from) => regions.map((_, to) => msOf(from, to)))
+  const [side, mark, unit] = [yield* pick(-1, 0, 1), yield* pick(".", ","), yield* pick("", "ms", " ms", "\u00A0ms")]
+  const [blank, diagonal] = [yield* pick("", "-", "n/a"), yield* pick("", "0", "–")]
+  const cellOf = (from: number, to: number) =>
+    from === to ? diagonal : Math.sign(from - to) === side ? blank : `${msOf(from, to)}`.replace(".", mark) + unit
+  const header = [yield* pick("", "from / to"), ...regions]
+  const rows = regions.map((region, from) => [region, ...regions.map((_, to) => cellOf(from, to))])
+  return { regions, roundTripMs, header, rows }
+})
+
+/** Saves cells as some spreadsheet would. Returns the bytes, and how far the table has moved. */
+const save = Effect.fnUntraced(function* (table: ReadonlyArray<ReadonlyArray<string>>) {
+  const title = yield* pick<Array<Array<string>>>([], [["Round trips; ms, median"], []], [["Measured", "2026"]])
+  const margin = yield* pick<Array<string>>([], [""])
+  const [delimiter, end, quotesAll] = [
+    yield* pick(",", ";", "\t"),
+    yield* pick("\n", "\r\n", "\r"),
+    yield* pick(true, false),
+  ]
+  const quoted = (cell: string) =>
+    quotesAll || cell.includes(delimiter) || cell.includes('"') ? `"${cell.replaceAll('"', '""')}"` : cell
+  const text = [...title, ...table].map((row) => [...margin, ...row].map(quoted).join(delimiter) + end).join("")
+  const utf16 = () => Buffer.from(`\uFEFF${text}`, "utf16le")
+  const bytes = yield* pick(Buffer.from(text), Buffer.from(`\uFEFF${text}`), utf16(), utf16().swap16())
+  return { bytes, down: title.length, right: margin.length }
+})
+
+const forSeeds = <E>(property: (seed: string) => Effect.Effect<void, E>) =>
+  Effect.forEach(
+    Array.from({ length: 200 }, (_, seed) => `seed ${seed}`),
+    (seed) => property(seed).pipe(Random.withSeed(seed), Effect.mapError((cause) => new Error(seed, { cause }))),
+  )
+
+describe("any table, however it is saved", () => {
+  it.effect("gives its regions and round trips", () =>
+    forSeeds(Effect.fnUntraced(function* (seed) {
+      const { header, regions, roundTripMs, rows } = yield* drawTable
+      const { bytes } = yield* save([header, ...rows])
+      expect(yield* read(bytes), seed).toMatchObject({ regions, roundTripMs })
+    })))
+
+  it.effect("is refused for one bad cell, with its row and column", () =>
+    forSeeds(Effect.fnUntraced(function* (seed) {
+      const { header, regions, rows } = yield* drawTable
+      const from = yield* Random.nextIntBetween(0, regions.length - 1)
+      const to = (from + 1) % regions.length
+      const bad = yield* pick("-3", "8O", "1,2,3", "0", "12 34", "#REF!", "80-90")
+      const { bytes, down, right } = yield* save([
+        header,
+        ...rows.map((row, at) => at === from ? row.with(to + 1, bad) : row),
+      ])
+      const place = `row ${down + from + 2}, column ${"BCDEFGHIJ"[right + to]}`
+      expect(yield* problemsOf(bytes), seed).toEqual([expect.stringContaining(place)])
+    })))
+
+  it.effect("is refused for a missing pair, with both its regions", () =>
+    forSeeds(Effect.fnUntraced(function* (seed) {
+      const { header, regions: [one, other], rows } = yield* drawTable
+      const { bytes } = yield* save([header, ...rows.map((row, at) => at < 2 ? row.with(2 - at, "") : row)])
+      expect(yield* problemsOf(bytes), seed).toEqual([
+        expect.stringContaining(`between ${one} and ${other} is missing`),
+      ])
+    })))
+})
