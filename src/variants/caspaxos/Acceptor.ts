@@ -16,8 +16,10 @@ export const Acceptor = Role.make("Acceptor", {
   on: {
     // Return a conflict, or persist the ballot as a promise and confirm with the accepted state.
     *Prepare(state, { ballot }) {
+      // A proposer asks once per ballot, so this is a copy that the network has made.
+      if (Ballot.equals(ballot, state.promised)) return state
       if (Ballot.isLessThan(ballot, state.promised)) {
-        yield* reply(Conflict({ ballot, promised: state.promised }))
+        yield* reply(Conflict({ ballot, round: state.promised.round }))
         return state
       }
       yield* reply(Promise({ ballot, accepted: state.accepted }))
@@ -28,7 +30,7 @@ export const Acceptor = Role.make("Acceptor", {
     *Accept(state, { proposal }) {
       const { ballot } = proposal
       if (Ballot.isLessThan(ballot, state.promised)) {
-        yield* reply(Conflict({ ballot, promised: state.promised }))
+        yield* reply(Conflict({ ballot, round: state.promised.round }))
         return state
       }
       yield* reply(Accepted({ ballot }))

@@ -72,7 +72,7 @@ export const makeProposer = (
     const state = { ...old, batch: Batch.make(old.waiting), waiting: [] }
     if (old.waiting.length > 0) return yield* prepare(state, self)
     yield* cancelTimer("Retry")
-    return yield* become(state, Idle({}))
+    return yield* become({ ...state, outbid: 0 }, Idle({}))
   }
 
   /**
@@ -100,10 +100,10 @@ export const makeProposer = (
       Accepted: Role.ignore,
 
       // Try again soon, with a ballot above the conflict. Until then, the other acceptors may still make a quorum.
-      *Conflict(state, { ballot, promised }) {
+      *Conflict(state, { ballot, round }) {
         if (!isCurrent(ballot, state)) return state
         yield* setTimer("Retry", between(0, pauseMs(state)))
-        return { ...state, outbid: Math.max(state.outbid, promised.round) }
+        return { ...state, outbid: Math.max(state.outbid, round) }
       },
     },
     onTimer: {

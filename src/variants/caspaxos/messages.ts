@@ -33,5 +33,5 @@ export const Accept = Message.make("Accept", { proposal: Proposal })
 /** An acceptor confirms an `Accept`. */
 export const Accepted = Message.make("Accepted", { ballot: Ballot.Ballot })
 
-/** An acceptor rejects a ballot, and reports the higher one that it has seen. */
-export const Conflict = Message.make("Conflict", { ballot: Ballot.Ballot, promised: Ballot.Ballot })
+/** An acceptor rejects a ballot, and reports the round of the higher one that it has seen. */
+export const Conflict = Message.make("Conflict", { ballot: Ballot.Ballot, round: Schema.Natural })
