@@ -11,7 +11,7 @@
 import { Effect, Schema } from "effect"
 import { broadcast, Message, reply, Role } from "@synod/synod/role"
 import { Model, Property } from "@synod/synod/testing"
-import { explore, say } from "./tell.ts"
+import { explore, main, say } from "./tell.ts"
 
 interface Write {
   readonly _tag: "Write"
@@ -77,16 +77,23 @@ export const acknowledged = (name: string, after: number, lost: number): Model.M
     ],
   })
 
+export const afterOne = acknowledged("Acknowledged after one of three, and one replica is lost", 1, 1)
+export const afterTwo = acknowledged("Acknowledged after two of three, and one replica is lost", 2, 1)
+export const bothLost = acknowledged("Acknowledged after two of three, and two replicas are lost", 2, 2)
+
 if (import.meta.main) {
-  await Effect.runPromise(Effect.all([
-    say(
-      "One coordinator, three replicas; the network may lose messages. Acknowledge as soon as one replica has the write:",
-    ),
-    explore(acknowledged("Acknowledged after one of three, and one replica is lost", 1, 1)),
-    say("Acknowledge as soon as two have it:"),
-    explore(acknowledged("Acknowledged after two of three, and one replica is lost", 2, 1)),
-    say("Acknowledge as soon as two have it, and then lose both:"),
-    explore(acknowledged("Acknowledged after two of three, and two replicas are lost", 2, 2)),
-    say("This is safe, not live: nobody repeats a lost message here, so some writes are never acknowledged."),
-  ]))
+  await main(
+    [afterOne, afterTwo, bothLost],
+    Effect.all([
+      say(
+        "One coordinator, three replicas; the network may lose messages. Acknowledge as soon as one replica has the write:",
+      ),
+      explore(afterOne),
+      say("Acknowledge as soon as two have it:"),
+      explore(afterTwo),
+      say("Acknowledge as soon as two have it, and then lose both:"),
+      explore(bothLost),
+      say("This is safe, not live: nobody repeats a lost message here, so some writes are never acknowledged."),
+    ]),
+  )
 }

@@ -14,7 +14,7 @@ import { Consensus, Paxos } from "@synod/synod/protocols"
 import { NodeId } from "@synod/synod/role"
 import { Link } from "@synod/synod/serve"
 import { Cluster, Explore, Model, Property, Simulation } from "@synod/synod/testing"
-import { inBrief, say, show } from "./tell.ts"
+import { inBrief, main, say, show } from "./tell.ts"
 
 const Proposer = Paxos.makeProposer({ phase1: 2, phase2: 2 }, Paxos.patience)
 const proposers = ["p1", "p2"]
@@ -102,14 +102,14 @@ const races = Effect.fnUntraced(function* (backoff: number) {
   )
 })
 
-if (import.meta.main) {
-  await Effect.runPromise(adversary)
-  await Effect.runPromise(say(
+const story = Effect.all([
+  adversary,
+  say(
     `Now without an adversary: ${worlds} worlds (seeds 1 to ${worlds}), each link with a constant delay of 1 to 20 ms. Three`,
     "nodes propose. A node whose ballot is refused tries again",
-  ))
-  await Effect.runPromise(Effect.forEach([0, 5, 20], races))
-  await Effect.runPromise(
-    say("", "Random back-off does not rule out an endless run. The longer you wait, the less likely it is."),
-  )
-}
+  ),
+  Effect.forEach([0, 5, 20], races),
+  say("", "Random back-off does not rule out an endless run. The longer you wait, the less likely it is."),
+])
+
+if (import.meta.main) await main([3, 2, 1].map(duel), story)

@@ -15,7 +15,7 @@
 import { Effect, Schema } from "effect"
 import { Address, Message, NodeId, reply, Role, send } from "@synod/synod/role"
 import { Model, Property } from "@synod/synod/testing"
-import { explore, say } from "./tell.ts"
+import { explore, main, say } from "./tell.ts"
 
 interface Put {
   readonly _tag: "Put"
@@ -100,14 +100,17 @@ export const endless: typeof indecision = {
 }
 
 if (import.meta.main) {
-  await Effect.runPromise(Effect.all([
-    say("Two processes and two registers. Is the protocol safe if either process may crash?"),
-    explore(indecision),
-    say("It is. Does it end?"),
-    explore(endless),
-    say(
-      "Chor, Israeli and Li toss a coin to adopt the other's preference or keep their own. The adversary cannot foresee the",
-      "coins, so the cycle lasts only as long as they fall badly, and the protocol ends with probability 1.",
-    ),
-  ]))
+  await main(
+    [indecision, endless],
+    Effect.all([
+      say("Two processes and two registers. Is the protocol safe if either process may crash?"),
+      explore(indecision),
+      say("It is. Does it end?"),
+      explore(endless),
+      say(
+        "Chor, Israeli and Li toss a coin to adopt the other's preference or keep their own. The adversary cannot foresee the",
+        "coins, so the cycle lasts only as long as they fall badly, and the protocol ends with probability 1.",
+      ),
+    ]),
+  )
 }

@@ -11,7 +11,7 @@
 import { Effect } from "effect"
 import { Paxos } from "@synod/synod/protocols"
 import { type Model, PaxosWorlds } from "@synod/synod/testing"
-import { explore, say } from "./tell.ts"
+import { explore, main, say } from "./tell.ts"
 
 const faults: Model.Faults = { restarts: { times: 1, nodes: ["a1", "a2", "a3"] } }
 
@@ -25,13 +25,16 @@ export const forgets = PaxosWorlds.duel("An acceptor comes back with an empty di
 })
 
 if (import.meta.main) {
-  await Effect.runPromise(Effect.all([
-    say("Paxos with two proposers and three acceptors. Any acceptor may crash once, at any moment, and restart:"),
-    explore(remembers),
-    say("Now with one line changed: the acceptor's state is not durable."),
-    explore(forgets),
-    say(
-      "So an acceptor that lost its disk must not vote, until all others have told it what it may have promised.",
-    ),
-  ]))
+  await main(
+    [remembers, forgets],
+    Effect.all([
+      say("Paxos with two proposers and three acceptors. Any acceptor may crash once, at any moment, and restart:"),
+      explore(remembers),
+      say("Now with one line changed: the acceptor's state is not durable."),
+      explore(forgets),
+      say(
+        "So an acceptor that lost its disk must not vote, until all others have told it what it may have promised.",
+      ),
+    ]),
+  )
 }

@@ -13,7 +13,7 @@
 import { Effect } from "effect"
 import { Paxos } from "@synod/synod/protocols"
 import { type Counterexample, type Model, PaxosWorlds, Property } from "@synod/synod/testing"
-import { explore, inBrief, say } from "./tell.ts"
+import { explore, inBrief, main, say } from "./tell.ts"
 
 /** p1 wants x, p2 wants y; p1 may fail for good at any moment, in the middle of a step too. */
 const world: PaxosWorlds.World = { faults: { stops: { times: 1, nodes: ["p1"] } } }
@@ -87,17 +87,20 @@ export const unsafe = PaxosWorlds.duel("A new leader that asks and ignores the a
 const refuted = (run: Counterexample): string => `"${run.property}"? No:\n\n${inBrief(run)}\n`
 
 if (import.meta.main) {
-  await Effect.runPromise(Effect.all([
-    say(
-      "Paxos with three acceptors. p1 leads and wants x, but fails while it sends its accepts. Then p2 wants y.",
-      "Is it true that",
-    ),
-    explore(carriedOn, refuted),
-    explore(gone, refuted),
-    explore(missed, refuted),
-    say("p2 cannot know whether x was chosen, and cannot distinguish the last two runs. It does not need to:"),
-    explore(safe),
-    say("But it must use the answers:"),
-    explore(unsafe, (run) => `${run.model}: "${run.property}" is violated\n\n${inBrief(run)}\n`),
-  ]))
+  await main(
+    [carriedOn, gone, missed, safe, unsafe],
+    Effect.all([
+      say(
+        "Paxos with three acceptors. p1 leads and wants x, but fails while it sends its accepts. Then p2 wants y.",
+        "Is it true that",
+      ),
+      explore(carriedOn, refuted),
+      explore(gone, refuted),
+      explore(missed, refuted),
+      say("p2 cannot know whether x was chosen, and cannot distinguish the last two runs. It does not need to:"),
+      explore(safe),
+      say("But it must use the answers:"),
+      explore(unsafe, (run) => `${run.model}: "${run.property}" is violated\n\n${inBrief(run)}\n`),
+    ]),
+  )
 }

@@ -13,7 +13,7 @@
 import { Effect, Schema } from "effect"
 import { broadcast, Message, randomInt, reply, Role } from "@synod/synod/role"
 import { Model, Property } from "@synod/synod/testing"
-import { explore, say } from "./tell.ts"
+import { explore, main, say } from "./tell.ts"
 
 interface Read {
   readonly _tag: "Read"
@@ -104,18 +104,21 @@ export const voting = register("Three replicas, one lies; two equal answers are 
 })
 
 if (import.meta.main) {
-  await Effect.runPromise(Effect.all([
-    say("k + 1 = 2 replicas with silent faults:"),
-    explore(silent),
-    say("The same two, and one may lie:"),
-    explore(believing),
-    say("If the reader needs both answers to be equal, it is never wrong, but the liar can keep it waiting:"),
-    explore(doubting),
-    say("2k + 1 = 3 voters:"),
-    explore(voting),
-    say(
-      "This is about reading a value that all honest replicas hold already. To agree on one among themselves, despite a",
-      "liar, they need a fourth replica: 3k + 1.",
-    ),
-  ]))
+  await main(
+    [silent, believing, doubting, voting],
+    Effect.all([
+      say("k + 1 = 2 replicas with silent faults:"),
+      explore(silent),
+      say("The same two, and one may lie:"),
+      explore(believing),
+      say("If the reader needs both answers to be equal, it is never wrong, but the liar can keep it waiting:"),
+      explore(doubting),
+      say("2k + 1 = 3 voters:"),
+      explore(voting),
+      say(
+        "This is about reading a value that all honest replicas hold already. To agree on one among themselves, despite a",
+        "liar, they need a fourth replica: 3k + 1.",
+      ),
+    ]),
+  )
 }

@@ -12,7 +12,7 @@
 import { Effect, Schema } from "effect"
 import { Address, broadcast, broadcastToPeers, Message, NodeId, reply, Role, send, setTimer } from "@synod/synod/role"
 import { Model, Property } from "@synod/synod/testing"
-import { explore, say } from "./tell.ts"
+import { explore, main, say } from "./tell.ts"
 
 interface Lock {
   readonly _tag: "Lock"
@@ -122,17 +122,20 @@ export const majority = locks("The lock from two servers of three, and one may c
 })
 
 if (import.meta.main) {
-  await Effect.runPromise(Effect.all([
-    say("Ada and Grace want a lock. The network may fail, but no server does."),
-    explore(failover),
-    say(
-      "Now a client needs the votes of a majority, and no server votes twice. One server may crash for good, and the",
-      "network is as bad as before:",
-    ),
-    explore(majority),
-    say(
-      "The price: a client that is cut off from the majority gets no lock, although the servers work. And two clients may",
-      "get one vote each and wait for ever. Paxos has ballots because votes can split.",
-    ),
-  ]))
+  await main(
+    [failover, majority],
+    Effect.all([
+      say("Ada and Grace want a lock. The network may fail, but no server does."),
+      explore(failover),
+      say(
+        "Now a client needs the votes of a majority, and no server votes twice. One server may crash for good, and the",
+        "network is as bad as before:",
+      ),
+      explore(majority),
+      say(
+        "The price: a client that is cut off from the majority gets no lock, although the servers work. And two clients may",
+        "get one vote each and wait for ever. Paxos has ballots because votes can split.",
+      ),
+    ]),
+  )
 }

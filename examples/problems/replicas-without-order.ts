@@ -11,7 +11,7 @@
 import { Effect, Schema } from "effect"
 import { broadcast, Message, Role } from "@synod/synod/role"
 import { Model, Property } from "@synod/synod/testing"
-import { explore, say } from "./tell.ts"
+import { explore, main, say } from "./tell.ts"
 
 interface Write {
   readonly _tag: "Write"
@@ -117,11 +117,14 @@ export const ordered = Model.make<unknown>({
 })
 
 if (import.meta.main) {
-  await Effect.runPromise(Effect.all([
-    say("Ada and Grace want the same seat. The last write wins, but which one is last?"),
-    explore(unordered),
-    say("The same two writes, in one order for both replicas:"),
-    explore(ordered),
-    say("But now the sequencer must not fail. Consensus gives an order that survives any one node."),
-  ]))
+  await main(
+    [unordered, ordered],
+    Effect.all([
+      say("Ada and Grace want the same seat. The last write wins, but which one is last?"),
+      explore(unordered),
+      say("The same two writes, in one order for both replicas:"),
+      explore(ordered),
+      say("But now the sequencer must not fail. Consensus gives an order that survives any one node."),
+    ]),
+  )
 }

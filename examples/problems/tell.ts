@@ -1,9 +1,11 @@
 /**
- * Prints the explorer's findings: the verdict, and the shortest run that violates a property.
+ * Prints the explorer's findings: the verdict, and the shortest run that violates a property. Or serves the models, to
+ * step through them in a browser.
  *
  * @module
  */
 import process from "node:process"
+import { parseArgs } from "node:util"
 import { Console, Effect, Schema } from "effect"
 import {
   type Counterexample,
@@ -13,6 +15,7 @@ import {
   type InvalidModel,
   type Model,
   offerPicture,
+  Stepper,
   Transcript,
 } from "@synod/synod/testing"
 
@@ -74,3 +77,17 @@ export const explore = <H>(model: Model.Model<H>, format = Transcript.format): E
     const properties = model.properties.map(({ _tag, name }) => `  ${_tag.toLowerCase()}: ${name}`)
     return say(`${model.name}: ${proved}, ${fullStates.toLocaleString("en")} states explored to the end`, ...properties)
   })
+
+/** Tells the story. With `--serve`, and perhaps `--port PORT`, it lets the reader step through the models instead. */
+export const main = <E>(
+  models: ReadonlyArray<Stepper.AnyModel>,
+  story: Effect.Effect<unknown, E>,
+): Promise<unknown> => {
+  const options = { serve: { type: "boolean" }, port: { type: "string" }, pictures: { type: "string" } } as const
+  const { port, serve } = parseArgs({ options }).values
+  if (serve !== true) return Effect.runPromise(story)
+  return Stepper.serve(models, port === undefined ? {} : { port: Number(port) }).pipe(
+    Effect.catch(({ message }) => Effect.map(Console.error(message), () => process.exitCode = 1)),
+    Effect.runPromise,
+  )
+}

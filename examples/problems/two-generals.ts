@@ -12,7 +12,7 @@
 import { Console, Effect, Schema } from "effect"
 import { broadcastToPeers, Message, Role } from "@synod/synod/role"
 import { type Counterexample, Explore, Model, Property } from "@synod/synod/testing"
-import { say, show } from "./tell.ts"
+import { main, say, show } from "./tell.ts"
 
 interface Messenger {
   readonly _tag: "Messenger"
@@ -106,4 +106,6 @@ const story = Effect.gen(function* () {
   if (run !== undefined) yield* show(run)
 })
 
-if (import.meta.main) await Effect.runPromise(story)
+if (import.meta.main) {
+  await main([3, 2, 1].flatMap((last) => rules(last).toReversed().map((rule) => generals(last, rule))), story)
+}

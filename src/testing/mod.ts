@@ -46,6 +46,7 @@ export {
   Transcript,
 } from "./explore/mod.ts"
 export { offer as offerPicture, printReport } from "./pictures/mod.ts"
+export { Stepper } from "./stepper/mod.ts"
 export {
   CommitWorlds,
   FailureDetectorWorlds,

@@ -70,6 +70,7 @@ export const rooms: ReadonlyArray<Room> = [
   room("status line", [], { files: /^src\/testing\/explore\/terminal\.ts$/ }),
   room("testing/explore", ["status line", "trace", "role", "model"], { pure: true }),
   room("testing/pictures", ["testing/explore", "trace"]),
+  room("testing/stepper", ["testing/explore", "trace", "network", "encodings"]),
   room("testing/worlds", [
     ...tools("explore", "checking"),
     "protocols",
@@ -102,6 +103,7 @@ export const rooms: ReadonlyArray<Room> = [
   room("testing", [
     "testing/compare",
     ...tools("checking", "faults", "explore", "pictures", "worlds", "simulation", "conformance", "cluster", "campaign"),
+    "testing/stepper",
     "trace",
     "network",
   ]),

@@ -5,6 +5,7 @@ import { fromEntries, html, type Trace } from "../../src/trace/mod.ts"
 import { type Picture, pictureOf } from "../../src/trace/page/picture.ts"
 import { lastUpTo } from "../../src/trace/page/state.ts"
 import { layoutOf, type View, xOfStep } from "../../src/trace/page/view.ts"
+import { testStepper } from "../testing/stepper/page.ts"
 import { type Opened, useBrowser } from "./browser.ts"
 import { badDay } from "./days.ts"
 
@@ -293,3 +294,5 @@ describe("the page of a trace", () => {
     expect(errors).toEqual([])
   })
 })
+
+testStepper(open)

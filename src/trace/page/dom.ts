@@ -26,6 +26,7 @@ export interface Box {
   value: string
   max: string
   hidden: boolean
+  disabled: boolean
   readonly clientWidth: number
   readonly clientHeight: number
   readonly style: { setProperty(name: string, value: string): void }
@@ -36,6 +37,7 @@ export interface Box {
   addEventListener(type: string, listener: (input: Input) => void, options?: { readonly passive: boolean }): void
   getBoundingClientRect(): { readonly left: number; readonly top: number }
   setPointerCapture(id: number): void
+  focus(options: { readonly preventScroll: boolean }): void
 }
 
 /** A canvas context. Lengths are in CSS pixels. */
@@ -78,6 +80,7 @@ export interface Canvas extends Box {
 
 /** The document. */
 export interface Page {
+  title: string
   readonly documentElement: Box
   getElementById(id: string): Box | null
   createElement(tag: "canvas"): Canvas
@@ -88,8 +91,12 @@ export interface Page {
 /** The window. */
 export interface Frame {
   readonly devicePixelRatio: number
-  readonly location: { readonly hash: string }
-  readonly history: { replaceState(data: null, title: string, url: string): void }
+  readonly location: { readonly hash: string; readonly href: string }
+  readonly history: {
+    replaceState(data: null, title: string, url: string): void
+    pushState(data: null, title: string, url: string): void
+  }
+  readonly navigator: { readonly clipboard: { writeText(text: string): PromiseLike<void> } }
   setTimeout(callback: () => void, ms: number): number
   clearTimeout(timer: number): void
   requestAnimationFrame(callback: () => void): void

@@ -184,16 +184,17 @@ export const pictureOf = (trace: Trace): Picture => {
   const sorted = [...tracks].sort(([, a], [, b]) =>
     trace.nodes.indexOf(a.node) - trace.nodes.indexOf(b.node) || roles.indexOf(a.role) - roles.indexOf(b.role)
   )
+  const isDrawn = ({ to }: Arrow) => tracks.has(to)
   return {
     trace,
     steps,
-    arrows: arrows.filter(({ to }) => tracks.has(to)),
+    arrows: arrows.filter(isDrawn),
     tracks: new Map(sorted),
     lanes: trace.nodes.filter((node) => acting.has(node)),
     isUp,
     messages,
     modes: [...new Set([...tracks.values()].flatMap(({ modes }) => modes.map(({ is }) => is)))],
-    tags: [...new Set(Array.from(sent.values(), ({ tag }) => tag))],
+    tags: [...new Set([...sent.values()].filter(isDrawn).map(({ tag }) => tag))],
   }
 }
 

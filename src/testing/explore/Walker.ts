@@ -1,0 +1,165 @@
+/**
+ * Takes single steps in a model, for a reader who chooses them.
+ *
+ * @module
+ */
+import { at } from "../../internal/rows/Ints.ts"
+import * as Address from "../../model/Address.ts"
+import { textOf } from "../../trace/json.ts"
+import { partAt } from "../../trace/page/state.ts"
+import { nodeOf } from "../../trace/Trace.ts"
+import { type Choice, Choices } from "./Choices.ts"
+import type { Happening, MessageSnapshot } from "./Counterexample.ts"
+import { Judge } from "./Judge.ts"
+import type { Layout } from "./Layout.ts"
+import { environment, type Model } from "./Model.ts"
+import { Orders } from "./Orders.ts"
+import { happeningOf } from "./snapshots.ts"
+import { Successors } from "./Successors.ts"
+import * as Tables from "./Tables.ts"
+import type { Visitor } from "./Visitor.ts"
+
+/** A step that can be taken in a state. */
+export interface Step {
+  /** The state after it. */
+  readonly row: Int32Array
+  readonly happenings: ReadonlyArray<Happening>
+  /** Whether it never has to happen. */
+  readonly isOptional: boolean
+  /** Whether it duplicates a message: it delivers one, and leaves a copy in a network that would consume it. */
+  readonly keepsCopy: boolean
+}
+
+/** Everything that can happen in a state. */
+export interface Fork {
+  readonly steps: ReadonlyArray<Step>
+  /** The failures of handlers. Their steps cannot be taken. */
+  readonly defects: ReadonlyArray<string>
+}
+
+/** The causes of a step as text, without its effects. Steps with equal causes differ by chance. */
+export const causeOf = (happenings: ReadonlyArray<Happening>): string =>
+  textOf(happenings.map((one) => "role" in one ? [one._tag, one.node, one.role, one.from, one.stimulus] : { ...one }))
+
+/** The same, and whether the step duplicates a message. */
+export const choiceOf = ({ happenings, keepsCopy }: Step): string => `${causeOf(happenings)} ${keepsCopy}`
+
+/** The message that a role receives in this event, from the network or from a client. */
+export const receivedIn = (happening: Happening): MessageSnapshot | undefined => {
+  if (!("role" in happening)) return undefined
+  const message = partAt(happening.stimulus, ["message"])
+  return message === undefined
+    ? undefined
+    : { from: happening.from, to: `${happening.role}@${happening.node}`, message }
+}
+
+const isDelivery = (happening: Happening): boolean => {
+  const received = receivedIn(happening)
+  return received !== undefined && nodeOf(received.from) !== environment
+}
+
+/**
+ * Lists the steps from any state, as the search does. It adds those that change nothing, which a search leaves out: a
+ * reader may want to see that a stale message is ignored. Its methods throw `InvalidModel`.
+ */
+export class Walker<H> {
+  readonly model: Model<H>
+  readonly tables: Tables.Tables<H>
+  private readonly successors: Successors<H>
+  private readonly choices: Choices<H>
+  private readonly constraint: Judge<H> | undefined
+  /** By event. */
+  private readonly happenings: Array<Happening | undefined> = []
+
+  constructor(model: Model<H>, layout: Layout) {
+    this.model = model
+    // A search may find that orders matter, and start again. A walk cannot, so it keeps them apart from the start.
+    this.tables = Tables.make(layout, model.history, new Orders(model.distinctOrders ?? true))
+    this.successors = new Successors(this.tables)
+    this.choices = new Choices(this.tables)
+    this.constraint = model.constraint && new Judge(this.tables, "constraint", model.constraint)
+  }
+
+  /** The ways in which the roles can start. */
+  starts(): Fork {
+    return this.gather(undefined, (visitor) => this.successors.starts(visitor))
+  }
+
+  /** The steps from the state with this row. */
+  from(row: Int32Array): Fork {
+    const { defects, steps } = this.gather(row, (visitor) => this.successors.from(row, 0, visitor))
+    const changing = new Set(steps.map(choiceOf))
+    return { defects, steps: [...steps, ...this.stutters(row, steps).filter((step) => !changing.has(choiceOf(step)))] }
+  }
+
+  /** Whether a state satisfies the model's constraint. */
+  isWithin(row: Int32Array): boolean {
+    return this.constraint === undefined || this.constraint.holds(row)
+  }
+
+  private gather(row: Int32Array | undefined, visit: (visitor: Visitor) => void): Fork {
+    const steps = new Map<string, Step>()
+    const defects = new Set<string>()
+    visit({
+      transition: (next, events, isOptional) => {
+        const keepsCopy = row !== undefined && this.keepsCopy(row, next, events)
+        const step = { row: next.slice(), happenings: this.told(events), isOptional, keepsCopy }
+        // Many random draws may lead to the same state.
+        const identity = `${choiceOf(step)} ${next}`
+        if (!steps.has(identity)) steps.set(identity, step)
+      },
+      defect: (message) => defects.add(message),
+    })
+    return { steps: [...steps.values()], defects: [...defects] }
+  }
+
+  /** Whether a role's inbox holds more after these events than they explain. */
+  private keepsCopy(row: Int32Array, next: Int32Array, events: ReadonlyArray<number>): boolean {
+    const { histories, parts, sites } = this.tables
+    const steps = events.flatMap((id) => {
+      const event = histories.events[id]
+      return event?._tag === "Handled" || event?._tag === "Torn" ? [event] : []
+    })
+    const received = steps.filter(({ from, stimulus }) => stimulus._tag === "Message" && from.node !== environment)
+    const slot = received[0] && parts.target(received[0].self)
+    if (slot === undefined || this.model.network === "set") return false
+    const arriving = steps.flatMap(({ sent }) => sent).filter(({ to }) => Address.equals(to, slot.self))
+    const size = (state: Int32Array) => sites.letters(at(state, slot.index)).length
+    return size(next) > size(row) - received.length + arriving.length
+  }
+
+  /** The deliveries, timers and restarts that are possible, as steps that stay in this state. */
+  private stutters(row: Int32Array, changing: ReadonlyArray<Step>): ReadonlyArray<Step> {
+    const { budget, layout } = this.tables
+    const timersWait = this.model.timely === true &&
+      changing.some(({ happenings, isOptional }) => !isOptional && happenings.some(isDelivery))
+    return layout.slots
+      .flatMap((slot) => this.choices.all(slot, at(row, slot.index), at(row, budget)))
+      .filter(({ kind }) => kind !== "timer" || !timersWait)
+      .flatMap((choice) => {
+        const events = this.eventsOf(row, choice)
+        if (events === undefined) return []
+        return [{ row, happenings: this.told(events), isOptional: true, keepsCopy: choice.kind === "duplicate" }]
+      })
+  }
+
+  /** The events of a choice's first outcome. There are none if a handler declines, fails, or changes its role. */
+  private eventsOf(row: Int32Array, { kind, slot, subject }: Choice): ReadonlyArray<number> | undefined {
+    const { histories, layout, sites, steps } = this.tables
+    const local = (index: number) => sites.locals[at(row, index)] ?? 0
+    if (kind === "delivery" || kind === "duplicate" || kind === "timer") {
+      const [outcome] = (kind === "timer" ? steps.fire(local(slot), subject) : steps.receive(local(slot), subject)).all
+      return outcome?.local === local(slot) ? [outcome.event] : undefined
+    }
+    const node = layout.nodes[subject]
+    if (kind !== "restart" || node === undefined) return undefined
+    const own = layout.slots.filter(({ self }) => self.node === node)
+    const starts = own.flatMap(({ index }) => steps.restart(local(index), "kept").all.slice(0, 1))
+    if (starts.length < own.length) return undefined
+    return [histories.event({ _tag: "Restarted", node }), ...starts.map(({ event }) => event)]
+  }
+
+  private told(events: ReadonlyArray<number>): ReadonlyArray<Happening> {
+    return events.map((id) => this.happenings[id] ??= happeningOf(this.tables, id))
+  }
+}

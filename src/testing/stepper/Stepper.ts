@@ -1,0 +1,139 @@
+/**
+ * Serves a page on which a reader steps through models, on their real roles.
+ *
+ * @module
+ */
+import { Console, Effect, Schema, type Scope, Semaphore } from "effect"
+import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
+import { InvalidModel } from "../explore/InvalidModel.ts"
+import * as Layout from "../explore/Layout.ts"
+import type { History, Model } from "../explore/Model.ts"
+import { Position, type Sight } from "./api.ts"
+import * as Http from "./http.ts"
+import { page } from "./page/html.ts"
+import { look, search, type Subject, type Work } from "./sight.ts"
+
+/** A model, whatever the type of its history. */
+export interface AnyModel extends Omit<Model<never>, "history"> {
+  /** As in `Model`. */
+  readonly history?: History<unknown>
+}
+
+/** Where to listen, and how far to search. */
+export interface Options {
+  /** The port on 127.0.0.1; 0 takes any free one. Default: 7300, so that links still work after a restart. */
+  readonly port?: number
+  /** A search stops after this many states. Default: 1 million. */
+  readonly maxStates?: number
+}
+
+const NotServedBase: TaggedErrorClass<NotServed, "NotServed", { readonly problem: Schema.String }> = Schema
+  .TaggedError<NotServed>()("NotServed", { problem: Schema.String })
+
+/** The page cannot be served with these models and options. `problem` says how to fix it. */
+export class NotServed extends NotServedBase {
+  /** The problem. */
+  override get message(): string {
+    return `cannot serve the page: ${this.problem}`
+  }
+}
+
+const problemWith = (models: ReadonlyArray<AnyModel>, { maxStates, port }: Required<Options>): string | undefined => {
+  const twin = models.find(({ name }, index) => models.findIndex((other) => other.name === name) < index)
+  if (twin !== undefined) return `two models have the name "${twin.name}", which links use; rename one of them`
+  if (!Number.isInteger(port) || port < 0 || port > 65535) return `the port is ${port}; use a number from 0 to 65535`
+  if (!(maxStates >= 1)) return `maxStates is ${maxStates}; use a number from 1`
+}
+
+/** How long one request may take. */
+const maxSeconds = 60
+
+const subjectsOf = Effect.fnUntraced(function* (models: ReadonlyArray<AnyModel>) {
+  const subjects = new Map<string, Subject>()
+  for (const any of models) {
+    // A model's properties only ever get its own history.
+    const model = any as Model
+    subjects.set(model.name, { model, layout: yield* Layout.make(model) })
+  }
+  return subjects
+})
+
+/** Does the work, and lets other requests in at each pause. */
+const finish = (work: Work): Effect.Effect<Omit<Sight, "models">, Http.Refused> =>
+  Effect.gen(function* () {
+    for (let pause = work.next();; pause = work.next()) {
+      if (pause.done === true) return pause.value
+      yield* Effect.yieldNow
+    }
+  }).pipe(
+    Effect.catchDefect((defect) =>
+      defect instanceof InvalidModel ? new Http.Refused({ status: 422, message: defect.message }) : Effect.die(defect)
+    ),
+    Effect.timeoutOrElse({
+      duration: `${maxSeconds} seconds`,
+      orElse: () =>
+        new Http.Refused({ status: 503, message: `it gave up after ${maxSeconds} seconds, without a result` }),
+    }),
+  )
+
+const decode = Schema.decodeUnknownEffect(Schema.fromJsonString(Position))
+
+/**
+ * Serves the page until the scope closes, and returns its URL. With several models, the page has a chooser. Their
+ * names must differ, because links use them.
+ */
+export const listen: (
+  models: ReadonlyArray<AnyModel>,
+  options?: Options,
+) => Effect.Effect<string, InvalidModel | NotServed, Scope.Scope> = Effect.fnUntraced(
+  function* (models, { maxStates = 1_000_000, port = 7300 } = {}) {
+    const [first] = models
+    if (first === undefined) return yield* new NotServed({ problem: "there is no model; pass at least one" })
+    const problem = problemWith(models, { maxStates, port })
+    if (problem !== undefined) return yield* new NotServed({ problem })
+    const subjects = yield* subjectsOf(models)
+    const post = (permits: number, work: (subject: Subject, position: Position) => Work) => {
+      const turns = Semaphore.makeUnsafe(permits)
+      return Effect.fnUntraced(function* (body: string): Effect.fn.Return<Sight, Http.Refused> {
+        const position = yield* Effect.mapError(
+          decode(body),
+          ({ message }) => new Http.Refused({ status: 400, message }),
+        )
+        const subject = subjects.get(position.model)
+        if (subject === undefined) {
+          return yield* new Http.Refused({ status: 404, message: `this server has no model "${position.model}"` })
+        }
+        return { ...yield* turns.withPermit(finish(work(subject, position))), models: [...subjects.keys()] }
+      })
+    }
+    const posts = new Map([
+      ["/look", post(4, look)],
+      // One at a time, since a search takes much memory.
+      ["/search", post(1, (subject, position) => search(subject, position, maxStates))],
+    ])
+    return yield* Effect.mapError(
+      Http.listen({ page: page(first.name), posts }, port),
+      ({ problem }) => new NotServed({ problem: `port ${port} cannot be opened (${problem}); choose another` }),
+    )
+  },
+)
+
+/**
+ * Serves the page and prints its URL. It runs until it is interrupted.
+ *
+ * @example
+ * ```ts
+ * import { PaxosWorlds, RaftWorlds, Stepper } from "@synod/synod/testing"
+ *
+ * const program = Stepper.serve([PaxosWorlds.duel("Paxos"), RaftWorlds.takeover("Raft")])
+ * ```
+ */
+export const serve = (
+  models: ReadonlyArray<AnyModel>,
+  options?: Options,
+): Effect.Effect<never, InvalidModel | NotServed> =>
+  listen(models, options).pipe(
+    Effect.flatMap((url) => Console.log(`Open ${url} in a browser. Press Ctrl-C to stop.`)),
+    Effect.andThen(Effect.never),
+    Effect.scoped,
+  )

@@ -1,0 +1,167 @@
+/**
+ * Sorts the next steps into a menu: by kind, then by message, timer or action, then by node.
+ *
+ * @module
+ */
+import { tagOf } from "../../trace/page/picture.ts"
+import { partAt } from "../../trace/page/state.ts"
+import { nodeOf } from "../../trace/Trace.ts"
+import type { MessageSnapshot } from "../explore/Counterexample.ts"
+import { environment } from "../explore/Model.ts"
+import { snapshotOf } from "../explore/snapshots.ts"
+import { receivedIn } from "../explore/Walker.ts"
+import type { Offer, Row, Section } from "./api.ts"
+import { type Keyed, nameOf, type Taken, type Walk } from "./Walk.ts"
+import { causesInWords, contentInWords, effectsInWords, placeInWords } from "./wording.ts"
+
+/** The sections in their order. The last ones are rarely wanted, and may be long. */
+const sections = {
+  requests: { title: "Clients", isFolded: false },
+  messages: { title: "Messages in flight", isFolded: false },
+  timers: { title: "Timers", isFolded: false },
+  actions: { title: "Actions", isFolded: false },
+  crashes: { title: "Crashes", isFolded: false },
+  earlier: { title: "Delivered or lost messages", isFolded: true },
+  batches: { title: "Several messages at once", isFolded: true },
+  torn: { title: "Crashes before a sync", isFolded: true },
+  starts: { title: "Other starts", isFolded: true },
+}
+
+/** The verbs of a row in their order. */
+const verbs = ["Send", "Deliver", "Repeat", "Lose", "Fire", "Do", "Restart", "Stop", "Start"] as const
+
+/** A row's place in the menu. */
+interface Place {
+  readonly section: keyof typeof sections
+  readonly title: string
+  readonly detail: string
+  readonly label: string
+}
+
+/** A step in its place, or a message that has no step, with the reason. */
+type Entry = Place & ({ readonly offer: Offer } | { readonly why: string })
+
+const placeOf = ({ fates, state }: Taken, letter: MessageSnapshot): Place => {
+  const { from, message, to } = letter
+  const section = nodeOf(from) === environment ? "requests" : fates.has(nameOf(letter)) ? "earlier" : "messages"
+  const copies = state.messages.filter((other) => nameOf(other) === nameOf(letter)).length
+  return {
+    section,
+    title: tagOf(message),
+    detail: [`from ${placeInWords(state, from)}`, contentInWords(message)].filter((part) => part !== "").join(": "),
+    label: `to ${placeInWords(state, to)}${copies > 1 ? ` (${copies} copies)` : ""}`,
+  }
+}
+
+/** Where a step belongs, and what its button says. */
+const sort = (here: Taken, { happenings, keepsCopy }: Keyed): readonly [Place, typeof verbs[number]] => {
+  const [first] = happenings
+  if (first === undefined) throw new Error("a step has no event")
+  if (first._tag === "Lost") return [placeOf(here, first), "Lose"]
+  const crash = happenings.some(({ _tag }) => _tag === "Stopped") ? "Stop" : "Restart"
+  const plain = { title: "", detail: "", label: first.node }
+  if (!("role" in first) && !happenings.some(({ _tag }) => _tag === "Torn")) {
+    return [{ ...plain, section: "crashes" }, crash]
+  }
+  if (!("role" in first) || happenings.length > 1) {
+    const detail = `${causesInWords(here.state, happenings)}${keepsCopy ? ", and a copy stays in flight" : ""}`
+    return first._tag === "Handled"
+      ? [{ ...plain, section: "batches", detail, label: `to ${first.node}` }, "Deliver"]
+      : [{ ...plain, section: "torn", detail: `while it handles ${detail}` }, crash]
+  }
+  const received = receivedIn(first)
+  if (received !== undefined) {
+    const place = placeOf(here, received)
+    return [
+      place,
+      place.section === "requests" ? "Send" : keepsCopy || place.section === "earlier" ? "Repeat" : "Deliver",
+    ]
+  }
+  const label = `at ${placeInWords(here.state, `${first.role}@${first.node}`)}`
+  const named = { title: String(partAt(first.stimulus, ["name"])), detail: "", label }
+  return tagOf(first.stimulus) === "Timer"
+    ? [{ ...named, section: "timers" }, "Fire"]
+    : [{ ...named, section: "actions" }, "Do"]
+}
+
+/** What these buttons do, besides the effects on the roles. */
+const meanings: { readonly [verb: string]: string } = { Lose: "never arrives", Stop: "stays down" }
+
+const entryOf = <H>(
+  { walker }: Walk<H>,
+  here: Taken,
+  step: Keyed,
+  at: number,
+  [place, verb]: ReturnType<typeof sort>,
+): Entry => {
+  const isAllowed = walker.isWithin(step.row)
+  const effects = [
+    isAllowed ? "" : "leads beyond the model's constraint",
+    meanings[verb] ?? "",
+    effectsInWords(here.state, { happenings: step.happenings, state: snapshotOf(walker.tables, step.row) }),
+    step.keepsCopy ? "a copy stays in flight" : "",
+  ].filter((part) => part !== "").join("; ")
+  return { ...place, offer: { verb, key: step.key, at, effects: effects || "changes nothing", isAllowed } }
+}
+
+/** Why a message in the network might not be delivered now. */
+const obstacleTo = ({ state }: Taken, letter: MessageSnapshot, isOrdered: boolean): string => {
+  if (state.roles.some(({ down, node }) => down && node === nodeOf(letter.to))) return "the node is down"
+  const first = state.messages.find(({ from, to }) => from === letter.from && to === letter.to)
+  const waits = isOrdered && first !== undefined && nameOf(first) !== nameOf(letter)
+  return waits ? `waits behind ${tagOf(first.message)}` : "cannot be handled now"
+}
+
+const rankOf = ({ verb }: Offer): number => verbs.findIndex((one) => one === verb)
+
+/** The rows of one place. If a choice has several outcomes, as with random draws, each has a row. */
+const rowsOf = (label: string, entries: ReadonlyArray<Entry>): ReadonlyArray<Row> => {
+  const offers = entries.flatMap((entry) => "offer" in entry ? [entry.offer] : []).sort((a, b) => rankOf(a) - rankOf(b))
+  const [why] = entries.flatMap((entry) => "why" in entry ? [entry.why] : [])
+  const outcomes = [...Map.groupBy(offers, ({ verb }) => verb).values()]
+  const length = Math.max(1, ...outcomes.map(({ length }) => length))
+  return Array.from({ length }, (_, index) => {
+    const own = outcomes.flatMap((all) => all.slice(index, index + 1))
+    const [first] = own
+    const note = first === undefined || first.verb === "Lose" ? why : first.effects
+    return { label: index === 0 ? label : `or ${label}`, note: note ?? "", offers: own }
+  })
+}
+
+const grouped = <A>(
+  entries: ReadonlyArray<Entry>,
+  keyOf: (entry: Entry) => string,
+  make: (first: Entry, all: ReadonlyArray<Entry>) => A,
+): ReadonlyArray<A> =>
+  [...Map.groupBy(entries, keyOf).values()].flatMap((all) => all.slice(0, 1).map((first) => make(first, all)))
+
+/** The menu after the step `at`. It shows every message in the network, also if it cannot be delivered now. */
+export const menuOf = <H>(walk: Walk<H>, at: number): ReadonlyArray<Section> => {
+  const here = walk.at(at)
+  const isOrdered = walk.walker.model.network === "ordered"
+  const start = { section: "starts", title: "", detail: "", label: "all nodes" } as const
+  const nodes = walk.walker.tables.layout.nodes
+  const crashRank = ({ label, section }: Place) =>
+    section === "crashes" ? nodes.findIndex((node) => node === label) : -1
+  const entries: ReadonlyArray<Entry> = [
+    ...here.state.messages.map((letter) => ({ ...placeOf(here, letter), why: obstacleTo(here, letter, isOrdered) })),
+    ...here.next.map((step) => entryOf(walk, here, step, at + 1, sort(here, step))).sort((a, b) =>
+      crashRank(a) - crashRank(b)
+    ),
+    ...walk.starts.filter(({ key }) => at === 0 && key !== here.key).map((step) =>
+      entryOf(walk, here, step, 0, [start, "Start"])
+    ),
+  ]
+  return Object.entries(sections).map(([name, section]) => ({
+    ...section,
+    groups: grouped(
+      entries.filter(({ section }) => section === name),
+      ({ detail, title }) => `${title} ${detail}`,
+      ({ detail, title }, all) => ({
+        title,
+        detail,
+        rows: grouped(all, ({ label }) => label, ({ label }, own) => rowsOf(label, own)).flat(),
+      }),
+    ),
+  })).filter(({ groups }) => groups.length > 0)
+}

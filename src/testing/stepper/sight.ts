@@ -1,0 +1,119 @@
+/**
+ * Answers the page's two questions: what is at this position, and which violation can be reached from it.
+ *
+ * @module
+ */
+import { counted } from "../../internal/counted.ts"
+import type { Counterexample } from "../explore/Counterexample.ts"
+import { drawBehaviour } from "../explore/drawn.ts"
+import type { Layout } from "../explore/Layout.ts"
+import type { Model } from "../explore/Model.ts"
+import { type Searched, searchFrom } from "../explore/searchFrom.ts"
+import { Walker } from "../explore/Walker.ts"
+import { maxSteps, type Position, type Sight } from "./api.ts"
+import { menuOf } from "./menu.ts"
+import { remainingAt, stepInWords, verdictsOf } from "./verdicts.ts"
+import { Walk } from "./Walk.ts"
+import { worldInWords } from "./wording.ts"
+
+/** A model that has been validated. */
+export interface Subject {
+  readonly model: Model
+  readonly layout: Layout
+}
+
+/** Work that pauses often, so that the server stays responsive. It throws `InvalidModel`. */
+export type Work = Generator<unknown, Omit<Sight, "models">>
+
+type Notice = NonNullable<Sight["notice"]>
+
+/** The memory that the tables of one search may take. */
+const maxBytes = 2 ** 29
+
+/** Takes the steps of a position for as long as the model allows them. Returns the problem with them, if any. */
+function* replay(walk: Walk<unknown>, { at, steps }: Position): Generator<unknown, string | undefined> {
+  for (const key of steps) {
+    if (!walk.take(key)) break
+    yield
+  }
+  const count = walk.taken.length
+  if (count === 0) walk.take(walk.starts[0].key)
+  if (count < steps.length) {
+    return `This link does not fit the model: ${stepInWords(count)} is not possible. The model has changed, or the ` +
+      `link is damaged. ${
+        count < 2 ? "The page shows the start." : `The page shows the steps up to step ${count - 1}.`
+      }`
+  }
+  if (at < walk.taken.length) return undefined
+  return `This link is cut short: it points to step ${at}, but ends at ${stepInWords(walk.taken.length - 1)}.`
+}
+
+const sightOf = (walk: Walk<unknown>, at: number, notice: Notice | undefined): Omit<Sight, "models"> => {
+  const { model } = walk.walker
+  const behaviour = { ...model, model: model.name, start: walk.at(0), transitions: walk.taken.slice(1) }
+  return {
+    position: { model: model.name, steps: walk.taken.map(({ key }) => key), at },
+    ...notice && { notice },
+    world: worldInWords(model),
+    trace: drawBehaviour(behaviour),
+    verdicts: verdictsOf(walk, at),
+    menu: menuOf(walk, at),
+  }
+}
+
+/** What is at a position. */
+export function* look({ layout, model }: Subject, position: Position): Work {
+  const walk = new Walk(new Walker(model, layout))
+  const text = yield* replay(walk, position)
+  return sightOf(
+    walk,
+    Math.min(position.at, walk.taken.length - 1),
+    text === undefined ? text : { isAlarm: true, text },
+  )
+}
+
+const foundInWords = ({ ending, property, transitions: { length } }: Counterexample, at: number): string => {
+  const added = length === 0 ? "" : ` The search added ${counted(length, "step")}: go back through them with ←.`
+  switch (ending._tag) {
+    case "False":
+      return `"${property}" is violated at step ${at + length}.${added}`
+    case "Defect":
+      return `A handler fails after ${stepInWords(at + length)}.${added}`
+    case "Ends":
+      return `"${property}" is violated: nothing more has to happen after ${stepInWords(at + length)}.${added}`
+    case "Loops":
+      return `"${property}" is violated: steps ${at + ending.from + 2} to ${at + length} can repeat for ever.${added}`
+  }
+}
+
+const nothingInWords = ({ isCut, isExhausted, states }: Searched, what: string): string =>
+  isExhausted
+    ? `No ${what} can be reached from here${isCut ? " within the model's constraint" : ""}. ` +
+      `The search saw ${counted(states, "state")}.`
+    : `The search found no ${what}, but reached its limit after ${counted(states, "state")}. This proves nothing. ` +
+      "Take some more steps, and search again."
+
+/** Searches from a position. The steps to a violation replace those after it. */
+export function* search({ layout, model }: Subject, position: Position, maxStates: number): Work {
+  const { at } = position
+  const walk = new Walk(new Walker(model, layout))
+  const text = yield* replay(walk, position)
+  if (text !== undefined) return sightOf(walk, Math.min(at, walk.taken.length - 1), { isAlarm: true, text })
+  const limits = { maxStates, maxBytes, maxDepth: Infinity, keepGoing: false }
+  const searched = yield* searchFrom(walk.walker, walk.at(at).row, remainingAt(walk, at), limits)
+  const { counterexample } = searched
+  if (counterexample === undefined) {
+    const isViolated = verdictsOf(walk, at).some(({ standing }) => standing === "violated")
+    return sightOf(walk, at, {
+      isAlarm: false,
+      text: nothingInWords(searched, isViolated ? "other violation" : "violation"),
+    })
+  }
+  if (at + counterexample.transitions.length >= maxSteps) {
+    const text = `"${counterexample.property}" can be violated, but only in more than the ${maxSteps} steps of a link.`
+    return sightOf(walk, at, { isAlarm: true, text })
+  }
+  walk.taken.length = at + 1
+  for (const transition of counterexample.transitions) yield walk.follow(transition)
+  return sightOf(walk, walk.taken.length - 1, { isAlarm: true, text: foundInWords(counterexample, at) })
+}
