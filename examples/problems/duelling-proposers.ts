@@ -23,7 +23,7 @@ const acceptors = ["a1", "a2"]
 /** No message is lost or overtaken, and two of three acceptors are up. Can this many ballots all fail? */
 export const duel = (ballots: number): Model.Model<number> =>
   Model.make({
-    name: `${ballots} ballots`,
+    name: ballots === 1 ? "1 ballot" : `${ballots} ballots`,
     nodes: { ...Model.everywhere(proposers, Proposer), ...Model.everywhere(acceptors, Paxos.Acceptor) },
     network: "ordered",
     timers: { Retry: ballots - 1 },

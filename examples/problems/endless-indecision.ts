@@ -96,6 +96,7 @@ export const indecision = Model.make<unknown>({
 
 export const endless: typeof indecision = {
   ...indecision,
+  name: "The same two processes, which must decide",
   properties: [Property.eventually("somebody decides", (view) => decisions(view).length > 0)],
 }
 

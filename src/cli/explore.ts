@@ -9,6 +9,7 @@ import { write } from "../internal/files.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import type { Protocol } from "../protocols/Protocol.ts"
 import { draw, Explore, Report } from "../testing/explore/mod.ts"
+import * as Stepper from "../testing/stepper/Stepper.ts"
 import type { StandardWorld } from "../testing/worlds/standard/Cast.ts"
 import { NotExplorable, standardWorlds } from "../testing/worlds/standard/standardWorlds.ts"
 import { Trace } from "../trace/mod.ts"
@@ -121,3 +122,14 @@ export const explore = Effect.fnUntraced(function* (options: Options) {
       "Raise --max-states, or lower --nodes, --commands or --crashes.",
   )
 })
+
+/** Serves the page on which a reader steps through the worlds, until it is interrupted. */
+export const serve = Effect.fnUntraced(function* ({ maxStates, ...selection }: Options, port: Option.Option<number>) {
+  const worlds = (yield* select(selection)).map(({ protocol, world }) => ({
+    ...world,
+    name: `${protocol}, ${world.name}`,
+  }))
+  const url = yield* Stepper.listen(worlds, { maxStates, ...Option.isSome(port) && { port: port.value } })
+  yield* print({ url, worlds: worlds.map(({ name }) => name) }, `Open ${url} in a browser. Press Ctrl-C to stop.`)
+  return yield* Effect.never
+}, Effect.scoped)

@@ -46,7 +46,7 @@ export {
   Transcript,
 } from "./explore/mod.ts"
 export { offer as offerPicture, printReport } from "./pictures/mod.ts"
-export { Stepper } from "./stepper/mod.ts"
+export * as Stepper from "./stepper/Stepper.ts"
 export {
   CommitWorlds,
   FailureDetectorWorlds,

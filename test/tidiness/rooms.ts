@@ -39,7 +39,10 @@ export const rooms: ReadonlyArray<Room> = [
   room("runtime", ["role", "model", "network", "storage", "internal/time"]),
   room("protocol layers", protocols, { files: /^src\/protocols\/(.+\/)?(layer|\w+Layer|\w*Protocol|mod)\.ts$/ }),
   // With the claims and timeouts of protocols, which roles and interfaces both need.
-  room("detector role", ["role", "model"], { files: /^src\/protocols\/(Claims|DetectorRole|Patience)\.ts$/, pure: true }),
+  room("detector role", ["role", "model"], {
+    files: /^src\/protocols\/(Claims|DetectorRole|Patience)\.ts$/,
+    pure: true,
+  }),
   // Includes what every node does for the clients of a log.
   room("protocol interfaces", ["detector role", ...contracts], {
     files: /^src\/protocols\/((log\/client\/)?[^/]+|consensus\/Pending)\.ts$/,
@@ -109,7 +112,7 @@ export const rooms: ReadonlyArray<Room> = [
   ]),
   // Programs and adapters. Neither imports the other.
   room("cli", [
-    ...tools("chaos", "compare", "campaign", "faults", "explore", "worlds"),
+    ...tools("chaos", "compare", "campaign", "faults", "explore", "stepper", "worlds"),
     "serve",
     "variants",
     ...services,

@@ -3,10 +3,10 @@
  *
  * @module
  */
-import { Effect } from "effect"
+import { Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
-import { exitWith, runCommand } from "./ending.ts"
-import { count, countOr, text } from "./flags.ts"
+import { exitWith, runCommand, usageError } from "./ending.ts"
+import { boolean, count, countOr, text } from "./flags.ts"
 import { json, withJson } from "./json.ts"
 import * as Modules from "./modules.ts"
 
@@ -34,12 +34,23 @@ export const exploreCommand = Command.make(
     ),
     maxStates: countOr(5_000_000, "max-states", "COUNT", "Give up a world after this many states"),
     trace: text("trace", "FILE", "Where to write the steps to a violation, for synod trace").pipe(Flag.optional),
+    serve: boolean("serve", "Serve a page on which you choose each step, instead of checking every behaviour"),
+    port: Flag.Int("port").pipe(
+      Flag.withMetavar("PORT"),
+      Flag.withDescription("With --serve: the port on 127.0.0.1, or 0 for any free one (default: 7300)"),
+      Flag.optional,
+    ),
     json,
   },
-  ({ json: _, ...options }) =>
-    runCommand(Effect.flatMap(Modules.explore, ({ explore }) => explore(options))).pipe(
-      Effect.map((verdict) => exitWith(exitCodes[verdict])),
-    ),
+  Effect.fnUntraced(function* ({ json: _, port, serve, ...options }) {
+    if (!serve && Option.isSome(port)) return yield* usageError("synod explore", "--port needs --serve")
+    if (serve && Option.isSome(options.trace)) {
+      return yield* usageError("synod explore", "--serve writes no trace. Leave out --trace, and share the page's link")
+    }
+    const Explore = yield* runCommand(Modules.explore)
+    if (serve) return yield* runCommand(Explore.serve(options, port))
+    exitWith(exitCodes[yield* runCommand(Explore.explore(options))])
+  }),
 ).pipe(
   withJson,
   Command.withDescription(

@@ -10,10 +10,13 @@ import { partAt } from "../../trace/page/state.ts"
 import { nodeOf } from "../../trace/Trace.ts"
 import { type Choice, Choices } from "./Choices.ts"
 import type { Happening, MessageSnapshot } from "./Counterexample.ts"
+import { Draft } from "./Draft.ts"
 import { Judge } from "./Judge.ts"
 import type { Layout } from "./Layout.ts"
 import { environment, type Model } from "./Model.ts"
 import { Orders } from "./Orders.ts"
+import type { Outcomes } from "./Outcome.ts"
+import { noLetter } from "./Sites.ts"
 import { happeningOf } from "./snapshots.ts"
 import { Successors } from "./Successors.ts"
 import * as Tables from "./Tables.ts"
@@ -67,6 +70,7 @@ export class Walker<H> {
   readonly tables: Tables.Tables<H>
   private readonly successors: Successors<H>
   private readonly choices: Choices<H>
+  private readonly draft: Draft<H>
   private readonly constraint: Judge<H> | undefined
   /** By event. */
   private readonly happenings: Array<Happening | undefined> = []
@@ -77,6 +81,7 @@ export class Walker<H> {
     this.tables = Tables.make(layout, model.history, new Orders(model.distinctOrders ?? true))
     this.successors = new Successors(this.tables)
     this.choices = new Choices(this.tables)
+    this.draft = new Draft(this.tables)
     this.constraint = model.constraint && new Judge(this.tables, "constraint", model.constraint)
   }
 
@@ -88,8 +93,7 @@ export class Walker<H> {
   /** The steps from the state with this row. */
   from(row: Int32Array): Fork {
     const { defects, steps } = this.gather(row, (visitor) => this.successors.from(row, 0, visitor))
-    const changing = new Set(steps.map(choiceOf))
-    return { defects, steps: [...steps, ...this.stutters(row, steps).filter((step) => !changing.has(choiceOf(step)))] }
+    return { defects, steps: [...steps, ...this.stutters(row, steps)] }
   }
 
   /** Whether a state satisfies the model's constraint. */
@@ -128,35 +132,41 @@ export class Walker<H> {
     return size(next) > size(row) - received.length + arriving.length
   }
 
-  /** The deliveries, timers and restarts that are possible, as steps that stay in this state. */
+  /** The deliveries, timers and restarts that change nothing. They use no budget. */
   private stutters(row: Int32Array, changing: ReadonlyArray<Step>): ReadonlyArray<Step> {
-    const { budget, layout } = this.tables
+    const { draft, tables: { budget, layout } } = this
     const timersWait = this.model.timely === true &&
       changing.some(({ happenings, isOptional }) => !isOptional && happenings.some(isDelivery))
+    draft.row.set(row)
     return layout.slots
       .flatMap((slot) => this.choices.all(slot, at(row, slot.index), at(row, budget)))
       .filter(({ kind }) => kind !== "timer" || !timersWait)
       .flatMap((choice) => {
-        const events = this.eventsOf(row, choice)
-        if (events === undefined) return []
-        return [{ row, happenings: this.told(events), isOptional: true, keepsCopy: choice.kind === "duplicate" }]
+        if (!this.attempt(choice) || draft.isChange) return []
+        return [{ row, happenings: this.told(draft.events), isOptional: true, keepsCopy: choice.kind === "duplicate" }]
       })
   }
 
-  /** The events of a choice's first outcome. There are none if a handler declines, fails, or changes its role. */
-  private eventsOf(row: Int32Array, { kind, slot, subject }: Choice): ReadonlyArray<number> | undefined {
-    const { histories, layout, sites, steps } = this.tables
-    const local = (index: number) => sites.locals[at(row, index)] ?? 0
-    if (kind === "delivery" || kind === "duplicate" || kind === "timer") {
-      const [outcome] = (kind === "timer" ? steps.fire(local(slot), subject) : steps.receive(local(slot), subject)).all
-      return outcome?.local === local(slot) ? [outcome.event] : undefined
+  /** Drafts the first outcome of a delivery, a timer or a restart. Returns false if there is none. */
+  private attempt({ consumes, kind, slot, subject }: Choice): boolean {
+    const { draft, tables: { histories, layout, steps } } = this
+    const take = (slot: number, { all: [outcome] }: Outcomes): boolean => {
+      if (outcome === undefined) return false
+      draft.become(slot, outcome)
+      draft.send(outcome.sends)
+      return true
+    }
+    draft.begin()
+    if (kind === "timer") return take(slot, steps.fire(draft.local(slot), subject))
+    if (kind === "delivery" || kind === "duplicate") {
+      return consumes === noLetter && take(slot, steps.receive(draft.local(slot), subject))
     }
     const node = layout.nodes[subject]
-    if (kind !== "restart" || node === undefined) return undefined
-    const own = layout.slots.filter(({ self }) => self.node === node)
-    const starts = own.flatMap(({ index }) => steps.restart(local(index), "kept").all.slice(0, 1))
-    if (starts.length < own.length) return undefined
-    return [histories.event({ _tag: "Restarted", node }), ...starts.map(({ event }) => event)]
+    if (kind !== "restart" || node === undefined) return false
+    draft.happen(histories.event({ _tag: "Restarted", node }))
+    return layout.slots.every(({ index, self }) =>
+      self.node !== node || take(index, steps.restart(draft.local(index), "kept"))
+    )
   }
 
   private told(events: ReadonlyArray<number>): ReadonlyArray<Happening> {

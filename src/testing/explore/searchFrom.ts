@@ -30,7 +30,7 @@ export function* searchFrom<H>(
   properties: ReadonlyArray<Property<H>>,
   limits: Limits,
 ): Generator<unknown, Searched> {
-  const model = { ...walker.model, properties }
+  const model = { ...walker.model, properties, untilReached: false }
   const search = new Search(walker.tables, model, limits, row)
   while (!search.isDone) yield search.advance(chunk)
   const [counterexample] = yield* counterexamplesOf(search, model, limits)

@@ -11,10 +11,13 @@ import type { History, Model } from "../explore/Model.ts"
 import { Position, type Sight } from "./api.ts"
 import * as Http from "./http.ts"
 import { page } from "./page/html.ts"
-import { look, search, type Subject, type Work } from "./sight.ts"
+import { look, search, type Seen, type Subject, type Work } from "./sight.ts"
+import { worldInWords } from "./wording.ts"
 
 /** A model, whatever the type of its history. */
 export interface AnyModel extends Omit<Model<never>, "history"> {
+  /** What happens in it, in a sentence or two. The page shows this below its name. */
+  readonly about?: string
   /** As in `Model`. */
   readonly history?: History<unknown>
 }
@@ -53,13 +56,13 @@ const subjectsOf = Effect.fnUntraced(function* (models: ReadonlyArray<AnyModel>)
   for (const any of models) {
     // A model's properties only ever get its own history.
     const model = any as Model
-    subjects.set(model.name, { model, layout: yield* Layout.make(model) })
+    subjects.set(model.name, { model, layout: yield* Layout.make(model), world: worldInWords(any) })
   }
   return subjects
 })
 
 /** Does the work, and lets other requests in at each pause. */
-const finish = (work: Work): Effect.Effect<Omit<Sight, "models">, Http.Refused> =>
+const finish = (work: Work): Effect.Effect<Seen, Http.Refused> =>
   Effect.gen(function* () {
     for (let pause = work.next();; pause = work.next()) {
       if (pause.done === true) return pause.value
@@ -103,7 +106,8 @@ export const listen: (
         if (subject === undefined) {
           return yield* new Http.Refused({ status: 404, message: `this server has no model "${position.model}"` })
         }
-        return { ...yield* turns.withPermit(finish(work(subject, position))), models: [...subjects.keys()] }
+        const seen = yield* turns.withPermit(finish(work(subject, position)))
+        return { ...seen, world: subject.world, models: [...subjects.keys()] }
       })
     }
     const posts = new Map([

@@ -7,7 +7,7 @@ import { tagOf } from "../../trace/page/picture.ts"
 import { partAt } from "../../trace/page/state.ts"
 import { nodeOf } from "../../trace/Trace.ts"
 import type { MessageSnapshot } from "../explore/Counterexample.ts"
-import { environment } from "../explore/Model.ts"
+import { environment, type World } from "../explore/Model.ts"
 import { snapshotOf } from "../explore/snapshots.ts"
 import { receivedIn } from "../explore/Walker.ts"
 import type { Offer, Row, Section } from "./api.ts"
@@ -105,11 +105,12 @@ const entryOf = <H>(
 }
 
 /** Why a message in the network might not be delivered now. */
-const obstacleTo = ({ state }: Taken, letter: MessageSnapshot, isOrdered: boolean): string => {
+const obstacleTo = ({ state }: Taken, letter: MessageSnapshot, { network, urgent }: World): string => {
   if (state.roles.some(({ down, node }) => down && node === nodeOf(letter.to))) return "the node is down"
   const first = state.messages.find(({ from, to }) => from === letter.from && to === letter.to)
-  const waits = isOrdered && first !== undefined && nameOf(first) !== nameOf(letter)
-  return waits ? `waits behind ${tagOf(first.message)}` : "cannot be handled now"
+  const waits = network === "ordered" && first !== undefined && nameOf(first) !== nameOf(letter)
+  if (waits) return `waits behind ${tagOf(first.message)}`
+  return urgent === undefined ? "cannot be handled now" : "waits its turn"
 }
 
 const rankOf = ({ verb }: Offer): number => verbs.findIndex((one) => one === verb)
@@ -138,13 +139,15 @@ const grouped = <A>(
 /** The menu after the step `at`. It shows every message in the network, also if it cannot be delivered now. */
 export const menuOf = <H>(walk: Walk<H>, at: number): ReadonlyArray<Section> => {
   const here = walk.at(at)
-  const isOrdered = walk.walker.model.network === "ordered"
   const start = { section: "starts", title: "", detail: "", label: "all nodes" } as const
   const nodes = walk.walker.tables.layout.nodes
   const crashRank = ({ label, section }: Place) =>
     section === "crashes" ? nodes.findIndex((node) => node === label) : -1
   const entries: ReadonlyArray<Entry> = [
-    ...here.state.messages.map((letter) => ({ ...placeOf(here, letter), why: obstacleTo(here, letter, isOrdered) })),
+    ...here.state.messages.map((letter) => ({
+      ...placeOf(here, letter),
+      why: obstacleTo(here, letter, walk.walker.model),
+    })),
     ...here.next.map((step) => entryOf(walk, here, step, at + 1, sort(here, step))).sort((a, b) =>
       crashRank(a) - crashRank(b)
     ),

@@ -14,16 +14,20 @@ import { maxSteps, type Position, type Sight } from "./api.ts"
 import { menuOf } from "./menu.ts"
 import { remainingAt, stepInWords, verdictsOf } from "./verdicts.ts"
 import { Walk } from "./Walk.ts"
-import { worldInWords } from "./wording.ts"
 
 /** A model that has been validated. */
 export interface Subject {
   readonly model: Model
   readonly layout: Layout
+  /** As in `Sight`. */
+  readonly world: string
 }
 
+/** The parts of a sight that depend on the position. */
+export type Seen = Omit<Sight, "models" | "world">
+
 /** Work that pauses often, so that the server stays responsive. It throws `InvalidModel`. */
-export type Work = Generator<unknown, Omit<Sight, "models">>
+export type Work = Generator<unknown, Seen>
 
 type Notice = NonNullable<Sight["notice"]>
 
@@ -48,13 +52,12 @@ function* replay(walk: Walk<unknown>, { at, steps }: Position): Generator<unknow
   return `This link is cut short: it points to step ${at}, but ends at ${stepInWords(walk.taken.length - 1)}.`
 }
 
-const sightOf = (walk: Walk<unknown>, at: number, notice: Notice | undefined): Omit<Sight, "models"> => {
+const sightOf = (walk: Walk<unknown>, at: number, notice: Notice | undefined): Seen => {
   const { model } = walk.walker
   const behaviour = { ...model, model: model.name, start: walk.at(0), transitions: walk.taken.slice(1) }
   return {
     position: { model: model.name, steps: walk.taken.map(({ key }) => key), at },
     ...notice && { notice },
-    world: worldInWords(model),
     trace: drawBehaviour(behaviour),
     verdicts: verdictsOf(walk, at),
     menu: menuOf(walk, at),

@@ -10,7 +10,7 @@ import { partAt } from "../../trace/page/state.ts"
 import { nodeOf } from "../../trace/Trace.ts"
 import { fieldsInWords, words } from "../../trace/words.ts"
 import type { Happening, RoleSnapshot, Snapshot, Transition } from "../explore/Counterexample.ts"
-import { type Crashes, environment, type Network, type World } from "../explore/Model.ts"
+import { type Crashes, environment, type Firings, type Network, type World } from "../explore/Model.ts"
 import { receivedIn } from "../explore/Walker.ts"
 
 /** A place as a reader knows it: a client by its name, and a role by its node, unless that has several. */
@@ -86,20 +86,30 @@ const allowance = (budget: Crashes = 0, fault: string): ReadonlyArray<string> =>
 const all = new Intl.ListFormat("en-GB")
 const any = new Intl.ListFormat("en-GB", { type: "disjunction" })
 
+const timeouts = (timer: string, firings: Firings): ReadonlyArray<string> =>
+  typeof firings === "number"
+    ? allowance(firings, `${timer} timeout`)
+    : Object.entries(firings).flatMap(([node, times]) => timeouts(timer, times).map((words) => `${words} at ${node}`))
+
 /** What a model allows. It explains why some steps are not on offer. */
-export const worldInWords = ({ faults = {}, network, timely = false, timers = {} }: World): string => {
+export const worldInWords = (world: World & { readonly about?: string }): string => {
+  const { about, faults = {}, network, timely = false, timers = {}, urgent } = world
   const allowed = [
     ...allowance(faults.loss, "lost message"),
     ...allowance(faults.duplication, "repeated message"),
     ...allowance(faults.restarts, "restart"),
     ...allowance(faults.stops, "stop"),
-    ...Object.entries(timers).flatMap(([timer, times]) => allowance(times, `${timer} timeout`)),
+    ...Object.entries(timers).flatMap(([timer, firings]) => timeouts(timer, firings)),
   ]
-  const silent = Object.keys(timers).filter((timer) => timers[timer] === 0)
+  const silent = Object.entries(timers).flatMap(([timer, firings]) =>
+    timeouts(timer, firings).length === 0 ? [timer] : []
+  )
   return [
+    ...about === undefined ? [] : [about],
     networks[network],
     ...allowed.length === 0 ? [] : [`The model allows ${all.format(allowed)}.`],
     ...silent.length === 0 ? [] : [`It never fires ${any.format(silent)}.`],
     ...timely ? ["Timers wait until no message can be delivered."] : [],
+    ...urgent === undefined ? [] : ["Some messages are urgent, and arrive before anything else happens."],
   ].join(" ")
 }

@@ -1,7 +1,7 @@
 /** Uses the stepper as its page does, without a browser. */
 import { Effect } from "effect"
 import type { Position, Sight } from "../../../src/testing/stepper/api.ts"
-import { Stepper } from "../../../src/testing/stepper/mod.ts"
+import * as Stepper from "../../../src/testing/stepper/Stepper.ts"
 
 /** Posts a position, and returns the answer. */
 export const ask = (url: string, path: "look" | "search", position: Position): Effect.Effect<Sight> =>
