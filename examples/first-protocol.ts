@@ -11,10 +11,9 @@ import { between, broadcast, emit, Message, NodeId, reply, Role, setTimer } from
 import { Link, Network, Node, Storage } from "@synod/synod/serve"
 import { Cluster, Explore, Model, printReport, Property, Simulation } from "@synod/synod/testing"
 
-type Numbered<Tag> = { readonly _tag: Tag; readonly number: number }
-const Claim = Message.make<Numbered<"Claim">>("Claim", { number: Schema.Natural })
-const Granted = Message.make<Numbered<"Granted">>("Granted", { number: Schema.Natural })
-const Refused = Message.make<Numbered<"Refused">>("Refused", { number: Schema.Natural })
+const Claim = Message.make("Claim", { number: Schema.Natural })
+const Granted = Message.make("Granted", { number: Schema.Natural })
+const Refused = Message.make("Refused", { number: Schema.Natural })
 
 /** Grants a number only if it is higher than every number that it granted before. */
 const Voter = Role.make("Voter", {
@@ -35,8 +34,8 @@ const Voter = Role.make("Voter", {
   },
 })
 
-const Draw = Message.make<{ readonly _tag: "Draw" }>("Draw", {})
-const Drawn = Message.make<Numbered<"Drawn">>("Drawn", { number: Schema.Natural })
+const Draw = Message.make("Draw", {})
+const Drawn = Message.make("Drawn", { number: Schema.Natural })
 
 /** Asks every voter for the next number. */
 function* claim(number: number) {

@@ -6,6 +6,7 @@
  */
 import { Effect, Schema } from "effect"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
+import type { NodeId } from "./NodeId.ts"
 
 /** How many acceptors make a quorum in each phase. */
 export interface Quorums {
@@ -51,4 +52,12 @@ export const flexible = (acceptors: number, quorums: Quorums): Effect.Effect<Quo
   return quorums.phase1 + quorums.phase2 > acceptors
     ? Effect.succeed(quorums)
     : refuse(`two quorums might not intersect; make the sizes add up to at least ${acceptors + 1}`)
+}
+
+/** Quorums as sets of nodes, for weights, grids and the like. Every set that elects must meet every set that chooses. */
+export interface Sets {
+  /** Whether these nodes are a quorum of phase 1. */
+  readonly elects: (nodes: ReadonlyArray<NodeId>, members: ReadonlyArray<NodeId>) => boolean
+  /** Whether these nodes are a quorum of phase 2. */
+  readonly chooses: (nodes: ReadonlyArray<NodeId>, members: ReadonlyArray<NodeId>) => boolean
 }

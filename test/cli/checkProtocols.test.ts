@@ -5,7 +5,9 @@ import { ConsensusProtocol, LogProtocol, Paxos, Raft, Viewstamped } from "@synod
 import { problemWithProtocols } from "../../src/cli/checkProtocols.ts"
 import { Extensions } from "../../src/cli/Extensions.ts"
 import { protocolNamed } from "../../src/cli/protocols.ts"
-import { rulesOf } from "../../src/protocols/raft/rules.ts"
+import { typed } from "../../src/protocols/raft/Replica.ts"
+
+const { rulesOf } = typed
 
 const problemWith = (protocols: unknown) =>
   Effect.provideService(problemWithProtocols, Extensions, { services: [], subjects: [], protocols: protocols as never })

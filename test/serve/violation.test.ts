@@ -4,8 +4,7 @@ import { expect, it } from "@effect/vitest"
 import { Context, Deferred, Effect, FileSystem, Layer, References } from "effect"
 import { KeyValue, ReplicatedClient } from "../../src/mod.ts"
 import { LogProtocol } from "../../src/protocols/log/mod.ts"
-import { makeReplica, raft } from "../../src/protocols/raft/mod.ts"
-import { rulesOf } from "../../src/protocols/raft/rules.ts"
+import { makeReplica, typed } from "../../src/protocols/raft/Replica.ts"
 import { invariant } from "../../src/role/mod.ts"
 import { type Server, Version } from "../../src/serve/mod.ts"
 import { meddling } from "../protocols/log/meddle.ts"
@@ -20,7 +19,7 @@ const pickyRaft = (onViolation = () => {}) => {
     invariant(!isGreen, "a colour was proposed")
     return handle(state, stimulus, situation)
   })
-  return LogProtocol.make({ ...raft, name: "picky", rulesOf, makeReplica: picky })
+  return LogProtocol.make({ ...typed, name: "picky", makeReplica: picky })
 }
 
 it.live("A node stops at the first violation, and names the invariant and the cure, but none of its data", () =>

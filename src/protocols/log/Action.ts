@@ -5,6 +5,7 @@
  */
 import type { Effect } from "effect"
 import type { Ballot } from "../../model/Ballot.ts"
+import type { Sets } from "../../model/Quorum.ts"
 import type { Slot } from "../../model/Slot.ts"
 import type { Program, Situation, Step } from "../../role/Step.ts"
 import type {
@@ -88,7 +89,7 @@ export type Action<State, Own = never> = Program<
  * A leadership is named by a `Ballot`: its round, and the node that leads in it. Raft calls the round a term,
  * Viewstamped Replication calls it a view.
  */
-export interface Rules<State extends LogState, Own = unknown> extends ReplicaOptions {
+export interface Rules<State extends LogState, Own = unknown> extends ReplicaOptions, Partial<Sets> {
   /**
    * Whether a replica takes an entry only behind one that it shares with the leader. Then a snapshot names the round of the
    * last entry that it covers. False where slots are accepted in any order.

@@ -14,6 +14,7 @@ import type { Situation } from "../../role/Step.ts"
 import type { Action, Rules } from "./Action.ts"
 import { follow } from "./following.ts"
 import { CatchUp, Confirm, type Heartbeat } from "./messages.ts"
+import { chooses, type Counting } from "./quorums.ts"
 import type { ReplicaOptions } from "./ReplicaOptions.ts"
 import { nextBeat, numbered } from "./resending.ts"
 import { include, type Lead, type Leads, type LogState } from "./state.ts"
@@ -51,20 +52,21 @@ export function* beat<State extends LogState, Leading extends State & Leads>(
   const ballot = rules.ballotOf(state, situation)
   yield* broadcastToPeers(situation.self.role, Confirm({ ballot, chosen, round, ...numbered(beats) }))
   // A leader that is a quorum by itself needs no answer.
-  const unanswered = mode.heard.length < rules.quorums.phase2 ? mode.unanswered + 1 : 0
+  const unanswered = chooses(mode.heard, situation, rules) ? 0 : mode.unanswered + 1
   return { ...state, mode: { ...mode, beats, unanswered, spare: [] } }
 }
 
 /** Notes that a member has answered, until a quorum has. */
 export const hear = <Leading extends Leads>(
   state: Leading,
-  { from, members, self }: Situation,
-  { quorums }: ReplicaOptions,
+  situation: Situation,
+  rules: Counting,
 ): Leading => {
+  const { from, members, self } = situation
   const { mode } = state
   if (mode.unanswered === 0) return state
   const heard = include(members, mode.heard, from.node)
-  const isQuorum = heard.length >= quorums.phase2
+  const isQuorum = chooses(heard, situation, rules)
   return {
     ...state,
     mode: isQuorum ? { ...mode, unanswered: 0, heard: [self.node] } : { ...mode, heard },

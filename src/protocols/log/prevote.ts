@@ -14,6 +14,7 @@ import type { Situation } from "../../role/Step.ts"
 import type { Action, Rules } from "./Action.ts"
 import { Leaderless } from "./events.ts"
 import { PreVote, PreVoted, type Suspect } from "./messages.ts"
+import { elects, needsVotes } from "./quorums.ts"
 import { Follower, followsAny, include, leaderOf, type LogState, PreCandidate } from "./state.ts"
 
 /** The election timer fired: a follower gives up its silent leader, and a replica without a leader asks for pre-votes. */
@@ -82,21 +83,26 @@ export function* agreed<State extends LogState, Own>(
 }
 
 /**
- * How many members must agree. Two founders that have no vote yet at the first election would never get one, because each
+ * Whether enough members agree. Two founders that have no vote yet at the first election would never get one, because each
  * could have lost its disk. So that election waits until all founders but one can answer. A protocol that needs no votes may
  * have no pre-votes either, so it does not wait.
  */
-const needed = <State extends LogState>(state: State, situation: Situation, rules: Rules<State>): number => {
-  const { phase1 } = rules.quorums
+const areEnough = <State extends LogState>(
+  state: State,
+  { agreed }: PreCandidate,
+  situation: Situation,
+  rules: Rules<State>,
+): boolean => {
   const isFirst = rules.founds && rules.ballotOf(state, situation).round === 0
-  return isFirst && phase1 > 1 ? Math.max(phase1, situation.members.length - 1) : phase1
+  if (isFirst && needsVotes(situation, rules) && agreed.length < situation.members.length - 1) return false
+  return elects(agreed, situation, rules)
 }
 
 function* standIfAgreed<State extends LogState, Own>(
   state: State,
-  { agreed }: PreCandidate,
+  mode: PreCandidate,
   situation: Situation,
   rules: Rules<State, Own>,
 ): Action<State, Own> {
-  return agreed.length < needed(state, situation, rules) ? state : yield* rules.stand(state, situation)
+  return areEnough(state, mode, situation, rules) ? yield* rules.stand(state, situation) : state
 }

@@ -14,6 +14,7 @@ import { hear, heartbeat } from "./heartbeat.ts"
 import * as Lease from "./lease.ts"
 import { Confirm, Confirmed, ReadAt, type ReadIndex, ReadRefused } from "./messages.ts"
 import { askersOf, passOn } from "./proposals.ts"
+import { chooses } from "./quorums.ts"
 import type { ReplicaOptions } from "./ReplicaOptions.ts"
 import { noteAnswer, numbered } from "./resending.ts"
 import { include, leaderOf, type Leads, type LogState } from "./state.ts"
@@ -77,14 +78,14 @@ export function* confirmed<State extends LogState, Leading extends State & Leads
   const { ballot, round } = message
   if (rules.compare(ballot, state) !== 0) return state
   const { from, members } = situation
-  const { lease, quorums } = rules
+  const { lease } = rules
   const heard = noteAnswer(hear(state, situation, rules), message, situation)
   const { mode } = heard
   const asked = Log.get(mode.rounds, round)
   if (asked === undefined) return heard
   const by = include(members, asked.by, from.node)
   const rounds = Log.set(mode.rounds, round, { ...asked, by })
-  if (by.length < quorums.phase2) return { ...heard, mode: { ...mode, rounds } }
+  if (!chooses(by, situation, rules)) return { ...heard, mode: { ...mode, rounds } }
   const confirmed = Math.max(mode.confirmed, round + 1)
   const leaseEndMs = lease === null ? 0 : Math.max(mode.leaseEndMs, Lease.endOf(asked, lease))
   // A small world has no numbers for heartbeats, and no priorities. There this would only add states.
@@ -107,7 +108,7 @@ function* ask<State extends LogState, Leading extends State & Leads>(
   situation: Situation,
   rules: Rules<State>,
 ): Action<Leading> {
-  const { lease, quorums, window } = rules
+  const { lease, window } = rules
   const { self } = situation
   const { chosen, mode, reads } = state
   const end = Log.endIndex(reads)
@@ -115,7 +116,7 @@ function* ask<State extends LogState, Leading extends State & Leads>(
   const isAsked = asked < end || Lease.isDue(mode, lease)
   const round = Log.endIndex(mode.rounds)
   if (!isAsked || round - mode.confirmed >= window) return state
-  const needsOthers = quorums.phase2 > 1
+  const needsOthers = !chooses([self.node], situation, rules)
   if (needsOthers) {
     const ballot = rules.ballotOf(state, situation)
     const question = Confirm({ ballot, chosen, round, ...numbered(mode.beats) })

@@ -13,6 +13,7 @@ import * as Slot from "../../model/Slot.ts"
 import type { Situation } from "../../role/Step.ts"
 import type { Action } from "./Action.ts"
 import type { CatchUp, Confirmed } from "./messages.ts"
+import { chooses, type Counting } from "./quorums.ts"
 import type { ReplicaOptions } from "./ReplicaOptions.ts"
 import { include, type Lead, type Leads, type Transfer } from "./state.ts"
 import { nextPart } from "./transfer.ts"
@@ -66,14 +67,15 @@ export const noteAnswer = <Leading extends Leads>(
  */
 export function* resendLost<Leading extends Leads & { readonly mode: { readonly overdue: Slot.Slot } }, Own>(
   state: Leading,
-  { self }: Situation,
-  options: ReplicaOptions,
+  situation: Situation,
+  options: ReplicaOptions & Counting,
   resend: (to: Address.Address) => Action<void, Own>,
 ): Action<Leading, Own> {
+  const { self } = situation
   const { chosen, log, mode } = state
   const { overdue, probe, transfers } = mode
   if (probe !== null && chosen < overdue) {
-    if (probe.by.length < options.quorums.phase2) return state
+    if (!chooses(probe.by, situation, options)) return state
     for (const member of probe.by) {
       // A member that still catches up would drop these slots.
       const isCatchingUp = transfers.some(({ beat, node }) => node === member && beat > probe.beat)

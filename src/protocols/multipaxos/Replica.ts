@@ -7,6 +7,7 @@
 import * as Ballot from "../../model/Ballot.ts"
 import { emit } from "../../role/Command.ts"
 import * as Role from "../../role/Role.ts"
+import * as Changeable from "../log/Changeable.ts"
 import * as Event from "../log/events.ts"
 import * as Shared from "../log/handlers.ts"
 import { resign } from "../log/handover.ts"
@@ -15,7 +16,7 @@ import { serveReads } from "../log/reading.ts"
 import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
 import { Follower, followsAny, nothing } from "../log/state.ts"
 import * as Acceptor from "./acceptor.ts"
-import type { Internal } from "./Action.ts"
+import type { Internal, Rules } from "./Action.ts"
 import * as Election from "./election.ts"
 import * as Leadership from "./leading.ts"
 import { Accept, Accepted, Blank, Learn, Nack, Prepare, Promise, Rejoin, Rejoined } from "./messages.ts"
@@ -40,9 +41,7 @@ const received = [
 ] as const
 const sent = [...received, ...Shared.answers] as const
 
-/** A replica. Replicas of the same instance on all members agree on one log. */
-export const makeReplica = (options: ReplicaOptions): Role.Role<ReplicaState, Internal> => {
-  const rules = rulesOf(options)
+const replicaOf = (rules: Rules): Role.Role<ReplicaState, Internal> => {
   const shared = Shared.handlersOf(rules)
   return Role.make("Replica", {
     receives: received,
@@ -56,17 +55,17 @@ export const makeReplica = (options: ReplicaOptions): Role.Role<ReplicaState, In
     initial: () => ({ promised: Ballot.zero, ...nothing, whole: true, mode: Follower({ leader: null }) }),
     *onStart(state, situation) {
       const isEmpty = Ballot.equals(state.promised, Ballot.zero) && !state.hasRejoined
-      const votes = state.whole && !(isEmpty && (options.rejoin || options.founds))
+      const votes = state.whole && !(isEmpty && (rules.rejoin || rules.founds))
       if (!votes) yield* emit(Event.VoteLost({}))
       const started = yield* Shared.start(state, rules)
-      return votes ? started : yield* Rejoining.begin(started, situation, options)
+      return votes ? started : yield* Rejoining.begin(started, situation, rules)
     },
     on: {
       ...shared.on,
       Prepare: (state, message) => Acceptor.prepare(state, message, rules),
       Accept: (state, message, situation) => Acceptor.accept(state, message, situation, rules),
       Learn: (state, message, situation) => Acceptor.catchUp(state, message, situation, rules),
-      Rejoin: (state, message) => Rejoining.answer(state, message, options),
+      Rejoin: (state, message) => Rejoining.answer(state, message, rules),
       Promise: Role.ignore,
       Nack: Role.ignore,
       Accepted: Role.ignore,
@@ -88,13 +87,13 @@ export const makeReplica = (options: ReplicaOptions): Role.Role<ReplicaState, In
           Accept: (state, message, situation) =>
             isPair(situation, rules) ? Acceptor.accept(state, message, situation, rules) : Role.ignore(state),
           Confirm: (state, message, situation) => Rejoining.hearLeader(state, message, situation, rules),
-          Rejoin: (state, message) => Rejoining.answerBlank(state, message, options),
+          Rejoin: (state, message) => Rejoining.answerBlank(state, message, rules),
           Rejoined: (state, message, situation) => Rejoining.answered(state, message, situation, rules),
           Blank: (state, message, situation) => Rejoining.answeredBlank(state, message, situation, rules),
         },
         onTimer: {
           Election: (state) => Rejoining.loseLeader(state),
-          Rejoin: (state, situation) => Rejoining.ask(state, situation, options),
+          Rejoin: (state, situation) => Rejoining.ask(state, situation, rules),
         },
       },
       PreCandidate: { on: shared.onOfPreCandidate },
@@ -124,3 +123,16 @@ export const makeReplica = (options: ReplicaOptions): Role.Role<ReplicaState, In
     },
   })
 }
+
+/** Multi-Paxos, with the types of its state and its rules. */
+export const typed: Changeable.Changeable<ReplicaState, Internal, Rules> = Changeable.make({
+  name: "multi-paxos",
+  latest: "Replica.promised/",
+  rulesOf,
+  replicaOf,
+  // A member without a disk needs an answer from every other member, so two of them would wait for each other.
+  disksThatMayBeLost: (members) => members > 1 ? 1 : 0,
+})
+
+/** A replica. Replicas of the same instance on all members agree on one log. */
+export const makeReplica: (options: ReplicaOptions) => Role.Role<ReplicaState, Internal> = typed.makeReplica

@@ -45,14 +45,22 @@ export const withAccepted = (
   return put(log, slot, entry)
 }
 
-/** The log with each of these entries, the first at slot `first`, that has a higher ballot than the entry there. */
-export const putHighest = (log: Log.Log<Entry>, first: Slot.Slot, entries: ReadonlyArray<Entry>): Log.Log<Entry> => {
+/** Whether one entry was accepted in a higher ballot than another. */
+export const isHigher = (one: Entry, other: Entry): boolean => Ballot.isLessThan(other.ballot, one.ballot)
+
+/** The log with each of these entries, the first at slot `first`, that outranks the entry there. */
+export const putHighest = (
+  log: Log.Log<Entry>,
+  first: Slot.Slot,
+  entries: ReadonlyArray<Entry>,
+  outranks: typeof isHigher = isHigher,
+): Log.Log<Entry> => {
   let highest = log
   for (const [offset, entry] of entries.entries()) {
     const slot = Slot.advance(first, offset)
     if (slot < Log.firstIndex(log)) continue
     const held = Log.get(highest, slot)
-    if (held === undefined || Ballot.isLessThan(held.ballot, entry.ballot)) highest = put(highest, slot, entry)
+    if (held === undefined || outranks(entry, held)) highest = put(highest, slot, entry)
   }
   return highest
 }

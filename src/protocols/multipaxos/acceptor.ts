@@ -46,7 +46,7 @@ export function* refuse(state: ReplicaState): Action {
 
 /** Phase 1b (PMS 2.2, and section 3 for many slots at once). */
 export function* prepare(state: ReplicaState, { ballot, first, nonce }: Message.Prepare, rules: Rules): Action {
-  if (Ballot.isLessThan(ballot, state.promised)) return yield* refuse(state)
+  if (!rules.promises(state, ballot)) return yield* rules.refuse(state)
   // A leader may hold a lease that depends on this replica promising nobody else. That includes the ballot which it has
   // promised already: after a lost disk it has that from the others, and the candidate has not counted it.
   if (state.bound) return state
@@ -76,13 +76,13 @@ export function* accept(
   situation: Situation,
   rules: Rules,
 ): Action {
-  if (Ballot.isLessThan(ballot, state.promised)) return yield* refuse(state)
+  if (!rules.accepts(state, ballot)) return yield* rules.refuse(state)
   const follower = yield* follow(state, ballot, situation, rules)
   // A replica that was away catches up before it accepts again. Otherwise its log would be full of holes.
   if (slot - Log.endIndex(state.log) >= rules.window) return follower
   yield* reply(Message.Accepted({ ballot, slot }))
   const log = withAccepted(state, slot, { ballot, commands })
-  return yield* learn({ ...follower, log }, ballot, chosen)
+  return yield* rules.learn({ ...follower, log }, ballot, chosen)
 }
 
 /**
@@ -113,7 +113,7 @@ export function* catchUp(
     const slot = Slot.advance(first, offset)
     if (slot >= state.chosen) log = withAccepted({ log, chosen: state.chosen }, slot, { ballot, commands })
   }
-  const learned = yield* learn({ ...follower, log }, ballot, chosen)
+  const learned = yield* rules.learn({ ...follower, log }, ballot, chosen)
   // Without progress this message was a duplicate, and the follower has already asked for more.
   if (learned.chosen > state.chosen && learned.chosen < chosen) {
     yield* reply(CatchUp({ first: learned.chosen, received: received(learned) }))

@@ -40,7 +40,7 @@ export function* promised(
   if (!Ballot.equals(ballot, state.promised) || (returned ?? nonce) !== nonce) return state
   // A repeated part must not make the candidate ask for the rest again.
   if (first < restOf(continued, node)) return state
-  const reported = putHighest(state.mode.reported, first, entries)
+  const reported = putHighest(state.mode.reported, first, entries, rules.prefers)
   if (hasMore) {
     const next = Slot.advance(first, entries.length)
     yield* setTimer("Election", rules.electionTimeout)
@@ -52,7 +52,7 @@ export function* promised(
 }
 
 function* leadIfPromised(state: InMode<Candidate>, situation: Situation, rules: Rules): Action {
-  return state.mode.promises.length < rules.quorums.phase1 ? state : yield* lead(state, situation, rules)
+  return rules.elects(state.mode.promises, situation.members) ? yield* lead(state, situation, rules) : state
 }
 
 /** Gives way to a higher ballot. The replica waits as long as a follower would before it stands again. */

@@ -6,7 +6,7 @@
 import * as Ballot from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
 import * as Slot from "../../model/Slot.ts"
-import { become, broadcastToPeers, cancelTimer, emit, setTimer } from "../../role/Command.ts"
+import { become, broadcastToPeers, cancelTimer, emit, type SendOptions, setTimer } from "../../role/Command.ts"
 import { invariant } from "../../role/invariant.ts"
 import { ignore } from "../../role/Role.ts"
 import type { Situation } from "../../role/Step.ts"
@@ -15,7 +15,7 @@ import { entryAt } from "../log/Entry.ts"
 import { Leading } from "../log/events.ts"
 import { Heartbeat } from "../log/messages.ts"
 import { askersOf, nextBatch } from "../log/proposals.ts"
-import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
+import { needsVotes } from "../log/quorums.ts"
 import { include, newLead } from "../log/state.ts"
 import { put } from "./accepted.ts"
 import type { Action, Rules } from "./Action.ts"
@@ -28,7 +28,7 @@ import { type Candidate, type InFlight, type InMode, Leader } from "./state.ts"
  * be on disk, or the leader could use the ballot again after a crash. It is on disk once a peer has answered the Prepare. A
  * leader that needs no peer's promise waits.
  */
-const early = ({ quorums }: ReplicaOptions): { readonly beforeSync: boolean } => ({ beforeSync: quorums.phase1 > 1 })
+const early = (situation: Situation, rules: Rules): SendOptions => ({ beforeSync: needsVotes(situation, rules) })
 
 /**
  * Phase 1 is done. The leader proposes again what may have been chosen in earlier ballots, and fills the gaps between with
@@ -44,7 +44,7 @@ export function* lead(state: InMode<Candidate>, situation: Situation, rules: Rul
   let inFlight = Log.empty<InFlight>(chosen)
   for (let slot = chosen; slot < Log.endIndex(mode.reported); slot = Slot.advance(slot)) {
     const { commands } = entryAt(mode.reported, slot)
-    yield* broadcastToPeers(self.role, Accept({ ballot, slot, commands, chosen }), early(rules))
+    yield* broadcastToPeers(self.role, Accept({ ballot, slot, commands, chosen }), early(situation, rules))
     log = put(log, slot, { ballot, commands })
     inFlight = Log.append(inFlight, { accepted: [self.node], askers: [] })
   }
@@ -71,7 +71,8 @@ export function* fillSlots(state: InMode<Leader>, situation: Situation, rules: R
  * suffice for this slot too, so the Accept to the others need not hurry ("thrifty", Moraru et al., SOSP 2013). If one of
  * the quorum fails, the others answer in its place as soon as the network has sent them what it held back.
  */
-function* fillSlot(state: InMode<Leader>, { members, self }: Situation, rules: Rules): Action<InMode<Leader>> {
+function* fillSlot(state: InMode<Leader>, situation: Situation, rules: Rules): Action<InMode<Leader>> {
+  const { members, self } = situation
   const { chosen, log, mode, promised: ballot } = state
   const slot = Slot.advance(chosen, Log.length(mode.inFlight))
   invariant(
@@ -81,7 +82,10 @@ function* fillSlot(state: InMode<Leader>, { members, self }: Situation, rules: R
   const { pending, proposals } = nextBatch(state, rules)
   const commands = proposals.map(({ command }) => command)
   const unhurried = members.filter((member) => !mode.quorum.includes(member))
-  yield* broadcastToPeers(self.role, Accept({ ballot, slot, commands, chosen }), { ...early(rules), unhurried })
+  yield* broadcastToPeers(self.role, Accept({ ballot, slot, commands, chosen }), {
+    ...early(situation, rules),
+    unhurried,
+  })
   const slotInFlight = { accepted: [self.node], askers: askersOf(proposals) }
   return {
     ...state,
@@ -109,7 +113,7 @@ export function* accepted(
 const decideAccepted = (state: InMode<Leader>, situation: Situation, rules: Rules): Action<InMode<Leader>> => {
   let { chosen, mode: { quorum } } = state
   for (const { accepted } of state.mode.inFlight) {
-    if (accepted.length < rules.quorums.phase2) break
+    if (!rules.chooses(accepted, situation.members)) break
     chosen = Slot.advance(chosen)
     quorum = accepted
   }

@@ -25,8 +25,8 @@ export {
   PreCandidate,
   Round,
 } from "../log/state.ts"
-export type { Action, Internal } from "./Action.ts"
+export type { Action, Internal, Rules } from "./Action.ts"
 export * from "./layer.ts"
 export * from "./messages.ts"
-export * from "./Replica.ts"
+export { makeReplica, type ReplicaOptions } from "./Replica.ts"
 export * from "./state.ts"

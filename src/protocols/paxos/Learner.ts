@@ -6,12 +6,14 @@
 import { type Duration, Schema } from "effect"
 import * as Address from "../../model/Address.ts"
 import * as Ballot from "../../model/Ballot.ts"
+import { NodeId } from "../../model/NodeId.ts"
 import type { Quorums } from "../../model/Quorum.ts"
 import { become, broadcast, cancelTimer, emit, reply, send, setTimer } from "../../role/Command.ts"
 import * as Message from "../../role/Message.ts"
 import * as Role from "../../role/Role.ts"
 import { Accepted, Ask, Decided, Learn, Propose } from "./messages.ts"
 import { highest, Proposal } from "./Proposal.ts"
+import { type Rules, rulesOf } from "./rules.ts"
 
 /** The learner does not know the chosen value yet. */
 export interface Learning {
@@ -35,7 +37,11 @@ export interface LearnerState {
 }
 
 /** A learner for these quorums. While somebody waits, it asks the acceptors every `poll` ("Paxos Made Simple", 2.3). */
-export const makeLearner = (quorums: Quorums, poll: Duration.Input): Role.Role<LearnerState, Accepted | Learn> =>
+export const makeLearner = (
+  quorums: Quorums,
+  poll: Duration.Input,
+  rules: Rules = rulesOf(quorums),
+): Role.Role<LearnerState, Accepted | Learn> =>
   Role.make("Learner", {
     receives: [Accepted, Learn],
     sends: [Ask, Propose, Decided],
@@ -49,14 +55,14 @@ export const makeLearner = (quorums: Quorums, poll: Duration.Input): Role.Role<L
       Learning: {
         on: {
           // 2.3: a value is chosen once a quorum has accepted it under one ballot.
-          *Accepted(state, { proposal }, { from }) {
+          *Accepted(state, { proposal }, { from, members }) {
             const { waiting } = state.mode
             const accepted = new Map(Object.entries(state.mode.accepted))
             const known = accepted.get(from.node)
             if (known !== undefined && Ballot.isGreaterThan(known.ballot, proposal.ballot)) return state
             accepted.set(from.node, proposal)
-            const agreeing = [...accepted.values()].filter(({ ballot }) => Ballot.equals(ballot, proposal.ballot))
-            if (agreeing.length < quorums.phase2) {
+            const agreeing = [...accepted].filter(([, { ballot }]) => Ballot.equals(ballot, proposal.ballot))
+            if (!rules.chooses(agreeing.map(([node]) => NodeId.make(node)), members)) {
               return { mode: Learning({ accepted: Object.fromEntries(accepted), waiting }) }
             }
             const decided = Decided({ value: proposal.value })

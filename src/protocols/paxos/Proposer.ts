@@ -6,13 +6,15 @@
 import { Duration, Schema } from "effect"
 import type { Address } from "../../model/Address.ts"
 import * as Ballot from "../../model/Ballot.ts"
+import { NodeId } from "../../model/NodeId.ts"
 import type { Quorums } from "../../model/Quorum.ts"
 import { become, between, broadcast, cancelTimer, send, setTimer } from "../../role/Command.ts"
 import * as Message from "../../role/Message.ts"
 import * as Role from "../../role/Role.ts"
 import type { Program } from "../../role/Step.ts"
 import { Accept, Decided, Learn, Nack, Prepare, Promise, Propose } from "./messages.ts"
-import { highest, Proposal } from "./Proposal.ts"
+import { Proposal } from "./Proposal.ts"
+import { type Rules, rulesOf } from "./rules.ts"
 
 /** The proposer has had no request yet. */
 export interface Idle {
@@ -74,6 +76,7 @@ const ballotOf = ({ round }: ProposerState, { node }: Address): Ballot.Ballot =>
 export const makeProposer = (
   quorums: Quorums,
   retry: Retry,
+  rules: Rules = rulesOf(quorums),
 ): Role.Role<ProposerState, Propose | Promise | Nack | Decided> => {
   /** Phase 1a (2.2): ask every acceptor to promise a ballot higher than any that this proposer has used. */
   function* prepare(old: ProposerState, self: Address): Program<ProposerState, Prepare | Learn, "Retry"> {
@@ -125,12 +128,12 @@ export const makeProposer = (
         on: {
           // Phase 2a (2.2): with promises from a quorum, propose the value of the highest accepted proposal, or else
           // the client's.
-          *Promise(state, { accepted, ballot }, { from, self }) {
+          *Promise(state, { accepted, ballot }, { from, members, self }) {
             if (!Ballot.equals(ballot, ballotOf(state, self))) return state
             const promises = { ...state.mode.promises, [from.node]: accepted }
-            const answers = Object.values(promises)
-            if (answers.length < quorums.phase1) return { ...state, mode: Preparing({ promises }) }
-            const { value } = highest(answers) ?? state
+            const acceptors = Object.keys(promises).map((node) => NodeId.make(node))
+            if (!rules.elects(acceptors, members)) return { ...state, mode: Preparing({ promises }) }
+            const value = rules.select(Object.values(promises), state.value)
             yield* broadcast("Acceptor", Accept({ proposal: { ballot, value } }))
             yield* setTimer("Retry", retry.timeout)
             return yield* become(state, Waiting({}))

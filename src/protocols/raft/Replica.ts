@@ -1,81 +1,35 @@
 /**
  * A Raft replica: follower, candidate and leader in one role ("In Search of an Understandable Consensus Algorithm", Ongaro and
- * Ousterhout 2014, Figure 2).
+ * Ousterhout 2014, Figure 2). It is an ordered log with Raft's election.
  *
  * @module
  */
-import * as Role from "../../role/Role.ts"
-import * as Shared from "../log/handlers.ts"
-import * as Ordered from "../log/ordered/handlers.ts"
-import * as Rejoining from "../log/ordered/rejoin.ts"
-import { noMatch } from "../log/ordered/state.ts"
-import { isPair } from "../log/pair.ts"
+import type { Role } from "../../role/Role.ts"
+import type { Changeable } from "../log/Changeable.ts"
+import { make } from "../log/ordered/make.ts"
 import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
-import { Follower, nothing } from "../log/state.ts"
 import * as Election from "./election.ts"
-import { Outdated, RequestVote, Vote } from "./messages.ts"
-import { rulesOf } from "./rules.ts"
-import { fields, type RaftState } from "./state.ts"
+import { Candidate, ownFields, type RaftState } from "./state.ts"
 
-const received = [
-  ...Shared.received,
-  ...Ordered.received,
-  ...Rejoining.received,
-  RequestVote,
-  Vote,
-  Outdated,
-] as const
-const sent = [...received, ...Shared.answers] as const
+/** Raft, with the types of its state and its rules. */
+export const typed: Changeable<RaftState, Election.Internal, Election.Rules> = make({
+  name: "raft",
+  leastToElect: Election.leastToElect,
+  round: "term",
+  state: { fields: ownFields, initial: { votedFor: null }, durable: ["votedFor"] },
+  messages: Election.messages,
+  ownModes: [Candidate],
+  ownRules: Election.voting,
+  unchecked: true,
+  rules: Election.oneVotePerTerm,
+  stand: Election.stand,
+  on: { RequestVote: Election.vote, Outdated: Election.outdated },
+  modes: {
+    Candidate: { on: { Vote: Election.elected } },
+    // A replica without a vote may still learn a later term.
+    Rejoining: { on: { Outdated: Election.outdated } },
+  },
+})
 
 /** A replica. Replicas of the same instance on all members agree on one log. */
-export const makeReplica = (options: ReplicaOptions): Role.Role<RaftState, Election.Internal> => {
-  const rules = rulesOf(options)
-  const shared = Shared.handlersOf(rules)
-  const ordered = Ordered.handlersOf(rules)
-  const rejoining = Rejoining.handlersOf(rules)
-  return Role.make("Raft", {
-    receives: received,
-    sends: sent,
-    emits: Shared.emitted,
-    timers: [...Shared.timers, "Rejoin"],
-    state: fields,
-    durable: ["term", "votedFor", "whole", ...Shared.durable],
-    lazy: Shared.lazy,
-    unchecked: true,
-    initial: () => ({
-      term: 0,
-      votedFor: null,
-      whole: true,
-      ...nothing,
-      ...noMatch,
-      mode: Follower({ leader: null }),
-    }),
-    onStart: (state, situation) => Rejoining.start(state, situation, rules),
-    on: {
-      ...shared.on,
-      ...ordered.on,
-      ...rejoining.on,
-      RequestVote: (state, message, situation) => Election.vote(state, message, situation, rules),
-      Vote: Role.ignore,
-      Outdated: (state, message, situation) => Election.outdated(state, message, situation, rules),
-    },
-    onTimer: { ...shared.onTimer, Rejoin: Role.ignore },
-    modes: {
-      Rejoining: {
-        on: {
-          ...rejoining.onOfRejoining,
-          RequestVote: (state, message, situation) =>
-            isPair(situation, rules) ? Election.vote(state, message, situation, rules) : Role.ignore(state),
-        },
-        onTimer: rejoining.onTimerOfRejoining,
-      },
-      PreCandidate: { on: shared.onOfPreCandidate },
-      Candidate: { on: { Vote: (state, message, situation) => Election.elected(state, message, situation, rules) } },
-      Leader: {
-        on: { ...shared.onOfLeader, ...ordered.onOfLeader },
-        onTimer: { Heartbeat: ordered.beat },
-        onDrained: ordered.replicate,
-      },
-    },
-  })
-}
+export const makeReplica: (options: ReplicaOptions) => Role<RaftState, Election.Internal> = typed.makeReplica

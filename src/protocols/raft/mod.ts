@@ -3,8 +3,9 @@
  *
  * @module
  */
-export type { Internal } from "./election.ts"
+export * as Election from "./election.ts"
+export type { Internal, Rules } from "./election.ts"
 export * from "./layer.ts"
 export * from "./messages.ts"
-export * from "./Replica.ts"
+export { makeReplica } from "./Replica.ts"
 export * from "./state.ts"

@@ -7,9 +7,10 @@
 import { Schema } from "effect"
 import { NodeId } from "../../model/NodeId.ts"
 import * as Message from "../../role/Message.ts"
-import { Rejoining } from "../log/ordered/rejoin.ts"
-import { Leader, matchFields, type OrderedState } from "../log/ordered/state.ts"
-import { commonFields, Follower, PreCandidate } from "../log/state.ts"
+import { fieldsWith } from "../log/ordered/replica.ts"
+import type { Rejoining } from "../log/ordered/rejoin.ts"
+import type { Leader, OrderedState } from "../log/ordered/state.ts"
+import type { Follower, PreCandidate } from "../log/state.ts"
 
 /** The replica stands for election in its current term. */
 export interface Candidate {
@@ -35,14 +36,14 @@ export interface RaftState extends OrderedState {
   readonly mode: Follower | PreCandidate | Candidate | Leader | Rejoining
 }
 
-/** The Schema of each part of the state. */
-export const fields: {
-  readonly [K in keyof RaftState]: Schema.Codec<RaftState[K], unknown>
-} = {
-  term: Schema.Natural,
+/** The fields that Raft adds to those of every ordered log. */
+export const ownFields: { readonly votedFor: Schema.Codec<NodeId | null, unknown> } = {
   votedFor: Schema.NullOr(NodeId),
-  whole: Schema.Boolean,
-  ...commonFields,
-  ...matchFields,
-  mode: Message.union([Follower, PreCandidate, Candidate, Leader, Rejoining]),
+}
+
+/** The Schema of each part of the state. */
+export const fields: { readonly [K in keyof RaftState]: Schema.Codec<RaftState[K], unknown> } = {
+  term: Schema.Natural,
+  ...ownFields,
+  ...fieldsWith([Candidate]),
 }

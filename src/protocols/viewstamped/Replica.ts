@@ -1,82 +1,44 @@
 /**
  * A replica of Viewstamped Replication: backup and primary in one role ("Viewstamped Replication Revisited", Liskov and Cowling
- * 2012, Figures 2 and 3).
+ * 2012, Figures 2 and 3). It is an ordered log with view changes.
  *
  * @module
  */
-import * as Role from "../../role/Role.ts"
-import * as Shared from "../log/handlers.ts"
-import * as Ordered from "../log/ordered/handlers.ts"
-import * as Rejoining from "../log/ordered/rejoin.ts"
-import { noMatch } from "../log/ordered/state.ts"
-import { isPair } from "../log/pair.ts"
+import { ignore, type Role } from "../../role/Role.ts"
+import type { Changeable } from "../log/Changeable.ts"
+import { make } from "../log/ordered/make.ts"
 import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
-import { Follower, nothing } from "../log/state.ts"
 import { DoViewChange, GetState, NewState, StartViewChange } from "./messages.ts"
-import { rulesOf } from "./rules.ts"
-import { fields, type ViewstampedState } from "./state.ts"
+import { Changing, type ViewstampedState } from "./state.ts"
 import * as ViewChange from "./viewChange.ts"
 
-const received = [
-  ...Shared.received,
-  ...Ordered.received,
-  ...Rejoining.received,
-  StartViewChange,
-  DoViewChange,
-  GetState,
-  NewState,
-] as const
-const sent = [...received, ...Shared.answers] as const
+/** Viewstamped Replication, with the types of its state and its rules. */
+export const typed: Changeable<ViewstampedState, ViewChange.Internal, ViewChange.Rules> = make({
+  name: "viewstamped",
+  // The first change of view leads to view 1.
+  firstLeader: 1,
+  round: "view",
+  messages: [StartViewChange, DoViewChange, GetState, NewState],
+  ownModes: [Changing],
+  ownRules: { primaryOf: ViewChange.primaryOf },
+  unchecked: true,
+  rules: () => ({
+    refuse: ViewChange.refuse,
+    // The view decides who becomes the primary, not the log of the replica that asks.
+    question: ({ chosen }) => ({ first: chosen }),
+    wouldVote: () => true,
+  }),
+  stand: ViewChange.stand,
+  on: {
+    StartViewChange: ViewChange.started,
+    GetState: (state, message, _, rules) => ViewChange.tell(state, message, rules),
+  },
+  modes: {
+    Changing: { on: { DoViewChange: ViewChange.reported, NewState: ViewChange.takeOver } },
+    // Even in a pair: the primary has all that is chosen.
+    Rejoining: { on: { GetState: ignore } },
+  },
+})
 
 /** A replica. Replicas of the same instance on all members agree on one log. */
-export const makeReplica = (options: ReplicaOptions): Role.Role<ViewstampedState, ViewChange.Internal> => {
-  const rules = rulesOf(options)
-  const shared = Shared.handlersOf(rules)
-  const ordered = Ordered.handlersOf(rules)
-  const rejoining = Rejoining.handlersOf(rules)
-  return Role.make("Viewstamped", {
-    receives: received,
-    sends: sent,
-    emits: Shared.emitted,
-    timers: [...Shared.timers, "Rejoin"],
-    state: fields,
-    durable: ["view", "whole", ...Shared.durable],
-    lazy: Shared.lazy,
-    unchecked: true,
-    initial: () => ({ view: 0, whole: true, ...nothing, ...noMatch, mode: Follower({ leader: null }) }),
-    onStart: (state, situation) => Rejoining.start(state, situation, rules),
-    on: {
-      ...shared.on,
-      ...ordered.on,
-      ...rejoining.on,
-      StartViewChange: (state, message, situation) => ViewChange.started(state, message, situation, rules),
-      DoViewChange: Role.ignore,
-      GetState: (state, message) => ViewChange.tell(state, message, rules),
-      NewState: Role.ignore,
-    },
-    onTimer: { ...shared.onTimer, Rejoin: Role.ignore },
-    modes: {
-      Rejoining: {
-        on: {
-          ...rejoining.onOfRejoining,
-          StartViewChange: (state, message, situation) =>
-            isPair(situation, rules) ? ViewChange.started(state, message, situation, rules) : Role.ignore(state),
-          GetState: Role.ignore,
-        },
-        onTimer: rejoining.onTimerOfRejoining,
-      },
-      PreCandidate: { on: shared.onOfPreCandidate },
-      Changing: {
-        on: {
-          DoViewChange: (state, message, situation) => ViewChange.reported(state, message, situation, rules),
-          NewState: (state, message, situation) => ViewChange.takeOver(state, message, situation, rules),
-        },
-      },
-      Leader: {
-        on: { ...shared.onOfLeader, ...ordered.onOfLeader },
-        onTimer: { Heartbeat: ordered.beat },
-        onDrained: ordered.replicate,
-      },
-    },
-  })
-}
+export const makeReplica: (options: ReplicaOptions) => Role<ViewstampedState, ViewChange.Internal> = typed.makeReplica

@@ -5,6 +5,6 @@
  */
 export * from "./layer.ts"
 export * from "./messages.ts"
-export * from "./Replica.ts"
+export { makeReplica } from "./Replica.ts"
 export * from "./state.ts"
-export type { Internal } from "./viewChange.ts"
+export type { Internal, Rules } from "./viewChange.ts"

@@ -9,9 +9,10 @@
 import { Schema } from "effect"
 import { NodeId } from "../../model/NodeId.ts"
 import * as Message from "../../role/Message.ts"
-import { Rejoining } from "../log/ordered/rejoin.ts"
-import { Extent, Leader, matchFields, type OrderedState } from "../log/ordered/state.ts"
-import { commonFields, Follower, PreCandidate } from "../log/state.ts"
+import { fieldsWith } from "../log/ordered/replica.ts"
+import type { Rejoining } from "../log/ordered/rejoin.ts"
+import { Extent, type Leader, type OrderedState } from "../log/ordered/state.ts"
+import type { Follower, PreCandidate } from "../log/state.ts"
 
 /** The replica has entered a view that has not begun yet. */
 export interface Changing {
@@ -40,8 +41,5 @@ export const fields: {
   readonly [K in keyof ViewstampedState]: Schema.Codec<ViewstampedState[K], unknown>
 } = {
   view: Schema.Natural,
-  whole: Schema.Boolean,
-  ...commonFields,
-  ...matchFields,
-  mode: Message.union([Follower, PreCandidate, Changing, Leader, Rejoining]),
+  ...fieldsWith([Changing]),
 }

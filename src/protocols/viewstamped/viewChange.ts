@@ -14,25 +14,30 @@ import * as Log from "../../model/Log.ts"
 import * as Slot from "../../model/Slot.ts"
 import { become, broadcastToPeers, randomInt, reply, send, setTimer } from "../../role/Command.ts"
 import type { Situation } from "../../role/Step.ts"
-import type { Action as LogAction, Common } from "../log/Action.ts"
+import type { Action as LogAction } from "../log/Action.ts"
 import { fitting } from "../log/Entry.ts"
 import { stepDownAndWait } from "../log/following.ts"
-import { put } from "../log/ordered/appending.ts"
-import type { Append, Appended } from "../log/ordered/messages.ts"
-import type { RejoinRules, Rejoins } from "../log/ordered/rejoin.ts"
+import { matchedEnd, put } from "../log/ordered/appending.ts"
+import type * as Ordered from "../log/ordered/Definition.ts"
 import { lead } from "../log/ordered/replicating.ts"
 import { extentOf, isAtLeast } from "../log/ordered/state.ts"
 import { DoViewChange, GetState, NewState, StartViewChange } from "./messages.ts"
 import { Changing, type ViewstampedState } from "./state.ts"
 
+/** The messages of a view change. */
+export type Own = StartViewChange | DoViewChange | GetState | NewState
+
 /** The messages that replicas receive. */
-export type Internal = Common | Append | Appended | Rejoins | StartViewChange | DoViewChange | GetState | NewState
+export type Internal = Ordered.Internal<Own>
 
 /** An action of a replica. */
 export type Action<State = ViewstampedState> = LogAction<State, Internal>
 
-/** The settings of a replica, and Viewstamped Replication as the shared actions see it. */
-export type Rules = RejoinRules<ViewstampedState, Internal>
+/** The settings of a replica, and the rules of Viewstamped Replication. A variant may change each. */
+export interface Rules extends Ordered.Rules<ViewstampedState, Own> {
+  /** The primary of a view. All members must name the same. */
+  readonly primaryOf: typeof primaryOf
+}
 
 type InChange = ViewstampedState & { readonly mode: Changing }
 
@@ -43,7 +48,7 @@ export const primaryOf = (view: number, members: ReadonlyArray<NodeId>): NodeId 
 /** Enters a later view, and tells all others. */
 function* change(state: ViewstampedState, view: number, situation: Situation, rules: Rules): Action {
   const { members, self } = situation
-  const isPrimary = primaryOf(view, members) === self.node
+  const isPrimary = rules.primaryOf(view, members) === self.node
   const follower = yield* stepDownAndWait(state, { round: view, node: self.node }, rules)
   // A replica that recovers from a lost disk only reports. If it is the primary, the view does not begin.
   if (!state.whole) return follower
@@ -105,11 +110,8 @@ export function* reported(
 const hasReported = ({ reports }: Changing, member: NodeId): boolean => reports.some(({ node }) => node === member)
 
 /** Whether a quorum has reported, the primary included. It counts members, so no report can count twice. */
-const hasQuorum = (mode: Changing, { members, self }: Situation, { quorums }: Rules): boolean =>
-  members.filter((member) => member === self.node || hasReported(mode, member)).length >= quorums.phase1
-
-/** The primary holds the entries of the latest log below this slot. */
-const fetched = ({ chosen, matched }: ViewstampedState): Slot.Slot => Slot.Slot.make(Math.max(chosen, matched))
+const hasQuorum = (mode: Changing, { members, self }: Situation, rules: Rules): boolean =>
+  rules.elects(members.filter((member) => member === self.node || hasReported(mode, member)), members)
 
 /** Begins the view if a quorum has reported and none of them has a later log. Otherwise it asks for that log. */
 function* beginIfReported(state: InChange, situation: Situation, rules: Rules): Action {
@@ -118,9 +120,9 @@ function* beginIfReported(state: InChange, situation: Situation, rules: Rules): 
   if (!hasQuorum(state.mode, situation, rules)) return state
   const own = { node: self.node, extent: extentOf(state) }
   const best = reports.reduce((best, report) => isAtLeast(best.extent, report.extent) ? best : report, own)
-  if (best === own) return yield* lead<ViewstampedState>(state, situation, rules)
+  if (best === own) return yield* lead<ViewstampedState, Internal>(state, situation, rules)
   const to = Address.make(best.node, self.role, self.instance)
-  yield* send(to, GetState({ view, extent: best.extent, first: fetched(state) }))
+  yield* send(to, GetState({ view, extent: best.extent, first: matchedEnd(state) }))
   return state
 }
 
@@ -141,7 +143,7 @@ export function* takeOver(
   situation: Situation,
   rules: Rules,
 ): Action {
-  if (view !== state.view || first !== fetched(state) || entries.length === 0) return state
+  if (view !== state.view || first !== matchedEnd(state) || entries.length === 0) return state
   yield* setTimer("Election", rules.electionTimeout)
   const taken = {
     ...state,

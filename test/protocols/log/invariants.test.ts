@@ -8,7 +8,7 @@ import { Accept, Accepted } from "../../../src/protocols/multipaxos/messages.ts"
 import * as Paxos from "../../../src/protocols/paxos/mod.ts"
 import * as PaxosCommit from "../../../src/protocols/paxos-commit/mod.ts"
 import * as Raft from "../../../src/protocols/raft/mod.ts"
-import { rulesOf } from "../../../src/protocols/raft/rules.ts"
+import { typed } from "../../../src/protocols/raft/Replica.ts"
 import * as Viewstamped from "../../../src/protocols/viewstamped/mod.ts"
 import { InvariantViolation, RoleDefect } from "../../../src/role/mod.ts"
 import { Actor } from "../Actor.ts"
@@ -76,7 +76,7 @@ describe("An ordered log", () => {
   })
 
   it("never goes back to an earlier round", () => {
-    const steps = stepDown({ ...start().state("b"), term: 2 }, ballot(1, "a"), rulesOf(options(3)))
+    const steps = stepDown({ ...start().state("b"), term: 2 }, ballot(1, "a"), typed.rulesOf(options(3)))
     expect(violationIn(() => [...steps])).toContain("would go back to the leadership 1.a")
   })
 

@@ -23,7 +23,7 @@ it.effect("Strawman: if acceptors accept only their first proposal, the vote can
 
 it.effect("Flexible Paxos: weighted votes are safe only if the phases' quorums intersect (section 3)", () =>
   Effect.gen(function* () {
-    expect(yield* Explore.check(weighted(3))).toMatchObject({ verdict: "holds", states: 168_222, unreached: [] })
+    expect(yield* Explore.check(weighted(3))).toMatchObject({ verdict: "holds", states: 174_766, unreached: [] })
     const { counterexamples: [counterexample] } = yield* Explore.check(weighted(2))
     expect(counterexample).toMatchObject({ property: "agreement: only a single value is chosen" })
   }))

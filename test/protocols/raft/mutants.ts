@@ -7,7 +7,7 @@ import { Log, Slot } from "../../../src/model/mod.ts"
 import { LogProtocol, PreVote, ReadAt } from "../../../src/protocols/log/mod.ts"
 import { extentOf } from "../../../src/protocols/log/ordered/mod.ts"
 import { makeReplica, raft, type RaftState } from "../../../src/protocols/raft/mod.ts"
-import { rulesOf } from "../../../src/protocols/raft/rules.ts"
+import { typed } from "../../../src/protocols/raft/Replica.ts"
 import { broadcastToPeers, Role, send } from "../../../src/role/mod.ts"
 import { isHeartbeat } from "../../../src/testing/worlds/log.ts"
 import { reads, snapshots, stage, takeover, type World } from "../../../src/testing/worlds/raft.ts"
@@ -208,6 +208,6 @@ export const mutants: ReadonlyArray<Bug> = [
     seeds: 20,
     violation: /within 10000 ms/,
     right: ofProtocol(raft),
-    wrong: ofProtocol(LogProtocol.make({ ...raft, rulesOf, makeReplica: transferring })),
+    wrong: ofProtocol(LogProtocol.make({ ...typed, makeReplica: transferring })),
   }),
 ]

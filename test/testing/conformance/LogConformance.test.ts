@@ -12,7 +12,7 @@ const subjects: ReadonlyArray<Subject & { readonly name: string }> = [
   multiPaxos,
   raft,
   viewstamped,
-  { ...sequencer, failOver: false },
+  sequencer,
 ]
 
 for (const subject of subjects) {

@@ -46,28 +46,42 @@ export const put = (
   return next
 }
 
+/** The slot below which a follower knows its log to be the same as the leader's. */
+export const matchedEnd = ({ chosen, matched }: OrderedState): Slot.Slot => Slot.Slot.make(Math.max(matched, chosen))
+
+/** Whether the entries follow one that the follower shares with the leader. */
+export const continues = (follower: OrderedState, { first, round }: Append): boolean =>
+  first <= matchedEnd(follower) || Log.get(follower.log, first - 1)?.ballot.round === round
+
+/** The follower with entries that continue its log. */
+export const withEntries = <State extends OrderedState>(follower: State, { entries, first }: Append): State => {
+  const known = matchedEnd(follower)
+  const matched = Slot.Slot.make(Math.max(known, first + entries.length))
+  // Without progress this message was a duplicate. If the follower has asked for more, that question is still open.
+  const asked = follower.asked && matched === known
+  return { ...follower, log: put(follower.log, first, entries, follower.chosen), matched, asked }
+}
+
 /** Appends the leader's entries, and asks for those that are missing before or behind them. */
 export function* append<State extends OrderedState, Own>(
   state: State,
-  { ballot, chosen, end = chosen, entries, first, round }: Append,
+  message: Append,
   situation: Situation,
   rules: Rules<State, Own>,
 ): Action<State, Own | Appended> {
+  const { ballot, chosen, end = chosen } = message
   if (rules.compare(ballot, state) < 0) return yield* rules.refuse(state)
   const follower = yield* follow(state, ballot, situation, rules)
-  const known = Slot.Slot.make(Math.max(follower.matched, follower.chosen))
-  if (first > known && Log.get(follower.log, first - 1)?.ballot.round !== round) {
+  if (!continues(follower, message)) {
     // One question is enough, however many messages have overtaken the missing one. Heartbeats repeat it.
-    if (!follower.asked) yield* reply(CatchUp({ first: known, received: received(follower) }))
+    if (!follower.asked) yield* reply(CatchUp({ first: matchedEnd(follower), received: received(follower) }))
     return { ...follower, asked: true }
   }
-  const matched = Slot.Slot.make(Math.max(known, first + entries.length))
+  const extended = withEntries(follower, message)
+  const { asked, matched } = extended
   // A replica that lost its disk may have voted for a later leader, so its copy must not count for this one.
   if (follower.mode._tag !== "Rejoining" || isPair(situation, rules)) yield* reply(Appended({ ballot, end: matched }))
-  const log = put(follower.log, first, entries, follower.chosen)
-  // Without progress this message was a duplicate. If the follower has asked for more, that question is still open.
-  const asked = follower.asked && matched === known
-  const learned = yield* rules.learn({ ...follower, log, matched, asked }, ballot, chosen)
+  const learned = yield* rules.learn(extended, ballot, chosen)
   if (asked || matched >= end) return learned
   yield* reply(CatchUp({ first: matched, received: received(learned) }))
   return { ...learned, asked: true }

@@ -13,7 +13,7 @@ import { serveReads } from "../reading.ts"
 import { append } from "./appending.ts"
 import { Append, Appended } from "./messages.ts"
 import * as Replicating from "./replicating.ts"
-import type { Leading, OrderedRules, OrderedState } from "./state.ts"
+import type { Leading, OrderedRules, OrderedState, Replication } from "./state.ts"
 
 /** The kinds of messages that replicas of an ordered log receive besides the common ones. */
 export const received = [Append, Appended] as const
@@ -45,7 +45,7 @@ export interface Handlers<State extends OrderedState, Own> {
 
 /** The shared handlers of a protocol with these rules. */
 export const handlersOf = <State extends OrderedState, Own>(
-  rules: OrderedRules<State, Own>,
+  rules: OrderedRules<State, Own> & Partial<Replication<State, Own>>,
 ): Handlers<State, Own> => ({
   on: {
     Append: (state, message, situation) => append(state, message, situation, rules),

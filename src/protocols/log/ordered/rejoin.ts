@@ -174,7 +174,7 @@ function* answer<State extends Replaceable, Own>(
   const extent = extentOf(state)
   yield* reply(Rejoined({ nonce, latest: rules.ballotOf(state, situation).round, extent }))
   return isLeader(mode) && !isAtLeast(extent, needs)
-    ? yield* addOwnEntry<State>({ ...state, mode }, situation, rules)
+    ? yield* addOwnEntry<State, Own>({ ...state, mode }, situation, rules)
     : state
 }
 

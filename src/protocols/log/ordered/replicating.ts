@@ -19,25 +19,59 @@ import { stepDownAndWait } from "../following.ts"
 import * as Heartbeats from "../heartbeat.ts"
 import { type CatchUp, Heartbeat } from "../messages.ts"
 import { askersOf, nextBatch } from "../proposals.ts"
+import { chooses, type Counting, needsVotes } from "../quorums.ts"
 import type { ReplicaOptions } from "../ReplicaOptions.ts"
 import { isOnItsWay, resendLost } from "../resending.ts"
 import { type Askers, type LogState, newLead } from "../state.ts"
 import { Append, type Appended } from "./messages.ts"
-import { Leader, type Leading, noMatch, type OrderedRules, type OrderedState, roundBefore } from "./state.ts"
+import {
+  type Held,
+  Leader,
+  type LeaderRules,
+  type Leading,
+  noMatch,
+  type OrderedRules,
+  type OrderedState,
+  roundBefore,
+} from "./state.ts"
 
 /**
+ * The usual rule `spread`. The members that held the last decided slot suffice for the next one too, so the message to the
+ * others need not hurry.
+ *
  * New entries may leave before the leader's own log is synced: its own copy counts only once a follower has answered, which
  * the leader reads after the sync. But its vote for itself must be on disk, or it could lead twice in one round. It is on
  * disk once another member has voted for it. A leader that needs no other vote waits.
  */
-const early = ({ quorums }: ReplicaOptions): { readonly beforeSync: boolean } => ({ beforeSync: quorums.phase1 > 1 })
+export function* sendToAll(
+  { mode }: Leading<OrderedState>,
+  append: Append,
+  situation: Situation,
+  rules: Counting,
+): Action<void, Append> {
+  const unhurried = situation.members.filter((member) => !mode.quorum.includes(member))
+  yield* broadcastToPeers(situation.self.role, append, { beforeSync: needsVotes(situation, rules), unhurried })
+}
+
+/**
+ * The usual rule `commits`. An entry of an earlier leader may still be replaced although a quorum holds it (Ongaro and
+ * Ousterhout 2014, section 5.4.2).
+ */
+export const endsWithOwnEntry = ({ mode }: Leading<OrderedState>, { end }: Held): boolean => end > mode.from
+
+const spread = <State extends OrderedState, Own>(
+  state: Leading<State>,
+  append: Append,
+  situation: Situation,
+  rules: LeaderRules<State, Own>,
+): Action<void, Own | Append> => rules.spread?.(state, append, situation) ?? sendToAll(state, append, situation, rules)
 
 /** The end of what the member with this index has appended. */
-const endAt = (ends: ReadonlyArray<Slot.Slot>, index: number): Slot.Slot =>
+export const endAt = (ends: ReadonlyArray<Slot.Slot>, index: number): Slot.Slot =>
   ends[index] ?? violated(`the leader counts ${ends.length} members, and none has the index ${index}`)
 
 /** The entries from a slot on, as many as one message holds. If there are more, the message says so, and the follower asks. */
-const appendFrom = (state: LogState, first: Slot.Slot, ballot: Ballot, options: ReplicaOptions): Append => {
+export const appendFrom = (state: LogState, first: Slot.Slot, ballot: Ballot, options: ReplicaOptions): Append => {
   const end = Slot.Slot.make(Log.endIndex(state.log))
   const entries = fitting(state.log, first, end, options)
   const more = first + entries.length < end ? { end } : {}
@@ -48,11 +82,11 @@ const appendFrom = (state: LogState, first: Slot.Slot, ballot: Ballot, options: 
  * Begins to lead. Entries of earlier leaders may be chosen already, and the new leader cannot know it. So it adds a no-op of
  * its own behind them: once a quorum holds that, everything before it is chosen too.
  */
-export function* lead<State extends OrderedState>(
+export function* lead<State extends OrderedState, Own = never>(
   state: State,
   situation: Situation,
-  rules: OrderedRules<State>,
-): Action<State, Append> {
+  rules: LeaderRules<State, Own>,
+): Action<State, Own | Append> {
   const { members, self } = situation
   const { chosen, pending } = state
   const ballot = rules.ballotOf(state, situation)
@@ -69,17 +103,17 @@ export function* lead<State extends OrderedState>(
   const ends = members.map(() => noMatch.matched)
   const mode = Leader({ inFlight, from, ends, quorum: members, overdue: chosen, ...newLead(self.node) })
   const leading = { ...yield* rules.become({ ...state, log }, mode), mode }
-  if (isOpen) yield* broadcastToPeers(self.role, appendFrom(leading, chosen, ballot, rules), early(rules))
+  if (isOpen) yield* spread<State, Own>(leading, appendFrom(leading, chosen, ballot, rules), situation, rules)
   else if (Log.isEmpty(pending)) yield* broadcastToPeers(self.role, Heartbeat({ ballot, chosen }))
   return yield* decideHeld(leading, situation, rules)
 }
 
 /** Puts waiting proposals into slots, as long as the window has room. */
-export function* fillSlots<State extends OrderedState>(
+export function* fillSlots<State extends OrderedState, Own = never>(
   state: Leading<State>,
   situation: Situation,
-  rules: OrderedRules<State>,
-): Action<Leading<State>, Append> {
+  rules: LeaderRules<State, Own>,
+): Action<Leading<State>, Own | Append> {
   let leading = state
   while (!Log.isEmpty(leading.pending) && Log.length(leading.mode.inFlight) < rules.window) {
     leading = yield* decideHeld(yield* fillSlot(leading, situation, rules), situation, rules)
@@ -88,33 +122,28 @@ export function* fillSlots<State extends OrderedState>(
 }
 
 /** Fills a slot, with a no-op if no command waits, unless the leader has an entry of its own already. */
-export function* addOwnEntry<State extends OrderedState>(
+export function* addOwnEntry<State extends OrderedState, Own = never>(
   state: Leading<State>,
   situation: Situation,
-  rules: OrderedRules<State>,
-): Action<Leading<State>, Append> {
+  rules: LeaderRules<State, Own>,
+): Action<Leading<State>, Own | Append> {
   if (state.mode.from < Log.endIndex(state.log)) return state
   return yield* decideHeld(yield* fillSlot(state, situation, rules), situation, rules)
 }
 
-/**
- * Puts as many waiting commands into the next slot as it may hold. The members that held the last decided slot suffice for
- * this one too, so the message to the others need not hurry.
- */
-function* fillSlot<State extends OrderedState>(
+/** Puts as many waiting commands into the next slot as it may hold. */
+function* fillSlot<State extends OrderedState, Own>(
   state: Leading<State>,
   situation: Situation,
-  rules: OrderedRules<State>,
-): Action<Leading<State>, Append> {
-  const { members, self } = situation
+  rules: LeaderRules<State, Own>,
+): Action<Leading<State>, Own | Append> {
   const { chosen, log, mode } = state
   const ballot = rules.ballotOf(state, situation)
   const first = Slot.Slot.make(Log.endIndex(log))
   const { pending, proposals } = nextBatch(state, rules)
   const entry = { ballot, commands: proposals.map(({ command }) => command) }
   const message = Append({ ballot, first, round: roundBefore(state, first), entries: [entry], chosen })
-  const unhurried = members.filter((member) => !mode.quorum.includes(member))
-  yield* broadcastToPeers(self.role, message, { ...early(rules), unhurried })
+  yield* spread(state, message, situation, rules)
   const inFlight = Log.append(mode.inFlight, { askers: askersOf(proposals) })
   return { ...state, log: Log.append(log, entry), pending, mode: { ...mode, inFlight } }
 }
@@ -124,7 +153,7 @@ export function* appended<State extends OrderedState>(
   state: Leading<State>,
   { ballot, end }: Appended,
   situation: Situation,
-  rules: OrderedRules<State>,
+  rules: LeaderRules<State>,
 ): Action<Leading<State>> {
   const { mode } = state
   const index = situation.members.indexOf(situation.from.node)
@@ -137,24 +166,26 @@ export function* appended<State extends OrderedState>(
   return yield* decideHeld(noted, situation, rules)
 }
 
-/**
- * Decides what a quorum holds, if the last of it is an own entry. An entry of an earlier leader may still be replaced although
- * a quorum holds it (Ongaro and Ousterhout 2014, section 5.4.2).
- */
-function* decideHeld<State extends OrderedState>(
+/** Decides as much as a quorum holds and the rule `commits` allows. */
+export function* decideHeld<State extends OrderedState>(
   state: Leading<State>,
   situation: Situation,
-  rules: OrderedRules<State>,
+  rules: LeaderRules<State>,
 ): Action<Leading<State>> {
   const { log, mode } = state
   const { members, self } = situation
+  const { commits = endsWithOwnEntry } = rules
   const ends = members.map((member, index) =>
     member === self.node ? Slot.Slot.make(Log.endIndex(log)) : endAt(mode.ends, index)
   )
-  const held = ends.toSorted((a, b) => b - a)[rules.quorums.phase2 - 1]
-  if (held === undefined || held <= state.chosen || held <= mode.from) return state
-  const quorum = members.filter((_, index) => endAt(ends, index) >= held)
-  return yield* decide(state, { ...mode, quorum }, held, situation, rules)
+  for (const end of ends.toSorted((a, b) => b - a)) {
+    if (end <= state.chosen) break
+    const holders = members.filter((_, index) => endAt(ends, index) >= end)
+    if (chooses(holders, situation, rules) && commits(state, { end, holders })) {
+      return yield* decide(state, { ...mode, quorum: holders }, end, situation, rules)
+    }
+  }
+  return state
 }
 
 /** Sends a heartbeat. Members that have lost entries in flight get them again. */

@@ -8,9 +8,10 @@ import * as Log from "../../../model/Log.ts"
 import { NodeId } from "../../../model/NodeId.ts"
 import { Slot } from "../../../model/Slot.ts"
 import * as Message from "../../../role/Message.ts"
-import type { Step } from "../../../role/Step.ts"
-import type { Rules } from "../Action.ts"
+import type { Situation, Step } from "../../../role/Step.ts"
+import type { Action, Rules } from "../Action.ts"
 import { Asker, type Askers, type Follower, type Lead, leadFields, type LogState, type PreCandidate } from "../state.ts"
+import type { Append } from "./messages.ts"
 
 /** What a follower knows about the log of its leader. Not durable. */
 export interface Match {
@@ -66,6 +67,25 @@ export interface OrderedRules<State extends OrderedState, Own = unknown> extends
   readonly isOrdered: true
   readonly become: (state: State, mode: Follower | PreCandidate | Leader) => Effect.Effect<State, never, Step>
 }
+
+/** The members that hold a leader's log below `end`. They are a quorum. */
+export interface Held {
+  readonly end: Slot
+  readonly holders: ReadonlyArray<NodeId>
+}
+
+/** How a leader replicates. `Own` are the messages that it sends for that. */
+export interface Replication<State extends OrderedState, Own = never> {
+  /** Sends new entries on their way. Default: to all followers at once. */
+  readonly spread: (state: Leading<State>, append: Append, situation: Situation) => Action<void, Own | Append>
+  /** Whether the leader may decide what a quorum holds. Default: if the last of it is an entry of its own. */
+  readonly commits: (state: Leading<State>, held: Held) => boolean
+}
+
+/** The rules that the actions of a leader take. */
+export type LeaderRules<State extends OrderedState, Own = unknown> =
+  & OrderedRules<State>
+  & Partial<Replication<State, Own>>
 
 /** The round of the entry before `slot`, also if only the snapshot covers it. 0 if the replica does not know it. */
 export const roundBefore = ({ log, snapshot }: LogState, slot: number): number =>

@@ -11,7 +11,8 @@ import type { Message } from "../../../../src/role/mod.ts"
 import type { Stimulus } from "../../../../src/role/Role.ts"
 import { runStep } from "../../../../src/role/runStep.ts"
 import type { Output } from "../../../../src/role/Step.ts"
-import { type Internal, makeReplica, type State } from "../../../../examples/fixed-sequencer.ts"
+import type { Internal, State } from "../../../../src/protocols/log/ordered/mod.ts"
+import { sequencer } from "../../../../examples/fixed-sequencer.ts"
 
 const [a, b, c] = [NodeId.make("a"), NodeId.make("b"), NodeId.make("c")] as const
 const members = [a, b, c]
@@ -19,7 +20,7 @@ const slot = (index: number) => Slot.make(index)
 const ballot = (round: number) => ({ round, node: a })
 const entry = (round: number, ...commands: ReadonlyArray<string>) => ({ ballot: ballot(round), commands })
 
-const role = makeReplica({
+const role = sequencer.makeReplica({
   rejoin: false,
   founds: false,
   lease: null,

@@ -17,11 +17,11 @@ import {
 } from "../../../../src/protocols/log/invariants.ts"
 import { Propose } from "../../../../src/protocols/log/messages.ts"
 import { small } from "../../../../src/testing/worlds/log.ts"
-import { makeReplica } from "../../../../examples/fixed-sequencer.ts"
+import { sequencer } from "../../../../examples/fixed-sequencer.ts"
 
 const isDecided = Schema.is(Decided.schema)
 
-const role = makeReplica({ ...small, quorums: { ...majority(3), phase1: 1 } })
+const role = sequencer.makeReplica({ ...small, quorums: { ...majority(3), phase1: 1 } })
 
 const client = Address.make(Model.environment, "Client")
 const asks = (command: string, request: number) =>

@@ -1,0 +1,169 @@
+/**
+ * The role of an ordered log: the common handlers, and over them those of a paper.
+ *
+ * @module
+ */
+import { Record, Schema } from "effect"
+import type * as Message from "../../../role/Message.ts"
+import * as Role from "../../../role/Role.ts"
+import type { AnyProgram, Situation } from "../../../role/Step.ts"
+import * as Shared from "../handlers.ts"
+import { isPair } from "../pair.ts"
+import { commonFields, Follower, nothing, PreCandidate } from "../state.ts"
+import type { Behaviour, Declarations, Internal, Kinds, Rules, State } from "./Definition.ts"
+import * as Ordered from "./handlers.ts"
+import * as Rejoin from "./rejoin.ts"
+import { Leader, matchFields, noMatch } from "./state.ts"
+
+type Handler<Input extends ReadonlyArray<unknown>> = (
+  state: State,
+  ...rest: [...Input, situation: Situation, rules: Rules<State>]
+) => AnyProgram<State>
+
+interface Table {
+  readonly on?: { readonly [tag: string]: Handler<[message: Message.Any]> }
+  readonly onTimer?: { readonly [name: string]: Handler<[]> }
+  readonly onDrained?: Handler<[]>
+}
+
+/** A definition as the common parts see it. They know none of its own fields, messages and timers, nor its word for a round. */
+export interface Erased
+  extends
+    Declarations<"round", Record<never, never>, readonly [], readonly [], never, object>,
+    Pick<Behaviour<State, never, never, Rules<State>>, "rules" | "stand" | "onStart">,
+    Table {
+  readonly modes?: { readonly [mode: string]: Table }
+}
+
+/** The Schema of each field that every ordered log has besides its round, given its own modes. */
+export const fieldsWith = <const Modes extends Kinds>(
+  modes: Modes,
+): {
+  readonly [K in Exclude<keyof State, "round">]: Schema.Codec<
+    K extends "mode" ? State[K] | Message.Of<Modes> : State[K],
+    unknown
+  >
+} => ({
+  whole: Schema.Boolean,
+  ...commonFields,
+  ...matchFields,
+  mode: Schema.Union(
+    [Follower, PreCandidate, ...modes, Leader, Rejoin.Rejoining].map((
+      { schema },
+    ): Schema.Codec<State["mode"] | Message.Of<Modes>, unknown> => schema),
+  ),
+})
+
+/** The common handlers, with the paper's own in their place or beside them. */
+const overlay = <Common extends { readonly on?: object; readonly onTimer?: object }>(
+  common: Common,
+  { on = {}, onDrained, onTimer = {} }: Table = {},
+  rules: Rules<State>,
+): Common => {
+  const withRules = (handle: Handler<[]>) => (state: State, situation: Situation) => handle(state, situation, rules)
+  const ofMessages = Record.map(
+    on,
+    (handle) => (state: State, message: Message.Any, situation: Situation) => handle(state, message, situation, rules),
+  )
+  return {
+    ...common,
+    on: { ...common.on, ...ofMessages },
+    onTimer: { ...common.onTimer, ...Record.map(onTimer, withRules) },
+    ...onDrained === undefined ? {} : { onDrained: withRules(onDrained) },
+  }
+}
+
+/** The handlers of a replica without a vote. It takes no part in the paper's protocol, except in a pair (pair.ts). */
+const withoutVote = ({ modes = {}, on = {} }: Erased, messages: Kinds): Table => {
+  const inPair = Record.map(
+    Record.filter(on, (_, own) => messages.some(({ tag }) => tag === own)),
+    (handle): Handler<[Message.Any]> => (state, message, situation, rules) =>
+      isPair(situation, rules) ? handle(state, message, situation, rules) : Role.ignore(state),
+  )
+  return { ...modes.Rejoining, on: { ...inPair, ...modes.Rejoining?.on } }
+}
+
+/** Throws if the definition declares something that cannot work. */
+const check = (definition: Erased, common: { readonly fields: Role.Fields; readonly messages: Kinds }): void => {
+  const { modes = {}, name, state, timers = [] } = definition
+  const refuse = (problem: (culprit: string) => string, [culprit]: ReadonlyArray<string>): void => {
+    if (culprit !== undefined) throw new TypeError(`${name} ${problem(culprit)}`)
+  }
+  const messages: Kinds = definition.messages ?? []
+  const tags = messages.map(({ tag }) => tag)
+  const tables = [definition, ...Object.values(modes)]
+  refuse(
+    (field) => `has a field "${field}", which every ordered log has: rename it`,
+    Object.keys(state?.fields ?? {}).filter((field) => Object.hasOwn(common.fields, field)),
+  )
+  refuse(
+    (tag) => `has a message "${tag}", which every ordered log has: rename it`,
+    tags.filter((own) => common.messages.some(({ tag }) => tag === own)),
+  )
+  refuse(
+    (tag) => `never handles its message "${tag}": add a handler to "on", in some mode or in all`,
+    tags.filter((tag) => tables.every(({ on }) => on?.[tag] === undefined)),
+  )
+  refuse(
+    (timer) => `never handles its timer "${timer}": add a handler to "onTimer", in some mode or in all`,
+    timers.filter((timer) => tables.every(({ onTimer }) => onTimer?.[timer] === undefined)),
+  )
+}
+
+const common = [...Shared.received, ...Ordered.received, ...Rejoin.received] as const
+
+/** Makes the roles of this name. Their Schemas are made once, because compiling them is slow. */
+export const replicaOf = (name: string, definition: Erased): (rules: Rules<State>) => Role.Role<State, Internal> => {
+  const { failOver = true, handOver = failOver, messages = [], modes = {}, onStart, ownModes = [] } = definition
+  const { round = "round", state: own, timers = [], unchecked = false } = definition
+  const fields = { [round]: Schema.Natural, ...fieldsWith(ownModes) }
+  check(definition, { fields, messages: [...common, ...Shared.answers] })
+  const receives = [...common, ...messages] as const
+  const sends = [...receives, ...Shared.answers] as const
+  const ignoring = (names: ReadonlyArray<string>): object => Object.fromEntries(names.map((it) => [it, Role.ignore]))
+  return (rules) => {
+    const shared = Shared.handlersOf(rules)
+    const ordered = Ordered.handlersOf(rules)
+    const rejoin = Rejoin.handlersOf(rules)
+    const inOwnModes: object = Record.map(modes, (table) => overlay({}, table, rules))
+    const ofRejoining = { on: rejoin.onOfRejoining, onTimer: rejoin.onTimerOfRejoining }
+    const ofLeader = {
+      on: { ...shared.onOfLeader, ...ordered.onOfLeader, ...handOver ? {} : { Resign: shared.on.Resign } },
+      onTimer: { Heartbeat: ordered.beat },
+      onDrained: ordered.replicate,
+    }
+    const inAnyMode = {
+      on: { ...shared.on, ...ordered.on, ...rejoin.on, ...ignoring(messages.map(({ tag }) => tag)) },
+      onTimer: { ...shared.onTimer, ...ignoring(timers), Rejoin: Role.ignore },
+    }
+    return Role.make(name, {
+      receives,
+      sends,
+      emits: Shared.emitted,
+      timers: [...Shared.timers, "Rejoin", ...timers],
+      state: { ...fields, ...own?.fields },
+      durable: [round, ...own?.durable ?? [], "whole", ...Shared.durable],
+      lazy: Shared.lazy,
+      unchecked,
+      initial: () => ({
+        [round]: 0,
+        ...own?.initial,
+        whole: true,
+        ...nothing,
+        ...noMatch,
+        mode: Follower({ leader: null }),
+      }),
+      *onStart(state, situation) {
+        const started = yield* Rejoin.start(state, situation, rules)
+        return started.whole && onStart !== undefined ? yield* onStart(started, situation, rules) : started
+      },
+      ...overlay(inAnyMode, definition, rules),
+      modes: {
+        ...inOwnModes,
+        Rejoining: overlay(ofRejoining, withoutVote(definition, messages), rules),
+        PreCandidate: overlay({ on: shared.onOfPreCandidate }, modes.PreCandidate, rules),
+        Leader: overlay(ofLeader, modes.Leader, rules),
+      },
+    })
+  }
+}

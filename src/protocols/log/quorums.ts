@@ -1,0 +1,30 @@
+/**
+ * Whether some members are a quorum. Sizes decide, unless the rules have quorums of their own.
+ *
+ * @module
+ */
+import type { NodeId } from "../../model/NodeId.ts"
+import type { Sets } from "../../model/Quorum.ts"
+import type { Situation } from "../../role/Step.ts"
+import type { ReplicaOptions } from "./ReplicaOptions.ts"
+
+/** The part of the rules that says what a quorum is. */
+export interface Counting extends Pick<ReplicaOptions, "quorums">, Partial<Sets> {}
+
+/** Whether these members suffice to elect a leader. */
+export const elects = (nodes: ReadonlyArray<NodeId>, { members }: Situation, rules: Counting): boolean =>
+  rules.elects?.(nodes, members) ?? nodes.length >= rules.quorums.phase1
+
+/** Whether these members suffice to choose a slot, or to confirm a leader. */
+export const chooses = (nodes: ReadonlyArray<NodeId>, { members }: Situation, rules: Counting): boolean =>
+  rules.chooses?.(nodes, members) ?? nodes.length >= rules.quorums.phase2
+
+/** Whether this replica needs another member's vote to lead. */
+export const needsVotes = (situation: Situation, rules: Counting): boolean =>
+  !elects([situation.self.node], situation, rules)
+
+/** Quorums by the sizes in the final rules, which a variant may have changed. */
+export const bySize = (rules: () => Counting): Sets => ({
+  elects: (nodes) => nodes.length >= rules().quorums.phase1,
+  chooses: (nodes) => nodes.length >= rules().quorums.phase2,
+})
