@@ -10,14 +10,14 @@ import { paxos } from "../protocols/paxos/layer.ts"
 import type { Protocol } from "../protocols/Protocol.ts"
 import { raft } from "../protocols/raft/layer.ts"
 import { viewstamped } from "../protocols/viewstamped/layer.ts"
-import { casPaxos, fastPaxos } from "../variants/mod.ts"
+import { casPaxos, chain, fastPaxos } from "../variants/mod.ts"
 import { Extensions } from "./Extensions.ts"
 
 /** The protocols that every program has. */
 const standard: ReadonlyArray<Protocol> = [paxos, multiPaxos, raft, viewstamped]
 
 /** Further ready-made protocols. One of the program's own replaces that of the same name. */
-const variants: ReadonlyArray<Protocol> = [fastPaxos, casPaxos]
+const variants: ReadonlyArray<Protocol> = [fastPaxos, casPaxos, chain]
 
 /** The ready-made protocols, then the program's own. */
 export const Protocols: Effect.Effect<ReadonlyArray<Protocol>> = Effect.map(Extensions, ({ protocols: own = [] }) => {

@@ -4,4 +4,5 @@
  * @module
  */
 export { casPaxos } from "./caspaxos/protocol.ts"
+export { chain } from "./chain/protocol.ts"
 export { fastPaxos } from "./fast-paxos/protocol.ts"
