@@ -129,6 +129,8 @@ export const serve = Effect.fnUntraced(function* ({ maxStates, ...selection }: O
     ...world,
     name: `${protocol}, ${world.name}`,
   }))
+  // The page opens the first world. One in which a node may restart offers the most kinds of steps.
+  worlds.sort((a, b) => Number(b.faults?.restarts !== undefined) - Number(a.faults?.restarts !== undefined))
   const url = yield* Stepper.listen(worlds, { maxStates, ...Option.isSome(port) && { port: port.value } })
   yield* print({ url, worlds: worlds.map(({ name }) => name) }, `Open ${url} in a browser. Press Ctrl-C to stop.`)
   return yield* Effect.never

@@ -11,6 +11,7 @@ it("synod explore --serve serves the standard worlds of a protocol", async () =>
   const [url] = await program.printed(/http:\S+/)
   const sight = await startOf(url, "raft, takeover")
   expect(sight.models).toContain("raft, progress")
+  expect(sight.models[0]).toContain("crash")
   expect([...offersIn(sight).keys()]).toContain("Fire Election at a")
 })
 

@@ -6,6 +6,7 @@
 import { tagOf } from "../../trace/page/picture.ts"
 import { partAt } from "../../trace/page/state.ts"
 import { nodeOf } from "../../trace/Trace.ts"
+import { words } from "../../trace/words.ts"
 import type { MessageSnapshot } from "../explore/Counterexample.ts"
 import { environment, type World } from "../explore/Model.ts"
 import { snapshotOf } from "../explore/snapshots.ts"
@@ -23,7 +24,7 @@ const sections = {
   crashes: { title: "Crashes", isFolded: false },
   earlier: { title: "Delivered or lost messages", isFolded: true },
   batches: { title: "Several messages at once", isFolded: true },
-  torn: { title: "Crashes before a sync", isFolded: true },
+  torn: { title: "Crashes in the middle of a step", isFolded: true },
   starts: { title: "Other starts", isFolded: true },
 }
 
@@ -59,15 +60,16 @@ const sort = (here: Taken, { happenings, keepsCopy }: Keyed): readonly [Place, t
   if (first === undefined) throw new Error("a step has no event")
   if (first._tag === "Lost") return [placeOf(here, first), "Lose"]
   const crash = happenings.some(({ _tag }) => _tag === "Stopped") ? "Stop" : "Restart"
-  const plain = { title: "", detail: "", label: first.node }
   if (!("role" in first) && !happenings.some(({ _tag }) => _tag === "Torn")) {
-    return [{ ...plain, section: "crashes" }, crash]
+    return [{ section: "crashes", title: "", detail: "", label: first.node }, crash]
   }
   if (!("role" in first) || happenings.length > 1) {
-    const detail = `${causesInWords(here.state, happenings)}${keepsCopy ? ", and a copy stays in flight" : ""}`
+    const title = causesInWords(here.state, happenings)
+    const contents = happenings.flatMap((one) => receivedIn(one) ?? []).map(({ message }) => words(message))
+    const place = { title, detail: [...contents, ...keepsCopy ? ["a copy stays in flight"] : []].join("; ") }
     return first._tag === "Handled"
-      ? [{ ...plain, section: "batches", detail, label: `to ${first.node}` }, "Deliver"]
-      : [{ ...plain, section: "torn", detail: `while it handles ${detail}` }, crash]
+      ? [{ ...place, section: "batches", label: `to ${first.node}` }, "Deliver"]
+      : [{ ...place, section: "torn", label: first.node }, crash]
   }
   const received = receivedIn(first)
   if (received !== undefined) {

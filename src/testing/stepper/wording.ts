@@ -8,7 +8,7 @@ import { counted } from "../../internal/counted.ts"
 import { tagOf } from "../../trace/page/picture.ts"
 import { partAt } from "../../trace/page/state.ts"
 import { nodeOf } from "../../trace/Trace.ts"
-import { fieldsInWords, words } from "../../trace/words.ts"
+import { fieldsInWords } from "../../trace/words.ts"
 import type { Happening, RoleSnapshot, Snapshot, Transition } from "../explore/Counterexample.ts"
 import { type Crashes, environment, type Firings, type Network, type World } from "../explore/Model.ts"
 import { receivedIn } from "../explore/Walker.ts"
@@ -29,7 +29,7 @@ export const contentInWords = (message: Schema.Json): string =>
 export const causesInWords = (state: Snapshot, happenings: ReadonlyArray<Happening>): string =>
   happenings.flatMap((happening) => {
     const received = receivedIn(happening)
-    if (received !== undefined) return [`${words(received.message)} from ${placeInWords(state, received.from)}`]
+    if (received !== undefined) return [`${tagOf(received.message)} from ${placeInWords(state, received.from)}`]
     const name = "stimulus" in happening ? partAt(happening.stimulus, ["name"]) : undefined
     if (name !== undefined) return [String(name)]
     return happening._tag === "Torn" && tagOf(happening.stimulus) === "Start" ? ["its start"] : []
@@ -80,16 +80,29 @@ const networks: { readonly [network in Network]: string } = {
 const allowance = (budget: Crashes = 0, fault: string): ReadonlyArray<string> => {
   const times = typeof budget === "number" ? budget : budget.times
   if (times === 0) return []
-  return [times === Infinity ? `any number of ${fault}s` : counted(times, fault)]
+  const where = typeof budget === "number" ? "" : ` (${budget.nodes.join(", ")})`
+  return [`${times === Infinity ? `any number of ${fault}s` : counted(times, fault)}${where}`]
 }
 
 const all = new Intl.ListFormat("en-GB")
-const any = new Intl.ListFormat("en-GB", { type: "disjunction" })
 
-const timeouts = (timer: string, firings: Firings): ReadonlyArray<string> =>
-  typeof firings === "number"
-    ? allowance(firings, `${timer} timeout`)
-    : Object.entries(firings).flatMap(([node, times]) => timeouts(timer, times).map((words) => `${words} at ${node}`))
+/** How often and where a timer fires. Empty if it never does. */
+const firingsInWords = (firings: Firings): string => {
+  const often = (times: number) => times === Infinity ? "without limit" : times === 1 ? "once" : `${times} times`
+  if (typeof firings === "number") return firings === 0 ? "" : often(firings)
+  const nodes = Map.groupBy(Object.entries(firings).filter(([, times]) => times > 0), ([, times]) => times)
+  return Array.from(
+    nodes,
+    ([times, own]) => `${often(times)} at ${own.length > 1 ? "each of " : ""}${all.format(own.map(([node]) => node))}`,
+  ).join("; ")
+}
+
+/** One sentence for all timers with the same budget. */
+const timersInWords = (timers: NonNullable<World["timers"]>): ReadonlyArray<string> =>
+  Array.from(Map.groupBy(Object.entries(timers), ([, firings]) => firingsInWords(firings)), ([often, own]) => {
+    const names = all.format(own.map(([timer]) => timer))
+    return often === "" ? `${names} may not fire.` : `${names} may fire ${often}.`
+  })
 
 /** What a model allows. It explains why some steps are not on offer. */
 export const worldInWords = (world: World & { readonly about?: string }): string => {
@@ -99,16 +112,12 @@ export const worldInWords = (world: World & { readonly about?: string }): string
     ...allowance(faults.duplication, "repeated message"),
     ...allowance(faults.restarts, "restart"),
     ...allowance(faults.stops, "stop"),
-    ...Object.entries(timers).flatMap(([timer, firings]) => timeouts(timer, firings)),
   ]
-  const silent = Object.entries(timers).flatMap(([timer, firings]) =>
-    timeouts(timer, firings).length === 0 ? [timer] : []
-  )
   return [
     ...about === undefined ? [] : [about],
     networks[network],
     ...allowed.length === 0 ? [] : [`The model allows ${all.format(allowed)}.`],
-    ...silent.length === 0 ? [] : [`It never fires ${any.format(silent)}.`],
+    ...timersInWords(timers),
     ...timely ? ["Timers wait until no message can be delivered."] : [],
     ...urgent === undefined ? [] : ["Some messages are urgent, and arrive before anything else happens."],
   ].join(" ")

@@ -126,17 +126,22 @@ export const paintArrow = (scene: Scene, arrow: Arrow): void => {
   })
 }
 
-/** Draws the messages. Those of the chosen step come last, on top of the others and with their names. */
+/** The arrows that are shown: those that begin or end in the chosen step, or the others. */
+export const arrowsOf = ({ view }: Scene, areChosen: boolean): ReadonlyArray<Arrow> =>
+  view.picture.arrows.filter(({ end, sent, tag }) =>
+    !view.hidden.has(tag) && (sent === view.step || end === view.step) === areChosen
+  )
+
+/** Draws the messages. Those of the chosen step come last, on top of the others. */
 export const paintArrows = (scene: Scene): void => {
+  for (const arrow of [...arrowsOf(scene, false), ...arrowsOf(scene, true)]) paintArrow(scene, arrow)
+}
+
+/** Names the messages of the chosen step. A name once is enough for the copies of a broadcast. */
+export const paintTags = (scene: Scene): void => {
   const { ink, layout, view } = scene
-  const shown = view.picture.arrows.filter(({ tag }) => !view.hidden.has(tag))
-  const isChosen = ({ end, sent }: Arrow) => sent === view.step || end === view.step
-  for (const arrow of shown) if (!isChosen(arrow)) paintArrow(scene, arrow)
-  const chosen = shown.filter(isChosen)
-  for (const arrow of chosen) paintArrow(scene, arrow)
-  // A name once is enough for the copies of a broadcast.
   const named = new Set<string>()
-  for (const arrow of chosen) {
+  for (const arrow of arrowsOf(scene, true)) {
     if (named.has(arrow.tag)) continue
     named.add(arrow.tag)
     const x = xOfStep(view, layout, arrow.sent)

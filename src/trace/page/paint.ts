@@ -4,7 +4,7 @@
  * @module
  */
 import type { Pen } from "./dom.ts"
-import { lanesAndModes, marks, paintArrows } from "./diagram.ts"
+import { lanesAndModes, marks, paintArrows, paintTags } from "./diagram.ts"
 import { paintFaults, paintOperations, paintTimes } from "./around.ts"
 import { fonts, type Ink, type Scene, type Spot } from "./scene.ts"
 import { type Layout, lengthOf, rows, type View, xOfStep } from "./view.ts"
@@ -56,6 +56,7 @@ export const paint = (pen: Pen, ink: Ink, view: View, layout: Layout): ReadonlyA
   paintCursor(scene)
   paintArrows(scene)
   marks(scene)
+  paintTags(scene)
   paintOperations(scene)
   paintTimes(scene)
   paintNames(scene)

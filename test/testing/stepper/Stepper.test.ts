@@ -10,6 +10,7 @@ import { Walker } from "../../../src/testing/explore/Walker.ts"
 import { menuOf } from "../../../src/testing/stepper/menu.ts"
 import * as Stepper from "../../../src/testing/stepper/Stepper.ts"
 import { Walk } from "../../../src/testing/stepper/Walk.ts"
+import { MultiPaxosWorlds } from "../../../src/testing/worlds/mod.ts"
 import { Collector, Keeper, Lister, makeSource, makeTicker, Number, Ping } from "../explore/roles.ts"
 import { ask, offersIn, reading } from "./reader.ts"
 
@@ -107,6 +108,20 @@ describe("the menu", () => {
         "t: changes nothing",
         "r: volatile → 0",
         "or r: lazy → 0; volatile → 0",
+      ])
+    }))
+
+  it.effect("puts batches and crashes in the middle of a step into folded sections", () =>
+    Effect.gen(function* () {
+      const world = MultiPaxosWorlds.takeover("Batches", { batch: 2, requests: { a: ["p"] } })
+      const reader = yield* reading(world)
+      yield* reader.press("Fire Election at a")
+      yield* reader.press(reader.buttons().find((words) => words.startsWith("Deliver Prepare")) ?? "")
+      const folded = reader.sight.menu.filter(({ isFolded }) => isFolded)
+      expect(folded.map(({ groups, title }) => [title, groups[0]?.title])).toEqual([
+        ["Delivered or lost messages", "Prepare"],
+        ["Several messages at once", "Promise from b, then Propose from client p"],
+        ["Crashes in the middle of a step", "Promise from b"],
       ])
     }))
 

@@ -25,8 +25,8 @@ button:disabled { opacity: 0.45; cursor: default; border-color: var(--rule) }
 #menu h3, #menu summary { margin: 0.65rem 0 0.1rem; font-size: 0.74rem; font-weight: 600; letter-spacing: 0.05em; text-transform: uppercase; color: var(--faint) }
 #menu summary { cursor: pointer }
 .choice { padding: 0.3rem 0; border-top: 1px solid var(--rule) }
-.choice p { margin: 0; color: var(--faint); overflow-wrap: anywhere }
-.choice p b { color: var(--ink) }
+.choice p { margin: 0; font-size: 0.82rem; line-height: 1.35; color: var(--faint); overflow-wrap: anywhere }
+.choice p b { font-size: 0.88rem; color: var(--ink) }
 .choice ul { margin: 0; padding: 0; list-style: none }
 .choice li { display: flex; gap: 0.55rem; align-items: center; min-height: 2rem }
 .choice li > b { flex: none; max-width: 40%; font-weight: 500; overflow-wrap: anywhere }
@@ -42,8 +42,7 @@ button:disabled { opacity: 0.45; cursor: default; border-color: var(--rule) }
 #properties .violated, #properties .violated * { color: var(--alarm) }
 @media (max-width: 600px) {
   #properties li { grid-template-columns: 1.4rem minmax(0, 1fr) }
-  .actions { padding: 0.6rem; gap: 0.25rem }
-  .actions button { padding: 0 0.35rem; font-size: 0.8rem }
+  .actions { display: grid; grid-template-columns: 1fr 1fr }
   #properties em { grid-column: 2 }
 }
 @media (min-width: 1000px) {
