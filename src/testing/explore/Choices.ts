@@ -19,6 +19,8 @@ export interface Choice {
   readonly subject: number
   /** The letter that leaves the network, or `noLetter`. */
   readonly consumes: number
+  /** For a loss in an ordered link: how many letters are ahead of the lost one. Default: none. */
+  readonly ahead?: number
   /** The column of the budget that it uses. */
   readonly column: number
   /** Whether it never has to happen. */
@@ -91,10 +93,15 @@ export class Choices<H> {
 
   /** The requests without a guard to a site, and what can happen to its letters. */
   messages({ index }: Slot, site: number, budgets: number): ReadonlyArray<Choice> {
-    const { clients } = this.tables.layout.world
+    const { clients, faults, network } = this.tables.layout.world
     const choices = this.requests.filter(({ slot }, i) => slot === index && clients?.[i]?.when === undefined)
     for (const letter of this.tables.sites.receivable(site)) {
       choices.push(...this.fates[letter] ??= this.fatesOf(index, letter))
+    }
+    // Only the first letter of an ordered link can arrive, but any can be lost.
+    for (const { ahead, letter } of network === "ordered" && faults?.loss ? this.tables.sites.behind(site) : []) {
+      const fates = this.fates[letter] ??= this.fatesOf(index, letter)
+      choices.push(...fates.filter(({ kind }) => kind === "loss").map((loss) => ({ ...loss, ahead })))
     }
     return this.affordable(choices, budgets)
   }
@@ -108,6 +115,17 @@ export class Choices<H> {
     const timers = local.timers.map((i) => own("timer", slot, i, columns.timers[slot.index]?.[i] ?? columns.unlimited))
     const actions = slot.actions.filter((i) => !layout.world.actions?.[i]?.when).map((i) => this.action(slot, i))
     return messages.concat(this.affordable(timers.concat(actions, this.crashes.get(slot.index) ?? []), budgets))
+  }
+
+  /** The names of the timers that are set at a site, and have used up a budget that was not 0. */
+  spentTimers({ index, role }: Slot, site: number, budgets: number): ReadonlyArray<string> {
+    const { columns, parts, sites } = this.tables
+    const set = parts.locals[sites.locals[site] ?? 0]?.timers
+    return role.timers.filter((_, timer) => {
+      const column = columns.timers[index]?.[timer] ?? columns.unlimited
+      return set?.includes(timer) && columns.limits[column] !== 0 &&
+        this.tables.budgets.spend(budgets, column) === spent
+    })
   }
 
   action(slot: Slot, index: number): Choice {

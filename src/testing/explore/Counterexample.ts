@@ -35,6 +35,8 @@ export interface Snapshot {
   readonly roles: ReadonlyArray<RoleSnapshot>
   /** The messages in the network. */
   readonly messages: ReadonlyArray<MessageSnapshot>
+  /** Set in an ordered network. The messages of each link are then listed in the order in which they arrive. */
+  readonly isOrdered?: true
   /** The history variable; `null` if the model records none. */
   readonly history: Schema.Json
 }
@@ -55,7 +57,8 @@ export type Happening =
     readonly emitted: ReadonlyArray<Schema.Json>
   }
   | { readonly _tag: "Restarted" | "Stopped"; readonly node: string }
-  | ({ readonly _tag: "Lost" } & MessageSnapshot)
+  /** `ahead` is as in `Event`. */
+  | ({ readonly _tag: "Lost"; readonly ahead?: number } & MessageSnapshot)
 
 /** A transition: its events in order, and the state that it leads to. */
 export interface Transition {

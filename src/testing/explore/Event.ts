@@ -73,5 +73,5 @@ export type Event =
   | { readonly _tag: "Restarted"; readonly node: NodeId }
   /** The node crashed and stays down. */
   | { readonly _tag: "Stopped"; readonly node: NodeId }
-  /** The network lost a message. */
-  | { readonly _tag: "Lost"; readonly envelope: Envelope }
+  /** The network lost a message. If others were ahead of it in an ordered link, `ahead` says how many. */
+  | { readonly _tag: "Lost"; readonly envelope: Envelope; readonly ahead?: number }

@@ -25,6 +25,7 @@ import { always, eventually, leadsTo, type Makers, type Property, sometimes, typ
  *   unlimited loss and duplication. Choose it to check safety; it has the smallest state space.
  * - `"multiset"`: each message is received at most once, in any order.
  * - `"ordered"`: as a multiset, but messages from one role to another arrive in the order in which they were sent.
+ *   Any of them may be lost, and a duplicate arrives right after its original.
  */
 export type Network = "set" | "multiset" | "ordered"
 

@@ -56,8 +56,8 @@ export class Moves<H> {
   private readonly ids = new Pairs()
   private lists: Array<ReadonlyArray<Move>> = []
   private count = 0
-  /** The loss event of each letter. */
-  private readonly losses: Array<number | undefined> = []
+  /** The loss events, by the letter and the number of letters ahead of it. */
+  private readonly losses = new Pairs()
   /** The restart event of each node. */
   private readonly restarts: ReadonlyArray<number>
 
@@ -108,7 +108,7 @@ export class Moves<H> {
 
   private add(moves: Array<Move>, choice: Choice, before: number, budgetsBefore: number): void {
     const { parts, sites } = this.tables
-    const { column, consumes, kind, rank, slot } = choice
+    const { ahead, column, consumes, kind, rank, slot } = choice
     const local = sites.locals[before] ?? 0
     const outcomes = this.outcomes(choice, local)
     const defect = outcomes?.defect
@@ -116,7 +116,7 @@ export class Moves<H> {
     const budgets = this.tables.budgets.spend(budgetsBefore, column)
     for (const outcome of isStub ? [unmoved(local, 0)] : outcomes.all) {
       const { event, idle, torn } = outcome
-      let site = sites.with(sites.minus(before, consumes), outcome.local)
+      let site = sites.with(sites.minus(before, consumes, ahead), outcome.local)
       for (const letter of outcome.sends) if (parts.targets[letter] === slot) site = sites.plus(site, letter)
       // A client's request counts as a step even if the role ignores it.
       const isCertain = site !== before || kind === "request" || isStub
@@ -153,7 +153,7 @@ export class Moves<H> {
   }
 
   /** The outcomes of a choice; `undefined` for all crashes but the plain restart of a node with one role. */
-  private outcomes({ kind, subject }: Choice, local: number): Outcomes | undefined {
+  private outcomes({ ahead = 0, kind, subject }: Choice, local: number): Outcomes | undefined {
     const { histories, layout, parts, steps } = this.tables
     if (kind === "stop" || (kind === "restart" && layout.slotsOfNode[subject]?.length !== 1)) return undefined
     if (kind === "restart") {
@@ -166,7 +166,10 @@ export class Moves<H> {
     if (kind === "action") return steps.act(local, subject)
     const envelope = parts.letters[subject]?.envelope
     if (kind !== "loss" || envelope === undefined) return steps.receive(local, subject)
-    const event = this.losses[subject] ??= histories.event({ _tag: "Lost", envelope })
+    const known = this.losses.get(subject, ahead)
+    const event = known >= 0
+      ? known
+      : this.losses.add(subject, ahead, histories.event({ _tag: "Lost", envelope, ...ahead > 0 && { ahead } }))
     return { all: [unmoved(local, event)], defect: undefined }
   }
 }

@@ -83,6 +83,17 @@ export class Sites {
     return this.letters(site).filter((letter, i, all) => i === 0 || this.queue(letter) !== this.queue(all[i - 1] ?? 0))
   }
 
+  /**
+   * The letters behind the first of their queue, each with how many are ahead of it. Of equal neighbours it lists only
+   * the first, since it makes no difference which of them is lost.
+   */
+  behind(site: number): ReadonlyArray<{ readonly letter: number; readonly ahead: number }> {
+    return this.letters(site).flatMap((letter, i, all) => {
+      const ahead = i - this.front(all, letter)
+      return ahead === 0 || all[i - 1] === letter ? [] : { letter, ahead }
+    })
+  }
+
   /** The site with another local state. */
   with(site: number, local: number): number {
     return this.locals[site] === local ? site : this.of(local, this.inboxes[site] ?? 0)
@@ -94,10 +105,19 @@ export class Sites {
     return known >= 0 ? known : this.sums.add(site, letter, this.add(site, letter))
   }
 
-  /** The site without the first copy of this letter. */
-  minus(site: number, letter: number): number {
+  /** The site without this letter, which has this many others ahead of it in its queue. */
+  minus(site: number, letter: number, ahead = 0): number {
     if (letter === noLetter) return site
+    if (ahead > 0) {
+      const letters = this.letters(site)
+      return this.of(this.locals[site] ?? 0, this.inbox(letters.toSpliced(this.front(letters, letter) + ahead, 1)))
+    }
     return this.edit(this.shorter, site, letter, (letters) => letters.toSpliced(letters.indexOf(letter), 1))
+  }
+
+  /** The index at which the queue of this letter begins. */
+  private front(letters: ReadonlyArray<number>, letter: number): number {
+    return letters.findIndex((other) => this.queue(other) === this.queue(letter))
   }
 
   private add(site: number, letter: number): number {

@@ -59,8 +59,11 @@ const title = (happening: Happening): string => {
       return `${happening.node} crashes and restarts`
     case "Stopped":
       return `${happening.node} crashes and stays down`
-    case "Lost":
-      return `the network loses ${words(happening.message)} from ${place(happening.from)} to ${place(happening.to)}`
+    case "Lost": {
+      const { ahead, from, message, to } = happening
+      const where = ahead === undefined ? "" : `, with ${counted(ahead, "message")} ahead of it`
+      return `the network loses ${words(message)} from ${place(from)} to ${place(to)}${where}`
+    }
   }
 }
 

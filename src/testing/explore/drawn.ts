@@ -7,11 +7,13 @@ import type { Schema } from "effect"
 import { counted } from "../../internal/counted.ts"
 import { diff } from "../../trace/Change.ts"
 import { inOrderOf } from "../../trace/lanes.ts"
+import type { Event } from "../../trace/Event.ts"
 import type { Note } from "../../trace/Notes.ts"
 import { Ties } from "../../trace/tie.ts"
 import { nodeOf, type Trace, version } from "../../trace/Trace.ts"
 import type { Counterexample, Happening, Snapshot, Transition } from "./Counterexample.ts"
 import { environment } from "./Model.ts"
+import { Queues } from "./Queues.ts"
 import { ending } from "./Transcript.ts"
 
 const fieldOf = (json: Schema.Json | undefined, field: string): Schema.Json | undefined =>
@@ -22,11 +24,25 @@ const history = `History@${environment}`
 
 /** Converts one behaviour, step by step. */
 class Drawing {
-  readonly notes: Array<Note> = []
+  readonly events: Array<Event> = []
+  private readonly ties = new Ties("any")
+  private readonly queues: Queues | undefined
   private readonly known = new Map<string, Schema.Json>()
+
+  constructor(isOrdered: boolean) {
+    this.queues = isOrdered ? new Queues() : undefined
+  }
+
+  /** Adds a note. If its message is not given an id, it is matched by its content. */
+  note(note: Note, id?: number): void {
+    const event = this.ties.tie(note)
+    if (event._tag === "Sent") this.queues?.sent(event, event.message, event.id)
+    this.events.push(id !== undefined && "id" in event ? { ...event, id } : event)
+  }
 
   follow(at: number, { happenings, state }: Transition): void {
     for (const happening of happenings) this.take(at, happening)
+    this.queues?.settle(state)
     this.see(at, state)
   }
 
@@ -34,13 +50,15 @@ class Drawing {
     switch (happening._tag) {
       case "Restarted":
       case "Stopped":
-        this.notes.push({ _tag: "Stopped", at, node: happening.node })
+        this.note({ _tag: "Stopped", at, node: happening.node })
         this.forget(happening.node)
-        if (happening._tag === "Restarted") this.notes.push({ _tag: "Started", at, node: happening.node })
+        if (happening._tag === "Restarted") this.note({ _tag: "Started", at, node: happening.node })
         break
-      case "Lost":
-        this.notes.push({ ...happening, at, why: "loss" })
+      case "Lost": {
+        const { ahead = 0, ...lost } = happening
+        this.note({ ...lost, at, why: "loss" }, this.queues?.lost(lost, ahead))
         break
+      }
       case "Handled":
       case "Torn":
         this.handled(at, happening)
@@ -52,18 +70,20 @@ class Drawing {
     const { after, emitted, from, sent, stimulus } = happening
     const name = String(fieldOf(stimulus, "name") ?? "")
     switch (fieldOf(stimulus, "_tag")) {
-      case "Message":
-        this.notes.push({ _tag: "Received", at, from, to: self, message: fieldOf(stimulus, "message") ?? null })
+      case "Message": {
+        const arrival = { from, to: self, message: fieldOf(stimulus, "message") ?? null }
+        this.note({ _tag: "Received", at, ...arrival }, this.queues?.received(arrival, arrival.message))
         break
+      }
       case "Timer":
-        this.notes.push({ _tag: "TimerFired", at, self, timer: name })
+        this.note({ _tag: "TimerFired", at, self, timer: name })
         break
       case "Action":
-        this.notes.push({ _tag: "Acted", at, self, action: name })
+        this.note({ _tag: "Acted", at, self, action: name })
     }
     this.knows(at, self, after)
-    for (const envelope of sent) this.notes.push({ _tag: "Sent", at, ...envelope })
-    for (const event of emitted) this.notes.push({ _tag: "Emitted", at, self, event })
+    for (const envelope of sent) this.note({ _tag: "Sent", at, ...envelope })
+    for (const event of emitted) this.note({ _tag: "Emitted", at, self, event })
   }
 
   /** Notes the states of all roles: the events around a step can also change roles that did not act. */
@@ -76,11 +96,11 @@ class Drawing {
     const before = this.known.get(self)
     this.known.set(self, state)
     const changes = before === undefined ? [] : diff(before, state)
-    if (before === undefined) this.notes.push({ _tag: "State", at, self, state })
-    else if (changes.length > 0) this.notes.push({ _tag: "Changed", at, self, changes })
+    if (before === undefined) this.note({ _tag: "State", at, self, state })
+    else if (changes.length > 0) this.note({ _tag: "Changed", at, self, changes })
     const mode = fieldOf(fieldOf(state, "mode"), "_tag")
     if (typeof mode === "string" && mode !== fieldOf(fieldOf(before, "mode"), "_tag")) {
-      this.notes.push({ _tag: "Became", at, self, mode })
+      this.note({ _tag: "Became", at, self, mode })
     }
   }
 
@@ -93,12 +113,11 @@ class Drawing {
 export const drawBehaviour = (
   { members = [], model, start, transitions }: Omit<Counterexample, "property" | "ending">,
 ): Trace => {
-  const drawing = new Drawing()
+  const drawing = new Drawing(start.state.isOrdered === true)
   const nodes = inOrderOf(members, start.state.roles.map(({ node }) => node))
-  for (const node of nodes) drawing.notes.push({ _tag: "Started", at: 0, node })
+  for (const node of nodes) drawing.note({ _tag: "Started", at: 0, node })
   for (const [step, transition] of [start, ...transitions].entries()) drawing.follow(step, transition)
-  const ties = new Ties("any")
-  const events = drawing.notes.map((note) => ties.tie(note))
+  const { events } = drawing
   return { format: "synod-trace", version, title: model, clock: "steps", nodes: [...nodes, environment], events }
 }
 

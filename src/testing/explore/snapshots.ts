@@ -24,7 +24,8 @@ export const snapshotOf = <H>({ histories, history, layout, parts, sites }: Tabl
     const { envelope, json } = parts.letters[letter] ?? {}
     return envelope === undefined || json === undefined ? [] : messageSnapshot(envelope, json)
   })
-  return { roles, messages, history: toJson(histories.values[at(row, history)]) }
+  const order = layout.world.network === "ordered" && { isOrdered: true } as const
+  return { roles, messages, ...order, history: toJson(histories.values[at(row, history)]) }
 }
 
 /** The event with this id. */
@@ -35,8 +36,10 @@ export const happeningOf = <H>(tables: Tables<H>, id: number): Happening => {
     case "Handled":
     case "Torn":
       return handled(tables, event)
-    case "Lost":
-      return { _tag: "Lost", ...messageSnapshot(event.envelope, encoded(tables.parts, event.envelope)) }
+    case "Lost": {
+      const { envelope, ...lost } = event
+      return { ...lost, ...messageSnapshot(envelope, encoded(tables.parts, envelope)) }
+    }
     default:
       return event
   }

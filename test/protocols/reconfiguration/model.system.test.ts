@@ -9,7 +9,7 @@ it.effect.each(
     ["a change is asked for twice, and a node crashes", worlds.twice, 71],
     ["two leaders propose different successors", worlds.twoAtOnce, 11_905],
     ["the leader dies at any step of a change of members and protocol", worlds.lostLeader, 157_267],
-    ["a machine with an empty disk takes the name of the leader", worlds.reusedName, 454_144],
+    ["a machine with an empty disk takes the name of the leader", worlds.reusedName, 624_024],
     ["a node is removed, misses a view, and is added again", worlds.away, 3367],
   ] as const,
 )("views, explored to the end: %s", ([name, world, states]) =>

@@ -111,6 +111,19 @@ const cases: ReadonlyArray<Case> = [
   },
 ]
 
+it.effect("Batches: two messages of an ordered link share a batch if the one between them is lost", () =>
+  Effect.gen(function* () {
+    const report = yield* Explore.check({
+      name: "a gap",
+      nodes: { s: [makeSource(1, 2, 3)], r: [Batcher] },
+      network: "ordered",
+      faults: { loss: 1 },
+      batch: 2,
+      properties: [Property.sometimes("1 with 3", ({ state }) => state(Batcher, "r").batches[0]?.join() === "1,3")],
+    })
+    expect(report.verdict).toBe("holds")
+  }))
+
 for (const { counts: [states, transitions], name, numbers, receiver, world } of cases) {
   it.effect(`Batches: ${name}: every batch, and each state once`, () =>
     Effect.gen(function* () {

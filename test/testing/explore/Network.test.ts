@@ -64,13 +64,13 @@ const cases: ReadonlyArray<Case> = [
     // ({}, in), ({1}, in), ({1}, out).
     counts: [3, 3],
   },
-  // Received / in the link: /12, 1/2, 12/, then after a loss: /2, 2/, 1/.
+  // Received / in the link: /12, 1/2, 12/, then after a loss: /2, 2/, /1, 1/.
   {
     name: "an ordered link that may lose one",
     receiver: Lister,
     numbers: [1, 2],
     world: { network: "ordered", faults: { loss: 1 } },
-    counts: [6, 5],
+    counts: [7, 7],
   },
   // /12, 1/2, 12/, then after a duplication: 1/12, 11/2, 112/ and 12/2, 122/.
   {

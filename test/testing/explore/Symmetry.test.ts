@@ -131,6 +131,7 @@ const worlds: ReadonlyArray<readonly [string, Partial<Model.World>]> = [
   ["a set", {}],
   ["a multiset with a loss", { network: "multiset", faults: { loss: 1 } }],
   ["ordered links", { network: "ordered" }],
+  ["ordered links with a loss", { network: "ordered", faults: { loss: 1 }, timers: { Greet: 2 } }],
   ["a restart", { faults: { restarts: 1 }, timers: { Greet: 1 } }],
   ["a stop", { faults: { stops: 1 }, timers: { Greet: 1 } }],
   ["clients of all", {
