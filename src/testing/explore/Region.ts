@@ -35,6 +35,10 @@ export class Region<H> {
   private asked = 0
   /** A vertex after which nothing has to happen, once found. */
   private end: number | undefined
+  /** Whether a step leads beyond the constraint while the property is due. */
+  private isCut = false
+  /** The timers that their budgets keep from firing while the property is due. */
+  private readonly withheld = new Set<string>()
 
   constructor(search: Search<H>, { holds, name, whenever }: Property<H>) {
     const { states, tables } = this.search = search
@@ -83,10 +87,22 @@ export class Region<H> {
     }
   }
 
+  /** What has cut behaviours short while the property was due. Without those limits, it might never come to hold. */
+  get cuts(): ReadonlyArray<string> {
+    return [
+      ...this.isCut ? ["the constraint ends some behaviours"] : [],
+      ...Array.from(this.withheld, (timer) => `the timer ${timer} uses up its budget`),
+    ]
+  }
+
   private explore(vertex: number): void {
-    const { graph, search: { states, successors } } = this
+    const { graph, search: { states, successors, tables } } = this
     let mustGoOn = false
-    successors.from(states.row(at(this.states, vertex)), 0, {
+    const row = states.row(at(this.states, vertex))
+    if (tables.layout.world.timers !== undefined) {
+      for (const timer of successors.withheld(row)) this.withheld.add(timer)
+    }
+    successors.from(row, 0, {
       transition: (next, events, isOptional) => {
         mustGoOn ||= !isOptional
         const target = this.enter(next, vertex)
@@ -103,7 +119,10 @@ export class Region<H> {
 
   /** The vertex of a state; `outside` if the state satisfies the property, or lies beyond the constraint. */
   private enter(row: Int32Array, parent: number): number {
-    if (!this.search.isWithin(row)) return outside
+    if (!this.search.isWithin(row)) {
+      this.isCut ||= parent !== outside
+      return outside
+    }
     const state = this.search.id(row)
     const known = at(this.vertices, state)
     if (known !== unknown) return known

@@ -48,6 +48,8 @@ export class Search<H> implements Visitor {
   readonly states: States
   readonly successors: Successors<H>
   readonly violations: Array<Violation> = []
+  /** The reasons to doubt the liveness properties that were found to hold. */
+  readonly doubts: Array<string> = []
   readonly unreached: Set<string>
   /** How many states have been explored. */
   explored = 0

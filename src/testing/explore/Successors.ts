@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { at } from "../../internal/rows/Ints.ts"
 import { Batches } from "./Batches.ts"
 import { type Choice, Choices, crashRank } from "./Choices.ts"
 import { Crashes } from "./Crashes.ts"
@@ -19,6 +20,7 @@ const isDelivery = ({ choice }: Move): boolean => choice.kind === "delivery"
 export class Successors<H> {
   private readonly tables: Tables<H>
   private readonly draft: Draft<H>
+  private readonly choices: Choices<H>
   private readonly moves: Moves<H>
   private readonly crashes: Crashes<H>
   private readonly batches: Batches<H>
@@ -31,7 +33,7 @@ export class Successors<H> {
   private readonly gathered: Array<Move> = []
 
   constructor(tables: Tables<H>) {
-    const choices = new Choices(tables)
+    const choices = this.choices = new Choices(tables)
     this.tables = tables
     this.draft = new Draft(tables)
     this.moves = new Moves(tables, choices)
@@ -79,6 +81,16 @@ export class Successors<H> {
       this.take(row, move, visitor)
     }
     if (hasOthers) this.takeOthers(row, visitor)
+  }
+
+  /** The names of the timers that could fire in this state if they had not used up their budgets. */
+  withheld(row: Int32Array): ReadonlyArray<string> {
+    const { budget, layout } = this.tables
+    const names = layout.slots.flatMap((slot) => this.choices.spentTimers(slot, at(row, slot.index), at(row, budget)))
+    if (names.length === 0) return names
+    const count = this.gather(row)
+    const goesFirst = (move: Move) => move.choice.isUrgent === true || (this.isTimely && isDelivery(move))
+    return this.gathered.slice(0, count).some(goesFirst) ? [] : names
   }
 
   /** Delivers the urgent messages of the first role that has any among the gathered moves. Returns whether one has. */

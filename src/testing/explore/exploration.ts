@@ -67,6 +67,9 @@ export function* counterexamplesOf<H>(
     }
     const path = region.violation()
     if (path !== undefined) found.push(tracer.writeComplete(property.name, path))
+    else {search.doubts.push(...region.cuts.map((cut) =>
+        `"${property.name}" may hold only because ${cut} while it is due`
+      ))}
   }
   return found
 }
@@ -96,6 +99,7 @@ const findingsOf = <H>(
     beyond,
     endedEarly: search.hasReached,
     warnings: [
+      ...search.doubts,
       ...distinct.map(orderWarning),
       ...asymmetry?.ofRoles === undefined ? [] : [`counts and verdict may be wrong: ${asymmetry.ofRoles}`],
     ],

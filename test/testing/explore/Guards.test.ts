@@ -98,6 +98,69 @@ it.effect("States beyond the constraint are neither counted nor checked, and its
     expect(String(yield* Effect.flip(check({ constraint: () => false })))).toContain("false at the start")
   }))
 
+it.effect("A report warns if the constraint ends a behaviour while a liveness property is still due", () =>
+  Effect.gen(function* () {
+    const reaches = (n: number) => Property.eventually(`reaches ${n}`, ({ state }) => state(Number, "n").n === n)
+    const constraint = ({ state }: Property.View) => state(Number, "n").n <= 3
+    const report = yield* check({ actions: [grow()], constraint, properties: [reaches(2), reaches(-1)] })
+    expect(report.verdict).toBe("holds")
+    expect(report.warnings).toEqual([expect.stringMatching(/^"reaches -1" may hold only because the constraint/)])
+  }))
+
+it.effect("A report warns if a liveness property is still due when a timer has used up its budget", () =>
+  Effect.gen(function* () {
+    const Ticker = makeTicker(9)
+    const warningsWith = (rest: Partial<Model.Model>) =>
+      check({
+        nodes: { r: [Picky], s: [makeSource(1)], t: [Ticker] },
+        properties: [Property.eventually("it arrives", ({ state }) => state(Picky, "r").last === 1)],
+        ...rest,
+      }).pipe(Effect.map(({ warnings }) => warnings))
+    expect(yield* warningsWith({ timers: { Tick: 2 } })).toEqual([
+      expect.stringMatching(/^"it arrives" may hold only because the timer Tick/),
+    ])
+    // These budgets cut nothing while it is due, or switch the timer off altogether.
+    expect(yield* warningsWith({ timers: { Tick: 9 } })).toEqual([])
+    expect(yield* warningsWith({ timers: { Tick: 2 }, timely: true })).toEqual([])
+    expect(yield* warningsWith({ timers: { Tick: 0 } })).toEqual([])
+  }))
+
+it.effect("A client with a guard asks only while the guard holds, and only as often as it may", () =>
+  Effect.gen(function* () {
+    const asks = (n: number, when: (view: Property.View) => boolean) =>
+      Model.client(`${n}`, { node: "r", role: Lister, message: Ping({ n }), when })
+    const clients = [asks(1, () => true), asks(2, ({ state }) => state(Lister, "r").got.length > 0)]
+    // [], [1], [1,2].
+    expect(yield* check({ nodes: { r: [Lister] }, clients })).toMatchObject({ states: 3, transitions: 2 })
+  }))
+
+it.effect("A timer with a budget per node fires that often at each, and never at the others", () =>
+  Effect.gen(function* () {
+    const nodes = Model.everywhere(["a", "b", "c"], makeTicker(9))
+    expect(yield* check({ nodes, timers: { Tick: { a: 2, b: 1 } } })).toMatchObject({ states: 3 * 2 })
+    expect(String(yield* Effect.flip(check({ nodes, timers: { Tick: { d: 1 } } })))).toContain("timers.Tick names d")
+    expect(String(yield* Effect.flip(check({ nodes, timers: { Tick: { a: 1 } }, symmetry: [["a", "b"]] }))))
+      .toContain("a budget per node")
+  }))
+
+it.effect("An urgent message arrives before anything else happens", () =>
+  Effect.gen(function* () {
+    const nodes = { r: [Lister], s: [makeSource(1)], t: [makeSource(2)], u: [makeTicker(1)] }
+    // [], then [2] and [2,1], each before and after the tick.
+    expect(yield* check({ nodes, urgent: ({ from }) => from.node === "t" })).toMatchObject({ states: 5 })
+  }))
+
+it.effect("With `untilReached`, the search ends at the last goal, says so, and checks no invariant", () =>
+  Effect.gen(function* () {
+    const isThree = ({ state }: Property.View) => state(Number, "n").n === 3
+    const endless = { actions: [grow()], untilReached: true }
+    const report = yield* check({ ...endless, properties: [Property.sometimes("three", isThree)] })
+    expect(report).toMatchObject({ verdict: "holds", states: 4, endedEarly: true })
+    expect(Report.format(report)).toContain("the search ends there")
+    expect(String(yield* Effect.flip(check({ ...endless, properties: [Property.always("three", isThree)] }))))
+      .toContain("only `sometimes`")
+  }))
+
 it.effect("A constraint bounds the network; without one, the bound on memory names what has grown", () =>
   Effect.gen(function* () {
     const Source = makeSource()
