@@ -90,7 +90,8 @@ const check = Effect.fnUntraced(function* ({ protocol, world }: Selected, maxSta
 /** What to do about a violation. Writes its trace, if a file is given. */
 const adviceOn = Effect.fnUntraced(function* ({ counterexamples: [first] }: Report.Report, file: Options["trace"]) {
   if (first === undefined) {
-    return "The protocol cannot do what its claims say. Check failOver, firstLeader and nodesThatMayFail."
+    return "Nothing unsafe happened, but the protocol cannot do what it claims. Check the claims failOver, " +
+      "firstLeader, nodesThatMayFail and reads."
   }
   if (Option.isNone(file)) return "To see the steps as a picture, add --trace FILE, and then run: synod trace FILE"
   yield* write(file.value, Trace.encode(draw(first)))

@@ -71,10 +71,10 @@ export const worstNetwork = ({ bears }: Claims): Pick<Model.World, "network" | "
 /** Whether a message stays within its node. */
 export const isLocal = ({ from, to }: Envelope): boolean => from.node === to.node
 
+/** Whether a message stays within its node, or is for this role. If that is the only role, only the former counts. */
+export const isLocalOrFor = (role: Role, roles: ReadonlyArray<Role>) => (envelope: Envelope): boolean =>
+  isLocal(envelope) || (roles.length > 1 && envelope.to.role === role.name)
+
 /** The same budget for every timer of these roles, whatever its name. */
 export const everyTimer = (roles: ReadonlyArray<Role>, firings: Model.Firings): Record<string, Model.Firings> =>
   Object.fromEntries(roles.flatMap(({ timers }) => timers.map((name) => [name, firings])))
-
-/** A budget of this many firings at each of these nodes. */
-export const atEach = (nodes: ReadonlyArray<string>, times: number): Model.Firings =>
-  Object.fromEntries(nodes.map((node) => [node, times]))

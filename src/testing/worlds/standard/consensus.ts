@@ -11,7 +11,7 @@ import * as Model from "../../explore/Model.ts"
 import { emittedIn, sentIn } from "../../explore/narrow.ts"
 import { always, sometimes, type View } from "../../explore/Property.ts"
 import { askedAtStart } from "./asked.ts"
-import { type Cast, everyTimer, isLocal, type StandardWorld, world, worstNetwork } from "./Cast.ts"
+import { type Cast, everyTimer, isLocal, isLocalOrFor, type StandardWorld, world, worstNetwork } from "./Cast.ts"
 import { outageOf } from "./outage.ts"
 
 type Values = ReadonlySet<Schema.Json>
@@ -56,24 +56,6 @@ export const ofConsensus = ({ makeRoles }: Roles, cast: Cast): ReadonlyArray<Sta
   }
   const outage = outageOf(cast, roles)
   return [
-    world("Two nodes propose different values, and nodes crash and restart.", {
-      ...common,
-      name: "duel",
-      clients: proposals([first, second]),
-      faults: { restarts: { times: crashes, nodes: [last] } },
-    }),
-    world("One node proposes different values, and crashes and restarts.", {
-      ...common,
-      name: "comeback",
-      clients: proposals([first]),
-      faults: { restarts: { times: crashes, nodes: [first] } },
-    }),
-    world("One node proposes, and every timer may fire once.", {
-      ...common,
-      name: "timers",
-      clients: proposals([first]).slice(0, 1),
-      timers: everyTimer(roles, { [first]: 1 }),
-    }),
     world(`A value is decided ${outage.about}.`, {
       ...outage.world,
       nodes: Model.everywhere(members, ...listening),
@@ -81,6 +63,28 @@ export const ofConsensus = ({ makeRoles }: Roles, cast: Cast): ReadonlyArray<Sta
       clients: members.map((node) => ({ ...proposal(node, "x"), times: 2, when: outage.asks(node) })),
       history: decided,
       properties: outage.goals("a value is decided", isDecided),
+    }),
+    world(`Two nodes propose different values, and ${last} may crash and restart.`, {
+      ...common,
+      name: "duel",
+      clients: proposals([first, second]),
+      faults: { restarts: { times: crashes, nodes: [last] } },
+    }),
+    world("One node proposes different values, and may crash and restart in between.", {
+      ...common,
+      name: "comeback",
+      clients: proposals([first]),
+      // The node's own acceptor must be able to miss a message, or it would remind the proposer of its first value.
+      urgent: ({ to }) => learner !== proposer && to.role === learner.name,
+      faults: { restarts: { times: crashes, nodes: [first] } },
+    }),
+    world("Two nodes propose different values, and each timer of one may fire once. Links keep their order.", {
+      ...common,
+      name: "timers",
+      network: "ordered",
+      clients: proposals([first, second]),
+      urgent: isLocalOrFor(learner, roles),
+      timers: everyTimer(roles, { [first]: 1 }),
     }),
   ]
 }

@@ -10,8 +10,8 @@ import { Leading } from "../../../protocols/log/events.ts"
 import { agree, valid } from "../../../protocols/log/invariants.ts"
 import type * as Model from "../../explore/Model.ts"
 import { emittedIn } from "../../explore/narrow.ts"
-import { always, type Property, type View } from "../../explore/Property.ts"
-import { type Readings, readings } from "../logReads.ts"
+import { always, type Property, sometimes, type View } from "../../explore/Property.ts"
+import { linearizableReads, type Read, type Readings, readings } from "../logReads.ts"
 
 /** The decisions, the reads, and every leadership that a replica has announced. */
 export interface Annals extends Readings {
@@ -45,8 +45,11 @@ const isHeld = ({ role }: Engine, copies: number) => ({ history, states }: View<
     )
   )
 
-/** The safety of a log whose clients propose these commands, and whose decisions must be on this many disks. */
-export const safety = (
+/**
+ * The safety of a log whose clients propose these commands, and whose decisions must be on this many disks. Some
+ * behaviour must decide a command.
+ */
+export const ofDecisions = (
   engine: Engine,
   proposed: ReadonlyArray<string>,
   copies: number,
@@ -61,4 +64,14 @@ export const safety = (
         Object.values(history.leaders).every((nodes) => nodes.length === 1)),
     ]
     : [],
+  sometimes("a command is decided", ({ history }) => history.decisions.flat(2).length > 0),
+]
+
+/** Whether a read has been asked and answered. */
+export const isAnswered = (read: Read | undefined): boolean => read !== undefined && read.answers.length > 0
+
+/** The safety of reads. Some behaviour must answer one. */
+export const ofReads: ReadonlyArray<Property<Annals>> = [
+  ...linearizableReads,
+  sometimes("a read is answered", ({ history }) => Object.values(history.reads).some(isAnswered)),
 ]

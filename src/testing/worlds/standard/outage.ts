@@ -9,7 +9,7 @@
 import type { Role } from "../../../role/Role.ts"
 import type * as Model from "../../explore/Model.ts"
 import { type Property, sometimes, type View } from "../../explore/Property.ts"
-import { atEach, type Cast, everyTimer } from "./Cast.ts"
+import { type Cast, everyTimer } from "./Cast.ts"
 
 /** As many nodes stop as the protocol claims to survive. */
 export interface Outage {
@@ -45,7 +45,7 @@ export const outageOf = ({ claims, first, members }: Cast, roles: ReadonlyArray<
       timely: true,
       urgent: () => true,
       faults: { stops: { times, nodes: mortal } },
-      timers: everyTimer(roles, atEach(members, firings)),
+      timers: everyTimer(roles, Object.fromEntries(members.map((node) => [node, firings]))),
       untilReached: true,
     },
     stopped,

@@ -10,7 +10,7 @@ import { patience, receiverOf, type Roles } from "../../../protocols/Roles.ts"
 import * as Model from "../../explore/Model.ts"
 import { sentIn } from "../../explore/narrow.ts"
 import { always, sometimes, type View } from "../../explore/Property.ts"
-import { type Cast, everyTimer, isLocal, type StandardWorld, world, worstNetwork } from "./Cast.ts"
+import { type Cast, everyTimer, isLocal, isLocalOrFor, type StandardWorld, world, worstNetwork } from "./Cast.ts"
 import { outageOf } from "./outage.ts"
 
 /** An operation that a client has asked for. */
@@ -89,35 +89,39 @@ export const ofRegister = ({ makeRoles }: Roles, cast: Cast): ReadonlyArray<Stan
   }
   const outage = outageOf(cast, roles)
   return [
-    world("Two nodes try to swap the first value, and nodes crash and restart.", {
-      ...common,
-      name: "duel",
-      clients: swaps([first, second]),
-      faults: { restarts: { times: crashes, nodes: [last] } },
-    }),
-    world("One node swaps several times, and crashes and restarts.", {
-      ...common,
-      name: "comeback",
-      clients: swaps([first]),
-      faults: { restarts: { times: crashes, nodes: [first] } },
-    }),
-    world("One node writes, while two others read one after the other.", {
-      ...common,
-      name: "reads",
-      clients: [call(first, write, 0), call(second, read, 1), { ...call(last, read, 2), when: following(1) }],
-    }),
-    world("One node writes, another then reads, and every timer may fire once.", {
-      ...common,
-      name: "timers",
-      clients: [call(first, write, 0), { ...call(second, read, 1), when: following(0) }],
-      timers: everyTimer(roles, 1),
-    }),
     world(`A write is answered ${outage.about}.`, {
       ...outage.world,
       nodes: common.nodes,
       clients: members.map((node) => ({ ...call(node, write, 0), when: outage.asks(node) })),
       history: calls,
       properties: outage.goals("a write is answered", isAnswered),
+    }),
+    world(`Two nodes try to swap the first value, and ${last} may crash and restart.`, {
+      ...common,
+      name: "duel",
+      clients: swaps([first, second]),
+      faults: { restarts: { times: crashes, nodes: [last] } },
+    }),
+    world("One node swaps several times, and may crash and restart in between.", {
+      ...common,
+      name: "comeback",
+      clients: swaps([first]),
+      faults: { restarts: { times: crashes, nodes: [first] } },
+    }),
+    world("One node writes, while two others read one after the other. Links keep their order.", {
+      ...common,
+      name: "reads",
+      network: "ordered",
+      clients: [call(first, write, 0), call(second, read, 1), { ...call(last, read, 2), when: following(1) }],
+      urgent: isLocalOrFor(role, roles),
+    }),
+    world("Two nodes try to swap the first value, and each timer of one may fire once. Links keep their order.", {
+      ...common,
+      name: "timers",
+      network: "ordered",
+      clients: swaps([first, second]),
+      timers: everyTimer(roles, { [first]: 1 }),
+      urgent: isLocalOrFor(role, roles),
     }),
   ]
 }

@@ -4,10 +4,11 @@
  * @module
  */
 import { Effect, Schema } from "effect"
+import { messageOf } from "../../../internal/messageOf.ts"
 import type { TaggedErrorClass } from "../../../internal/TaggedError.ts"
 import { nearestSize, problemWithSize } from "../../../protocols/Claims.ts"
 import type { Protocol } from "../../../protocols/Protocol.ts"
-import { castOf, names, type Size, type StandardWorld } from "./Cast.ts"
+import { type Cast, castOf, names, type Size, type StandardWorld } from "./Cast.ts"
 import { ofConsensus } from "./consensus.ts"
 import { ofLog } from "./log.ts"
 import { ofRegister } from "./register.ts"
@@ -35,6 +36,18 @@ function* problems(protocol: Protocol, size: Size): Generator<string> {
   if (problem !== undefined) yield problem
 }
 
+/** Throws if the roles cannot be made, or cannot serve the clients. */
+const worldsOf = (protocol: Protocol, cast: Cast): ReadonlyArray<StandardWorld> => {
+  switch (protocol.kind) {
+    case "log":
+      return ofLog(protocol, cast)
+    case "consensus":
+      return ofConsensus(protocol, cast)
+    case "register":
+      return ofRegister(protocol, cast)
+  }
+}
+
 /**
  * The standard worlds of a protocol. Each has only faults that the protocol claims to bear, and checks what its
  * interface promises.
@@ -60,13 +73,8 @@ export const standardWorlds = (
   Effect.suspend(() => {
     const size = { nodes, commands, crashes }
     for (const problem of problems(protocol, size)) return new NotExplorable({ protocol: protocol.name, problem })
-    const cast = castOf(protocol, size)
-    switch (protocol.kind) {
-      case "log":
-        return Effect.succeed(ofLog(protocol, cast))
-      case "consensus":
-        return Effect.succeed(ofConsensus(protocol, cast))
-      case "register":
-        return Effect.succeed(ofRegister(protocol, cast))
-    }
+    return Effect.try({
+      try: () => worldsOf(protocol, castOf(protocol, size)),
+      catch: (cause) => new NotExplorable({ protocol: protocol.name, problem: messageOf(cause) }),
+    })
   })

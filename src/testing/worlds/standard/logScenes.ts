@@ -1,0 +1,132 @@
+/**
+ * The situations in which a log must stay safe. One world with every fault would be far too large, so each has a few.
+ *
+ * @module
+ */
+import { majority, type Quorums } from "../../../model/Quorum.ts"
+import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
+import type { Cast } from "./Cast.ts"
+
+/** What sets a world of a log apart. */
+export interface Scene {
+  readonly name: string
+  readonly about: string
+  /** The commands that wait at each node when it starts. */
+  readonly commands: ReadonlyArray<readonly [node: string, command: string]>
+  /** How often the election timer of each node may fire. Default: once at the first leader, and once at the next node. */
+  readonly elections?: { readonly [node: string]: number }
+  /** How often each of the other timers may fire. Default: never. */
+  readonly timers?: number
+  /** The nodes at which heartbeats arrive. They make a world much larger. Default: none. */
+  readonly heartbeats?: ReadonlyArray<string>
+  /** The nodes at which every message arrives at once. Default: none. */
+  readonly prompt?: ReadonlyArray<string>
+  /** How many slots one message may hold. Default: all. */
+  readonly maxTransfer?: number
+  /** The node that may crash and restart. */
+  readonly restarts?: string
+  /** The nodes that clients ask for a read index, one after the other. The last read follows a decision. */
+  readonly readers?: ReadonlyArray<string>
+  /** The node that may lose its disk. */
+  readonly wiped?: string
+  /** Default: majorities. */
+  readonly quorums?: Quorums
+}
+
+/** The node that leads after the first leader's time is over. */
+const heirOf = ({ claims, first, second }: Cast): string => claims.failOver ? second : first
+
+/** The last of several commands waits at the heir, and the others at the first leader. */
+const inTurn = (cast: Cast): Scene["commands"] =>
+  cast.values.map((command, i, { length }) => [i > 0 && i === length - 1 ? heirOf(cast) : cast.first, command])
+
+function* ofElections(cast: Cast): Generator<Scene> {
+  const { first, members, second, values } = cast
+  yield {
+    name: "takeover",
+    about: "Two nodes time out at any moment, while commands wait.",
+    commands: inTurn(cast),
+    heartbeats: [first],
+  }
+  yield {
+    name: "backlog",
+    about: `The node ${second} lags and times out, and each message holds one slot. The others get messages at once.`,
+    commands: [...values.map((command) => [first, command] as const), [heirOf(cast), "more"]],
+    maxTransfer: 1,
+    prompt: members.filter((node) => node !== second),
+  }
+  yield {
+    name: "timers",
+    about: "One command waits, and every timer may fire once.",
+    commands: [[first, "x"]],
+    elections: { [first]: 1 },
+    timers: 1,
+    heartbeats: members,
+  }
+}
+
+function* ofCrashes(cast: Cast): Generator<Scene> {
+  const { crashes, first, last } = cast
+  if (crashes === 0) return
+  yield {
+    name: "follower-crash",
+    about: `Two nodes time out while commands wait, and ${last} crashes and restarts.`,
+    commands: inTurn(cast),
+    restarts: last,
+  }
+  yield {
+    name: "leader-crash",
+    about: "The leader crashes, restarts, and leads again with another command. It gets messages at once.",
+    commands: [[first, "x"]],
+    elections: { [first]: 1 + crashes },
+    restarts: first,
+    prompt: [first],
+  }
+}
+
+function* ofReads(cast: Cast): Generator<Scene> {
+  const { claims: { failOver }, first } = cast
+  yield {
+    name: "old-reads",
+    about: "A client reads twice at the first leader, while another node times out.",
+    commands: [[heirOf(cast), "x"]],
+    readers: [first, first],
+  }
+  yield {
+    name: "new-reads",
+    about: `A client reads at a leader that may have ${failOver ? "taken over" : "restarted"}.`,
+    commands: [[first, "x"]],
+    readers: [heirOf(cast)],
+    ...!failOver && { restarts: first },
+  }
+}
+
+/** The scenes that the claims of a protocol call for. */
+export function* scenesOf(protocol: LogProtocol, cast: Cast): Generator<Scene> {
+  const { first, last, members: { length }, second } = cast
+  yield* ofElections(cast)
+  yield* ofCrashes(cast)
+  if (protocol.reads !== "none") yield* ofReads(cast)
+  const phase1 = protocol.leastToElect?.(length) ?? 1
+  if (protocol.flexibleQuorums && phase1 < majority(length).phase1) {
+    yield {
+      name: "quorums",
+      about:
+        `A quorum of ${phase1} elects. Two nodes time out, ${second} may crash, and ${last} gets messages at once.`,
+      commands: inTurn(cast),
+      restarts: second,
+      prompt: [last],
+      quorums: { phase1, phase2: length - phase1 + 1 },
+    }
+  }
+  if (protocol.disksThatMayBeLost(length) > 0 && last !== first) {
+    yield {
+      name: "lost-disk",
+      about: `The node ${last} loses its disk and rejoins, while others time out. Links keep their order.`,
+      commands: [[first, "x"]],
+      // It would need a second nonce to tell the votes for its two lives apart.
+      elections: { [first]: 1, [second]: 1, [last]: 0 },
+      wiped: last,
+    }
+  }
+}
