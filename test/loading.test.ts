@@ -39,6 +39,10 @@ it("no entry for tests or for nodes loads ws, which needs a permission", () => {
   expect(loadedBy("src/testing/mod.ts", "src/serve/mod.ts", "src/protocols/mod.ts")(/^ws$/)).toEqual([])
 })
 
+it("the entry for tests loads no histogram, which only live comparisons need", () => {
+  expect(loadedBy("src/testing/mod.ts")(/histogram/)).toEqual([])
+})
+
 it("synod kv loads no server and no test tool", () => {
   const loaded = loadedBy("src/cli/main.ts", "src/cli/kv.ts")
   expect([...loaded(server), ...loaded(/^src\/testing\//)]).toEqual([])

@@ -4,22 +4,22 @@
  * @module
  */
 import { Array, Clock, DateTime, Effect, type FileSystem } from "effect"
+import { lazy } from "../../internal/lazy.ts"
 import type { Protocol } from "../../protocols/Protocol.ts"
 import { hasLeader } from "./cluster/start.ts"
 import type { Comparison } from "./Comparison.ts"
 import { attempt, notesOn } from "./LeftOut.ts"
 import { type InvalidComparison, type Options, type Plan, plan } from "./plan.ts"
 import { proposersOf } from "./proposers.ts"
-import { type Machines, realTime } from "./realTime.ts"
 import { uniform } from "./regions/Topology.ts"
-import { machine } from "./report/Machine.ts"
+import * as Machine from "./report/Machine.ts"
 import { conflictsSection } from "./sections/conflicts.ts"
 import { contentionSection } from "./sections/contention.ts"
 import { leaderSection } from "./sections/leader.ts"
-import { realTimeSection } from "./sections/realTime.ts"
 import { regionsSection } from "./sections/regions.ts"
 import { type Counted, summarySection } from "./sections/summary.ts"
 import { survey } from "./survey.ts"
+import type { Timed } from "./timed.ts"
 import { costAt } from "./virtual.ts"
 
 const silent = () => Effect.void
@@ -47,26 +47,20 @@ const surveyAll = ({ leader: given, onStep = silent, protocols, quick }: Options
     )
   })
 
-const inRealTime = Effect.fnUntraced(
-  function* ({ live, onStep = silent, protocols, quick = false }: Options, nodes: number) {
-    const on = (machines: Machines) =>
-      live === undefined
-        ? Effect.succeed({ measured: [], leftOut: [] })
-        : Effect.andThen(onStep(`real time, ${machines}`), realTime(machines, { ...live, protocols, nodes, quick }))
-    // In memory first: that warms up the code for the live nodes.
-    const [first, second] = [yield* on("in memory"), yield* on("live")]
-    return {
-      measured: { "in memory": first.measured, live: second.measured },
-      leftOut: [...first.leftOut, ...second.leftOut],
-    }
-  },
-)
+/** Its histograms take long to load, and most programs that import the tools for testing never compare. */
+const timing = lazy<typeof import("./timed.ts")>(() => import("./timed.ts" satisfies string))
+
+const inRealTime = ({ live, onStep = silent, protocols, quick = false }: Options, nodes: number) =>
+  live === undefined
+    ? Effect.succeed<Timed>({ live: [], sections: [], leftOut: [] })
+    : Effect.flatMap(timing, ({ timed }) => timed({ ...live, protocols, nodes, quick }, onStep))
 
 /** Measures the protocols. One that cannot run or never commits is named in the notes, and the others are shown. */
 export const run: (options: Options) => Effect.Effect<Comparison, InvalidComparison, FileSystem.FileSystem> = Effect
   .fnUntraced(function* (options) {
     const planned = yield* plan(options)
     const { leader, nodes, worldwide } = planned
+    const machine = yield* Machine.machine
     const [startedAt, beganNanos] = [yield* DateTime.now, yield* Clock.monotonicTimeNanos]
 
     const counts = yield* Effect.forEach(options.protocols, (protocol) => count(protocol, nodes))
@@ -83,18 +77,18 @@ export const run: (options: Options) => Effect.Effect<Comparison, InvalidCompari
       !(isCounted(protocol) || surveys.some((one) => one.protocol === protocol))
     return {
       sections: [
-        summarySection(nodes, counted, timed.measured.live),
+        summarySection(nodes, counted, timed.live),
         regionsSection(regional, leader),
         leaderSection(regional.filter(({ protocol }) => hasLeader(protocol)), leader),
         conflictsSection(surveys, options.leader !== undefined),
         contentionSection(surveys),
-        realTimeSection(nodes, timed.measured),
+        ...timed.sections,
       ].filter(({ table }) => table.rows.length > 0),
       notes: notesOn(leftOut),
       failed: options.protocols.filter(hasFailed).map(({ name }) => name),
       startedAt,
       elapsedMs: Math.round(Number((yield* Clock.monotonicTimeNanos) - beganNanos) / 1e6),
       quick: options.quick ?? false,
-      machine: yield* machine,
+      machine,
     }
   })

@@ -6,6 +6,7 @@ import { multiPaxos } from "../../../src/protocols/multipaxos/mod.ts"
 import { paxos } from "../../../src/protocols/paxos/mod.ts"
 import type { Protocol } from "../../../src/protocols/Protocol.ts"
 import { viewstamped } from "../../../src/protocols/viewstamped/mod.ts"
+import { Role, send } from "../../../src/role/mod.ts"
 import * as Compare from "../../../src/testing/compare/Compare.ts"
 import { crossing } from "../../../src/testing/compare/sections/conflicts.ts"
 import { casPaxos, fastPaxos } from "../../../src/variants/mod.ts"
@@ -64,11 +65,36 @@ describe("a protocol is left out with the reason, and the others are shown, if i
     name: "odd",
     makeRoles: (options) => paxos.makeRoles({ ...options, quorums: { phase1: 4, phase2: 4 } }),
   })
+  const { Decided, Learn, Propose } = ConsensusProtocol
+  /** One role that answers a proposal in this way. */
+  const alone = (onPropose: () => void) =>
+    ConsensusProtocol.make({
+      name: "odd",
+      makeRoles: () => [
+        Role.make("Odd", {
+          receives: [Propose, Learn],
+          sends: [Decided, Propose],
+          state: {},
+          durable: [],
+          initial: () => ({}),
+          on: {
+            Learn: Role.ignore,
+            *Propose(state, message, { self }) {
+              onPropose()
+              yield* send(self, message)
+              return state
+            },
+          },
+        }),
+      ],
+    })
   const broken = ConsensusProtocol.make({ name: "odd", makeRoles: () => [] })
 
   it.effect.each<[string, Protocol, string]>([
     ["needs more nodes", { ...paxos, name: "odd", sizes: { least: 4, most: 4 } }, "exactly 4 members, not with 3"],
     ["never commits", stuck, "a command was never committed"],
+    ["throws", alone(() => JSON.parse("{")), "crashed; restarting it from its durable state: "],
+    ["talks to itself for ever", alone(() => {}), "without end while no time passes"],
     ["cannot start", broken, "no role receives the clients' Propose"],
     ["claims the wrong first leader", { ...viewstamped, name: "odd", firstLeader: 0 }, "its claim firstLeader"],
   ])("%s", ([, protocol, reason]) =>
@@ -90,8 +116,8 @@ describe("conflicts", () => {
       // The mean round trip to the farthest of the nearest four.
       expect(fast?.[3]).toBe(226.1)
       expect(section?.notes).toEqual(expect.arrayContaining([
-        "3 regions: there is no crossing: fast-paxos loses to multi-paxos even without conflicts.",
-        expect.stringMatching(/^5 regions: fast-paxos loses to multi-paxos once more than \d% of commands conflict/),
+        "fast-paxos loses to multi-paxos even without conflicts, so there is no crossing (3 regions).",
+        expect.stringMatching(/^fast-paxos loses to multi-paxos once more than \d% of commands conflict \(5 regions/),
       ]))
     }))
 
@@ -100,8 +126,8 @@ describe("conflicts", () => {
     [120, 40, "a beats b once more than 25% of commands conflict"],
     [100, 160, "a loses to b as soon as any commands conflict"],
     [100, 100, "a is as fast as b at every rate"],
-    [80, 100, "there is no crossing: a never loses to b"],
-    [120, 160, "there is no crossing: a loses to b even without conflicts"],
+    [80, 100, "a never loses to b, so there is no crossing"],
+    [120, 160, "a loses to b even without conflicts, so there is no crossing"],
   ])("a line from %d to %d ms against a steady 100: %s", (aloneMs, conflictingMs, sentence) => {
     expect(crossing({ name: "a", aloneMs, conflictingMs }, { name: "b", aloneMs: 100, conflictingMs: 100 })).toBe(
       sentence,

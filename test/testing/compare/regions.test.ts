@@ -22,6 +22,7 @@ describe("a table of round trips", () => {
     "round trips within a region": ",Dublin,Ohio,São Paulo\nDublin,2,80.5,120\nOhio,,3.1,200\nSão Paulo,,,1",
     "units in the header, and a remark below":
       ",Ohio (ms),São Paulo (ms)\nDublin,80.500,120\nOhio,,200\n\nSource: ping",
+    "a column of remarks": ",Dublin,Ohio,São Paulo,Notes\nDublin,0,80.5,120,busy\nOhio,,0,200\nSão Paulo,,,0,new",
     "Windows-1252": Buffer.from(";Dublin;Ohio\r\nOhio;80,5\r\nSão Paulo;120;200", "latin1"),
   }))("may have %s", ([, file]) => Effect.map(read(file), (topology) => expect(topology).toMatchObject(expected)))
 
@@ -49,7 +50,8 @@ describe("a table of round trips", () => {
     ["Round trips in µs\n,a,b\na,0,800", 'row 1, column A: "Round trips in µs" names another unit'],
     [',a,b\n"a,0,80', "row 2 has a quote that is never closed"],
     [",a\na,0", "from 2 to 15 of them, not 1"],
-    ["0,80\n80,0", "Name the regions in the first row"],
+    ["0,80\n80,0", "Name the regions in words"],
+    [",a,b\nb,80\nc,n/a,9", "the round trip between a and c is missing"],
     ["", "it has no table of round trips"],
     ["PK\u0003\u0004\u0000\u0000", "Save the sheet as CSV"],
   ])(
@@ -59,9 +61,26 @@ describe("a table of round trips", () => {
   )
 })
 
+it.effect("the figures of a table whose rows have no names are not taken for names", () =>
+  Effect.map(problemsOf("to,a,b,c\n,0,80,70\n,80,0,12\n,70,12,0"), (problems) => {
+    expect(problems).toEqual([2, 3, 4].map((row) => expect.stringContaining(`row ${row} names no region`)))
+  }))
+
 const pick = <A>(...choices: ReadonlyArray<A>) => Effect.orDie(Random.choice(choices))
 
-const names = ["us-east-1", "São Paulo", "東京", "Washington, DC", 'the "edge"', "a;b", "<b>&", "7", "x", "=A1", "`id`"]
+const names = [
+  "us-east-1",
+  "São Paulo",
+  "東京",
+  "Washington, DC",
+  'the "edge"',
+  "a;b",
+  "<b>&",
+  "7",
+  "x1",
+  "=A1",
+  "`id`",
+]
 
 /** A random topology, and the cells of one way to write it. */
 const drawTable = Effect.gen(function* () {

@@ -4,9 +4,9 @@
  * @module
  */
 import { CsvError, parse } from "csv-parse/sync"
-import { Array, Result } from "effect"
+import { Array, Predicate, Result } from "effect"
 import { decode } from "../../../internal/text.ts"
-import { isFigure } from "./figure.ts"
+import { isBlank, isFigure } from "./figure.ts"
 import { keyOf } from "./Topology.ts"
 
 /** A cell that is not empty. Rows and columns count from 0. */
@@ -41,6 +41,9 @@ export const placeOf = ({ column, row }: Cell): string => `row ${row + 1}, colum
 
 /** The region that a cell names. A header may add the unit. */
 export const regionIn = ({ text }: Cell): string => text.replace(/(?<=\S) ?[([]ms[)\]]$/i, "")
+
+/** The same for all spellings of the region that a cell names. */
+export const keyIn = (cell: Cell): string => keyOf(regionIn(cell))
 
 /** The cells of a row that are not empty. */
 type Line = Array.NonEmptyReadonlyArray<Cell>
@@ -77,8 +80,7 @@ interface Candidate {
   readonly score: number
 }
 
-const namesOfRows = (lines: ReadonlyArray<Line>): ReadonlySet<string> =>
-  new Set(lines.map(([first]) => keyOf(regionIn(first))))
+const namesOfRows = (lines: ReadonlyArray<Line>): ReadonlySet<string> => new Set(lines.map(([first]) => keyIn(first)))
 
 /** The header repeats the names of the rows below it. Failing that, it is the line just above the first figures. */
 const candidatesIn = (lines: ReadonlyArray<Line>, delimiter: string): ReadonlyArray<Candidate> => {
@@ -87,22 +89,43 @@ const candidatesIn = (lines: ReadonlyArray<Line>, delimiter: string): ReadonlyAr
   return lines.slice(0, mostRowsOfTitle).flatMap((line, index) => {
     const below = lines.slice(index + 1)
     const names = namesOfRows(below)
-    const repeated = line.filter((cell) => cell.column > 0 && names.has(keyOf(regionIn(cell)))).length
-    const score = repeated + (index === beforeFigures && line.some(({ column }) => column > 0) ? 0.5 : 0)
-    const isOnlyFigures = line[0].column === 0 && line.every(({ text }) => isFigure(text))
-    return score > 0 && !isOnlyFigures ? [{ delimiter, above: lines.slice(0, index), line, below, score }] : []
+    const repeated = line.filter((cell) => cell.column > 0 && names.has(keyIn(cell))).length
+    const score = repeated + (index === beforeFigures ? 0.5 : 0)
+    // In a symmetric table without names, a row of figures repeats the first column too.
+    const hasWords = line.some(({ column, text }) => column > 0 && !isFigure(text) && !isBlank(text))
+    return score > 0 && hasWords ? [{ delimiter, above: lines.slice(0, index), line, below, score }] : []
   })
 }
 
+/** A line of one or two cells that names no region and has no figure. */
+const isRemark = (header: Line) => ([first, ...rest]: Line): boolean =>
+  rest.length < 2 && !isFigure(first.text) && !rest.some(({ text }) => isFigure(text) || isBlank(text)) &&
+  header.every((cell) => keyIn(cell) !== keyIn(first))
+
+/** Removes each column that has words but no digits and no row, if every row has another column. */
+const withoutRemarks = (sheet: Sheet): Sheet => {
+  const { header, rows } = sheet
+  const down = new Set(rows.flatMap(({ name }) => name === undefined ? [] : [keyIn(name)]))
+  if (!down.isSubsetOf(new Set(header.map(keyIn)))) return sheet
+  const remarks = header.filter((name) => {
+    const cells = rows.flatMap(({ cells }) => cells).filter(({ column, text }) =>
+      column === name.column && !isBlank(text)
+    )
+    return !down.has(keyIn(name)) && cells.length > 0 && !cells.some(({ text }) => /\d/.test(text))
+  })
+  const isKept = ({ column }: Cell) => remarks.every((remark) => remark.column !== column)
+  return {
+    ...sheet,
+    header: header.filter(isKept),
+    rows: rows.map(({ cells, name }) => ({ name, cells: cells.filter(isKept) })),
+  }
+}
+
 const sheetOf = ({ above, below, delimiter, line }: Candidate): Sheet => {
-  const named = new Set(line.map((cell) => keyOf(regionIn(cell))))
-  // A line under the table is a remark if it names no region and has no figure.
-  const lines = below.filter(([first, ...rest]) =>
-    named.has(keyOf(regionIn(first))) || rest.some(({ text }) => isFigure(text)) || isFigure(first.text)
-  )
+  const lines = below.filter(Predicate.not(isRemark(line)))
   const edge = lines.reduce((least, [{ column }]) => Math.min(least, column), Infinity)
   // Some programs leave out the corner, so that the header begins above the names of the rows.
-  const lacksCorner = line[0].column === edge && namesOfRows(lines).has(keyOf(regionIn(line[0])))
+  const lacksCorner = line[0].column === edge && namesOfRows(lines).has(keyIn(line[0]))
   const cells = lacksCorner ? line.map((cell) => ({ ...cell, column: cell.column + 1 })) : line
   return {
     delimiter,
@@ -120,7 +143,8 @@ const textOf = (bytes: Uint8Array): string => {
   return garbledLine === undefined ? text : new TextDecoder("windows-1252").decode(bytes).replace(/\r\n?/g, "\n")
 }
 
-const noTable = "it has no table of round trips. Name the regions in the first row and in the first column, with " +
+const noTable =
+  "it has no table of round trips. Name the regions in words, in the first row and in the first column, and put " +
   "commas, semicolons or tabs between the cells"
 
 /** The table in a file, or why there is none. */
@@ -132,6 +156,6 @@ export const findSheet = (bytes: Uint8Array): Result.Result<Sheet, string> => {
   )
   const [best] = Array.getSuccesses(parsed).flat().toSorted((a, b) => b.score - a.score)
   if (best === undefined) return Result.fail(Array.getFailures(parsed)[0] ?? noTable)
-  const sheet = sheetOf(best)
+  const sheet = withoutRemarks(sheetOf(best))
   return sheet.header.length === 0 ? Result.fail(noTable) : Result.succeed(sheet)
 }

@@ -37,7 +37,7 @@ export const markIn = (text: string): Mark | undefined => {
 export const readFigure = (text: string, mark: Mark | undefined): Result.Result<number, string> => {
   const [, sign, digits, exponent = ""] = figure.exec(text) ?? []
   if (digits === undefined) {
-    return Result.fail(`"${text}" is not a number. Write milliseconds, such as 80, 80.5 or 80 ms`)
+    return Result.fail(`"${text}" is not a number. Write milliseconds, such as 80.5, 1200 or 80 ms`)
   }
   if (ambiguous.test(digits) && (mark === undefined || !digits.includes(mark))) {
     const whole = digits.replace(/[.,]/, "")

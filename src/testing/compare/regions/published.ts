@@ -36,7 +36,7 @@ const between = (count: number): Topology => ({
 export const lan: Topology = {
   ...uniform(5, 0.1),
   name: "LAN",
-  source: `Round trips within one zone, ${measurement}.`,
+  source: `The LAN has five machines. Round trips within one zone, ${measurement}.`,
 }
 
 /** North America, Europe and Asia: Washington DC, Frankfurt, Tokyo. */

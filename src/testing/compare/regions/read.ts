@@ -7,9 +7,9 @@ import { Array, Effect, Result, Schema } from "effect"
 import type { TaggedErrorClass } from "../../../internal/TaggedError.ts"
 import { at } from "../at.ts"
 import { mean } from "../report/mean.ts"
-import { isBlank, type Mark, markIn, readFigure } from "./figure.ts"
-import { type Cell, findSheet, placeOf, regionIn, type Sheet } from "./Sheet.ts"
-import { keyOf, problemWithCount, type Topology } from "./Topology.ts"
+import { isBlank, isFigure, type Mark, markIn, readFigure } from "./figure.ts"
+import { type Cell, findSheet, keyIn, placeOf, regionIn, type Sheet } from "./Sheet.ts"
+import { problemWithCount, type Topology } from "./Topology.ts"
 
 const InvalidRegionsBase: TaggedErrorClass<InvalidRegions, "InvalidRegions", {
   readonly file: Schema.String
@@ -47,8 +47,6 @@ interface Entry {
 
 type Problems = Generator<string, void>
 
-const keyIn = (cell: Cell): string => keyOf(regionIn(cell))
-
 const rowNames = ({ rows }: Sheet): ReadonlyArray<Cell> => rows.flatMap(({ name }) => name ?? [])
 
 /** A triangle may lack its empty row and its empty column. So the first region is the one that the other side lacks. */
@@ -72,8 +70,8 @@ function* problemsOfLayout(sheet: Sheet): Problems {
     }
   }
   for (const { cells, name } of rows) {
-    if (name === undefined) {
-      yield `row ${at(cells, 0).row + 1} names no region. Name it in its first cell, or remove the row`
+    if (name === undefined || (isFigure(name.text) && header.every((cell) => keyIn(cell) !== keyIn(name)))) {
+      yield `row ${(name ?? at(cells, 0)).row + 1} names no region. Name it in its first cell, or remove the row`
     }
     const stray = cells.find(({ column, text }) => !isBlank(text) && header.every((name) => name.column !== column))
     if (stray === undefined) continue

@@ -41,18 +41,23 @@ export const crossing = (one: Line, rival: Line): string => {
     return `${one.name} ${last > 0 ? "loses to" : "beats"} ${rival.name} as soon as any commands conflict`
   }
   return first > 0
-    ? `there is no crossing: ${one.name} loses to ${rival.name} even without conflicts`
-    : `there is no crossing: ${one.name} never loses to ${rival.name}`
+    ? `${one.name} loses to ${rival.name} even without conflicts, so there is no crossing`
+    : `${one.name} never loses to ${rival.name}, so there is no crossing`
 }
 
 const isLedLog = ({ protocol }: Survey): boolean => protocol.kind === "log" && hasLeader(protocol)
 
 /** Sets each protocol in which commands compete against the first log in which a leader orders them. */
 const crossings = (surveys: ReadonlyArray<Survey>): ReadonlyArray<string> => {
-  const rival = surveys.find(isLedLog)
-  if (rival === undefined) return []
-  return surveys.filter((survey) => !isLedLog(survey))
-    .map((survey) => `${survey.topology.name}: ${crossing(lineOf(survey), lineOf(rival))}.`)
+  const [first] = surveys.filter(isLedLog)
+  const all = surveys.filter((survey) => !isLedLog(survey)).flatMap((survey) => {
+    const rival = surveys.find(({ protocol, topology }) => protocol === first?.protocol && topology === survey.topology)
+    return rival === undefined ? [] : [{ network: survey.topology.name, says: crossing(lineOf(survey), lineOf(rival)) }]
+  })
+  return Array.from(
+    Map.groupBy(all, ({ says }) => says),
+    ([says, same]) => `${says} (${same.map(({ network }) => network).join(", ")}).`,
+  ).toSorted()
 }
 
 /** Shows the mean latency at some rates. */
@@ -92,7 +97,8 @@ export const conflictsSection = (surveys: ReadonlyArray<Survey>, isLeaderGiven: 
     ),
   })),
   notes: [
-    ...byTopology(surveys).flatMap(([, surveys]) => crossings(surveys)),
-    "Clients that all sit beside the leader would favour the logs, because no command would have to be forwarded.",
+    ...crossings(surveys),
+    "Clients that all sit beside the leader would favour the logs, because no command would have to be forwarded. " +
+    "Conflicts among three or more commands are not measured.",
   ],
 })

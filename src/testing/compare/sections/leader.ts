@@ -4,7 +4,8 @@
  * @module
  */
 import { at } from "../at.ts"
-import type { Section } from "../report/Report.ts"
+import type { Topology } from "../regions/Topology.ts"
+import type { Plot, Section } from "../report/Report.ts"
 import { byTopology, type Placement, type Survey } from "../survey.ts"
 import { merged } from "./merged.ts"
 
@@ -12,6 +13,22 @@ import { merged } from "./merged.ts"
 const bestRegions = ({ best, placements, topology }: Survey): string => {
   const isBest = ({ meanMs, worstMs }: Placement) => meanMs === best.meanMs && worstMs === best.worstMs
   return placements.filter(isBest).map(({ leader }) => at(topology.regions, leader)).join(" or ")
+}
+
+const plotOf = ({ name, regions }: Topology, surveys: ReadonlyArray<Survey>): Plot => {
+  const series = merged(surveys.map(({ placements, protocol }) => ({
+    name: protocol.name,
+    points: placements.map(({ leader, meanMs }) => ({ x: at(regions, leader), y: meanMs })),
+  })))
+  // A single series has no legend.
+  const of = series.length === 1 ? `: ${at(series, 0).name}` : ""
+  return {
+    kind: "bars",
+    title: `Mean milliseconds to commit in ${name}, by the place of the leader${of}`,
+    x: { label: "region of the leader", scale: "category" },
+    y: { label: "ms", scale: "linear" },
+    series,
+  }
 }
 
 /** Names the best places, and compares them with the given one. Every protocol has a leader. */
@@ -34,14 +51,5 @@ export const leaderSection = (surveys: ReadonlyArray<Survey>, leader: string): S
       return [topology.name, protocol.name, bestRegions(survey), best.meanMs, best.worstMs, given.meanMs]
     }),
   },
-  plots: byTopology(surveys).map(([{ name, regions }, surveys]) => ({
-    kind: "bars",
-    title: `Mean milliseconds to commit in ${name}, by the place of the leader`,
-    x: { label: "region of the leader", scale: "category" },
-    y: { label: "ms", scale: "linear" },
-    series: merged(surveys.map(({ placements, protocol }) => ({
-      name: protocol.name,
-      points: placements.map(({ leader, meanMs }) => ({ x: at(regions, leader), y: meanMs })),
-    }))),
-  })),
+  plots: byTopology(surveys).map(([topology, surveys]) => plotOf(topology, surveys)),
 })
