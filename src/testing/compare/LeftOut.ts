@@ -7,6 +7,7 @@ import { Cause, Effect, Logger, Result } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
 import { problemWithSize } from "../../protocols/Claims.ts"
 import type { Protocol } from "../../protocols/Protocol.ts"
+import { at } from "./at.ts"
 
 /** A protocol that was not measured on one network. */
 export interface LeftOut {
@@ -49,11 +50,9 @@ export const explained = <A, R>(effect: Effect.Effect<A, unknown, R>): Effect.Ef
     )
   })
 
-/** One sentence for each protocol and reason. */
+/** One sentence for each size that a protocol refuses, and one for all its failures, with the reason for the first. */
 export const notesOn = (all: ReadonlyArray<LeftOut>): ReadonlyArray<string> =>
-  Array.from(Map.groupBy(all, ({ protocol }) => protocol)).flatMap(([protocol, own]) =>
-    Array.from(
-      Map.groupBy(own, ({ reason }) => reason),
-      ([reason, same]) => `${protocol} is left out (${same.map(({ network }) => network).join(", ")}): ${reason}.`,
-    )
-  )
+  Array.from(Map.groupBy(all, ({ hasFailed, protocol, reason }) => hasFailed ? protocol : reason).values(), (same) => {
+    const { protocol, reason } = at(same, 0)
+    return `${protocol} is left out (${same.map(({ network }) => network).join(", ")}): ${reason.replace(/\s+/g, " ")}.`
+  })

@@ -9,7 +9,7 @@ import { viewstamped } from "../../../src/protocols/viewstamped/mod.ts"
 import { Role, send } from "../../../src/role/mod.ts"
 import * as Compare from "../../../src/testing/compare/Compare.ts"
 import { crossing } from "../../../src/testing/compare/sections/conflicts.ts"
-import { casPaxos, fastPaxos } from "../../../src/variants/mod.ts"
+import { casPaxos, chain, fastPaxos } from "../../../src/variants/mod.ts"
 
 const regions: Compare.Topology = {
   name: "3 regions",
@@ -59,6 +59,12 @@ describe("the leader", () => {
       expect(rowsOf(comparison, "conflicts")?.map((row) => row[2])).toEqual(["mumbai", "mumbai"])
     }))
 })
+
+it.effect("a chain takes the way through all regions, and no heartbeat cuts it short", () =>
+  Effect.gen(function* () {
+    const comparison = yield* compare([chain], { leader: "dublin" })
+    expect(rowsOf(comparison, "Between regions")?.map((row) => row[2])).toEqual([280, 200, 320])
+  }))
 
 describe("a protocol is left out with the reason, and the others are shown, if it", () => {
   const stuck = ConsensusProtocol.make({

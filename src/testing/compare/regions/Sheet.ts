@@ -48,6 +48,9 @@ export const keyIn = (cell: Cell): string => keyOf(regionIn(cell))
 /** The cells of a row that are not empty. */
 type Line = Array.NonEmptyReadonlyArray<Cell>
 
+/** White space, and the invisible characters that would steer a terminal or turn the text around. */
+const spaces = /[\s\p{Cc}\u200B\u200E\u200F\u202A-\u202E\u2066-\u2069]+/gu
+
 const linesOf = (text: string, delimiter: string): Result.Result<ReadonlyArray<Line>, string> => {
   try {
     const options = {
@@ -58,7 +61,7 @@ const linesOf = (text: string, delimiter: string): Result.Result<ReadonlyArray<L
       ltrim: delimiter !== "\t",
     }
     const cells = parse(text, options).map((record, row) =>
-      record.map((text, column) => ({ row, column, text: text.replace(/\s+/g, " ").trim() }))
+      record.map((text, column) => ({ row, column, text: text.replace(spaces, " ").trim() }))
         .filter(({ text }) => text !== "")
     )
     return Result.succeed(cells.filter(Array.isArrayNonEmpty))
