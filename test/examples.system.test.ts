@@ -58,6 +58,8 @@ const tells: Readonly<Record<string, RegExp>> = {
   "problems/two-generals.ts": /^ {2}at most 6: .*6 ✗ +B attacks alone$[^]*with up to six messengers, 34 fail this way/m,
   "replicated-counter.ts": /is back and counts 26$/m,
   "simulate-a-bad-day.ts": /^seed 3: (\w+), \1, \1 after \d+ ms/m,
+  "state-changes.ts":
+    /^a deals the (\w+)\na deals the (\w+)\na dies\n[bc] deals the (\w+)(\n[abc] holds \1, \2, \3){3}$/m,
   "strawmen.ts": /A single acceptor, which may stop: violated/,
   "tables.ts": /unique index "receipt".*\nAda has Emma and Ulysses\nAda has Walden\nLater, 3 reminders are sent$/m,
 }

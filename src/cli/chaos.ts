@@ -9,16 +9,12 @@ import { format } from "../testing/chaos/report.ts"
 import { counted } from "../internal/counted.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { Json, print } from "./output.ts"
-import { nearestSize } from "../protocols/Claims.ts"
-import { builtIn, problemWithFounders } from "../serve/protocols.ts"
-import { logNamed, NotDeployable } from "./logs.ts"
+import { builtIn } from "../serve/protocols.ts"
+import { type ClusterFlags, clusterOf, NotDeployable } from "./logs.ts"
 import * as Self from "./self.ts"
 
 /** What to run, and for how long. */
-export interface Options extends Pick<Chaos, "seconds" | "service"> {
-  /** Default: three, or the nearest number with which the protocol works. */
-  readonly nodes: Option.Option<number>
-  readonly protocol: string
+export interface Options extends Pick<Chaos, "seconds" | "service">, ClusterFlags {
   /** The seconds between two changes of the members or the protocol. Default: no changes. */
   readonly changeEvery: Option.Option<number>
   /** Default: a random one. */
@@ -73,16 +69,14 @@ const directoryFor = Effect.fnUntraced(function* (keepData: Options["keepData"],
 
 /** Runs the cluster, and fails if there were violations. */
 export const chaos = Effect.fnUntraced(function* (options: Options) {
-  const { keepData, protocol, seconds, seed: given, service } = options
-  const claims = yield* logNamed(protocol)
+  const { keepData, seconds, seed: given, service } = options
+  const { nodes, protocol: claims } = yield* clusterOf(options)
+  const protocol = claims.name
   if (!claims.bears.includes("crash")) {
     return yield* new NotDeployable({
       problem: `${protocol} does not claim to bear crashes, and chaos kills nodes: simulate it instead`,
     })
   }
-  const nodes = Option.getOrElse(options.nodes, () => nearestSize(claims, 3))
-  const problem = problemWithFounders(claims, nodes)
-  if (problem !== undefined) return yield* new NotDeployable({ problem: `--nodes: ${problem}` })
   const console = yield* Console.Console
   const json = yield* Json
   const seed = Option.isSome(given) ? given.value : yield* Random.nextIntBetween(0, 2 ** 31)
@@ -106,6 +100,7 @@ export const chaos = Effect.fnUntraced(function* (options: Options) {
     service,
     protocol,
     claims,
+    viewService: Option.getOrUndefined(options.viewService),
     directory,
     program: Self.program(),
     print: say,

@@ -3,11 +3,20 @@
  *
  * @module
  */
-import { Effect, Schema } from "effect"
+import { Effect, Option, Schema } from "effect"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
+import { nearestSize } from "../protocols/Claims.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import type { Protocol } from "../protocols/Protocol.ts"
-import { builtIn, including, keepsNoLog, problemWithReads } from "../serve/protocols.ts"
+import {
+  builtIn,
+  including,
+  keepsNoLog,
+  needsViewService,
+  problemWithFounders,
+  problemWithReads,
+  type Protocols as OfNode,
+} from "../serve/protocols.ts"
 import { Extensions } from "./Extensions.ts"
 import { protocolNamed, Protocols, type UnknownProtocol } from "./protocols.ts"
 
@@ -36,17 +45,39 @@ export const Logs: Effect.Effect<ReadonlyArray<LogProtocol>> = Effect.gen(functi
   return [...yield* Effect.filter(variants, fits), ...own]
 })
 
+const Known = Effect.mapError(Effect.flatMap(Logs, including), ({ message }) => new NotDeployable({ problem: message }))
+
 /** The log of this name, if a node of this program can run it. */
-export const logNamed: (name: string) => Effect.Effect<LogProtocol, UnknownProtocol | NotDeployable> = Effect
+export const logNamed: (name: string) => Effect.Effect<OfNode[number], UnknownProtocol | NotDeployable> = Effect
   .fnUntraced(function* (name) {
-    const protocol = yield* protocolNamed(name)
+    const known = yield* Known
+    const protocol = known.find((log) => log.name === name) ?? (yield* protocolNamed(name))
     if (!isLog(protocol)) return yield* new NotDeployable({ problem: keepsNoLog(protocol) })
-    const known = yield* Effect.mapError(
-      including(yield* Logs),
-      ({ message }) => new NotDeployable({ problem: message }),
-    )
     const problem = known.includes(protocol)
       ? problemWithReads(protocol)
       : `the ready-made ${name} clashes with a protocol of this program: run it from a program without that one`
     return problem === undefined ? protocol : yield* new NotDeployable({ problem })
   })
+
+/** The flags of a command that starts a cluster. */
+export interface ClusterFlags {
+  readonly protocol: string
+  /** Default: three, or the nearest number with which the protocol works. */
+  readonly nodes: Option.Option<number>
+  /** Where the nodes find a view service. Default: they use none. */
+  readonly viewService: Option.Option<string>
+}
+
+/** The protocol that such a cluster runs, and its size. */
+export const clusterOf = Effect.fnUntraced(function* (flags: ClusterFlags) {
+  const named = yield* logNamed(flags.protocol)
+  const protocol = Option.isSome(flags.viewService) ? named.withViewService ?? named : named
+  if (Option.isSome(flags.viewService) && !needsViewService(yield* Known, protocol.name)) {
+    return yield* new NotDeployable({
+      problem: `--view-service: ${protocol.name} uses none; pass --protocol primary-backup`,
+    })
+  }
+  const nodes = Option.getOrElse(flags.nodes, () => nearestSize(protocol, 3))
+  const problem = problemWithFounders(protocol, nodes)
+  return problem === undefined ? { protocol, nodes } : yield* new NotDeployable({ problem: `--nodes: ${problem}` })
+})

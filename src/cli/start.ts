@@ -22,27 +22,33 @@ import { ChildProcess } from "effect/process"
 import { counted } from "../internal/counted.ts"
 import { NodeId } from "../model/NodeId.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
-import { nearestSize } from "../protocols/Claims.ts"
+import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import { filesOf } from "../storage/sqlite/files.ts"
 import { type DisksLost, disksOf } from "./disks.ts"
 import { makeDataDirectory, NotWritten, problemOf, write } from "../internal/files.ts"
 import type { Member } from "../serve/settings/Member.ts"
 import { variableOf } from "../serve/settings/load.ts"
 import { printWords } from "./output.ts"
-import { problemWithFounders } from "../serve/protocols.ts"
-import { logNamed, NotDeployable } from "./logs.ts"
+import { builtIn } from "../serve/protocols.ts"
+import { type ClusterFlags, clusterOf } from "./logs.ts"
 import * as Self from "./self.ts"
 import type { Settings } from "../serve/settings/settings.ts"
 
 /** The cluster to start. */
-export interface Options {
+export interface Options extends ClusterFlags {
   /** The directory for the disks, with one subdirectory per node. Created if it does not exist. */
   readonly directory: string
   /** The first port for peers. The ports for clients begin 100 above it. */
   readonly port: number
-  /** Default: three, or the nearest number with which the protocol works. */
-  readonly nodes: Option.Option<number>
-  readonly protocol: string
+}
+
+/** The nodes of one cluster. */
+interface Cluster {
+  readonly directory: string
+  readonly members: ReadonlyArray<Member>
+  readonly protocol: LogProtocol
+  /** Further settings of each node, by their variables. */
+  readonly env: { readonly [variable: string]: string }
 }
 
 const ClusterEndedBase: TaggedErrorClass<ClusterEnded, "ClusterEnded", {
@@ -87,9 +93,9 @@ const explain = (lost: DisksLost, members: ReadonlyArray<Member>): DisksLost | S
 /** The exit code of a process that ended in order after a signal. */
 const interrupted = 130
 
-const membersOf = (nodes: number, port: number): ReadonlyArray<Member> =>
+const membersOf = (nodes: number, port: number, firstName = "a"): ReadonlyArray<Member> =>
   Array.from({ length: nodes }, (_, index) => ({
-    id: NodeId.make(String.fromCharCode("a".charCodeAt(0) + index)),
+    id: NodeId.make(String.fromCharCode(firstName.charCodeAt(0) + index)),
     host: "127.0.0.1",
     peerPort: port + index,
     clientPort: port + 100 + index,
@@ -132,19 +138,13 @@ const nextSignal = Effect.andThen(
 )
 
 /**
- * Starts the cluster, prints the output of its nodes, and restarts a node that is killed, but not one that fails. All
- * nodes end with the scope. Fails when no node is left.
+ * Checks the directory of a cluster. Returns an effect that starts the nodes, prints their output, and restarts a node
+ * that is killed, but not one that fails. That effect fails when no node is left.
  */
-export const start = Effect.fnUntraced(function* (options: Options) {
+const prepare = Effect.fnUntraced(function* ({ directory, env, members, protocol }: Cluster) {
   const files = yield* FileSystem.FileSystem
   const { join } = yield* Path.Path
-  const { directory } = options
-  const protocol = yield* logNamed(options.protocol)
-  const nodes = Option.getOrElse(options.nodes, () => nearestSize(protocol, 3))
-  const problem = problemWithFounders(protocol, nodes)
-  if (problem !== undefined) return yield* new NotDeployable({ problem: `--nodes: ${problem}` })
-  const members = membersOf(nodes, options.port)
-  const isData = (name: string) => name === "secret" || name === "unfinished" || /^[a-z]$/.test(name)
+  const isData = (name: string) => ["secret", "unfinished", "views"].includes(name) || /^[a-z]$/.test(name)
   const secret = yield* makeDataDirectory(directory, isData).pipe(
     Effect.andThen(secretIn(directory)),
     Effect.mapError((error) => new NotWritten({ file: directory, problem: problemOf(error) })),
@@ -183,7 +183,8 @@ export const start = Effect.fnUntraced(function* (options: Options) {
           [variableOf("secret")]: secret,
           [variableOf("directory")]: disk,
           [variableOf("disk")]: start,
-          [variableOf("protocol")]: options.protocol,
+          [variableOf("protocol")]: protocol.name,
+          ...env,
         },
       },
     )
@@ -212,9 +213,32 @@ export const start = Effect.fnUntraced(function* (options: Options) {
       disk = (yield* hasDisk(member)) ? "existing" : (yield* isBegun) ? "replaced" : "new"
     }
   })
+  const nodes = Effect.forEach(members, keepAlive, { concurrency: "unbounded", discard: true })
+  const ended = Effect.suspend(() => new ClusterEnded({ nodes: members.map(({ id }) => id) }))
+  return Effect.forkChild(finish).pipe(Effect.andThen(nodes), Effect.andThen(ended))
+})
+
+/** The ports of a local view service begin this far above those of the cluster. */
+const viewPorts = 50
+
+/** Starts the cluster, and its view service if that is to be local. All nodes end with the scope. */
+export const start = Effect.fnUntraced(function* ({ directory, port, ...options }: Options) {
+  const { join } = yield* Path.Path
+  const { nodes, protocol } = yield* clusterOf(options)
+  const members = membersOf(nodes, port)
+  const servers = Option.contains(options.viewService, "local") ? membersOf(3, port + viewPorts, "x") : []
+  const local = servers.map(({ clientPort, host }) => `${host}:${clientPort}`).join()
+  const viewService = local || Option.getOrUndefined(options.viewService)
+  const env = viewService === undefined ? {} : { [variableOf("viewService")]: viewService }
+  const ofViews = { [variableOf("serves")]: "views", [variableOf("cluster")]: "views" }
+  const runs = yield* Effect.forEach([
+    { directory, members, protocol, env },
+    ...local ? [{ directory: join(directory, "views"), members: servers, protocol: builtIn[0], env: ofViews }] : [],
+  ], prepare)
   yield* Console.log(`Starting ${counted(members.length, "node")}. Press Ctrl-C to stop. Clients can connect to:`)
   for (const { clientPort, host, id } of members) yield* Console.log(`  ${id}  http://${host}:${clientPort}`)
-  yield* Effect.forkChild(finish)
-  yield* Effect.forEach(members, keepAlive, { concurrency: "unbounded", discard: true })
-  return yield* new ClusterEnded({ nodes: members.map(({ id }) => id) })
+  if (local) {
+    yield* Console.log(`The nodes ${servers.map(({ id }) => id).join(", ")} run the view service, at ${local}.`)
+  }
+  return yield* Effect.raceAllFirst(runs)
 })

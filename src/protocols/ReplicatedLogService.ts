@@ -116,4 +116,6 @@ export interface ReplicatedLogService extends TypedReplicatedLog<Schema.Json> {
    * which would cost more than applying most of them.
    */
   readonly follow: (from: Slot, take: Take) => Effect.Effect<never, NodeFailed | Compacted>
+  /** Set if `propose` returns before the command is safe, so that a fail-over may lose it. Replicated services refuse such a log. */
+  readonly acksEarly?: boolean
 }

@@ -12,6 +12,7 @@ import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import { ReplicatedClient, type ReplicatedService } from "../replicated/mod.ts"
 import { check as checkServices } from "../replicated/replica/options.ts"
+import { ViewService } from "../services/view/mod.ts"
 import * as Application from "./application/Application.ts"
 import type { ServerDisk } from "./disk/ServerDisk.ts"
 import { Members } from "./membership/Members.ts"
@@ -111,12 +112,14 @@ const problemWith = (options: Options): string | undefined => {
 const make = Effect.fnUntraced(function* (options: Options) {
   const problem = problemWith(options)
   if (problem !== undefined) return yield* Effect.fail(new Error(problem))
-  const { onFailure = exit, protocols: ownProtocols = [], services: ownServices = [], spans = false } = options
-  const settings = yield* parse(options.settings)
+  const { onFailure = exit, protocols: ownProtocols = [], spans = false } = options
+  const given = yield* parse(options.settings)
   const protocols = yield* Protocols.including(ownProtocols)
-  const services = Services.including(ownServices)
+  const settings = { ...given, protocol: Protocols.chosen(protocols, given) }
+  const own = settings.serves === "views" ? { services: [ViewService] } : options
+  const services = Services.including(own.services ?? [])
   yield* checkServices({ id: settings.node, services })
-  return yield* start({ ...options, settings, protocols, services, spans }, onFailure).pipe(withFormat(settings))
+  return yield* start({ ...own, settings, protocols, services, spans }, onFailure).pipe(withFormat(settings))
 }, Effect.mapError(failed))
 
 /**

@@ -18,9 +18,10 @@ import * as Learners from "./membership/learners.ts"
 import type { Reach } from "./membership/lookUp.ts"
 import { Members } from "./membership/Members.ts"
 import { withinCluster } from "./membership/withinCluster.ts"
-import { builtIn, problemWithFounders, problemWithReads, type Protocols } from "./protocols.ts"
+import { builtIn, needsViewService, problemWithFounders, problemWithReads, type Protocols } from "./protocols.ts"
 import { InvalidSetting } from "./settings/load.ts"
 import type { Settings } from "./settings/settings.ts"
+import * as ViewService from "./viewService.ts"
 
 /**
  * The options of the node's log. With an empty disk, it has no vote until every other member has taken part. This holds
@@ -39,9 +40,17 @@ const optionsOf = (settings: Settings, founders: ReadonlyArray<NodeId>, isReplac
 }
 
 /** Why a node with these settings cannot run a protocol; `undefined` if it can. */
-const misfit = ({ lease }: Settings, protocol: LogProtocol): InvalidSetting | undefined => {
+const misfit = (
+  { lease, viewService }: Settings,
+  protocols: Protocols,
+  protocol: LogProtocol,
+): InvalidSetting | undefined => {
   const problem = problemWithReads(protocol)
   if (problem !== undefined) return new InvalidSetting({ setting: "protocol", problem })
+  if (viewService.length === 0 && needsViewService(protocols, protocol.name)) {
+    const problem = `${protocol.name} gets its views from a view service: give all nodes its addresses`
+    return new InvalidSetting({ setting: "viewService", problem })
+  }
   if (Option.isSome(lease) && protocol.reads !== "leased") {
     return new InvalidSetting({
       setting: "lease",
@@ -57,7 +66,7 @@ const runnable = (
   wanted: string,
 ): Effect.Effect<LogProtocol, InvalidSetting> => {
   const protocol = protocols.find(({ name }) => name === wanted)
-  if (protocol !== undefined) return misfit(settings, protocol) ?? Effect.succeed(protocol)
+  if (protocol !== undefined) return misfit(settings, protocols, protocol) ?? Effect.succeed(protocol)
   const problem = `there is no protocol "${wanted}": use ${protocols.map(({ name }) => name).join(", ")}`
   return new InvalidSetting({ setting: "protocol", problem })
 }
@@ -97,7 +106,12 @@ export const layer = (settings: Settings, protocols: Protocols, spans: boolean, 
     // The cluster may have changed its protocol. A restored disk learns its members only now.
     const problem = problemWithSize(yield* runnable(settings, protocols, book.view.protocol), book.view.members.length)
     if (problem !== undefined) return yield* new InvalidSetting({ setting: "members", problem })
-    const problems = new Map(protocols.map((protocol) => [protocol.name, misfit(settings, protocol)?.message]))
+    if (settings.viewService.length > 0 && !needsViewService(protocols, book.view.protocol)) {
+      yield* Effect.logWarning(`the setting "viewService" has no effect while the cluster runs ${book.view.protocol}`)
+    }
+    const problems = new Map(
+      protocols.map((protocol) => [protocol.name, misfit(settings, protocols, protocol)?.message]),
+    )
     const options = optionsOf(settings, first.founders, yield* isReplaced)
     const obstacleOf = Learners.obstacleOf(withinCluster(reach, identity))
     const address = Location.format(self)
@@ -106,5 +120,6 @@ export const layer = (settings: Settings, protocols: Protocols, spans: boolean, 
       common: builtIn.map(({ name }) => name),
       problemWith: (name) => problems.get(name),
     })
-    return Layer.provideMerge(CheckedViews.layer, log)
+    const network = settings.viewService.length === 0 ? Layer.empty : ViewService.layer(settings, reach)
+    return Layer.provideMerge(CheckedViews.layer, Layer.provide(log, network))
   }))

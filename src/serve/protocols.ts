@@ -13,14 +13,16 @@ import { goesByMajority } from "../protocols/reconfiguration/claims.ts"
 import { clashAmong } from "../protocols/reconfiguration/clashes.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import { multiPaxos } from "../protocols/multipaxos/layer.ts"
+import type { WithViewService } from "../protocols/primary-backup/mod.ts"
 import type { Protocol } from "../protocols/Protocol.ts"
 import { raft } from "../protocols/raft/layer.ts"
 import { viewstamped } from "../protocols/viewstamped/layer.ts"
+import type { Settings } from "./settings/settings.ts"
 
 export { defaultProtocol as defaultName } from "./settings/settings.ts"
 
 /** The protocols of a node. The first one gives the node's disk and messages their names, so it must never change. */
-export type Protocols = NonEmptyReadonlyArray<LogProtocol>
+export type Protocols = NonEmptyReadonlyArray<LogProtocol & Partial<WithViewService>>
 
 /** The protocols that every node knows. */
 export const builtIn: Protocols = [multiPaxos, raft, viewstamped]
@@ -36,17 +38,30 @@ export class ProtocolsClash extends ProtocolsClashBase {
   }
 }
 
-/** The built-in protocols, followed by a program's own. */
-export const including: (own: ReadonlyArray<LogProtocol>) => Effect.Effect<Protocols, ProtocolsClash> = Effect
+/** The built-in protocols, followed by a program's own, each with its twin for a view service. */
+export const including: (own: ReadonlyArray<Protocols[number]>) => Effect.Effect<Protocols, ProtocolsClash> = Effect
   .fnUntraced(function* (own) {
     // Codecs are cached by the identity of this list.
     if (own.length === 0) return builtIn
     const other = own.find((protocol): boolean => !("engineOf" in protocol))
     if (other !== undefined) return yield* new ProtocolsClash({ problem: keepsNoLog(other) })
-    const all: Protocols = [...builtIn, ...own]
+    const all: Protocols = [...builtIn, ...own, ...own.flatMap(({ withViewService }) => withViewService ?? [])]
     const problem = clashAmong(all, yield* Effect.orDie(settle(majority(1))))
     return problem === undefined ? all : yield* new ProtocolsClash({ problem })
   })
+
+/** Whether one of these protocols needs a view service. */
+export const needsViewService = (protocols: Protocols, name: string): boolean =>
+  protocols.some(({ withViewService }) => withViewService?.name === name)
+
+/** The name of the protocol that a node runs by these settings. */
+export const chosen = (
+  protocols: Protocols,
+  { protocol, viewService }: Pick<Settings, "protocol" | "viewService">,
+): string => {
+  const twin = protocols.find(({ name }) => name === protocol)?.withViewService
+  return viewService.length > 0 && twin !== undefined ? twin.name : protocol
+}
 
 /** Why no node runs a protocol of another kind. */
 export const keepsNoLog = ({ kind, name }: Protocol): string =>

@@ -27,6 +27,11 @@ export const chaosCommand = Command.make(
         Flag.withDefault("key-value" as const),
       ),
       protocol,
+      viewService: text(
+        "view-service",
+        "ADDRESSES",
+        "Where a view service for primary-backup runs. No fault strikes it",
+      ).pipe(Flag.optional),
       changeEvery: count(
         "change-every",
         "SECONDS",

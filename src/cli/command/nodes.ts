@@ -52,6 +52,11 @@ export const startCommand = Command.make(
     nodes: count("nodes", "COUNT", withOtherwise("How many nodes: an odd number, if they decide by majority", 3), 25)
       .pipe(Flag.optional),
     protocol,
+    viewService: text(
+      "view-service",
+      "ADDRESSES",
+      'Where a view service for primary-backup runs, or "local" to start one of three nodes too',
+    ).pipe(Flag.optional),
   },
   (options) => runCommand(Effect.flatMap(Modules.start, ({ start }) => start(options))),
 ).pipe(

@@ -38,8 +38,14 @@ type Action = AnyProgram<MemberState>
 const hearsMajority = ({ roster, view }: MemberState): boolean =>
   roster.filter(({ ping }) => includes(view, ping.server)).length >= majority(serversOf(view).length).phase1
 
-/** A member. The first of the members is the primary of view 1, unless it has lost its disk (`rejoin`). */
-export const makeMember = (options: ServerOptions & Policy): Role<MemberState, Common | Own | Decree.Paxos> => {
+/**
+ * A member. All begin in `firstView`. Without it, the first of the members begins alone, unless it has lost its disk
+ * (`rejoin`).
+ */
+export const makeMember = (
+  options: ServerOptions & Policy,
+  firstView?: (members: Situation["members"]) => View,
+): Role<MemberState, Common | Own | Decree.Paxos> => {
   const server = makeServer(options, "all members")
 
   /** Takes a step as a server. Each view has an instance of its own. */
@@ -52,6 +58,12 @@ export const makeMember = (options: ServerOptions & Policy): Role<MemberState, C
 
   const enter = (state: MemberState, view: View, situation: Situation): Action =>
     serve(state, { _tag: "Message", message: NewView({ view }) }, situation)
+
+  function* start(state: MemberState, situation: Situation): Action {
+    const started = yield* serve(state, { _tag: "Start" }, situation)
+    const entered = firstView === undefined ? started : yield* enter(started, firstView(situation.members), situation)
+    return { ...entered, roster: Roster.presume(serversOf(entered.view)) }
+  }
 
   /** At each of its own pings, a member proposes the next view if it is to be its primary. */
   function* propose(state: MemberState, ping: Ping, situation: Situation): Action {
@@ -98,7 +110,7 @@ export const makeMember = (options: ServerOptions & Policy): Role<MemberState, C
       const abandoned = (): MemberState => ({ ...state, decree: Decree.abandon(state.decree, situation) })
       switch (stimulus._tag) {
         case "Start":
-          return serve({ ...abandoned(), roster: Roster.presume(serversOf(state.view)) }, stimulus, situation)
+          return start(abandoned(), situation)
         case "Timer":
           return stimulus.name === "Retry" ? ignore(abandoned()) : serve(state, stimulus, situation)
         case "Drained":

@@ -54,16 +54,19 @@ export const pingOf = (state: ServerState, situation: Situation): Ping =>
     serves: state.mode._tag === "Leader",
   })
 
-/** A server that pings the view service, or all members. */
+/** A server that pings the view service, all members, or a role around it. */
 export const makeServer = (
   options: ServerOptions,
-  pings: "the view service" | "all members" = "the view service",
+  pings: "the view service" | "all members" | "itself" = "the view service",
 ): Role.Role<ServerState, Common | Own> => {
   const rules = rulesOf(options)
   const shared = Shared.handlersOf(rules)
   function* ping(state: ServerState, situation: Situation): Action {
     const message = pingOf(state, situation)
-    yield* pings === "all members" ? broadcast(situation.self.role, message) : send(viewService, message)
+    const { self } = situation
+    yield* pings === "all members"
+      ? broadcast(self.role, message)
+      : send(pings === "itself" ? self : viewService, message)
     return state
   }
   return Role.make("PrimaryBackup", {

@@ -3,14 +3,14 @@
  *
  * @module
  */
-import { Duration, Effect, Layer, Schema } from "effect"
+import { Duration, Effect, Layer, Option, Schema, Stream } from "effect"
 import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import type { Network } from "../../network/Network.ts"
 import type { Role } from "../../role/Role.ts"
 import type { Storage } from "../../storage/Storage.ts"
 import * as Log from "../log/layer.ts"
 import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
-import { ReplicatedLog } from "../ReplicatedLog.ts"
+import { ReplicatedLog, type ReplicatedLogService } from "../ReplicatedLog.ts"
 import { makeMember } from "./Member.ts"
 import { makeServer, type ServerOptions, viewService } from "./Server.ts"
 import { maxMissedPings, type Policy } from "./succession.ts"
@@ -25,8 +25,8 @@ export interface Options extends Omit<Log.Options, "quorums" | "lease" | "detect
   /** A server that misses this many pings in a row is taken for dead: 1 to 100. Default: 5. */
   readonly missedPings?: number
   /**
-   * Lets `propose` return once the command is on the primary's disk. **A fail-over may then lose it.** Do not use it
-   * under a replicated service, which would wait for the lost command. Default: false.
+   * Lets `propose` return once the command is on the primary's disk. **A fail-over may then lose it.** Replicated services
+   * refuse such a log, because they would wait for the lost command. Default: false.
    */
   readonly ackEarly?: boolean
 }
@@ -68,6 +68,17 @@ function* problems({ members }: Options, { backups, missedPings }: Policy, pingM
   if (members.includes(viewService.node)) yield `the name "${viewService.node}" is reserved; rename that member`
 }
 
+/** Logs each change of the primary that a server knows. */
+const logPrimaries = ({ leaderChanges }: ReplicatedLogService, { id }: Options): Effect.Effect<void> =>
+  leaderChanges.pipe(
+    Stream.filter(Option.isSome),
+    Stream.map(({ value }) => value),
+    Stream.changes,
+    Stream.drop(1),
+    Stream.runForEach((primary) => Effect.logInfo(`primary-backup at ${id}: ${primary} has taken over as primary`)),
+    Effect.ignore,
+  )
+
 const layerOf = (makeRole: (options: ServerOptions & Policy) => Role, options: PaxosOptions) =>
   Layer.effect(
     ReplicatedLog,
@@ -83,7 +94,9 @@ const layerOf = (makeRole: (options: ServerOptions & Policy) => Role, options: P
       }
       // A write reaches all servers, so one of them can take over.
       const quorums = { phase1: 1, phase2: options.members.length }
-      return yield* Log.make({ name: "primary-backup", makeReplica }, { ...common, quorums })
+      const log = yield* Log.make({ name: "primary-backup", makeReplica }, { ...common, quorums })
+      yield* Effect.forkScoped(logPrimaries(log, options))
+      return ackEarly ? { ...log, acksEarly: true } : log
     }),
   )
 

@@ -5,6 +5,7 @@
  */
 export * from "./layer.ts"
 export { Ping } from "./messages.ts"
+export { primaryBackup, type WithViewService } from "./primaryBackupProtocol.ts"
 export type { Policy } from "./succession.ts"
 export * as View from "./View.ts"
 export { ViewSource, type ViewSourceService } from "./viewSourceLayer.ts"

@@ -33,24 +33,25 @@ const isPing = Schema.is(Ping.schema)
 const warnEveryMs = 10_000
 
 /**
- * The network of one server, on which the address of the view service leads to the `ViewSource`. One ping is under way
- * at a time: pings that piled up would arrive together, and make the other servers look silent.
+ * The network of one server, on which `ask` takes the messages for the view service, and may answer them. One ping is under
+ * way at a time: pings that piled up would arrive together, and make the other servers look silent.
  */
-export const gateway = (policy: Policy): Layer.Layer<Network, never, Network | ViewSource> =>
+export const relay = (
+  ask: (message: Envelope["message"]) => Effect.Effect<Envelope["message"] | undefined, Error>,
+): Layer.Layer<Network, never, Network> =>
   Layer.effect(
     Network,
     Effect.gen(function* () {
       const network = yield* Network
-      const source = yield* ViewSource
       const log = yield* ThrottledLog.make
       const run = yield* FiberHandle.makeRuntime<never>()
       let deliver: ((envelope: Envelope) => void) | undefined
-      const call = (ping: Ping, server: Envelope["from"]) =>
-        Effect.matchCause(Effect.suspend(() => source.ping(ping, policy)), {
-          onSuccess: (view) => {
+      const call = ({ from: server, message }: Envelope) =>
+        Effect.matchCause(Effect.suspend(() => ask(message)), {
+          onSuccess: (answer) => {
             // A node takes messages from members only.
             const from = { ...viewService, node: server.node }
-            if (view.number > ping.view) deliver?.({ from, to: server, message: NewView({ view }) })
+            if (answer !== undefined) deliver?.({ from, to: server, message: answer })
           },
           onFailure: (cause) => {
             const line = `${server.node} cannot ping the view service: ${messageOf(Cause.squash(cause))}`
@@ -58,12 +59,25 @@ export const gateway = (policy: Policy): Layer.Layer<Network, never, Network | V
           },
         })
       return {
+        ...network,
         attach: (node, own) => Effect.tap(network.attach(node, own), Effect.sync(() => deliver = own)),
         send: (envelope) => {
-          const { from, message, to } = envelope
-          if (to.node === viewService.node && isPing(message)) run(call(message, from), { onlyIfMissing: true })
+          const { node, role } = envelope.to
+          if (node === viewService.node && role === viewService.role) run(call(envelope), { onlyIfMissing: true })
           else network.send(envelope)
         },
       }
     }),
+  )
+
+/** The network of one server, on which the address of the view service leads to the `ViewSource`. */
+export const gateway = (policy: Policy): Layer.Layer<Network, never, Network | ViewSource> =>
+  Layer.unwrap(
+    Effect.map(ViewSource, (source) =>
+      relay((ping) =>
+        isPing(ping)
+          ? Effect.map(source.ping(ping, policy), (view) =>
+            view.number > ping.view ? NewView({ view }) : undefined)
+          : Effect.die(new Error("only pings go to the view service"))
+      )),
   )

@@ -27,6 +27,7 @@ import {
   type InView,
   inView,
   isInView,
+  Notice,
   Poll,
   Report,
   Sidelined,
@@ -110,7 +111,7 @@ const schemasOf = (protocols: Setup.Cluster["protocols"], options: ReplicaOption
   return {
     receives: Schema.Union([stamped, receives, Message.union(between)]),
     sends: Schema.Union([stamped, sends, Message.union(between), Report.schema]),
-    emits: Schema.Union([emits, Entered.schema, Sidelined.schema]),
+    emits: Schema.Union([emits, Message.union([Entered, Notice, Sidelined])]),
     fields,
     state: state as Schema.Codec<State, unknown>,
   }

@@ -18,7 +18,7 @@ import { Signal } from "../Signal.ts"
 import { Views } from "../Views.ts"
 import * as Changes from "./changeLayer.ts"
 import { claimsOf } from "./claims.ts"
-import { Entered, Sidelined } from "./messages.ts"
+import { Entered, Notice, Sidelined } from "./messages.ts"
 import { makeReplica } from "./Replica.ts"
 import * as Seal from "./seal.ts"
 import type { Cluster } from "./Setup.ts"
@@ -69,6 +69,7 @@ export const make: (
       settings,
       isAlone: () => view.members.length === 1,
       onEvent: (event) => {
+        if (is(Notice, event)) runFork(Effect.logInfo(`${view.protocol} at ${id}: ${event.text}`))
         if (is(Sidelined, event)) {
           isSidelined = true
           runFork(Effect.logWarning(sidelined(options, view)))

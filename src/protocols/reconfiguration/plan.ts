@@ -11,11 +11,10 @@
  */
 import { counted } from "../../internal/counted.ts"
 import type { NodeId } from "../../model/NodeId.ts"
-import { majority } from "../../model/Quorum.ts"
 import type { Change, Health } from "../../model/Reconfiguration.ts"
 import * as View from "../../model/View.ts"
 import { problemWithSize } from "../Claims.ts"
-import type { Known } from "./claims.ts"
+import { goesByMajority, type Known } from "./claims.ts"
 import { meantBy } from "./misspelling.ts"
 import { healthOf, protocolOf, type Survey, whereMembersRun } from "./survey.ts"
 
@@ -91,7 +90,7 @@ const seal = (survey: Survey, changes: Partial<View.Proposal>, note: string, mov
     )
   }
   const candidate = View.find(ready, leader) ?? ready.find(({ votes }) => votes) ?? ready[0]
-  if (candidate === undefined || ready.length < Math.min(needed, majority(health.length).phase2)) {
+  if (candidate === undefined || ready.length < (goesByMajority(protocol, health.length) ? needed : 1)) {
     return wait(`waiting for ${list(inState("catching up"))} to catch up, because ${need}`)
   }
   return { _tag: "Seal", note, next: successor(survey, goal, candidate.node) }

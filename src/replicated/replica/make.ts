@@ -32,7 +32,7 @@ import * as Outlet from "../machine/Outlet.ts"
 import * as Rules from "../machine/Rules.ts"
 import type { ReplicaService } from "../wire/Connection.ts"
 import type * as messages from "../wire/messages.ts"
-import { compileAll, type InvalidReplica, type Options, settle } from "./options.ts"
+import { compileAll, InvalidReplica, type Options, settle } from "./options.ts"
 import { Present } from "./Present.ts"
 import { Proposer } from "./Proposer.ts"
 import { Reads } from "./Reads.ts"
@@ -81,6 +81,10 @@ export const make: (
     yield* Guards.warnOfGroups(options.services)
     const withQuota = host === undefined ? limits : { ...limits, quota: host.quota }
     const log = yield* ReplicatedLog
+    if (log.acksEarly === true) {
+      const problem = "its log acknowledges commands that a fail-over may lose; run the log without ackEarly"
+      return yield* new InvalidReplica({ node: id, problem })
+    }
     const clock = yield* Clock.Clock
     const timers = yield* Timers
     const random = yield* Random.Random

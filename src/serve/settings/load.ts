@@ -123,6 +123,8 @@ export const parse: (values: Given) => Effect.Effect<Settings, InvalidSetting> =
       directory: read("directory"),
       disk: read("disk"),
       protocol: read("protocol"),
+      viewService: read("viewService"),
+      serves: read("serves"),
       listen: read("listen"),
       heartbeat: read("heartbeat"),
       electionTimeoutMin: read("electionTimeoutMin"),

@@ -30,6 +30,8 @@ export interface Settings {
   readonly directory: string
   readonly disk: "new" | "existing" | "replaced"
   readonly protocol: string
+  readonly viewService: ReadonlyArray<string>
+  readonly serves: "services" | "views"
   readonly listen: string
   readonly heartbeat: Duration.Duration
   readonly electionTimeoutMin: Duration.Duration
@@ -126,6 +128,20 @@ export const settings: { readonly [Name in keyof Settings]: Setting<Settings[Nam
     "The protocol with which a new cluster starts, such as raft or one of your own. The same on every node. Change it later with synod protocol",
     "NAME",
     Config.NonEmptyString("protocol"),
+  ),
+  viewService: otherwise(
+    [],
+    "none: the members decide",
+    "The nodes of another cluster that decides who is primary and backup: HOST:CLIENT-PORT, separated by commas. It must take this node's token",
+    "ADDRESSES",
+    Config.schema(ClientPorts, "viewService"),
+  ),
+  serves: otherwise(
+    "services",
+    "services",
+    "services; or views, to run the view service for other clusters in place of the program's own services, routes and singletons",
+    "KIND",
+    Config.Literals(["services", "views"], "serves"),
   ),
   listen: otherwise(
     "127.0.0.1",

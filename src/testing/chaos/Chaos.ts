@@ -39,6 +39,8 @@ export interface Options {
   readonly protocol?: string
   /** The claims of that protocol. They limit the faults and the changes. Default: those of the built-in protocols. */
   readonly claims?: Claims
+  /** The setting `viewService` of the nodes. Default: none. */
+  readonly viewService?: string | undefined
   /** Changes the members and the protocol during the run. Default: they stay the same. */
   readonly changes?: Operator.Options | undefined
   /** The main module of the program that the nodes run: `synod`, or a program with the same command line. */
@@ -122,7 +124,7 @@ const reporterOf = (print: Options["print"], nowMs: () => number) => {
 
 /** Starts the nodes, and the proxies between them. */
 const startCluster = Effect.fnUntraced(function* (options: Options, reporter: RunReporter) {
-  const { directory, nodes, program, protocol } = options
+  const { directory, nodes, program, protocol, viewService } = options
   const names = namesOf(nodes)
   const first = yield* freePorts(2 * nodes)
   const peerPorts = new Map(names.map((name, index) => [name, first + index]))
@@ -149,6 +151,7 @@ const startCluster = Effect.fnUntraced(function* (options: Options, reporter: Ru
         SYNOD_SECRET: secret,
         SYNOD_SNAPSHOT_BYTES: `${snapshotBytes}`,
         ...protocol === undefined ? {} : { SYNOD_PROTOCOL: protocol },
+        ...viewService === undefined ? {} : { SYNOD_VIEW_SERVICE: viewService },
       },
     })
     live.set(node, started)

@@ -64,6 +64,7 @@ const withViewService = (): Subject => {
 const subjects = {
   "a view service": withViewService(),
   "Paxos": formed((member) => PrimaryBackup.layerPaxos({ ...member, pingInterval })),
+  "Paxos, as a protocol value": PrimaryBackup.primaryBackup,
 }
 
 for (const [views, subject] of Object.entries(subjects)) {

@@ -78,6 +78,26 @@ it.effect("with ackEarly a write waits for no backup, and a fail-over gives its 
     1,
   ))
 
+it.effect("a replicated service refuses a log with ackEarly", () =>
+  Effect.gen(function* () {
+    const log = Layer.provide(PrimaryBackup.layerPaxos({ id: a, members, ackEarly: true }), inMemory())
+    const error = yield* Effect.flip(Layer.build(Layer.provide(Replica.layer({ id: a, services: [List] }), log)))
+    expect(error).toMatchObject({ _tag: "InvalidReplica", message: expect.stringContaining("without ackEarly") })
+  }))
+
+it.effect("a server logs a change of primary", () =>
+  Effect.gen(function* () {
+    const lines: Array<string> = []
+    yield* live(loggedTo(lines, Effect.flatMap(startLog(false), ({ crash }) => Effect.andThen(crash(a), settle))), 1)
+    expect(lines).toContainEqual(expect.stringMatching(/^Info: primary-backup at c: [bc] has taken over as primary$/))
+  }))
+
+it.effect("the protocol as a value refuses a member that has lost its disk", () =>
+  Effect.gen(function* () {
+    const layer = Layer.provide(PrimaryBackup.primaryBackup.layer({ id: a, members, rejoin: true }), inMemory())
+    expect((yield* Effect.flip(Layer.build(layer))).message).toContain("cannot take back")
+  }))
+
 /** Serves a replica on loopback, until `stop`. */
 const serve = Effect.fnUntraced(
   function* (id: NodeId, service: ReplicatedService.Any, log: Layer.Layer<ReplicatedLog, unknown>) {

@@ -229,7 +229,8 @@ for (const views of ["a view service", "Paxos"] as const) {
           const primary = group.primary()
           primaries.add(primary)
           yield* group.crash(primary)
-          yield* Effect.sleep(yield* Random.nextBetween(0, 1500))
+          // A primary that is back soon may stay primary, so the first one stays away for long.
+          yield* Effect.sleep(crashes === 0 ? 3000 : yield* Random.nextBetween(0, 1500))
           yield* Effect.andThen(group.start(primary), settle)
         }
         yield* Effect.forEach(writers, Fiber.join)

@@ -6,6 +6,7 @@
 import { Effect } from "effect"
 import type { NodeId } from "../../../model/NodeId.ts"
 import type { Change } from "../../../model/Reconfiguration.ts"
+import { needsViewService } from "../../../serve/protocols.ts"
 import { pick } from "../chance.ts"
 import { add, type Operator, replace } from "./Operator.ts"
 import { protocolsOf, type Software } from "./software.ts"
@@ -18,7 +19,8 @@ export const join = (operator: Operator, node: NodeId, change: Change = add(node
 export const change = Effect.fnUntraced(function* (operator: Operator, software: Software) {
   const { deployment, mix, spare } = operator
   const { nodesThatMayFail, sizes } = software.protocol
-  const protocols = protocolsOf(software).map(({ name }) => name)
+  const known = protocolsOf(software)
+  const protocols = known.map(({ name }) => name).filter((name) => !needsViewService(known, name))
   const members = deployment.members()
   const [old, protocol] = [yield* pick(members), yield* pick(protocols)]
   const canShrink = members.length > sizes.least && nodesThatMayFail(members.length - 1) >= mix.canLose

@@ -1,0 +1,108 @@
+/** Primary and backup in the deployed node. */
+import { expect, it } from "@effect/vitest"
+import { Effect, Layer, Logger, References, Stream } from "effect"
+import { PrimaryBackup } from "@synod/synod/protocols"
+import { Logs } from "../../src/cli/logs.ts"
+import { majority } from "../../src/model/Quorum.ts"
+import { settle } from "../../src/protocols/log/settings.ts"
+import { Members } from "../../src/replicated/mod.ts"
+import { isUnchecked } from "../../src/role/isUnchecked.ts"
+import { including } from "../../src/serve/protocols.ts"
+import type { Program } from "../../src/testing/cluster/Process.ts"
+import { addressOf, clientPortOf, membersOf } from "../../src/testing/cluster/Site.ts"
+import { founder, id, ids, machines, simulate } from "./simulated.ts"
+
+const protocols = [PrimaryBackup.primaryBackup]
+
+const group = (names: string, settings: Program["settings"] = {}): Record<string, Program> =>
+  Object.fromEntries(
+    Array.from(
+      names,
+      (name) => [name, founder(name, names, { protocols, settings: { protocol: "primary-backup", ...settings } })],
+    ),
+  )
+
+const viewService = clientPortOf("v")
+const v = founder("v", "v", { settings: { serves: "views", cluster: "views" } })
+
+it.effect("a backup takes over with every write, and the node logs the new primary", () => {
+  const lines: Array<unknown> = []
+  const logger = Logger.layer([Logger.make(({ message }) => void lines.push(...[message].flat()))])
+  return simulate(
+    Effect.gen(function* () {
+      const { has, put, site, status } = yield* machines(group("abc"))
+      yield* put("c", "before")
+      yield* site.crash(id("a"))
+      yield* put("c", "after")
+      expect(yield* has("b", "before")).toBe(true)
+      const { leader } = yield* status("c")
+      expect(lines).toContain("primary-backup at c: view 1: primary a, backup b, backup c")
+      expect(lines).toContain(`primary-backup at c: view 2: primary ${leader}, backup ${leader === "b" ? "c" : "b"}`)
+    }).pipe(Effect.provide(Layer.merge(logger, Layer.succeed(References.MinimumLogLevel, "Info")))),
+  )
+})
+
+it.effect("a cluster changes to primary-backup, shrinks, and changes back, with its data", () =>
+  simulate(Effect.gen(function* () {
+    const { client, has, put } = yield* machines(group("abc", { protocol: "raft" }))
+    const changes = [
+      { _tag: "Protocol", protocol: "primary-backup" },
+      { _tag: "Remove", node: id("a") },
+      { _tag: "Protocol", protocol: "multi-paxos" },
+    ] as const
+    for (const [index, change] of changes.entries()) {
+      yield* put("b", `${index}`)
+      yield* Effect.provide(Stream.runDrain(Members.progress(change)), client("bc"))
+    }
+    expect(yield* Effect.forEach(["0", "1", "2"], (key) => has("c", key))).toEqual([true, true, true])
+  })))
+
+it.effect("with a view service, two nodes survive the loss of one with its disk, and take it back", () =>
+  simulate(Effect.gen(function* () {
+    const { client, has, put, restart, site, status } = yield* machines({ ...group("ab", { viewService }), v })
+    yield* put("a", "before")
+    const { leader, view } = yield* status("a")
+    expect(view?.protocol).toBe("primary-backup-view-service")
+    const [lost, survivor] = leader === "a" ? ["a", "b"] as const : ["b", "a"] as const
+    yield* site.loseDisk(id(lost))
+    yield* put(survivor, "after")
+    yield* restart(lost)
+    const replace = { _tag: "Replace", old: id(lost), node: id(lost), address: addressOf(lost) } as const
+    yield* Effect.provide(Stream.runDrain(Members.progress(replace)), client(survivor))
+    yield* Effect.sleep("1 second")
+    yield* site.crash(id(survivor))
+    expect([yield* has(lost, "before"), yield* has(lost, "after")]).toEqual([true, true])
+  })))
+
+it.effect("two clusters with the same name and members share a view service", () =>
+  simulate(Effect.gen(function* () {
+    const twin = (node: string) => ({
+      ...founder(node, "ab", { protocols }),
+      settings: {
+        protocol: "primary-backup",
+        viewService,
+        members: membersOf(ids("ab"), (node) => node === "a" ? "x" : "y"),
+      },
+    })
+    const { has, put } = yield* machines({ ...group("ab", { viewService }), x: twin("a"), y: twin("b"), v })
+    yield* Effect.andThen(put("a", "ours"), put("x", "theirs"))
+    expect([yield* has("b", "ours"), yield* has("y", "theirs"), yield* has("y", "ours")]).toEqual([true, true, false])
+  })))
+
+it.effect("a node never takes its views from another source than its cluster does", () =>
+  simulate(Effect.gen(function* () {
+    const programs = { ...group("ab", { viewService }), v }
+    const { failures, restart } = yield* machines(programs)
+    Object.assign(programs, group("ab"))
+    yield* restart("a")
+    expect(failures.get("a")).toContain("belongs to a cluster that runs primary-backup-view-service")
+    Object.assign(programs, group("ab", { protocol: "primary-backup-view-service" }))
+    yield* restart("b")
+    expect(failures.get("b")).toContain('setting "viewService"')
+  })))
+
+it.effect("no ready-made protocol makes a node check every step of the others", () =>
+  Effect.gen(function* () {
+    const [known, options] = [yield* including(yield* Logs), yield* settle(majority(3))]
+    expect(known.filter(({ engineOf }) => !isUnchecked(engineOf(options).role)).map(({ name }) => name)).toEqual([])
+  }))
