@@ -9,6 +9,7 @@ import { mutants as ofPrimaryBackup } from "../protocols/primary-backup/mutants.
 import { mutants as ofRaft } from "../protocols/raft/mutants.ts"
 import { mutants as ofViews } from "../protocols/reconfiguration/mutants.ts"
 import { mutants as ofViewstamped } from "../protocols/viewstamped/mutants.ts"
+import { mutants as ofChain } from "../variants/chain/mutants.ts"
 import type { Bug } from "./Bug.ts"
 import { campaigns } from "./campaigns.ts"
 
@@ -25,4 +26,5 @@ export const catalogue: ReadonlyArray<Bug> = [
   ...ofViewstamped,
   ...ofPrimaryBackup,
   ...ofViews,
+  ...ofChain,
 ]
