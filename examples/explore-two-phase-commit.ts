@@ -10,15 +10,8 @@ import { Effect, Schema } from "effect"
 import { Address, broadcast, Message, NodeId, Role, send } from "@synod/synod/role"
 import { Explore, Model, printReport, Property } from "@synod/synod/testing"
 
-interface Prepared {
-  readonly _tag: "Prepared"
-}
-interface Decision {
-  readonly _tag: "Decision"
-  readonly outcome: "committed" | "aborted"
-}
-const Prepared = Message.make<Prepared>("Prepared", {})
-const Decision = Message.make<Decision>("Decision", { outcome: Schema.Literals(["committed", "aborted"]) })
+const Prepared = Message.make("Prepared", {})
+const Decision = Message.make("Decision", { outcome: Schema.Literals(["committed", "aborted"]) })
 
 /** Holds one part of the transaction. */
 const ResourceManager = Role.make("ResourceManager", {

@@ -9,9 +9,9 @@ import { Effect, Schema } from "effect"
 import { Address, decline, Message, NodeId, reply, Role, send } from "@synod/synod/role"
 import { Explore, isStepOf, Model, printReport } from "@synod/synod/testing"
 
-const Acquire = Message.make<{ readonly _tag: "Acquire" }>("Acquire", {})
-const Granted = Message.make<{ readonly _tag: "Granted" }>("Granted", {})
-const Release = Message.make<{ readonly _tag: "Release" }>("Release", {})
+const Acquire = Message.make("Acquire", {})
+const Granted = Message.make("Granted", {})
+const Release = Message.make("Release", {})
 
 const Lock = Role.make("Lock", {
   receives: [Acquire, Release],

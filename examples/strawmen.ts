@@ -12,11 +12,7 @@ import { Explore, Model, PaxosWorlds, printReport, Property } from "@synod/synod
 /** "The easiest way to choose a value is to have a single acceptor agent." */
 export const oneAcceptor = PaxosWorlds.progress("A single acceptor, which may stop", 1)
 
-interface Vote {
-  readonly _tag: "Vote"
-  readonly for: string
-}
-const Vote = Message.make<Vote>("Vote", { for: Schema.String })
+const Vote = Message.make("Vote", { for: Schema.String })
 
 /** Proposes its own name. */
 const Candidate = Role.make("Candidate", {

@@ -76,10 +76,10 @@ const quotedFrom = (example: string): ReadonlyArray<string> => {
 }
 
 it("every example is run here", () => {
-  // The files of first-service and starter make projects, and those of effect and shop need permissions.
+  // The files of first-service and starter make projects, and one-rule.ts and those of effect and shop need permissions.
   // They have tests of their own.
   const examples = readdirSync("examples", { recursive: true, encoding: "utf8" })
-    .filter((path) => path.endsWith(".ts") && !/^(first-service|starter|effect|shop)\//.test(path))
+    .filter((path) => path.endsWith(".ts") && !/^((first-service|starter|effect|shop)\/|one-rule)/.test(path))
   expect(examples.toSorted()).toEqual([...Object.keys(tells), shared].toSorted())
 })
 

@@ -1,0 +1,150 @@
+/** Protocols that change one rule of another, and logs from the builder. */
+import { describe, expect, it } from "@effect/vitest"
+import { Effect, Schema } from "effect"
+import { readFileSync } from "node:fs"
+import { MultiPaxos, OrderedLog, Paxos, Raft, Viewstamped } from "@synod/synod/protocols"
+import { Message, Role } from "@synod/synod/role"
+import { Explore, PaxosWorlds } from "@synod/synod/testing"
+import { sequencer } from "../../examples/fixed-sequencer.ts"
+import { eagerRaft, hastyPaxos, quietMultiPaxos, reversedViewstamped, unanimousRaft } from "../../examples/one-rule.ts"
+import { ReadIndex } from "../../src/protocols/log/mod.ts"
+import { clashAmong } from "../../src/protocols/reconfiguration/clashes.ts"
+import { chain } from "../../src/variants/mod.ts"
+import { ballot, clientOf, options, Replicas, slot } from "./log/Replicas.ts"
+
+const tagsOf = (flights: ReadonlyArray<{ readonly message: Message.Any }>) => flights.map(({ message }) => message._tag)
+
+describe("A variant", () => {
+  it("takes fewer than ten lines, and no cast", () => {
+    const text = ["one-rule", "flexible-paxos"].map((name) => readFileSync(`examples/${name}.ts`, "utf8")).join("\n")
+    const variants = Array.from(text.matchAll(/^( *)\S.*\.variant\(\{\n[^]*?^\1\}\)$/gm), ([code]) => code.split("\n"))
+    expect(variants).toHaveLength(6)
+    for (const lines of variants) expect(lines.length, lines[1]).toBeLessThan(10)
+    expect(variants.flat().filter((line) => /\b(as|any)\b/.test(line))).toEqual([])
+  })
+
+  it("has its own name, and the claims of its original unless it states others", () => {
+    const { disksThatMayBeLost, latest, leastToElect, nodesThatMayFail } = Raft.raft
+    expect(eagerRaft).toMatchObject({ name: "eager-raft", disksThatMayBeLost, latest, leastToElect, nodesThatMayFail })
+    expect(unanimousRaft.nodesThatMayFail(5)).toBe(0)
+    expect(Viewstamped.variant({ name: "same" }).firstLeader).toBe(1)
+    expect(hastyPaxos).toMatchObject({ kind: "consensus", name: "hasty-paxos", firstLeader: "nobody" })
+  })
+
+  it("runs in one node with its original", () => {
+    const originals = [MultiPaxos.multiPaxos, Raft.raft, Viewstamped.viewstamped, chain, sequencer]
+    expect(clashAmong([...originals, eagerRaft, quietMultiPaxos, reversedViewstamped], options(3))).toBeUndefined()
+  })
+
+  it("is checked by its node, although its original is not", () => {
+    expect([Raft.raft, eagerRaft].map((it) => it.makeReplica(options(3)).unchecked)).toEqual([true, false])
+  })
+
+  it("is refused if it names a rule that does not exist", () => {
+    const typo = Raft.variant({ name: "typo", rules: () => ({ window: 1, wouldvote: () => true }) })
+    expect(() => typo.makeReplica(options(3))).toThrow(/^typo has no rule "wouldvote" to change: choose .*wouldVote/)
+  })
+
+  it("of Raft votes by its rule `grants`", () => {
+    const choosy = Raft.variant({ name: "choosy", rules: () => ({ grants: (_, candidate) => candidate === "b" }) })
+    const replicas = new Replicas(choosy.makeReplica, "abc")
+    for (const node of "ab") {
+      replicas.stand(node)
+      replicas.deliver()
+      expect(replicas.state(node).mode._tag).toBe(node === "b" ? "Leader" : "Candidate")
+    }
+  })
+
+  it("of Raft commits, and confirms reads, by its own quorums", () => {
+    const replicas = new Replicas(unanimousRaft.makeReplica, "abc")
+    replicas.elect("a")
+    replicas.ask("a", ReadIndex({ client: clientOf("a"), request: 7, askedMs: 0 }))
+    replicas.propose("a", "x")
+    replicas.deliver(({ to }) => to !== "c")
+    expect(replicas.answers).toEqual([])
+    replicas.deliver()
+    expect(tagsOf(replicas.answers)).toEqual(["ReadAt", "ProposalsDecided"])
+  })
+
+  it("of Viewstamped Replication finds its primary by its rule", () => {
+    const replicas = new Replicas(reversedViewstamped.makeReplica, "abcde")
+    replicas.stand("a")
+    replicas.deliver()
+    expect(replicas.members.filter((node) => replicas.state(node).mode._tag === "Leader")).toEqual(["d"])
+  })
+
+  it("of Multi-Paxos replaces a handler, and may call the original", () => {
+    const answersOf = (makeReplica: typeof MultiPaxos.makeReplica) => {
+      const replicas = new Replicas(makeReplica, "abc")
+      for (const round of [2, 1]) {
+        replicas.receive("b", "a", MultiPaxos.Prepare({ ballot: ballot(round, "a"), first: slot(0) }))
+      }
+      return tagsOf(replicas.flying)
+    }
+    expect(answersOf(MultiPaxos.makeReplica)).toEqual(["Promise", "Nack"])
+    expect(answersOf(quietMultiPaxos.makeReplica)).toEqual(["Promise"])
+  })
+
+  it.effect.each([
+    hastyPaxos,
+    Paxos.variant({ name: "lax-paxos", rules: () => ({ accepts: () => true }) }),
+    Paxos.variant({
+      name: "forgetful-paxos",
+      on: {
+        Acceptor: { Prepare: (state, prepare, _, { original }) => original({ ...state, accepted: null }, prepare) },
+      },
+    }),
+  ])("of Paxos that is wrong, $name, chooses two values", ({ makeRoles }) =>
+    Effect.gen(function* () {
+      const world = PaxosWorlds.duel("wrong", { faults: {} })
+      const roles = makeRoles({ size: 3, quorums: options(3).quorums, patience: Paxos.patience })
+      const nodes = Object.entries(world.nodes).map(([node, own]) =>
+        [node, roles.filter(({ name }) => own.some((role) => role.name === name))] as const
+      )
+      const { counterexamples } = yield* Explore.check({ ...world, nodes: Object.fromEntries(nodes) })
+      expect(counterexamples).toMatchObject([{ property: "agreement: only a single value is chosen" }])
+    }))
+
+  it("does not compile with a handler of an unknown message, or one that returns another state", () => {
+    // @ts-expect-error: Raft has no Prepare
+    expect(Raft.variant({ name: "a", on: { Prepare: Role.ignore } }).name).toBe("a")
+    // @ts-expect-error: a term is a number
+    expect(Raft.variant({ name: "b", on: { Vote: (state) => Role.ignore({ ...state, term: "1" }) } }).name).toBe("b")
+  })
+})
+
+describe("An ordered log", () => {
+  const Ping = Message.make("Ping", { hops: Schema.optionalKey(Schema.Natural) })
+  const counting = OrderedLog.make({
+    name: "counting-log",
+    round: "epoch",
+    state: { fields: { pings: Schema.Natural }, initial: { pings: 0 }, durable: ["pings"] },
+    messages: [Ping],
+    stand: Role.ignore,
+    on: { Ping: (state, { hops = 1 }) => Role.ignore({ ...state, pings: state.pings + hops }) },
+  })
+
+  it("names its disk after itself, and keeps its round and its own fields there", () => {
+    expect(counting.latest).toBe("CountingLog.epoch/")
+    expect(counting.makeReplica(options(3)).durable).toEqual(expect.arrayContaining(["epoch", "pings", "whole", "log"]))
+  })
+
+  it.each([["abc", 0], ["ab", 1]])(
+    "handles no message of its own without a vote, except in a pair: %s",
+    (all, pings) => {
+      const replicas = new Replicas(counting.makeReplica, all)
+      replicas.wipe("b")
+      for (const node of "ab") replicas.receive(node, "a", Ping({}))
+      expect([replicas.state("a").pings, replicas.state("b").pings]).toEqual([1, pings])
+    },
+  )
+
+  it("is refused if it declares what cannot work", () => {
+    const [name, stand] = ["odd", Role.ignore]
+    expect(() => OrderedLog.make({ name, stand, messages: [Ping] })).toThrow('odd never handles its message "Ping"')
+    expect(() => OrderedLog.make({ name, stand, timers: ["Nap"] })).toThrow('odd never handles its timer "Nap"')
+    expect(() => OrderedLog.make({ name, stand, messages: [OrderedLog.Append] })).toThrow('"Append", which every')
+    const state = { fields: { whole: Schema.Boolean }, initial: { whole: true } }
+    expect(() => OrderedLog.make({ name, stand, state })).toThrow('odd has a field "whole", which every')
+  })
+})
