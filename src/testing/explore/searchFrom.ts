@@ -18,6 +18,8 @@ export interface Searched {
   readonly isExhausted: boolean
   /** Whether the constraint has cut off some behaviours. */
   readonly isCut: boolean
+  /** The reasons to doubt the liveness properties that it found to hold. */
+  readonly doubts: ReadonlyArray<string>
 }
 
 /** How many states to explore between two pauses. Few, because the first states run most of the handlers. */
@@ -39,5 +41,6 @@ export function* searchFrom<H>(
     states: search.states.count,
     isExhausted: search.bound === undefined,
     isCut: search.beyond > 0,
+    doubts: search.doubts,
   }
 }

@@ -7,7 +7,7 @@ import { tagOf } from "../../trace/page/picture.ts"
 import { partAt } from "../../trace/page/state.ts"
 import { nodeOf } from "../../trace/Trace.ts"
 import { words } from "../../trace/words.ts"
-import type { MessageSnapshot } from "../explore/Counterexample.ts"
+import type { Happening, MessageSnapshot } from "../explore/Counterexample.ts"
 import { environment, type World } from "../explore/Model.ts"
 import { snapshotOf } from "../explore/snapshots.ts"
 import { receivedIn } from "../explore/Walker.ts"
@@ -86,8 +86,11 @@ const sort = (here: Taken, { happenings, keepsCopy }: Keyed): readonly [Place, t
     : [{ ...named, section: "actions" }, "Do"]
 }
 
-/** What these buttons do, besides the effects on the roles. */
-const meanings: { readonly [verb: string]: string } = { Lose: "never arrives", Stop: "stays down" }
+/** What a fault does, besides its effects on the roles. */
+const faultInWords = (happening: Happening): ReadonlyArray<string> => {
+  if (happening._tag !== "Lost") return happening._tag === "Stopped" ? ["stays down"] : []
+  return [happening.ahead === undefined ? "never arrives" : `number ${happening.ahead + 1} in its queue never arrives`]
+}
 
 const entryOf = <H>(
   { walker }: Walk<H>,
@@ -99,7 +102,7 @@ const entryOf = <H>(
   const isAllowed = walker.isWithin(step.row)
   const effects = [
     isAllowed ? "" : "leads beyond the model's constraint",
-    meanings[verb] ?? "",
+    ...step.happenings.flatMap(faultInWords),
     effectsInWords(here.state, { happenings: step.happenings, state: snapshotOf(walker.tables, step.row) }),
     step.keepsCopy ? "a copy stays in flight" : "",
   ].filter((part) => part !== "").join("; ")
@@ -126,7 +129,7 @@ const rowsOf = (label: string, entries: ReadonlyArray<Entry>): ReadonlyArray<Row
   return Array.from({ length }, (_, index) => {
     const own = outcomes.flatMap((all) => all.slice(index, index + 1))
     const [first] = own
-    const note = first === undefined || first.verb === "Lose" ? why : first.effects
+    const note = first === undefined || (first.verb === "Lose" && index === 0) ? why : first.effects
     return { label: index === 0 ? label : `or ${label}`, note: note ?? "", offers: own }
   })
 }

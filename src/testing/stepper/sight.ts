@@ -89,10 +89,10 @@ const foundInWords = ({ ending, property, transitions: { length } }: Counterexam
   }
 }
 
-const nothingInWords = ({ isCut, isExhausted, states }: Searched, what: string): string =>
+const nothingInWords = ({ doubts, isCut, isExhausted, states }: Searched, what: string): string =>
   isExhausted
     ? `No ${what} can be reached from here${isCut ? " within the model's constraint" : ""}. ` +
-      `The search saw ${counted(states, "state")}.`
+      `The search saw ${counted(states, "state")}.${doubts.map((doubt) => ` Warning: ${doubt}.`).join("")}`
     : `The search found no ${what}, but reached its limit after ${counted(states, "state")}. This proves nothing. ` +
       "Take some more steps, and search again."
 

@@ -88,6 +88,17 @@ describe("the menu", () => {
       expect(reader.notes()).toEqual([`${one}: got → [1, 1]`])
     }))
 
+  it.effect("lets a reader lose any copy of a message in an ordered link", () =>
+    Effect.gen(function* () {
+      const reader = yield* reading(
+        pings("ordered", { nodes: { s: [makeSource(1, 2, 1)], r: [Lister] }, faults: { loss: 1 } }),
+      )
+      const later = "Ping from s: n 1 or to r (2 copies)"
+      expect(reader.notes()).toContain(`${later}: number 3 in its queue never arrives`)
+      yield* reader.press(`Lose ${later}`, `Deliver ${one}`)
+      expect(reader.notes()).toEqual([`${two}: got → [1, 2]`])
+    }))
+
   it.effect("says why a message cannot be delivered", () =>
     Effect.gen(function* () {
       const reader = yield* reading(pings("ordered", { faults: { stops: { times: 1, nodes: ["r"] } } }))
@@ -140,10 +151,13 @@ describe("the menu", () => {
 
   it.effect("does not lead beyond the constraint", () =>
     Effect.gen(function* () {
-      const reader = yield* reading(counter({ constraint: (view) => n(view) < 2 }))
+      const properties = [Property.eventually("p", () => false)]
+      const reader = yield* reading(counter({ constraint: (view) => n(view) < 2, properties }))
       yield* reader.press("Do Up at a")
       expect(offersIn(reader.sight).get("Do Up at a")?.isAllowed).toBe(false)
-      expect((yield* reader.go("search")).notice?.text).toMatch(/^No violation .* within the model's constraint/)
+      expect((yield* reader.go("search")).notice?.text).toMatch(
+        /^No violation .* within the model's constraint.* Warning: .*"p"/,
+      )
       yield* reader.press("Do Up at a")
       expect(reader.sight.position.at).toBe(1)
     }))
