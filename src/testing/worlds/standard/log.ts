@@ -68,8 +68,8 @@ const readersOf = (role: Role<Replaceable>, nodes: ReadonlyArray<string>): Reado
 
 const staged = (protocol: LogProtocol, { crashes, first, members, second }: Cast, scene: Scene): StandardWorld => {
   const { commands, heartbeats = [], maxTransfer = 10, prompt, readers = [], restarts, timers = 0, wiped } = scene
-  const { elections = { [first]: 1, [second]: 1 }, quorums = majority(members.length) } = scene
-  const options = { ...small, maxPending: commands.length + readers.length, maxTransfer, quorums }
+  const { requests = [], elections = { [first]: 1, [second]: 1 }, quorums = majority(members.length) } = scene
+  const options = { ...small, maxPending: commands.length + requests.length + readers.length, maxTransfer, quorums }
   const engine = protocol.engineOf(options)
   const { role } = engine
   const replicaAt = (node: string) => {
@@ -80,6 +80,7 @@ const staged = (protocol: LogProtocol, { crashes, first, members, second }: Cast
     )
     return node === wiped ? wipeable(replica, protocol.engineOf({ ...options, rejoin: true }).role) : replica
   }
+  const proposed = [...requests, ...commands.flatMap(([, command]) => [command, again(command)])]
   const copies = scene.quorums?.phase2 ?? Math.min(protocol.nodesThatMayFail(members.length) + 1, members.length)
   return world(scene.about, {
     name: scene.name,
@@ -90,10 +91,15 @@ const staged = (protocol: LogProtocol, { crashes, first, members, second }: Cast
     ...prompt !== undefined && { urgent: ({ to }) => prompt.includes(to.node) },
     faults: restarts === undefined ? {} : { restarts: { times: crashes, nodes: [restarts] } },
     timers: { ...everyTimer([role], timers), ...role.timers.includes("Election") && { Election: elections } },
-    clients: readersOf(role, readers),
+    clients: [
+      ...requests.map((command, request) =>
+        Model.client(command, { node: first, role, message: Propose({ client, request, command }) })
+      ),
+      ...readersOf(role, readers),
+    ],
     history: annals,
     properties: [
-      ...ofDecisions(engine, commands.flatMap(([, command]) => [command, again(command)]), copies),
+      ...ofDecisions(engine, proposed, copies),
       ...readers.length > 0 ? ofReads : [],
     ],
   })

@@ -13,6 +13,8 @@ export interface Scene {
   readonly about: string
   /** The commands that wait at each node when it starts. */
   readonly commands: ReadonlyArray<readonly [node: string, command: string]>
+  /** The commands that clients send to the first leader, at any moment. Default: none. */
+  readonly requests?: ReadonlyArray<string>
   /** How often the election timer of each node may fire. Default: once at the first leader, and once at the next node. */
   readonly elections?: { readonly [node: string]: number }
   /** How often each of the other timers may fire. Default: never. */
@@ -66,7 +68,7 @@ function* ofElections(cast: Cast): Generator<Scene> {
 }
 
 function* ofCrashes(cast: Cast): Generator<Scene> {
-  const { crashes, first, last } = cast
+  const { crashes, first, last, members, second, values } = cast
   if (crashes === 0) return
   yield {
     name: "follower-crash",
@@ -76,16 +78,17 @@ function* ofCrashes(cast: Cast): Generator<Scene> {
   }
   yield {
     name: "leader-crash",
-    about: "The leader crashes, restarts, and leads again with another command. It gets messages at once.",
-    commands: [[first, "x"]],
+    about: `The leader gets commands, and may crash and lead again. Only ${second} gets its messages late.`,
+    commands: [],
+    requests: values,
     elections: { [first]: 1 + crashes },
     restarts: first,
-    prompt: [first],
+    prompt: members.filter((node) => node !== second),
   }
 }
 
 function* ofReads(cast: Cast): Generator<Scene> {
-  const { claims: { failOver }, first } = cast
+  const { claims: { failOver }, first, last } = cast
   yield {
     name: "old-reads",
     about: "A client reads twice at the first leader, while another node times out.",
@@ -94,9 +97,10 @@ function* ofReads(cast: Cast): Generator<Scene> {
   }
   yield {
     name: "new-reads",
-    about: `A client reads at a leader that may have ${failOver ? "taken over" : "restarted"}.`,
+    about: `A client reads at a leader that may have ${failOver ? "taken over" : "restarted"}. ${last} gets messages at once.`,
     commands: [[first, "x"]],
     readers: [heirOf(cast)],
+    prompt: [last],
     ...!failOver && { restarts: first },
   }
 }
