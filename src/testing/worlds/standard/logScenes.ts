@@ -97,7 +97,9 @@ function* ofReads(cast: Cast): Generator<Scene> {
   }
   yield {
     name: "new-reads",
-    about: `A client reads at a leader that may have ${failOver ? "taken over" : "restarted"}. ${last} gets messages at once.`,
+    about: `A client reads at a leader that may have ${
+      failOver ? "taken over" : "restarted"
+    }. ${last} gets messages at once.`,
     commands: [[first, "x"]],
     readers: [heirOf(cast)],
     prompt: [last],

@@ -87,6 +87,15 @@ export const ofRegister = ({ makeRoles }: Roles, cast: Cast): ReadonlyArray<Stan
       sometimes("an operation is answered", isAnswered),
     ],
   }
+  /** An operation may find a value that is only half written. A later read must then find it too. */
+  const witnessed = (name: string, does: string, operation: Operation) =>
+    world(`One node writes, while another ${does}, and then a third reads. Links keep their order.`, {
+      ...common,
+      name,
+      network: "ordered",
+      clients: [call(first, write, 0), call(second, operation, 1), { ...call(last, read, 2), when: following(1) }],
+      urgent: isLocalOrFor(role, roles),
+    })
   const outage = outageOf(cast, roles)
   return [
     world(`A write is answered ${outage.about}.`, {
@@ -108,13 +117,8 @@ export const ofRegister = ({ makeRoles }: Roles, cast: Cast): ReadonlyArray<Stan
       clients: swaps([first]),
       faults: { restarts: { times: crashes, nodes: [first] } },
     }),
-    world("One node writes, while two others read one after the other. Links keep their order.", {
-      ...common,
-      name: "reads",
-      network: "ordered",
-      clients: [call(first, write, 0), call(second, read, 1), { ...call(last, read, 2), when: following(1) }],
-      urgent: isLocalOrFor(role, roles),
-    }),
+    witnessed("reads", "reads", read),
+    witnessed("failed-swap", "tries to swap", { _tag: "CompareAndSwap", expected: null, value: "y" }),
     world("Two nodes try to swap the first value, and each timer of one may fire once. Links keep their order.", {
       ...common,
       name: "timers",

@@ -1,0 +1,70 @@
+/** `synod explore`, within this process. */
+import process from "node:process"
+import { expect, it } from "@effect/vitest"
+import { Effect, FileSystem } from "effect"
+import { TestConsole } from "effect/testing"
+import { run } from "../../src/cli/command.ts"
+import { Extensions } from "../../src/cli/Extensions.ts"
+import { Raft } from "../../src/protocols/mod.ts"
+import type { Protocol } from "../../src/protocols/Protocol.ts"
+import { Trace } from "../../src/trace/mod.ts"
+import { command, platform } from "./inProcess.ts"
+
+/** Runs the command in a program with these protocols. */
+const explore = Effect.fnUntraced(function* (protocols: ReadonlyArray<Protocol>, ...args: ReadonlyArray<string>) {
+  yield* Effect.addFinalizer(() => Effect.sync(() => process.exitCode = undefined))
+  yield* Effect.provideService(run(["explore", ...args]), Extensions, { services: [], subjects: [], protocols })
+  return { code: process.exitCode, out: (yield* TestConsole.logLines).join("\n") }
+}, Effect.provide(platform))
+
+const mine = { ...Raft.raft, name: "mine" }
+
+const careless: Protocol = {
+  ...Raft.raft,
+  name: "careless",
+  engineOf: (options) => Raft.raft.engineOf({ ...options, quorums: { phase1: 2, phase2: 1 } }),
+}
+
+it.effect("without --protocol, a program explores its own protocols, and prints a line of JSON per world", () =>
+  Effect.gen(function* () {
+    const { code, out } = yield* explore([mine], "--world", "timers", "--nodes", "2", "--json")
+    expect(out.split("\n").map((line) => JSON.parse(line))).toMatchObject([
+      {
+        protocol: "mine",
+        world: "timers",
+        verdict: "holds",
+        properties: expect.arrayContaining(["a command is decided"]),
+      },
+      { verdict: "holds", worlds: 1, explored: 1, unfinished: [] },
+    ])
+    expect(code).toBe(0)
+  }))
+
+it.effect("a violation ends the run with its steps, the worlds that are left, and a trace", () =>
+  Effect.gen(function* () {
+    const files = yield* FileSystem.FileSystem
+    const file = `${yield* files.makeTempDirectoryScoped()}/found.json`
+    const { code, out } = yield* explore([careless], "--trace", file)
+    expect(out).toContain("a · Raft: its timer Election fires")
+    expect(out).toContain("Violated in careless, takeover. That leaves 7 worlds unexplored.")
+    expect(out).toContain(`synod trace ${file}`)
+    expect((yield* Trace.decode(yield* files.readFileString(file))).verdict?.title).toContain("durability")
+    expect(code).toBe(1)
+  }).pipe(Effect.provide(platform)))
+
+it.effect("a search that is cut short says so, and has an exit code of its own", () =>
+  Effect.gen(function* () {
+    const { code, out } = yield* explore([], "--protocol", "paxos", "--world", "duel", "--max-states", "50")
+    expect(out).toContain("the search was cut short in: paxos, duel")
+    expect(out).not.toContain("holds")
+    expect(code).toBe(2)
+  }))
+
+it.each([
+  [[], "choose a protocol with --protocol: paxos, multi-paxos"],
+  [["--protocol", "zab"], 'this program has no protocol "zab"'],
+  [["--protocol", "paxos", "--world", "takeover"], 'it has no world "takeover"; choose one of progress, duel'],
+  [["--protocol", "paxos", "--nodes", "12"], "give 1 to 9 nodes"],
+])("explore %j is refused", async (args, problem) => {
+  expect(await command("explore", ...args)).toMatchObject({ code: 1, out: "", err: expect.stringContaining(problem) })
+})
