@@ -10,6 +10,8 @@ import { mutants as ofRaft } from "../protocols/raft/mutants.ts"
 import { mutants as ofViews } from "../protocols/reconfiguration/mutants.ts"
 import { mutants as ofViewstamped } from "../protocols/viewstamped/mutants.ts"
 import { mutants as ofChain } from "../variants/chain/mutants.ts"
+import { mutants as ofCasPaxos } from "../variants/caspaxos/mutants.ts"
+import { mutants as ofFastPaxos } from "../variants/fast-paxos/mutants.ts"
 import type { Bug } from "./Bug.ts"
 import { campaigns } from "./campaigns.ts"
 
@@ -27,4 +29,6 @@ export const catalogue: ReadonlyArray<Bug> = [
   ...ofPrimaryBackup,
   ...ofViews,
   ...ofChain,
+  ...ofFastPaxos,
+  ...ofCasPaxos,
 ]

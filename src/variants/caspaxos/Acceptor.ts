@@ -3,7 +3,8 @@
  *
  * @module
  */
-import { Ballot, reply, Role } from "../../role/mod.ts"
+import { Equal } from "effect"
+import { Ballot, invariant, reply, Role } from "../../role/mod.ts"
 import { Accept, Accepted, Conflict, empty, Prepare, Promise, Proposal } from "./messages.ts"
 
 /** The acceptor. It rejects every ballot below `promised`. */
@@ -33,6 +34,10 @@ export const Acceptor = Role.make("Acceptor", {
         yield* reply(Conflict({ ballot, round: state.promised.round }))
         return state
       }
+      invariant(
+        !Ballot.equals(ballot, state.accepted.ballot) || Equal.equals(proposal, state.accepted),
+        () => `ballot ${Ballot.format(ballot)} proposes two different states`,
+      )
       yield* reply(Accepted({ ballot }))
       return { promised: ballot, accepted: proposal }
     },

@@ -3,9 +3,9 @@
  *
  * @module
  */
-import { Schema } from "effect"
+import { Equal, Schema } from "effect"
 import { Paxos } from "../../protocols/mod.ts"
-import { Ballot, broadcast, reply, Role, send } from "../../role/mod.ts"
+import { Ballot, broadcast, invariant, reply, Role, send } from "../../role/mod.ts"
 import { Accept, Accepted, Ask, Nack, Offer, Prepare, Promise } from "./messages.ts"
 import { fastRound, isFast } from "./rounds.ts"
 
@@ -45,6 +45,11 @@ export const Acceptor = Role.make("Acceptor", {
         yield* reply(Nack({ promised: state.promised }))
         return state
       }
+      const { accepted } = state
+      invariant(
+        accepted === null || !Ballot.equals(accepted.ballot, proposal.ballot) || Equal.equals(accepted, proposal),
+        () => `round ${Ballot.format(proposal.ballot)} proposes two different values`,
+      )
       yield* broadcast("Learner", Accepted({ proposal }))
       return { promised: proposal.ballot, accepted: proposal }
     },
