@@ -15,6 +15,7 @@ const run = (example: string): Effect.Effect<string, Error> =>
 
 /** What the story of each example comes to. */
 const tells: Readonly<Record<string, RegExp>> = {
+  "arbiter.ts": /^(\w+: holds\n){4}a simulated day: 0 violations$/m,
   "changing-a-service.ts":
     /^Tony has 4A\nFrom now on a guest has one seat\nLeslie has 5A\nLeslie cannot have 5B: Leslie has a seat$/m,
   "checking.ts": /not linearizable[^]*✗ fits into none of them/,

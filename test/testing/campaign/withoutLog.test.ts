@@ -1,0 +1,80 @@
+/** The days of protocols for consensus and for registers. */
+import { describe, expect, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { arbiter } from "../../../examples/arbiter.ts"
+import { majority } from "../../../src/model/Quorum.ts"
+import { ConsensusProtocol, Paxos, type Protocol, RegisterProtocol } from "../../../src/protocols/mod.ts"
+import { Role } from "../../../src/role/mod.ts"
+import { Day, ofProtocol, Plan } from "../../../src/testing/campaign/mod.ts"
+import { followsPaxos } from "../../../src/testing/campaign/paxos/followsPaxos.ts"
+import { casPaxos, fastPaxos } from "../../../src/variants/mod.ts"
+import { repeating } from "../../variants/caspaxos/mutants.ts"
+import { smallFastQuorum } from "../../variants/fast-paxos/mutants.ts"
+import { changing, type MakeRoles } from "../../variants/planting.ts"
+
+const dayOf = Effect.fnUntraced(function* (protocol: Protocol, seed: number, durationMs = 2000) {
+  const { verdict } = yield* Day.live(yield* Plan.plan(ofProtocol(protocol), seed, { durationMs }))
+  return { ...verdict, said: verdict.violations.map(({ what }) => what).join("\n") }
+})
+
+const setupsOf = (protocol: Protocol) =>
+  Effect.forEach(Array(30).keys(), (seed) => Effect.map(Plan.plan(ofProtocol(protocol), seed), ({ setup }) => setup))
+
+describe("The days of a protocol without a log", () => {
+  it.effect("have only the sizes, quorums and faults that it claims", () =>
+    Effect.gen(function* () {
+      for (const setup of yield* setupsOf({ ...arbiter, sizes: { least: 4, most: 4 } })) {
+        expect(setup).toMatchObject({
+          mix: { nodes: 4, quorums: majority(4) },
+          limits: { canLose: 3, canLoseDisks: false, needed: ["a"] },
+        })
+      }
+      const losing = yield* setupsOf({ ...casPaxos, disksThatMayBeLost: () => 1 })
+      expect(losing.some(({ limits }) => limits.canLoseDisks)).toBe(true)
+    }))
+
+  it.effect("blame a leader without fail-over only if the protocol claims one", () =>
+    Effect.gen(function* () {
+      expect((yield* dayOf(arbiter, 1)).said).toBe("")
+      expect((yield* dayOf({ ...arbiter, failOver: true }, 1)).said).toContain("no new operation completed")
+    }))
+
+  it.effect("find a fast quorum that is too small, by what clients learn", () =>
+    Effect.gen(function* () {
+      expect((yield* dayOf(fastPaxos, 8)).said).toBe("")
+      const wrong = ConsensusProtocol.make({ ...fastPaxos, makeRoles: smallFastQuorum })
+      expect((yield* dayOf(wrong, 8)).said).toContain("agreement")
+    }))
+
+  it.effect("find an operation that a retry applies twice", () =>
+    Effect.gen(function* () {
+      const { judged, said } = yield* dayOf(casPaxos, 2)
+      expect(said).toBe("")
+      expect(judged?.["linearizability of calls during faults"]).toBeGreaterThan(0)
+      const wrong = RegisterProtocol.make({ ...casPaxos, makeRoles: repeating })
+      expect((yield* dayOf(wrong, 2)).said).toContain("not linearizable")
+    }))
+
+  it.effect("do not count as judged if hardly any call completed during the faults", () =>
+    Effect.map(dayOf(casPaxos, 0, 100), ({ judged, said }) => {
+      expect([said, judged?.["linearizability of calls during faults"]]).toEqual(["", 0])
+    }))
+})
+
+describe("The checks of Paxos apply", () => {
+  const follows = (makeRoles: MakeRoles) => followsPaxos({ ...Paxos.paxos, name: "mine", makeRoles }, 3, majority(3))
+
+  it("to its roles under any name", () => expect(follows(Paxos.paxos.makeRoles)).toBe(true))
+
+  it("not to Fast Paxos, which sends the same messages and more", () =>
+    expect(follows(fastPaxos.makeRoles)).toBe(false))
+
+  it("not to an acceptor with other handlers", () => {
+    const deaf = changing(Paxos.paxos.makeRoles, "Acceptor", (role) => ({ ...role, handle: Role.ignore }))
+    expect(follows(deaf)).toBe(false)
+  })
+
+  it("not to roles that count other quorums than those of the day", () => {
+    expect(follows((options) => Paxos.paxos.makeRoles({ ...options, quorums: { phase1: 3, phase2: 1 } }))).toBe(false)
+  })
+})
