@@ -8,10 +8,18 @@ import { markdownTable } from "markdown-table"
 import { counted } from "../internal/counted.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { majority } from "../model/Quorum.ts"
-import { Change, type Health, lacksQuorum, missingMajority, quorumOf, type Roster } from "../model/Reconfiguration.ts"
+import {
+  Change,
+  ChangeRefused,
+  type Health,
+  lacksQuorum,
+  missingMajority,
+  quorumOf,
+  type Roster,
+} from "../model/Reconfiguration.ts"
 import * as View from "../model/View.ts"
 import * as Members from "../replicated/client/Members.ts"
-import { lazy } from "../internal/lazy.ts"
+import { logs } from "./command/modules.ts"
 import { print } from "./output.ts"
 
 /** The members that seem to be away may be well, and serve without the node that says so. */
@@ -105,16 +113,18 @@ export const change = (asked: Change) =>
     ),
   )
 
-const Logs = lazy<typeof import("./logs.ts")>(() => import("./logs.ts" satisfies string))
+/** Adds what this program knows about a protocol that the cluster does not know. */
+const explain = Effect.fnUntraced(function* (protocol: string, refusal: ChangeRefused) {
+  const { logNamed } = yield* logs
+  yield* Effect.catchTag(logNamed(protocol), "UnknownProtocol", () => refusal)
+  const cure = `For ${protocol}, first restart each node with this program and the setting variants = "all"`
+  return yield* new ChangeRefused({ problem: `${refusal.problem}. ${cure}` })
+})
 
-/** Changes the protocol. The cluster decides which names there are, but this program may know why it refuses one. */
+/** Changes the protocol. The cluster decides which names there are. */
 export const changeProtocol = (protocol: string) =>
-  Effect.tapErrorTag(
+  Effect.catchTag(
     change({ _tag: "Protocol", protocol }),
     "ChangeRefused",
-    ({ problem }) =>
-      problem.startsWith("there is no protocol")
-        ? Effect.catchTag(Effect.flatMap(Logs, ({ logNamed }) => logNamed(protocol)), "UnknownProtocol", () =>
-          Effect.void)
-        : Effect.void,
+    (refusal) => refusal.problem.startsWith("there is no protocol") ? explain(protocol, refusal) : refusal,
   )

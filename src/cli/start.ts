@@ -229,7 +229,10 @@ export const start = Effect.fnUntraced(function* ({ directory, port, ...options 
   const servers = Option.contains(options.viewService, "local") ? membersOf(3, port + viewPorts, "x") : []
   const local = servers.map(({ clientPort, host }) => `${host}:${clientPort}`).join()
   const viewService = local || Option.getOrUndefined(options.viewService)
-  const env = viewService === undefined ? {} : { [variableOf("viewService")]: viewService }
+  const env = {
+    [variableOf("variants")]: "all",
+    ...viewService !== undefined && { [variableOf("viewService")]: viewService },
+  }
   const ofViews = { [variableOf("serves")]: "views", [variableOf("cluster")]: "views" }
   const runs = yield* Effect.forEach([
     { directory, members, protocol, env },

@@ -25,7 +25,7 @@ import { run } from "./running.ts"
 import * as Services from "./services.ts"
 import { cautionsOf } from "./settings/cautions.ts"
 import { checkEnvironment } from "./settings/environment.ts"
-import { gather, parse, selfOf } from "./settings/load.ts"
+import { gather, InvalidSetting, parse, selfOf } from "./settings/load.ts"
 import type { Member } from "./settings/Member.ts"
 import type { Settings as Checked } from "./settings/settings.ts"
 
@@ -114,6 +114,10 @@ const make = Effect.fnUntraced(function* (options: Options) {
   if (problem !== undefined) return yield* Effect.fail(new Error(problem))
   const { onFailure = exit, protocols: ownProtocols = [], spans = false } = options
   const given = yield* parse(options.settings)
+  if (given.variants === "all") {
+    const problem = 'only the command serve loads variants: pass those that you need in the option "protocols"'
+    return yield* new InvalidSetting({ setting: "variants", problem })
+  }
   const protocols = yield* Protocols.including(ownProtocols)
   const settings = { ...given, protocol: Protocols.chosen(protocols, given) }
   const own = settings.serves === "views" ? { services: [ViewService] } : options

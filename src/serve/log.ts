@@ -67,7 +67,9 @@ const runnable = (
 ): Effect.Effect<LogProtocol, InvalidSetting> => {
   const protocol = protocols.find(({ name }) => name === wanted)
   if (protocol !== undefined) return misfit(settings, protocols, protocol) ?? Effect.succeed(protocol)
-  const problem = `there is no protocol "${wanted}": use ${protocols.map(({ name }) => name).join(", ")}`
+  const problem = `there is no protocol "${wanted}": use ${
+    protocols.map(({ name }) => name).join(", ")
+  }, or the program and the "variants" of the other nodes`
   return new InvalidSetting({ setting: "protocol", problem })
 }
 

@@ -5,8 +5,7 @@
  */
 import { Effect, Layer, Schema } from "effect"
 import type { Network } from "../network/Network.ts"
-import { NewView } from "../protocols/primary-backup/messages.ts"
-import { GroupPing } from "../protocols/primary-backup/Subscriber.ts"
+import { GroupPing, NewView } from "../protocols/primary-backup/messages.ts"
 import { relay } from "../protocols/primary-backup/viewSourceLayer.ts"
 import { ReplicatedClient } from "../replicated/mod.ts"
 import { violated } from "../role/invariant.ts"

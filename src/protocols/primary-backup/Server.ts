@@ -3,9 +3,7 @@
  *
  * @module
  */
-import * as Address from "../../model/Address.ts"
 import * as Log from "../../model/Log.ts"
-import { NodeId } from "../../model/NodeId.ts"
 import { Slot } from "../../model/Slot.ts"
 import { broadcast, randomInt, send, setTimer } from "../../role/Command.ts"
 import * as Role from "../../role/Role.ts"
@@ -23,7 +21,7 @@ import { confirmed, serveReads } from "../log/reading.ts"
 import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
 import { Follower, nothing } from "../log/state.ts"
 import { confirm, fromPrimary } from "./backup.ts"
-import { NewView, Ping, StartView, WrongView } from "./messages.ts"
+import { NewView, Ping, StartView, viewService, WrongView } from "./messages.ts"
 import { acknowledgeEarly, withinView } from "./primary.ts"
 import { type Action, type Own, rulesOf } from "./rules.ts"
 import { fields, idOf, type ServerState } from "./state.ts"
@@ -37,9 +35,6 @@ export interface ServerOptions extends ReplicaOptions {
   /** Whether the primary answers before its backups have a command. */
   readonly ackEarly: boolean
 }
-
-/** The address at which a server reaches the view service. */
-export const viewService: Address.Address = Address.make(NodeId.make("view-service"), "ViewService")
 
 /** The kinds of messages that a server receives. */
 export const received = [...Shared.received, ...Ordered.received, Ping, NewView, StartView, WrongView] as const

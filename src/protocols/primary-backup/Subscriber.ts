@@ -13,9 +13,9 @@ import { ignore, type Role, type Stimulus } from "../../role/Role.ts"
 import type { AnyProgram, Situation } from "../../role/Step.ts"
 import type { Common } from "../log/Action.ts"
 import { answers } from "../log/handlers.ts"
-import { Ping } from "./messages.ts"
+import { GroupPing, type Ping, viewService } from "./messages.ts"
 import type { Own } from "./rules.ts"
-import { makeServer, received, type ServerOptions, viewService } from "./Server.ts"
+import { makeServer, received, type ServerOptions } from "./Server.ts"
 import { fields as serverFields, type ServerState } from "./state.ts"
 import type { Policy } from "./succession.ts"
 
@@ -25,19 +25,6 @@ interface Group {
   readonly groupNumber: number
 }
 const Group: Message.Message<Group> = Message.make("Group", { groupNumber: Schema.Natural })
-
-/** A ping for the view service. `NewView` answers it. */
-export interface GroupPing extends Policy {
-  readonly _tag: "GroupPing"
-  readonly groupNumber: number
-  readonly ping: Ping
-}
-export const GroupPing: Message.Message<GroupPing> = Message.make("GroupPing", {
-  groupNumber: Schema.Natural,
-  ping: Ping.schema,
-  backups: Schema.Natural,
-  missedPings: Schema.Natural,
-})
 
 /** The state of a subscriber. */
 export interface SubscriberState extends ServerState {

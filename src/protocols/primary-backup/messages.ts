@@ -5,9 +5,14 @@
  * @module
  */
 import { Schema } from "effect"
+import * as Address from "../../model/Address.ts"
+import { NodeId } from "../../model/NodeId.ts"
 import { Slot } from "../../model/Slot.ts"
 import * as Message from "../../role/Message.ts"
 import { ServerId, View, Viewstamp } from "./View.ts"
+
+/** The address at which a server reaches the view service. */
+export const viewService: Address.Address = Address.make(NodeId.make("view-service"), "ViewService")
 
 /** A server is alive. */
 export interface Ping {
@@ -24,6 +29,21 @@ export const Ping: Message.Message<Ping> = Message.make("Ping", {
   view: Schema.Natural,
   viewstamp: Viewstamp,
   serves: Schema.Boolean,
+})
+
+/** A ping for the view service, with the number of the group and its `Policy`. `NewView` answers it. */
+export interface GroupPing {
+  readonly _tag: "GroupPing"
+  readonly groupNumber: number
+  readonly ping: Ping
+  readonly backups: number
+  readonly missedPings: number
+}
+export const GroupPing: Message.Message<GroupPing> = Message.make("GroupPing", {
+  groupNumber: Schema.Natural,
+  ping: Ping.schema,
+  backups: Schema.Natural,
+  missedPings: Schema.Natural,
 })
 
 /** This view is decided. It answers a ping from an earlier view. */

@@ -49,7 +49,8 @@ export const make: (protocols: Cluster["protocols"], node: NodeId) => Effect.Eff
     const durable = Durable.make(role, initial)
     const engineOf = (protocol: string) => {
       const engine = protocols.find(({ name }) => name === protocol)?.engineOf(options)
-      const problem = `the cluster runs "${protocol}", which this program does not know; run the program that wrote it`
+      const problem =
+        `the cluster runs "${protocol}", which this program does not know; run the program that wrote it, with the same "variants"`
       return engine === undefined
         ? Effect.fail(new StorageError({ operation: "load", problem }))
         : Effect.succeed(engine)

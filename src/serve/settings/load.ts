@@ -123,6 +123,7 @@ export const parse: (values: Given) => Effect.Effect<Settings, InvalidSetting> =
       directory: read("directory"),
       disk: read("disk"),
       protocol: read("protocol"),
+      variants: read("variants"),
       viewService: read("viewService"),
       serves: read("serves"),
       listen: read("listen"),

@@ -30,6 +30,7 @@ export interface Settings {
   readonly directory: string
   readonly disk: "new" | "existing" | "replaced"
   readonly protocol: string
+  readonly variants: "needed" | "all"
   readonly viewService: ReadonlyArray<string>
   readonly serves: "services" | "views"
   readonly listen: string
@@ -128,6 +129,13 @@ export const settings: { readonly [Name in keyof Settings]: Setting<Settings[Nam
     "The protocol with which a new cluster starts, such as raft or one of your own. The same on every node. Change it later with synod protocol",
     "NAME",
     Config.NonEmptyString("protocol"),
+  ),
+  variants: otherwise(
+    "needed",
+    "needed",
+    "needed; or all, to load the ready-made variants such as chain although protocol names none, so that the cluster can change to them. Keep it once it has",
+    "KIND",
+    Config.Literals(["needed", "all"], "variants"),
   ),
   viewService: otherwise(
     [],
