@@ -4,13 +4,14 @@ import { Effect, Layer, Logger, References, Stream } from "effect"
 import { PrimaryBackup } from "@synod/synod/protocols"
 import { Logs } from "../../src/cli/logs.ts"
 import { majority } from "../../src/model/Quorum.ts"
+import type { Change } from "../../src/model/Reconfiguration.ts"
 import { settle } from "../../src/protocols/log/settings.ts"
 import { Members } from "../../src/replicated/mod.ts"
 import { isUnchecked } from "../../src/role/isUnchecked.ts"
 import { including } from "../../src/serve/protocols.ts"
 import type { Program } from "../../src/testing/cluster/Process.ts"
 import { addressOf, clientPortOf, membersOf } from "../../src/testing/cluster/Site.ts"
-import { founder, id, ids, machines, simulate } from "./simulated.ts"
+import { founder, id, ids, joiner, machines, simulate } from "./simulated.ts"
 
 const protocols = [PrimaryBackup.primaryBackup]
 
@@ -55,6 +56,20 @@ it.effect("a cluster changes to primary-backup, shrinks, and changes back, with 
       yield* Effect.provide(Stream.runDrain(Members.progress(change)), client("bc"))
     }
     expect(yield* Effect.forEach(["0", "1", "2"], (key) => has("c", key))).toEqual([true, true, true])
+  })))
+
+it.effect("the only founder is replaced, and comes back on an empty disk", () =>
+  simulate(Effect.gen(function* () {
+    const joining = (node: string, at: string) => ({ ...joiner(node, clientPortOf(at)), protocols })
+    const programs = { ...group("a"), b: joining("b", "a") }
+    const { client, has, put, restart, site } = yield* machines(programs)
+    const change = (change: Change, at: string) => Effect.provide(Stream.runDrain(Members.progress(change)), client(at))
+    yield* put("a", "first")
+    yield* change({ _tag: "Replace", old: id("a"), node: id("b"), address: addressOf("b") }, "ab")
+    Object.assign(programs, { a: joining("a", "b") })
+    yield* Effect.andThen(site.loseDisk(id("a")), restart("a"))
+    yield* change({ _tag: "Add", node: id("a"), address: addressOf("a") }, "b")
+    expect(yield* has("a", "first")).toBe(true)
   })))
 
 it.effect("with a view service, two nodes survive the loss of one with its disk, and take it back", () =>

@@ -21,3 +21,7 @@ export const claimsOf = (protocol: Protocol): LogClaims & Protocol => ({ ...usua
 /** Whether the protocol serves with any majority, around this size. Then an even member adds nothing. */
 export const goesByMajority = ({ failOver, nodesThatMayFail }: LogClaims, members: number): boolean =>
   failOver && [members, members + 1].every((size) => nodesThatMayFail(size) === usual.nodesThatMayFail(size))
+
+/** Whether the protocol claims that no member recovers from a lost disk. Of a single member, every protocol does. */
+export const takesNoneBack = ({ disksThatMayBeLost }: Partial<LogClaims>, members: number): boolean =>
+  disksThatMayBeLost?.(Math.max(members, 2)) === 0

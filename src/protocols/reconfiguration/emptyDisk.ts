@@ -11,6 +11,7 @@ import { become, emit, reply, setTimer } from "../../role/Command.ts"
 import type { Situation } from "../../role/Step.ts"
 import { votesAtOnce } from "../log/emptyDisk.ts"
 import { VoteLost, VoteRegained } from "../log/events.ts"
+import { takesNoneBack } from "./claims.ts"
 import { announce, sendTo } from "./gossip.ts"
 import { Greeting, Sidelined } from "./messages.ts"
 import type { Setup } from "./Setup.ts"
@@ -19,7 +20,7 @@ import { type Action, Standby, type State } from "./state.ts"
 /** Whether the protocol of the view gives a member its vote back after a lost disk. */
 const recovers = (state: State, { self }: Situation, setup: Setup): boolean => {
   const { members, options, protocol } = setup.stageOf(state)
-  if (members.length > 1 && protocol.disksThatMayBeLost?.(members.length) === 0) return false
+  if (takesNoneBack(protocol, members.length)) return false
   return !votesAtOnce(protocol.engineOf({ ...options, founds: false, rejoin: true }), members, self.node)
 }
 

@@ -14,7 +14,7 @@ import type { NodeId } from "../../model/NodeId.ts"
 import type { Change, Health } from "../../model/Reconfiguration.ts"
 import * as View from "../../model/View.ts"
 import { problemWithSize } from "../Claims.ts"
-import { goesByMajority, type Known } from "./claims.ts"
+import { goesByMajority, type Known, takesNoneBack } from "./claims.ts"
 import { meantBy } from "./misspelling.ts"
 import { healthOf, protocolOf, type Survey, whereMembersRun } from "./survey.ts"
 
@@ -241,7 +241,7 @@ const reinstate = (survey: Survey, node: NodeId): Plan | undefined => {
   const { members, protocol } = survey.view
   const [member, report] = [View.find(members, node), survey.reports.get(node)]
   if (member === undefined || report === undefined || report.disk === member.disk) return undefined
-  const isSidelined = members.length > 1 && protocolOf(survey, protocol).disksThatMayBeLost(members.length) === 0
+  const isSidelined = takesNoneBack(protocolOf(survey, protocol), members.length)
   return isSidelined ? seal(survey, {}, `giving ${node} a vote on its new disk`) : undefined
 }
 

@@ -2,6 +2,7 @@ import { describe, expect, it } from "@effect/vitest"
 import { Effect, Random } from "effect"
 import { draw } from "../../../src/testing/chaos/draw.ts"
 import { isNeverLive, refusal } from "../../../src/testing/chaos/NotLive.ts"
+import { classOf } from "../../../src/testing/faults/Fault.ts"
 import type { Fault } from "../../../src/testing/faults/mod.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
 
@@ -28,6 +29,15 @@ describe("The faults of a live cluster", () => {
         ...["OmitReceives", "OmitSends", "Partition", "Pause", "ReadOnlyDisk"] as const,
       ]
       expect([...tags].sort()).toEqual(wanted)
+    }))
+
+  it.effect("are only those that the protocol claims to bear", () =>
+    Effect.gen(function* () {
+      const claims = { bears: ["crash"], disksThatMayBeLost: () => 0 } as const
+      const { faulty, strikes } = yield* Random.withSeed(draw([a, b, c], 600_000, 0, claims), 1)
+      expect(faulty).toEqual([])
+      expect(new Set(strikes.map(({ fault }) => classOf(fault._tag)))).toEqual(new Set(["crash"]))
+      expect(strikes.filter(({ fault }) => fault._tag === "Crash" && fault.disk === "lost")).toEqual([])
     }))
 
   it.effect("stop for ten seconds after each minute, and go on at another pace", () =>
