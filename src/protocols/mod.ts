@@ -24,6 +24,7 @@ export * as Detectors from "./failure-detector/mod.ts"
 
 // A protocol as a value, which every tool takes
 export type { Claims, LogClaims, Sizes } from "./Claims.ts"
+export type { FaultClass } from "../model/FaultClass.ts"
 export type { Protocol } from "./Protocol.ts"
 export * as ConsensusProtocol from "./consensus/ConsensusProtocol.ts"
 export * as LogProtocol from "./log/LogProtocol.ts"
@@ -33,3 +34,4 @@ export * as RegisterProtocol from "./register/RegisterProtocol.ts"
 export * as LogParts from "./log/mod.ts"
 export * as OrderedLog from "./log/ordered/mod.ts"
 export * as CommitParts from "./commit/mod.ts"
+export type { RuleChange } from "./changeRules.ts"

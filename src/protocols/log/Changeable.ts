@@ -7,7 +7,7 @@ import type * as Message from "../../role/Message.ts"
 import { override, type Overrides } from "../../role/override.ts"
 import type { Role } from "../../role/Role.ts"
 import type { Program } from "../../role/Step.ts"
-import { type Change, changeRules } from "../changeRules.ts"
+import { changeRules, type RuleChange } from "../changeRules.ts"
 import type { LogClaims } from "../Claims.ts"
 import type { Answer, Event, Rules as LogRules } from "./Action.ts"
 import * as LogProtocol from "./LogProtocol.ts"
@@ -26,7 +26,7 @@ export type Handling<State, Sends, Timer = never> = Program<
 export interface Changes<State, Receives extends Message.Any, Rules>
   extends Pick<LogProtocol.LogProtocol, "name" | "leastToElect">, Partial<LogClaims> {
   /** Takes the rules of the original, and returns those that differ. */
-  readonly rules?: Change<Rules>
+  readonly rules?: RuleChange<Rules>
   /** Handlers that replace those of the original in every mode, also while a replica has no vote. */
   readonly on?: Overrides<State, Receives, Handling<State, Receives>, Rules>
 }

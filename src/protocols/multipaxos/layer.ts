@@ -3,8 +3,11 @@
  *
  * @module
  */
+import type { Changeable } from "../log/Changeable.ts"
 import type { LogProtocol } from "../log/LogProtocol.ts"
+import type { Internal, Rules } from "./Action.ts"
 import { typed } from "./Replica.ts"
+import type { ReplicaState } from "./state.ts"
 
 export type { Options, Refused } from "../log/layer.ts"
 
@@ -12,7 +15,7 @@ export type { Options, Refused } from "../log/layer.ts"
 export const multiPaxos: LogProtocol = typed
 
 /** A protocol that differs from Multi-Paxos in some rules or handlers. */
-export const variant: typeof typed.variant = typed.variant
+export const variant: Changeable<ReplicaState, Internal, Rules>["variant"] = typed.variant
 
 /** Checks the options and starts nothing. Call it before you create something that only a running node needs. */
 export const check: LogProtocol["check"] = multiPaxos.check

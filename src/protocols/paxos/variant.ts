@@ -6,7 +6,7 @@
 import type * as Message from "../../role/Message.ts"
 import { override, type Overrides } from "../../role/override.ts"
 import type { Program } from "../../role/Step.ts"
-import { type Change, changeRules } from "../changeRules.ts"
+import { changeRules, type RuleChange } from "../changeRules.ts"
 import type { Claims } from "../Claims.ts"
 import * as ConsensusProtocol from "../consensus/ConsensusProtocol.ts"
 import { type AcceptorState, makeAcceptor } from "./Acceptor.ts"
@@ -28,7 +28,7 @@ export type Handlers<State, Receives extends Message.Any, Sends, Timer = never, 
 export interface Changes extends Partial<Claims> {
   readonly name: string
   /** Takes the rules of Paxos, and returns those that differ. */
-  readonly rules?: Change<Rules>
+  readonly rules?: RuleChange<Rules>
   /** The handlers that differ, by role. */
   readonly on?: {
     readonly Acceptor?: Handlers<AcceptorState, Prepare | Accept | Ask, Promise | Nack | Accepted>

@@ -36,7 +36,7 @@ export type Action<State = ViewstampedState> = LogAction<State, Internal>
 /** The settings of a replica, and the rules of Viewstamped Replication. A variant may change each. */
 export interface Rules extends Ordered.Rules<ViewstampedState, Own> {
   /** The primary of a view. All members must name the same. */
-  readonly primaryOf: typeof primaryOf
+  readonly primaryOf: (view: number, members: ReadonlyArray<NodeId>) => NodeId | undefined
 }
 
 type InChange = ViewstampedState & { readonly mode: Changing }

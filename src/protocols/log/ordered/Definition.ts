@@ -7,7 +7,7 @@ import type { Sets } from "../../../model/Quorum.ts"
 import type * as Message from "../../../role/Message.ts"
 import type { Fields, StateOf } from "../../../role/Role.ts"
 import type { Situation } from "../../../role/Step.ts"
-import type { Change } from "../../changeRules.ts"
+import type { RuleChange } from "../../changeRules.ts"
 import type { LogClaims } from "../../Claims.ts"
 import type { Action, Common } from "../Action.ts"
 import type { Handling } from "../Changeable.ts"
@@ -46,7 +46,7 @@ export interface Table<In, Receives extends Message.Any, Timer extends string, R
 export interface Behaviour<S extends Replaceable, Own extends Message.Any, Timer extends string, R>
   extends Table<S, Internal<Own>, Timer, R, Handling<S, Internal<Own>, Timer>> {
   /** Takes the usual rules, and returns those in which the paper differs. */
-  readonly rules?: Change<R>
+  readonly rules?: RuleChange<R>
   /** Stands for election, after a pre-vote or a hand-over. The winner calls `lead`. */
   readonly stand: (state: S, situation: Situation, rules: R) => Action<S, Internal<Own>>
   /** Runs after every start at which the replica has a vote. */

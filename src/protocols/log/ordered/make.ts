@@ -57,8 +57,8 @@ export function make<
     Rules<State<Round, F, Message.Of<Modes>>, Message.Of<Messages>> & OwnRules
   >
 >
+/** Only the caller knows the types that its handlers were checked against. */
 export function make(checked: object): object {
-  // Only the caller knows the types that its handlers were checked against.
   const definition = checked as Erased
   const { ownRules, round = "round", rules: change, stand, ...rest } = definition
   const declared = Struct.omit(rest, ["on", "onTimer", "onDrained", "onStart", "modes"])
