@@ -8,7 +8,7 @@ import { counted } from "../internal/counted.ts"
 import { write } from "../internal/files.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import type { Protocol } from "../protocols/Protocol.ts"
-import { draw, Explore, Report } from "../testing/explore/mod.ts"
+import { type Counterexample, draw, Explore, Report } from "../testing/explore/mod.ts"
 import * as Stepper from "../testing/stepper/Stepper.ts"
 import type { StandardWorld } from "../testing/worlds/standard/Cast.ts"
 import { NotExplorable, standardWorlds } from "../testing/worlds/standard/standardWorlds.ts"
@@ -76,52 +76,65 @@ export const select = Effect.fnUntraced(function* (selection: Selection) {
   return selected
 })
 
+/** As in a report, or `"too small"`: nothing unsafe happened in a world, but neither did what it was made for. */
+export type Verdict = Report.Report["verdict"] | "too small"
+
 const check = Effect.fnUntraced(function* ({ protocol, world }: Selected, maxStates: number) {
   const report = yield* Explore.check({ ...world, name: `${protocol}, ${world.name}` }, { maxStates })
+  const isTooSmall = report.verdict === "violated" && report.counterexamples.length === 0 && world.untilReached !== true
+  const verdict: Verdict = isTooSmall ? "too small" : report.verdict
+  const [usual, ...figures] = Report.format(report).split("\n")
+  const goals = report.unreached.map((goal) => `"${goal}"`).join(" or ")
+  const title = isTooSmall ? `${report.model}: too small to reach ${goals}, so it proves little` : usual
   const properties = world.properties.map(({ name }) => name)
-  const [verdict, ...figures] = Report.format(report).split("\n")
   yield* print(
-    { protocol, world: world.name, about: world.about, properties, ...report },
-    ({ whole }) => whole([verdict, `  ${world.about}`, ...figures, ""].join("\n")),
+    { protocol, world: world.name, about: world.about, properties, ...report, verdict },
+    ({ whole }) => whole([title, `  ${world.about}`, ...figures, ""].join("\n")),
   )
-  return report
+  return { ...report, verdict }
 })
 
-/** What to do about a violation. Writes its trace, if a file is given. */
-const adviceOn = Effect.fnUntraced(function* ({ counterexamples: [first] }: Report.Report, file: Options["trace"]) {
-  if (first === undefined) {
-    return "Nothing unsafe happened, but the protocol cannot do what it claims. Check the claims failOver, " +
-      "firstLeader, nodesThatMayFail and reads."
+/** What to do about a violation. Writes its trace, if it has one and a file is given. */
+const adviceOn = Effect.fnUntraced(function* (counterexample: Counterexample | undefined, file: Options["trace"]) {
+  if (counterexample === undefined) {
+    return "The protocol cannot do what it claims. If nobody replaces its leader, claim failOver: false. Otherwise " +
+      "check firstLeader and nodesThatMayFail."
   }
   if (Option.isNone(file)) return "To see the steps as a picture, add --trace FILE, and then run: synod trace FILE"
-  yield* write(file.value, Trace.encode(draw(first)))
+  yield* write(file.value, Trace.encode(draw(counterexample)))
   return `To see the steps as a picture, run: synod trace ${file.value}`
 })
+
+const cures = {
+  "not exhausted": "Raise --max-states, or lower --nodes, --commands or --crashes.",
+  "too small": "Simulate the protocol, or write a world of your own.",
+}
 
 /** Explores one world after the other, up to the first violation. Returns the verdict on all of them. */
 export const explore = Effect.fnUntraced(function* (options: Options) {
   const selected = yield* select(options)
-  const unfinished: Array<string> = []
-  const end = (verdict: Report.Report["verdict"], explored: number, words: string) =>
-    Effect.as(print({ verdict, worlds: selected.length, explored, unfinished }, words), verdict)
+  const unproven: Array<{ readonly model: string; readonly verdict: keyof typeof cures }> = []
+  const end = (verdict: Verdict, explored: number, ...lines: ReadonlyArray<string>) =>
+    Effect.as(print({ verdict, worlds: selected.length, explored, unproven }, lines.join("\n")), verdict)
   for (const [i, one] of selected.entries()) {
-    const report = yield* check(one, options.maxStates)
-    if (report.verdict === "not exhausted") unfinished.push(report.model)
-    if (report.verdict !== "violated") continue
-    const left = selected.length - i - 1
-    const rest = left === 0 ? "" : ` That leaves ${counted(left, "world")} unexplored.`
-    const advice = yield* adviceOn(report, options.trace)
-    return yield* end("violated", i + 1, `Violated in ${report.model}.${rest}\n${advice}`)
+    const { counterexamples, model, verdict } = yield* check(one, options.maxStates)
+    if (verdict === "violated") {
+      const left = selected.length - i - 1
+      const rest = left === 0 ? "" : ` That leaves ${counted(left, "world")} unexplored.`
+      const advice = yield* adviceOn(counterexamples[0], options.trace)
+      return yield* end(verdict, i + 1, `Violated in ${model}.${rest}`, advice)
+    }
+    if (verdict !== "holds") unproven.push({ model, verdict })
   }
-  if (unfinished.length === 0) {
-    return yield* end("holds", selected.length, `Every property holds in ${counted(selected.length, "world")}.`)
-  }
-  return yield* end(
-    "not exhausted",
-    selected.length,
-    `No violation was found, but the search was cut short in: ${unfinished.join("; ")}.\n` +
-      "Raise --max-states, or lower --nodes, --commands or --crashes.",
-  )
+  const [first] = unproven
+  return yield* first === undefined
+    ? end("holds", selected.length, `Every property holds in ${counted(selected.length, "world")}.`)
+    : end(
+      first.verdict,
+      selected.length,
+      "No violation was found, but these worlds are not proven:",
+      ...unproven.map(({ model, verdict }) => `  ${model}: ${verdict}. ${cures[verdict]}`),
+    )
 })
 
 /** Serves the page on which a reader steps through the worlds, until it is interrupted. */

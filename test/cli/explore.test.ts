@@ -3,6 +3,7 @@ import process from "node:process"
 import { expect, it } from "@effect/vitest"
 import { Effect, FileSystem } from "effect"
 import { TestConsole } from "effect/testing"
+import { sequencer } from "../../examples/fixed-sequencer.ts"
 import { run } from "../../src/cli/command.ts"
 import { Extensions } from "../../src/cli/Extensions.ts"
 import { Raft } from "../../src/protocols/mod.ts"
@@ -35,7 +36,7 @@ it.effect("without --protocol, a program explores its own protocols, and prints 
         verdict: "holds",
         properties: expect.arrayContaining(["a command is decided"]),
       },
-      { verdict: "holds", worlds: 1, explored: 1, unfinished: [] },
+      { verdict: "holds", worlds: 1, explored: 1, unproven: [] },
     ])
     expect(code).toBe(0)
   }))
@@ -55,9 +56,19 @@ it.effect("a violation ends the run with its steps, the worlds that are left, an
 it.effect("a search that is cut short says so, and has an exit code of its own", () =>
   Effect.gen(function* () {
     const { code, out } = yield* explore([], "--protocol", "paxos", "--world", "duel", "--max-states", "50")
-    expect(out).toContain("the search was cut short in: paxos, duel")
+    expect(out).toContain("paxos, duel: not exhausted. Raise --max-states")
     expect(out).not.toContain("holds")
     expect(code).toBe(2)
+  }))
+
+it.effect("a world in which nothing happens proves nothing, but a claim that is not kept is a violation", () =>
+  Effect.gen(function* () {
+    const boastful = { ...sequencer, failOver: true }
+    expect(yield* explore([boastful], "--world", "takeover", "--commands", "1")).toMatchObject({
+      code: 2,
+      out: expect.stringContaining('too small to reach "a second node leads"'),
+    })
+    expect(yield* explore([boastful])).toMatchObject({ code: 1, out: expect.stringContaining("claim failOver: false") })
   }))
 
 it.each([

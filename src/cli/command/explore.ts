@@ -10,7 +10,7 @@ import { boolean, count, countOr, text } from "./flags.ts"
 import { json, withJson } from "./json.ts"
 import * as Modules from "./modules.ts"
 
-const exitCodes = { holds: 0, violated: 1, "not exhausted": 2 } as const
+const exitCodes = { holds: 0, violated: 1, "not exhausted": 2, "too small": 2 } as const
 
 export const exploreCommand = Command.make(
   "explore",
@@ -54,6 +54,6 @@ export const exploreCommand = Command.make(
 ).pipe(
   withJson,
   Command.withDescription(
-    "Checks every behaviour of a protocol in small worlds. Exits with 1 on a violation, and with 2 if it gave up a world",
+    "Checks every behaviour of a protocol in small worlds. Exits with 1 on a violation, and with 2 if a world is not proven",
   ),
 )

@@ -4,8 +4,9 @@ import { Effect, Schema } from "effect"
 import { sequencer } from "../../../examples/fixed-sequencer.ts"
 import { Log } from "../../../src/model/mod.ts"
 import { type LogProtocol, Paxos, Raft, RegisterProtocol } from "../../../src/protocols/mod.ts"
+import { primaryBackup } from "../../../src/protocols/primary-backup/mod.ts"
 import type { Protocol } from "../../../src/protocols/Protocol.ts"
-import { broadcastToPeers, Message, reply, Role } from "../../../src/role/mod.ts"
+import { broadcastToPeers, Message, reply, Role, violated } from "../../../src/role/mod.ts"
 import { Explore } from "../../../src/testing/explore/mod.ts"
 import { type Size, standardWorlds } from "../../../src/testing/worlds/mod.ts"
 import { casPaxos, fastPaxos } from "../../../src/variants/mod.ts"
@@ -52,6 +53,14 @@ it.effect("a claim that the protocol cannot keep leaves a goal unreached", () =>
       .toMatchObject({ verdict: "violated", unreached: ["a command is decided without the leader a"] })
     expect(yield* explore({ ...casPaxos, nodesThatMayFail: () => 2 }, "progress"))
       .toMatchObject({ verdict: "violated", unreached: { length: 3 } })
+  }))
+
+it.effect("a log with an election of its own gets to change its leader", () =>
+  Effect.gen(function* () {
+    const world = (yield* standardWorlds(primaryBackup)).find(({ name }) => name === "takeover") ?? violated("no world")
+    const properties = world.properties.filter(({ name }) => name === "a second node leads")
+    expect(properties).toHaveLength(1)
+    expect(yield* Explore.check({ ...world, properties, untilReached: true })).toMatchObject({ verdict: "holds" })
   }))
 
 /** Raft with another replica. */

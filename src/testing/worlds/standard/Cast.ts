@@ -21,14 +21,14 @@ export interface Size {
 
 /** One of the standard worlds, ready for `Explore.check`. */
 export interface StandardWorld extends Model.Model {
-  /** What happens in it, in one sentence. */
+  /** What happens in it, in a sentence or two. */
   readonly about: string
 }
 
 /** Makes a standard world. */
 export const world = <H>(about: string, definition: Model.Definition<H>): StandardWorld => ({
   ...Model.erase(Model.make(definition)),
-  about,
+  about: definition.network === "ordered" ? `${about} Links keep their order.` : about,
 })
 
 /** The nodes of a world, and the parts that they play. */

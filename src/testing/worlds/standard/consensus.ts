@@ -78,7 +78,7 @@ export const ofConsensus = ({ makeRoles }: Roles, cast: Cast): ReadonlyArray<Sta
       urgent: ({ to }) => learner !== proposer && to.role === learner.name,
       faults: { restarts: { times: crashes, nodes: [first] } },
     }),
-    world("Two nodes propose different values, and each timer of one may fire once. Links keep their order.", {
+    world("Two nodes propose different values, and each timer of one may fire once.", {
       ...common,
       name: "timers",
       network: "ordered",

@@ -3,12 +3,13 @@
  *
  * @module
  */
-import { Equal } from "effect"
+import { Equal, Schema } from "effect"
 import { majority } from "../../../model/Quorum.ts"
 import type { Engine } from "../../../protocols/log/Engine.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { Propose, ReadIndex } from "../../../protocols/log/messages.ts"
 import type { Replaceable } from "../../../protocols/log/restore.ts"
+import { PreCandidate } from "../../../protocols/log/state.ts"
 import { cancelTimer } from "../../../role/Command.ts"
 import { ignore, type Role } from "../../../role/Role.ts"
 import * as Model from "../../explore/Model.ts"
@@ -16,8 +17,8 @@ import type { View } from "../../explore/Property.ts"
 import { impatient, small } from "../log.ts"
 import { wipeable } from "../wipeable.ts"
 import { askedAtStart, client } from "./asked.ts"
-import { type Cast, everyTimer, type StandardWorld, world, worstNetwork } from "./Cast.ts"
-import { type Annals, annals, isAnswered, isDecided, ofDecisions, ofReads } from "./logProperties.ts"
+import { type Cast, isLocal, type StandardWorld, world, worstNetwork } from "./Cast.ts"
+import { type Annals, annals, isAnswered, isDecided, ofDecisions, ofReads, takesOver } from "./logProperties.ts"
 import { type Scene, scenesOf } from "./logScenes.ts"
 import { outageOf } from "./outage.ts"
 
@@ -36,6 +37,10 @@ const deaf = (replica: Role<Replaceable>, heartbeats: boolean): Role<Replaceable
     return isLost ? undefined : replica.handle(state, stimulus, situation)
   },
 })
+
+/** Whether a replica holds its elections as the common parts of logs do. Only then can a world skip their first phase. */
+const hasPreVotes = ({ fields: { mode } }: Role): boolean =>
+  mode !== undefined && Schema.is(mode)(PreCandidate({ nonce: 0, agreed: [] }))
 
 /** A replica that stands only in the first election. Apart from the names of the nodes, little is lost by that. */
 const firstOnly = (replica: Role<Replaceable>, { ballotOf }: Engine): Role<Replaceable> => ({
@@ -66,16 +71,43 @@ const readersOf = (role: Role<Replaceable>, nodes: ReadonlyArray<string>): Reado
     })
   )
 
-const staged = (protocol: LogProtocol, { crashes, first, members, second }: Cast, scene: Scene): StandardWorld => {
-  const { commands, heartbeats = [], maxTransfer = 10, prompt, readers = [], restarts, timers = 0, wiped } = scene
-  const { requests = [], elections = { [first]: 1, [second]: 1 }, quorums = majority(members.length) } = scene
+/** The timers of the common parts of logs that never begin an election. */
+const routine = ["Heartbeat", "Lease", "Rejoin"]
+
+/** The network and the timers of a scene. */
+const conditionsOf = (
+  { claims, first, second }: Cast,
+  role: Role,
+  { elections, prompt = [], timers = 0, wiped }: Scene,
+): Pick<Model.World, "network" | "timely" | "urgent" | "timers"> => {
+  // An election of the protocol's own may begin with any timer, and no phase of it can be skipped. It is too large for
+  // a network that reorders.
+  const hasOwnElection = claims.failOver && !hasPreVotes(role) && elections === undefined
+  const firingsOf = (timer: string): Model.Firings => {
+    if (timer === "Election") return elections ?? { [first]: 1, [second]: 1 }
+    return hasOwnElection && !routine.includes(timer) ? { [second]: 1 } : timers
+  }
+  return {
+    ...worstNetwork(claims),
+    // A replica that rejoins tells repeated answers from new ones by a nonce, and a small world has only one nonce.
+    ...(hasOwnElection || wiped !== undefined) && { network: "ordered" },
+    ...(hasOwnElection || prompt.length > 0) &&
+      { urgent: (envelope) => isLocal(envelope) || prompt.includes(envelope.to.node) },
+    timers: Object.fromEntries(role.timers.map((timer) => [timer, firingsOf(timer)])),
+  }
+}
+
+const staged = (protocol: LogProtocol, cast: Cast, scene: Scene): StandardWorld => {
+  const { crashes, first, members } = cast
+  const { commands, elections, heartbeats = [], readers = [], requests = [], restarts, wiped } = scene
+  const { maxTransfer = 10, quorums = majority(members.length) } = scene
   const options = { ...small, maxPending: commands.length + requests.length + readers.length, maxTransfer, quorums }
   const engine = protocol.engineOf(options)
   const { role } = engine
   const replicaAt = (node: string) => {
-    const eager = deaf(protocol.failOver ? impatient(role) : role, heartbeats.includes(node))
+    const eager = deaf(protocol.failOver && hasPreVotes(role) ? impatient(role) : role, heartbeats.includes(node))
     const replica = awaited(
-      node === first && elections[first] === 1 ? firstOnly(eager, engine) : eager,
+      node === first && elections === undefined ? firstOnly(eager, engine) : eager,
       commands.flatMap(([at, command]) => at === node ? [command] : []),
     )
     return node === wiped ? wipeable(replica, protocol.engineOf({ ...options, rejoin: true }).role) : replica
@@ -85,12 +117,8 @@ const staged = (protocol: LogProtocol, { crashes, first, members, second }: Cast
   return world(scene.about, {
     name: scene.name,
     nodes: Object.fromEntries(members.map((node) => [node, [replicaAt(node)]])),
-    ...worstNetwork(protocol),
-    // A replica that rejoins tells repeated answers from new ones by a nonce, and a small world has only one nonce.
-    ...wiped !== undefined && { network: "ordered" },
-    ...prompt !== undefined && { urgent: ({ to }) => prompt.includes(to.node) },
+    ...conditionsOf(cast, role, scene),
     faults: restarts === undefined ? {} : { restarts: { times: crashes, nodes: [restarts] } },
-    timers: { ...everyTimer([role], timers), ...role.timers.includes("Election") && { Election: elections } },
     clients: [
       ...requests.map((command, request) =>
         Model.client(command, { node: first, role, message: Propose({ client, request, command }) })
@@ -101,6 +129,7 @@ const staged = (protocol: LogProtocol, { crashes, first, members, second }: Cast
     properties: [
       ...ofDecisions(engine, proposed, copies),
       ...readers.length > 0 ? ofReads : [],
+      ...scene.takesOver === true ? [takesOver] : [],
     ],
   })
 }

@@ -75,3 +75,9 @@ export const ofReads: ReadonlyArray<Property<Annals>> = [
   ...linearizableReads,
   sometimes("a read is answered", ({ history }) => Object.values(history.reads).some(isAnswered)),
 ]
+
+/** Some behaviour must have two leaders. Otherwise a world says nothing about a change of leader. */
+export const takesOver: Property<Annals> = sometimes(
+  "a second node leads",
+  ({ history }) => new Set(Object.values(history.leaders).flat()).size > 1,
+)

@@ -15,7 +15,10 @@ export interface Scene {
   readonly commands: ReadonlyArray<readonly [node: string, command: string]>
   /** The commands that clients send to the first leader, at any moment. Default: none. */
   readonly requests?: ReadonlyArray<string>
-  /** How often the election timer of each node may fire. Default: once at the first leader, and once at the next node. */
+  /**
+   * How often the election timer of each node may fire. Default: once at the first leader, before it has heard of
+   * another, and once at the next node.
+   */
   readonly elections?: { readonly [node: string]: number }
   /** How often each of the other timers may fire. Default: never. */
   readonly timers?: number
@@ -31,6 +34,8 @@ export interface Scene {
   readonly readers?: ReadonlyArray<string>
   /** The node that may lose its disk. */
   readonly wiped?: string
+  /** Whether a second node must be able to lead. Default: false. */
+  readonly takesOver?: boolean
   /** Default: majorities. */
   readonly quorums?: Quorums
 }
@@ -49,6 +54,7 @@ function* ofElections(cast: Cast): Generator<Scene> {
     about: "Two nodes time out at any moment, while commands wait.",
     commands: inTurn(cast),
     heartbeats: [first],
+    takesOver: heirOf(cast) !== first && cast.claims.firstLeader !== "nobody",
   }
   yield {
     name: "backlog",
@@ -128,10 +134,10 @@ export function* scenesOf(protocol: LogProtocol, cast: Cast): Generator<Scene> {
   if (protocol.disksThatMayBeLost(length) > 0 && last !== first) {
     yield {
       name: "lost-disk",
-      about: `The node ${last} loses its disk and rejoins, while others time out. Links keep their order.`,
+      about: `The node ${last} loses its disk and rejoins, while others time out.`,
       commands: [[first, "x"]],
-      // It would need a second nonce to tell the votes for its two lives apart.
-      elections: { [first]: 1, [second]: 1, [last]: 0 },
+      // If it stood for election, it would need a second nonce to tell the votes for its two lives apart.
+      ...last === second && { elections: { [first]: 1 } },
       wiped: last,
     }
   }

@@ -89,7 +89,7 @@ export const ofRegister = ({ makeRoles }: Roles, cast: Cast): ReadonlyArray<Stan
   }
   /** An operation may find a value that is only half written. A later read must then find it too. */
   const witnessed = (name: string, does: string, operation: Operation) =>
-    world(`One node writes, while another ${does}, and then a third reads. Links keep their order.`, {
+    world(`One node writes, while another ${does}, and then a third reads.`, {
       ...common,
       name,
       network: "ordered",
@@ -119,7 +119,7 @@ export const ofRegister = ({ makeRoles }: Roles, cast: Cast): ReadonlyArray<Stan
     }),
     witnessed("reads", "reads", read),
     witnessed("failed-swap", "tries to swap", { _tag: "CompareAndSwap", expected: null, value: "y" }),
-    world("Two nodes try to swap the first value, and each timer of one may fire once. Links keep their order.", {
+    world("Two nodes try to swap the first value, and each timer of one may fire once.", {
       ...common,
       name: "timers",
       network: "ordered",
