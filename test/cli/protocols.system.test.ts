@@ -1,4 +1,5 @@
 /** Nodes by each protocol, as they are deployed, and what they say of a disk or a peer that runs another. */
+import process from "node:process"
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { Effect, FileSystem } from "effect"
 import { describe, expect, it } from "vitest"
@@ -54,6 +55,19 @@ describe("a cluster that is deployed with another protocol than the usual", () =
     await cluster.stop()
     const other = run(start)
     await other.printed(/belongs to a cluster that runs raft, and this node was to run multi-paxos/)
+  })
+
+  it("is booted by synod start with a view service beside it, and fails over to its only backup", async () => {
+    const port = freePorts()
+    const flags = ["--protocol", "primary-backup", "--view-service", "local", "--nodes", "2"]
+    const cluster = run(["start", "--directory", temporaryDirectory(), "--port", `${port}`, ...flags])
+    const [, primary, backup] = await cluster.printed(/primary (\w), backup (\w)/)
+    const at = ["--timeout", "60 seconds", "--nodes", addressesAt(port)]
+    expect(await command("kv", "put", "name", "Ada", ...at)).toMatchObject({ code: 0 })
+    const [, pid] = await cluster.printed(new RegExp(`^${primary} │ process (\\d+)`))
+    process.kill(Number(pid), "SIGKILL")
+    await cluster.printed(new RegExp(`view \\d+: primary ${backup}`))
+    expect(await command("kv", "get", "name", ...at)).toMatchObject({ code: 0, out: "Ada" })
   })
 })
 

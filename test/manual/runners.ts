@@ -11,6 +11,7 @@ export const runners: ReadonlyArray<readonly [line: RegExp, runner: string]> = [
     /^(synod (serve|backup|restore)|systemctl|deno install|set -a;|curl --header) /,
     "test/manual/operating.system.test.ts",
   ],
+  [/^synod start --protocol primary-backup\b/, "test/cli/protocols.system.test.ts"],
   [/^synod (members|protocol)\b/, "test/manual/members.system.test.ts"],
   [/^(deno task certificates|cat new\/authority\.pem) /, "test/cli/tls.system.test.ts"],
   [/^synod compare\b/, "test/cli/compare.test.ts"],
