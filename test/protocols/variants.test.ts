@@ -10,7 +10,7 @@ import { eagerRaft, hastyPaxos, quietMultiPaxos, reversedViewstamped, unanimousR
 import { ReadIndex } from "../../src/protocols/log/mod.ts"
 import { clashAmong } from "../../src/protocols/reconfiguration/clashes.ts"
 import { chain } from "../../src/variants/mod.ts"
-import { ballot, clientOf, options, Replicas, slot } from "./log/Replicas.ts"
+import { ballot, clientOf, id, options, Replicas, slot } from "./log/Replicas.ts"
 
 const tagsOf = (flights: ReadonlyArray<{ readonly message: Message.Any }>) => flights.map(({ message }) => message._tag)
 
@@ -30,6 +30,17 @@ describe("A variant", () => {
     expect(Viewstamped.variant({ name: "same" }).firstLeader).toBe(1)
     expect(hastyPaxos).toMatchObject({ kind: "consensus", name: "hasty-paxos", firstLeader: "nobody" })
   })
+
+  it.effect("starts only with the sizes and the quorums that it claims", () =>
+    Effect.gen(function* () {
+      const { check } = Raft.variant({ name: "trio", sizes: { least: 3, most: 3 }, flexibleQuorums: false })
+      const node = { id: id("a"), members: ["a", "b", "c"].map(id) }
+      yield* check(node)
+      const alone = yield* Effect.flip(check({ ...node, members: [node.id] }))
+      expect(alone.message).toContain("trio works with exactly 3 members, not with 1")
+      const skewed = yield* Effect.flip(check({ ...node, quorums: { phase1: 3, phase2: 1 } }))
+      expect(skewed.message).toContain("trio works only with majorities; make both 2")
+    }))
 
   it("runs in one node with its original", () => {
     const originals = [MultiPaxos.multiPaxos, Raft.raft, Viewstamped.viewstamped, chain, sequencer]
