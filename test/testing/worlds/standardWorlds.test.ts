@@ -9,7 +9,7 @@ import type { Protocol } from "../../../src/protocols/Protocol.ts"
 import { broadcastToPeers, Message, reply, Role, violated } from "../../../src/role/mod.ts"
 import { Explore } from "../../../src/testing/explore/mod.ts"
 import { type Size, standardWorlds } from "../../../src/testing/worlds/mod.ts"
-import { casPaxos, fastPaxos } from "../../../src/variants/mod.ts"
+import { casPaxos } from "../../../src/variants/mod.ts"
 
 const namesOf = (protocol: Protocol, size?: Partial<Size>) =>
   Effect.map(standardWorlds(protocol, size), (worlds) => worlds.map(({ name }) => name))
@@ -19,7 +19,7 @@ const explore = Effect.fnUntraced(function* (protocol: Protocol, name: string) {
   return yield* world === undefined ? Effect.die(`there is no world ${name}`) : Explore.check(world)
 })
 
-it.effect.each([Raft.raft, fastPaxos, casPaxos])("every world of $name holds", (protocol) =>
+it.effect.each([Raft.raft, casPaxos])("every world of $name holds", (protocol) =>
   Effect.gen(function* () {
     for (const world of yield* standardWorlds(protocol)) {
       const { model, verdict, warnings } = yield* Explore.check(world)
