@@ -75,8 +75,9 @@ export const rooms: ReadonlyArray<Room> = [
   room("testing/pictures", ["testing/explore", "trace"]),
   room("testing/stepper", ["testing/explore", "trace", "network", "encodings"]),
   room("testing/worlds", [
-    ...tools("explore", "checking"),
+    "testing/explore",
     "protocols",
+    "detector role",
     "protocol interfaces",
     "protocol layers",
     "role",
