@@ -19,7 +19,7 @@ import {
 } from "../model/Reconfiguration.ts"
 import * as View from "../model/View.ts"
 import * as Members from "../replicated/client/Members.ts"
-import { logs } from "./command/modules.ts"
+import { logs } from "./lazyLogs.ts"
 import { print } from "./output.ts"
 
 /** The members that seem to be away may be well, and serve without the node that says so. */

@@ -14,8 +14,8 @@ import * as Server from "../serve/Server.ts"
 import { gather, parse, type Sources } from "../serve/settings/load.ts"
 import type { Settings } from "../serve/settings/settings.ts"
 import { release, Version } from "../serve/version.ts"
-import { logs } from "./command/modules.ts"
 import { Extensions } from "./Extensions.ts"
+import { logs } from "./lazyLogs.ts"
 import * as Self from "./self.ts"
 
 const Telemetry = lazy<typeof import("../serve/observability/telemetry.ts")>(() =>

@@ -22,7 +22,6 @@ export const lock = Effect.andThen(
   refuseInBundle("lock"),
   lazy<typeof import("../lock.ts")>(() => import("../lock.ts" satisfies string)),
 )
-export const logs = lazy<typeof import("../logs.ts")>(() => import("../logs.ts" satisfies string))
 export const measure = lazy<typeof import("../measure.ts")>(() => import("../measure.ts" satisfies string))
 export const members = lazy<typeof import("../members.ts")>(() => import("../members.ts" satisfies string))
 export const queues = lazy<typeof import("../work/queues.ts")>(() => import("../work/queues.ts" satisfies string))

@@ -12,6 +12,7 @@ import * as Message from "../../role/Message.ts"
 import type { Fields, Role } from "../../role/Role.ts"
 import type { Situation } from "../../role/Step.ts"
 import { Compact, ProposalRefused, ProposalsUnresolved, Propose, ReadIndex, ReadRefused } from "../log/messages.ts"
+import { Notice } from "../log/Notice.ts"
 import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
 import * as Copying from "./copying.ts"
 import * as EmptyDisk from "./emptyDisk.ts"
@@ -27,7 +28,6 @@ import {
   type InView,
   inView,
   isInView,
-  Notice,
   Poll,
   Report,
   Sidelined,

@@ -50,7 +50,7 @@ export const make: (protocols: Cluster["protocols"], node: NodeId) => Effect.Eff
     const engineOf = (protocol: string) => {
       const engine = protocols.find(({ name }) => name === protocol)?.engineOf(options)
       const problem =
-        `the cluster runs "${protocol}", which this program does not know; run the program that wrote it, with the same "variants"`
+        `the cluster runs "${protocol}", which this program does not know; run the program that wrote it, or for a ready-made variant set variants = "all"`
       return engine === undefined
         ? Effect.fail(new StorageError({ operation: "load", problem }))
         : Effect.succeed(engine)

@@ -137,13 +137,6 @@ export interface Sidelined {
 }
 export const Sidelined: Message.Message<Sidelined> = Message.make("Sidelined", {})
 
-/** A replica has something to say to the operator. The node logs it. */
-export interface Notice {
-  readonly _tag: "Notice"
-  readonly text: string
-}
-export const Notice: Message.Message<Notice> = Message.make("Notice", { text: Schema.String })
-
 /** The messages that nodes exchange across views. */
 export type Between = Announce | Fetch | FetchedSlots | FetchedParts | Greeting | Poll
 
