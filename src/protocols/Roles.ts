@@ -5,15 +5,16 @@
  */
 import { type Duration, Effect, Schema, type Scope } from "effect"
 import { messageOf } from "../internal/messageOf.ts"
-import * as Configuration from "../model/Configuration.ts"
-import { InvalidQuorums, majority, type Quorums } from "../model/Quorum.ts"
+import type * as Configuration from "../model/Configuration.ts"
+import type { InvalidQuorums, Quorums } from "../model/Quorum.ts"
 import type { Network, NodeIdTaken } from "../network/Network.ts"
 import { invariant } from "../role/invariant.ts"
 import type * as Message from "../role/Message.ts"
 import type { Role } from "../role/Role.ts"
 import * as Node from "../runtime/Node.ts"
 import type { Storage } from "../storage/Storage.ts"
-import { type Claims, problemWithSize } from "./Claims.ts"
+import type { Claims } from "./Claims.ts"
+import { configure } from "./configure.ts"
 import { type Patience, patience } from "./Patience.ts"
 
 export { type Patience, patience }
@@ -69,18 +70,6 @@ export interface Dialogue {
   readonly answer: Message.Any
 }
 
-/** The configuration of a node, if the protocol claims to work with it. */
-const configure = Effect.fnUntraced(function* (protocol: Roles, { members, quorums }: Options) {
-  const problem = members.length === 0 ? undefined : problemWithSize(protocol, members.length)
-  if (problem !== undefined) return yield* new Configuration.InvalidConfiguration({ members, problem })
-  const configuration = yield* Configuration.make(members, quorums)
-  const { phase1, phase2 } = configuration.quorums
-  const usual = majority(members.length)
-  if (protocol.flexibleQuorums || (phase1 === usual.phase1 && phase2 === usual.phase2)) return configuration
-  const only = `${protocol.name} works only with majorities; make both ${usual.phase1}`
-  return yield* new InvalidQuorums({ acceptors: members.length, phase1, phase2, problem: only })
-})
-
 /** Makes the roles. Throws if they cannot serve the clients. */
 const rolesOf = (protocol: Roles, options: RoleOptions, { answer, requests }: Dialogue): ReadonlyArray<Role> => {
   const roles = protocol.makeRoles(options)
@@ -98,7 +87,7 @@ export const start: (
 ) => Effect.Effect<Started, Refused, Network | Storage | Scope.Scope> = Effect.fnUntraced(
   function* (protocol, dialogue, options) {
     const { patience: given = patience, quorums: _, timeout: __, ...ofNode } = options
-    const { members, quorums } = yield* configure(protocol, options)
+    const { members, quorums } = yield* configure(protocol, options.members, options.quorums)
     const roles = yield* Effect.try({
       try: () => rolesOf(protocol, { size: members.length, quorums, patience: given }, dialogue),
       catch: (cause) => new Node.InvalidNode({ node: options.id, problem: `in ${protocol.name}, ${messageOf(cause)}` }),

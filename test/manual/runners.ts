@@ -5,6 +5,7 @@ export const runners: ReadonlyArray<readonly [line: RegExp, runner: string]> = [
   [/^synod (workflows|queues)\b/, "test/effect/examples.system.test.ts"],
   [/^deno run examples\//, "test/examples.system.test.ts"],
   [/^(synod explore|deno run -N) .* --serve$/, "test/cli/stepping.system.test.ts"],
+  [/^(synod|deno run -A main\.ts) explore\b/, "test/cli/explore.test.ts"],
   [/^deno task synod /, "test/manual/readme.test.ts"],
   [/^((npx -y deno@[\d.]+|deno) task start$|curl .*localhost:7201)/, "test/manual/http.system.test.ts"],
   [

@@ -37,7 +37,11 @@ export const rooms: ReadonlyArray<Room> = [
   room("network", ["model", "internal/time", "modules of Node"]),
   room("storage", ["model"]),
   room("runtime", ["role", "model", "network", "storage", "internal/time"]),
-  room("protocol layers", protocols, { files: /^src\/protocols\/(.+\/)?(layer|\w+Layer|\w*Protocol|mod)\.ts$/ }),
+  // With the files that put a protocol's value together.
+  room("protocol layers", protocols, {
+    files:
+      /^src\/protocols\/(.+\/)?(layer|\w+Layer|\w*Protocol|mod|Changeable|make|variant|(raft|viewstamped)\/Replica)\.ts$/,
+  }),
   // With the claims and timeouts of protocols, which roles and interfaces both need.
   room("detector role", ["role", "model"], {
     files: /^src\/protocols\/(Claims|DetectorRole|Patience)\.ts$/,

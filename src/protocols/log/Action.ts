@@ -117,3 +117,11 @@ export interface Rules<State extends LogState, Own = unknown> extends ReplicaOpt
   /** Stands for election at once. */
   readonly stand: (state: State, situation: Situation) => Action<State, Own>
 }
+
+/** The program of a replica's handler. */
+export type Handling<State, Sends, Timer = never> = Program<
+  State,
+  Sends | Answer,
+  "Election" | "Heartbeat" | "Lease" | "Rejoin" | Timer,
+  Event
+>

@@ -6,21 +6,12 @@
 import type * as Message from "../../role/Message.ts"
 import { override, type Overrides } from "../../role/override.ts"
 import type { Role } from "../../role/Role.ts"
-import type { Program } from "../../role/Step.ts"
-import { changeRules, type RuleChange } from "../changeRules.ts"
+import { changeRules, type RuleChange } from "../../role/changeRules.ts"
 import type { LogClaims } from "../Claims.ts"
-import type { Answer, Event, Rules as LogRules } from "./Action.ts"
+import type { Handling, Rules as LogRules } from "./Action.ts"
 import * as LogProtocol from "./LogProtocol.ts"
 import type { ReplicaOptions } from "./ReplicaOptions.ts"
 import type { Replaceable } from "./restore.ts"
-
-/** The program of a replica's handler. */
-export type Handling<State, Sends, Timer = never> = Program<
-  State,
-  Sends | Answer,
-  "Election" | "Heartbeat" | "Lease" | "Rejoin" | Timer,
-  Event
->
 
 /** How a variant differs from its original. It keeps every claim that it does not state. */
 export interface Changes<State, Receives extends Message.Any, Rules>

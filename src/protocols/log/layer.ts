@@ -5,11 +5,11 @@
  */
 import { Clock, Duration, Effect, Option, Random, type Schema, type Scope, Stream } from "effect"
 import * as Ballot from "../../model/Ballot.ts"
-import * as Configuration from "../../model/Configuration.ts"
+import type * as Configuration from "../../model/Configuration.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import * as JsonText from "../../model/JsonText.ts"
 import type { NodeId } from "../../model/NodeId.ts"
-import { InvalidQuorums, majority, type Quorums } from "../../model/Quorum.ts"
+import { InvalidQuorums, type Quorums } from "../../model/Quorum.ts"
 import type { Network, NodeIdTaken } from "../../network/Network.ts"
 import * as Message from "../../role/Message.ts"
 import type { Role } from "../../role/Role.ts"
@@ -17,7 +17,7 @@ import * as Node from "../../runtime/Node.ts"
 import { type Contents, Storage, StorageError, type StorageService } from "../../storage/Storage.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
-import { type Claims, problemWithSize, usual } from "../Claims.ts"
+import { configure } from "../configure.ts"
 import * as Detection from "../Suspicions.ts"
 import type { Detector, InvalidDetector } from "../DetectorRole.ts"
 import {
@@ -124,19 +124,6 @@ const electsOne = (
   return Effect.fail(new InvalidQuorums({ acceptors: members.length, ...quorums, problem }))
 }
 
-/** A protocol runs only with the sizes and the quorums that it claims. */
-const fitsClaims = (
-  { flexibleQuorums = usual.flexibleQuorums, name, sizes = usual.sizes }: Protocol & Partial<Claims>,
-  { members, quorums }: Configuration.Configuration,
-): Effect.Effect<void, Invalid> => {
-  const misfit = problemWithSize({ name, sizes }, members.length)
-  if (misfit !== undefined) return Effect.fail(new Configuration.InvalidConfiguration({ members, problem: misfit }))
-  const { phase1: size } = majority(members.length)
-  if (flexibleQuorums || (quorums.phase1 === size && quorums.phase2 === size)) return Effect.void
-  const problem = `${name} works only with majorities; make both ${size}`
-  return Effect.fail(new InvalidQuorums({ acceptors: members.length, ...quorums, problem }))
-}
-
 /** A disk on which the node does not start if it holds the log of another protocol: the votes in it would be forgotten. */
 const ownDisk = ({ load, texts, ...storage }: StorageService, { name }: Role): StorageService => {
   const check = ({ cells, logs }: Contents) => {
@@ -198,8 +185,7 @@ const resignTimeout = Duration.millis(300)
 /** Checks the options and fills in the defaults. */
 const settled = Effect.fnUntraced(function* (protocol: Protocol, options: Options) {
   const { detector, founds = false, lease, members, pace, quorums, rejoin = false } = options
-  const configuration = yield* Configuration.make(members, quorums)
-  yield* fitsClaims(protocol, configuration)
+  const configuration = yield* configure(protocol, members, quorums)
   yield* electsOne(protocol, configuration)
   if (rejoin || founds) yield* outlivesADisk(configuration)
   const isTold = detector !== undefined

@@ -5,7 +5,7 @@
  */
 export * from "./Action.ts"
 export { sendParts, sentSlots } from "./catchUp.ts"
-export type { Changeable, Changes, Handling } from "./Changeable.ts"
+export type { Changeable, Changes } from "./Changeable.ts"
 export { decide } from "./deciding.ts"
 export * from "./Entry.ts"
 export * from "./events.ts"

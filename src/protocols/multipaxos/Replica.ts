@@ -7,7 +7,6 @@
 import * as Ballot from "../../model/Ballot.ts"
 import { emit } from "../../role/Command.ts"
 import * as Role from "../../role/Role.ts"
-import * as Changeable from "../log/Changeable.ts"
 import * as Event from "../log/events.ts"
 import * as Shared from "../log/handlers.ts"
 import { resign } from "../log/handover.ts"
@@ -41,7 +40,7 @@ const received = [
 ] as const
 const sent = [...received, ...Shared.answers] as const
 
-const replicaOf = (rules: Rules): Role.Role<ReplicaState, Internal> => {
+export const replicaOf = (rules: Rules): Role.Role<ReplicaState, Internal> => {
   const shared = Shared.handlersOf(rules)
   return Role.make("Replica", {
     receives: received,
@@ -124,15 +123,8 @@ const replicaOf = (rules: Rules): Role.Role<ReplicaState, Internal> => {
   })
 }
 
-/** Multi-Paxos, with the types of its state and its rules. */
-export const typed: Changeable.Changeable<ReplicaState, Internal, Rules> = Changeable.make({
-  name: "multi-paxos",
-  latest: "Replica.promised/",
-  rulesOf,
-  replicaOf,
-  // A member without a disk needs an answer from every other member, so two of them would wait for each other.
-  disksThatMayBeLost: (members) => members > 1 ? 1 : 0,
-})
-
 /** A replica. Replicas of the same instance on all members agree on one log. */
-export const makeReplica: (options: ReplicaOptions) => Role.Role<ReplicaState, Internal> = typed.makeReplica
+export const makeReplica = (options: ReplicaOptions): Role.Role<ReplicaState, Internal> => {
+  const rules: Rules = rulesOf(options, () => rules)
+  return replicaOf(rules)
+}

@@ -3,19 +3,30 @@
  *
  * @module
  */
-import type { Changeable } from "../log/Changeable.ts"
+import * as Changeable from "../log/Changeable.ts"
 import type { LogProtocol } from "../log/LogProtocol.ts"
 import type { Internal, Rules } from "./Action.ts"
-import { typed } from "./Replica.ts"
+import { replicaOf } from "./Replica.ts"
+import { rulesOf } from "./rules.ts"
 import type { ReplicaState } from "./state.ts"
 
 export type { Options, Refused } from "../log/layer.ts"
+
+/** Multi-Paxos, with the types of its state and its rules. */
+const typed: Changeable.Changeable<ReplicaState, Internal, Rules> = Changeable.make({
+  name: "multi-paxos",
+  latest: "Replica.promised/",
+  rulesOf,
+  replicaOf,
+  // A member without a disk needs an answer from every other member, so two of them would wait for each other.
+  disksThatMayBeLost: (members) => members > 1 ? 1 : 0,
+})
 
 /** Multi-Paxos as a value, for programs that take the protocol as a parameter. */
 export const multiPaxos: LogProtocol = typed
 
 /** A protocol that differs from Multi-Paxos in some rules or handlers. */
-export const variant: Changeable<ReplicaState, Internal, Rules>["variant"] = typed.variant
+export const variant: Changeable.Changeable<ReplicaState, Internal, Rules>["variant"] = typed.variant
 
 /** Checks the options and starts nothing. Call it before you create something that only a running node needs. */
 export const check: LogProtocol["check"] = multiPaxos.check

@@ -6,7 +6,7 @@
 import type * as Message from "../../role/Message.ts"
 import { override, type Overrides } from "../../role/override.ts"
 import type { Program } from "../../role/Step.ts"
-import { changeRules, type RuleChange } from "../changeRules.ts"
+import { changeRules, type RuleChange } from "../../role/changeRules.ts"
 import type { Claims } from "../Claims.ts"
 import * as ConsensusProtocol from "../consensus/ConsensusProtocol.ts"
 import { type AcceptorState, makeAcceptor } from "./Acceptor.ts"

@@ -38,7 +38,7 @@ export class Client {
   write(node: Node, count = 1): Effect.Effect<void, unknown> {
     const writeOne = Effect.suspend(() => {
       const [command, end] = [this.command(), this.end]
-      return Effect.map(retrying(`${node.id} to acknowledge a command`, node.log.propose(command)), (position) => {
+      return Effect.map(retrying(`${node.id} to acknowledge a command`, node.service.propose(command)), (position) => {
         assert.ok(position.slot >= end, `${node.id} put a new command into slot ${position.slot}, which was decided`)
         this.#acknowledged.push({ ...position, command })
       })
@@ -51,7 +51,7 @@ export class Client {
     return Effect.suspend(() => {
       if (!this.reads) return Effect.void
       const { end } = this
-      return Effect.map(retrying(`a read index at ${node.id}`, node.log.readIndex), (slot) => {
+      return Effect.map(retrying(`a read index at ${node.id}`, node.service.readIndex), (slot) => {
         assert.ok(slot >= end, `${node.id} gave the read index ${slot} after slot ${end - 1} was acknowledged`)
       })
     })
@@ -62,7 +62,7 @@ export class Client {
     return Effect.suspend(() =>
       awaiting(
         `${node.id} to decide the slots below ${this.end}`,
-        node.log.decidedSlots(from).pipe(Stream.take(this.end - from), Stream.runCollect),
+        node.service.decidedSlots(from).pipe(Stream.take(this.end - from), Stream.runCollect),
       )
     )
   }

@@ -74,7 +74,7 @@ export const consensusScenarios: ReadonlyArray<Group.Scenario<ConsensusService>>
   needs: ["omission", "a spare node"],
   *run({ dispensable, faults, nodes }) {
     for (const node of dispensable) {
-      faults.isolated = node.id
+      faults.isolated = node
       const late = yield* Effect.forkChild(propose(node, node.id, "late"))
       const chosen = yield* compete(nodes.filter((other) => other !== node), node.id)
       faults.isolated = null

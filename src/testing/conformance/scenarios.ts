@@ -29,12 +29,12 @@ const writeAtOnce = (client: Client, nodes: ReadonlyArray<Node>, count: number) 
 const compact = Effect.fnUntraced(function* (client: Client, nodes: ReadonlyArray<Node>) {
   const snapshot: Snapshot = { end: client.end, parts: ["one", "two", "three", "four", "fünf"] }
   yield* client.verify(nodes)
-  for (const { id, log } of nodes) yield* awaiting(`${id} to store a snapshot`, log.compact(snapshot))
+  for (const { id, service: log } of nodes) yield* awaiting(`${id} to store a snapshot`, log.compact(snapshot))
   return snapshot
 })
 
 /** Checks that an isolated node fails a proposal and a read. */
-const answersNothing = Effect.fnUntraced(function* (client: Client, { id, log }: Node) {
+const answersNothing = Effect.fnUntraced(function* (client: Client, { id, service: log }: Node) {
   const attempts = [Effect.isSuccess(log.propose(client.command())), Effect.isSuccess(log.readIndex)]
   const [wrote, read] = yield* awaiting(`${id} to time out`, Effect.all(attempts, { concurrency: "unbounded" }))
   assert.ok(!wrote, `${id} acknowledged a command while it was cut off`)
@@ -86,7 +86,7 @@ export const scenarios: ReadonlyArray<Scenario> = [{
   name: "lost leader: the others report a new one, and keep every acknowledged command",
   needs: ["fail-over"],
   *run({ followers: [follower], leader, nodes }, client) {
-    const successors = Stream.filter(follower.log.leaderChanges, Option.exists((id) => id !== leader.id))
+    const successors = Stream.filter(follower.service.leaderChanges, Option.exists((id) => id !== leader.id))
     const reported = yield* Effect.forkChild(Effect.flatMap(Stream.runHead(successors), Effect.fromOption))
     yield* client.write(leader, 5)
     yield* leader.crash
@@ -114,7 +114,7 @@ export const scenarios: ReadonlyArray<Scenario> = [{
   *run({ leader, nodes }, client) {
     yield* client.write(leader)
     const writing = yield* Effect.forkChild(writeAtOnce(client, nodes, 3))
-    const next = Effect.andThen(leader.log.resign, leaderOf(nodes))
+    const next = Effect.andThen(leader.service.resign, leaderOf(nodes))
     yield* until(`${leader.id} to hand over`, Effect.map(next, (node) => node !== leader))
     yield* Fiber.join(writing)
     yield* client.verify(nodes)
@@ -146,7 +146,7 @@ export const scenarios: ReadonlyArray<Scenario> = [{
     const snapshot = yield* compact(client, [leader])
     yield* leader.crash
     yield* leader.start
-    assert.deepEqual(Option.getOrNull(yield* leader.log.snapshot), snapshot, `${leader.id} lost its snapshot`)
+    assert.deepEqual(Option.getOrNull(yield* leader.service.snapshot), snapshot, `${leader.id} lost its snapshot`)
     yield* client.write(leader)
     yield* client.verify(nodes, snapshot.end)
   },
@@ -160,8 +160,8 @@ export const scenarios: ReadonlyArray<Scenario> = [{
     faults.isolated = null
     yield* client.write(leader)
     yield* client.verify(nodes, snapshot.end)
-    assert.deepEqual(Option.getOrNull(yield* away.log.snapshot), snapshot, `${away.id} lacks the snapshot`)
-    const refusal = yield* Effect.flip(Stream.runHead(away.log.decided(zero)))
+    assert.deepEqual(Option.getOrNull(yield* away.service.snapshot), snapshot, `${away.id} lacks the snapshot`)
+    const refusal = yield* Effect.flip(Stream.runHead(away.service.decided(zero)))
     assert.equal(refusal._tag, "Compacted")
   },
 }, {
@@ -170,9 +170,9 @@ export const scenarios: ReadonlyArray<Scenario> = [{
     yield* client.write(leader, 3)
     const slots: Array<DecidedSlot<Schema.Json>> = []
     const commands: Array<Schema.Json> = []
-    yield* Effect.forkChild(follower.log.follow(zero, (slot) => slots.push(slot) % 2 === 0))
+    yield* Effect.forkChild(follower.service.follow(zero, (slot) => slots.push(slot) % 2 === 0))
     yield* Effect.forkChild(
-      Stream.runForEach(follower.log.decided(zero), ({ command }) => Effect.sync(() => commands.push(command))),
+      Stream.runForEach(follower.service.decided(zero), ({ command }) => Effect.sync(() => commands.push(command))),
     )
     yield* leader.crash
     yield* leader.start
@@ -192,7 +192,7 @@ export const scenarios: ReadonlyArray<Scenario> = [{
     yield* leader.loseDisk
     yield* leader.start
     yield* client.write(leader)
-    yield* until(`${leader.id} to vote again`, Effect.map(leader.log.status, ({ votes }) => votes))
+    yield* until(`${leader.id} to vote again`, Effect.map(leader.service.status, ({ votes }) => votes))
     yield* other.crash
     yield* client.write(leader)
     yield* client.verify([leader, follower])

@@ -7,11 +7,9 @@ import type { Sets } from "../../../model/Quorum.ts"
 import type * as Message from "../../../role/Message.ts"
 import type { Fields, StateOf } from "../../../role/Role.ts"
 import type { Situation } from "../../../role/Step.ts"
-import type { RuleChange } from "../../changeRules.ts"
+import type { RuleChange } from "../../../role/changeRules.ts"
 import type { LogClaims } from "../../Claims.ts"
-import type { Action, Common } from "../Action.ts"
-import type { Handling } from "../Changeable.ts"
-import type { Protocol } from "../layer.ts"
+import type { Action, Common, Handling } from "../Action.ts"
 import type { Follower, PreCandidate } from "../state.ts"
 import type { Append, Appended } from "./messages.ts"
 import type { Rejoining, RejoinRules, Rejoins, Replaceable } from "./rejoin.ts"
@@ -77,7 +75,11 @@ export interface Declarations<
   Modes extends Kinds,
   Timer extends string,
   OwnRules,
-> extends Pick<Protocol, "name" | "leastToElect">, Partial<LogClaims> {
+> extends Partial<LogClaims> {
+  /** As users write it: "my-log". */
+  readonly name: string
+  /** How many members must take part in an election, besides that its quorums must meet all others. Default: 1. */
+  readonly leastToElect?: (members: number) => number
   /** The paper's word for the number of a leadership, such as `"term"`. It names a durable field. Default: `"round"`. */
   readonly round?: Round
   /** The other fields of the paper. */

@@ -6,7 +6,7 @@
 import { String, Struct } from "effect"
 import type * as Message from "../../../role/Message.ts"
 import type { Fields } from "../../../role/Role.ts"
-import { changeRules } from "../../changeRules.ts"
+import { changeRules } from "../../../role/changeRules.ts"
 import * as Changeable from "../Changeable.ts"
 import type { Behaviour, Declarations, Internal, Kinds, Rules, State } from "./Definition.ts"
 import { type Erased, replicaOf } from "./replica.ts"
