@@ -30,6 +30,9 @@ const losesDisks = ({ disksThatMayBeLost, sizes }: LogClaims): boolean =>
 const needs: { readonly [situation: string]: (claims: LogClaims) => boolean } = {
   "a leader that hands over": ({ failOver, handOver }) => failOver && handOver,
   "a vote lost with a disk and regained": losesDisks,
+  "an old copy of a stopped node's disk that was refused": losesDisks,
+  "an old copy of a running node's disk that was refused": losesDisks,
+  "a vote regained while no client called": losesDisks,
   "a read index given": ({ reads }) => reads !== "none",
 }
 

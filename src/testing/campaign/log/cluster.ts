@@ -1,18 +1,16 @@
 /**
- * Starts a simulated cluster of a replicated log, for any service on it.
+ * Starts a simulated cluster of a replicated log.
  *
  * @module
  */
 import { Clock, Effect, Layer, type Scope } from "effect"
 import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
-import type { Network } from "../../../network/Network.ts"
 import { heartbeat, phiAccrual } from "../../../protocols/failure-detector/mod.ts"
 import type { Options, Refused } from "../../../protocols/log/layer.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import type { ReplicatedLog } from "../../../protocols/ReplicatedLog.ts"
 import type { Cluster } from "../../simulation/mod.ts"
-import type { Storage } from "../../../storage/Storage.ts"
 import { calm } from "../chance.ts"
 import type { Stage } from "../Subject.ts"
 import type { Tampering } from "../Tampering.ts"
@@ -48,21 +46,14 @@ const clockAhead = (hours: number): Layer.Layer<never> =>
     }),
   )
 
-/** Builds a node on top of its log. */
-export type Node<R, E> = (
-  id: NodeId,
-  log: Layer.Layer<ReplicatedLog, Refused, Network | Storage>,
-) => Layer.Layer<R, E, Network | Storage>
-
 /** Starts the nodes of a mix, with watchers that check the protocol. */
-export const startCluster = <R, E>(
+export const startCluster = (
   protocol: LogProtocol,
   mix: Mix & Pick<Options, "founds">,
-  node: Node<R, E>,
   stage: Stage,
   tampering?: Tampering,
   traffic?: Traffic,
-): Effect.Effect<Cluster.Cluster<R, E>, E | Cluster.NodeDown, Scope.Scope> => {
+): Effect.Effect<Cluster.Cluster<ReplicatedLog, Refused>, Refused | Cluster.NodeDown, Scope.Scope> => {
   const { defects, founds = false, pace, quorums, syncMs: syncTime } = mix
   const members = names(mix.nodes)
   const options = {
@@ -78,7 +69,7 @@ export const startCluster = <R, E>(
     // After a lost disk, the first founder is told so. The others start as founders again.
     const rejoin = isReplaced && (!founds || id === members[0])
     const log = protocol.layer({ ...options, id, rejoin, founds: founds && !rejoin })
-    return node(id, Layer.provide(log, clockAhead(members.indexOf(id))))
+    return Layer.provide(log, clockAhead(members.indexOf(id)))
   }
   return Effect.flatMap(Clock.Clock, (clock) => {
     const own = quorumsOf(protocol, quorums)

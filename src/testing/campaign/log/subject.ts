@@ -91,7 +91,7 @@ export const ofLog = (protocol: LogProtocol, tampering?: Tampering): Subject => 
       start: Effect.fnUntraced(function* (given) {
         const stage = lenient(given)
         const traffic = new Traffic()
-        const cluster = yield* startCluster(protocol, mix, (_, log) => log, stage, tampering, traffic)
+        const cluster = yield* startCluster(protocol, mix, stage, tampering, traffic)
         const logClients = new LogClients.LogClients(cluster, { ...mix, reads: protocol.reads !== "none" }, stage)
         if (founds && !strikesFounders) yield* awaitFounding(cluster.nodes, (node) => logClients.votes(node))
         for (const node of cluster.nodes) yield* Effect.forkScoped(logClients.reader(node))

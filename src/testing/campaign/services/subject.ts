@@ -20,7 +20,6 @@ import { start } from "../node/trial.ts"
 import type { Setup, Subject } from "../Subject.ts"
 import type { Tampering } from "../Tampering.ts"
 import { answerMs, loadOf } from "./load.ts"
-import * as OnBareLog from "./onBareLog.ts"
 import { begin } from "./Play.ts"
 import { type Script, scriptOf, Surroundings } from "./Script.ts"
 import type { MakeWorkload } from "./Workload.ts"
@@ -87,22 +86,20 @@ const Under = Context.Reference<LogProtocol>("synod/campaign/Under", { defaultVa
 /** The same service with the same clients, on another protocol. Its name then ends with that of the protocol. */
 export const onProtocol = (subject: Subject, protocol: LogProtocol): Subject => {
   const bears = subject.bears.filter((one) => protocol.bears.includes(one))
-  const isOfNode = (situation: string) => nodeSituations.some((one) => one === situation)
-  const situations = reachable(protocol, subject.situations)
   return {
     ...subject,
     name: `${subject.name}-${protocol.name}`,
     protocol,
     takesProtocol: false,
     bears,
-    situations: OnBareLog.isDeployable(protocol) ? situations : situations.filter((one) => !isOfNode(one)),
+    situations: reachable(protocol, subject.situations),
     draw: Effect.provideService(subject.draw, Under, protocol),
   }
 }
 
 /**
  * Makes a subject from a service. Its nodes tolerate what the protocol of the log claims, and the accidents of their
- * operator. Its clients must get correct answers. A protocol that a node would refuse runs without that node.
+ * operator. Its clients must get correct answers.
  */
 export const ofService = (
   service: ReplicatedService.Any,
@@ -121,8 +118,7 @@ export const ofService = (
           new Error(`the invariant "${idle.name}" is not about ${service.name}; pass it to main`),
         )
       }
-      const draw = OnBareLog.isDeployable(base.protocol) ? drawDeployed : OnBareLog.draw
-      return yield* draw(base, script, maxDrift ?? Infinity)
+      return yield* drawDeployed(base, script, maxDrift ?? Infinity)
     }),
   }
   return protocol === undefined ? subject : onProtocol(subject, protocol)

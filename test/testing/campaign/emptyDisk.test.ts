@@ -4,7 +4,7 @@ import { type LogProtocol, Raft } from "@synod/synod/protocols"
 import { Day, ofProtocol, Plan } from "../../../src/testing/campaign/mod.ts"
 import { keyValue } from "../../../src/testing/campaign/services/keyValue.ts"
 
-/** Raft that votes at once on an empty disk, which a deployed node refuses. */
+/** Raft that votes at once on an empty disk. A deployed node holds it back until all founders have met. */
 const hasty: LogProtocol.LogProtocol = {
   ...Raft.raft,
   name: "hasty",
@@ -12,7 +12,7 @@ const hasty: LogProtocol.LogProtocol = {
   engineOf: (options) => Raft.raft.engineOf({ ...options, founds: false, rejoin: false }),
 }
 
-it.effect("a service is simulated on a protocol that no node would deploy", () =>
+it.effect("a service is simulated on a protocol that votes at once on an empty disk", () =>
   Effect.gen(function* () {
     for (const seed of [0, 1, 2]) {
       const { verdict } = yield* Day.live(yield* Plan.plan(keyValue({ protocol: hasty }), seed, { durationMs: 3000 }))
