@@ -147,7 +147,8 @@ export class Choices<H> {
       isUrgent: isUrgent && kind === "delivery",
       rank: sites.queue(letter),
     })
-    return layout.world.network === "set" ? [fate("delivery", noLetter, columns.unlimited)] : [
+    // If an urgent letter stayed in a set, its repeats would come before everything else, and after every restart.
+    return layout.world.network === "set" ? [fate("delivery", isUrgent ? letter : noLetter, columns.unlimited)] : [
       fate("delivery", letter, columns.unlimited),
       fate("duplicate", noLetter, columns.duplication),
       fate("loss", letter, columns.loss),

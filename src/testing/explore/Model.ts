@@ -184,7 +184,7 @@ export interface World {
   readonly timely?: boolean
   /**
    * The messages that arrive before anything else happens, at one role after the other. This leaves out behaviours, and
-   * makes a model much smaller. Default: none.
+   * makes a model much smaller. Even a `"set"` network does not repeat them. Default: none.
    */
   readonly urgent?: (envelope: Envelope) => boolean
   /** What `eventually` and `leadsTo` may assume. Default: no fairness. */

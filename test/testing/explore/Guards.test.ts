@@ -3,7 +3,7 @@ import { Effect, Schema } from "effect"
 import { Explore, Model, Property, Report } from "../../../src/testing/explore/mod.ts"
 import { decline, emit, Role, send } from "../../../src/role/mod.ts"
 import { message, step, timer } from "../../support/steps.ts"
-import { at, Lister, makeSource, makeTicker, Number, Ping, Pong } from "./roles.ts"
+import { at, Keeper, Lister, makeSource, makeTicker, Number, Ping, Pong } from "./roles.ts"
 
 const check = (rest: Partial<Model.Model>) =>
   Explore.check({ name: "m", nodes: { n: [Number] }, network: "multiset", properties: [], ...rest })
@@ -148,6 +148,32 @@ it.effect("An urgent message arrives before anything else happens", () =>
     const nodes = { r: [Lister], s: [makeSource(1)], t: [makeSource(2)], u: [makeTicker(1)] }
     // [], then [2] and [2,1], each before and after the tick.
     expect(yield* check({ nodes, urgent: ({ from }) => from.node === "t" })).toMatchObject({ states: 5 })
+  }))
+
+it.effect("In a set network, an urgent message does not arrive again after a restart", () =>
+  Effect.gen(function* () {
+    const act = Model.action("act", Keeper, (state) => Role.ignore({ ...state, durable: state.volatile - 2 }))
+    const { counterexamples } = yield* check({
+      nodes: { r: [Keeper], s: [makeSource(1)] },
+      network: "set",
+      urgent: () => true,
+      faults: { restarts: { times: 1, nodes: ["r"] } },
+      actions: [act],
+      properties: [Property.always("it never acts on a lost number", ({ state }) => state(Keeper, "r").durable !== -2)],
+    })
+    // The message, the restart and the action.
+    expect(counterexamples).toMatchObject([{ transitions: { length: 3 } }])
+  }))
+
+it.effect("In a set network, urgent messages do not hold up everything else for ever", () =>
+  Effect.gen(function* () {
+    const report = yield* check({
+      nodes: { r: [Keeper], s: [makeSource(1, 2)], u: [makeTicker(1)] },
+      network: "set",
+      urgent: () => true,
+    })
+    // Before both have arrived: 3 states. Then either was the last to arrive, before and after the tick.
+    expect(report).toMatchObject({ states: 3 + 2 * 2 })
   }))
 
 it.effect("With `untilReached`, the search ends at the last goal, says so, and checks no invariant", () =>

@@ -50,8 +50,7 @@ export const collision = (
     clients: [["p1", "x"] as const, ["p2", "y"] as const].map(([node, value]) =>
       Model.client(value, { node, role: proposer, message: Paxos.Propose({ value }) })
     ),
-    // After a restart, an old message that is urgent would always come before a new one.
-    urgent: ({ from, to }) => faults.restarts === undefined && from.node === to.node,
+    urgent: ({ from, to }) => from.node === to.node,
     history: acceptances,
     properties: [
       Property.always<Votes>(
