@@ -1,15 +1,13 @@
 /**
  * The smallest replicated log: one fixed sequencer, or coordinator, gives each command a slot and writes it to a majority.
  * Reads, snapshots and catching up come from the common parts of logs. It survives the loss of a follower and any restart.
- * But nobody replaces the sequencer, and the explorer shows it. Run it with `deno run examples/fixed-sequencer.ts`.
+ * But nobody replaces the sequencer, so it claims no fail-over. Check it with `deno run -A examples/fixed-sequencer.ts explore`.
  *
  * @module
  */
-import process from "node:process"
-import { Effect } from "effect"
-import { LogParts, OrderedLog } from "@synod/synod/protocols"
-import { Address, Quorum, Role, type Situation } from "@synod/synod/role"
-import { Explore, Model, printReport, Property } from "@synod/synod/testing"
+import { main } from "@synod/synod/cli"
+import { OrderedLog } from "@synod/synod/protocols"
+import { Role, type Situation } from "@synod/synod/role"
 
 type State = OrderedLog.State
 
@@ -29,28 +27,4 @@ export const sequencer = OrderedLog.make({
   onStart: stand,
 })
 
-/** The sequencer is `a`. Followers may time out as often as they like, and one node may stop for good. */
-const explore = Effect.fnUntraced(function* (name: string, stops: string) {
-  const role = sequencer.makeReplica({ ...yield* LogParts.settle(Quorum.majority(3)), nonces: 1 })
-  const message = LogParts.Propose({ client: Address.make(Model.environment, "Client"), request: 0, command: "x" })
-  const report = yield* Explore.check(Model.make({
-    name,
-    nodes: Model.everywhere(["a", "b", "c"], role),
-    network: "set",
-    faults: { stops: { times: 1, nodes: [stops] } },
-    timers: { Heartbeat: 0 },
-    clients: [Model.client("x", { node: "a", role, message })],
-    properties: [
-      Property.always("logs match", ({ states }) => LogParts.logsMatch(states(role))),
-      Property.sometimes(
-        `a node leads without ${stops}`,
-        ({ down, states }) => down(stops) && states(role).some(({ mode }) => mode._tag === "Leader"),
-      ),
-    ],
-  }))
-  yield* printReport(report, process.argv.slice(2))
-})
-
-if (import.meta.main) {
-  await Effect.runPromise(Effect.all([explore("A follower may stop", "c"), explore("The sequencer may stop", "a")]))
-}
+if (import.meta.main) main({ protocols: [sequencer] })

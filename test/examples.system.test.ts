@@ -27,8 +27,6 @@ const tells: Readonly<Record<string, RegExp>> = {
   "first-protocol.ts":
     /at once: every property holds[^]*in a crash: violated[^]*On bad day 3 [^]*takes 1 round trip\nA running node draws 1$/m,
   "fencing-token.ts": /^Ada is refused: her token is 1, and 2 has been seen$/m,
-  "fixed-sequencer.ts":
-    /A follower may stop: every property holds[^]*The sequencer may stop: violated: .*"a node leads without a"/,
   "flexible-paxos.ts": /two to promise and 3 to choose: every property holds in every behaviour/,
   "middleware.ts": /^without a ticket: Unauthorized\n(line 1: .* by Ada)\nagain: \1$/m,
   "moving-to-a-table.ts": /^After row B, 12 seats are booked\nAfter row C, 18 seats are booked$/m,
@@ -77,10 +75,12 @@ const quotedFrom = (example: string): ReadonlyArray<string> => {
 }
 
 it("every example is run here", () => {
-  // The files of first-service and starter make projects, and one-rule.ts and those of effect and shop need permissions.
-  // They have tests of their own.
+  // The files of first-service and starter make projects. Those of effect and shop need permissions, and so do
+  // one-rule.ts and fixed-sequencer.ts. They have tests of their own.
   const examples = readdirSync("examples", { recursive: true, encoding: "utf8" })
-    .filter((path) => path.endsWith(".ts") && !/^((first-service|starter|effect|shop)\/|one-rule)/.test(path))
+    .filter((path) =>
+      path.endsWith(".ts") && !/^((first-service|starter|effect|shop)\/|one-rule|fixed-sequencer)/.test(path)
+    )
   expect(examples.toSorted()).toEqual([...Object.keys(tells), shared].toSorted())
 })
 

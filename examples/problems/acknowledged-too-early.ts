@@ -13,16 +13,8 @@ import { broadcast, Message, reply, Role } from "@synod/synod/role"
 import { Model, Property } from "@synod/synod/testing"
 import { explore, main, say } from "./tell.ts"
 
-interface Write {
-  readonly _tag: "Write"
-  readonly text: string
-}
-const Write = Message.make<Write>("Write", { text: Schema.String })
-
-interface Written {
-  readonly _tag: "Written"
-}
-const Written = Message.make<Written>("Written", {})
+const Write = Message.make("Write", { text: Schema.String })
+const Written = Message.make("Written", {})
 
 const Replica = Role.make("Replica", {
   receives: [Write],

@@ -17,24 +17,10 @@ import { Address, Message, NodeId, reply, Role, send } from "@synod/synod/role"
 import { Model, Property } from "@synod/synod/testing"
 import { explore, main, say } from "./tell.ts"
 
-interface Put {
-  readonly _tag: "Put"
-  readonly value: string
-}
-const Put = Message.make<Put>("Put", { value: Schema.String })
-interface Written {
-  readonly _tag: "Written"
-}
-const Written = Message.make<Written>("Written", {})
-interface Get {
-  readonly _tag: "Get"
-}
-const Get = Message.make<Get>("Get", {})
-interface Value {
-  readonly _tag: "Value"
-  readonly value: string | null
-}
-const Value = Message.make<Value>("Value", { value: Schema.NullOr(Schema.String) })
+const Put = Message.make("Put", { value: Schema.String })
+const Written = Message.make("Written", {})
+const Get = Message.make("Get", {})
+const Value = Message.make("Value", { value: Schema.NullOr(Schema.String) })
 
 /** Holds a register for each process, which the other process reads. It never fails. */
 const Memory = Role.make("Memory", {

@@ -15,15 +15,8 @@ import { broadcast, Message, randomInt, reply, Role } from "@synod/synod/role"
 import { Model, Property } from "@synod/synod/testing"
 import { explore, main, say } from "./tell.ts"
 
-interface Read {
-  readonly _tag: "Read"
-}
-const Read = Message.make<Read>("Read", {})
-interface Value {
-  readonly _tag: "Value"
-  readonly value: string
-}
-const Value = Message.make<Value>("Value", { value: Schema.String })
+const Read = Message.make("Read", {})
+const Value = Message.make("Value", { value: Schema.String })
 
 /** Holds the right value, which the reader does not know. */
 const Honest = Role.make("Replica", {

@@ -14,19 +14,9 @@ import { Address, broadcast, broadcastToPeers, Message, NodeId, reply, Role, sen
 import { Model, Property } from "@synod/synod/testing"
 import { explore, main, say } from "./tell.ts"
 
-interface Lock {
-  readonly _tag: "Lock"
-}
-const Lock = Message.make<Lock>("Lock", {})
-interface Locked {
-  readonly _tag: "Locked"
-}
-const Locked = Message.make<Locked>("Locked", {})
-interface Copy {
-  readonly _tag: "Copy"
-  readonly holder: string
-}
-const Copy = Message.make<Copy>("Copy", { holder: Schema.String })
+const Lock = Message.make("Lock", {})
+const Locked = Message.make("Locked", {})
+const Copy = Message.make("Copy", { holder: Schema.String })
 
 /** Grants the lock to the first client that asks, and tells the other servers. */
 const Server = Role.make("Server", {

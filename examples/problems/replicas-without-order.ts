@@ -13,18 +13,8 @@ import { broadcast, Message, Role } from "@synod/synod/role"
 import { Model, Property } from "@synod/synod/testing"
 import { explore, main, say } from "./tell.ts"
 
-interface Write {
-  readonly _tag: "Write"
-  readonly seat: string
-}
-const Write = Message.make<Write>("Write", { seat: Schema.String })
-
-interface Ordered {
-  readonly _tag: "Ordered"
-  readonly place: number
-  readonly seat: string
-}
-const Ordered = Message.make<Ordered>("Ordered", { place: Schema.Natural, seat: Schema.String })
+const Write = Message.make("Write", { seat: Schema.String })
+const Ordered = Message.make("Ordered", { place: Schema.Natural, seat: Schema.String })
 
 /** Applies each write when it arrives, so the last one wins. */
 const Eager = Role.make("Replica", {

@@ -14,11 +14,7 @@ import { broadcastToPeers, Message, Role } from "@synod/synod/role"
 import { type Counterexample, Explore, Model, Property } from "@synod/synod/testing"
 import { main, say, show } from "./tell.ts"
 
-interface Messenger {
-  readonly _tag: "Messenger"
-  readonly number: number
-}
-const Messenger = Message.make<Messenger>("Messenger", { number: Schema.Natural })
+const Messenger = Message.make("Messenger", { number: Schema.Natural })
 
 interface Rule {
   readonly A: number
