@@ -10,8 +10,8 @@ import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import type { Protocol } from "../protocols/Protocol.ts"
 import { type Counterexample, draw, Explore, Report } from "../testing/explore/mod.ts"
 import * as Stepper from "../testing/stepper/Stepper.ts"
-import type { StandardWorld } from "../testing/worlds/standard/Cast.ts"
-import { NotExplorable, standardWorlds } from "../testing/worlds/standard/standardWorlds.ts"
+import type { StandardWorld, Worlds } from "../testing/worlds/standard/Cast.ts"
+import { allWorlds, NotExplorable } from "../testing/worlds/standard/standardWorlds.ts"
 import { Trace } from "../trace/mod.ts"
 import { Extensions } from "./Extensions.ts"
 import { print } from "./output.ts"
@@ -53,12 +53,18 @@ const ownProtocols = Effect.gen(function* () {
   return protocols.length > 0 ? protocols : yield* new NoProtocol({ known: (yield* Protocols).map(({ name }) => name) })
 })
 
-const worldsOf = Effect.fnUntraced(function* (protocol: Protocol, { commands, crashes, nodes, world }: Selection) {
-  const all = yield* standardWorlds(protocol, {
-    nodes: Option.getOrUndefined(nodes),
-    commands: Option.getOrUndefined(commands),
-    crashes: Option.getOrUndefined(crashes),
-  })
+/** The worlds that a command can run. */
+type Offer = (worlds: Worlds) => ReadonlyArray<StandardWorld>
+
+const worldsOf = Effect.fnUntraced(function* (protocol: Protocol, selection: Selection, offer: Offer) {
+  const { commands, crashes, nodes, world } = selection
+  const all = offer(
+    yield* allWorlds(protocol, {
+      nodes: Option.getOrUndefined(nodes),
+      commands: Option.getOrUndefined(commands),
+      crashes: Option.getOrUndefined(crashes),
+    }),
+  )
   if (Option.isNone(world)) return all
   const named = all.filter(({ name }) => name === world.value)
   if (named.length > 0) return named
@@ -67,11 +73,11 @@ const worldsOf = Effect.fnUntraced(function* (protocol: Protocol, { commands, cr
 })
 
 /** The worlds that the flags select. Each is named after its protocol too. */
-export const select = Effect.fnUntraced(function* (selection: Selection) {
+export const select = Effect.fnUntraced(function* (selection: Selection, offer: Offer) {
   const { protocol: name } = selection
   const selected: Array<Selected> = []
   for (const protocol of Option.isSome(name) ? [yield* protocolNamed(name.value)] : yield* ownProtocols) {
-    for (const world of yield* worldsOf(protocol, selection)) selected.push({ protocol: protocol.name, world })
+    for (const world of yield* worldsOf(protocol, selection, offer)) selected.push({ protocol: protocol.name, world })
   }
   return selected
 })
@@ -79,17 +85,30 @@ export const select = Effect.fnUntraced(function* (selection: Selection) {
 /** As in a report, or `"too small"`: nothing unsafe happened in a world, but neither did what it was made for. */
 export type Verdict = Report.Report["verdict"] | "too small"
 
-const check = Effect.fnUntraced(function* ({ protocol, world }: Selected, maxStates: number) {
+/** The sentence that names a world's reductions, if it has any. */
+const leftOutOf = ({ leftOut }: StandardWorld): ReadonlyArray<string> =>
+  leftOut.length === 0 ? [] : [`Left out: ${leftOut.join("; ")}.`]
+
+/** The report on a world. If no run goes on after a restart, that is a goal which it has not reached. */
+const reportOn = Effect.fnUntraced(function* ({ protocol, world }: Selected, maxStates: number) {
   const report = yield* Explore.check({ ...world, name: `${protocol}, ${world.name}` }, { maxStates })
+  if (report.verdict !== "holds" || world.resumption === undefined) return report
+  const { bound, unreached, verdict } = yield* Explore.check(world.resumption, { maxStates })
+  return { ...report, bound, unreached, verdict }
+})
+
+const check = Effect.fnUntraced(function* ({ protocol, world }: Selected, maxStates: number) {
+  const report = yield* reportOn({ protocol, world }, maxStates)
   const isTooSmall = report.verdict === "violated" && report.counterexamples.length === 0 && world.untilReached !== true
   const verdict: Verdict = isTooSmall ? "too small" : report.verdict
   const [usual, ...figures] = Report.format(report).split("\n")
   const goals = report.unreached.map((goal) => `"${goal}"`).join(" or ")
   const title = isTooSmall ? `${report.model}: too small to reach ${goals}, so it proves little` : usual
-  const properties = world.properties.map(({ name }) => name)
+  const properties = [...world.properties, ...world.resumption?.properties ?? []].map(({ name }) => name)
   yield* print(
-    { protocol, world: world.name, about: world.about, properties, ...report, verdict },
-    ({ whole }) => whole([title, `  ${world.about}`, ...figures, ""].join("\n")),
+    { protocol, world: world.name, about: world.about, leftOut: world.leftOut, properties, ...report, verdict },
+    ({ whole }) =>
+      whole([title, `  ${world.about}`, ...leftOutOf(world).map((line) => `  ${line}`), ...figures, ""].join("\n")),
   )
   return { ...report, verdict }
 })
@@ -112,7 +131,7 @@ const cures = {
 
 /** Explores one world after the other, up to the first violation. Returns the verdict on all of them. */
 export const explore = Effect.fnUntraced(function* (options: Options) {
-  const selected = yield* select(options)
+  const selected = yield* select(options, ({ standard }) => standard)
   const unproven: Array<{ readonly model: string; readonly verdict: keyof typeof cures }> = []
   const end = (verdict: Verdict, explored: number, ...lines: ReadonlyArray<string>) =>
     Effect.as(print({ verdict, worlds: selected.length, explored, unproven }, lines.join("\n")), verdict)
@@ -139,12 +158,11 @@ export const explore = Effect.fnUntraced(function* (options: Options) {
 
 /** Serves the page on which a reader steps through the worlds, until it is interrupted. */
 export const serve = Effect.fnUntraced(function* ({ maxStates, ...selection }: Options, port: Option.Option<number>) {
-  const worlds = (yield* select(selection)).map(({ protocol, world }) => ({
+  const worlds = (yield* select(selection, ({ free, standard }) => [free, ...standard])).map(({ protocol, world }) => ({
     ...world,
     name: `${protocol}, ${world.name}`,
+    about: [world.about, ...leftOutOf(world)].join(" "),
   }))
-  // The page opens the first world. One in which a node may restart offers the most kinds of steps.
-  worlds.sort((a, b) => Number(b.faults?.restarts !== undefined) - Number(a.faults?.restarts !== undefined))
   const url = yield* Stepper.listen(worlds, { maxStates, ...Option.isSome(port) && { port: port.value } })
   yield* print({ url, worlds: worlds.map(({ name }) => name) }, `Open ${url} in a browser. Press Ctrl-C to stop.`)
   return yield* Effect.never

@@ -48,6 +48,8 @@ export interface StartedOrStopped {
   readonly _tag: "Started" | "Stopped"
   readonly at: number
   readonly node: string
+  /** Whether the node is known to have stopped by a crash. */
+  readonly isCrash?: boolean
 }
 
 /** A role's timer fired. */
@@ -135,7 +137,7 @@ export const Event: Schema.Codec<Event, unknown> = Schema.Union([
   Schema.TaggedStruct("Received", arriving),
   Schema.TaggedStruct("Lost", { ...arriving, why: Schema.String }),
   Schema.TaggedStruct("Started", { ...at, node: NodeId }),
-  Schema.TaggedStruct("Stopped", { ...at, node: NodeId }),
+  Schema.TaggedStruct("Stopped", { ...at, node: NodeId, isCrash: Schema.optionalKey(Schema.Boolean) }),
   Schema.TaggedStruct("TimerFired", { ...self, timer: Schema.String }),
   Schema.TaggedStruct("Acted", { ...self, action: Schema.String }),
   Schema.TaggedStruct("Emitted", { ...self, event: Schema.Json }),

@@ -21,7 +21,7 @@ export const tell = (event: Event, sent?: Schema.Json): string => {
     case "Started":
       return `${event.node} starts`
     case "Stopped":
-      return `${event.node} stops`
+      return `${event.node} ${event.isCrash === true ? "crashes" : "stops"}`
     case "TimerFired":
       return `${event.self}: timer ${event.timer} fires`
     case "Acted":

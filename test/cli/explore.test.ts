@@ -71,6 +71,30 @@ it.effect("a world in which nothing happens proves nothing, but a claim that is 
     expect(yield* explore([boastful])).toMatchObject({ code: 1, out: expect.stringContaining("claim failOver: false") })
   }))
 
+it.effect("a world proves nothing if no run goes on after a restart, and its report says what it leaves out", () =>
+  Effect.gen(function* () {
+    // No replica stands after the first term.
+    const weary: Protocol = {
+      ...Raft.raft,
+      name: "weary",
+      engineOf: (options) => {
+        const replica = Raft.makeReplica(options)
+        const role: typeof replica = {
+          ...replica,
+          handle: (state, stimulus, situation) =>
+            state.term > 0 && state.mode._tag === "PreCandidate"
+              ? undefined
+              : replica.handle(state, stimulus, situation),
+        }
+        return { ...Raft.raft.engineOf(options), role }
+      },
+    }
+    const { code, out } = yield* explore([weary], "--world", "leader-crash")
+    expect(out).toContain('too small to reach "a slot is decided after a has restarted"')
+    expect(out).toMatch(/Left out: .*repeat of messages within a node or to a or c; forwarded requests/)
+    expect(code).toBe(2)
+  }))
+
 it.each([
   [[], "choose a protocol with --protocol: paxos, multi-paxos"],
   [["--protocol", "zab"], 'this program has no protocol "zab"'],

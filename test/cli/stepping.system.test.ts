@@ -11,8 +11,14 @@ it("synod explore --serve serves the standard worlds of a protocol", async () =>
   const [url] = await program.printed(/http:\S+/)
   const sight = await startOf(url, "raft, takeover")
   expect(sight.models).toContain("raft, progress")
-  expect(sight.models[0]).toContain("crash")
+  expect(sight.models[0]).toBe("raft, free")
   expect([...offersIn(sight).keys()]).toContain("Fire Election at a")
+})
+
+it("the example of a sequencer has the commands of synod", async () => {
+  const program = run(["explore", "--serve", "--port", "0"], {}, "examples/fixed-sequencer.ts")
+  const [url] = await program.printed(/http:\S+/)
+  expect((await startOf(url, "sequencer, free")).models).toContain("sequencer, progress")
 })
 
 it("a problem serves its models with --serve", async () => {

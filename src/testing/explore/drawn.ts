@@ -50,7 +50,7 @@ class Drawing {
     switch (happening._tag) {
       case "Restarted":
       case "Stopped":
-        this.note({ _tag: "Stopped", at, node: happening.node })
+        this.note({ _tag: "Stopped", at, node: happening.node, isCrash: true })
         this.forget(happening.node)
         if (happening._tag === "Restarted") this.note({ _tag: "Started", at, node: happening.node })
         break

@@ -18,6 +18,8 @@ import { worldInWords } from "./wording.ts"
 export interface AnyModel extends Omit<Model<never>, "history"> {
   /** What happens in it, in a sentence or two. The page shows this below its name. */
   readonly about?: string
+  /** A search in this model stops after this many states, if `Options` allow more. For a model without end. */
+  readonly maxStates?: number
   /** As in `Model`. */
   readonly history?: History<unknown>
 }
@@ -51,12 +53,13 @@ const problemWith = (models: ReadonlyArray<AnyModel>, { maxStates, port }: Requi
 /** How long one request may take. */
 const maxSeconds = 60
 
-const subjectsOf = Effect.fnUntraced(function* (models: ReadonlyArray<AnyModel>) {
+const subjectsOf = Effect.fnUntraced(function* (models: ReadonlyArray<AnyModel>, most: number) {
   const subjects = new Map<string, Subject>()
   for (const any of models) {
     // A model's properties only ever get its own history.
     const model = any as Model
-    subjects.set(model.name, { model, layout: yield* Layout.make(model), world: worldInWords(any) })
+    const maxStates = Math.min(any.maxStates ?? most, most)
+    subjects.set(model.name, { model, layout: yield* Layout.make(model), world: worldInWords(any), maxStates })
   }
   return subjects
 })
@@ -94,7 +97,7 @@ export const listen: (
     if (first === undefined) return yield* new NotServed({ problem: "there is no model; pass at least one" })
     const problem = problemWith(models, { maxStates, port })
     if (problem !== undefined) return yield* new NotServed({ problem })
-    const subjects = yield* subjectsOf(models)
+    const subjects = yield* subjectsOf(models, maxStates)
     const post = (permits: number, work: (subject: Subject, position: Position) => Work) => {
       const turns = Semaphore.makeUnsafe(permits)
       return Effect.fnUntraced(function* (body: string): Effect.fn.Return<Sight, Http.Refused> {
@@ -113,7 +116,7 @@ export const listen: (
     const posts = new Map([
       ["/look", post(4, look)],
       // One at a time, since a search takes much memory.
-      ["/search", post(1, (subject, position) => search(subject, position, maxStates))],
+      ["/search", post(1, search)],
     ])
     return yield* Effect.mapError(
       Http.listen({ page: page(first.name), posts }, port),

@@ -29,7 +29,17 @@ const sections = {
 }
 
 /** The verbs of a row in their order. */
-const verbs = ["Send", "Deliver", "Repeat", "Lose", "Fire", "Do", "Restart", "Stop", "Start"] as const
+const verbs = [
+  "Send",
+  "Deliver",
+  "Repeat",
+  "Lose",
+  "Fire",
+  "Do",
+  "Crash and restart",
+  "Crash for good",
+  "Start",
+] as const
 
 /** A row's place in the menu. */
 interface Place {
@@ -59,7 +69,7 @@ const sort = (here: Taken, { happenings, keepsCopy }: Keyed): readonly [Place, t
   const [first] = happenings
   if (first === undefined) throw new Error("a step has no event")
   if (first._tag === "Lost") return [placeOf(here, first), "Lose"]
-  const crash = happenings.some(({ _tag }) => _tag === "Stopped") ? "Stop" : "Restart"
+  const crash = happenings.some(({ _tag }) => _tag === "Stopped") ? "Crash for good" : "Crash and restart"
   if (!("role" in first) && !happenings.some(({ _tag }) => _tag === "Torn")) {
     return [{ section: "crashes", title: "", detail: "", label: first.node }, crash]
   }
@@ -106,7 +116,16 @@ const entryOf = <H>(
     effectsInWords(here.state, { happenings: step.happenings, state: snapshotOf(walker.tables, step.row) }),
     step.keepsCopy ? "a copy stays in flight" : "",
   ].filter((part) => part !== "").join("; ")
-  return { ...place, offer: { verb, key: step.key, at, effects: effects || "changes nothing", isAllowed } }
+  return {
+    ...place,
+    offer: {
+      verb,
+      key: step.key,
+      at,
+      effects: effects || (verb === "Crash and restart" ? "forgets nothing" : "changes nothing"),
+      isAllowed,
+    },
+  }
 }
 
 /** Why a message in the network might not be delivered now. */

@@ -21,6 +21,8 @@ export interface Subject {
   readonly layout: Layout
   /** As in `Sight`. */
   readonly world: string
+  /** A search stops after this many states. */
+  readonly maxStates: number
 }
 
 /** The parts of a sight that depend on the position. */
@@ -97,7 +99,7 @@ const nothingInWords = ({ doubts, isCut, isExhausted, states }: Searched, what: 
       "Take some more steps, and search again."
 
 /** Searches from a position. The steps to a violation replace those after it. */
-export function* search({ layout, model }: Subject, position: Position, maxStates: number): Work {
+export function* search({ layout, maxStates, model }: Subject, position: Position): Work {
   const { at } = position
   const walk = new Walk(new Walker(model, layout))
   const text = yield* replay(walk, position)

@@ -4,7 +4,6 @@
  * @module
  */
 import type { Schema } from "effect"
-import { counted } from "../../internal/counted.ts"
 import { tagOf } from "../../trace/page/picture.ts"
 import { partAt } from "../../trace/page/state.ts"
 import { nodeOf } from "../../trace/Trace.ts"
@@ -77,11 +76,11 @@ const networks: { readonly [network in Network]: string } = {
   ordered: "Messages from one role to another arrive in order.",
 }
 
-const allowance = (budget: Crashes = 0, fault: string): ReadonlyArray<string> => {
+const allowance = (budget: Crashes = 0, one: string, many = `${one}s`): ReadonlyArray<string> => {
   const times = typeof budget === "number" ? budget : budget.times
   if (times === 0) return []
   const where = typeof budget === "number" ? "" : ` (${budget.nodes.join(", ")})`
-  return [`${times === Infinity ? `any number of ${fault}s` : counted(times, fault)}${where}`]
+  return [`${times === Infinity ? `any number of ${many}` : `${times} ${times === 1 ? one : many}`}${where}`]
 }
 
 const all = new Intl.ListFormat("en-GB")
@@ -110,8 +109,8 @@ export const worldInWords = (world: World & { readonly about?: string }): string
   const allowed = [
     ...allowance(faults.loss, "lost message"),
     ...allowance(faults.duplication, "repeated message"),
-    ...allowance(faults.restarts, "restart"),
-    ...allowance(faults.stops, "stop"),
+    ...allowance(faults.restarts, "crash with a restart", "crashes with a restart"),
+    ...allowance(faults.stops, "crash for good", "crashes for good"),
   ]
   return [
     ...about === undefined ? [] : [about],

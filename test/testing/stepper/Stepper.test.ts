@@ -103,7 +103,7 @@ describe("the menu", () => {
     Effect.gen(function* () {
       const reader = yield* reading(pings("ordered", { faults: { stops: { times: 1, nodes: ["r"] } } }))
       expect(reader.notes()).toContain(`${two}: waits behind Ping`)
-      yield* reader.press("Stop r")
+      yield* reader.press("Crash for good r")
       expect(reader.notes()).toEqual([`${one}: the node is down`, `${two}: the node is down`])
       expect(reader.buttons()).toEqual([])
     }))
@@ -113,10 +113,10 @@ describe("the menu", () => {
       const nodes = { t: [makeTicker(2)], r: [Keeper] }
       const reader = yield* reading(pings("set", { nodes, clients, faults: { restarts: 1 }, members: ["r", "t"] }))
       expect(reader.sight.trace.nodes).toEqual(["r", "t", "environment"])
-      yield* reader.press("Restart t", "Send Ping from client c: n 3 to r")
+      yield* reader.press("Crash and restart t", "Send Ping from client c: n 3 to r")
       expect(reader.notes()).toEqual([
         "Tick at t: ticks → 1",
-        "t: changes nothing",
+        "t: forgets nothing",
         "r: volatile → 0",
         "or r: lazy → 0; volatile → 0",
       ])

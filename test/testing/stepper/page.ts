@@ -47,7 +47,7 @@ export const testStepper = (open: ReturnType<typeof useBrowser>) =>
       await after(page)
       for (const { happenings: [first] } of found.transitions) {
         const received = first && receivedIn(first)
-        if (first?._tag === "Restarted") await press(page, `Restart ${first.node}`)
+        if (first?._tag === "Restarted") await press(page, `Crash and restart ${first.node}`)
         if (received === undefined) continue
         const from = nodeOf(received.from).replace("environment", "client \\w+")
         await press(

@@ -9,7 +9,7 @@ import type { Protocol } from "../../../src/protocols/Protocol.ts"
 import { broadcastToPeers, Message, reply, Role, violated } from "../../../src/role/mod.ts"
 import { Explore } from "../../../src/testing/explore/mod.ts"
 import { type Size, standardWorlds } from "../../../src/testing/worlds/mod.ts"
-import { casPaxos } from "../../../src/variants/mod.ts"
+import { casPaxos, chain, fastPaxos } from "../../../src/variants/mod.ts"
 
 const namesOf = (protocol: Protocol, size?: Partial<Size>) =>
   Effect.map(standardWorlds(protocol, size), (worlds) => worlds.map(({ name }) => name))
@@ -26,6 +26,18 @@ it.effect.each([Raft.raft, casPaxos])("every world of $name holds", (protocol) =
       expect({ model, verdict, warnings }).toEqual({ model, verdict: "holds", warnings: [] })
     }
   }), 120_000)
+
+it.effect.each([Raft.raft, sequencer, chain, Paxos.paxos, fastPaxos, casPaxos])(
+  "in every world of $name with restarts, runs go on after one",
+  (protocol) =>
+    Effect.gen(function* () {
+      for (const { name, resumption } of (yield* standardWorlds(protocol)).filter(({ faults }) => faults?.restarts)) {
+        const { verdict } = yield* Explore.check(resumption ?? violated(`${name} has no such goal`))
+        expect({ name, verdict }).toEqual({ name, verdict: "holds" })
+      }
+    }),
+  120_000,
+)
 
 it.effect("a protocol has only the worlds that its claims and the size call for", () =>
   Effect.gen(function* () {

@@ -22,7 +22,7 @@ export interface Menu {
 /** A row: its node, what the step would do there, and its buttons. */
 export const rowOf = ({ page, take }: Menu, { detail, title }: Group, { label, note, offers }: Row): Box => {
   const buttons = offers.map((offer) => {
-    const button = box(page, "button", offer.verb.toLowerCase(), offer.verb)
+    const button = box(page, "button", offer.verb.toLowerCase().replace(/ .*/, ""), offer.verb)
     button.disabled = !offer.isAllowed
     button.setAttribute("type", "button")
     button.setAttribute("title", clip(offer.effects, 600))

@@ -33,7 +33,7 @@ button:disabled { opacity: 0.45; cursor: default; border-color: var(--rule) }
 .note { flex: 1; display: -webkit-box; -webkit-box-orient: vertical; -webkit-line-clamp: 2; overflow: hidden; font-size: 0.78rem; line-height: 1.2; color: var(--faint); overflow-wrap: anywhere }
 .verbs { display: flex; gap: 0.25rem }
 .verbs button { min-height: 1.7rem; padding: 0 0.5rem; font-size: 0.8rem; color: var(--accent); background: var(--fresh) }
-.verbs :is(.lose, .restart, .stop) { color: var(--alarm); background: var(--card) }
+.verbs :is(.lose, .crash) { color: var(--alarm); background: var(--card) }
 #properties { margin: 0 0 0.9rem; padding: 0.45rem 1rem; list-style: none; font-size: 0.88rem; background: var(--card); border: 1px solid var(--rule); border-radius: 10px }
 #properties:empty { display: none }
 #properties li { display: grid; grid-template-columns: 1.4rem minmax(0, 1fr) fit-content(50%); column-gap: 0.3rem; padding: 0.1rem 0; overflow-wrap: anywhere }

@@ -6,7 +6,6 @@
 import type { Claims } from "../../../protocols/Claims.ts"
 import { invariant } from "../../../role/invariant.ts"
 import type { Role } from "../../../role/Role.ts"
-import type { Envelope } from "../../explore/Event.ts"
 import * as Model from "../../explore/Model.ts"
 
 /** How large the standard worlds are. */
@@ -23,12 +22,43 @@ export interface Size {
 export interface StandardWorld extends Model.Model {
   /** What happens in it, in a sentence or two. */
   readonly about: string
+  /** What the protocol claims to bear or may do, but this world leaves out to stay small. Its verdict does not cover that. */
+  readonly leftOut: ReadonlyArray<string>
+  /** In a world without end, the states after which a search should give up. */
+  readonly maxStates?: number
+  /**
+   * In a world with restarts, a model whose goal shows that runs go on after one. It is a search of its own, because its
+   * history would multiply the states of the world.
+   */
+  readonly resumption?: Model.Model
 }
 
-/** Makes a standard world. */
-export const world = <H>(about: string, definition: Model.Definition<H>): StandardWorld => ({
+/** A world that can say which of its messages are urgent. */
+export interface Sketch extends Model.World, Pick<StandardWorld, "resumption"> {
+  /** Default: all of them, if it has `urgent`. */
+  readonly urgentOnes?: string
+}
+
+/** The reductions that every model states in the same way. */
+function* reductionsOf({ network, timely, timers = {}, urgent, urgentOnes = "messages" }: Sketch): Generator<string> {
+  if (network === "ordered") yield "lost, repeated and reordered messages"
+  if (timely === true) yield "timeouts while a message is on its way"
+  const idle = Object.keys(timers).filter((timer) => timers[timer] === 0)
+  if (idle.length > 0) yield `the timer${idle.length > 1 ? "s" : ""} ${idle.join(", ")}`
+  if (Object.keys(timers).length > idle.length) yield "further timeouts"
+  if (urgent !== undefined) yield `any delay, loss or repeat of ${urgentOnes}`
+}
+
+/** Makes a standard world. `leftOut` names the reductions that are hidden in its roles or its constraint. */
+export const world = <H>(
+  about: string,
+  definition: Model.Definition<H> & Sketch,
+  leftOut: ReadonlyArray<string> = [],
+): StandardWorld => ({
   ...Model.erase(Model.make(definition)),
-  about: definition.network === "ordered" ? `${about} Links keep their order.` : about,
+  about,
+  ...definition.resumption && { resumption: definition.resumption },
+  leftOut: [...reductionsOf(definition), ...leftOut],
 })
 
 /** The nodes of a world, and the parts that they play. */
@@ -68,12 +98,47 @@ export const worstNetwork = ({ bears }: Claims): Pick<Model.World, "network" | "
     timely: true,
   }
 
-/** Whether a message stays within its node. */
-export const isLocal = ({ from, to }: Envelope): boolean => from.node === to.node
+/** The messages that arrive at once. */
+export interface Haste {
+  /** Whether those within a node do. */
+  readonly local: boolean
+  /** Those for these roles or these nodes do too. */
+  readonly roles?: ReadonlyArray<Role>
+  readonly nodes?: ReadonlyArray<string>
+}
 
-/** Whether a message stays within its node, or is for this role. If that is the only role, only the former counts. */
-export const isLocalOrFor = (role: Role, roles: ReadonlyArray<Role>) => (envelope: Envelope): boolean =>
-  isLocal(envelope) || (roles.length > 1 && envelope.to.role === role.name)
+/** A world's urgent messages, and the same in words. */
+export const hasten = ({ local, nodes = [], roles = [] }: Haste): Pick<Sketch, "urgent" | "urgentOnes"> => {
+  const names = roles.map(({ name }) => name)
+  const receivers = [...names, ...nodes]
+  const kinds = [...local ? ["within a node"] : [], ...receivers.length > 0 ? [`to ${receivers.join(" or ")}`] : []]
+  return kinds.length === 0 ? {} : {
+    urgent: ({ from, to }) => (local && from.node === to.node) || names.includes(to.role) || nodes.includes(to.node),
+    urgentOnes: `messages ${kinds.join(" or ")}`,
+  }
+}
+
+/** A world without budgets, for a reader who chooses each step. It has only the faults that the protocol claims to bear. */
+export const freeOf = <H>(
+  { claims, crashes }: Cast,
+  definition: Omit<Model.Definition<H>, "name" | "network">,
+): StandardWorld => ({
+  ...world("You are free: any timer may fire, and clients may ask any node.", {
+    ...definition,
+    ...worstNetwork(claims),
+    name: "free",
+    faults: crashes === 0 ? {} : { restarts: Infinity, stops: Infinity },
+  }),
+  maxStates: 30_000,
+})
+
+/** The worlds of one protocol. */
+export interface Worlds {
+  /** Small enough to be explored. */
+  readonly standard: ReadonlyArray<StandardWorld>
+  /** Endless, so only for stepping through. */
+  readonly free: StandardWorld
+}
 
 /** The same budget for every timer of these roles, whatever its name. */
 export const everyTimer = (roles: ReadonlyArray<Role>, firings: Model.Firings): Record<string, Model.Firings> =>

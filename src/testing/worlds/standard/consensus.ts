@@ -11,24 +11,29 @@ import * as Model from "../../explore/Model.ts"
 import { emittedIn, sentIn } from "../../explore/narrow.ts"
 import { always, sometimes, type View } from "../../explore/Property.ts"
 import { askedAtStart } from "./asked.ts"
-import { type Cast, everyTimer, isLocal, isLocalOrFor, type StandardWorld, world, worstNetwork } from "./Cast.ts"
+import { type Cast, everyTimer, freeOf, hasten, world, type Worlds, worstNetwork } from "./Cast.ts"
 import { outageOf } from "./outage.ts"
+import { type Achievement, restarting } from "./restarting.ts"
 
-type Values = ReadonlySet<Schema.Json>
+interface Values {
+  readonly values: ReadonlySet<Schema.Json>
+}
 
 /** Records every value that a node has reported as decided. */
 const decided: Model.History<Values> = {
-  initial: new Set(),
-  record: (values, event) => {
+  initial: { values: new Set() },
+  record: ({ values }, event) => {
     const reports = [...emittedIn(event, Decided), ...sentIn(event, Decided).map(({ message }) => message)]
-    return reports.length === 0 ? values : new Set([...values, ...reports.map(({ value }) => value)])
+    return { values: new Set([...values, ...reports.map(({ value }) => value)]) }
   },
 }
 
-const isDecided = ({ history }: View<Values>): boolean => history.size > 0
+const isDecided = ({ history }: View<Values>): boolean => history.values.size > 0
+
+const decision: Achievement<Values> = { what: "a value is decided", count: ({ values }) => values.size }
 
 /** The standard worlds of consensus. */
-export const ofConsensus = ({ makeRoles }: Roles, cast: Cast): ReadonlyArray<StandardWorld> => {
+export const ofConsensus = ({ makeRoles }: Roles, cast: Cast): Worlds => {
   const { claims, crashes, first, last, members, second, values } = cast
   const roles = makeRoles({ size: members.length, quorums: majority(members.length), patience })
   const [proposer, learner] = [receiverOf(roles, Propose({ value: null })), receiverOf(roles, Learn({}))]
@@ -39,23 +44,29 @@ export const ofConsensus = ({ makeRoles }: Roles, cast: Cast): ReadonlyArray<Sta
     Model.client(value, { node, role: proposer, message: Propose({ value }) })
   const proposals = (nodes: ReadonlyArray<string>) =>
     values.map((value, i) => proposal(nodes[i % nodes.length] ?? first, value))
+  const heardAt = (nodes: ReadonlyArray<string>) => ({
+    ...Model.everywhere(members, ...silent),
+    ...Model.everywhere(nodes, ...listening),
+  })
   const common = {
     ...worstNetwork(claims),
-    nodes: { ...Model.everywhere(members, ...silent), ...Model.everywhere([first, second], ...listening) },
+    nodes: heardAt([first, second]),
     timers: everyTimer(roles, 0),
-    urgent: isLocal,
     history: decided,
     properties: [
-      always<Values>("agreement: only one value is decided", ({ history }) => history.size <= 1),
+      always<Values>("agreement: only one value is decided", ({ history }) => history.values.size <= 1),
       always<Values>(
         "validity: only a proposed value is decided",
-        ({ history }) => Array.from(history).every((one) => values.some((value) => value === one)),
+        ({ history }) => Array.from(history.values).every((one) => values.some((value) => value === one)),
       ),
       sometimes("a value is decided", isDecided),
     ],
   }
   const outage = outageOf(cast, roles)
-  return [
+  const learners = learner === proposer ? [] : [learner]
+  const unheard = (nodes: ReadonlyArray<string>) =>
+    silent.length < roles.length && members.length > nodes.length ? [`learners besides ${nodes.join(" and ")}`] : []
+  const standard = [
     world(`A value is decided ${outage.about}.`, {
       ...outage.world,
       nodes: Model.everywhere(members, ...listening),
@@ -64,27 +75,43 @@ export const ofConsensus = ({ makeRoles }: Roles, cast: Cast): ReadonlyArray<Sta
       history: decided,
       properties: outage.goals("a value is decided", isDecided),
     }),
-    world(`Two nodes propose different values, and ${last} may crash and restart.`, {
-      ...common,
-      name: "duel",
-      clients: proposals([first, second]),
-      faults: { restarts: { times: crashes, nodes: [last] } },
-    }),
-    world("One node proposes different values, and may crash and restart in between.", {
-      ...common,
-      name: "comeback",
-      clients: proposals([first]),
-      // The node's own acceptor must be able to miss a message, or it would remind the proposer of its first value.
-      urgent: ({ to }) => learner !== proposer && to.role === learner.name,
-      faults: { restarts: { times: crashes, nodes: [first] } },
-    }),
+    world(
+      `Two nodes propose different values, and ${last} may crash and restart.`,
+      restarting(last, crashes, decision, {
+        ...common,
+        name: "duel",
+        clients: proposals([first, second]),
+        ...hasten({ local: true }),
+      }),
+      unheard([first, second]),
+    ),
+    world(
+      "One node proposes different values, and may crash and restart in between.",
+      restarting(first, crashes, decision, {
+        ...common,
+        name: "comeback",
+        // One learner is enough to see two values, since it restarts too.
+        nodes: heardAt([first]),
+        clients: proposals([first]),
+        // The node's own acceptor must be able to miss a message, or it would remind the proposer of its first value.
+        ...hasten({ local: false, roles: learners }),
+      }),
+      unheard([first]),
+    ),
     world("Two nodes propose different values, and each timer of one may fire once.", {
       ...common,
       name: "timers",
       network: "ordered",
       clients: proposals([first, second]),
-      urgent: isLocalOrFor(learner, roles),
+      ...hasten({ local: true, roles: roles.length > 1 ? [learner] : [] }),
       timers: everyTimer(roles, { [first]: 1 }),
-    }),
+    }, unheard([first, second])),
   ]
+  const free = freeOf(cast, {
+    nodes: Model.everywhere(members, ...listening),
+    clients: members.flatMap((node) => values.map((value) => proposal(node, value))),
+    history: decided,
+    properties: common.properties,
+  })
+  return { standard, free }
 }

@@ -17,10 +17,11 @@ import type { View } from "../../explore/Property.ts"
 import { impatient, small } from "../log.ts"
 import { wipeable } from "../wipeable.ts"
 import { askedAtStart, client } from "./asked.ts"
-import { type Cast, isLocal, type StandardWorld, world, worstNetwork } from "./Cast.ts"
+import { type Cast, freeOf, hasten, type Sketch, type StandardWorld, world, type Worlds, worstNetwork } from "./Cast.ts"
 import { type Annals, annals, isAnswered, isDecided, ofDecisions, ofReads, takesOver } from "./logProperties.ts"
 import { type Scene, scenesOf } from "./logScenes.ts"
 import { outageOf } from "./outage.ts"
+import { type Achievement, restarting } from "./restarting.ts"
 
 /** The command that a client proposes after its node has restarted. */
 const again = (command: string): string => `${command} again`
@@ -79,7 +80,7 @@ const conditionsOf = (
   { claims, first, second }: Cast,
   role: Role,
   { elections, prompt = [], timers = 0, wiped }: Scene,
-): Pick<Model.World, "network" | "timely" | "urgent" | "timers"> => {
+): Pick<Sketch, "network" | "timely" | "urgent" | "urgentOnes" | "timers"> => {
   // An election of the protocol's own may begin with any timer, and no phase of it can be skipped. It is too large for
   // a network that reorders.
   const hasOwnElection = claims.failOver && !hasPreVotes(role) && elections === undefined
@@ -91,10 +92,23 @@ const conditionsOf = (
     ...worstNetwork(claims),
     // A replica that rejoins tells repeated answers from new ones by a nonce, and a small world has only one nonce.
     ...(hasOwnElection || wiped !== undefined) && { network: "ordered" },
-    ...(hasOwnElection || prompt.length > 0) &&
-      { urgent: (envelope) => isLocal(envelope) || prompt.includes(envelope.to.node) },
+    ...(hasOwnElection || prompt.length > 0) && hasten({ local: true, nodes: prompt }),
     timers: Object.fromEntries(role.timers.map((timer) => [timer, firingsOf(timer)])),
   }
+}
+
+const decision: Achievement<Annals> = { what: "a slot is decided", count: ({ decisions }) => decisions.length }
+
+/** On how many disks a decision must be, for the protocol to survive what it claims. */
+const copiesOf = ({ nodesThatMayFail }: LogProtocol, size: number): number => Math.min(nodesThatMayFail(size) + 1, size)
+
+/** What the replicas of a scene never get or do. */
+function* omissionsOf({ first, members }: Cast, { elections, heartbeats = [] }: Scene, skipsPreVotes: boolean) {
+  const unheard = members.filter((node) => !heartbeats.includes(node))
+  yield "forwarded requests"
+  if (unheard.length > 0) yield `heartbeats to ${unheard.join(", ")}`
+  if (skipsPreVotes) yield "pre-votes"
+  if (elections === undefined) yield `${first} standing after the first round`
 }
 
 const staged = (protocol: LogProtocol, cast: Cast, scene: Scene): StandardWorld => {
@@ -104,8 +118,9 @@ const staged = (protocol: LogProtocol, cast: Cast, scene: Scene): StandardWorld 
   const options = { ...small, maxPending: commands.length + requests.length + readers.length, maxTransfer, quorums }
   const engine = protocol.engineOf(options)
   const { role } = engine
+  const skipsPreVotes = protocol.failOver && hasPreVotes(role)
   const replicaAt = (node: string) => {
-    const eager = deaf(protocol.failOver && hasPreVotes(role) ? impatient(role) : role, heartbeats.includes(node))
+    const eager = deaf(skipsPreVotes ? impatient(role) : role, heartbeats.includes(node))
     const replica = awaited(
       node === first && elections === undefined ? firstOnly(eager, engine) : eager,
       commands.flatMap(([at, command]) => at === node ? [command] : []),
@@ -113,12 +128,11 @@ const staged = (protocol: LogProtocol, cast: Cast, scene: Scene): StandardWorld 
     return node === wiped ? wipeable(replica, protocol.engineOf({ ...options, rejoin: true }).role) : replica
   }
   const proposed = [...requests, ...commands.flatMap(([, command]) => [command, again(command)])]
-  const copies = scene.quorums?.phase2 ?? Math.min(protocol.nodesThatMayFail(members.length) + 1, members.length)
-  return world(scene.about, {
+  const copies = scene.quorums?.phase2 ?? copiesOf(protocol, members.length)
+  const definition = {
     name: scene.name,
     nodes: Object.fromEntries(members.map((node) => [node, [replicaAt(node)]])),
     ...conditionsOf(cast, role, scene),
-    faults: restarts === undefined ? {} : { restarts: { times: crashes, nodes: [restarts] } },
     clients: [
       ...requests.map((command, request) =>
         Model.client(command, { node: first, role, message: Propose({ client, request, command }) })
@@ -131,7 +145,12 @@ const staged = (protocol: LogProtocol, cast: Cast, scene: Scene): StandardWorld 
       ...readers.length > 0 ? ofReads : [],
       ...scene.takesOver === true ? [takesOver] : [],
     ],
-  })
+  }
+  return world(
+    scene.about,
+    restarts === undefined ? definition : restarting(restarts, crashes, decision, definition),
+    [...omissionsOf(cast, scene, skipsPreVotes)],
+  )
 }
 
 /** The first leader decides a command, nodes stop for good, and the others must decide another one. */
@@ -154,8 +173,29 @@ const progress = (protocol: LogProtocol, cast: Cast): StandardWorld => {
   })
 }
 
-/** The standard worlds of a log. */
-export const ofLog = (protocol: LogProtocol, cast: Cast): ReadonlyArray<StandardWorld> => [
-  progress(protocol, cast),
-  ...Array.from(scenesOf(protocol, cast), (scene) => staged(protocol, cast, scene)),
-]
+/** The replicas as they are, with a client for each command at each node. */
+const free = (protocol: LogProtocol, cast: Cast): StandardWorld => {
+  const { members, values } = cast
+  const maxPending = members.length * values.length
+  const engine = protocol.engineOf({ ...small, maxPending, quorums: majority(members.length) })
+  const { role } = engine
+  return freeOf(cast, {
+    nodes: Model.everywhere(members, role),
+    clients: members.flatMap((node) =>
+      values.map((command, request) =>
+        Model.client(command, { node, role, message: Propose({ client, request, command }) })
+      )
+    ),
+    history: annals,
+    properties: ofDecisions(engine, values, copiesOf(protocol, members.length)),
+  })
+}
+
+/** The worlds of a log. */
+export const ofLog = (protocol: LogProtocol, cast: Cast): Worlds => ({
+  standard: [
+    progress(protocol, cast),
+    ...Array.from(scenesOf(protocol, cast), (scene) => staged(protocol, cast, scene)),
+  ],
+  free: free(protocol, cast),
+})

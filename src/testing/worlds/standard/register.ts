@@ -10,8 +10,9 @@ import { patience, receiverOf, type Roles } from "../../../protocols/Roles.ts"
 import * as Model from "../../explore/Model.ts"
 import { sentIn } from "../../explore/narrow.ts"
 import { always, sometimes, type View } from "../../explore/Property.ts"
-import { type Cast, everyTimer, isLocal, isLocalOrFor, type StandardWorld, world, worstNetwork } from "./Cast.ts"
+import { type Cast, everyTimer, freeOf, hasten, world, type Worlds, worstNetwork } from "./Cast.ts"
 import { outageOf } from "./outage.ts"
+import { type Achievement, restarting } from "./restarting.ts"
 
 /** An operation that a client has asked for. */
 interface Call {
@@ -31,10 +32,15 @@ const isChange = Schema.is(Change.schema)
 const answered = (calls: Calls): ReadonlyArray<number> =>
   calls.filter(({ found }) => found.length > 0).map(({ request }) => request)
 
-const calls: Model.History<Calls> = {
-  initial: [],
+/** The history of a world. */
+interface Ledger {
+  readonly calls: Calls
+}
+
+const ledger: Model.History<Ledger> = {
+  initial: { calls: [] },
   record: (history, event) => {
-    let calls = history
+    let { calls } = history
     if ("stimulus" in event && event.from.node === Model.environment && event.stimulus._tag === "Message") {
       const { message } = event.stimulus
       if (isChange(message)) {
@@ -47,7 +53,7 @@ const calls: Model.History<Calls> = {
       if (to.node !== Model.environment) continue
       calls = calls.map((call) => isNews(call) ? { ...call, found: [...call.found, before] } : call)
     }
-    return calls
+    return { calls }
   },
 }
 
@@ -60,10 +66,12 @@ const isLinearizable = (open: Calls, value: Schema.Json = null): boolean =>
     isLinearizable(open.filter((other) => other !== call), apply(call.operation, value))
   )
 
-const isAnswered = ({ history }: View<Calls>): boolean => answered(history).length > 0
+const isAnswered = ({ history }: View<Ledger>): boolean => answered(history.calls).length > 0
+
+const answer: Achievement<Ledger> = { what: "an operation is answered", count: ({ calls }) => answered(calls).length }
 
 /** The standard worlds of a register. */
-export const ofRegister = ({ makeRoles }: Roles, cast: Cast): ReadonlyArray<StandardWorld> => {
+export const ofRegister = ({ makeRoles }: Roles, cast: Cast): Worlds => {
   const { claims, crashes, first, last, members, second, values } = cast
   const roles = makeRoles({ size: members.length, quorums: majority(members.length), patience })
   const read: Operation = { _tag: "Read" }
@@ -75,18 +83,18 @@ export const ofRegister = ({ makeRoles }: Roles, cast: Cast): ReadonlyArray<Stan
     values.map((value, i) =>
       call(nodes[i % nodes.length] ?? first, { _tag: "CompareAndSwap", expected: null, value }, i)
     )
-  const following = (request: number) => ({ history }: View<Calls>) => answered(history).includes(request)
+  const following = (request: number) => ({ history }: View<Ledger>) => answered(history.calls).includes(request)
   const common = {
     ...worstNetwork(claims),
     nodes: Model.everywhere(members, ...roles),
     timers: everyTimer(roles, 0),
-    urgent: isLocal,
-    history: calls,
+    history: ledger,
     properties: [
-      always<Calls>("the clients' history is linearizable", ({ history }) => isLinearizable(history)),
+      always<Ledger>("the clients' history is linearizable", ({ history }) => isLinearizable(history.calls)),
       sometimes("an operation is answered", isAnswered),
     ],
   }
+  const hasty = hasten({ local: true, roles: roles.length > 1 ? [role] : [] })
   /** An operation may find a value that is only half written. A later read must then find it too. */
   const witnessed = (name: string, does: string, operation: Operation) =>
     world(`One node writes, while another ${does}, and then a third reads.`, {
@@ -94,29 +102,35 @@ export const ofRegister = ({ makeRoles }: Roles, cast: Cast): ReadonlyArray<Stan
       name,
       network: "ordered",
       clients: [call(first, write, 0), call(second, operation, 1), { ...call(last, read, 2), when: following(1) }],
-      urgent: isLocalOrFor(role, roles),
+      ...hasty,
     })
   const outage = outageOf(cast, roles)
-  return [
+  const standard = [
     world(`A write is answered ${outage.about}.`, {
       ...outage.world,
       nodes: common.nodes,
       clients: members.map((node) => ({ ...call(node, write, 0), when: outage.asks(node) })),
-      history: calls,
+      history: ledger,
       properties: outage.goals("a write is answered", isAnswered),
     }),
-    world(`Two nodes try to swap the first value, and ${last} may crash and restart.`, {
-      ...common,
-      name: "duel",
-      clients: swaps([first, second]),
-      faults: { restarts: { times: crashes, nodes: [last] } },
-    }),
-    world("One node swaps several times, and may crash and restart in between.", {
-      ...common,
-      name: "comeback",
-      clients: swaps([first]),
-      faults: { restarts: { times: crashes, nodes: [first] } },
-    }),
+    world(
+      `Two nodes try to swap the first value, and ${last} may crash and restart.`,
+      restarting(last, crashes, answer, {
+        ...common,
+        name: "duel",
+        clients: swaps([first, second]),
+        ...hasten({ local: true }),
+      }),
+    ),
+    world(
+      "One node swaps several times, and may crash and restart in between.",
+      restarting(first, crashes, answer, {
+        ...common,
+        name: "comeback",
+        clients: swaps([first]),
+        // No message is urgent. The node's own acceptor must be able to miss one, or it would remind the proposer.
+      }),
+    ),
     witnessed("reads", "reads", read),
     witnessed("failed-swap", "tries to swap", { _tag: "CompareAndSwap", expected: null, value: "y" }),
     world("Two nodes try to swap the first value, and each timer of one may fire once.", {
@@ -125,7 +139,19 @@ export const ofRegister = ({ makeRoles }: Roles, cast: Cast): ReadonlyArray<Stan
       network: "ordered",
       clients: swaps([first, second]),
       timers: everyTimer(roles, { [first]: 1 }),
-      urgent: isLocalOrFor(role, roles),
+      ...hasty,
     }),
   ]
+  const operations = [
+    read,
+    write,
+    ...values.map((value): Operation => ({ _tag: "CompareAndSwap", expected: null, value })),
+  ]
+  const free = freeOf(cast, {
+    nodes: common.nodes,
+    clients: members.flatMap((node, i) => operations.map((one, j) => call(node, one, i * operations.length + j))),
+    history: ledger,
+    properties: common.properties,
+  })
+  return { standard, free }
 }

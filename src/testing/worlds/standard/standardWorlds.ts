@@ -8,7 +8,7 @@ import { messageOf } from "../../../internal/messageOf.ts"
 import type { TaggedErrorClass } from "../../../internal/TaggedError.ts"
 import { nearestSize, problemWithSize } from "../../../protocols/Claims.ts"
 import type { Protocol } from "../../../protocols/Protocol.ts"
-import { type Cast, castOf, names, type Size, type StandardWorld } from "./Cast.ts"
+import { type Cast, castOf, names, type Size, type StandardWorld, type Worlds } from "./Cast.ts"
 import { ofConsensus } from "./consensus.ts"
 import { ofLog } from "./log.ts"
 import { ofRegister } from "./register.ts"
@@ -37,7 +37,7 @@ function* problems(protocol: Protocol, size: Size): Generator<string> {
 }
 
 /** Throws if the roles cannot be made, or cannot serve the clients. */
-const worldsOf = (protocol: Protocol, cast: Cast): ReadonlyArray<StandardWorld> => {
+const worldsOf = (protocol: Protocol, cast: Cast): Worlds => {
   switch (protocol.kind) {
     case "log":
       return ofLog(protocol, cast)
@@ -47,6 +47,22 @@ const worldsOf = (protocol: Protocol, cast: Cast): ReadonlyArray<StandardWorld> 
       return ofRegister(protocol, cast)
   }
 }
+
+/** The standard worlds of a protocol, and its free one. */
+export const allWorlds = (
+  protocol: Protocol,
+  { nodes = nearestSize(protocol, 3), commands = 2, crashes = protocol.bears.includes("crash") ? 1 : 0 }: {
+    readonly [K in keyof Size]?: Size[K] | undefined
+  },
+): Effect.Effect<Worlds, NotExplorable> =>
+  Effect.suspend(() => {
+    const size = { nodes, commands, crashes }
+    for (const problem of problems(protocol, size)) return new NotExplorable({ protocol: protocol.name, problem })
+    return Effect.try({
+      try: () => worldsOf(protocol, castOf(protocol, size)),
+      catch: (cause) => new NotExplorable({ protocol: protocol.name, problem: messageOf(cause) }),
+    })
+  })
 
 /**
  * The standard worlds of a protocol. Each has only faults that the protocol claims to bear, and checks what its
@@ -66,15 +82,6 @@ const worldsOf = (protocol: Protocol, cast: Cast): ReadonlyArray<StandardWorld> 
  */
 export const standardWorlds = (
   protocol: Protocol,
-  { nodes = nearestSize(protocol, 3), commands = 2, crashes = protocol.bears.includes("crash") ? 1 : 0 }: {
-    readonly [K in keyof Size]?: Size[K] | undefined
-  } = {},
+  size: { readonly [K in keyof Size]?: Size[K] | undefined } = {},
 ): Effect.Effect<ReadonlyArray<StandardWorld>, NotExplorable> =>
-  Effect.suspend(() => {
-    const size = { nodes, commands, crashes }
-    for (const problem of problems(protocol, size)) return new NotExplorable({ protocol: protocol.name, problem })
-    return Effect.try({
-      try: () => worldsOf(protocol, castOf(protocol, size)),
-      catch: (cause) => new NotExplorable({ protocol: protocol.name, problem: messageOf(cause) }),
-    })
-  })
+  Effect.map(allWorlds(protocol, size), ({ standard }) => standard)
