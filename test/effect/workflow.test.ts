@@ -140,15 +140,16 @@ it.effect(
   }),
 )
 
-it.effect(
-  "a caller is interrupted when its engine shuts down",
-  inGroup(function* () {
-    const caller = yield* Effect.scoped(Effect.gen(function* () {
-      const { execute } = yield* open(WorkflowEngine.WorkflowEngine, engine)
-      return yield* Effect.tap(Effect.forkDetach(execute(Trip, { executionId: "1", payload: {} })), Effect.sleep(100))
-    }))
-    expect(Exit.hasInterrupts(yield* Effect.timeout(Fiber.await(caller), 10))).toBe(true)
-  }),
+it.effect.each([1, 6, 12, 14])(
+  "a caller is interrupted when its engine shuts down: seed %i",
+  (seed) =>
+    inGroup(function* () {
+      const caller = yield* Effect.scoped(Effect.gen(function* () {
+        const { execute } = yield* open(WorkflowEngine.WorkflowEngine, engine)
+        return yield* Effect.tap(Effect.forkDetach(execute(Trip, { executionId: "1", payload: {} })), Effect.sleep(100))
+      }))
+      expect(Exit.hasInterrupts(yield* Effect.timeout(Fiber.await(caller), 10))).toBe(true)
+    }, seed)(),
 )
 
 const nap = (name: string) => DurableClock.sleep({ name, duration: 100 })

@@ -61,8 +61,9 @@ const report = Effect.fnUntraced(function* (
 
 const make = Effect.fnUntraced(function* ({ lease = "2 minutes" }: Options) {
   const leaseMs = yield* leaseMsOf("lease", lease)
-  const queues = yield* untilClosed(Queues.client)
+  // In this order, a taker that the end of the watch wakes finds the client closed.
   const signals = yield* Signals.make(Queues)
+  const queues = yield* untilClosed(Queues.client)
   const lines = yield* RcMap.make({ lookup: (_queue: string) => Semaphore.make(1) })
   const held = new Set<string>()
   yield* keepRenewing(leaseMs, () => held, (tickets) => queues.Renew({ tickets, leaseMs }))

@@ -62,8 +62,9 @@ export const make = Effect.fnUntraced(
       keptMs: Math.max(keptMs, leastKeptMs),
       concurrency,
       terminationMs: yield* msOf("terminationTimeout", terminationTimeout),
-      group: yield* untilClosed(Workflows.client),
+      // In this order, a caller that the end of the watch wakes finds the client closed.
       signals: yield* Signals.make(Workflows),
+      group: yield* untilClosed(Workflows.client),
     }
   },
 )
