@@ -30,6 +30,7 @@ it("main reports an option that it does not know, and goes on", async () => {
   expect(await run("misspelled", "--version")).toEqual({
     code: 0,
     out: "synod v0.1.0",
-    err: `main: there is no option "service": use services, invariants, subjects, singletons, routes, openRoutes`,
+    err:
+      `main: there is no option "service": use services, protocols, invariants, subjects, singletons, routes, openRoutes`,
   })
 })

@@ -223,7 +223,7 @@ const refused: ReadonlyArray<readonly [what: string, source: string, because: Re
   [
     "a message with another type's tag",
     `${prelude}export const Bad: Message.Message<Ping> = Message.make("Pong", { round: Schema.Int })`,
-    /^Argument of type '"Pong"' is not assignable to parameter of type '"Ping"'/,
+    /^Type '"Pong"' is not assignable to type '"Ping"'/,
   ],
   ["a message without a field", `${prelude}export const bad = Ping({})`, /^Property 'round' is missing/],
 ]
