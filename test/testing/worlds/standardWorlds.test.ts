@@ -41,7 +41,7 @@ it.effect.each([Raft.raft, sequencer, chain, Paxos.paxos, fastPaxos, casPaxos])(
 
 it.effect("a protocol has only the worlds that its claims and the size call for", () =>
   Effect.gen(function* () {
-    const common = ["progress", "takeover", "backlog", "timers"]
+    const common = ["progress", "takeover", "backlog", "timers", "snapshot"]
     const modest = { ...Raft.raft, reads: "none", disksThatMayBeLost: () => 0 } as const
     expect(yield* namesOf(modest, { crashes: 0 })).toEqual(common)
     expect(yield* namesOf({ ...modest, bears: [] })).toEqual(common)
@@ -145,6 +145,24 @@ const mistakes: ReadonlyArray<readonly [mistake: string, protocol: Protocol, wor
     }),
     "old-reads",
     /^a read covers/,
+  ],
+  [
+    "a replica whose whole log is in its snapshot votes as if it had none",
+    raftWith((options) => {
+      const replica = Raft.makeReplica(options)
+      return {
+        ...replica,
+        *handle(state, stimulus, situation) {
+          const isBlind = stimulus._tag === "Message" && stimulus.message._tag === "RequestVote" &&
+            Log.isEmpty(state.log)
+          const next = yield* replica.handle(isBlind ? { ...state, log: Log.empty() } : state, stimulus, situation) ??
+            Role.ignore(state)
+          return isBlind ? { ...next, log: state.log } : next
+        },
+      }
+    }),
+    "snapshot",
+    /^agreement|^durability|^no handler fails/,
   ],
   ["an acceptor forgets what it has accepted", paxosForgetting("accepted"), "duel", /^agreement/],
   ["a proposer forgets its round", paxosForgetting("round"), "comeback", /^no handler fails/],

@@ -15,10 +15,20 @@ import { ignore, type Role } from "../../../role/Role.ts"
 import * as Model from "../../explore/Model.ts"
 import type { View } from "../../explore/Property.ts"
 import { impatient, small } from "../log.ts"
+import { compaction, ofSnapshots } from "../logSnapshots.ts"
 import { wipeable } from "../wipeable.ts"
 import { askedAtStart, client } from "./asked.ts"
 import { type Cast, freeOf, hasten, type Sketch, type StandardWorld, world, type Worlds, worstNetwork } from "./Cast.ts"
-import { type Annals, annals, isAnswered, isDecided, ofDecisions, ofReads, takesOver } from "./logProperties.ts"
+import {
+  type Annals,
+  annals,
+  isAnswered,
+  isDecided,
+  ofDecisions,
+  ofReads,
+  reaches,
+  takesOver,
+} from "./logProperties.ts"
 import { type Scene, scenesOf } from "./logScenes.ts"
 import { outageOf } from "./outage.ts"
 import { type Achievement, restarting } from "./restarting.ts"
@@ -108,12 +118,12 @@ function* omissionsOf({ first, members }: Cast, { elections, heartbeats = [] }: 
   yield "forwarded requests"
   if (unheard.length > 0) yield `heartbeats to ${unheard.join(", ")}`
   if (skipsPreVotes) yield "pre-votes"
-  if (elections === undefined) yield `${first} standing after the first round`
+  if (elections === undefined) yield `elections that node ${first} begins after the first round`
 }
 
 const staged = (protocol: LogProtocol, cast: Cast, scene: Scene): StandardWorld => {
   const { crashes, first, members } = cast
-  const { commands, elections, heartbeats = [], readers = [], requests = [], restarts, wiped } = scene
+  const { commands, compacts, elections, heartbeats = [], readers = [], requests = [], restarts, wiped } = scene
   const { maxTransfer = 10, quorums = majority(members.length) } = scene
   const options = { ...small, maxPending: commands.length + requests.length + readers.length, maxTransfer, quorums }
   const engine = protocol.engineOf(options)
@@ -139,11 +149,17 @@ const staged = (protocol: LogProtocol, cast: Cast, scene: Scene): StandardWorld 
       ),
       ...readersOf(role, readers),
     ],
+    actions: compacts === undefined ? [] : [compaction(role, { [compacts]: 1 })],
     history: annals,
     properties: [
       ...ofDecisions(engine, proposed, copies),
       ...readers.length > 0 ? ofReads : [],
       ...scene.takesOver === true ? [takesOver] : [],
+      ...compacts === undefined ? [] : [
+        ...ofSnapshots(role, ({ decisions }: Annals) => decisions),
+        reaches(`${compacts} makes a snapshot`, engine, compacts, ({ snapshot }) => snapshot.end > 0),
+      ],
+      ...wiped === undefined ? [] : [reaches(`${wiped} rejoins`, engine, wiped, ({ hasRejoined }) => hasRejoined)],
     ],
   }
   return world(

@@ -8,6 +8,7 @@ import * as Log from "../../../model/Log.ts"
 import type { Engine } from "../../../protocols/log/Engine.ts"
 import { Leading } from "../../../protocols/log/events.ts"
 import { agree, valid } from "../../../protocols/log/invariants.ts"
+import type { Replaceable } from "../../../protocols/log/restore.ts"
 import type * as Model from "../../explore/Model.ts"
 import { emittedIn } from "../../explore/narrow.ts"
 import { always, type Property, sometimes, type View } from "../../explore/Property.ts"
@@ -75,6 +76,14 @@ export const ofReads: ReadonlyArray<Property<Annals>> = [
   ...linearizableReads,
   sometimes("a read is answered", ({ history }) => Object.values(history.reads).some(isAnswered)),
 ]
+
+/** Some behaviour must reach a state of this node, or the world says nothing about it. */
+export const reaches = (
+  what: string,
+  { role }: Engine,
+  node: string,
+  is: (state: Replaceable) => boolean,
+): Property<Annals> => sometimes(what, ({ state }) => is(state(role, node)))
 
 /** Some behaviour must have two leaders. Otherwise a world says nothing about a change of leader. */
 export const takesOver: Property<Annals> = sometimes(

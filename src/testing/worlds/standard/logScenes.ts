@@ -28,6 +28,8 @@ export interface Scene {
   readonly prompt?: ReadonlyArray<string>
   /** How many slots one message may hold. Default: all. */
   readonly maxTransfer?: number
+  /** The node that may move the first slot into a snapshot, at any moment after deciding it. */
+  readonly compacts?: string
   /** The node that may crash and restart. */
   readonly restarts?: string
   /** The nodes that clients ask for a read index, one after the other. The last read follows a decision. */
@@ -70,6 +72,14 @@ function* ofElections(cast: Cast): Generator<Scene> {
     elections: { [first]: 1 },
     timers: 1,
     heartbeats: members,
+  }
+  yield {
+    name: "snapshot",
+    about: `Two nodes time out, and ${first} may compact a slot that ${second} lacks. The others get messages at once.`,
+    commands: [[first, "x"], [heirOf(cast), "y"]],
+    compacts: first,
+    heartbeats: members,
+    prompt: members.filter((node) => node !== second),
   }
 }
 
