@@ -19,7 +19,9 @@ export const configure: (
     function* ({ flexibleQuorums = usual.flexibleQuorums, name, sizes = usual.sizes }, members, quorums) {
       const misfit = members.length === 0 ? undefined : problemWithSize({ name, sizes }, members.length)
       if (misfit !== undefined) return yield* new Configuration.InvalidConfiguration({ members, problem: misfit })
-      const configuration = yield* Configuration.make(members, quorums)
+      // An even group is usually told to drop a member. At the least size of its protocol, it cannot.
+      const usualQuorums = members.length === sizes.least ? majority(members.length) : undefined
+      const configuration = yield* Configuration.make(members, quorums ?? usualQuorums)
       const { phase1, phase2 } = configuration.quorums
       const { phase1: size } = majority(members.length)
       if (flexibleQuorums || (phase1 === size && phase2 === size)) return configuration

@@ -4,13 +4,13 @@
  * @module
  */
 import type { Ballot } from "../../model/Ballot.ts"
-import type { Quorums } from "../../model/Quorum.ts"
+import type { Quorums, Sets } from "../../model/Quorum.ts"
 import type { Role } from "../../role/Role.ts"
 import type { Situation } from "../../role/Step.ts"
 import type { Replaceable } from "./restore.ts"
 
 /** The role of a replica, with the rules that start it on a log that others have decided. They are those of `Rules`. */
-export interface Engine {
+export interface Engine extends Partial<Sets> {
   readonly role: Role<Replaceable>
   readonly isOrdered: boolean
   /** The quorums that the rules count with. Default: those of the settings. */

@@ -46,6 +46,17 @@ export class Client {
     return Effect.replicateEffect(writeOne, count, { discard: true })
   }
 
+  /** Proposes a command once. Returns whether it was acknowledged. */
+  tryToWrite(node: Node): Effect.Effect<boolean> {
+    return Effect.suspend(() => {
+      const command = this.command()
+      const written = Effect.map(node.service.propose(command), (position) => {
+        this.#acknowledged.push({ ...position, command })
+      })
+      return Effect.isSuccess(written)
+    })
+  }
+
   /** Asks for a read index, which must cover all acknowledged commands. */
   read(node: Node): Effect.Effect<void, unknown> {
     return Effect.suspend(() => {

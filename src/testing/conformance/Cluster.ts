@@ -6,7 +6,9 @@
 import assert from "node:assert/strict"
 import { Effect, Option, Schedule, type Scope } from "effect"
 import { NodeId } from "../../model/NodeId.ts"
+import { majority } from "../../model/Quorum.ts"
 import { Network } from "../../network/Network.ts"
+import { settle } from "../../protocols/log/settings.ts"
 import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
 import { type Faults, type Node as AnyNode, startNode, withFaults } from "./faults.ts"
 import type { Member, Subject } from "./Subject.ts"
@@ -37,6 +39,8 @@ export interface Cluster {
   readonly leader: Node
   readonly followers: readonly [Node, Node, ...ReadonlyArray<Node>]
   readonly faults: Faults
+  /** Whether a node is a quorum by itself, so that it may commit and read while it is cut off. */
+  readonly choosesAlone: (node: Node) => boolean
 }
 
 /** Waits until these nodes agree that one of them leads, and returns that one. */
@@ -56,13 +60,17 @@ export const start = Effect.fnUntraced(
     const network = yield* withFaults(faults)
     yield* Effect.provideService(subject.setUp ?? Effect.void, Network, network)
     const members = Array.from({ length: size }, (_, index) => NodeId.make((10 + index).toString(36)))
+    const quorums = majority(size)
+    const common = { ...settings, members, ...size % 2 === 0 && { quorums } }
+    const rules = subject.engineOf?.(yield* settle(quorums))
+    const choosesAlone = ({ id }: Node) => rules?.chooses?.([id], members) ?? rules?.quorums?.phase2 === 1
     const nodes = yield* Effect.forEach(
       members,
-      (id) => startNode(id, (rejoin) => subject.make({ ...settings, id, members, rejoin }), network),
+      (id) => startNode(id, (rejoin) => subject.make({ ...common, id, rejoin }), network),
     )
     const leader = yield* leaderOf(nodes)
     const [first, second, ...rest] = nodes.filter((node) => node !== leader)
     assert.ok(first !== undefined && second !== undefined)
-    return { nodes, leader, followers: [first, second, ...rest], faults }
+    return { nodes, leader, followers: [first, second, ...rest], faults, choosesAlone }
   },
 )

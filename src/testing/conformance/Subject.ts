@@ -5,8 +5,10 @@
  */
 import type { Duration, Effect, Scope } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
+import type { Quorums } from "../../model/Quorum.ts"
 import type { Network } from "../../network/Network.ts"
 import type { LogClaims } from "../../protocols/Claims.ts"
+import type { LogProtocol } from "../../protocols/log/LogProtocol.ts"
 import type { Pace } from "../../protocols/log/settings.ts"
 import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
 import type { Storage } from "../../storage/Storage.ts"
@@ -18,6 +20,8 @@ export type Ability = "fail-over" | "hand-over" | "recovery from a lost disk" | 
 export interface Member {
   readonly id: NodeId
   readonly members: ReadonlyArray<NodeId>
+  /** Majorities. They are stated only for an even number of members, which a node would otherwise refuse. */
+  readonly quorums?: Quorums
   /** Short timeouts and small messages. */
   readonly pace: Pace
   /** How long a proposal or a read may wait before it fails. */
@@ -30,6 +34,8 @@ export interface Member {
 export interface Subject extends Partial<LogClaims> {
   /** Starts a node, which stops with the scope. It must return without waiting for other members. */
   readonly make: (member: Member) => Effect.Effect<ReplicatedLogService, unknown, Network | Storage | Scope.Scope>
+  /** Its rules say which members make a quorum. Default: no member does alone. */
+  readonly engineOf?: LogProtocol["engineOf"]
   /** The tests of these abilities are left out, whatever it claims. Default: none. */
   readonly lacks?: ReadonlyArray<Ability>
   /** Starts other nodes that the members need, such as a view service. Tests never stop them. Default: none. */

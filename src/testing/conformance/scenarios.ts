@@ -13,7 +13,7 @@ import type { Ability } from "./Subject.ts"
 /** A test of any log. */
 export interface Scenario {
   readonly name: string
-  /** Default: 3. */
+  /** The log runs on the nearest size that it claims. Default: 3. */
   readonly nodes?: 3 | 5
   readonly needs?: ReadonlyArray<Ability>
   readonly run: (cluster: Cluster, client: Client) => Effect.fn.Return<void, unknown>
@@ -33,17 +33,20 @@ const compact = Effect.fnUntraced(function* (client: Client, nodes: ReadonlyArra
   return snapshot
 })
 
-/** Checks that an isolated node fails a proposal and a read. */
-const answersNothing = Effect.fnUntraced(function* (client: Client, { id, service: log }: Node) {
-  const attempts = [Effect.isSuccess(log.propose(client.command())), Effect.isSuccess(log.readIndex)]
+/** Cuts the leader off. It must then fail a proposal and a read, unless it is a quorum by itself. */
+const isolateLeader = Effect.fnUntraced(function* ({ choosesAlone, faults, leader }: Cluster, client: Client) {
+  const { id, service: log } = leader
+  faults.isolated = leader
+  const attempts = [client.tryToWrite(leader), Effect.isSuccess(log.readIndex)]
   const [wrote, read] = yield* awaiting(`${id} to time out`, Effect.all(attempts, { concurrency: "unbounded" }))
+  if (choosesAlone(leader)) return
   assert.ok(!wrote, `${id} acknowledged a command while it was cut off`)
   assert.ok(!(read && client.reads), `${id} gave a read index while it was cut off`)
 })
 
 /** All tests. */
 export const scenarios: ReadonlyArray<Scenario> = [{
-  name: "agreement: five nodes decide the same commands while all of them propose",
+  name: "agreement: the nodes decide the same commands while all of them propose",
   nodes: 5,
   *run({ nodes }, client) {
     yield* writeAtOnce(client, nodes, 5)
@@ -73,11 +76,11 @@ export const scenarios: ReadonlyArray<Scenario> = [{
     for (const node of [behind, ...nodes]) yield* client.read(node)
   },
 }, {
-  name: "isolated leader: it acknowledges nothing, and the log goes on when it is back",
-  *run({ faults, leader, nodes }, client) {
+  name: "isolated leader: it acknowledges nothing without a quorum, and the log goes on when it is back",
+  *run(cluster, client) {
+    const { faults, leader, nodes } = cluster
     yield* client.write(leader)
-    faults.isolated = leader
-    yield* answersNothing(client, leader)
+    yield* isolateLeader(cluster, client)
     faults.isolated = null
     yield* client.write(leader)
     yield* client.verify(nodes)
@@ -99,10 +102,10 @@ export const scenarios: ReadonlyArray<Scenario> = [{
 }, {
   name: "deposed leader: it gives up what it held alone, and takes its successor's log",
   needs: ["fail-over"],
-  *run({ faults, followers, leader, nodes }, client) {
+  *run(cluster, client) {
+    const { faults, followers, leader, nodes } = cluster
     yield* client.write(leader)
-    faults.isolated = leader
-    yield* answersNothing(client, leader)
+    yield* isolateLeader(cluster, client)
     yield* client.write(yield* leaderOf(followers), 3)
     faults.isolated = null
     yield* client.read(leader)
@@ -153,10 +156,10 @@ export const scenarios: ReadonlyArray<Scenario> = [{
 }, {
   name: "snapshots: a node that has missed compacted slots gets the snapshot, and goes on from its end",
   needs: ["progress without a follower"],
-  *run({ faults, followers: [away, other], leader, nodes }, client) {
+  *run({ faults, followers: [away, ...others], leader, nodes }, client) {
     faults.isolated = away
     yield* client.write(leader, 10)
-    const snapshot = yield* compact(client, [leader, other])
+    const snapshot = yield* compact(client, [leader, ...others])
     faults.isolated = null
     yield* client.write(leader)
     yield* client.verify(nodes, snapshot.end)

@@ -1,9 +1,11 @@
 import { Effect, Stream } from "effect"
+import { NodeId } from "../../../src/model/NodeId.ts"
+import { Slot } from "../../../src/model/Slot.ts"
 import { describe, expect, it } from "vitest"
 import { sequencer } from "../../../examples/fixed-sequencer.ts"
 import { inMemory, LogConformance, type Subject } from "../../../src/testing/conformance/mod.ts"
 import type { ReplicatedLogService } from "../../../src/protocols/mod.ts"
-import { multiPaxos } from "../../../src/protocols/multipaxos/mod.ts"
+import { multiPaxos, variant } from "../../../src/protocols/multipaxos/mod.ts"
 import { raft } from "../../../src/protocols/raft/mod.ts"
 import { viewstamped } from "../../../src/protocols/viewstamped/mod.ts"
 import { Storage } from "../../../src/storage/mod.ts"
@@ -21,6 +23,47 @@ for (const subject of subjects) {
     for (const { name, run } of LogConformance.tests(subject)) it.concurrent(name, run)
   })
 }
+
+describe("The suite follows the size and the quorums of a log", () => {
+  const run = (subject: Subject, topic: string) =>
+    Promise.all(
+      LogConformance.tests(subject, [inMemory()]).filter(({ name }) => name.startsWith(topic)).map(({ run }) => run()),
+    )
+  const sized = (least: number) => variant({ name: "even", sizes: { least, most: 4 } })
+  const flexible = variant({
+    name: "flexible",
+    nodesThatMayFail: () => 0,
+    rules: () => ({ quorums: { phase1: 3, phase2: 1 } }),
+  })
+  const anyOne = variant({
+    name: "any-one",
+    nodesThatMayFail: () => 0,
+    rules: () => ({ elects: (nodes, members) => nodes.length === members.length, chooses: ({ length }) => length > 0 }),
+  })
+
+  it.each<[string, Subject, string]>([
+    ["exactly four members", sized(4), "snapshots"],
+    ["up to four members", sized(3), "agreement"],
+    ["a phase-2 quorum of one", flexible, "isolated leader"],
+    ["sets of one that choose", anyOne, "isolated leader"],
+  ])("with %s", async (_, subject, topic) => expect(await run(subject, topic)).not.toEqual([]))
+
+  it("whose node needs no quorums at the least size that it claims", () =>
+    Effect.runPromise(sized(4).check({ id: NodeId.make("a"), members: [..."abcd"].map((id) => NodeId.make(id)) })))
+
+  it.each<[Subject, string]>([
+    [multiPaxos, "acknowledged a command while it was cut off"],
+    [flexible, "lacks an acknowledged command"],
+  ])("and still fails a leader that only pretends to commit its second command: %#", (subject, message) => {
+    const make: Subject["make"] = (member) =>
+      Effect.map(subject.make(member), (log) => ({
+        ...log,
+        propose: (command) =>
+          command === 1 ? Effect.succeed({ slot: Slot.make(0), index: 1 }) : log.propose(command),
+      }))
+    return expect(run({ ...subject, make }, "isolated leader")).rejects.toThrow(message)
+  })
+})
 
 describe("The suite leaves out", () => {
   const namesOf = (subject: Subject) =>
