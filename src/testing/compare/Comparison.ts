@@ -28,12 +28,15 @@ export const suite = {
   description: "Round trips and time of a commit, by protocol",
 }
 
-const reportOf = ({ elapsedMs, machine, notes, quick, sections, startedAt }: Comparison): BenchReport => ({
+const reportOf = (
+  { elapsedMs, machine, notes, quick, sections, startedAt }: Comparison,
+  description: string = suite.description,
+): BenchReport => ({
   formatVersion,
   startedAt,
   quick,
   machine,
-  suites: [{ _tag: "Completed", ...suite, elapsedMs, report: { sections, notes } }],
+  suites: [{ _tag: "Completed", ...suite, description, elapsedMs, report: { sections, notes } }],
 })
 
 /** The tables, as Markdown that reads well in a terminal. */
@@ -42,8 +45,9 @@ export const text = (comparison: Comparison): string => {
   return paragraphs(headText(report), ...report.suites.map(suiteText))
 }
 
-/** One HTML page with the tables and plots. It has no scripts, and loads nothing. */
-export const page = (comparison: Comparison): string => html(reportOf(comparison))
+/** One HTML page with the tables and plots. It has no scripts, and loads nothing. It begins with what is left out. */
+export const page = (comparison: Comparison): string =>
+  html(reportOf({ ...comparison, notes: [] }, [`${suite.description}.`, ...comparison.notes].join(" ")))
 
 /** The tables and the points of the plots, as JSON on one line. */
 export const json = (comparison: Comparison): string => Schema.encodeSync(BenchReportJson)(reportOf(comparison))

@@ -2,7 +2,7 @@ import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { describe, expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as ConsensusProtocol from "../../../src/protocols/consensus/ConsensusProtocol.ts"
-import { multiPaxos } from "../../../src/protocols/multipaxos/mod.ts"
+import { multiPaxos, variant } from "../../../src/protocols/multipaxos/mod.ts"
 import { paxos } from "../../../src/protocols/paxos/mod.ts"
 import type { Protocol } from "../../../src/protocols/Protocol.ts"
 import { viewstamped } from "../../../src/protocols/viewstamped/mod.ts"
@@ -59,6 +59,27 @@ describe("the leader", () => {
       expect(rowsOf(comparison, "conflicts")?.map((row) => row[2])).toEqual(["mumbai", "mumbai"])
     }))
 })
+
+it.effect("members stay in their regions wherever an elected leader is", () =>
+  Effect.gen(function* () {
+    const hub = variant({
+      name: "hub",
+      rules: () => ({ chooses: (nodes, [first]) => nodes.length > 1 && nodes.some((node) => node === first) }),
+    })
+    const comparison = yield* compare([hub], { leader: "mumbai" })
+    // The leader waits for the first member, in Ohio.
+    expect(rowsOf(comparison, "Between regions")?.[2]).toEqual(["3 regions", "mumbai", 200])
+  }))
+
+it.effect("the page gives a protocol one colour in all plots, and names those that are left out above them", () =>
+  Effect.gen(function* () {
+    const large = { ...paxos, name: "large", sizes: { least: 4, most: 4 } }
+    const page = Compare.page(yield* compare([paxos, multiPaxos, viewstamped, chain, large]))
+    const legends = Array.from(page.matchAll(/--series: ([^"]+)">(paxos|multi-paxos|chain)\b/g))
+    expect(new Set(legends.map(([, color, name]) => `${name} ${color}`)).size).toBe(3)
+    expect(new Set(legends.map(([, color]) => color)).size).toBe(3)
+    expect(page.split("<section>")[0]).toContain("large is left out")
+  }))
 
 it.effect("a chain takes the way through all regions, and no heartbeat cuts it short", () =>
   Effect.gen(function* () {

@@ -47,6 +47,11 @@ describe("a table of round trips", () => {
       'row 2, column D: "5" stands under no region. Remove it, or put a decimal comma in quotes',
     ],
     [",a,b\na,0,80\nb,80,0\nMean,40,40", 'row 4, column A: "Mean" has a row but no column'],
+    [",a,b,Average\na,0,80,80\nb,80,0,80\nAverage,80,80", 'row 1, column D: "Average" sums up other cells'],
+    [",a,b,Max RTT (ms)\na,0,80,80\nb,,0,80", 'row 1, column D: "Max RTT" sums up other cells'],
+    ["from,to,rtt\na,b,80\na,c,120\nb,c,50", "it lists one pair of regions per row"],
+    ["a;b;80,5;ping\na;c;120;ping\nb;c;50;ping", "it lists one pair of regions per row"],
+    ["from\tto\trtt\na\tb\t80", "it lists one pair of regions per row"],
     [",a,b\na,0,80\n,80,0", "row 3 names no region"],
     ["Round trips in µs\n,a,b\na,0,800", 'row 1, column A: "Round trips in µs" names another unit'],
     [',a,b\n"a,0,80', "row 2 has a quote that is never closed"],
@@ -65,6 +70,14 @@ describe("a table of round trips", () => {
 it.effect("the figures of a table whose rows have no names are not taken for names", () =>
   Effect.map(problemsOf("to,a,b,c\n,0,80,70\n,80,0,12\n,70,12,0"), (problems) => {
     expect(problems).toEqual([2, 3, 4].map((row) => expect.stringContaining(`row ${row} names no region`)))
+  }))
+
+it.effect("a table needs no file name", () =>
+  Effect.gen(function* () {
+    expect((yield* readRegions(Buffer.from(",a,b\na,0,80"))).source).toMatch(/^Round trips from the table\./)
+    expect((yield* Effect.flip(readRegions(Buffer.from("")))).message).toMatch(
+      /^cannot read the regions in the table: /,
+    )
   }))
 
 const pick = <A>(...choices: ReadonlyArray<A>) => Effect.orDie(Random.choice(choices))

@@ -98,8 +98,8 @@ const ofRegister = Effect.fnUntraced(function* (protocol: RegisterProtocol, { no
 })
 
 /**
- * Starts the node on one of these machines. The members follow the order of the machines, turned so that the member
- * that the protocol claims as its first leader is on the leader's machine.
+ * Starts the node on one of these machines. The members follow the order of the machines. If the protocol claims one of
+ * them as its first leader, that order is turned to put this member on the leader's machine.
  */
 export const startNode = (
   protocol: Protocol,
@@ -108,8 +108,8 @@ export const startNode = (
   { edge = "checked", leader = 0, timing = nearby }: Options = {},
 ): Effect.Effect<Member, unknown, Network | Storage | Scope.Scope> => {
   const size = machines.length
-  const first = typeof protocol.firstLeader === "number" ? protocol.firstLeader % size : 0
-  const members = machines.map((_, index) => at(machines, (index + leader - first + size) % size))
+  const turn = typeof protocol.firstLeader === "number" ? leader - protocol.firstLeader % size : 0
+  const members = machines.map((_, index) => at(machines, (index + turn + size) % size))
   const seat: Seat = {
     // The callers limit the time, so that they can say what took too long.
     node: { id, members, quorums: majority(size), edge, timeout: 2 * timing.limitMs },

@@ -150,6 +150,18 @@ const noTable =
   "it has no table of round trips. Name the regions in words, in the first row and in the first column, and put " +
   "commas, semicolons or tabs between the cells"
 
+const list =
+  "it lists one pair of regions per row. Make it a table with the regions across and down, as a pivot table does"
+
+/** Whether the figures follow two names in each row, as in `Dublin,Ohio,80`. */
+const isList = (lines: ReadonlyArray<Line>): boolean => {
+  const rows = lines.filter((line) => line.slice(2).some(({ text }) => isFigure(text)))
+  const names = rows.flatMap((row) => row.slice(0, 2))
+  // A table may have two columns of names too, but then it has more figures, and no name comes twice.
+  const hasPairs = rows.every(({ length }) => length === 3) || new Set(names.map(keyIn)).size < names.length
+  return rows.length > 0 && hasPairs && names.every(({ text }) => /^\p{L}/u.test(text) && !isBlank(text))
+}
+
 /** The table in a file, or why there is none. */
 export const findSheet = (bytes: Uint8Array): Result.Result<Sheet, string> => {
   const text = textOf(bytes)
@@ -159,6 +171,7 @@ export const findSheet = (bytes: Uint8Array): Result.Result<Sheet, string> => {
   )
   const [best] = Array.getSuccesses(parsed).flat().toSorted((a, b) => b.score - a.score)
   if (best === undefined) return Result.fail(Array.getFailures(parsed)[0] ?? noTable)
+  if (isList([best.line, ...best.below])) return Result.fail(list)
   const sheet = withoutRemarks(sheetOf(best))
   return sheet.header.length === 0 ? Result.fail(noTable) : Result.succeed(sheet)
 }

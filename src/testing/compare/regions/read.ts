@@ -102,6 +102,21 @@ function* problemsOfNames(regions: ReadonlyArray<Region>, entries: ReadonlyArray
   }
 }
 
+const summaries = [
+  "average|avg|mean|median|min|minimum|max|maximum|sum|total|overall|std|stdev|p\\d\\d",
+  "mittelwert|durchschnitt|summe|gesamt|moyenne|somme|promedio|m[eé]dia|suma|totale|平均|合計|合计",
+]
+const summary = new RegExp(`^(grand|row|column)?(${summaries.join("|")})[.:]?(rtt|latency|roundtrip|ms)?$`)
+
+/** A row and a column of averages look just like a region. Only their name tells them apart. */
+function* problemsOfSummaries(regions: ReadonlyArray<Region>): Problems {
+  for (const { column, name, row } of regions) {
+    const cell = column ?? row
+    if (cell === undefined || !summary.test(keyIn(cell))) continue
+    yield `${placeOf(cell)}: "${name}" sums up other cells. Remove its row and column, or rename it if it is a region`
+  }
+}
+
 /** The mark that the cells agree on. Without any, commas between the cells speak for a decimal point. */
 const markOf = ({ delimiter }: Sheet, entries: ReadonlyArray<Entry>): Mark | undefined => {
   const marks = [...new Set(entries.flatMap(({ cell }) => markIn(cell.text) ?? []))]
@@ -151,10 +166,11 @@ function* problemsOfFigures(regions: ReadonlyArray<Region>, figures: ReadonlyArr
 
 /**
  * Reads the bytes of a CSV file with regions across and down, and round trips in milliseconds. It takes commas,
- * semicolons or tabs, decimal commas, "ms" after figures, a title above the header, and one triangle only.
+ * semicolons or tabs, decimal commas, "ms" after figures, a title above the header, and one triangle only. Errors and
+ * reports name the table as `file`.
  */
-export const readRegions: (bytes: Uint8Array, file: string) => Effect.Effect<Topology, InvalidRegions> = Effect
-  .fnUntraced(function* (bytes, file) {
+export const readRegions: (bytes: Uint8Array, file?: string) => Effect.Effect<Topology, InvalidRegions> = Effect
+  .fnUntraced(function* (bytes, file = "the table") {
     const refuse = (...problems: ReadonlyArray<string>) => new InvalidRegions({ file, problems })
     const check = (found: Iterable<string>) => {
       const problems = [...found]
@@ -167,6 +183,7 @@ export const readRegions: (bytes: Uint8Array, file: string) => Effect.Effect<Top
     if (problem !== undefined) return yield* refuse(problem)
     const entries = entriesOf(sheet, regions)
     yield* check(problemsOfNames(regions, entries))
+    yield* check(problemsOfSummaries(regions))
 
     const mark = markOf(sheet, entries)
     const read = entries.map((entry) =>

@@ -51,10 +51,13 @@ const Axis: Schema.Codec<Axis> = Schema.Struct({
 /** A named series of points, with at most one per `x`. */
 export interface Series {
   readonly name: string
+  /** The name whose colour it has in all plots of its suite. Default: its own. */
+  readonly colorOf?: string
   readonly points: ReadonlyArray<{ readonly x: number | string; readonly y: number }>
 }
 const Series: Schema.Codec<Series> = Schema.Struct({
   name: Schema.String,
+  colorOf: Schema.optionalKey(Schema.String),
   points: Schema.Array(Schema.Struct({ x: Schema.Union([Schema.Finite, Schema.String]), y: Schema.Finite })),
 })
 

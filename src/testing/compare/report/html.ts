@@ -8,8 +8,9 @@ import { DateTime } from "effect"
 import { escape } from "./escape.ts"
 import { formatCell, formatColumn, formatElapsed, isNumeric } from "./figure.ts"
 import { describe } from "./Machine.ts"
-import { plotSvg, seriesColor } from "./plot.ts"
-import type { BenchReport, Plot, Section, SuiteResult, Table } from "./Report.ts"
+import { type Palette, paletteOf } from "./palette.ts"
+import { plotSvg } from "./plot.ts"
+import type { BenchReport, Plot, Section, SuiteReport, SuiteResult, Table } from "./Report.ts"
 import { style } from "./style.ts"
 
 /** Turns a text that may have markup into HTML. */
@@ -34,42 +35,43 @@ const tableHtml = (table: Table, prose: Prose): string => {
 }
 
 /** The legend is not part of the plot, because only the browser knows the width of a text. */
-const legendHtml = ({ series }: Plot): string =>
+const legendHtml = ({ series }: Plot, colorOf: Palette): string =>
   series.length < 2
     ? ""
     : `<p class="legend">${
-      series.map(({ name }, index) => `<span style="--series: ${seriesColor(index)}">${escape(name)}</span>`).join("\n")
+      series.map((one) => `<span style="--series: ${colorOf(one)}">${escape(one.name)}</span>`).join("\n")
     }</p>`
 
-const plotHtml = (plot: Plot): string =>
+const plotHtml = (plot: Plot, colorOf: Palette): string =>
   `<figure role="img" aria-label="${escape(plot.title)}">
 <figcaption>${escape(plot.title)}</figcaption>
-${legendHtml(plot)}
-${plotSvg(plot)}
+${legendHtml(plot, colorOf)}
+${plotSvg(plot, colorOf)}
 </figure>`
 
 const notesHtml = (prose: Prose, notes: ReadonlyArray<string> = []): string =>
   notes.length === 0 ? "" : element("ul", ...notes.map((note) => element("li", prose(note))))
 
-const sectionHtml = (prose: Prose) => (section: Section): string =>
+const sectionHtml = (prose: Prose, colorOf: Palette) => (section: Section): string =>
   element(
     "section",
     element("h3", escape(section.title)),
     `<p class="measured">${prose(section.measured)}</p>`,
-    ...(section.plots ?? []).map(plotHtml),
+    ...(section.plots ?? []).map((plot) => plotHtml(plot, colorOf)),
     tableHtml(section.table, prose),
     notesHtml(prose, section.notes),
   )
+
+const reportHtml = (prose: Prose, { notes, sections }: SuiteReport): string => {
+  const colorOf = paletteOf(sections.flatMap(({ plots = [] }) => plots))
+  return [...sections.map(sectionHtml(prose, colorOf)), notesHtml(prose, notes)].join("\n")
+}
 
 const suiteHtml = (prose: Prose) => (result: SuiteResult): string =>
   `<article id="${escape(result.name)}">
 <h2>${escape(result.title)} <small>${escape(result.name)}, ${formatElapsed(result.elapsedMs)}</small></h2>
 <p>${escape(result.description)}</p>
-${
-    result._tag === "Failed"
-      ? `<pre class="failed">${escape(result.cause)}</pre>`
-      : [...result.report.sections.map(sectionHtml(prose)), notesHtml(prose, result.report.notes)].join("\n")
-  }
+${result._tag === "Failed" ? `<pre class="failed">${escape(result.cause)}</pre>` : reportHtml(prose, result.report)}
 </article>`
 
 /** The whole page. By default, its texts have no markup. */

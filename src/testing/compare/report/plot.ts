@@ -1,18 +1,13 @@
 /**
- * Plots as SVG text. The colours are CSS variables, so the theme of the page sets them; see `style.ts`.
+ * Plots as SVG text.
  *
  * @module
  */
 import { escape } from "./escape.ts"
 import { formatNumber } from "./figure.ts"
+import { type Palette, paletteOf } from "./palette.ts"
 import type { Plot, Series } from "./Report.ts"
 import { scaleOf, type Value } from "./scale.ts"
-
-/** The number of colours for series: `--series-1` and so on. */
-const seriesColors = 8
-
-/** The colour of a plot's series, counted from 0, as a CSS value. */
-export const seriesColor = (index: number): string => `var(--series-${index % seriesColors + 1})`
 
 const width = 860
 const area = { left: 56, right: width - 24, top: 36, bottom: 320 }
@@ -57,9 +52,9 @@ const tooltip = ({ name }: Series, { x, y }: Series["points"][number]): string =
   `<title>${escape(`${name}, ${labelOf(x)}: ${formatNumber(y)}`)}</title>`
 
 /** The bars of a category stand side by side, without gaps for the series that lack it. */
-const bars = ({ series: all }: Plot, { band, x, y }: Frame): ReadonlyArray<string> => {
+const bars = ({ series: all }: Plot, { band, x, y }: Frame, colorOf: Palette): ReadonlyArray<string> => {
   const pitch = Math.min(48, 0.85 * band / all.length)
-  return all.flatMap((series, index) =>
+  return all.flatMap((series) =>
     series.points.flatMap((point) => {
       const group = all.filter(({ points }) => points.some((other) => other.x === point.x))
       const middle = x(point.x) + (group.indexOf(series) - (group.length - 1) / 2) * pitch
@@ -67,16 +62,16 @@ const bars = ({ series: all }: Plot, { band, x, y }: Frame): ReadonlyArray<strin
       const bar = { x: middle - 0.45 * pitch, y: top, width: 0.9 * pitch, height: Math.abs(y(0) - y(point.y)), rx: 2 }
       const figure = formatNumber(point.y)
       return [
-        element("rect", { ...bar, fill: seriesColor(index) }, tooltip(series, point)),
+        element("rect", { ...bar, fill: colorOf(series) }, tooltip(series, point)),
         ...figure.length * characterWidth <= pitch ? [text(middle, top - 5, figure)] : [],
       ]
     })
   )
 }
 
-const lines = ({ series: all }: Plot, { x, y }: Frame): ReadonlyArray<string> =>
-  all.flatMap((series, index) => {
-    const color = seriesColor(index)
+const lines = ({ series: all }: Plot, { x, y }: Frame, colorOf: Palette): ReadonlyArray<string> =>
+  all.flatMap((series) => {
+    const color = colorOf(series)
     const points = series.points.map((point) => `${x(point.x).toFixed(1)},${y(point.y).toFixed(1)}`).join(" ")
     return [
       element("polyline", { points, fill: "none", stroke: color, "stroke-width": 2 }),
@@ -87,7 +82,7 @@ const lines = ({ series: all }: Plot, { x, y }: Frame): ReadonlyArray<string> =>
   })
 
 /** The plot as one `<svg>` element. It scales with its container. */
-export const plotSvg = (plot: Plot): string => {
+export const plotSvg = (plot: Plot, colorOf: Palette = paletteOf([plot])): string => {
   const points = plot.series.flatMap(({ points }) => points)
   const across = scaleOf(plot.x, points.map(({ x }) => x))
   const up = scaleOf(plot.y, points.map(({ y }) => y))
@@ -111,7 +106,7 @@ export const plotSvg = (plot: Plot): string => {
         ? text(x, y, shortened(labelOf(tick)), { "text-anchor": "end", transform: `rotate(-45 ${x} ${y})` })
         : text(x, y, labelOf(tick))
     }),
-    ...(plot.kind === "bars" ? bars : lines)(plot, frame),
+    ...(plot.kind === "bars" ? bars : lines)(plot, frame, colorOf),
   ]
   return element("svg", { viewBox: `0 0 ${width} ${height}` }, parts.join("\n"))
 }

@@ -31,8 +31,8 @@ export const regionsSection = (surveys: ReadonlyArray<Survey>, leader: string): 
     title: "Between regions",
     measured:
       "Simulated time of a commit, with one node per region and one command at a time. The client sits beside " +
-      `the node at which it proposes. The leader is in ${leader}, and the other members follow it in the order of the ` +
-      "regions.",
+      `the node at which it proposes. The leader is in ${leader}. The members are in the order of the regions, ` +
+      "which is turned only for a protocol whose first leader is a certain member.",
     table: {
       columns: [
         { title: "regions" },
