@@ -4,15 +4,18 @@
  *
  * @module
  */
-import { Effect, Predicate, Result, Schema } from "effect"
+import { Array as Arr, Effect, Predicate, Result, Schema } from "effect"
 import { messageOf } from "../internal/messageOf.ts"
 import { majority } from "../model/Quorum.ts"
-import { nearestSize } from "../protocols/Claims.ts"
+import { NodeId } from "../model/NodeId.ts"
+import { names as claims, namesOfLog, nearestSize } from "../protocols/Claims.ts"
 import { Learn, Propose } from "../protocols/consensus/messages.ts"
 import { settle } from "../protocols/log/settings.ts"
 import type { Protocol } from "../protocols/Protocol.ts"
 import { Change } from "../protocols/register/messages.ts"
 import { patience, receiverOf } from "../protocols/Roles.ts"
+import type { Role } from "../role/Role.ts"
+import { disjointQuorums, impossibleQuorums, miscountedQuorums } from "../serve/quorumSets.ts"
 import { Extensions } from "./Extensions.ts"
 import { Protocols } from "./protocols.ts"
 
@@ -40,13 +43,36 @@ function* ofClaims(protocol: Protocol): Generator<string> {
   if (!Array.isArray(bears) || !bears.every((one) => classes.includes(one))) {
     yield `bears must be a list out of ${classes.join(", ")}`
   }
-  if (!isOneOf(firstLeader, "elected", "nobody") && !(isCount(firstLeader) && firstLeader < sizes.most)) {
+  if (!isOneOf(firstLeader, "elected", "nobody") && !isCount(firstLeader)) {
     yield 'firstLeader must be the index of a member, "elected" or "nobody"'
+  }
+  if (isCount(firstLeader) && firstLeader >= size) {
+    yield `firstLeader is ${firstLeader}, but ${size} members have the indexes 0 to ${
+      size - 1
+    }: lower it, or claim larger sizes`
   }
   if (protocol.kind === "log" && !isOneOf(protocol.reads, "leased", "confirmed", "custom", "none")) {
     yield 'reads must be "leased", "confirmed", "custom" or "none"'
   }
 }
+
+/** The faults of one role in a cluster of this size, each with its cure. */
+function* ofRole(role: Role, size: number): Generator<string> {
+  yield* role.mistakes?.() ?? []
+  const members = Arr.makeBy(size, (index) => NodeId.make(`n${index}`))
+  const initial = role.initial({ self: { node: members[0], role: role.name, instance: "" }, members })
+  if (Schema.is(role.state)(initial)) return
+  if (!Predicate.isObject(initial)) {
+    return yield `${role.name}: initial must return an object, as in () => ({ count: 0 })`
+  }
+  for (const [field, schema] of Object.entries(role.fields)) {
+    if (!Schema.is(Schema.Struct({ [field]: schema }))(initial)) {
+      yield `${role.name}: the initial value of "${field}" is missing, or does not match its Schema`
+    }
+  }
+}
+
+const isRole = (value: unknown): boolean => Predicate.hasProperty(value, "handle")
 
 /** The faults of the roles, each with its cure. It throws if they cannot be made, or if no role serves the clients. */
 function* ofRoles(protocol: Protocol): Generator<string> {
@@ -56,14 +82,18 @@ function* ofRoles(protocol: Protocol): Generator<string> {
     yield `it is a copy of another protocol with new roles, so its nodes would run the old ones: pass it through ${makers}`
   }
   if (protocol.kind === "log") {
-    const { durable, name } = protocol.makeReplica(Effect.runSync(settle(quorums)))
-    const cells = durable.map((field) => `${name}.${field}/`)
+    const replica = protocol.makeReplica?.(Effect.runSync(settle(quorums)))
+    if (!isRole(replica)) return yield "makeReplica must be a function that returns the result of Role.make"
+    yield* ofRole(replica, size)
+    const cells = replica.durable.map((field) => `${replica.name}.${field}/`)
     if (!cells.includes(protocol.latest)) {
       yield `latest must name the field with the latest round: one of ${cells.join(", ")}`
     }
     return
   }
-  const roles = protocol.makeRoles({ size, quorums, patience })
+  const roles = protocol.makeRoles?.({ size, quorums, patience })
+  if (!Array.isArray(roles) || !roles.every(isRole)) return yield "makeRoles must return a list of roles from Role.make"
+  for (const role of roles) yield* ofRole(role, size)
   const requests = protocol.kind === "consensus"
     ? [Propose({ value: null }), Learn({})]
     : [Change({ request: 0, operation: { _tag: "Read" } })]
@@ -76,18 +106,20 @@ function* ofProtocol(protocol: Protocol, readyMade: ReadonlyArray<Protocol>): Ge
     yield 'its name goes into flags and file names: use small letters, digits and hyphens, as in "fast-paxos"'
   }
   const known = new Set(readyMade.filter(({ kind }) => kind === protocol.kind).flatMap(Object.keys))
+  if (protocol.kind !== "log") known.add("setsOf")
   for (const field of Object.keys(protocol).filter((field) => !known.has(field))) {
-    const claims = "sizes, flexibleQuorums, bears, nodesThatMayFail, disksThatMayBeLost, firstLeader, failOver"
-    yield `no tool reads its field "${field}". The claims are ${claims}${
-      protocol.kind === "log" ? ", handOver, reads" : ""
+    yield `no tool reads its field "${field}". The claims are ${
+      (protocol.kind === "log" ? namesOfLog : claims).join(", ")
     }`
   }
   yield* ofClaims(protocol)
   yield* ofRoles(protocol)
+  const impossible = impossibleQuorums(protocol)
+  if (impossible !== undefined) yield impossible
 }
 
 const isProtocol = (value: unknown): boolean =>
-  Predicate.isObject(value) && isOneOf(value.kind, "log", "consensus", "register") && Predicate.isString(value.name)
+  Predicate.isObject(value) && isOneOf(value.kind, "log", "consensus", "register")
 
 /** The first fault of this program's protocols, with its cure; `undefined` if there is none. */
 export const problemWithProtocols: Effect.Effect<string | undefined> = Effect.gen(function* () {
@@ -96,13 +128,27 @@ export const problemWithProtocols: Effect.Effect<string | undefined> = Effect.ge
   if (!Array.isArray(extensions.protocols ?? [])) return "protocols must be a list, as in main({ protocols: [Chain] })"
   const stranger = own.findIndex((value) => !isProtocol(value))
   if (stranger >= 0) return `entry ${stranger + 1} of protocols is not a protocol: pass the result of ${makers}`
+  const nameless = own.findIndex(({ name }) => !Predicate.isString(name))
+  if (nameless >= 0) return `entry ${nameless + 1} of protocols has no name: add one, as in name: "my-log"`
   const readyMade = yield* Effect.provideService(Protocols, Extensions, { ...extensions, protocols: [] })
   for (const protocol of own) {
     const first = Result.try((): string | undefined => ofProtocol(protocol, readyMade).next().value)
     const problem = Result.getOrElse(first, messageOf)
-    if (problem !== undefined) return `the protocol "${protocol.name}": ${problem}`
+    // A protocol that refuses to make its roles names itself.
+    if (problem !== undefined) return `the protocol "${protocol.name}": ${problem.replace(`${protocol.name}: `, "")}`
   }
   const names = (yield* Protocols).map(({ name }) => name)
   const twice = names.find((name, index) => names.indexOf(name) !== index)
   return twice === undefined ? undefined : `two protocols are named "${twice}": give yours a name of its own`
 })
+
+/**
+ * Warnings about the quorums of those protocols that this command line tests. They are no refusals, because an author may
+ * want to see a tool find the violation. A deployed node refuses quorums that do not meet.
+ */
+export const warningsAbout = (own: ReadonlyArray<Protocol>, args: ReadonlyArray<string>): ReadonlyArray<string> => {
+  if (!isOneOf(args[0], "explore", "simulate", "compare")) return []
+  const words = args.flatMap((arg) => arg.split(/[=,]/))
+  return own.filter(({ name }) => !words.includes("--protocol") || words.includes(name))
+    .flatMap((protocol) => disjointQuorums(protocol) ?? miscountedQuorums(protocol) ?? [])
+}

@@ -13,8 +13,8 @@ import {
   including,
   keepsNoLog,
   needsViewService,
+  problemWithDeploying,
   problemWithFounders,
-  problemWithReads,
   type Protocols as OfNode,
 } from "../serve/protocols.ts"
 import { Extensions } from "./Extensions.ts"
@@ -54,7 +54,7 @@ export const logNamed: (name: string) => Effect.Effect<OfNode[number], UnknownPr
     const protocol = known.find((log) => log.name === name) ?? (yield* protocolNamed(name))
     if (!isLog(protocol)) return yield* new NotDeployable({ problem: keepsNoLog(protocol) })
     const problem = known.includes(protocol)
-      ? problemWithReads(protocol)
+      ? problemWithDeploying(protocol)
       : `the ready-made ${name} clashes with a protocol of this program: run it from a program without that one`
     return problem === undefined ? protocol : yield* new NotDeployable({ problem })
   })

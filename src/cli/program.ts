@@ -10,7 +10,7 @@ import * as NodePath from "@effect/platform-node-shared/NodePath"
 import * as NodeRuntime from "@effect/platform-node-shared/NodeRuntime"
 import * as NodeStdio from "@effect/platform-node-shared/NodeStdio"
 import * as NodeTerminal from "@effect/platform-node-shared/NodeTerminal"
-import { Effect, Layer } from "effect"
+import { Console, Effect, Layer } from "effect"
 import { unknownOptionIn } from "../internal/options.ts"
 import type { Protocol } from "../protocols/Protocol.ts"
 import type { Invariant } from "../replicated/Invariant.ts"
@@ -88,7 +88,12 @@ export const main = (options: Options = {}): void => {
   const args = process.argv.slice(2)
   const ofProtocols = options.protocols === undefined
     ? Effect.undefined
-    : Effect.flatMap(checkProtocols, ({ problemWithProtocols }) => problemWithProtocols)
+    : Effect.flatMap(checkProtocols, ({ problemWithProtocols, warningsAbout }) =>
+      Effect.tap(problemWithProtocols, (problem) =>
+        problem === undefined
+          ? Effect.forEach(warningsAbout(protocols, args), (warning) =>
+            Console.error(`Warning: ${warning}.\n`))
+          : Effect.void))
   ofProtocols.pipe(
     Effect.map((problem) => problem ?? problemWithArguments(args)),
     Effect.flatMap((problem) => problem === undefined ? run(args) : refuse(problem)),

@@ -66,6 +66,12 @@ export const usualOfLog = ({ failOver = true }: Partial<LogClaims>): LogClaims =
   reads: "leased",
 })
 
+/** The names of the claims of every protocol. */
+export const names: ReadonlyArray<string> = Object.keys(usual)
+
+/** The names of the claims of a log. */
+export const namesOfLog: ReadonlyArray<string> = Object.keys(usualOfLog({}))
+
 /** The sizes as they follow "works with": "3 to 5 members". */
 export const formatSizes = ({ least, most }: Sizes): string =>
   most === Infinity

@@ -6,10 +6,11 @@
 import { type Duration, Effect, Schema, type Scope } from "effect"
 import { messageOf } from "../internal/messageOf.ts"
 import type * as Configuration from "../model/Configuration.ts"
-import type { InvalidQuorums, Quorums } from "../model/Quorum.ts"
+import type { InvalidQuorums, Quorums, Sets } from "../model/Quorum.ts"
 import type { Network, NodeIdTaken } from "../network/Network.ts"
 import { invariant } from "../role/invariant.ts"
 import type * as Message from "../role/Message.ts"
+import { refuse } from "../role/mistakes.ts"
 import type { Role } from "../role/Role.ts"
 import * as Node from "../runtime/Node.ts"
 import type { Storage } from "../storage/Storage.ts"
@@ -33,10 +34,12 @@ export interface Roles extends Claims {
   readonly name: string
   /** The roles that each member runs. */
   readonly makeRoles: (options: RoleOptions) => ReadonlyArray<Role>
+  /** The sets that its roles take for quorums, given these sizes. `main` checks that they meet. Default: not known. */
+  readonly setsOf?: (quorums: Quorums) => Sets
 }
 
 /** What makes such a protocol. */
-export interface Definition extends Pick<Roles, "name" | "makeRoles">, Partial<Claims> {}
+export interface Definition extends Pick<Roles, "name" | "makeRoles" | "setsOf">, Partial<Claims> {}
 
 /** The options of a node. */
 export interface Options extends Omit<Node.Options, "roles"> {
@@ -73,6 +76,7 @@ export interface Dialogue {
 /** Makes the roles. Throws if they cannot serve the clients. */
 const rolesOf = (protocol: Roles, options: RoleOptions, { answer, requests }: Dialogue): ReadonlyArray<Role> => {
   const roles = protocol.makeRoles(options)
+  for (const role of roles) refuse(role.mistakes?.() ?? [])
   for (const request of requests) receiverOf(roles, request)
   const isAnswered = roles.some(({ sends }) => Schema.is(sends)(answer))
   invariant(isAnswered, `no role sends the clients ${answer._tag}: add it to the "sends" of one`)

@@ -11,6 +11,7 @@ import type { Address } from "../model/Address.ts"
 import type { NodeId } from "../model/NodeId.ts"
 import { isUnchecked } from "./isUnchecked.ts"
 import * as Message from "./Message.ts"
+import * as Mistakes from "./mistakes.ts"
 import type { AnyProgram, Program, Situation } from "./Step.ts"
 
 /** The address of a role that starts, and the members of its cluster. */
@@ -52,6 +53,8 @@ export interface Role<State extends object = object, Receives extends Message.An
   readonly unchecked?: boolean
   /** @deprecated Use `unchecked`. */
   readonly vouched?: boolean
+  /** What a type check would reject in its definition, each with its cure. `main` refuses a protocol with such a role. */
+  readonly mistakes?: () => Iterable<string>
   /** The state on the very first start. */
   initial(start: Start): State
   /** The handler's program for a stimulus, or `undefined` if the role ignores it. */
@@ -182,6 +185,20 @@ const overlay = <State>(base: Erased<State>, mode: Erased<State>): Erased<State>
 // Only a state with a tagged `mode` can have `modes`.
 const modeOf = (state: object): string => (state as { readonly mode: Message.Any }).mode._tag
 
+const declarations = ["receives", "sends", "emits", "timers", "state", "durable", "lazy", "initial"]
+const options = [...declarations, "on", "onTimer", "onStart", "onDrained", "modes", "unchecked", "vouched"]
+
+function* mistakesIn(role: Role, definition: Mistakes.Handlers, receives: Kinds): Generator<string> {
+  const { durable, fields, lazy, name, timers } = role
+  yield* Mistakes.unknownOptions(name, definition, options)
+  yield* Mistakes.notLists(name, { durable, lazy, timers })
+  yield* Mistakes.unknownFields(name, [...durable, ...lazy], fields)
+  if (typeof role.initial !== "function") yield `${name}: initial must be a function that returns the first state`
+  const declared = { messages: receives.map(({ tag }) => tag), timers }
+  yield* Mistakes.inHandlers(name, definition, declared, fields.mode === undefined ? [] : Mistakes.tagsOf(fields.mode))
+  yield* Mistakes.unhandled(name, definition, declared)
+}
+
 /**
  * Makes a role. The compiler rejects a missing handler, and any handler that
  *
@@ -233,7 +250,7 @@ export const make = <
   const inForce = (state: State): Erased<State> => inMode.size === 0 ? handlers : inMode.get(modeOf(state)) ?? handlers
   // `StateOf` describes a struct of these fields.
   const state: Schema.Top = Schema.Struct(definition.state)
-  return {
+  const role: Role<State, Message.Of<Receives>> = {
     name,
     receives: Message.union(definition.receives),
     sends: Message.union(definition.sends ?? []),
@@ -246,6 +263,7 @@ export const make = <
     handlesDrained: [handlers, ...inMode.values()].some((table) => table.onDrained !== undefined),
     unchecked: isUnchecked(definition),
     vouched: isUnchecked(definition),
+    mistakes: () => mistakesIn(role, handlers, definition.receives),
     initial: definition.initial,
     handle(state, stimulus, situation) {
       const table = inForce(state)
@@ -261,4 +279,5 @@ export const make = <
       }
     },
   }
+  return role
 }

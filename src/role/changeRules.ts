@@ -3,19 +3,62 @@
  *
  * @module
  */
+import { Predicate, Record } from "effect"
+import { refuse } from "./mistakes.ts"
 
 /** Takes the rules as they are, and returns those that differ. */
 export type RuleChange<Rules> = (original: Rules) => Partial<Rules>
 
-/** The rules after the change. Throws if it names an unknown rule: the compiler overlooks that in a function's result. */
+const keysOf = (value: object): string => Object.keys(value).toSorted().join(", ")
+
+/** What a rule must be, if the new one is not like the original. A setting that is `null` says nothing about its type. */
+const expected = (original: unknown, changed: unknown): string | undefined => {
+  if (original === null || original === undefined) return undefined
+  if (!Predicate.isObject(original)) return typeof changed === typeof original ? undefined : `a ${typeof original}`
+  const isAlike = changed === null || (Predicate.isObject(changed) && keysOf(changed) === keysOf(original))
+  return isAlike ? undefined : `an object with exactly the fields ${keysOf(original)}`
+}
+
+const example = "as in rules: () => ({ chooses: … }), with the parentheses"
+
+function* mistakesIn(protocol: string, original: object, changed: unknown): Generator<string> {
+  if (!Predicate.isObject(changed)) {
+    return yield `${protocol}: rules returned no object. Return the rules that differ, ${example}`
+  }
+  for (const [rule, value] of Object.entries(changed)) {
+    if (!Object.hasOwn(original, rule)) {
+      const known = Object.entries(original).flatMap(([rule, value]) => Predicate.isFunction(value) ? [rule] : [])
+      yield `${protocol} has no rule "${rule}" to change: choose one of ${known.toSorted().join(", ")}`
+    }
+    const type = expected(Reflect.get(original, rule), value)
+    if (type !== undefined) yield `${protocol}: the rule "${rule}" must be ${type}`
+  }
+}
+
+/** A rule that throws where it would return nothing. Its caller would take that for "no", or for a missing rule. */
+const answering = (protocol: string, name: string, rule: unknown): unknown =>
+  !Predicate.isFunction(rule) ? rule : (...inputs: ReadonlyArray<unknown>): unknown => {
+    const answer: unknown = rule(...inputs)
+    if (answer !== undefined) return answer
+    throw new TypeError(
+      `${protocol}: the rule "${name}" returned nothing. Add a return, or drop the braces of its body`,
+    )
+  }
+
+/**
+ * The rules after the change. Throws if it names an unknown rule, or gives one of another type. Unless the protocol is
+ * `unchecked`, a changed rule throws if it returns nothing.
+ */
 export const changeRules = <Rules extends object>(
   protocol: string,
   original: Rules,
-  change?: RuleChange<Rules>,
+  change: RuleChange<Rules> = () => ({}),
+  unchecked = false,
 ): Rules => {
-  const changed = change?.(original) ?? {}
-  const unknown = Object.keys(changed).find((rule) => !Object.hasOwn(original, rule))
-  if (unknown === undefined) return { ...original, ...changed }
-  const known = Object.entries(original).flatMap(([rule, value]) => typeof value === "function" ? [rule] : [])
-  throw new TypeError(`${protocol} has no rule "${unknown}" to change: choose one of ${known.toSorted().join(", ")}`)
+  if (!Predicate.isFunction(change)) throw new TypeError(`${protocol}: rules must be a function, ${example}`)
+  const changed = change(original)
+  refuse(mistakesIn(protocol, original, changed))
+  if (unchecked) return { ...original, ...changed }
+  const checked = Object.entries(changed).map(([name, rule]) => [name, answering(protocol, name, rule)] as const)
+  return { ...original, ...Record.fromEntries(checked) }
 }

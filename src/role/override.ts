@@ -4,6 +4,7 @@
  * @module
  */
 import type * as Message from "./Message.ts"
+import { failWithoutProgram, inTable, refuse, tagsOf } from "./mistakes.ts"
 import { ignore, type Role } from "./Role.ts"
 import type { AnyProgram, Situation } from "./Step.ts"
 
@@ -32,12 +33,13 @@ type Erased<State, Receives, Rules> = (
   replaced: Replaced<State, Receives, AnyProgram<State>, Rules>,
 ) => AnyProgram<State>
 
-/** The role with these handlers. A node checks it, even if it does not check the original. */
+/** The role with these handlers. A node checks it, even if it does not check the original. Throws if one could never run. */
 export const override = <State extends object, Receives extends Message.Any, Rules>(
   role: Role<State, Receives>,
   on: object,
   rules: Rules,
 ): Role<State, Receives> => {
+  refuse(inTable(role.name, "on", on, "message", tagsOf(role.receives) ?? Object.keys(on)))
   // Only the caller knows which messages the role may send. It has checked the handlers as `Overrides`.
   const handlers = on as { readonly [tag: string]: Erased<State, Receives, Rules> }
   return {
@@ -46,11 +48,12 @@ export const override = <State extends object, Receives extends Message.Any, Rul
     vouched: false,
     handle(state, stimulus, situation) {
       if (stimulus._tag !== "Message") return role.handle(state, stimulus, situation)
+      const { message } = stimulus
+      const handler = handlers[message._tag]
+      if (handler === undefined) return role.handle(state, stimulus, situation)
       const original = (state: State, message: Receives): AnyProgram<State> =>
         role.handle(state, { _tag: "Message", message }, situation) ?? ignore(state)
-      const { message } = stimulus
-      return handlers[message._tag]?.(state, message, situation, { original, rules }) ??
-        role.handle(state, stimulus, situation)
+      return handler(state, message, situation, { original, rules }) ?? failWithoutProgram()
     },
   }
 }

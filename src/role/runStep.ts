@@ -11,6 +11,7 @@ import { Command } from "./Command.ts"
 import { complete, forbidden, sealed } from "./complete.ts"
 import { declined } from "./decline.ts"
 import type * as Message from "./Message.ts"
+import { isProgram, noProgram } from "./mistakes.ts"
 import type { Role, Stimulus } from "./Role.ts"
 import { type AnyProgram, Step } from "./Step.ts"
 
@@ -101,9 +102,13 @@ export const runStep = <State extends object, Receives extends Message.Any>(
   step: Step,
 ): State => {
   const earlier = step.outputs.length
+  let program: AnyProgram<State> | undefined
   try {
-    const program = role.handle(state, stimulus, step)
-    return program === undefined ? state : drive(program, step)
+    program = role.handle(state, stimulus, step)
+    if (program === undefined) return state
+    const next = drive(program, step)
+    if (next !== undefined || Object.keys(role.fields).length === 0) return next
+    throw new TypeError("the handler returned no state: end it with `return state`")
   } catch (cause) {
     if (cause === declined && stimulus._tag === "Message") {
       step.outputs.length = earlier
@@ -111,6 +116,7 @@ export const runStep = <State extends object, Receives extends Message.Any>(
       return state
     }
     if (cause instanceof RoleDefect) throw cause
+    if (program !== undefined && !isProgram(program)) throw new RoleDefect(step.self, stimulus, state, noProgram())
     const problem = isChangeInPlace(cause) ? `${changedInPlace} (${cause.message})` : messageOf(cause)
     throw new RoleDefect(step.self, stimulus, state, problem, cause)
   }

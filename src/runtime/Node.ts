@@ -9,6 +9,7 @@ import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { Recorder } from "../model/Trace.ts"
 import { Network, type NodeIdTaken } from "../network/Network.ts"
 import type * as Message from "../role/Message.ts"
+import { unknownFields } from "../role/mistakes.ts"
 import type { Role } from "../role/Role.ts"
 import { Storage } from "../storage/Storage.ts"
 import * as Durable from "./Durable.ts"
@@ -103,12 +104,14 @@ const problemWith = (
   if (stranger !== undefined) {
     return `onEvent names "${stranger}", which is not one of the node's roles (${names.join(", ")})`
   }
-  for (const { durable, lazy, name } of roles) {
+  for (const { durable, fields, lazy, name } of roles) {
     if (name === "" || bounds.test(name)) {
       return `a role is named "${name}"; choose a name without ".", "/", "@" or spaces`
     }
     const part = [...durable, ...lazy].find((field) => field.includes("/"))
     if (part !== undefined) return `role "${name}" has a durable field "${part}"; choose a name without "/"`
+    const [unknown] = unknownFields(`role "${name}"`, [...durable, ...lazy], fields)
+    if (unknown !== undefined) return unknown
   }
 }
 

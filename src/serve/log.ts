@@ -18,7 +18,7 @@ import * as Learners from "./membership/learners.ts"
 import type { Reach } from "./membership/lookUp.ts"
 import { Members } from "./membership/Members.ts"
 import { withinCluster } from "./membership/withinCluster.ts"
-import { builtIn, needsViewService, problemWithFounders, problemWithReads, type Protocols } from "./protocols.ts"
+import { builtIn, needsViewService, problemWithDeploying, problemWithFounders, type Protocols } from "./protocols.ts"
 import { InvalidSetting } from "./settings/load.ts"
 import type { Settings } from "./settings/settings.ts"
 import * as ViewService from "./viewService.ts"
@@ -45,7 +45,7 @@ const misfit = (
   protocols: Protocols,
   protocol: LogProtocol,
 ): InvalidSetting | undefined => {
-  const problem = problemWithReads(protocol)
+  const problem = problemWithDeploying(protocol)
   if (problem !== undefined) return new InvalidSetting({ setting: "protocol", problem })
   if (viewService.length === 0 && needsViewService(protocols, protocol.name)) {
     const problem = `${protocol.name} gets its views from a view service: give all nodes its addresses`

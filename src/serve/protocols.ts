@@ -17,6 +17,7 @@ import type { WithViewService } from "../protocols/primary-backup/mod.ts"
 import type { Protocol } from "../protocols/Protocol.ts"
 import { raft } from "../protocols/raft/layer.ts"
 import { viewstamped } from "../protocols/viewstamped/layer.ts"
+import { disjointQuorums } from "./quorumSets.ts"
 import type { Settings } from "./settings/settings.ts"
 
 export { defaultProtocol as defaultName } from "./settings/settings.ts"
@@ -68,8 +69,12 @@ export const keepsNoLog = ({ kind, name }: Protocol): string =>
   `${name} is a ${kind} protocol and keeps no log, so no service can run on it. Use it with explore, simulate or compare`
 
 /** Why no node runs this log; `undefined` if one can. */
-export const problemWithReads = ({ name, reads }: LogProtocol): string | undefined =>
-  reads === "none" ? `${name} claims no linearizable reads, and services need them: choose another protocol` : undefined
+export const problemWithDeploying = (protocol: LogProtocol): string | undefined =>
+  protocol.reads === "none"
+    ? `${protocol.name} claims no linearizable reads, and services need them: choose another protocol`
+    : builtIn.includes(protocol)
+    ? undefined
+    : disjointQuorums(protocol)
 
 /** Why this many nodes cannot found a cluster; `undefined` if they can. */
 export const problemWithFounders = (protocol: LogProtocol, founders: number): string | undefined => {

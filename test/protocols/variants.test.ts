@@ -152,10 +152,18 @@ describe("An ordered log", () => {
 
   it("is refused if it declares what cannot work", () => {
     const [name, stand] = ["odd", Role.ignore]
-    expect(() => OrderedLog.make({ name, stand, messages: [Ping] })).toThrow('odd never handles its message "Ping"')
-    expect(() => OrderedLog.make({ name, stand, timers: ["Nap"] })).toThrow('odd never handles its timer "Nap"')
-    expect(() => OrderedLog.make({ name, stand, messages: [OrderedLog.Append] })).toThrow('"Append", which every')
+    expect(() => OrderedLog.make({ name, stand, messages: [Ping] }).makeReplica(options(3))).toThrow(
+      'odd never handles its message "Ping"',
+    )
+    expect(() => OrderedLog.make({ name, stand, timers: ["Nap"] }).makeReplica(options(3))).toThrow(
+      'odd never handles its timer "Nap"',
+    )
+    expect(() => OrderedLog.make({ name, stand, messages: [OrderedLog.Append] }).makeReplica(options(3))).toThrow(
+      '"Append", which every',
+    )
     const state = { fields: { whole: Schema.Boolean }, initial: { whole: true } }
-    expect(() => OrderedLog.make({ name, stand, state })).toThrow('odd has a field "whole", which every')
+    expect(() => OrderedLog.make({ name, stand, state }).makeReplica(options(3))).toThrow(
+      'odd has a field "whole", which every',
+    )
   })
 })

@@ -4,10 +4,11 @@
  * @module
  */
 import type * as Message from "../../role/Message.ts"
+import { refuse, unknownOptions } from "../../role/mistakes.ts"
 import { override, type Overrides } from "../../role/override.ts"
 import type { Role } from "../../role/Role.ts"
 import { changeRules, type RuleChange } from "../../role/changeRules.ts"
-import type { LogClaims } from "../Claims.ts"
+import { type LogClaims, namesOfLog } from "../Claims.ts"
 import type { Handling, Rules as LogRules } from "./Action.ts"
 import * as LogProtocol from "./LogProtocol.ts"
 import type { ReplicaOptions } from "./ReplicaOptions.ts"
@@ -39,6 +40,8 @@ export interface Definition<State extends Replaceable, Receives extends Message.
   readonly replicaOf: (rules: Rules) => Role<State, Receives>
 }
 
+const optionsOfVariant = ["name", "rules", "on", "leastToElect", ...namesOfLog]
+
 /** The protocol whose replicas follow these rules. */
 export const make = <
   State extends Replaceable,
@@ -59,7 +62,10 @@ export const make = <
         ...stated,
         ...claims,
         rulesOf: (options, final) => changeRules(claims.name, open(options, final), change),
-        replicaOf: (rules) => override(replicaOf(rules), on, rules),
+        replicaOf: (rules) => {
+          refuse(unknownOptions(claims.name, claims, optionsOfVariant))
+          return override(replicaOf(rules), on, rules)
+        },
       }),
   }
 }

@@ -55,5 +55,8 @@ export const make = <State extends Replaceable, Receives extends Message.Any>(
   check: (options) => check({ ...protocol, makeReplica }, options),
   make: (options) => makeNode({ ...protocol, makeReplica }, options),
   layer: (options) => Layer.effect(ReplicatedLog, makeNode({ ...protocol, makeReplica }, options)),
-  engineOf: (options) => ({ ...rulesOf(options), role: makeReplica(options) }),
+  engineOf: (options) => {
+    if (typeof rulesOf === "function") return { ...rulesOf(options), role: makeReplica(options) }
+    throw new TypeError(`${protocol.name}: rulesOf must be a function that returns isOrdered, ballotOf and enter`)
+  },
 })

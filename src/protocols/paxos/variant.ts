@@ -3,11 +3,13 @@
  *
  * @module
  */
+import type { Quorums } from "../../model/Quorum.ts"
 import type * as Message from "../../role/Message.ts"
+import { refuse, unknownNames, unknownOptions } from "../../role/mistakes.ts"
 import { override, type Overrides } from "../../role/override.ts"
 import type { Program } from "../../role/Step.ts"
 import { changeRules, type RuleChange } from "../../role/changeRules.ts"
-import type { Claims } from "../Claims.ts"
+import { type Claims, names } from "../Claims.ts"
 import * as ConsensusProtocol from "../consensus/ConsensusProtocol.ts"
 import { type AcceptorState, makeAcceptor } from "./Acceptor.ts"
 import { paxos } from "./layer.ts"
@@ -38,12 +40,17 @@ export interface Changes extends Partial<Claims> {
 }
 
 /** Paxos with these changes, as a protocol of its own. */
-export const variant = ({ on = {}, rules: change, ...claims }: Changes): ConsensusProtocol.ConsensusProtocol =>
-  ConsensusProtocol.make({
+export const variant = (changes: Changes): ConsensusProtocol.ConsensusProtocol => {
+  const { on = {}, rules: change, ...claims } = changes
+  const changed = (quorums: Quorums): Rules => changeRules(claims.name, rulesOf(quorums), change)
+  return ConsensusProtocol.make({
     ...paxos,
     ...claims,
+    setsOf: changed,
     makeRoles: ({ patience, quorums }) => {
-      const rules = changeRules(claims.name, rulesOf(quorums), change)
+      refuse(unknownOptions(claims.name, changes, ["name", "rules", "on", ...names]))
+      refuse(unknownNames(claims.name, "role", Object.keys(on), ["Acceptor", "Proposer", "Learner"]))
+      const rules = changed(quorums)
       return [
         override(makeAcceptor(rules), on.Acceptor ?? {}, rules),
         override(makeProposer(quorums, patience, rules), on.Proposer ?? {}, rules),
@@ -51,3 +58,4 @@ export const variant = ({ on = {}, rules: change, ...claims }: Changes): Consens
       ]
     },
   })
+}

@@ -3,18 +3,20 @@
  *
  * @module
  */
-import { String, Struct } from "effect"
+import { Struct } from "effect"
 import type * as Message from "../../../role/Message.ts"
 import type { Fields } from "../../../role/Role.ts"
 import { changeRules } from "../../../role/changeRules.ts"
 import * as Changeable from "../Changeable.ts"
 import type { Behaviour, Declarations, Internal, Kinds, Rules, State } from "./Definition.ts"
-import { type Erased, replicaOf } from "./replica.ts"
+import { type Erased, programOf, replicaOf, roleNameOf } from "./replica.ts"
 import { usualRules } from "./usualRules.ts"
 
 /**
  * Makes a log whose followers take entries in order. It has heartbeats, reads, snapshots, hand-overs and recovery from a
  * lost disk, so it can be deployed. Its role and its disk are named after it: `"my-log"` gives `MyLog`.
+ *
+ * It throws nothing. A mistake in the definition is refused when the first replica is made, as `main` does at once.
  *
  * @example
  * ```ts
@@ -64,18 +66,22 @@ export function make(checked: object): object {
   const declared = Struct.omit(rest, ["on", "onTimer", "onDrained", "onStart", "modes"])
   const claims = Struct.omit(declared, ["state", "messages", "ownModes", "timers", "unchecked"])
   const { name } = claims
-  const role = String.capitalize(name.replace(/[^\p{L}\p{N}]+(.?)/gu, (_, next: string) => next.toUpperCase()))
   return Changeable.make({
     // A member without a disk needs an answer from every other member, so two of them would wait for each other.
     disksThatMayBeLost: (members) => members > 1 && claims.failOver !== false ? 1 : 0,
     ...claims,
-    latest: `${role}.${round}/`,
+    latest: `${roleNameOf(definition)}.${round}/`,
     rulesOf: (options, final: () => Rules<State>): Rules<State> =>
-      changeRules(name, {
-        ...usualRules(round, options, final),
-        ...ownRules,
-        stand: (state, situation) => stand(state, situation, final()),
-      }, change),
-    replicaOf: replicaOf(role, definition),
+      changeRules(
+        name,
+        {
+          ...usualRules(round, options, final),
+          ...ownRules,
+          stand: (state, situation) => programOf("stand", stand(state, situation, final())),
+        },
+        change,
+        definition.unchecked,
+      ),
+    replicaOf: (rules) => replicaOf(definition)(rules),
   })
 }

@@ -3,8 +3,10 @@
  *
  * @module
  */
-import { Record, Schema } from "effect"
+import { Record, Schema, String } from "effect"
+import { memoize } from "effect/Function"
 import type * as Message from "../../../role/Message.ts"
+import { failWithoutProgram, isProgram, refuse } from "../../../role/mistakes.ts"
 import * as Role from "../../../role/Role.ts"
 import type { AnyProgram, Situation } from "../../../role/Step.ts"
 import * as Shared from "../handlers.ts"
@@ -12,6 +14,7 @@ import { isPair } from "../pair.ts"
 import { commonFields, Follower, nothing, PreCandidate } from "../state.ts"
 import type { Behaviour, Declarations, Internal, Kinds, Rules, State } from "./Definition.ts"
 import * as Ordered from "./handlers.ts"
+import { mistakesIn } from "./mistakes.ts"
 import * as Rejoin from "./rejoin.ts"
 import { Leader, matchFields, noMatch } from "./state.ts"
 
@@ -60,10 +63,12 @@ const overlay = <Common extends { readonly on?: object; readonly onTimer?: objec
   { on = {}, onDrained, onTimer = {} }: Table = {},
   rules: Rules<State>,
 ): Common => {
-  const withRules = (handle: Handler<[]>) => (state: State, situation: Situation) => handle(state, situation, rules)
+  const withRules = (handle: Handler<[]>) => (state: State, situation: Situation) =>
+    handle(state, situation, rules) ?? failWithoutProgram()
   const ofMessages = Record.map(
     on,
-    (handle) => (state: State, message: Message.Any, situation: Situation) => handle(state, message, situation, rules),
+    (handle) => (state: State, message: Message.Any, situation: Situation) =>
+      handle(state, message, situation, rules) ?? failWithoutProgram(),
   )
   return {
     ...common,
@@ -83,87 +88,81 @@ const withoutVote = ({ modes = {}, on = {} }: Erased, messages: Kinds): Table =>
   return { ...modes.Rejoining, on: { ...inPair, ...modes.Rejoining?.on } }
 }
 
-/** Throws if the definition declares something that cannot work. */
-const check = (definition: Erased, common: { readonly fields: Role.Fields; readonly messages: Kinds }): void => {
-  const { modes = {}, name, state, timers = [] } = definition
-  const refuse = (problem: (culprit: string) => string, [culprit]: ReadonlyArray<string>): void => {
-    if (culprit !== undefined) throw new TypeError(`${name} ${problem(culprit)}`)
-  }
-  const messages: Kinds = definition.messages ?? []
-  const tags = messages.map(({ tag }) => tag)
-  const tables = [definition, ...Object.values(modes)]
-  refuse(
-    (field) => `has a field "${field}", which every ordered log has: rename it`,
-    Object.keys(state?.fields ?? {}).filter((field) => Object.hasOwn(common.fields, field)),
-  )
-  refuse(
-    (tag) => `has a message "${tag}", which every ordered log has: rename it`,
-    tags.filter((own) => common.messages.some(({ tag }) => tag === own)),
-  )
-  refuse(
-    (tag) => `never handles its message "${tag}": add a handler to "on", in some mode or in all`,
-    tags.filter((tag) => tables.every(({ on }) => on?.[tag] === undefined)),
-  )
-  refuse(
-    (timer) => `never handles its timer "${timer}": add a handler to "onTimer", in some mode or in all`,
-    timers.filter((timer) => tables.every(({ onTimer }) => onTimer?.[timer] === undefined)),
-  )
-}
-
 const common = [...Shared.received, ...Ordered.received, ...Rejoin.received] as const
 
-/** Makes the roles of this name. Their Schemas are made once, because compiling them is slow. */
-export const replicaOf = (name: string, definition: Erased): (rules: Rules<State>) => Role.Role<State, Internal> => {
-  const { failOver = true, handOver = failOver, messages = [], modes = {}, onStart, ownModes = [] } = definition
-  const { round = "round", state: own, timers = [], unchecked = false } = definition
-  const fields = { [round]: Schema.Natural, ...fieldsWith(ownModes) }
-  check(definition, { fields, messages: [...common, ...Shared.answers] })
-  const receives = [...common, ...messages] as const
-  const sends = [...receives, ...Shared.answers] as const
-  const ignoring = (names: ReadonlyArray<string>): object => Object.fromEntries(names.map((it) => [it, Role.ignore]))
-  return (rules) => {
-    const shared = Shared.handlersOf(rules)
-    const ordered = Ordered.handlersOf(rules)
-    const rejoin = Rejoin.handlersOf(rules)
-    const inOwnModes: object = Record.map(modes, (table) => overlay({}, table, rules))
-    const ofRejoining = { on: rejoin.onOfRejoining, onTimer: rejoin.onTimerOfRejoining }
-    const ofLeader = {
-      on: { ...shared.onOfLeader, ...ordered.onOfLeader, ...handOver ? {} : { Resign: shared.on.Resign } },
-      onTimer: { Heartbeat: ordered.beat },
-      onDrained: ordered.replicate,
+/** The result of a handler that other handlers call. Throws if it is no program. */
+export const programOf = <P>(handler: string, result: P): P => isProgram(result) ? result : failWithoutProgram(handler)
+
+/** The name of a protocol's role: `"my-log"` gives `MyLog`. */
+export const roleNameOf = ({ name = "" }: Partial<Erased>): string =>
+  String.capitalize(name.replace(/[^\p{L}\p{N}]+(.?)/gu, (_, next: string) => next.toUpperCase()))
+
+/**
+ * Makes the roles of a definition, or throws if it has a mistake. Their Schemas are made once, because compiling them is
+ * slow.
+ */
+export const replicaOf: (definition: Erased) => (rules: Rules<State>) => Role.Role<State, Internal> = memoize(
+  (definition: Erased) => {
+    refuse(mistakesIn(definition, {
+      fields: [definition.round ?? "round", ...Object.keys(fieldsWith([]))],
+      messages: common,
+      answers: Shared.answers,
+      timers: [...Shared.timers, "Rejoin"],
+      modes: [Follower, PreCandidate, Leader, Rejoin.Rejoining],
+    }))
+    const name = roleNameOf(definition)
+    const { failOver = true, handOver = failOver, messages = [], modes = {}, onStart, ownModes = [] } = definition
+    const { round = "round", state: own, timers = [], unchecked = false } = definition
+    const fields = { [round]: Schema.Natural, ...fieldsWith(ownModes) }
+    const receives = [...common, ...messages] as const
+    const sends = [...receives, ...Shared.answers] as const
+    const ignoring = (names: ReadonlyArray<string>): object => Object.fromEntries(names.map((it) => [it, Role.ignore]))
+    return (rules: Rules<State>): Role.Role<State, Internal> => {
+      const shared = Shared.handlersOf(rules)
+      const ordered = Ordered.handlersOf(rules)
+      const rejoin = Rejoin.handlersOf(rules)
+      const inOwnModes: object = Record.map(modes, (table) => overlay({}, table, rules))
+      const ofRejoining = { on: rejoin.onOfRejoining, onTimer: rejoin.onTimerOfRejoining }
+      const ofLeader = {
+        on: { ...shared.onOfLeader, ...ordered.onOfLeader, ...handOver ? {} : { Resign: shared.on.Resign } },
+        onTimer: { Heartbeat: ordered.beat },
+        onDrained: ordered.replicate,
+      }
+      const inAnyMode = {
+        on: { ...shared.on, ...ordered.on, ...rejoin.on, ...ignoring(messages.map(({ tag }) => tag)) },
+        onTimer: { ...shared.onTimer, ...ignoring(timers), Rejoin: Role.ignore },
+      }
+      return Role.make(name, {
+        receives,
+        sends,
+        emits: Shared.emitted,
+        timers: [...Shared.timers, "Rejoin", ...timers],
+        state: { ...fields, ...own?.fields },
+        durable: [round, ...own?.durable ?? [], "whole", ...Shared.durable],
+        lazy: Shared.lazy,
+        unchecked,
+        initial: () => ({
+          [round]: 0,
+          ...own?.initial,
+          whole: true,
+          ...nothing,
+          ...noMatch,
+          mode: Follower({ leader: null }),
+        }),
+        *onStart(state, situation) {
+          const started = yield* Rejoin.start(state, situation, rules)
+          return started.whole && onStart !== undefined
+            ? yield* programOf("onStart", onStart(started, situation, rules))
+            : started
+        },
+        ...overlay(inAnyMode, definition, rules),
+        modes: {
+          ...inOwnModes,
+          Rejoining: overlay(ofRejoining, withoutVote(definition, messages), rules),
+          PreCandidate: overlay({ on: shared.onOfPreCandidate }, modes.PreCandidate, rules),
+          Leader: overlay(ofLeader, modes.Leader, rules),
+        },
+      })
     }
-    const inAnyMode = {
-      on: { ...shared.on, ...ordered.on, ...rejoin.on, ...ignoring(messages.map(({ tag }) => tag)) },
-      onTimer: { ...shared.onTimer, ...ignoring(timers), Rejoin: Role.ignore },
-    }
-    return Role.make(name, {
-      receives,
-      sends,
-      emits: Shared.emitted,
-      timers: [...Shared.timers, "Rejoin", ...timers],
-      state: { ...fields, ...own?.fields },
-      durable: [round, ...own?.durable ?? [], "whole", ...Shared.durable],
-      lazy: Shared.lazy,
-      unchecked,
-      initial: () => ({
-        [round]: 0,
-        ...own?.initial,
-        whole: true,
-        ...nothing,
-        ...noMatch,
-        mode: Follower({ leader: null }),
-      }),
-      *onStart(state, situation) {
-        const started = yield* Rejoin.start(state, situation, rules)
-        return started.whole && onStart !== undefined ? yield* onStart(started, situation, rules) : started
-      },
-      ...overlay(inAnyMode, definition, rules),
-      modes: {
-        ...inOwnModes,
-        Rejoining: overlay(ofRejoining, withoutVote(definition, messages), rules),
-        PreCandidate: overlay({ on: shared.onOfPreCandidate }, modes.PreCandidate, rules),
-        Leader: overlay(ofLeader, modes.Leader, rules),
-      },
-    })
-  }
-}
+  },
+)
