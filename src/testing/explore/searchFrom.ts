@@ -14,6 +14,8 @@ export interface Searched {
   /** A behaviour that breaks a property. Its start is the state in which the search began. */
   readonly counterexample: Counterexample | undefined
   readonly states: number
+  /** The `sometimes` properties that held in none of those states. */
+  readonly unreached: ReadonlyArray<string>
   /** Whether it has seen every state that can be reached, within the constraint. */
   readonly isExhausted: boolean
   /** Whether the constraint has cut off some behaviours. */
@@ -39,6 +41,7 @@ export function* searchFrom<H>(
   return {
     counterexample,
     states: search.states.count,
+    unreached: [...search.unreached],
     isExhausted: search.bound === undefined,
     isCut: search.beyond > 0,
     doubts: search.doubts,

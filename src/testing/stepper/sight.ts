@@ -91,12 +91,22 @@ const foundInWords = ({ ending, property, transitions: { length } }: Counterexam
   }
 }
 
-const nothingInWords = ({ doubts, isCut, isExhausted, states }: Searched, what: string): string =>
-  isExhausted
-    ? `No ${what} can be reached from here${isCut ? " within the model's constraint" : ""}. ` +
+/** What an exhausted search has shown to be out of reach. */
+const outOfReach = ({ isCut, unreached }: Searched, what: string): string => {
+  const reached = `be reached from here${isCut ? " within the model's constraint" : ""}`
+  if (unreached.length === 0) return `No ${what} can ${reached}.`
+  const goals = `The goal${unreached.length > 1 ? "s" : ""} "${unreached.join('", "')}"`
+  return `${goals} cannot ${reached}. The search found nothing else wrong.`
+}
+
+const nothingInWords = (searched: Searched, what: string): string => {
+  const { doubts, isExhausted, states } = searched
+  return isExhausted
+    ? `${outOfReach(searched, what)} ` +
       `The search saw ${counted(states, "state")}.${doubts.map((doubt) => ` Warning: ${doubt}.`).join("")}`
     : `The search found no ${what}, but reached its limit after ${counted(states, "state")}. This proves nothing. ` +
       "Take some more steps, and search again."
+}
 
 /** Searches from a position. The steps to a violation replace those after it. */
 export function* search({ layout, maxStates, model }: Subject, position: Position): Work {
@@ -110,7 +120,8 @@ export function* search({ layout, maxStates, model }: Subject, position: Positio
   if (counterexample === undefined) {
     const isViolated = verdictsOf(walk, at).some(({ standing }) => standing === "violated")
     return sightOf(walk, at, {
-      isAlarm: false,
+      // Later steps may rightly have put a goal out of reach.
+      isAlarm: at === 0 && searched.isExhausted && searched.unreached.length > 0,
       text: nothingInWords(searched, isViolated ? "other violation" : "violation"),
     })
   }

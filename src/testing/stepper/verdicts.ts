@@ -68,11 +68,14 @@ export const verdictsOf = <H>(walk: Walk<H>, at: number): ReadonlyArray<Verdict>
 
 /**
  * What must still hold from the step `at` on, given the steps before it. A search sees no past: it must not wait for
- * something that has happened, nor forget what is due. Properties that are already violated are left out.
+ * something that has happened, nor forget what is due. Properties that are already violated are left out, and so
+ * are goals that are reached.
  */
 export const remainingAt = <H>(walk: Walk<H>, at: number): ReadonlyArray<Property<H>> =>
   walk.walker.model.properties.flatMap((property) => {
-    if (property._tag === "Sometimes" || verdictOf(walk, at, property).standing === "violated") return []
+    const { standing } = verdictOf(walk, at, property)
+    if (property._tag === "Sometimes") return standing === "holds" ? [] : [property]
+    if (standing === "violated") return []
     if (property._tag === "Always") return [property]
     const { whenever, ...due } = property
     return [...dueSince(walk, at, property) === undefined ? [] : [due], ...whenever === undefined ? [] : [property]]

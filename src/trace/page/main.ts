@@ -224,7 +224,12 @@ export const show = (trace: Trace, page: Page, frame: Frame, onMove: () => void)
     retheme()
   })
   frame.matchMedia("(prefers-color-scheme: dark)").addEventListener("change", retheme)
-  frame.addEventListener("resize", measure)
+  frame.addEventListener("resize", () => {
+    const { width } = view
+    measure()
+    // A phone changes the height whenever its address bar moves, and that must not undo the user's scrolling.
+    if (view.width !== width) follow(view, layout)
+  })
 
   const present = () => {
     slider.max = String(last())

@@ -233,6 +233,19 @@ describe("a search", () => {
       expect((yield* reader.go("search")).notice?.text).toMatch(found)
     }))
 
+  it.effect("names the goals that cannot be reached, but none that is reached already", () =>
+    Effect.gen(function* () {
+      const goals = { "1 first": "1", "both": "1,2", "never": "3" }
+      const properties = Object.entries(goals).map(([name, list]) =>
+        Property.sometimes(name, (view) => got(view) === list)
+      )
+      const reader = yield* reading(listed("multiset", { properties }))
+      const text = expect.stringMatching(/^The goal "never" cannot be reached from here\./)
+      expect((yield* reader.go("search")).notice).toEqual({ isAlarm: true, text })
+      yield* reader.press(`Deliver ${one}`, `Deliver ${two}`)
+      expect((yield* reader.go("search")).notice).toEqual({ isAlarm: false, text })
+    }))
+
   it.effect("finds a loop, which the verdict of its link shows too", () =>
     Effect.gen(function* () {
       const reader = yield* reading(endless)

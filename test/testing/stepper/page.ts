@@ -70,6 +70,24 @@ export const testStepper = (open: ReturnType<typeof useBrowser>) =>
       expect(errors).toEqual([])
     })
 
+    it("keeps the chosen step in view when the window gets narrower", async () => {
+      const up = Model.action("Up", Number, function* ({ n }) {
+        return { n: n + 1 }
+      })
+      const properties = [Property.always("low", (view) => view.state(Number, "a").n < 23)]
+      const { page } = await open(
+        await serve({ name: "Up", nodes: { a: [Number] }, network: "set", actions: [up], properties }),
+      )
+      await after(page)
+      await press(page, "Search from here")
+      await page.setViewportSize({ width: 420, height: 800 })
+      await page.waitForFunction(`document.querySelector("canvas").width <= 420 * devicePixelRatio`)
+      const canvas = page.locator("canvas")
+      const width = await canvas.evaluate(({ clientWidth }) => clientWidth)
+      await after(page, canvas.click({ position: { x: width - 30, y: 8 } }))
+      expect(await page.textContent("#when")).toMatch(/^step 2[23]$/)
+    })
+
     it("searches, walks back, undoes, explains a bad link, and keeps the model's text as text", async () => {
       const code = `</script><img src=x onerror='window.ran = 1'>&#"`
       const up = Model.action(code, Number, function* ({ n }) {
