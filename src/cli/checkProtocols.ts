@@ -8,7 +8,7 @@ import { Array as Arr, Effect, Predicate, Result, Schema } from "effect"
 import { messageOf } from "../internal/messageOf.ts"
 import { majority } from "../model/Quorum.ts"
 import { NodeId } from "../model/NodeId.ts"
-import { names as claims, namesOfLog, nearestSize } from "../protocols/Claims.ts"
+import { names as claims, namesOfLog, namesOfRegister, nearestSize } from "../protocols/Claims.ts"
 import { Learn, Propose } from "../protocols/consensus/messages.ts"
 import { settle } from "../protocols/log/settings.ts"
 import type { Protocol } from "../protocols/Protocol.ts"
@@ -20,6 +20,8 @@ import { Extensions } from "./Extensions.ts"
 import { Protocols } from "./protocols.ts"
 
 const makers = "LogProtocol.make, ConsensusProtocol.make or RegisterProtocol.make"
+
+const claimsOf = { log: namesOfLog, consensus: claims, register: namesOfRegister }
 
 const isCount = Schema.is(Schema.Natural)
 
@@ -37,7 +39,9 @@ function* ofClaims(protocol: Protocol): Generator<string> {
       yield `${claim} must be a function from the number of members to a smaller whole number, such as () => 0`
     }
   }
-  const flags = protocol.kind === "log" ? ["flexibleQuorums", "failOver", "handOver"] : ["flexibleQuorums", "failOver"]
+  const flags = ["flexibleQuorums", "failOver", "handOver", "swaps"].filter((flag) =>
+    claimsOf[protocol.kind].includes(flag)
+  )
   for (const flag of flags) if (!Predicate.isBoolean(Reflect.get(protocol, flag))) yield `${flag} must be true or false`
   const classes = ["crash", "omission", "timing", "response", "arbitrary"]
   if (!Array.isArray(bears) || !bears.every((one) => classes.includes(one))) {
@@ -108,9 +112,7 @@ function* ofProtocol(protocol: Protocol, readyMade: ReadonlyArray<Protocol>): Ge
   const known = new Set(readyMade.filter(({ kind }) => kind === protocol.kind).flatMap(Object.keys))
   if (protocol.kind !== "log") known.add("setsOf")
   for (const field of Object.keys(protocol).filter((field) => !known.has(field))) {
-    yield `no tool reads its field "${field}". The claims are ${
-      (protocol.kind === "log" ? namesOfLog : claims).join(", ")
-    }`
+    yield `no tool reads its field "${field}". The claims are ${claimsOf[protocol.kind].join(", ")}`
   }
   yield* ofClaims(protocol)
   yield* ofRoles(protocol)

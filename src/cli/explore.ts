@@ -10,7 +10,7 @@ import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import type { Protocol } from "../protocols/Protocol.ts"
 import { type Counterexample, draw, Explore, Report } from "../testing/explore/mod.ts"
 import * as Stepper from "../testing/stepper/Stepper.ts"
-import type { StandardWorld, Worlds } from "../testing/worlds/standard/Cast.ts"
+import { follows, type StandardWorld, type Worlds } from "../testing/worlds/standard/Cast.ts"
 import { allWorlds, NotExplorable } from "../testing/worlds/standard/standardWorlds.ts"
 import { Trace } from "../trace/mod.ts"
 import { Extensions } from "./Extensions.ts"
@@ -36,6 +36,8 @@ export interface Options extends Selection {
 export interface Selected {
   readonly protocol: string
   readonly world: StandardWorld
+  /** The flags that were given, but that this world does not follow. */
+  readonly ignored: ReadonlyArray<string>
 }
 
 const NoProtocolBase: TaggedErrorClass<NoProtocol, "NoProtocol", { readonly known: Schema.$Array<Schema.String> }> =
@@ -72,12 +74,19 @@ const worldsOf = Effect.fnUntraced(function* (protocol: Protocol, selection: Sel
   return yield* new NotExplorable({ protocol: protocol.name, problem })
 })
 
+const ignoredBy = (world: StandardWorld, selection: Selection): ReadonlyArray<string> =>
+  (["commands", "crashes"] as const)
+    .filter((flag) => Option.exists(selection[flag], (count) => !follows(world, flag, count)))
+    .map((flag) => `--${flag}`)
+
 /** The worlds that the flags select. Each is named after its protocol too. */
 export const select = Effect.fnUntraced(function* (selection: Selection, offer: Offer) {
   const { protocol: name } = selection
   const selected: Array<Selected> = []
   for (const protocol of Option.isSome(name) ? [yield* protocolNamed(name.value)] : yield* ownProtocols) {
-    for (const world of yield* worldsOf(protocol, selection, offer)) selected.push({ protocol: protocol.name, world })
+    for (const world of yield* worldsOf(protocol, selection, offer)) {
+      selected.push({ protocol: protocol.name, world, ignored: ignoredBy(world, selection) })
+    }
   }
   return selected
 })
@@ -85,9 +94,11 @@ export const select = Effect.fnUntraced(function* (selection: Selection, offer: 
 /** As in a report, or `"too small"`: nothing unsafe happened in a world, but neither did what it was made for. */
 export type Verdict = Report.Report["verdict"] | "too small"
 
-/** The sentence that names a world's reductions, if it has any. */
-const leftOutOf = ({ leftOut }: StandardWorld): ReadonlyArray<string> =>
-  leftOut.length === 0 ? [] : [`Left out: ${leftOut.join("; ")}.`]
+/** The sentences that name a world's reductions and the flags that it ignores, if there are any. */
+const caveatsOf = ({ ignored, world: { leftOut } }: Selected): ReadonlyArray<string> => [
+  ...leftOut.length === 0 ? [] : [`Left out: ${leftOut.join("; ")}.`],
+  ...ignored.length === 0 ? [] : [`This world ignores ${ignored.join(" and ")}.`],
+]
 
 /** The report on a world. If no run goes on after a restart, that is a goal which it has not reached. */
 const reportOn = Effect.fnUntraced(function* ({ protocol, world }: Selected, maxStates: number) {
@@ -97,8 +108,9 @@ const reportOn = Effect.fnUntraced(function* ({ protocol, world }: Selected, max
   return { ...report, bound, unreached, verdict }
 })
 
-const check = Effect.fnUntraced(function* ({ protocol, world }: Selected, maxStates: number) {
-  const report = yield* reportOn({ protocol, world }, maxStates)
+const check = Effect.fnUntraced(function* (selected: Selected, maxStates: number) {
+  const { ignored, protocol, world } = selected
+  const report = yield* reportOn(selected, maxStates)
   const isTooSmall = report.verdict === "violated" && report.counterexamples.length === 0 && world.untilReached !== true
   const verdict: Verdict = isTooSmall ? "too small" : report.verdict
   const [usual, ...figures] = Report.format(report).split("\n")
@@ -106,9 +118,18 @@ const check = Effect.fnUntraced(function* ({ protocol, world }: Selected, maxSta
   const title = isTooSmall ? `${report.model}: too small to reach ${goals}, so it proves little` : usual
   const properties = [...world.properties, ...world.resumption?.properties ?? []].map(({ name }) => name)
   yield* print(
-    { protocol, world: world.name, about: world.about, leftOut: world.leftOut, properties, ...report, verdict },
+    {
+      protocol,
+      world: world.name,
+      about: world.about,
+      leftOut: world.leftOut,
+      ignored,
+      properties,
+      ...report,
+      verdict,
+    },
     ({ whole }) =>
-      whole([title, `  ${world.about}`, ...leftOutOf(world).map((line) => `  ${line}`), ...figures, ""].join("\n")),
+      whole([title, `  ${world.about}`, ...caveatsOf(selected).map((line) => `  ${line}`), ...figures, ""].join("\n")),
   )
   return { ...report, verdict }
 })
@@ -116,8 +137,8 @@ const check = Effect.fnUntraced(function* ({ protocol, world }: Selected, maxSta
 /** What to do about a violation. Writes its trace, if it has one and a file is given. */
 const adviceOn = Effect.fnUntraced(function* (counterexample: Counterexample | undefined, file: Options["trace"]) {
   if (counterexample === undefined) {
-    return "The protocol cannot do what it claims. If nobody replaces its leader, claim failOver: false. Otherwise " +
-      "check firstLeader and nodesThatMayFail."
+    return "The protocol cannot do what it claims. If nobody replaces its leader, claim failOver: false. If it " +
+      "is a register without compare-and-swap, claim swaps: false. Otherwise check firstLeader and nodesThatMayFail."
   }
   if (Option.isNone(file)) return "To see the steps as a picture, add --trace FILE, and then run: synod trace FILE"
   yield* write(file.value, Trace.encode(draw(counterexample)))
@@ -158,10 +179,10 @@ export const explore = Effect.fnUntraced(function* (options: Options) {
 
 /** Serves the page on which a reader steps through the worlds, until it is interrupted. */
 export const serve = Effect.fnUntraced(function* ({ maxStates, ...selection }: Options, port: Option.Option<number>) {
-  const worlds = (yield* select(selection, ({ free, standard }) => [free, ...standard])).map(({ protocol, world }) => ({
-    ...world,
-    name: `${protocol}, ${world.name}`,
-    about: [world.about, ...leftOutOf(world)].join(" "),
+  const worlds = (yield* select(selection, ({ free, standard }) => [free, ...standard])).map((one) => ({
+    ...one.world,
+    name: `${one.protocol}, ${one.world.name}`,
+    about: [one.world.about, ...caveatsOf(one)].join(" "),
   }))
   const url = yield* Stepper.listen(worlds, { maxStates, ...Option.isSome(port) && { port: port.value } })
   yield* print({ url, worlds: worlds.map(({ name }) => name) }, `Open ${url} in a browser. Press Ctrl-C to stop.`)

@@ -47,6 +47,12 @@ export interface LogClaims extends Claims {
   readonly reads: "leased" | "confirmed" | "custom" | "none"
 }
 
+/** The claims of a protocol for registers. */
+export interface RegisterClaims extends Claims {
+  /** Whether it has compare-and-swap. If not, it only reads and writes, and its roles never get a swap. Default: true. */
+  readonly swaps: boolean
+}
+
 /** The claims that an author leaves out. */
 export const usual: Claims = {
   sizes: { least: 1, most: Infinity },
@@ -57,6 +63,9 @@ export const usual: Claims = {
   firstLeader: "nobody",
   failOver: true,
 }
+
+/** The claims that the author of a register leaves out. */
+export const usualOfRegister: RegisterClaims = { ...usual, swaps: true }
 
 /** The claims that the author of a log leaves out. */
 export const usualOfLog = ({ failOver = true }: Partial<LogClaims>): LogClaims => ({
@@ -71,6 +80,9 @@ export const names: ReadonlyArray<string> = Object.keys(usual)
 
 /** The names of the claims of a log. */
 export const namesOfLog: ReadonlyArray<string> = Object.keys(usualOfLog({}))
+
+/** The names of the claims of a register. */
+export const namesOfRegister: ReadonlyArray<string> = Object.keys(usualOfRegister)
 
 /** The sizes as they follow "works with": "3 to 5 members". */
 export const formatSizes = ({ least, most }: Sizes): string =>
@@ -94,12 +106,14 @@ export const nearestSize = ({ sizes: { least, most } }: Pick<Claims, "sizes">, m
   Math.min(Math.max(members, least), most)
 
 /** The claims in one line, as an author would write them, for a cluster of this size. */
-export const format = (claims: Claims | LogClaims, members: number): string =>
+export const format = (claims: Claims | LogClaims | RegisterClaims, members: number): string =>
   [
     `bears: ${claims.bears.join(", ")}`,
     `nodesThatMayFail: ${claims.nodesThatMayFail(members)} of ${members}`,
     `disksThatMayBeLost: ${claims.disksThatMayBeLost(members)} of ${members}`,
     `flexibleQuorums: ${claims.flexibleQuorums}`,
+    `firstLeader: ${claims.firstLeader}`,
     `failOver: ${claims.failOver}`,
     ..."reads" in claims ? [`handOver: ${claims.handOver}`, `reads: ${claims.reads}`] : [],
+    ..."swaps" in claims ? [`swaps: ${claims.swaps}`] : [],
   ].join("; ")

@@ -20,7 +20,10 @@ export class UnknownOutcome extends UnknownOutcomeBase {
 export interface RegisterService {
   readonly read: (key: string) => Effect.Effect<Schema.Json, UnknownOutcome>
   readonly write: (key: string, value: Schema.Json) => Effect.Effect<void, UnknownOutcome>
-  /** Writes the value only if the register holds the expected one, and returns whether it did. */
+  /**
+   * Writes the value only if the register holds the expected one, and returns whether it did. It is a defect to call this
+   * on a protocol that claims `swaps: false`.
+   */
   readonly compareAndSwap: (
     key: string,
     expected: Schema.Json,

@@ -6,6 +6,7 @@ import { problemWithProtocols } from "../../src/cli/checkProtocols.ts"
 import { Extensions } from "../../src/cli/Extensions.ts"
 import { protocolNamed } from "../../src/cli/protocols.ts"
 import { typed } from "../../src/protocols/raft/Replica.ts"
+import { abd } from "../protocols/abd.ts"
 
 const { rulesOf } = typed
 
@@ -17,7 +18,7 @@ const mine = { ...Raft.raft, name: "mine" }
 it.effect("a renamed protocol of each kind, with other claims, is taken", () =>
   Effect.gen(function* () {
     const claims = { sizes: { least: 5, most: 5 }, failOver: false, firstLeader: 0 }
-    expect(yield* problemWith([{ ...mine, ...claims }, { ...Paxos.paxos, name: "paxos-2" }])).toBeUndefined()
+    expect(yield* problemWith([{ ...mine, ...claims }, { ...Paxos.paxos, name: "paxos-2" }, abd])).toBeUndefined()
   }))
 
 it.effect("a protocol of the program's own takes the place of a ready-made variant with its name", () =>
@@ -41,6 +42,8 @@ it.effect.each(
     ["a list of sizes", [{ ...mine, sizes: [3, 5] }], "sizes must be like"],
     ["an unknown fault", [{ ...mine, bears: ["byzantine"] }], "bears must be a list out of"],
     ["a name for the first leader", [{ ...mine, firstLeader: "a" }], "firstLeader must be the index"],
+    ["a word for swaps", [{ ...abd, swaps: "no" }], "swaps must be true or false"],
+    ["a misspelled claim of a register", [{ ...abd, swap: false }], "failOver, swaps"],
     ["reads as a flag", [{ ...mine, reads: true }], "reads must be"],
     ["a copy with new roles", [{ ...mine, makeReplica: Viewstamped.makeReplica }], "would run the old ones"],
     [

@@ -95,6 +95,20 @@ it.effect("a world proves nothing if no run goes on after a restart, and its rep
     expect(code).toBe(2)
   }))
 
+it.effect("a world says which of the given flags it ignores", () =>
+  Effect.gen(function* () {
+    const flags = ["--protocol", "caspaxos", "--crashes", "3", "--commands", "1", "--max-states", "50"]
+    const { out } = yield* explore([], ...flags, "--json")
+    expect(out.split("\n").map((line) => JSON.parse(line))).toEqual(expect.arrayContaining([
+      expect.objectContaining({ world: "reads", ignored: ["--commands", "--crashes"] }),
+      expect.objectContaining({ world: "timers", ignored: ["--crashes"] }),
+      expect.objectContaining({ world: "duel", ignored: [] }),
+    ]))
+    expect((yield* explore([], ...flags, "--world", "reads")).out).toContain(
+      "This world ignores --commands and --crashes.",
+    )
+  }))
+
 it.each([
   [[], "choose a protocol with --protocol: paxos, multi-paxos"],
   [["--protocol", "zab"], 'this program has no protocol "zab"'],

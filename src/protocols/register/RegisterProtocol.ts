@@ -6,16 +6,16 @@
 import { type Effect, Layer, type Scope } from "effect"
 import type { Network } from "../../network/Network.ts"
 import type { Storage } from "../../storage/Storage.ts"
-import { usual } from "../Claims.ts"
+import { type RegisterClaims, usualOfRegister } from "../Claims.ts"
 import { Register, type RegisterService } from "../Register.ts"
-import type { Definition, Options, Refused, Roles } from "../Roles.ts"
+import type { Definition as Common, Options, Refused, Roles } from "../Roles.ts"
 import { make as makeNode } from "./layer.ts"
 
-export type { Definition, Options, Patience, Refused, RoleOptions } from "../Roles.ts"
+export type { Options, Patience, Refused, RoleOptions } from "../Roles.ts"
 export * from "./messages.ts"
 
 /** A protocol behind `Register`. One of its roles receives `Change`, which it answers with `Changed` or `Abandoned`. */
-export interface RegisterProtocol extends Roles {
+export interface RegisterProtocol extends Roles, RegisterClaims {
   readonly kind: "register"
   /** The `makeRoles` that its nodes run. `main` refuses a copy that has replaced only the other field. */
   readonly madeOf: Roles["makeRoles"]
@@ -25,9 +25,12 @@ export interface RegisterProtocol extends Roles {
   readonly layer: (options: Options) => Layer.Layer<Register, Refused, Network | Storage>
 }
 
+/** What makes such a protocol. */
+export interface Definition extends Common, Partial<RegisterClaims> {}
+
 /** The protocol that these roles speak. */
 export const make = (definition: Definition): RegisterProtocol => {
-  const roles = { ...usual, ...definition }
+  const roles = { ...usualOfRegister, ...definition }
   return {
     ...roles,
     kind: "register",

@@ -6,6 +6,7 @@
 import { Effect, Equal, Formatter, Option, Random, Schema, type Scope } from "effect"
 import type { Network } from "../../network/Network.ts"
 import type { Storage } from "../../storage/Storage.ts"
+import type { RegisterClaims } from "../Claims.ts"
 import { type RegisterService, UnknownOutcome } from "../Register.ts"
 import { type Dialogue, type Options, receiverOf, type Refused, type Roles, start } from "../Roles.ts"
 import { Abandoned, Change, Changed, type Operation } from "./messages.ts"
@@ -23,7 +24,7 @@ const copyOf = (value: Schema.Json): Schema.Json => {
 
 /** Starts a node and returns its `Register`. The node stops when the scope closes. */
 export const make: (
-  protocol: Roles,
+  protocol: Roles & RegisterClaims,
   options: Options,
 ) => Effect.Effect<RegisterService, Refused, Network | Storage | Scope.Scope> = Effect.fnUntraced(
   function* (protocol, options) {
@@ -58,6 +59,7 @@ export const make: (
       write: (key, value) => Effect.suspend(() => Effect.asVoid(change(key, { _tag: "Write", value: copyOf(value) }))),
       compareAndSwap: (key, expected, value) =>
         Effect.suspend(() => {
+          if (!protocol.swaps) throw new TypeError(`${protocol.name} has no compare-and-swap: use read and write`)
           const swap = { _tag: "CompareAndSwap", expected: copyOf(expected), value: copyOf(value) } as const
           return Effect.map(change(key, swap), Equal.equals(swap.expected))
         }),

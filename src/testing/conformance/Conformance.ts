@@ -56,6 +56,6 @@ export const tests = (
     case "consensus":
       return testsOf(protocol, consensusScenarios, transports)
     case "register":
-      return testsOf(protocol, registerScenarios, transports)
+      return testsOf(protocol, registerScenarios(protocol), transports)
   }
 }

@@ -6,6 +6,7 @@
  */
 import assert from "node:assert/strict"
 import { Effect, Predicate, type Schema } from "effect"
+import type { RegisterClaims } from "../../protocols/Claims.ts"
 import type { RegisterService } from "../../protocols/Register.ts"
 import { format, Linearizability, Models, Recorder } from "../checking/mod.ts"
 import { retrying } from "./Cluster.ts"
@@ -66,17 +67,19 @@ class Calls {
       this.#recorder.returned(process, outputOf(result), this.#recorder.history.length)
       return result
     })
-    return retrying(`${id} to complete a call on "${input.name}"`, attempt)
+    const hint = input._tag === "CompareAndSwap" ? "; if the protocol has no compare-and-swap, claim swaps: false" : ""
+    return retrying(`${id} to complete a call on "${input.name}"${hint}`, attempt)
   }
 }
 
-/** Each node reads, swaps and writes one register, at the same time as the others. */
-const compete = (calls: Calls, nodes: ReadonlyArray<Node>, name: string) =>
+/** Each node reads and writes one register, and swaps it if it can, at the same time as the others. */
+const compete = (calls: Calls, nodes: ReadonlyArray<Node>, name: string, swaps: boolean) =>
   Effect.forEach(
     nodes,
     Effect.fnUntraced(function* (node) {
       for (const turn of [1, 2]) {
-        yield* calls.swap(node, name, yield* calls.read(node, name), `${node.id} swaps ${turn}`)
+        const found = yield* calls.read(node, name)
+        if (swaps) yield* calls.swap(node, name, found, `${node.id} swaps ${turn}`)
         yield* calls.write(node, name, `${node.id} writes ${turn}`)
         yield* calls.read(node, name)
       }
@@ -98,8 +101,15 @@ const scenario = (
   },
 })
 
-/** All tests. */
-export const registerScenarios: ReadonlyArray<Group.Scenario<RegisterService>> = [
+const swapping = scenario("swaps: they compare values by their content", [], function* ({ first }, calls) {
+  yield* calls.swap(first, "x", null, { a: 1, b: [0] })
+  yield* calls.swap(first, "x", { a: 1, b: [false] }, "wrong")
+  yield* calls.swap(first, "x", { b: [0], a: 1 }, "fünf")
+  yield* calls.read(first, "x")
+})
+
+/** All tests of the operations that a protocol claims. */
+export const registerScenarios = ({ swaps }: RegisterClaims): ReadonlyArray<Group.Scenario<RegisterService>> => [
   scenario("reads: a register starts as null, and each node reads the last write", [], function* ({ nodes }, calls) {
     for (const writer of nodes) {
       yield* calls.read(writer, writer.id)
@@ -107,18 +117,13 @@ export const registerScenarios: ReadonlyArray<Group.Scenario<RegisterService>> =
       for (const reader of nodes) yield* calls.read(reader, "shared")
     }
   }),
-  scenario("swaps: they compare values by their content", [], function* ({ first }, calls) {
-    yield* calls.swap(first, "x", null, { a: 1, b: [0] })
-    yield* calls.swap(first, "x", { a: 1, b: [false] }, "wrong")
-    yield* calls.swap(first, "x", { b: [0], a: 1 }, "fünf")
-    yield* calls.read(first, "x")
-  }),
+  ...swaps ? [swapping] : [],
   scenario("conflicts: calls of all nodes at the same time are linearizable", [], function* ({ nodes }, calls) {
-    yield* compete(calls, nodes, "x")
+    yield* compete(calls, nodes, "x", swaps)
   }),
   scenario("retries: calls complete although messages are lost and repeated", ["omission"], function* (group, calls) {
     group.faults.isUnreliable = true
-    yield* compete(calls, group.nodes, "x")
+    yield* compete(calls, group.nodes, "x", swaps)
   }),
   scenario(
     "lost node: the others go on, whichever node is down, and it reads their writes when it is back",

@@ -3,11 +3,13 @@ import { describe, expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { arbiter } from "../../../examples/arbiter.ts"
 import { majority } from "../../../src/model/Quorum.ts"
+import { format } from "../../../src/protocols/Claims.ts"
 import { ConsensusProtocol, Paxos, type Protocol, RegisterProtocol } from "../../../src/protocols/mod.ts"
 import { Role } from "../../../src/role/mod.ts"
 import { Day, ofProtocol, Plan } from "../../../src/testing/campaign/mod.ts"
 import { followsPaxos } from "../../../src/testing/campaign/paxos/followsPaxos.ts"
 import { casPaxos, fastPaxos } from "../../../src/variants/mod.ts"
+import { abd } from "../../protocols/abd.ts"
 import { repeating } from "../../variants/caspaxos/mutants.ts"
 import { smallFastQuorum } from "../../variants/fast-paxos/mutants.ts"
 import { changing, type MakeRoles } from "../../variants/planting.ts"
@@ -53,6 +55,15 @@ describe("The days of a protocol without a log", () => {
       expect(judged?.["linearizability of calls during faults"]).toBeGreaterThan(0)
       const wrong = RegisterProtocol.make({ ...casPaxos, makeRoles: repeating })
       expect((yield* dayOf(wrong, 2)).said).toContain("not linearizable")
+    }))
+
+  it.effect("swap only if the protocol claims swaps, and then one must complete", () =>
+    Effect.gen(function* () {
+      const { said, situations } = yield* dayOf(abd, 2, 500)
+      expect([said, Object.keys(situations).filter((name) => name.includes("swap"))]).toEqual(["", []])
+      const boastful = RegisterProtocol.make({ ...abd, swaps: true })
+      expect((yield* dayOf(boastful, 2, 500)).said).toContain("no new operation completed")
+      expect(format(boastful, 3)).toContain("firstLeader: nobody; failOver: true; swaps: true")
     }))
 
   it.effect("do not count as judged if hardly any call completed during the faults", () =>

@@ -1,13 +1,16 @@
 import { Effect } from "effect"
 import { describe, expect, it } from "vitest"
+import { NodeId } from "../../../src/model/NodeId.ts"
 import { Paxos, type Protocol, Raft } from "../../../src/protocols/mod.ts"
 import type { ConsensusService, RegisterService } from "../../../src/protocols/mod.ts"
+import { UnknownOutcome } from "../../../src/protocols/Register.ts"
 import type { Options } from "../../../src/protocols/Roles.ts"
-import { Storage } from "../../../src/storage/mod.ts"
+import { makeDisk, Storage } from "../../../src/storage/mod.ts"
 import { Conformance, inMemory, LogConformance, overWebSockets } from "../../../src/testing/conformance/mod.ts"
 import { casPaxos, fastPaxos } from "../../../src/variants/mod.ts"
+import { abd } from "../../protocols/abd.ts"
 
-for (const protocol of [Paxos.paxos, fastPaxos, casPaxos]) {
+for (const protocol of [Paxos.paxos, fastPaxos, casPaxos, abd]) {
   describe(protocol.name, () => {
     for (const { name, run } of Conformance.tests(protocol, [inMemory()])) it(name, run)
     // The network is the same for all, so one test shows that the messages get through it.
@@ -36,6 +39,16 @@ const consensus = (change: (own: ConsensusService) => Partial<ConsensusService>)
 const register = (change: (own: RegisterService) => Partial<RegisterService>): Protocol => ({
   ...casPaxos,
   make: (options: Options) => Effect.map(casPaxos.make(options), (own) => ({ ...own, ...change(own) })),
+})
+
+const unknown = (key: string) => Effect.fail(new UnknownOutcome({ key }))
+const giveUp: RegisterService = { read: unknown, write: unknown, compareAndSwap: unknown }
+
+it("a node refuses a swap if its protocol claims none", async () => {
+  const id = NodeId.make("a")
+  const swap = Effect.flatMap(abd.make({ id, members: [id] }), (node) => node.compareAndSwap("x", null, 1))
+  const test = Effect.provideService(Effect.asVoid(swap), Storage, makeDisk().storage)
+  await expect(Effect.runPromise(inMemory().run(test))).rejects.toThrow("abd has no compare-and-swap")
 })
 
 const unsynced = Effect.updateService(Storage, (disk) => ({ ...disk, sync: Effect.void }))
@@ -76,6 +89,12 @@ describe("The suite fails a protocol", () => {
         ),
     })),
     /not linearizable/,
+  )
+  finds(
+    "that claims swaps and has none",
+    "swaps",
+    { ...casPaxos, make: () => Effect.succeed(giveUp) },
+    /claim swaps: false/,
   )
   finds(
     "that forgets its registers",

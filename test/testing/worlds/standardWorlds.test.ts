@@ -10,6 +10,7 @@ import { broadcastToPeers, Message, reply, Role, violated } from "../../../src/r
 import { Explore } from "../../../src/testing/explore/mod.ts"
 import { type Size, standardWorlds } from "../../../src/testing/worlds/mod.ts"
 import { casPaxos, chain, fastPaxos } from "../../../src/variants/mod.ts"
+import { abd, volatile } from "../../protocols/abd.ts"
 
 const namesOf = (protocol: Protocol, size?: Partial<Size>) =>
   Effect.map(standardWorlds(protocol, size), (worlds) => worlds.map(({ name }) => name))
@@ -19,7 +20,7 @@ const explore = Effect.fnUntraced(function* (protocol: Protocol, name: string) {
   return yield* world === undefined ? Effect.die(`there is no world ${name}`) : Explore.check(world)
 })
 
-it.effect.each([Raft.raft, casPaxos])("every world of $name holds", (protocol) =>
+it.effect.each([Raft.raft, casPaxos, abd])("every world of $name holds", (protocol) =>
   Effect.gen(function* () {
     for (const world of yield* standardWorlds(protocol)) {
       const { model, verdict, warnings } = yield* Explore.check(world)
@@ -27,7 +28,7 @@ it.effect.each([Raft.raft, casPaxos])("every world of $name holds", (protocol) =
     }
   }), 120_000)
 
-it.effect.each([Raft.raft, sequencer, chain, Paxos.paxos, fastPaxos, casPaxos])(
+it.effect.each([Raft.raft, sequencer, chain, Paxos.paxos, fastPaxos, casPaxos, abd])(
   "in every world of $name with restarts, runs go on after one",
   (protocol) =>
     Effect.gen(function* () {
@@ -65,6 +66,8 @@ it.effect("a claim that the protocol cannot keep leaves a goal unreached", () =>
       .toMatchObject({ verdict: "violated", unreached: ["a command is decided without the leader a"] })
     expect(yield* explore({ ...casPaxos, nodesThatMayFail: () => 2 }, "progress"))
       .toMatchObject({ verdict: "violated", unreached: { length: 3 } })
+    expect(yield* explore({ ...abd, swaps: true }, "progress"))
+      .toMatchObject({ verdict: "violated", unreached: ["a swap is answered"] })
   }))
 
 it.effect("a log with an election of its own gets to change its leader", () =>
@@ -168,6 +171,8 @@ const mistakes: ReadonlyArray<readonly [mistake: string, protocol: Protocol, wor
   ["a proposer forgets its round", paxosForgetting("round"), "comeback", /^no handler fails/],
   ["two swaps both succeed", gossip, "duel", /linearizable/],
   ["a later read misses what an earlier one saw", gossip, "reads", /linearizable/],
+  ["a register without swaps keeps nothing on disk", volatile, "restart", /linearizable/],
+  ["two writes leave different copies", { ...gossip, swaps: false }, "duel", /linearizable/],
 ]
 
 it.effect.each(mistakes)("a mistake is found: %s", ([, protocol, world, property]) =>
@@ -182,6 +187,7 @@ const refusals: ReadonlyArray<readonly [problem: string, protocol: Protocol, siz
   ["give 1 to 6 commands, not 0", Raft.raft, { commands: 0 }],
   ["give 0 or more crashes, not -1", Raft.raft, { crashes: -1 }],
   ["it does not claim to bear crashes", { ...Raft.raft, bears: [] }, { crashes: 1 }],
+  ["a leads from the start, and not c: claim firstLeader: 0", { ...sequencer, firstLeader: 2 }, {}],
   ["no role receives the clients' Change", { ...casPaxos, makeRoles: Paxos.paxos.makeRoles }, {}],
 ]
 

@@ -5,6 +5,7 @@
  */
 import { Clock, Effect, Predicate, Random, Schedule, type Schema } from "effect"
 import type { NodeId } from "../../../model/NodeId.ts"
+import type { RegisterClaims } from "../../../protocols/Claims.ts"
 import { Register, type RegisterService } from "../../../protocols/Register.ts"
 import { Models } from "../../checking/mod.ts"
 import type { Cluster } from "../../simulation/mod.ts"
@@ -15,13 +16,12 @@ import { Operations } from "../services/Operations.ts"
 import type { ClientOperations, Stage } from "../Subject.ts"
 import type { Judged } from "../Verdict.ts"
 
-/** The situations that a campaign of any protocol for registers should reach. */
-export const situations = [
+/** The situations that a campaign of a protocol for registers should reach. */
+export const situationsOf = ({ swaps }: RegisterClaims): ReadonlyArray<string> => [
   "a call with an unknown outcome",
-  "a swap that found the expected value",
-  "a swap that found another value",
+  ...swaps ? ["a swap that found the expected value", "a swap that found another value"] : [],
   "a read of a value whose write had an unknown outcome",
-] as const
+]
 
 /** With fewer completed calls during the faults, nearly any history is linearizable. Such a day proves nothing. */
 const fewestCalls = 20
@@ -51,16 +51,20 @@ export class RegisterClients implements Clients {
   /** The values of writes with unknown outcomes. */
   readonly #doubtful = new Set<string>()
   #values = 0
+  #insisted = 0
   #completed = 0
   #completedInFaults = 0
   readonly #cluster: Cluster.Cluster<Register, unknown>
   readonly #mix: Mix
   readonly #stage: Stage
+  /** A swap, or a write if the protocol has no swaps. */
+  readonly #change: "Put" | "CompareAndSwap"
 
-  constructor(cluster: Cluster.Cluster<Register, unknown>, mix: Mix, stage: Stage) {
+  constructor(cluster: Cluster.Cluster<Register, unknown>, mix: Mix, stage: Stage, { swaps }: RegisterClaims) {
     this.#cluster = cluster
     this.#mix = mix
     this.#stage = stage
+    this.#change = swaps ? "CompareAndSwap" : "Put"
   }
 
   /** Two clients per node. All clients wake at the same moments, so that their calls compete. */
@@ -70,14 +74,19 @@ export class RegisterClients implements Clients {
       yield* Effect.sleep(periodMs - (yield* Clock.currentTimeMillis) % periodMs + (yield* Random.nextBetween(1, 30)))
       if (yield* Random.nextBoolean) return
       const name = yield* pick((yield* currentInstances(this.#mix)).slice(0, 2))
-      for (let calls = 0; calls < 3; calls++) yield* this.#call(client, node, yield* this.#input(client, name))
+      for (let calls = 0; calls < 3; calls++) {
+        const _tag = yield* oneOf<Input["_tag"]>("Get", "Get", "Put", this.#change)
+        yield* this.#call(client, node, this.#input(_tag, client, name))
+      }
     })
     return Effect.raceFirst(Effect.forever(burst(`${node}1`)), Effect.forever(burst(`${node}2`)))
   }
 
+  /** Every other call is a swap, so that a protocol which claims swaps must complete them. */
   insist(node: NodeId): Effect.Effect<void> {
     const name = `${node}.last`
-    return this.#repeat(Effect.suspend(() => this.#call(name, node, { _tag: "Put", name, value: this.#value(node) })))
+    const _tag = this.#insisted++ % 2 === 0 ? this.#change : "Put"
+    return this.#repeat(Effect.suspend(() => this.#call(name, node, this.#input(_tag, node, name))))
   }
 
   insistOnAll(node: NodeId): Effect.Effect<void> {
@@ -109,12 +118,10 @@ export class RegisterClients implements Clients {
     return `${client}-${this.#values++}`
   }
 
-  #input(client: string, name: string): Effect.Effect<Input> {
-    return Effect.map(oneOf<Input["_tag"]>("Get", "Get", "Put", "CompareAndSwap"), (_tag) => {
-      if (_tag === "Get") return { _tag, name }
-      const value = this.#value(client)
-      return _tag === "Put" ? { _tag, name, value } : { _tag, name, value, expected: this.#latest.get(name) ?? null }
-    })
+  #input(_tag: Input["_tag"], client: string, name: string): Input {
+    if (_tag === "Get") return { _tag, name }
+    const value = this.#value(client)
+    return _tag === "Put" ? { _tag, name, value } : { _tag, name, value, expected: this.#latest.get(name) ?? null }
   }
 
   #repeat(call: Effect.Effect<boolean>): Effect.Effect<void> {

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { Effect } from "effect"
 import type { Claims } from "../../../protocols/Claims.ts"
 import { invariant } from "../../../role/invariant.ts"
 import type { Role } from "../../../role/Role.ts"
@@ -24,6 +25,8 @@ export interface StandardWorld extends Model.Model {
   readonly about: string
   /** What the protocol claims to bear or may do, but this world leaves out to stay small. Its verdict does not cover that. */
   readonly leftOut: ReadonlyArray<string>
+  /** Whether `Size.commands` says how many commands compete in it. Default: false, and their number is fixed. */
+  readonly takesCommands?: boolean
   /** In a world without end, the states after which a search should give up. */
   readonly maxStates?: number
   /**
@@ -34,7 +37,7 @@ export interface StandardWorld extends Model.Model {
 }
 
 /** A world that can say which of its messages are urgent. */
-export interface Sketch extends Model.World, Pick<StandardWorld, "resumption"> {
+export interface Sketch extends Model.World, Pick<StandardWorld, "resumption" | "takesCommands"> {
   /** Default: all of them, if it has `urgent`. */
   readonly urgentOnes?: string
 }
@@ -57,6 +60,7 @@ export const world = <H>(
 ): StandardWorld => ({
   ...Model.erase(Model.make(definition)),
   about,
+  takesCommands: definition.takesCommands === true,
   ...definition.resumption && { resumption: definition.resumption },
   leftOut: [...reductionsOf(definition), ...leftOut],
 })
@@ -127,6 +131,7 @@ export const freeOf = <H>(
     ...definition,
     ...worstNetwork(claims),
     name: "free",
+    takesCommands: true,
     faults: crashes === 0 ? {} : { restarts: Infinity, stops: Infinity },
   }),
   maxStates: 30_000,
@@ -138,6 +143,19 @@ export interface Worlds {
   readonly standard: ReadonlyArray<StandardWorld>
   /** Endless, so only for stepping through. */
   readonly free: StandardWorld
+  /** Why these worlds do not fit the protocol, with the cure. It runs the roles, so it is an effect. Default: they fit. */
+  readonly misfit?: Effect.Effect<string | undefined>
+}
+
+/** Whether a world has as many commands and as many crashes as its size says. */
+export const follows = (
+  { faults, takesCommands }: StandardWorld,
+  what: "commands" | "crashes",
+  count: number,
+): boolean => {
+  if (what === "commands") return takesCommands === true
+  const restarts = faults?.restarts ?? 0
+  return (typeof restarts === "number" ? restarts : restarts.times) === count
 }
 
 /** The same budget for every timer of these roles, whatever its name. */

@@ -80,6 +80,7 @@ export const ofConsensus = ({ makeRoles }: Roles, cast: Cast): Worlds => {
       restarting(last, crashes, decision, {
         ...common,
         name: "duel",
+        takesCommands: true,
         clients: proposals([first, second]),
         ...hasten({ local: true }),
       }),
@@ -90,6 +91,7 @@ export const ofConsensus = ({ makeRoles }: Roles, cast: Cast): Worlds => {
       restarting(first, crashes, decision, {
         ...common,
         name: "comeback",
+        takesCommands: true,
         // One learner is enough to see two values, since it restarts too.
         nodes: heardAt([first]),
         clients: proposals([first]),
@@ -101,6 +103,7 @@ export const ofConsensus = ({ makeRoles }: Roles, cast: Cast): Worlds => {
     world("Two nodes propose different values, and each timer of one may fire once.", {
       ...common,
       name: "timers",
+      takesCommands: true,
       network: "ordered",
       clients: proposals([first, second]),
       ...hasten({ local: true, roles: roles.length > 1 ? [learner] : [] }),

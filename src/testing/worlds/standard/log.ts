@@ -29,6 +29,7 @@ import {
   reaches,
   takesOver,
 } from "./logProperties.ts"
+import { misfitOf } from "./misfit.ts"
 import { type Scene, scenesOf } from "./logScenes.ts"
 import { outageOf } from "./outage.ts"
 import { type Achievement, restarting } from "./restarting.ts"
@@ -141,6 +142,7 @@ const staged = (protocol: LogProtocol, cast: Cast, scene: Scene): StandardWorld 
   const copies = scene.quorums?.phase2 ?? copiesOf(protocol, members.length)
   const definition = {
     name: scene.name,
+    takesCommands: scene.takesCommands === true,
     nodes: Object.fromEntries(members.map((node) => [node, [replicaAt(node)]])),
     ...conditionsOf(cast, role, scene),
     clients: [
@@ -208,10 +210,11 @@ const free = (protocol: LogProtocol, cast: Cast): StandardWorld => {
 }
 
 /** The worlds of a log. */
-export const ofLog = (protocol: LogProtocol, cast: Cast): Worlds => ({
-  standard: [
-    progress(protocol, cast),
-    ...Array.from(scenesOf(protocol, cast), (scene) => staged(protocol, cast, scene)),
-  ],
-  free: free(protocol, cast),
-})
+export const ofLog = (protocol: LogProtocol, cast: Cast): Worlds => {
+  const opening = progress(protocol, cast)
+  return {
+    standard: [opening, ...Array.from(scenesOf(protocol, cast), (scene) => staged(protocol, cast, scene))],
+    free: free(protocol, cast),
+    misfit: misfitOf(opening, cast),
+  }
+}

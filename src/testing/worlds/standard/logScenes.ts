@@ -11,6 +11,8 @@ import type { Cast } from "./Cast.ts"
 export interface Scene {
   readonly name: string
   readonly about: string
+  /** As in `StandardWorld`. */
+  readonly takesCommands?: boolean
   /** The commands that wait at each node when it starts. */
   readonly commands: ReadonlyArray<readonly [node: string, command: string]>
   /** The commands that clients send to the first leader, at any moment. Default: none. */
@@ -53,6 +55,7 @@ function* ofElections(cast: Cast): Generator<Scene> {
   const { first, members, second, values } = cast
   yield {
     name: "takeover",
+    takesCommands: true,
     about: "Two nodes time out at any moment, while commands wait.",
     commands: inTurn(cast),
     heartbeats: [first],
@@ -60,6 +63,7 @@ function* ofElections(cast: Cast): Generator<Scene> {
   }
   yield {
     name: "backlog",
+    takesCommands: true,
     about: `The node ${second} lags and times out, and each message holds one slot. The others get messages at once.`,
     commands: [...values.map((command) => [first, command] as const), [heirOf(cast), "more"]],
     maxTransfer: 1,
@@ -88,12 +92,14 @@ function* ofCrashes(cast: Cast): Generator<Scene> {
   if (crashes === 0) return
   yield {
     name: "follower-crash",
+    takesCommands: true,
     about: `Two nodes time out while commands wait, and ${last} crashes and restarts.`,
     commands: inTurn(cast),
     restarts: last,
   }
   yield {
     name: "leader-crash",
+    takesCommands: true,
     about: `The leader gets commands, and may crash and lead again. Only ${second} gets its messages late.`,
     commands: [],
     requests: values,
@@ -133,6 +139,7 @@ export function* scenesOf(protocol: LogProtocol, cast: Cast): Generator<Scene> {
   if (protocol.flexibleQuorums && phase1 < majority(length).phase1) {
     yield {
       name: "quorums",
+      takesCommands: true,
       about:
         `A quorum of ${phase1} elects. Two nodes time out, ${second} may crash, and ${last} gets messages at once.`,
       commands: inTurn(cast),

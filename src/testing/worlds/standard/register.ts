@@ -6,7 +6,8 @@
 import { Equal, Schema } from "effect"
 import { majority } from "../../../model/Quorum.ts"
 import { apply, Change, Changed, type Operation } from "../../../protocols/register/messages.ts"
-import { patience, receiverOf, type Roles } from "../../../protocols/Roles.ts"
+import type { RegisterProtocol } from "../../../protocols/register/RegisterProtocol.ts"
+import { patience, receiverOf } from "../../../protocols/Roles.ts"
 import * as Model from "../../explore/Model.ts"
 import { sentIn } from "../../explore/narrow.ts"
 import { always, sometimes, type View } from "../../explore/Property.ts"
@@ -57,11 +58,14 @@ const ledger: Model.History<Ledger> = {
   },
 }
 
-/** Whether these calls can take effect one after the other on a register with this value. It tries every order. */
+/**
+ * Whether these calls can take effect one after the other on a register with this value. It tries every order. A client
+ * never learns what a write has found.
+ */
 const isLinearizable = (open: Calls, value: Schema.Json = null): boolean =>
   answered(open).length === 0 ||
   open.some((call) =>
-    call.found.every(Equal.equals(value)) &&
+    (call.operation._tag === "Write" || call.found.every(Equal.equals(value))) &&
     open.every(({ request }) => !call.after.includes(request)) &&
     isLinearizable(open.filter((other) => other !== call), apply(call.operation, value))
   )
@@ -71,7 +75,7 @@ const isAnswered = ({ history }: View<Ledger>): boolean => answered(history.call
 const answer: Achievement<Ledger> = { what: "an operation is answered", count: ({ calls }) => answered(calls).length }
 
 /** The standard worlds of a register. */
-export const ofRegister = ({ makeRoles }: Roles, cast: Cast): Worlds => {
+export const ofRegister = ({ makeRoles, swaps }: RegisterProtocol, cast: Cast): Worlds => {
   const { claims, crashes, first, last, members, second, values } = cast
   const roles = makeRoles({ size: members.length, quorums: majority(members.length), patience })
   const read: Operation = { _tag: "Read" }
@@ -79,11 +83,10 @@ export const ofRegister = ({ makeRoles }: Roles, cast: Cast): Worlds => {
   const role = receiverOf(roles, Change({ request: 0, operation: read }))
   const call = (node: string, operation: Operation, request: number) =>
     Model.client(`request ${request}`, { node, role, message: Change({ request, operation }) })
-  const swaps = (nodes: ReadonlyArray<string>) =>
-    values.map((value, i) =>
-      call(nodes[i % nodes.length] ?? first, { _tag: "CompareAndSwap", expected: null, value }, i)
-    )
-  const following = (request: number) => ({ history }: View<Ledger>) => answered(history.calls).includes(request)
+  const change = (value: string): Operation =>
+    swaps ? { _tag: "CompareAndSwap", expected: null, value } : { _tag: "Write", value }
+  const following = (...requests: ReadonlyArray<number>) => ({ history }: View<Ledger>) =>
+    requests.every((request) => answered(history.calls).includes(request))
   const common = {
     ...worstNetwork(claims),
     nodes: Model.everywhere(members, ...roles),
@@ -95,6 +98,21 @@ export const ofRegister = ({ makeRoles }: Roles, cast: Cast): Worlds => {
     ],
   }
   const hasty = hasten({ local: true, roles: roles.length > 1 ? [role] : [] })
+  /**
+   * These nodes change the register in turn. A swap tells what it has found, but a write does not. So without swaps, two
+   * reads follow, and the network must be kinder to keep the world small.
+   */
+  const contest = (...nodes: ReadonlyArray<string>) => {
+    const changes = values.map((value, i) => call(nodes[i % nodes.length] ?? first, change(value), i))
+    if (swaps) return { takesCommands: true, clients: changes }
+    const { length } = values
+    const reads = [
+      { ...call(second, read, length), when: following(...nodes.length > 1 ? values.keys() : [length - 1]) },
+      { ...call(last, read, length + 1), when: following(length) },
+    ]
+    return { takesCommands: true, clients: [...changes, ...reads], network: "ordered" as const, ...hasty }
+  }
+  const [tries, triesOften] = swaps ? ["try to swap the first value", "swaps"] : ["write before others read", "writes"]
   /** An operation may find a value that is only half written. A later read must then find it too. */
   const witnessed = (name: string, does: string, operation: Operation) =>
     world(`One node writes, while another ${does}, and then a third reads.`, {
@@ -109,44 +127,56 @@ export const ofRegister = ({ makeRoles }: Roles, cast: Cast): Worlds => {
     world(`A write is answered ${outage.about}.`, {
       ...outage.world,
       nodes: common.nodes,
-      clients: members.map((node) => ({ ...call(node, write, 0), when: outage.asks(node) })),
+      clients: [
+        ...members.map((node) => ({ ...call(node, write, 0), when: outage.asks(node) })),
+        ...swaps ? [{ ...call(first, change("y"), 1), when: (view: View) => outage.stopped(view) === 0 }] : [],
+      ],
       history: ledger,
-      properties: outage.goals("a write is answered", isAnswered),
+      properties: [
+        ...outage.goals("a write is answered", following(0)),
+        ...swaps ? [sometimes("a swap is answered", following(1))] : [],
+      ],
     }),
     world(
-      `Two nodes try to swap the first value, and ${last} may crash and restart.`,
+      `Two nodes ${tries}, and ${last} may crash and restart.`,
       restarting(last, crashes, answer, {
         ...common,
         name: "duel",
-        clients: swaps([first, second]),
         ...hasten({ local: true }),
+        ...contest(first, second),
       }),
     ),
     world(
-      "One node swaps several times, and may crash and restart in between.",
+      `One node ${triesOften} several times, and may crash and restart in between.`,
       restarting(first, crashes, answer, {
         ...common,
         name: "comeback",
-        clients: swaps([first]),
         // No message is urgent. The node's own acceptor must be able to miss one, or it would remind the proposer.
+        ...contest(first),
+      }),
+    ),
+    world(
+      `One node writes, ${second} may crash and restart, and then ${last} reads.`,
+      restarting(second, crashes, answer, {
+        ...common,
+        name: "restart",
+        network: "ordered",
+        clients: [call(first, write, 0), { ...call(last, read, 1), when: following(0) }],
+        ...hasty,
       }),
     ),
     witnessed("reads", "reads", read),
-    witnessed("failed-swap", "tries to swap", { _tag: "CompareAndSwap", expected: null, value: "y" }),
-    world("Two nodes try to swap the first value, and each timer of one may fire once.", {
+    ...swaps ? [witnessed("failed-swap", "tries to swap", change("y"))] : [],
+    world(`Two nodes ${tries}, and each timer of one may fire once.`, {
       ...common,
       name: "timers",
       network: "ordered",
-      clients: swaps([first, second]),
+      ...contest(first, second),
       timers: everyTimer(roles, { [first]: 1 }),
       ...hasty,
     }),
   ]
-  const operations = [
-    read,
-    write,
-    ...values.map((value): Operation => ({ _tag: "CompareAndSwap", expected: null, value })),
-  ]
+  const operations = [read, ...swaps ? [write] : [], ...values.map(change)]
   const free = freeOf(cast, {
     nodes: common.nodes,
     clients: members.flatMap((node, i) => operations.map((one, j) => call(node, one, i * operations.length + j))),

@@ -55,13 +55,16 @@ export const allWorlds = (
     readonly [K in keyof Size]?: Size[K] | undefined
   },
 ): Effect.Effect<Worlds, NotExplorable> =>
-  Effect.suspend(() => {
+  Effect.gen(function* () {
+    const refuse = (problem: string) => new NotExplorable({ protocol: protocol.name, problem })
     const size = { nodes, commands, crashes }
-    for (const problem of problems(protocol, size)) return new NotExplorable({ protocol: protocol.name, problem })
-    return Effect.try({
+    for (const problem of problems(protocol, size)) return yield* refuse(problem)
+    const worlds = yield* Effect.try({
       try: () => worldsOf(protocol, castOf(protocol, size)),
-      catch: (cause) => new NotExplorable({ protocol: protocol.name, problem: messageOf(cause) }),
+      catch: (cause) => refuse(messageOf(cause)),
     })
+    const misfit = yield* worlds.misfit ?? Effect.undefined
+    return misfit === undefined ? worlds : yield* refuse(misfit)
   })
 
 /**
