@@ -1,9 +1,9 @@
 /** The mistakes in a protocol that a type check would find. Deno and Node run a program without one. */
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Layer, Schema } from "effect"
-import { ConsensusProtocol, LogProtocol, MultiPaxos, OrderedLog, Paxos, Raft } from "@synod/synod/protocols"
-import { Message, Role } from "@synod/synod/role"
-import { Network, Storage } from "@synod/synod/serve"
+import { ConsensusProtocol, LogProtocol, MultiPaxos, OrderedLog, Paxos, Raft } from "../../src/protocols/mod.ts"
+import { Message, Role } from "../../src/role/mod.ts"
+import { Network, Storage } from "../../src/serve/mod.ts"
 import { sequencer } from "../../examples/fixed-sequencer.ts"
 import { weightedPaxos } from "../../examples/flexible-paxos.ts"
 import * as OneRule from "../../examples/one-rule.ts"
@@ -60,6 +60,7 @@ describe("main", () => {
     ["stand must be a function", () => log({ stand: undefined })],
     ['no message "Apend"', () => log({ on: { Apend: ignore } })],
     ['no timer "Hartbeat"', () => log({ modes: { Leader: { onTimer: { Hartbeat: ignore } } } })],
+    ['has a mode "Leader", which every', () => log({ ownModes: [Message.make("Leader", {})] })],
     ['no mode "Leeder"', () => log({ modes: { Leeder: {} } })],
     ['no option "modes.Leader.Append"', () => log({ modes: { Leader: { Append: ignore } } })],
     ["onStart must be a function", () => log({ onStart: true })],

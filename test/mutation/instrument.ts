@@ -68,7 +68,7 @@ const placeOf = (node: ts.Node): string => {
 }
 
 const isDurableField = (node: ts.Node): boolean =>
-  ts.isStringLiteral(node) && ts.isArrayLiteralExpression(node.parent) &&
+  (ts.isStringLiteral(node) || ts.isIdentifier(node)) && ts.isArrayLiteralExpression(node.parent) &&
   nameOf(ts.isAsExpression(node.parent.parent) ? node.parent.parent.parent : node.parent.parent) === "durable"
 
 /** Types never run, and a mutated assertion says nothing about the protocol. */
