@@ -10,7 +10,7 @@ import type { InvalidQuorums, Quorums, Sets } from "../model/Quorum.ts"
 import type { Network, NodeIdTaken } from "../network/Network.ts"
 import { invariant } from "../role/invariant.ts"
 import type * as Message from "../role/Message.ts"
-import { refuse } from "../role/mistakes.ts"
+import { throwFirst } from "../role/mistakes.ts"
 import type { Role } from "../role/Role.ts"
 import * as Node from "../runtime/Node.ts"
 import type { Storage } from "../storage/Storage.ts"
@@ -76,7 +76,7 @@ export interface Dialogue {
 /** Makes the roles. Throws if they cannot serve the clients. */
 const rolesOf = (protocol: Roles, options: RoleOptions, { answer, requests }: Dialogue): ReadonlyArray<Role> => {
   const roles = protocol.makeRoles(options)
-  for (const role of roles) refuse(role.mistakes?.() ?? [])
+  for (const role of roles) throwFirst(role.mistakes?.() ?? [])
   for (const request of requests) receiverOf(roles, request)
   const isAnswered = roles.some(({ sends }) => Schema.is(sends)(answer))
   invariant(isAnswered, `no role sends the clients ${answer._tag}: add it to the "sends" of one`)

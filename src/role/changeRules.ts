@@ -4,7 +4,7 @@
  * @module
  */
 import { Predicate, Record } from "effect"
-import { refuse } from "./mistakes.ts"
+import { throwFirst } from "./mistakes.ts"
 
 /** Takes the rules as they are, and returns those that differ. */
 export type RuleChange<Rules> = (original: Rules) => Partial<Rules>
@@ -57,7 +57,7 @@ export const changeRules = <Rules extends object>(
 ): Rules => {
   if (!Predicate.isFunction(change)) throw new TypeError(`${protocol}: rules must be a function, ${example}`)
   const changed = change(original)
-  refuse(mistakesIn(protocol, original, changed))
+  throwFirst(mistakesIn(protocol, original, changed))
   if (unchecked) return { ...original, ...changed }
   const checked = Object.entries(changed).map(([name, rule]) => [name, answering(protocol, name, rule)] as const)
   return { ...original, ...Record.fromEntries(checked) }

@@ -10,7 +10,7 @@ import { Predicate, type Schema, SchemaAST } from "effect"
 type Names = ReadonlyArray<string>
 
 /** Throws the first of these mistakes, if there is one. */
-export const refuse = (mistakes: Iterable<string>): void => {
+export const throwFirst = (mistakes: Iterable<string>): void => {
   for (const mistake of mistakes) throw new TypeError(mistake)
 }
 

@@ -4,7 +4,7 @@
  * @module
  */
 import type * as Message from "./Message.ts"
-import { failWithoutProgram, inTable, refuse, tagsOf } from "./mistakes.ts"
+import { failWithoutProgram, inTable, tagsOf, throwFirst } from "./mistakes.ts"
 import { ignore, type Role } from "./Role.ts"
 import type { AnyProgram, Situation } from "./Step.ts"
 
@@ -39,7 +39,7 @@ export const override = <State extends object, Receives extends Message.Any, Rul
   on: object,
   rules: Rules,
 ): Role<State, Receives> => {
-  refuse(inTable(role.name, "on", on, "message", tagsOf(role.receives) ?? Object.keys(on)))
+  throwFirst(inTable(role.name, "on", on, "message", tagsOf(role.receives) ?? Object.keys(on)))
   // Only the caller knows which messages the role may send. It has checked the handlers as `Overrides`.
   const handlers = on as { readonly [tag: string]: Erased<State, Receives, Rules> }
   return {

@@ -4,7 +4,7 @@
  * @module
  */
 import type * as Message from "../../role/Message.ts"
-import { refuse, unknownOptions } from "../../role/mistakes.ts"
+import { throwFirst, unknownOptions } from "../../role/mistakes.ts"
 import { override, type Overrides } from "../../role/override.ts"
 import type { Role } from "../../role/Role.ts"
 import { changeRules, type RuleChange } from "../../role/changeRules.ts"
@@ -63,7 +63,7 @@ export const make = <
         ...claims,
         rulesOf: (options, final) => changeRules(claims.name, open(options, final), change),
         replicaOf: (rules) => {
-          refuse(unknownOptions(claims.name, claims, optionsOfVariant))
+          throwFirst(unknownOptions(claims.name, claims, optionsOfVariant))
           return override(replicaOf(rules), on, rules)
         },
       }),

@@ -5,7 +5,7 @@
  */
 import type { Quorums } from "../../model/Quorum.ts"
 import type * as Message from "../../role/Message.ts"
-import { refuse, unknownNames, unknownOptions } from "../../role/mistakes.ts"
+import { throwFirst, unknownNames, unknownOptions } from "../../role/mistakes.ts"
 import { override, type Overrides } from "../../role/override.ts"
 import type { Program } from "../../role/Step.ts"
 import { changeRules, type RuleChange } from "../../role/changeRules.ts"
@@ -48,8 +48,8 @@ export const variant = (changes: Changes): ConsensusProtocol.ConsensusProtocol =
     ...claims,
     setsOf: changed,
     makeRoles: ({ patience, quorums }) => {
-      refuse(unknownOptions(claims.name, changes, ["name", "rules", "on", ...names]))
-      refuse(unknownNames(claims.name, "role", Object.keys(on), ["Acceptor", "Proposer", "Learner"]))
+      throwFirst(unknownOptions(claims.name, changes, ["name", "rules", "on", ...names]))
+      throwFirst(unknownNames(claims.name, "role", Object.keys(on), ["Acceptor", "Proposer", "Learner"]))
       const rules = changed(quorums)
       return [
         override(makeAcceptor(rules), on.Acceptor ?? {}, rules),

@@ -82,6 +82,6 @@ export function make(checked: object): object {
         change,
         definition.unchecked,
       ),
-    replicaOf: (rules) => replicaOf(definition)(rules),
+    replicaOf: (rules: Rules<State>) => replicaOf(definition)(rules),
   })
 }

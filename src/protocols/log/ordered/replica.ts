@@ -6,7 +6,7 @@
 import { Record, Schema, String } from "effect"
 import { memoize } from "effect/Function"
 import type * as Message from "../../../role/Message.ts"
-import { failWithoutProgram, isProgram, refuse } from "../../../role/mistakes.ts"
+import { failWithoutProgram, isProgram, throwFirst } from "../../../role/mistakes.ts"
 import * as Role from "../../../role/Role.ts"
 import type { AnyProgram, Situation } from "../../../role/Step.ts"
 import * as Shared from "../handlers.ts"
@@ -103,7 +103,7 @@ export const roleNameOf = ({ name = "" }: Partial<Erased>): string =>
  */
 export const replicaOf: (definition: Erased) => (rules: Rules<State>) => Role.Role<State, Internal> = memoize(
   (definition: Erased) => {
-    refuse(mistakesIn(definition, {
+    throwFirst(mistakesIn(definition, {
       fields: [definition.round ?? "round", ...Object.keys(fieldsWith([]))],
       messages: common,
       answers: Shared.answers,
