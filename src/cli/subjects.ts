@@ -78,15 +78,15 @@ export const Choice: Effect.Effect<Choice> = Effect.gen(function* () {
   const ofServices = services.map((service) => ofService(service)).filter(lacksOwn)
   const readyMade = [keyValue(), lockServer(), election()].filter(lacksOwn)
   const onUsual = (service: Subject) => [service, ...onEach(service, [...inEveryNode, ...ownProtocols])]
+  const special = [...CommitProtocols.all.map((one) => ofCommit(one)), views(), primaryBackup(), primaryBackupPaxos()]
   const usual = [
     ...own,
     ...ofServices.flatMap(onUsual),
     ...ownProtocols.map((protocol) => ofProtocol(protocol)),
-    primaryBackup(),
-    primaryBackupPaxos(),
-    ...protocols.map((protocol) => ofProtocol(protocol)),
-    ...CommitProtocols.all.map((protocol) => ofCommit(protocol)),
-    views(),
+    ...protocols.map((protocol) => ofProtocol(protocol)).filter(({ name }) =>
+      !special.some((one) => one.name === name)
+    ),
+    ...special,
     ...readyMade.flatMap(onUsual),
   ]
   const others = [...own, ...ofServices, ...readyMade].flatMap((service) => onEach(service, protocols))

@@ -29,6 +29,9 @@ describe("synod simulate", () => {
         "multi-paxos",
         "raft",
         "viewstamped",
+        "fast-paxos",
+        "caspaxos",
+        "chain",
         "key-value",
         "lock-server-raft",
         "election-viewstamped",
@@ -37,7 +40,7 @@ describe("synod simulate", () => {
       expect(out).toMatch(new RegExp(`^${name}: 1 day$`, "m"))
     }
     expect(out).toMatch(/^ {2}a read index given: \d+ times, on 1 day$/m)
-    expect(out).toMatch(/^20 days, \d+ (s|min) of simulated time, in [\d.]+ s: all passed$/m)
+    expect(out).toMatch(/^23 days, \d+ (s|min) of simulated time, in [\d.]+ s: all passed$/m)
   })
 
   it("passes Deno's --config on to its workers", async () => {
@@ -127,7 +130,7 @@ describe("synod simulate", () => {
       return [code, err.replace(/\s+/g, " ")]
     }))
     const one =
-      "--trace writes a single file, but there are 20 protocols and services: choose one with --protocol or --service"
+      "--trace writes a single file, but there are 23 protocols and services: choose one with --protocol or --service"
     expect(told).toEqual([
       [1, expect.stringContaining(one)],
       [1, expect.stringContaining(one)],
