@@ -47,11 +47,16 @@ export const summaryOf = (roster: Roster): string => {
     const isOneAway = nodes.some(({ node, state }) => state === "away" && View.find(members, node) !== undefined)
     return `${view} No ${quorumOf(roster)} answers: ${missing}. ${isOneAway ? cureOfNoMajority : cureOfNoVotes}`
   }
+  if (roster.leader === null) {
+    return `${view} No leader is known, so nothing is served. If this lasts, synod status says why.`
+  }
   const voters = nodes.filter(({ node, votes }) => votes && View.find(members, node) !== undefined)
   const needed = tolerance === undefined ? majority(members.length).phase2 : members.length - tolerance.failures
   const spare = voters.length - needed
   if (tolerance !== undefined && spare <= 0) {
-    return `${view} The protocol does not promise to serve if a further member is lost.`
+    const further = voters.length < members.length ? "a further member" : "a member"
+    return `${view} It serves with ${voters.length} of ${counted(members.length, "member")}. ` +
+      `The protocol does not promise to serve if ${further} is lost.`
   }
   const lost = spare === 0 ? "no further member" : counted(spare, "member")
   return `${view} The cluster can lose ${lost}${

@@ -21,8 +21,8 @@ export interface ViewsService {
    * `NotConfirmed` if this node is not a member, or reaches no majority.
    */
   readonly advance: (change: Change) => Effect.Effect<Progress, ChangeRefused | NotConfirmed>
-  /** What an operator has to do before this member votes again; `undefined` if nothing. */
-  readonly warning?: Effect.Effect<string | undefined>
+  /** What keeps this member from voting or puts its cluster at risk, each with the cure. */
+  readonly warnings?: Effect.Effect<ReadonlyArray<string>>
 }
 
 const ViewsBase: Context.ServiceClass<Views, "@synod/synod/protocols/Views", ViewsService> = Context.Service<

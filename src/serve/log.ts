@@ -115,13 +115,17 @@ export const layer = (settings: Settings, protocols: Protocols, spans: boolean, 
       protocols.map((protocol) => [protocol.name, misfit(settings, protocols, protocol)?.message]),
     )
     const options = optionsOf(settings, first.founders, yield* isReplaced)
-    const obstacleOf = Learners.obstacleOf(withinCluster(reach, identity))
+    const reachOwn = withinCluster(reach, identity)
+    const obstacleOf = Learners.obstacleOf(reachOwn)
+    const { network, warning } = yield* ViewService.connect(settings, reach)
     const address = Location.format(self)
     const log = Reconfiguration.layer({
-      ...{ ...options, first, protocols, address, spans, obstacleOf },
+      ...{ ...options, first, protocols, address, spans, obstacleOf, warning },
       common: builtIn.map(({ name }) => name),
       problemWith: (name) => problems.get(name),
+      // Each view of the cluster is a new group, which cannot begin without the service.
+      objectionTo: ({ members, protocol }) =>
+        needsViewService(protocols, protocol) ? ViewService.obstacleAmong(members, reachOwn) : Effect.undefined,
     })
-    const network = settings.viewService.length === 0 ? Layer.empty : ViewService.layer(settings, reach)
     return Layer.provideMerge(CheckedViews.layer, Layer.provide(log, network))
   }))

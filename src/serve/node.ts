@@ -67,7 +67,7 @@ const replicaOf = ({ services, settings }: Options, reach: Reach) =>
     const { sizeBytes } = yield* SqliteDisk
     const members = yield* Members
     const { status } = yield* ReplicatedLog
-    const { warning = Effect.undefined } = yield* Views
+    const { warnings = Effect.succeed([]) } = yield* Views
     const peers = yield* PeerStatus.make(
       () => othersOf(members),
       withinCluster(reach, members.identity),
@@ -83,7 +83,7 @@ const replicaOf = ({ services, settings }: Options, reach: Reach) =>
       diskBytes: Effect.orElseSucceed(sizeBytes, () => 0),
       diskFormat: (yield* ServerDisk).format,
       version: yield* Version,
-      warnings: Effect.zipWith(members.warnings, warning, (all, own) => own === undefined ? all : [...all, own]),
+      warnings: Effect.zipWith(members.warnings, warnings, (some, others) => [...some, ...others]),
     })
   }))
 

@@ -21,8 +21,11 @@ import { healthOf, protocolOf, type Survey, whereMembersRun } from "./survey.ts"
 
 type Followed = Pick<ViewsService, "current" | "changes">
 
-/** See `Options.obstacleOf` in `layer.ts`. */
-type ObstacleOf = (learner: View.Contact, decided: Slot) => Effect.Effect<string | undefined>
+/** See `Options` in `layer.ts`. */
+interface Checks {
+  readonly obstacleOf: (learner: View.Contact, decided: Slot) => Effect.Effect<string | undefined>
+  readonly objectionTo: (next: View.Proposal) => Effect.Effect<string | undefined>
+}
 
 /** Makes an effect that asks all nodes of the view for a report. It waits for the shortest election timeout at most. */
 const makeSurvey = Effect.fnUntraced(
@@ -53,13 +56,20 @@ const makeSurvey = Effect.fnUntraced(
   },
 )
 
-/** Turns a step that promotes a learner into a wait, if that learner has an obstacle. */
-const unlessHindered = (step: Plan, { decided, view }: Survey, obstacleOf: ObstacleOf): Effect.Effect<Plan> => {
-  const members = step._tag === "Seal" ? step.next.members : []
-  const promoted = view.learners.find(({ node }) => View.find(members, node) !== undefined)
-  if (promoted === undefined) return Effect.succeed(step)
-  return Effect.map(obstacleOf(promoted, decided), (note) => note === undefined ? step : { _tag: "Wait", note })
-}
+/** Waits if a step promotes a learner that has an obstacle. Refuses a step into a view that could not serve. */
+const unlessHindered = Effect.fnUntraced(
+  function* (step: Plan, { decided, reports, view }: Survey, checks: Checks): Effect.fn.Return<Plan> {
+    if (step._tag !== "Seal") return step
+    const { members } = step.next
+    const promoted = view.learners.find(({ node }) => View.find(members, node) !== undefined)
+    const obstacle = promoted && (yield* checks.obstacleOf(promoted, decided))
+    if (obstacle !== undefined) return { _tag: "Wait", note: obstacle }
+    // The plan has already allowed for members that are away, or about to move.
+    const present = members.filter(({ address, node }) => reports.get(node)?.address === address)
+    const objection = yield* checks.objectionTo({ ...step.next, members: present })
+    return objection === undefined ? step : { _tag: "Refuse", note: objection }
+  },
+)
 
 /** What the protocol of the view tolerates, unless it serves with any majority. */
 const toleranceOf = (survey: Survey): Pick<Roster, "tolerance"> => {
@@ -74,9 +84,9 @@ export const make: (
   running: Running,
   views: Followed,
   protocols: Survey["protocols"],
-  obstacleOf: ObstacleOf,
+  checks: Checks,
 ) => Effect.Effect<ViewsService, InvalidNode, Scope.Scope> = Effect.fnUntraced(
-  function* (running, views, protocols, obstacleOf) {
+  function* (running, views, protocols, checks) {
     const { log, node, settings } = running
     const survey = yield* makeSurvey(running, views, protocols)
     const waitMs = settings.electionTimeout.minMs
@@ -98,7 +108,7 @@ export const make: (
       const found = yield* survey
       const isCurrent = [...found.reports.values()].some(({ chosen, view }) => view === number && chosen >= slot)
       if (!isCurrent || (yield* views.current).number !== number) return progress("waiting for the next view to start")
-      const step = yield* unlessHindered(plan(found, change), found, obstacleOf)
+      const step = yield* unlessHindered(plan(found, change), found, checks)
       if (step._tag === "Refuse") return yield* new ChangeRefused({ problem: step.note })
       if (step._tag === "Done") return progress(step.note, true)
       if (step._tag === "Seal") yield* propose(step.next)
@@ -113,7 +123,7 @@ export const make: (
       const found = yield* survey
       const steps = yield* Effect.forEach(
         found.view.learners,
-        (learner) => unlessHindered(promote(found, learner), found, obstacleOf),
+        (learner) => unlessHindered(promote(found, learner), found, checks),
         { concurrency: "unbounded" },
       )
       const step = steps.find((step) => step._tag === "Seal")

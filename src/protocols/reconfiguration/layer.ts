@@ -32,6 +32,10 @@ export interface Options extends Cluster, Omit<LogLayer.Options, "members" | "qu
    * the slots below `decided`. Default: it waits for nothing.
    */
   readonly obstacleOf?: (learner: View.Contact, decided: Slot) => Effect.Effect<string | undefined>
+  /** Says why the cluster could not serve in this view, with the cure. The change is then refused. Default: it could. */
+  readonly objectionTo?: (next: View.Proposal) => Effect.Effect<string | undefined>
+  /** A warning about something outside the node that a protocol needs. Default: none. */
+  readonly warning?: Effect.Effect<string | undefined>
 }
 
 const problemWith = ({ first: { founders, protocol }, protocols }: Cluster): string | undefined => {
@@ -51,7 +55,8 @@ export const make: (
   options: Options,
 ) => Effect.Effect<Context.Context<ReplicatedLog | Views>, LogLayer.Refused, Network | Storage | Scope.Scope> = Effect
   .fnUntraced(function* (options) {
-    const { common, first, id, obstacleOf = () => Effect.undefined, pace, protocols } = options
+    const { common, first, id, pace, protocols, warning = Effect.undefined } = options
+    const { objectionTo = () => Effect.undefined, obstacleOf = () => Effect.undefined } = options
     const problem = problemWith(options)
     if (problem !== undefined) return yield* new InvalidConfiguration({ members: first.founders, problem })
     const settings = yield* settle(majority(first.members.length), pace, options)
@@ -98,9 +103,12 @@ export const make: (
       })),
       resign: Effect.suspend(() => protocolOf({ protocols: known }, view.protocol).handOver ? log.resign : Effect.void),
     }
-    const views = yield* Changes.make(running, { current, changes }, known, obstacleOf)
-    const warning = Effect.map(current, () => isSidelined ? sidelined(options, view) : undefined)
-    return Context.make(ReplicatedLog, joined).pipe(Context.add(Views, { ...views, warning }))
+    const views = yield* Changes.make(running, { current, changes }, known, { objectionTo, obstacleOf })
+    const warnings = Effect.map(
+      Effect.andThen(current, warning),
+      (outside) => [isSidelined ? sidelined(options, view) : undefined, outside].filter((one) => one !== undefined),
+    )
+    return Context.make(ReplicatedLog, joined).pipe(Context.add(Views, { ...views, warnings }))
   })
 
 /**

@@ -85,7 +85,7 @@ export const routes = (
         }
         if (!votes && searchParams.has("vote")) return text("this node has no vote yet: synod status says why\n", 503)
         const exit = await runExit(ready)
-        return Exit.isSuccess(exit) ? text("ready\n") : text("no leader is confirmed by a quorum\n", 503)
+        return Exit.isSuccess(exit) ? text("ready\n") : text("no leader is confirmed: synod status says why\n", 503)
       }
       case "/metrics":
         return text(await run(scrape(replica)), 200, "text/plain; version=0.0.4; charset=utf-8")

@@ -36,6 +36,7 @@ const gauges: ReadonlyArray<readonly [Metric.Gauge<number>, (status: Status) => 
     gauge("synod_divergences", "pairs of replicas that this node has found to differ"),
     ({ divergences = [] }) => divergences.length,
   ],
+  [gauge("synod_warnings", "warnings that synod status shows for this node"), ({ warnings }) => warnings.length],
   [gauge("synod_sessions", "open sessions of clients"), ({ sessions }) => sessions],
   [gauge("synod_quota", "the quota that the leader has set, or 0 before it has"), ({ quota = 0 }) => quota],
 ]
