@@ -18,7 +18,7 @@ import {
   type Protocols as OfNode,
 } from "../serve/protocols.ts"
 import { Extensions } from "./Extensions.ts"
-import { protocolNamed, Protocols, type UnknownProtocol } from "./protocols.ts"
+import { protocolNamed, Protocols, UnknownProtocol } from "./protocols.ts"
 
 const NotDeployableBase: TaggedErrorClass<NotDeployable, "NotDeployable", { readonly problem: Schema.String }> = Schema
   .TaggedError<NotDeployable>()("NotDeployable", { problem: Schema.String })
@@ -51,7 +51,9 @@ const Known = Effect.mapError(Effect.flatMap(Logs, including), ({ message }) => 
 export const logNamed: (name: string) => Effect.Effect<OfNode[number], UnknownProtocol | NotDeployable> = Effect
   .fnUntraced(function* (name) {
     const known = yield* Known
-    const protocol = known.find((log) => log.name === name) ?? (yield* protocolNamed(name))
+    const deployable = known.flatMap((log) => problemWithDeploying(log) === undefined ? [log.name] : [])
+    const protocol = known.find((log) => log.name === name) ??
+      (yield* Effect.mapError(protocolNamed(name), () => new UnknownProtocol({ given: name, known: deployable })))
     if (!isLog(protocol)) return yield* new NotDeployable({ problem: keepsNoLog(protocol) })
     const problem = known.includes(protocol)
       ? problemWithDeploying(protocol)

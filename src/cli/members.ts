@@ -118,11 +118,11 @@ export const change = (asked: Change) =>
     ),
   )
 
-/** Adds what this program knows about a protocol that the cluster does not know. */
+/** Adds what this program knows about a protocol that some nodes do not know. */
 const explain = Effect.fnUntraced(function* (protocol: string, refusal: ChangeRefused) {
   const { logNamed } = yield* logs
   yield* Effect.catchTag(logNamed(protocol), "UnknownProtocol", () => refusal)
-  const cure = `For ${protocol}, first restart each node with this program and the setting variants = "all"`
+  const cure = `For ${protocol}, each node needs this program and the setting variants = "all"`
   return yield* new ChangeRefused({ problem: `${refusal.problem}. ${cure}` })
 })
 
@@ -131,5 +131,5 @@ export const changeProtocol = (protocol: string) =>
   Effect.catchTag(
     change({ _tag: "Protocol", protocol }),
     "ChangeRefused",
-    (refusal) => refusal.problem.startsWith("there is no protocol") ? explain(protocol, refusal) : refusal,
+    (refusal) => /^there is no protocol| cannot run /.test(refusal.problem) ? explain(protocol, refusal) : refusal,
   )

@@ -88,13 +88,16 @@ const readCopy: (directory: string, known: Protocols.Protocols) => Effect.Effect
       ({ problem }) => problem,
     )
     const disk = yield* ViewsDisk.make(known, node)
+    const own = <A>(all: ReadonlyMap<string, A>) => new Map([...all].filter(([key]) => disk.keys.includes(key)))
+    // This names the protocol, if one that the program lacks has written the other keys.
+    const read = disk.read({ cells: own(contents.cells), logs: own(contents.logs) })
+    const kept = yield* Effect.mapError(read, ({ message }) => message)
     const foreign = [...contents.cells.keys(), ...contents.logs.keys()].find((key) => !disk.keys.includes(key))
     if (foreign !== undefined) {
       return yield* Effect.fail(
         `it contains "${foreign}", which does not belong to a replica; use the program that wrote it`,
       )
     }
-    const kept = yield* Effect.mapError(disk.read(contents), ({ message }) => message)
     if (!kept.state.whole || (isReplaced && kept.ballot.round === 0)) {
       return yield* Effect.fail(
         "its node had lost its disk and had not recovered yet, or a restore into it did not finish. Data may be missing, " +

@@ -5,6 +5,7 @@
  */
 import { Deferred, Effect, Layer, Logger, Struct } from "effect"
 import { lazy } from "../internal/lazy.ts"
+import { ProtocolMissing } from "../protocols/reconfiguration/ProtocolMissing.ts"
 import { ServerDisk } from "../serve/disk/ServerDisk.ts"
 import { ServerNetwork } from "../serve/network/ServerNetwork.ts"
 import { withFormat } from "../serve/observability/logging.ts"
@@ -43,8 +44,7 @@ const protocolsOf = Effect.fnUntraced(function* ({ protocol, variants }: Setting
 })
 
 const run = Effect.fnUntraced(
-  function* (options: Pick<Server.Options, "protocols" | "settings">, { variables, warnings }: OpenTelemetry) {
-    for (const warning of warnings) yield* Effect.logWarning(warning)
+  function* (options: Pick<Server.Options, "protocols" | "settings">, { variables }: OpenTelemetry) {
     const { invariants: _invariants, protocols: _protocols, subjects: _subjects, ...own } = yield* Extensions
     const failure = yield* Deferred.make<never, Server.ServerFailed>()
     const onFailure = (error: Server.ServerFailed) => Effect.asVoid(Deferred.fail(failure, error))
@@ -62,7 +62,18 @@ export const serve = Effect.fnUntraced(function* (sources: Sources) {
   const protocols = yield* protocolsOf(settings)
   const openTelemetry = openTelemetryOf(sources.environment)
   const logger = Logger.layer([settings.log === "json" ? Logger.consoleJson : Logger.consolePretty()])
-  return yield* run({ protocols, settings: Struct.omit(given, ["variants"]) }, openTelemetry).pipe(
+  const own = Struct.omit(given, ["variants"])
+  /** The disk or the cluster may need a variant that the settings do not name. By then the node has made its disk. */
+  const withVariants = Effect.fnUntraced(function* (error: Server.ServerFailed) {
+    const { cause } = error
+    if (!(cause instanceof ProtocolMissing)) return yield* error
+    const all = yield* (yield* logs).Logs
+    if (all.length === protocols.length) return yield* error
+    return yield* run({ protocols: all, settings: { ...own, disk: "existing" } }, openTelemetry)
+  })
+  return yield* Effect.forEach(openTelemetry.warnings, (warning) => Effect.logWarning(warning)).pipe(
+    Effect.andThen(run({ protocols, settings: own }, openTelemetry)),
+    Effect.catchTag("ServerFailed", withVariants),
     withFormat(settings),
     Effect.provide(Layer.provideMerge(telemetryOf(openTelemetry), logger)),
   )

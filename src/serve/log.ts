@@ -12,6 +12,7 @@ import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import { problemWithSize } from "../protocols/Claims.ts"
 import { settle } from "../protocols/log/settings.ts"
 import * as Reconfiguration from "../protocols/reconfiguration/mod.ts"
+import { ProtocolMissing } from "../protocols/reconfiguration/ProtocolMissing.ts"
 import { SqliteDisk } from "../storage/sqlite/SqliteDisk.ts"
 import * as CheckedViews from "./membership/checkedViews.ts"
 import * as Learners from "./membership/learners.ts"
@@ -69,7 +70,7 @@ const runnable = (
   if (protocol !== undefined) return misfit(settings, protocols, protocol) ?? Effect.succeed(protocol)
   const problem = `there is no protocol "${wanted}": use ${
     protocols.map(({ name }) => name).join(", ")
-  }, or the program and the "variants" of the other nodes`
+  }, or the program of the other nodes`
   return new InvalidSetting({ setting: "protocol", problem })
 }
 
@@ -105,6 +106,9 @@ export const layer = (settings: Settings, protocols: Protocols, spans: boolean, 
   Layer.unwrap(Effect.gen(function* () {
     const { isReplaced } = yield* SqliteDisk
     const { book, first, identity, self } = yield* Members
+    if (!protocols.some(({ name }) => name === book.view.protocol)) {
+      return yield* new ProtocolMissing({ node: self.id, protocol: book.view.protocol, isPast: false })
+    }
     // The cluster may have changed its protocol. A restored disk learns its members only now.
     const problem = problemWithSize(yield* runnable(settings, protocols, book.view.protocol), book.view.members.length)
     if (problem !== undefined) return yield* new InvalidSetting({ setting: "members", problem })

@@ -11,9 +11,10 @@ import { majority } from "../../model/Quorum.ts"
 import * as View from "../../model/View.ts"
 import type { Situation } from "../../role/Step.ts"
 import * as Durable from "../../runtime/Durable.ts"
-import { type Contents, StorageError, type Write } from "../../storage/Storage.ts"
+import type { Contents, StorageError, Write } from "../../storage/Storage.ts"
 import { adopt, type Kept } from "../log/restore.ts"
 import { settle } from "../log/settings.ts"
+import { ProtocolMissing } from "./ProtocolMissing.ts"
 import { makeReplica } from "./Replica.ts"
 import * as Seal from "./seal.ts"
 import type { Cluster } from "./Setup.ts"
@@ -31,9 +32,9 @@ export interface Disk {
   /** The names of all cells and logs that the node may write. */
   readonly keys: ReadonlyArray<string>
   /** Decodes the contents. Without the logs, it still finds the view, the protocol and the ballot. */
-  readonly read: (contents: Contents) => Effect.Effect<Stored, StorageError>
+  readonly read: (contents: Contents) => Effect.Effect<Stored, StorageError | ProtocolMissing>
   /** The writes that let a founder of a new cluster start with the decided slots of an old one. */
-  readonly found: (kept: Kept, protocol: string) => Effect.Effect<ReadonlyArray<Write>, StorageError>
+  readonly found: (kept: Kept, protocol: string) => Effect.Effect<ReadonlyArray<Write>, ProtocolMissing>
 }
 
 /** The disk of a node that knows these protocols. */
@@ -47,12 +48,10 @@ export const make: (protocols: Cluster["protocols"], node: NodeId) => Effect.Eff
     const situation: Situation = { self, from: self, members: [node] }
     const initial = role.initial(situation)
     const durable = Durable.make(role, initial)
-    const engineOf = (protocol: string) => {
+    const engineOf = (protocol: string, isPast = false) => {
       const engine = protocols.find(({ name }) => name === protocol)?.engineOf(options)
-      const problem =
-        `the cluster runs "${protocol}", which this program does not know; run the program that wrote it, or for a ready-made variant set variants = "all"`
       return engine === undefined
-        ? Effect.fail(new StorageError({ operation: "load", problem }))
+        ? Effect.fail(new ProtocolMissing({ node, protocol, isPast }))
         : Effect.succeed(engine)
     }
     return {
@@ -63,6 +62,7 @@ export const make: (protocols: Cluster["protocols"], node: NodeId) => Effect.Eff
         // Programs without views ran the first protocol, and did not record that.
         const protocol = state.current?.protocol ?? (state.firstProtocol || defaultProtocol.name)
         const ballot = (yield* engineOf(protocol)).ballotOf(state, situation)
+        for (const past of state.pastProtocols) yield* engineOf(past, true)
         return { state, ballot, protocol: restored === undefined ? undefined : protocol }
       }),
       found: Effect.fnUntraced(function* ({ ballot, state }, protocol) {

@@ -1,5 +1,5 @@
 /**
- * Finds the node that an operator probably meant by a name that the view does not list.
+ * Finds the node or the protocol that an operator probably meant by an unknown name.
  *
  * @module
  */
@@ -9,7 +9,7 @@ import type { Contact } from "../../model/View.ts"
 const leastLength = 3
 
 /** Whether one character was added, dropped or changed, or two neighbours were swapped. */
-const isOneTypoApart = (one: string, other: string): boolean => {
+export const isOneTypoApart = (one: string, other: string): boolean => {
   const at = Array.from({ length: one.length + 1 }).findIndex((_, index) => one[index] !== other[index])
   const [rest, otherRest] = [one.slice(at), other.slice(at)]
   const swapped = rest.slice(1, 2) + rest.slice(0, 1) + rest.slice(2)

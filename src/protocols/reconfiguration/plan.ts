@@ -15,7 +15,7 @@ import type { Change, Health } from "../../model/Reconfiguration.ts"
 import * as View from "../../model/View.ts"
 import { problemWithSize } from "../Claims.ts"
 import { goesByMajority, type Known, takesNoneBack } from "./claims.ts"
-import { meantBy } from "./misspelling.ts"
+import { isOneTypoApart, meantBy } from "./misspelling.ts"
 import { healthOf, protocolOf, type Survey, whereMembersRun } from "./survey.ts"
 
 /** The next step of a change. */
@@ -259,7 +259,10 @@ const move = (survey: Survey, contact: View.Contact): Plan => {
 }
 
 /** Refuses a protocol unless every node can run it. One that cannot would stop as it enters the view. */
-const unfit = ({ reports, view }: Survey, { isCommon, name, problem }: Known): Plan | undefined => {
+const unfit = (
+  { reports, view }: Survey,
+  { isCommon, name, problem }: Pick<Known, "isCommon" | "name" | "problem">,
+): Plan | undefined => {
   if (problem !== undefined) return refuse(problem)
   const nodes = View.nodesOf(view)
   const lacking = nodes.filter(({ node }) => !(reports.get(node)?.protocols?.includes(name) ?? isCommon))
@@ -271,12 +274,19 @@ const unfit = ({ reports, view }: Survey, { isCommon, name, problem }: Known): P
 }
 
 const changeProtocol = (survey: Survey, protocol: string): Plan => {
-  const { protocols, view } = survey
+  const { protocols, reports, view } = survey
   if (protocol === view.protocol) return done(`the cluster runs ${protocol}`)
   const known = protocols.find(({ name }) => name === protocol)
   if (known === undefined) {
-    const names = protocols.flatMap(({ name, problem }) => problem === undefined ? [name] : [])
-    return refuse(`there is no protocol "${protocol}". Choose from ${names.join(", ")}`)
+    const ofOthers = [...reports.values()].flatMap((report) => report.protocols ?? [])
+    const names = new Set([
+      ...protocols.flatMap(({ name, problem }) => problem === undefined ? [name] : []),
+      ...ofOthers,
+    ])
+    const meant = [...names].find((name) => isOneTypoApart(name, protocol))
+    const hint = meant === undefined ? "" : `. Did you mean ${meant}?`
+    return (names.has(protocol) ? unfit(survey, { name: protocol, isCommon: false, problem: undefined }) : undefined) ??
+      refuse(`there is no protocol "${protocol}". Choose from ${[...names].join(", ")}${hint}`)
   }
   return unfit(survey, known) ?? seal(survey, { protocol }, `changing from ${view.protocol} to ${protocol}`)
 }

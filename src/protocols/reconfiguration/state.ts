@@ -42,6 +42,8 @@ export interface Copy {
 export interface Own {
   /** The protocol of view 1; empty before the first start. Durable. */
   readonly firstProtocol: string
+  /** The protocols of views that the node has left, apart from the common ones. Their fields stay on the disk. Durable. */
+  readonly pastProtocols: ReadonlyArray<string>
   /** The node's view; `null` in view 1, whose members come from the settings. Durable. */
   readonly current: View | null
   /** Tells this disk from all others that the node has had. Durable. */
@@ -58,14 +60,15 @@ export interface State extends Replaceable, Own {}
 export type Action<A = State> = AnyProgram<A>
 
 /** The own fields of a new node. */
-export const initial: Own = { firstProtocol: "", current: null, disk: 0, copy: null, early: [] }
+export const initial: Own = { firstProtocol: "", pastProtocols: [], current: null, disk: 0, copy: null, early: [] }
 
 /** The fields that views need on disk before a message leaves. A protocol without rules for a lost disk may not store `whole`. */
-export const durable: ReadonlyArray<keyof State> = ["firstProtocol", "current", "disk", "whole"]
+export const durable: ReadonlyArray<keyof State> = ["firstProtocol", "pastProtocols", "current", "disk", "whole"]
 
 /** The Schema of each own field, given that of the replicas' messages. */
 export const fieldsOf = (message: Schema.Codec<InView, unknown>): Fields => ({
   firstProtocol: Schema.String,
+  pastProtocols: Schema.Array(Schema.String),
   current: Schema.NullOr(View),
   disk: Schema.Natural,
   copy: Schema.NullOr(Schema.Struct({

@@ -97,6 +97,13 @@ function* drawDisk({ nonces }: Setup): Action<number> {
   return 1 + (yield* randomInt(nonces))
 }
 
+/** The past protocols of a node that leaves its view. */
+const pastOf = (state: State, setup: Setup): State["pastProtocols"] => {
+  const [{ pastProtocols }, { name }] = [state, setup.stageOf(state).protocol]
+  const isCommon = setup.common?.includes(name) ?? true
+  return isCommon || pastProtocols.includes(name) ? pastProtocols : [...pastProtocols, name]
+}
+
 /**
  * Enters a later view. The log must reach the start of that view, and hold only decided slots. If some are of that view, the
  * node refuses leaders before `decidedBy`: they may hold other entries there. A member that goes on copying stays on standby, and
@@ -124,7 +131,7 @@ export function* enter(
   const ballot = firstBallot(view)
   const latest = Log.last(log)?.ballot ?? { round: snapshot.round ?? 0, node: ballot.node }
   const fresh = engine.enter(engine.role.initial({ self, members }), Ballot.max(ballot, Ballot.max(latest, decidedBy)))
-  const kept = { chosen, log, snapshot, parts }
+  const kept = { chosen, log, snapshot, parts, pastProtocols: pastOf(old, setup) }
   let state: State = { ...old, ...fresh, ...kept, pending, whole, disk, current: view, early: [] }
   yield* announce(state, View.namesOf(View.nodesOf(left.view)).filter((node) => !View.lists(view, node)), situation)
   state = yield* begin(state, situation, setup)

@@ -137,8 +137,12 @@ const make = Effect.fnUntraced(function* (settings: Settings, dependencies: Depe
   const unique = yield* dependencies.newDiskId
   const record = yield* MembershipRecord.begin(disk, membership, unique)
   const refusals = new Refusals(() => monotonicMs(clock))
+  // A running node enters no view whose protocol it lacks.
   const pastOf = (membership: Membership.Membership) =>
-    Effect.map(read, ({ ballot }) => Membership.pastOf(membership, ballot.round > 0, isReplaced))
+    Effect.map(
+      Effect.catchTag(read, "ProtocolMissing", Effect.die),
+      ({ ballot }) => Membership.pastOf(membership, ballot.round > 0, isReplaced),
+    )
   const catalogs = new Map<NodeId, number>()
   const host = yield* Host.make(settings, record, book, unique, catalogs)
   const noteMarks = Host.markNoter(record)

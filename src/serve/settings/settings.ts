@@ -133,7 +133,7 @@ export const settings: { readonly [Name in keyof Settings]: Setting<Settings[Nam
   variants: otherwise(
     "needed",
     "needed",
-    "needed; or all, to load the ready-made variants such as chain although protocol names none, so that the cluster can change to them. Keep it once it has",
+    "needed; or all, to load the ready-made variants such as chain although protocol names none, so that the cluster can change to them",
     "KIND",
     Config.Literals(["needed", "all"], "variants"),
   ),
