@@ -55,6 +55,19 @@ export const including: (own: ReadonlyArray<Protocols[number]>) => Effect.Effect
 export const needsViewService = (protocols: Protocols, name: string): boolean =>
   protocols.some(({ withViewService }) => withViewService?.name === name)
 
+/** Whether two protocols differ only by the setting `viewService`. */
+export const areTwins = (protocols: Protocols, one: string, other: string): boolean =>
+  protocols.some(({ name, withViewService }) =>
+    [name, withViewService?.name].every((twin) => twin === one || twin === other)
+  )
+
+/** The settings by which a node runs the protocol `wanted` in place of `given`, as words that follow "start it". */
+export const settingsFor = (protocols: Protocols, wanted: string, given: string): string => {
+  const plain = protocols.find(({ withViewService }) => withViewService?.name === wanted)
+  if (plain !== undefined) return `with ${plain.name} and the setting "viewService"`
+  return `with ${wanted}${areTwins(protocols, wanted, given) ? ', and without the setting "viewService"' : ""}`
+}
+
 /** The name of the protocol that a node runs by these settings. */
 export const chosen = (
   protocols: Protocols,

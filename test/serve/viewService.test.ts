@@ -64,3 +64,13 @@ it.effect("synod members says that a group without a primary serves nothing", ()
     const { client } = yield* machines({ ...all("primary-backup"), v: undefined })
     expect(summaryOf(yield* Effect.provide(Members.list, client("abc")))).toContain("No leader is known")
   })))
+
+it.effect("a founder without the view service is told of that setting, and how to begin again", () =>
+  simulate(Effect.gen(function* () {
+    const programs = { ...all("primary-backup"), c: member("c", "primary-backup", {}) }
+    const { failures, restart, status } = yield* machines(programs)
+    expect((yield* status("c")).warnings.join()).toContain('give all nodes the same "viewService"')
+    programs.c = member("c", "primary-backup")
+    yield* restart("c")
+    expect(failures.get("c")).toMatch(/without the setting "viewService".*never voted.*--disk new/)
+  })))

@@ -111,11 +111,11 @@ const resolve = Effect.fnUntraced(
     settings: Settings,
     disk: SqliteDiskService,
     stored: ViewsDisk.Stored,
-    { newDiskId, reach }: Dependencies,
+    { newDiskId, protocols, reach }: Dependencies,
   ) {
     const view = yield* findView(settings, disk, stored, reach)
     const { membership, warnings } = view === undefined
-      ? yield* Founders.fromSettings(settings, disk, stored, newDiskId)
+      ? yield* Founders.fromSettings(settings, disk, stored, newDiskId, protocols)
       : yield* Founders.fromView(view, disk, stored, newDiskId)
     const contacts = view?.members ?? settings.members.map(contactOf)
     const founders = membership.members.map((node) => View.find(contacts, node) ?? { node, address: "" })
@@ -126,7 +126,7 @@ const resolve = Effect.fnUntraced(
 )
 
 const make = Effect.fnUntraced(function* (settings: Settings, dependencies: Dependencies) {
-  const { node } = settings
+  const [{ node }, { catalog, protocols }] = [settings, dependencies]
   const disk = yield* SqliteDisk
   yield* checkDisk(settings, disk)
   const [clock, version] = [yield* Clock.Clock, yield* Version]
@@ -159,7 +159,7 @@ const make = Effect.fnUntraced(function* (settings: Settings, dependencies: Depe
     outdated: Effect.sync(() =>
       record.current().others.flatMap(({ node, number }) => number === 0 && View.lists(book.view, node) ? [node] : [])
     ),
-    admission: Admissions.make({ own: self, book, record, refusals, pastOf, catalog: dependencies.catalog, catalogs }),
+    admission: Admissions.make({ own: self, book, record, refusals, pastOf, catalog, catalogs, protocols }),
     conflict: record.failure,
     refusalOf: (peer: NodeId) => Effect.sync(() => refusals.of(peer)),
     warnings: Effect.sync(() =>

@@ -11,7 +11,7 @@ import type { View } from "../../model/View.ts"
 import type { Admission } from "../../network/websocket/mod.ts"
 import * as Rules from "../../replicated/machine/Rules.ts"
 import type { StorageError } from "../../storage/contract.ts"
-import { defaultName } from "../protocols.ts"
+import { areTwins, defaultName, type Protocols } from "../protocols.ts"
 import type { Member } from "../settings/Member.ts"
 import type { AddressBook } from "./AddressBook.ts"
 import { DiskRetired, type MembershipRecord } from "./MembershipRecord.ts"
@@ -20,6 +20,7 @@ import type { Refusals } from "./Refusals.ts"
 /** What the judgement rests on, and where it is noted. */
 export interface Dependencies {
   readonly own: Member
+  readonly protocols: Protocols
   readonly book: AddressBook
   readonly record: MembershipRecord
   readonly refusals: Refusals
@@ -30,11 +31,17 @@ export interface Dependencies {
 }
 
 /** Why a peer's version or protocol does not fit. Earlier versions do not name their protocol, as they know only one. */
-const misfit = ({ number, protocol }: View, peer: NodeId, told: Membership.Introduction | undefined) => {
+const misfit = (
+  protocols: Protocols,
+  { number, protocol }: View,
+  peer: NodeId,
+  told: Membership.Introduction | undefined,
+) => {
   if (number > 1) return told === undefined ? `${peer} runs a version whose members are fixed: upgrade it` : undefined
   const theirs = told?.protocol ?? defaultName
   if (theirs === protocol || (told?.view ?? 1) > 1) return undefined
-  return `${peer} runs ${theirs}, and this node ${protocol}: give all nodes the same "protocol"`
+  const setting = areTwins(protocols, theirs, protocol) ? "viewService" : "protocol"
+  return `${peer} runs ${theirs}, and this node ${protocol}: give all nodes the same "${setting}"`
 }
 
 /** The outcome of an introduction. */
@@ -43,12 +50,13 @@ type Verdict =
   | { readonly _tag: "Refused" | "Retired"; readonly problem: string }
 
 const judge = (
+  protocols: Protocols,
   self: Membership.Self,
   view: View,
   peer: NodeId,
   told: Membership.Introduction | undefined,
 ): readonly [Membership.Membership, Verdict] => {
-  const stranger = misfit(view, peer, told)
+  const stranger = misfit(protocols, view, peer, told)
   if (stranger !== undefined) return [self.membership, { _tag: "Refused", problem: stranger }]
   const conflict = self.membership.conflict ?? Membership.conflictWith(self, peer, told)
   if (conflict !== undefined) return [{ ...self.membership, conflict }, { _tag: "Retired", problem: conflict }]
@@ -58,7 +66,9 @@ const judge = (
   return [membership, { _tag: "Admitted", hasLaterDisk: before !== undefined && before !== now }]
 }
 
-export const make = ({ book, catalog, catalogs, own, pastOf, record, refusals }: Dependencies): Admission => {
+export const make = (
+  { book, catalog, catalogs, own, pastOf, protocols, record, refusals }: Dependencies,
+): Admission => {
   const selfOf = (membership: Membership.Membership) =>
     Effect.map(pastOf(membership), (past): Membership.Self => ({ node: own.id, membership, past }))
   return {
@@ -74,7 +84,9 @@ export const make = ({ book, catalog, catalogs, own, pastOf, record, refusals }:
       }))),
     meet: Effect.fnUntraced(function* (peer, told) {
       const verdict = yield* Effect.mapError(
-        record.update((current) => Effect.map(selfOf(current), (self) => judge(self, book.view, peer, told))),
+        record.update((current) =>
+          Effect.map(selfOf(current), (self) => judge(protocols, self, book.view, peer, told))
+        ),
         ({ message }) => message,
       )
       if (verdict._tag === "Admitted") {

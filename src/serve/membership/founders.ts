@@ -10,16 +10,26 @@ import { majority } from "../../model/Quorum.ts"
 import type { View } from "../../model/View.ts"
 import type { Stored } from "../../protocols/reconfiguration/diskLayer.ts"
 import type { SqliteDiskService } from "../../storage/sqlite/mod.ts"
+import { type Protocols, settingsFor } from "../protocols.ts"
 import { InvalidSetting } from "../settings/load.ts"
 import type { Settings } from "../settings/settings.ts"
 
 /** Only a new view changes the protocol. */
-const checkProtocol = ({ directory, protocol }: Settings, { protocol: found = protocol }: Stored) =>
+const checkProtocol = (
+  { directory, protocol }: Settings,
+  { ballot, protocol: found = protocol }: Stored,
+  known: Protocols,
+) =>
   found === protocol ? Effect.void : new InvalidSetting({
     setting: "protocol",
     problem:
       `the disk in "${directory}" belongs to a cluster that runs ${found}, and this node was to run ${protocol}: ` +
-      `start it with ${found}. To change the protocol, run "synod protocol ${protocol}" while the cluster serves`,
+      `start it ${settingsFor(known, found, protocol)}. ` +
+      `To change the protocol, run "synod protocol ${protocol}" while the cluster serves` +
+      (ballot.round > 0
+        ? ""
+        : ". This node has never voted: if its first start was wrong and the cluster has not begun, " +
+          "delete that directory, and start it with --disk new"),
   })
 
 const invalid = (problem: string) => new InvalidSetting({ setting: "members", problem })
@@ -83,10 +93,16 @@ export const fromView = Effect.fnUntraced(
 
 /** Decides who the members of view 1 are, and records it. Returns warnings about settings that the node ignores. */
 export const fromSettings = Effect.fnUntraced(
-  function* (settings: Settings, disk: SqliteDiskService, stored: Stored, newId: Effect.Effect<string>) {
+  function* (
+    settings: Settings,
+    disk: SqliteDiskService,
+    stored: Stored,
+    newId: Effect.Effect<string>,
+    known: Protocols,
+  ) {
     const named = settings.members.map(({ id }) => id)
     const hasVoted = stored.ballot.round > 0
-    yield* checkProtocol(settings, stored)
+    yield* checkProtocol(settings, stored, known)
     const recorded = yield* disk.membership
     if (recorded === undefined) {
       if (hasVoted) yield* checkLeader(stored.ballot.node, named)
