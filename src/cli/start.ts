@@ -25,6 +25,7 @@ import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import { filesOf } from "../storage/sqlite/files.ts"
 import { type DisksLost, disksOf } from "./disks.ts"
+import * as FirstFlags from "./firstFlags.ts"
 import { makeDataDirectory, NotWritten, problemOf, write } from "../internal/files.ts"
 import type { Member } from "../serve/settings/Member.ts"
 import { variableOf } from "../serve/settings/load.ts"
@@ -47,6 +48,8 @@ interface Cluster {
   readonly directory: string
   readonly members: ReadonlyArray<Member>
   readonly protocol: LogProtocol
+  /** The flags that describe it, unless they are always the same. */
+  readonly flags?: FirstFlags.Flags
   /** Further settings of each node, by their variables. */
   readonly env: { readonly [variable: string]: string }
 }
@@ -141,10 +144,11 @@ const nextSignal = Effect.andThen(
  * Checks the directory of a cluster. Returns an effect that starts the nodes, prints their output, and restarts a node
  * that is killed, but not one that fails. That effect fails when no node is left.
  */
-const prepare = Effect.fnUntraced(function* ({ directory, env, members, protocol }: Cluster) {
+const prepare = Effect.fnUntraced(function* ({ directory, env, flags, members, protocol }: Cluster) {
   const files = yield* FileSystem.FileSystem
   const { join } = yield* Path.Path
-  const isData = (name: string) => ["secret", "unfinished", "views"].includes(name) || /^[a-z]$/.test(name)
+  const isData = (name: string) =>
+    ["secret", "unfinished", "views", FirstFlags.fileName].includes(name) || /^[a-z]$/.test(name)
   const secret = yield* makeDataDirectory(directory, isData).pipe(
     Effect.andThen(secretIn(directory)),
     Effect.mapError((error) => new NotWritten({ file: directory, problem: problemOf(error) })),
@@ -162,6 +166,7 @@ const prepare = Effect.fnUntraced(function* ({ directory, env, members, protocol
   const disks = yield* Effect.fromResult(disksOf(directory, isThere, yield* isBegun, protocol)).pipe(
     Effect.mapError((lost) => explain(lost, members)),
   )
+  if (flags !== undefined) yield* FirstFlags.keepOrCheck(directory, flags, [...isThere.values()])
   const finish = Effect.forEach(members, hasDisk).pipe(
     Effect.repeat({ until: (are) => !are.includes(false), schedule: Schedule.spaced("200 millis") }),
     Effect.andThen(files.remove(unfinished, { force: true })),
@@ -234,8 +239,9 @@ export const start = Effect.fnUntraced(function* ({ directory, port, ...options 
     ...viewService !== undefined && { [variableOf("viewService")]: viewService },
   }
   const ofViews = { [variableOf("serves")]: "views", [variableOf("cluster")]: "views" }
+  const flags = { protocol: options.protocol, nodes, viewService: Option.getOrUndefined(options.viewService) }
   const runs = yield* Effect.forEach([
-    { directory, members, protocol, env },
+    { directory, members, protocol, env, flags },
     ...local ? [{ directory: join(directory, "views"), members: servers, protocol: builtIn[0], env: ofViews }] : [],
   ], prepare)
   yield* Console.log(`Starting ${counted(members.length, "node")}. Press Ctrl-C to stop. Clients can connect to:`)
