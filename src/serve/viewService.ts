@@ -69,7 +69,8 @@ export const connect: (settings: Settings, reach: Reach) => Effect.Effect<Connec
       return isDue ? Effect.ignore(noted(Get({ group: cluster }))) : Effect.void
     })
     yield* Effect.forkScoped(Effect.repeat(probe, Schedule.spaced("1 second")))
-    return { network: relay(ask), warning: Effect.sync(() => warning) }
+    const isLast = (stamped: unknown) => isPing(stamped) && stamped.message.ping.leaves === true
+    return { network: relay(ask, isLast), warning: Effect.sync(() => warning) }
   })
 
 /** Asks these members whether they reach the view service. Returns the first obstacle; `undefined` if all do. */

@@ -1,11 +1,12 @@
 /** Primary and backup in the deployed node. */
 import { expect, it } from "@effect/vitest"
-import { Effect, Layer, Logger, References, Stream } from "effect"
+import { Duration, Effect, Layer, Logger, References, Stream } from "effect"
 import { PrimaryBackup } from "@synod/synod/protocols"
 import { Logs } from "../../src/cli/logs.ts"
 import { majority } from "../../src/model/Quorum.ts"
 import type { Change } from "../../src/model/Reconfiguration.ts"
 import { settle } from "../../src/protocols/log/settings.ts"
+import { ReplicatedLog } from "../../src/protocols/ReplicatedLog.ts"
 import { Members } from "../../src/replicated/mod.ts"
 import { isUnchecked } from "../../src/role/isUnchecked.ts"
 import { including } from "../../src/serve/protocols.ts"
@@ -42,6 +43,19 @@ it.effect("a backup takes over with every write, and the node logs the new prima
     }).pipe(Effect.provide(Layer.merge(logger, Layer.succeed(References.MinimumLogLevel, "Info")))),
   )
 })
+
+it.effect.each([["the members", {}], ["a view service", { viewService }]] as const)(
+  "with views from %s, no write waits for a primary that has handed over and stopped",
+  ([, settings]) =>
+    simulate(Effect.gen(function* () {
+      const { on, put, site, status } = yield* machines({ ...group("abc", settings), v })
+      const primary = `${(yield* status("a")).leader}`
+      yield* on(primary)(Effect.flatMap(ReplicatedLog, ({ resign }) => resign))
+      yield* site.crash(id(primary))
+      const [took] = yield* Effect.timed(put(primary === "c" ? "b" : "c", "after"))
+      expect(Duration.toMillis(took)).toBeLessThan(200)
+    })),
+)
 
 it.effect("a cluster changes to primary-backup, shrinks, and changes back, with its data", () =>
   simulate(Effect.gen(function* () {

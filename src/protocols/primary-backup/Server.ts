@@ -32,6 +32,8 @@ import { enter, refused, standBy, started } from "./viewChange.ts"
 export interface ServerOptions extends ReplicaOptions {
   /** The time between two pings, in milliseconds. */
   readonly pingMs: number
+  /** A server that misses this many pings in a row is taken for dead. */
+  readonly missedPings: number
   /** Whether the primary answers before its backups have a command. */
   readonly ackEarly: boolean
 }
@@ -56,8 +58,8 @@ export const makeServer = (
 ): Role.Role<ServerState, Common | Own> => {
   const rules = rulesOf(options)
   const shared = Shared.handlersOf(rules)
-  function* ping(state: ServerState, situation: Situation): Action {
-    const message = pingOf(state, situation)
+  function* ping(state: ServerState, situation: Situation, more: Pick<Ping, "leaves"> = {}): Action {
+    const message = { ...pingOf(state, situation), ...more }
     const { self } = situation
     yield* pings === "all members"
       ? broadcast(self.role, message)
@@ -116,7 +118,12 @@ export const makeServer = (
           CatchUp: (state, message, situation) => answerCatchUp(state, message, situation, rules),
           *Resign(state, _, situation) {
             if (state.view.backups.length === 0) return state
-            return yield* ping(yield* standBy(state, situation, rules), situation)
+            const waiting = yield* standBy(state, situation, rules)
+            // Members that decide their views never leave a single copy.
+            if (pings === "all members" && state.view.backups.length === 1) return yield* ping(waiting, situation)
+            // A further ping would bring it back as a backup, just before it stops.
+            yield* setTimer("Ping", options.pingMs * options.missedPings)
+            return yield* ping(waiting, situation, { leaves: true })
           },
         },
         onTimer: { Heartbeat: (state, situation) => beat(state, ...withinView(state, situation, rules)) },

@@ -23,12 +23,15 @@ export interface Ping {
   readonly viewstamp: Viewstamp
   /** Whether it serves as primary. A primary that restarts or steps down never serves in that view again. */
   readonly serves: boolean
+  /** Set by a primary that hands over, and may be about to stop. The next view does without it. */
+  readonly leaves?: boolean
 }
 export const Ping: Message.Message<Ping> = Message.make("Ping", {
   server: ServerId,
   view: Schema.Natural,
   viewstamp: Viewstamp,
   serves: Schema.Boolean,
+  leaves: Schema.optionalKey(Schema.Boolean),
 })
 
 /** A ping for the view service, with the number of the group and its `Policy`. `NewView` answers it. */

@@ -45,7 +45,10 @@ export const nextView = (view: View, ping: Ping, roster: Roster, wanted: number)
   ]
   if (successor === undefined || !isSame(successor.server, ping.server)) return undefined
 
-  const next = [...backups, ...idle, ...primary].filter((one) => one !== successor).slice(0, wanted)
+  const next = [...backups, ...idle, ...primary].filter((one) => one !== successor && one.leaves !== true).slice(
+    0,
+    wanted,
+  )
   const isUnchanged = ping.serves && next.length === view.backups.length && next.every((one) => backups.includes(one))
   return isUnchanged
     ? undefined

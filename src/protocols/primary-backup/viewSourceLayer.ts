@@ -33,10 +33,12 @@ const warnEveryMs = 10_000
 
 /**
  * The network of one server, on which `ask` takes the messages for the view service, and may answer them. One ping is under
- * way at a time: pings that piled up would arrive together, and make the other servers look silent.
+ * way at a time: pings that piled up would arrive together, and make the other servers look silent. Only the last ping of
+ * a server that leaves takes the place of the one under way.
  */
 export const relay = (
   ask: (message: Envelope["message"]) => Effect.Effect<Envelope["message"] | undefined, Error>,
+  isLast: (message: Envelope["message"]) => boolean,
 ): Layer.Layer<Network, never, Network> =>
   Layer.effect(
     Network,
@@ -62,8 +64,8 @@ export const relay = (
         attach: (node, own) => Effect.tap(network.attach(node, own), Effect.sync(() => deliver = own)),
         send: (envelope) => {
           const { node, role } = envelope.to
-          if (node === viewService.node && role === viewService.role) run(call(envelope), { onlyIfMissing: true })
-          else network.send(envelope)
+          if (node !== viewService.node || role !== viewService.role) network.send(envelope)
+          else run(call(envelope), { onlyIfMissing: !isLast(envelope.message) })
         },
       }
     }),
@@ -77,6 +79,6 @@ export const gateway = (policy: Policy): Layer.Layer<Network, never, Network | V
         isPing(ping)
           ? Effect.map(source.ping(ping, policy), (view) =>
             view.number > ping.view ? NewView({ view }) : undefined)
-          : Effect.die(new Error("only pings go to the view service"))
-      )),
+          : Effect.die(new Error("only pings go to the view service")), (ping) =>
+        isPing(ping) && ping.leaves === true)),
   )

@@ -95,6 +95,7 @@ const settings: Omit<ServerOptions, "ackEarly"> = {
   silenceMs: 1,
   heartbeatMs: 1,
   pingMs: 1,
+  missedPings: 1,
   window: 4,
   maxBatch: 1,
   maxPending: 1,
@@ -188,7 +189,7 @@ export const failOver = (name: string, world: World = {}): Model.Model<Told> => 
   const members = ["a", ...backups, ...idle]
   const servers = members.map(onFirstDisk)
   const first: View = { number: 1, primary: onFirstDisk("a"), backups: backups.map(onFirstDisk) }
-  const options = { ...settings, ackEarly, backups: backups.length, missedPings: 1 }
+  const options = { ...settings, ackEarly, backups: backups.length }
   const member = makeMember(options)
   const role = staged(mistake(suspects === undefined ? makeServer(options) : member), first, lost)
 
