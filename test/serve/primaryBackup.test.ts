@@ -57,6 +57,16 @@ it.effect.each([["the members", {}], ["a view service", { viewService }]] as con
     })),
 )
 
+it.effect("the status names the backups, and warns of a primary without one", () =>
+  simulate(Effect.gen(function* () {
+    const { site, status } = yield* machines({ ...group("ab", { viewService }), v })
+    const { leader, reign, warnings } = yield* status("a")
+    const backup = leader === "a" ? "b" : "a"
+    expect([reign, warnings]).toEqual([expect.stringContaining(`backup ${backup}`), []])
+    yield* Effect.andThen(site.crash(id(backup)), Effect.sleep("2 seconds"))
+    expect((yield* status(`${leader}`)).warnings).toEqual([expect.stringContaining("has no backup")])
+  })))
+
 it.effect("a cluster changes to primary-backup, shrinks, and changes back, with its data", () =>
   simulate(Effect.gen(function* () {
     const { client, has, put } = yield* machines(group("abc", { protocol: "raft" }))

@@ -11,7 +11,7 @@ import { emit } from "../../role/Command.ts"
 import { invariant } from "../../role/invariant.ts"
 import * as Message from "../../role/Message.ts"
 import type { Fields, Role } from "../../role/Role.ts"
-import type { AnyProgram } from "../../role/Step.ts"
+import type { AnyProgram, Situation } from "../../role/Step.ts"
 import type { Rules } from "../log/Action.ts"
 import { emitted } from "../log/handlers.ts"
 import { Notice } from "../log/Notice.ts"
@@ -52,6 +52,14 @@ export const rules: Pick<Rules<ReplicaState>, "isOrdered" | "ballotOf" | "enter"
   enter: (state) => ({ ...state, groupViewNumber: Math.max(state.groupViewNumber, 1) }),
 }
 
+const alone = "this primary has no backup, so the loss of its disk would end the group. Start the other members"
+
+/** Tells the operator of a view. Every group with a view service passes through a first view without backups. */
+const noticeOf = (view: View, { members, self }: Situation): Notice => {
+  const isAlone = view.primary?.node === self.node && view.backups.length === 0 && members.length > 1
+  return Notice({ text: format(view), ...isAlone && view.number > 1 && { warning: alone } })
+}
+
 /** The replica that runs this server. */
 export const replicaOf = <State extends ServerState>(
   server: Role<State>,
@@ -61,12 +69,17 @@ export const replicaOf = <State extends ServerState>(
   const fields: Fields = { ...Struct.omit(server.fields, ["disk", "view"]), ...own }
   // The server supplies the fields of `LogState`.
   const state: Schema.Top = Schema.Struct(fields)
-  function* after(before: ReplicaState, inner: object, step: AnyProgram<State>): AnyProgram<ReplicaState> {
+  function* after(
+    before: ReplicaState,
+    inner: object,
+    step: AnyProgram<State>,
+    situation: Situation,
+  ): AnyProgram<ReplicaState> {
     const next = yield* step
     if (next === inner) return before
     const { disk: _, view, ...rest } = next
     if (view.number === before.groupView.number) return { ...before, ...rest }
-    yield* emit(Notice({ text: format(view) }))
+    yield* emit(noticeOf(view, situation))
     return { ...before, ...rest, groupView: view, groupViewNumber: view.number }
   }
   return {
@@ -85,7 +98,7 @@ export const replicaOf = <State extends ServerState>(
       // `initial` has put the other fields of the server there.
       const renamed: object = { ...state, disk, view: state.groupView }
       const step = server.handle(renamed as State, stimulus, situation)
-      return step && after(state, renamed, step)
+      return step && after(state, renamed, step, situation)
     },
   }
 }

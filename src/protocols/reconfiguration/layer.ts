@@ -67,6 +67,7 @@ export const make: (
     }))
     let view = first
     let isSidelined = false
+    let notice: Notice | undefined
     const runFork = Effect.runForkWith(yield* Effect.context<never>())
     const entered = new Signal<never>()
     const running = yield* LogLayer.run({ ...options, members: [id], admitsAll: true }, {
@@ -75,13 +76,18 @@ export const make: (
       settings,
       isAlone: () => view.members.length === 1,
       onEvent: (event) => {
-        if (is(Notice, event)) runFork(Effect.logInfo(`${view.protocol} at ${id}: ${event.text}`))
+        if (is(Notice, event)) {
+          notice = event
+          runFork(Effect.logInfo(`${view.protocol} at ${id}: ${event.text}`))
+          if (event.warning !== undefined) runFork(Effect.logWarning(event.warning))
+        }
         if (is(Sidelined, event)) {
           isSidelined = true
           runFork(Effect.logWarning(sidelined(options, view)))
         }
         if (!is(Entered, event)) return
         isSidelined = false
+        notice = undefined
         view = event.view
         entered.notify()
       },
@@ -99,6 +105,7 @@ export const make: (
       propose: (command) => Seal.is(command) ? reserved : log.propose(command),
       status: Effect.map(log.status, (status) => ({
         ...status,
+        reign: notice?.text ?? status.reign,
         votes: status.votes && !isSidelined && View.find(view.members, id) !== undefined,
       })),
       resign: Effect.suspend(() => protocolOf({ protocols: known }, view.protocol).handOver ? log.resign : Effect.void),
@@ -106,7 +113,10 @@ export const make: (
     const views = yield* Changes.make(running, { current, changes }, known, { objectionTo, obstacleOf })
     const warnings = Effect.map(
       Effect.andThen(current, warning),
-      (outside) => [isSidelined ? sidelined(options, view) : undefined, outside].filter((one) => one !== undefined),
+      (outside) =>
+        [isSidelined ? sidelined(options, view) : undefined, notice?.warning, outside].filter((one) =>
+          one !== undefined
+        ),
     )
     return Context.make(ReplicatedLog, joined).pipe(Context.add(Views, { ...views, warnings }))
   })
