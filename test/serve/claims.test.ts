@@ -68,6 +68,18 @@ it.effect("a member of such a protocol that lost its disk has no vote until the 
     }
   })))
 
+it.effect("a leader that nobody can succeed is not told to wait for the others after it lost its disk", () =>
+  simulate(Effect.gen(function* () {
+    const fixed = { ...hasty, name: "fixed", failOver: false, firstLeader: 2 }
+    const program = (name: string) => founder(name, "abc", { protocols: [fixed], settings: { protocol: "fixed" } })
+    const { put, restart, site, status } = yield* machines({ a: program("a"), b: program("b"), c: program("c") })
+    yield* put("a", "before")
+    yield* Effect.andThen(site.loseDisk(id("c")), restart("c"))
+    const { warnings } = yield* status("c")
+    expect(warnings).toEqual([expect.stringContaining("synod members recover")])
+    expect(warnings.join()).not.toContain("members replace")
+  })))
+
 it.effect.each<readonly [string, Program["settings"], string]>([
   ["a", { protocol: "three" }, "three works with exactly 3 members, not with 1"],
   ["abc", { protocol: "three", lease: "400 millis" }, "three holds no leases"],

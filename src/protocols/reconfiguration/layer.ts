@@ -9,6 +9,7 @@ import { majority } from "../../model/Quorum.ts"
 import type { Slot } from "../../model/Slot.ts"
 import * as View from "../../model/View.ts"
 import type { Network } from "../../network/Network.ts"
+import { violated } from "../../role/invariant.ts"
 import { is } from "../../role/Message.ts"
 import type { Storage } from "../../storage/Storage.ts"
 import * as LogLayer from "../log/layer.ts"
@@ -46,9 +47,16 @@ const problemWith = ({ first: { founders, protocol }, protocols }: Cluster): str
 
 const reserved = Effect.die(new Error(`a command has the key "${Seal.key}", which views reserve; rename that key`))
 
-const sidelined = ({ address, id }: Options, { protocol }: View.View): string =>
-  `${id} has lost its disk, and ${protocol} does not give such a member its vote back. While the others serve, run ` +
-  `synod members replace ${id} ${id}=${address}. If they cannot serve without ${id}, see synod members recover --help`
+const sidelined = ({ address, id, protocols }: Options, { members, protocol }: View.View): string => {
+  const { failOver, firstLeader } = protocols.find(({ name }) => name === protocol) ??
+    violated(`${protocol} is unknown`)
+  const isOnlyLeader = failOver === false && typeof firstLeader === "number" && members[firstLeader]?.node === id
+  return `${id} has lost its disk, and ${protocol} does not give such a member its vote back. ` +
+    (isOnlyLeader
+      ? `No other member can lead, so put that disk back, or see synod members recover --help`
+      : `While the others serve, run synod members replace ${id} ${id}=${address}. ` +
+        `If they cannot serve without ${id}, see synod members recover --help`)
+}
 
 /** Starts a node. It stops with the scope. */
 export const make: (
