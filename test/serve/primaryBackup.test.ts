@@ -67,6 +67,14 @@ it.effect("the status names the backups, and warns of a primary without one", ()
     expect((yield* status(`${leader}`)).warnings).toEqual([expect.stringContaining("has no backup")])
   })))
 
+it.effect("two members that decide their views warn that they survive no failure", () =>
+  simulate(Effect.gen(function* () {
+    const { client, status } = yield* machines(group("abc"))
+    expect((yield* status("a")).warnings).toEqual([])
+    yield* Effect.provide(Stream.runDrain(Members.progress({ _tag: "Remove", node: id("c") })), client("ab"))
+    expect((yield* status("a")).warnings).toEqual([expect.stringContaining("survives no failure")])
+  })))
+
 it.effect("a cluster changes to primary-backup, shrinks, and changes back, with its data", () =>
   simulate(Effect.gen(function* () {
     const { client, has, put } = yield* machines(group("abc", { protocol: "raft" }))

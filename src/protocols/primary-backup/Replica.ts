@@ -54,16 +54,24 @@ export const rules: Pick<Rules<ReplicaState>, "isOrdered" | "ballotOf" | "enter"
 
 const alone = "this primary has no backup, so the loss of its disk would end the group. Start the other members"
 
+const pair = "a view of two survives no failure, because both must accept the next one. Start or add a third member"
+
+/** Who decides the views. */
+type Decider = "members" | "view service"
+
 /** Tells the operator of a view. Every group with a view service passes through a first view without backups. */
-const noticeOf = (view: View, { members, self }: Situation): Notice => {
-  const isAlone = view.primary?.node === self.node && view.backups.length === 0 && members.length > 1
-  return Notice({ text: format(view), ...isAlone && view.number > 1 && { warning: alone } })
+const noticeOf = (view: View, { members, self }: Situation, decider: Decider): Notice => {
+  const text = format(view)
+  if (view.primary?.node !== self.node) return Notice({ text })
+  if (view.backups.length === 0 && members.length > 1 && view.number > 1) return Notice({ text, warning: alone })
+  return decider === "members" && view.backups.length === 1 ? Notice({ text, warning: pair }) : Notice({ text })
 }
 
 /** The replica that runs this server. */
 export const replicaOf = <State extends ServerState>(
   server: Role<State>,
   { rejoin }: ReplicaOptions,
+  decider: Decider,
 ): Role<ReplicaState> => {
   const own = { groupView: View, groupViewNumber: Schema.Natural, whole: Schema.Boolean }
   const fields: Fields = { ...Struct.omit(server.fields, ["disk", "view"]), ...own }
@@ -79,7 +87,7 @@ export const replicaOf = <State extends ServerState>(
     if (next === inner) return before
     const { disk: _, view, ...rest } = next
     if (view.number === before.groupView.number) return { ...before, ...rest }
-    yield* emit(noticeOf(view, situation))
+    yield* emit(noticeOf(view, situation, decider))
     return { ...before, ...rest, groupView: view, groupViewNumber: view.number }
   }
   return {

@@ -65,10 +65,10 @@ export interface WithViewService {
 export const primaryBackup: LogProtocol.LogProtocol & WithViewService = {
   ...protocolOf(
     "primary-backup",
-    (options) => replicaOf(watchful(makeMember(serverOptionsOf(options), firstView)), options),
+    (options) => replicaOf(watchful(makeMember(serverOptionsOf(options), firstView)), options, "members"),
   ),
   withViewService: protocolOf(
     "primary-backup-view-service",
-    (options) => replicaOf(makeSubscriber(serverOptionsOf(options)), options),
+    (options) => replicaOf(makeSubscriber(serverOptionsOf(options)), options, "view service"),
   ),
 }
