@@ -12,6 +12,7 @@ import {
   Change,
   ChangeRefused,
   type Health,
+  lacksOnlyVotes,
   lacksQuorum,
   missingMajority,
   quorumOf,
@@ -98,7 +99,7 @@ export class ChangeUnconfirmed extends ChangeUnconfirmedBase {
   override get message(): string {
     const { change, problem } = this
     const cause = lacksQuorum(problem)
-      ? `For now ${problem}. ${cureOfNoMajority}`
+      ? `For now ${problem}. ${lacksOnlyVotes(problem) ? cureOfNoVotes : cureOfNoMajority}`
       : `The cluster has not answered in time (${problem}).`
     return `the change is not confirmed, but may still take effect. ${cause} Once the cluster answers, synod members ` +
       `shows whether it has. To finish it, repeat the command. To undo it, ${howToUndo(change)}.`

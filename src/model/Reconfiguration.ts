@@ -97,6 +97,10 @@ export const quorumOf = ({ tolerance }: Pick<Roster, "tolerance">): string =>
 /** Whether the `problem` of an error says that a change has found too few members. */
 export const lacksQuorum = (problem: string): boolean => problem.includes(noMajority) || problem.includes("no quorum")
 
+/** Whether such a `problem` says that all members run, but some have no vote. */
+export const lacksOnlyVotes = (problem: string): boolean =>
+  problem.includes("has no vote yet") && !problem.includes("does not reach")
+
 /** Why the node that answers finds too few members that vote; `undefined` if it finds enough, or may. */
 export const missingMajority = (roster: Roster): string | undefined => {
   const { leader, nodes, seenBy, tolerance, view: { members, protocol } } = roster

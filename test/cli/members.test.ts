@@ -63,6 +63,12 @@ describe("synod members", () => {
   )
 })
 
+it("a change that lacks votes although all members run does not advise starting them", () => {
+  const problem = "there is no quorum: sequencer needs its leader, and b has no vote yet"
+  const { message } = new Members.ChangeUnconfirmed({ change: { _tag: "Remove", node: id("c") }, problem })
+  expect(message).toContain("All members run")
+})
+
 describe("synod members remove", () => {
   const removeC = Members.change({ _tag: "Remove", node: id("c") })
 

@@ -75,6 +75,7 @@ export const make: (
     }))
     let view = first
     let isSidelined = false
+    let warnedIn = 0
     let notice: Notice | undefined
     const runFork = Effect.runForkWith(yield* Effect.context<never>())
     const entered = new Signal<never>()
@@ -91,7 +92,9 @@ export const make: (
         }
         if (is(Sidelined, event)) {
           isSidelined = true
-          runFork(Effect.logWarning(sidelined(options, view)))
+          // A node enters its view again after each copy.
+          if (warnedIn !== view.number) runFork(Effect.logWarning(sidelined(options, view)))
+          warnedIn = view.number
         }
         if (!is(Entered, event)) return
         isSidelined = false
