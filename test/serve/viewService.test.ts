@@ -56,7 +56,13 @@ it.effect("a group whose view service has lost its disks says so, and the cure w
     yield* Effect.andThen(restart("w"), restart(backup))
     expect((yield* status(backup)).warnings).toEqual([expect.stringContaining("synod protocol primary-backup")])
     yield* Effect.provide(change({ _tag: "Protocol", protocol: "primary-backup" }), client("abc"))
+    for (const node of "abc") {
+      Object.assign(programs, { [node]: member(node, "primary-backup", { viewService: clientPortOf("w") }) })
+      yield* restart(node)
+    }
+    yield* Effect.provide(toService, client("abc"))
     yield* put("a", "after")
+    expect((yield* status(backup)).warnings).toEqual([])
   })))
 
 it.effect("synod members says that a group without a primary serves nothing", () =>
