@@ -124,7 +124,10 @@ it.live("no page can frame the API's page", () =>
     Effect.gen(function* () {
       const url = yield* serve(it)
       const { errors, page } = yield* Effect.promise(() => open(`<iframe src="${url}/docs"></iframe>`))
-      expect(page.frames()[1]?.url()).toMatch(/^chrome-error:/)
+      // The frame may report its address after the page has loaded.
+      yield* Effect.promise(() =>
+        expect.poll(() => page.frames()[1]?.url(), { timeout: 60_000 }).toMatch(/^chrome-error:/)
+      )
       expect(errors).toEqual([expect.stringContaining("frame-ancestors")])
     }).pipe(Effect.scoped, Effect.orDie)
   ))
