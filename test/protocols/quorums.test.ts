@@ -197,7 +197,10 @@ describe("Two-phase and three-phase commit count a participant once", () => {
 describe("Primary/backup counts a server once", () => {
   const server = (node: string) => ({ node: id(node), disk: 1 })
   const led = () => {
-    const cluster = new Replicas((options) => makeServer({ ...options, pingMs: 100, ackEarly: false }), five)
+    const cluster = new Replicas(
+      (options) => makeServer({ ...options, pingMs: 100, missedPings: 5, ackEarly: false }),
+      five,
+    )
     const view = { number: 1, primary: server("b"), backups: ["a", "c", "d", "e"].map(server) }
     cluster.receive("b", "b", NewView({ view }))
     cluster.deliver()
