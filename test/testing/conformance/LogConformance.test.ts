@@ -58,8 +58,7 @@ describe("The suite follows the size and the quorums of a log", () => {
     const make: Subject["make"] = (member) =>
       Effect.map(subject.make(member), (log) => ({
         ...log,
-        propose: (command) =>
-          command === 1 ? Effect.succeed({ slot: Slot.make(0), index: 1 }) : log.propose(command),
+        propose: (command) => command === 1 ? Effect.succeed({ slot: Slot.make(0), index: 1 }) : log.propose(command),
       }))
     return expect(run({ ...subject, make }, "isolated leader")).rejects.toThrow(message)
   })
