@@ -4,9 +4,10 @@
  * @module
  */
 import { Effect } from "effect"
+import { messageOf } from "../../internal/messageOf.ts"
 import type { Protocol } from "../../protocols/Protocol.ts"
 import { at } from "./at.ts"
-import { hasLeader } from "./cluster/start.ts"
+import { hasLeader, wrongLeader } from "./cluster/start.ts"
 import type { Topology } from "./regions/Topology.ts"
 import { mean } from "./report/mean.ts"
 import { alone, type CommitLatency, contended } from "./virtual.ts"
@@ -47,9 +48,8 @@ export interface Options {
 /** Sums of the same latencies in another order differ in their last bits. */
 export const roundedMean = (ms: ReadonlyArray<number>): number => Math.round(mean(ms) * 1e6) / 1e6
 
-/** Runs the simulations. */
-export const survey: (protocol: Protocol, topology: Topology, options: Options) => Effect.Effect<Survey, unknown> =
-  Effect.fnUntraced(function* (protocol, topology, options) {
+const measure: (protocol: Protocol, topology: Topology, options: Options) => Effect.Effect<Survey, unknown> = Effect
+  .fnUntraced(function* (protocol, topology, options) {
     const places = topology.regions.map((_, place) => place)
     const placements = yield* Effect.forEach(
       hasLeader(protocol) ? places : [0],
@@ -67,6 +67,22 @@ export const survey: (protocol: Protocol, topology: Topology, options: Options) 
     const duels = yield* contended({ protocol, topology, leader: contested.leader }, seeds)
     return { protocol, topology, placements, given, best, contested, conflicting: duels.flat() }
   })
+
+/**
+ * Runs the simulations. `"elected"` is the default claim, so a log whose first member always leads may carry it. Such a
+ * leader can be moved only by turning the members.
+ */
+export const survey = (protocol: Protocol, topology: Topology, options: Options): Effect.Effect<Survey, unknown> =>
+  Effect.catch(
+    measure(protocol, topology, options),
+    (error) =>
+      protocol.firstLeader !== "elected" || !messageOf(error).includes(wrongLeader)
+        ? Effect.fail(error)
+        : Effect.mapBoth(
+          measure({ ...protocol, firstLeader: 0 }, topology, options),
+          { onSuccess: (turned) => ({ ...turned, protocol }), onFailure: () => error },
+        ),
+  )
 
 /** The surveys of each topology. */
 export const byTopology = (surveys: ReadonlyArray<Survey>): ReadonlyArray<[Topology, ReadonlyArray<Survey>]> =>

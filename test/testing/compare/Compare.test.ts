@@ -1,6 +1,7 @@
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { describe, expect, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { sequencer } from "../../../examples/fixed-sequencer.ts"
 import * as ConsensusProtocol from "../../../src/protocols/consensus/ConsensusProtocol.ts"
 import { multiPaxos, variant } from "../../../src/protocols/multipaxos/mod.ts"
 import { paxos } from "../../../src/protocols/paxos/mod.ts"
@@ -85,6 +86,12 @@ it.effect("a chain takes the way through all regions, and no heartbeat cuts it s
   Effect.gen(function* () {
     const comparison = yield* compare([chain], { leader: "dublin" })
     expect(rowsOf(comparison, "Between regions")?.map((row) => row[2])).toEqual([280, 200, 320])
+  }))
+
+it.effect("a log whose first member always leads is placed in every region, although it claims elections", () =>
+  Effect.gen(function* () {
+    const comparison = yield* compare([{ ...sequencer, firstLeader: "elected" }], { leader: "dublin" })
+    expect(rowsOf(comparison, "Between regions")?.map((row) => row[2])).toEqual([160, 80, 200])
   }))
 
 describe("a protocol is left out with the reason, and the others are shown, if it", () => {

@@ -46,6 +46,9 @@ export interface Member {
 export const hasLeader = ({ firstLeader, kind }: Protocol): boolean =>
   typeof firstLeader === "number" || (firstLeader === "elected" && kind === "log")
 
+/** The cure if another member leads than the chosen one. */
+export const wrongLeader = "correct its claim firstLeader"
+
 /** Every node gets the same members, and the same leader. */
 interface Seat {
   readonly node: Required<Pick<Parameters<LogProtocol["make"]>[0], "id" | "members" | "quorums" | "edge" | "timeout">>
@@ -63,7 +66,7 @@ const ofLog = Effect.fnUntraced(function* (protocol: LogProtocol, { leader, node
   const known = Effect.map(Stream.runHead(Stream.filter(log.leaderChanges, Option.isSome)), Option.flatten)
   const ready = Effect.flatMap(known, (found) =>
     Option.contains(found, leader) ? Effect.void : Effect.fail(
-      new Error(`${Option.getOrElse(found, () => "nobody")} leads, and not ${leader}: correct its claim firstLeader`),
+      new Error(`${Option.getOrElse(found, () => "nobody")} leads, and not ${leader}: ${wrongLeader}`),
     ))
   return {
     commit: (command) => Effect.asVoid(log.propose(command)),
