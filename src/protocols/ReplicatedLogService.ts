@@ -108,6 +108,34 @@ export interface TypedReplicatedLog<A, E = never> {
   readonly resign: Effect.Effect<void>
 }
 
+/**
+ * Checks a command of a leader that may lie, before this node votes for it. Fail with the reason to refuse it: the node
+ * then asks for another leader. The check may wait, and read the clock. Slots are checked one after the other.
+ *
+ * A command that a quorum has already voted for is not checked again. With a check, only the leader takes proposals,
+ * because a follower could otherwise make it propose what the others refuse.
+ */
+export type CommandCheck = (command: Schema.Json) => Effect.Effect<void, string>
+
+/** What a service needs from a log whose members may lie. */
+export interface Byzantine {
+  /** How many members may lie. Believe what one more than this say alike. */
+  readonly faulty: number
+  /**
+   * Asks for another leader, for example because this one does not order a client's request. The leader is replaced once
+   * more than `faulty` members ask. Without a leader, it does nothing.
+   */
+  readonly suspect: (reason: string) => Effect.Effect<void>
+  /**
+   * Whether to make a snapshot of the slots below `end`, if one is wanted for about every `length` units of log. Ask
+   * after each applied slot. All members get the same answer for the same length. The length is rounded up to a power of
+   * two, and a slot that is due for one length is due for all shorter ones. So members that differ a little still meet.
+   *
+   * The log drops slots only once a quorum has made the same snapshot, part for part.
+   */
+  readonly isSnapshotDue: (end: Slot, length: number) => boolean
+}
+
 /** The interface of every protocol for a replicated log. */
 export interface ReplicatedLogService extends TypedReplicatedLog<Schema.Json> {
   /**
@@ -118,4 +146,6 @@ export interface ReplicatedLogService extends TypedReplicatedLog<Schema.Json> {
   readonly follow: (from: Slot, take: Take) => Effect.Effect<never, NodeFailed | Compacted>
   /** Set if `propose` returns before the command is safe, so that a fail-over may lose it. Replicated services refuse such a log. */
   readonly acksEarly?: boolean
+  /** Set if the log bears members that lie. */
+  readonly byzantine?: Byzantine
 }

@@ -49,6 +49,8 @@ export interface Role<State extends object = object, Receives extends Message.An
   readonly lazy: ReadonlyArray<string>
   /** Whether any handler wants to know that the mailbox is drained. */
   readonly handlesDrained: boolean
+  /** Whether it needs the keys of its node. Default: false. */
+  readonly signs?: boolean
   /** See `Definition`. Default: false. */
   readonly unchecked?: boolean
   /** @deprecated Use `unchecked`. */
@@ -113,6 +115,8 @@ export type Definition<
     readonly durable?: ReadonlyArray<keyof F & string>
     /** Fields that are written along with the next sync but do not cause one. */
     readonly lazy?: ReadonlyArray<keyof F & string>
+    /** Whether its handlers use `sign`, `verify` or `digest`. A node without keys refuses such a role. Default: false. */
+    readonly signs?: boolean
     /**
      * Promises that no handler mutates a state, and that the Schemas encode every durable field without loss. A node
      * then skips checking this, which takes a busy role a tenth of its time. The explorer still checks. Default: false.
@@ -186,7 +190,7 @@ const overlay = <State>(base: Erased<State>, mode: Erased<State>): Erased<State>
 const modeOf = (state: object): string => (state as { readonly mode: Message.Any }).mode._tag
 
 const declarations = ["receives", "sends", "emits", "timers", "state", "durable", "lazy", "initial"]
-const options = [...declarations, "on", "onTimer", "onStart", "onDrained", "modes", "unchecked", "vouched"]
+const options = [...declarations, "on", "onTimer", "onStart", "onDrained", "modes", "signs", "unchecked", "vouched"]
 
 function* mistakesIn(role: Role, definition: Mistakes.Handlers, receives: Kinds): Generator<string> {
   const { durable, fields, lazy, name, timers } = role
@@ -261,6 +265,7 @@ export const make = <
     durable: definition.durable ?? [],
     lazy: definition.lazy ?? [],
     handlesDrained: [handlers, ...inMode.values()].some((table) => table.onDrained !== undefined),
+    signs: definition.signs ?? false,
     unchecked: isUnchecked(definition),
     vouched: isUnchecked(definition),
     mistakes: () => mistakesIn(role, handlers, definition.receives),

@@ -5,6 +5,7 @@
  */
 import { Context, type Effect } from "effect"
 import type { Address } from "../model/Address.ts"
+import type { Keys } from "../model/Keys.ts"
 import type { NodeId } from "../model/NodeId.ts"
 import type * as Message from "./Message.ts"
 
@@ -52,6 +53,8 @@ export interface Step extends Situation {
   readonly outputs: Array<Output>
   /** A random whole number from 0 to `bound - 1`. */
   readonly randomInt: (bound: number) => number
+  /** The keys of the role's node, if the role signs. */
+  readonly keys?: Keys | undefined
   /** Called if the handler declines its message. */
   readonly onDecline?: () => void
 }

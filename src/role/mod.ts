@@ -10,7 +10,8 @@ export * as Message from "./Message.ts"
 export type { Overrides, Replaced } from "./override.ts"
 export * as Role from "./Role.ts"
 export * from "./runStep.ts"
+export * from "./signing.ts"
 export * from "./Step.ts"
 
 // The nouns of the field
-export { Address, Ballot, Configuration, Log, NodeId, Quorum, Slot, Text, View } from "../model/mod.ts"
+export { Address, Ballot, Configuration, Keys, Log, NodeId, Quorum, Signed, Slot, Text, View } from "../model/mod.ts"

@@ -29,9 +29,9 @@ export const nested = <State extends object>(
   stimulus: Stimulus,
   { from, members, self }: Situation,
 ): Command<Outcome<State>, never> =>
-  new OnStep(({ randomInt }) => {
+  new OnStep(({ keys, randomInt }) => {
     const outputs: Array<Output> = []
-    return { state: runStep(role, state, stimulus, { self, members, from, outputs, randomInt }), outputs }
+    return { state: runStep(role, state, stimulus, { self, members, from, outputs, randomInt, keys }), outputs }
   })
 
 /** Makes these outputs the outer role's own. */

@@ -4,6 +4,7 @@
  * @module
  */
 import { Deferred, Effect, Exit, Schema, Scope } from "effect"
+import { Keyring } from "../model/Keys.ts"
 import { NodeId } from "../model/NodeId.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { Recorder } from "../model/Trace.ts"
@@ -127,6 +128,11 @@ export const make: (
     const invalid = (problem: string) => new InvalidNode({ node: id, problem })
     const problem = problemWith(options)
     if (problem !== undefined) return yield* invalid(problem)
+    const signer = options.roles.find((role) => role.signs)
+    const keys = signer && (yield* Keyring)(id)
+    if (signer !== undefined && keys?.node !== id) {
+      return yield* invalid(`role "${signer.name}" signs, but the node has no keys; provide a Keyring that holds them`)
+    }
 
     const network = yield* Network
     const storage = yield* Storage
@@ -140,6 +146,7 @@ export const make: (
       const host = {
         node: id,
         members,
+        keys: role.signs ? keys : undefined,
         commit,
         note,
         texts,

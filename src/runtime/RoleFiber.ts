@@ -7,6 +7,7 @@ import { Context, Effect, Random } from "effect"
 import { bindMetric } from "../internal/bindMetric.ts"
 import * as Address from "../model/Address.ts"
 import { ChangesInPlace } from "../model/ChangesInPlace.ts"
+import type { Keys } from "../model/Keys.ts"
 import type { NodeId } from "../model/NodeId.ts"
 import { Recorder } from "../model/Trace.ts"
 import { isUnchecked } from "../role/isUnchecked.ts"
@@ -31,6 +32,8 @@ export type Leaving = Extract<Output, { readonly _tag: "Send" | "Broadcast" | "E
 export interface Host {
   readonly node: NodeId
   readonly members: ReadonlyArray<NodeId>
+  /** The keys of the node, if the role signs. */
+  readonly keys: Keys | undefined
   readonly commit: Commit
   /** Adds writes to the next sync, without causing one. */
   readonly note: (writes: ReadonlyArray<Write>) => void
@@ -99,7 +102,7 @@ export const run: (
   const addInstance = (id: string, recovered?: object): RoleInstance => {
     const roleTimers = new RoleTimers(timers, (timer, ring) => mailbox.ring(timer, ring, id))
     const self = Address.make(host.node, role.name, id)
-    const instance = new RoleInstance(role, run, durable, self, host.members, recovered, roleTimers, randomInt)
+    const instance = new RoleInstance(role, run, durable, self, recovered, roleTimers, { ...host, randomInt })
     instances.set(id, instance)
     return instance
   }

@@ -4,9 +4,8 @@
  * @module
  */
 import type { Address } from "../model/Address.ts"
-import type { NodeId } from "../model/NodeId.ts"
 import type { Role, Stimulus } from "../role/Role.ts"
-import type { Output } from "../role/Step.ts"
+import type { Output, Step } from "../role/Step.ts"
 import type { Write } from "../storage/Storage.ts"
 import type { Durable } from "./Durable.ts"
 import type { Redoable, Run } from "./guarded.ts"
@@ -30,10 +29,9 @@ export class RoleInstance {
     run: Run,
     durable: Durable,
     self: Address,
-    members: ReadonlyArray<NodeId>,
     recovered: object | undefined,
     timers: RoleTimers,
-    randomInt: (bound: number) => number,
+    { keys, members, randomInt }: Pick<Step, "keys" | "members" | "randomInt">,
   ) {
     const initial = role.initial({ self, members })
     this.run = run
@@ -42,7 +40,7 @@ export class RoleInstance {
     this.stored = durable.held(self.instance, initial, recovered)
     this.state = { ...initial, ...recovered }
     this.before = this.state
-    this.step = { self, members, from: self, outputs: [], randomInt }
+    this.step = { self, members, from: self, outputs: [], randomInt, keys }
   }
 
   get self(): Address {

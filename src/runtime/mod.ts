@@ -3,6 +3,7 @@
  *
  * @module
  */
+export * as Ed25519 from "./Ed25519.ts"
 export * as Node from "./Node.ts"
 export * as RestartPolicy from "./RestartPolicy.ts"
 export type { Endpoint, EndpointOptions } from "./Router.ts"

@@ -12,7 +12,7 @@ export { ServerNetwork } from "./network/ServerNetwork.ts"
 export { Version } from "./version.ts"
 
 // The parts of a node
-export { Node, RestartPolicy } from "../runtime/mod.ts"
+export { Ed25519, Node, RestartPolicy } from "../runtime/mod.ts"
 export { Replica } from "../replicated/mod.ts"
 export { ReplicaServer } from "../replicated/server/mod.ts"
 

@@ -36,7 +36,7 @@ export const rooms: ReadonlyArray<Room> = [
   room("trace", ["model"], { pure: true }),
   room("network", ["model", "internal/time", "modules of Node"]),
   room("storage", ["model"]),
-  room("runtime", ["role", "model", "network", "storage", "internal/time"]),
+  room("runtime", ["role", "model", "network", "storage", "internal/time", "modules of Node"]),
   // With the files that put a protocol's value together.
   room("protocol layers", protocols, {
     files:
@@ -87,7 +87,7 @@ export const rooms: ReadonlyArray<Room> = [
     "role",
     "model",
   ], { pure: true }),
-  room("testing/simulation", ["testing/faults", "trace", ...contracts]),
+  room("testing/simulation", ["testing/faults", "trace", ...contracts, "modules of Node"]),
   room("testing/conformance", ["testing/simulation", "testing/checking", ...protocols]),
   room("testing/cluster", ["testing/simulation", "serve", ...services, ...protocols, "internal"]),
   room("testing/campaign", [

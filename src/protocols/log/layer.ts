@@ -5,7 +5,7 @@
  */
 import { Clock, Duration, Effect, Option, Random, type Schema, type Scope, Stream } from "effect"
 import * as Ballot from "../../model/Ballot.ts"
-import type * as Configuration from "../../model/Configuration.ts"
+import * as Configuration from "../../model/Configuration.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import * as JsonText from "../../model/JsonText.ts"
 import type { NodeId } from "../../model/NodeId.ts"
@@ -21,6 +21,7 @@ import { configure } from "../configure.ts"
 import * as Detection from "../Suspicions.ts"
 import type { Detector, InvalidDetector } from "../DetectorRole.ts"
 import {
+  type CommandCheck,
   CommandTooLong,
   LeaderChanged,
   NoLeader,
@@ -85,6 +86,8 @@ export interface Options extends Omit<Node.Options, "roles" | "onEvent" | "admit
    * follower gives up its leader after a silence of the shortest election timeout.
    */
   readonly detector?: Effect.Effect<Detector, InvalidDetector>
+  /** Checks the commands of the leader. Only a log that bears lies takes it. Default: any JSON passes. */
+  readonly checkCommand?: CommandCheck
   /** How long a proposal or a read waits before it fails with `ProposalTimeout` or `NotConfirmed`. Default: 5 seconds. */
   readonly timeout?: Duration.Input
 }
@@ -185,6 +188,10 @@ const resignTimeout = Duration.millis(300)
 /** Checks the options and fills in the defaults. */
 const settled = Effect.fnUntraced(function* (protocol: Protocol, options: Options) {
   const { detector, founds = false, lease, members, pace, quorums, rejoin = false } = options
+  if (options.checkCommand !== undefined) {
+    const problem = `${protocol.name} trusts its members, and checks no commands: remove the option checkCommand`
+    return yield* new Configuration.InvalidConfiguration({ members, problem })
+  }
   const configuration = yield* configure(protocol, members, quorums)
   yield* electsOne(protocol, configuration)
   if (rejoin || founds) yield* outlivesADisk(configuration)

@@ -21,6 +21,7 @@ import type { Outcome, Outcomes, Remains } from "./Outcome.ts"
 import { collect } from "./Outputs.ts"
 import type { Letter, Local, Parts } from "./Parts.ts"
 import { largestBound, Script } from "./Script.ts"
+import { symbolicKeys } from "./symbolicKeys.ts"
 
 /** A step to run. */
 export interface Task {
@@ -115,6 +116,7 @@ export class Runner {
       from,
       outputs,
       randomInt: (bound) => script.draw(this.checkedBound(slot, bound)),
+      keys: slot.role.signs ? symbolicKeys(slot.self.node) : undefined,
       onDecline: () => isDeclined = true,
     })
     freeze(before)

@@ -5,6 +5,7 @@
  */
 import { Clock, Context, Effect, Metric, Random, Scheduler } from "effect"
 import { ChangesInPlace } from "../../model/ChangesInPlace.ts"
+import { Keyring } from "../../model/Keys.ts"
 import { Recorder, type TraceEvent } from "../../model/Trace.ts"
 import { EventHeap } from "../../internal/time/EventHeap.ts"
 import { Timers } from "../../internal/time/Timers.ts"
@@ -12,6 +13,7 @@ import { ActiveSet } from "./ActiveSet.ts"
 import { Events } from "./Events.ts"
 import { foldEvent, foldNumber } from "./Digest.ts"
 import type { Settings } from "./Options.ts"
+import { simulatedKeys } from "./simulatedKeys.ts"
 import { SimulationScheduler } from "./SimulationScheduler.ts"
 import * as VirtualClock from "./VirtualClock.ts"
 
@@ -92,6 +94,7 @@ export class World {
       Context.add(Recorder, (event) => this.#happened(event)),
       Context.add(Events, (listener) => this.#listening.begin(listener)),
       Context.add(ChangesInPlace, "refused"),
+      Context.add(Keyring, simulatedKeys),
     )
   }
 
