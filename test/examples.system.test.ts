@@ -18,7 +18,7 @@ const tells: Readonly<Record<string, RegExp>> = {
   "arbiter.ts": /^(\w+: holds\n){4}a simulated day: 0 violations$/m,
   "changing-a-service.ts":
     /^Tony has 4A\nFrom now on a guest has one seat\nLeslie has 5A\nLeslie cannot have 5B: Leslie has a seat$/m,
-  "checking.ts": /not linearizable[^]*✗ fits into none of them/,
+  "checking.ts": /not linearizable[^]*✗ fits into none of them[^]*not strictly serializable/,
   "composing.ts": /^2 chairs: order 1, and 8 are left\n5 chairs: TooPoor, and 8 are left$/m,
   "decide-a-value.ts": /^Grace learns that it is (soup|pasta|salad)$/m,
   "explore-two-phase-commit.ts": /"every outcome is the first" is violated after 9 steps/,

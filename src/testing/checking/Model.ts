@@ -37,7 +37,7 @@ export const refused: ReadonlyArray<never> = []
 
 /** Leads to `next` if the output is unknown or the expected one. */
 export const answers = <S, O extends string | number | boolean | null>(
-  output: O | undefined,
+  output: O | object | undefined,
   expected: O,
   next: S,
 ): ReadonlyArray<S> => output === undefined || output === expected ? [next] : refused

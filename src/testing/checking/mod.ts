@@ -3,6 +3,7 @@
  *
  * @module
  */
+export * as BankHistory from "./BankHistory.ts"
 export type { Budget, Spent } from "./Budget.ts"
 export * as ConsensusHistory from "./ConsensusHistory.ts"
 export { format } from "./format.ts"
@@ -15,6 +16,8 @@ export * as Models from "./models/all.ts"
 export { Recorder } from "./Recorder.ts"
 export * as RestartHistory from "./RestartHistory.ts"
 export * as SequentialConsistency from "./SequentialConsistency.ts"
+export * as Serializability from "./Serializability.ts"
 export * as SessionHistory from "./SessionHistory.ts"
 export * as Staleness from "./Staleness.ts"
+export * as Transactions from "./Transactions.ts"
 export * as Verdict from "./Verdict.ts"
