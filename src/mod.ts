@@ -8,6 +8,7 @@
 export * as ReplicatedService from "./replicated/ReplicatedService.ts"
 export * as Invariant from "./replicated/Invariant.ts"
 export * as Table from "./model/Table.ts"
+export type { TaggedErrorClass } from "./internal/TaggedError.ts"
 export { ReadOnly } from "./replicated/machine/ReadOnly.ts"
 
 // Calling services
@@ -54,5 +55,6 @@ export {
 } from "./services/keyvalue/mod.ts"
 export { type Holding, LeaseLost, LockBusy, type LockError, LockServer } from "./services/lock/mod.ts"
 export { Election, type ElectionError } from "./services/election/mod.ts"
+export * as ProcessGroup from "./services/groups/ProcessGroup.ts"
 export { UnknownView, ViewService } from "./services/view/mod.ts"
 export { LimitExceeded } from "./services/LimitExceeded.ts"

@@ -6,6 +6,7 @@
 import { Context } from "effect"
 import type { ReplicatedService } from "../replicated/mod.ts"
 import { Election } from "../services/election/mod.ts"
+import { ProcessGroups } from "../services/groups/service/ProcessGroups.ts"
 import { KeyValue } from "../services/keyvalue/mod.ts"
 import { LockServer } from "../services/lock/mod.ts"
 import { services as ofStores } from "../services/stores/services.ts"
@@ -16,16 +17,19 @@ export type Services = ReadonlyArray<ReplicatedService.Any>
 /** The ready-made services, which every node runs. */
 export const readyMade: Services = [KeyValue, LockServer, Election]
 
-/** The services that come with Synod: the ready-made ones, and those behind Effect's stores. */
-export const builtIn: Services = [...readyMade, ...ofStores]
+/** The services behind Effect's stores and behind process groups. The first releases did not run them. */
+const later: Services = [...ofStores, ProcessGroups]
+
+/** The services that come with Synod. */
+export const builtIn: Services = [...readyMade, ...later]
 
 /**
- * All services of a node whose program has these. Older programs list the stores' services themselves, or may use one of
- * their names, so the program's service wins.
+ * All services of a node whose program has these. Older programs list the stores' services themselves, or may use the name
+ * of a later one, so the program's service wins.
  */
 export const including = (own: Services): Services => [
   ...readyMade,
-  ...ofStores.filter(({ name }) => !own.some((service) => service.name === name)),
+  ...later.filter(({ name }) => !own.some((service) => service.name === name)),
   ...own,
 ]
 

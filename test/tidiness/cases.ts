@@ -2,6 +2,7 @@ import { addresses } from "./addresses.ts"
 import { arrows } from "./arrows.ts"
 import { circles } from "./circles.ts"
 import { entries } from "./entries.ts"
+import { groups } from "./groups.ts"
 import { assertion, noEvasion } from "./honesty.ts"
 import { pins, versions } from "./pins.ts"
 import { purity } from "./purity.ts"
@@ -216,6 +217,22 @@ const variantsCases: ReadonlyArray<Case> = [
   about(variants, "src/variants/mod.ts")(`export * from "./chain/Link.ts"`),
 ].map((one) => ({ ...one, others: [exported] }))
 
+const root = {
+  path: "src/mod.ts",
+  text: `export * as Table from "./model/Table.ts"\nexport { type A, B as C } from "./replicated/errors.ts"`,
+}
+const ofGroups = about(groups, "src/services/groups/Group.ts")
+
+const groupsCases: ReadonlyArray<Case> = [
+  ofGroups(`import "effect/rpc/Rpc"\nimport "./member/enter.ts"\nimport * as Table from "../../model/Table.ts"`),
+  ofGroups(`import { type A, B as D } from "../../replicated/errors.ts"`),
+  ofGroups(`\nimport { A, C } from "../../replicated/errors.ts"`, "2: imports C from src/replicated/errors.ts"),
+  ofGroups(`import * as E from "../../replicated/errors.ts"`, "1: imports everything from src/replicated/errors.ts"),
+  ofGroups(`export { freshId } from "../Leases.ts"`, "1: imports freshId from src/services/Leases.ts"),
+  ofGroups(`const load = () => import("sorted-btree")`, "1: imports everything from sorted-btree"),
+  about(groups, "src/services/lock/service.ts")(`import { freshId } from "../Leases.ts"`),
+].map((one) => ({ ...one, others: [root] }))
+
 const pinned = about(pins, "deno.json")
 
 const pinsCases: ReadonlyArray<Case> = [
@@ -253,6 +270,7 @@ export const cases: ReadonlyArray<Case> = [
   ...addressCases,
   ...entriesCases,
   ...variantsCases,
+  ...groupsCases,
   ...pinsCases,
   ...versionsCases,
 ]

@@ -2,6 +2,7 @@ import { addresses } from "./addresses.ts"
 import { arrows } from "./arrows.ts"
 import { circles } from "./circles.ts"
 import { entries } from "./entries.ts"
+import { groups } from "./groups.ts"
 import { assertion, noEvasion } from "./honesty.ts"
 import { pins, versions } from "./pins.ts"
 import { purity } from "./purity.ts"
@@ -22,6 +23,7 @@ export const rules: ReadonlyArray<Rule> = [
   addresses,
   entries,
   variants,
+  groups,
   pins,
   versions,
 ]

@@ -1,0 +1,127 @@
+/**
+ * Groups, and the ways in which a process takes part in them.
+ *
+ * @module
+ */
+import { Context, Duration, Effect, Exit, Layer, Scope, type Stream } from "effect"
+import type { QueryError } from "../../replicated/client/errors.ts"
+import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
+import type * as ReplicatedService from "../../replicated/ReplicatedService.ts"
+import type { Definition, JoinOptions } from "./Definition.ts"
+import type { JoinError, MembershipError } from "./errors.ts"
+import type { Event, Listener, Member, Office, Peer } from "./Member.ts"
+import { compile } from "./member/Codec.ts"
+import { enter, type Role } from "./member/enter.ts"
+import { read } from "./member/Inbox.ts"
+import * as Presence from "./process/Presence.ts"
+import { ProcessGroups } from "./service/ProcessGroups.ts"
+
+/** What every member requires: the lease and the watch of its process. `layer` provides it. */
+export interface Process {
+  readonly "~synod/ProcessGroup": "Process"
+}
+
+const Process = Context.Service<Process, Presence.Presence>("@synod/synod/ProcessGroup/Process")
+
+/** The options of a process. */
+export interface ProcessOptions {
+  /**
+   * How long the process may be silent before its members are expelled, from 100 ms to an hour. A live one renews its lease
+   * three times in this period. Default: 10 seconds.
+   */
+  readonly timeToLive?: Duration.Input | undefined
+}
+
+/** Provide it once per process. All members under it share one lease, one watch and one order of events. */
+export const layer = (
+  { timeToLive = "10 seconds" }: ProcessOptions = {},
+): Layer.Layer<Process, never, ReplicatedClient> =>
+  Layer.effect(Process, Presence.make(Math.round(Duration.toMillis(timeToLive))))
+
+/** A group of processes. It exists while it has members. */
+export interface Group<Name extends string, Message, State = undefined, Question = never, Answer = never> {
+  readonly name: Name
+  /** Joins until the scope closes. Returns when the member has its first view and its state. Read its `events`. */
+  readonly join: <R = never>(options?: JoinOptions<State, Question, Answer, R>) => Effect.Effect<
+    Member<Message, State, Question, Answer> & Listener<Event<Message, Name>>,
+    JoinError,
+    Process | Scope.Scope | R
+  >
+  /** The same for a member that needs no events, because it only sends, asks, answers or reads the state. */
+  readonly enlist: <R = never>(
+    options?: JoinOptions<State, Question, Answer, R>,
+  ) => Effect.Effect<Member<Message, State, Question, Answer>, JoinError, Process | Scope.Scope | R>
+  /**
+   * Joins, waits until all older candidates have gone, runs an effect as the coordinator, and leaves. If the membership is
+   * lost, the effect is interrupted. With the option `answer`, the member is a worker while it waits.
+   */
+  readonly coordinate: <A, E, R, R2 = never>(
+    lead: (office: Office<Message, State, Question, Answer>) => Effect.Effect<A, E, R>,
+    options?: JoinOptions<State, Question, Answer, R2>,
+  ) => Effect.Effect<A, E | JoinError, Process | Exclude<R | R2, Scope.Scope>>
+  /** Reads the present members, the oldest first, without joining. */
+  readonly members: Effect.Effect<ReadonlyArray<Peer>, QueryError, ReplicatedClient>
+}
+
+/** Runs an effect in its own scope. The scope closes when the effect fails, or with the outer scope. */
+const inOwnScope = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R | Scope.Scope> =>
+  Effect.flatMap(
+    Effect.flatMap(Effect.scope, (outer) => Scope.fork(outer)),
+    (scope) => Effect.onError(Scope.provide(effect, scope), (cause) => Scope.close(scope, Exit.failCause(cause))),
+  )
+
+/**
+ * Defines a group.
+ *
+ * @example
+ * ```ts
+ * import { ProcessGroup } from "@synod/synod"
+ * import { Effect, Schema, Stream } from "effect"
+ *
+ * const Chat = ProcessGroup.make("chat", { message: Schema.String })
+ *
+ * const visit = Effect.gen(function* () {
+ *   const member = yield* Chat.join({ name: "Ada" })
+ *   yield* member.send("hello")
+ *   yield* Stream.runForEach(member.events, Effect.log)
+ * }).pipe(Effect.scoped, Effect.provide(ProcessGroup.layer()))
+ * ```
+ */
+export const make = <const Name extends string, Message = never, State = undefined, Question = never, Answer = never>(
+  name: Name,
+  definition: Definition<Message, State, Question, Answer>,
+): Group<Name, Message, State, Question, Answer> => {
+  const compiled = compile(name, definition)
+  const as = <R>(role: Role<State, Question, Answer, R>) =>
+    Process.use(({ connect, order }) =>
+      Effect.flatMap(connect, (connection) => inOwnScope(enter(connection, order, compiled, role)))
+    )
+  return {
+    name,
+    join: (options) =>
+      Effect.map(
+        as({ ...options, listens: true, coordinates: false }),
+        ({ listener, member }) => ({ ...member, ...listener }),
+      ),
+    enlist: (options) => Effect.map(as({ ...options, listens: false, coordinates: false }), ({ member }) => member),
+    coordinate: (lead, options) =>
+      Effect.scoped(Effect.flatMap(
+        as({ ...options, listens: false, coordinates: true }),
+        ({ member, office }) => Effect.raceFirst(member.lost, Effect.flatMap(office, lead)),
+      )),
+    members: Effect.flatMap(ProcessGroups.client, ({ Members }) => Members({ group: name })).pipe(
+      Effect.catchTag(["OutcomeUnknown", "SessionExpired"], Effect.die),
+    ),
+  }
+}
+
+/**
+ * The events of several members of this process as one stream, in the order that every process sees. Separate readers of
+ * their `events` would each go at their own pace. The stream fails as soon as one membership is lost.
+ */
+export const merge = <const Events extends ReadonlyArray<unknown>>(
+  ...members: { readonly [Index in keyof Events]: Listener<Events[Index]> }
+): Stream.Stream<Events[number], MembershipError> => read(members.map((member) => member["~feed"]))
+
+/** The replicated service behind all groups. Every deployed node runs it. Only a `Replica.layer` of your own needs this. */
+export const service: ReplicatedService.Any = ProcessGroups

@@ -1,0 +1,43 @@
+/**
+ * The limits of process groups. Lengths are in UTF-16 units of JSON.
+ *
+ * Handlers test these numbers, so a change to one changes the outcome of old log entries.
+ *
+ * @module
+ */
+import { Effect } from "effect"
+import { LimitExceeded } from "../LimitExceeded.ts"
+
+/** The longest message, question or answer. At three bytes per unit, it still fits into one call. */
+export const mostLength = 2 ** 18
+
+/** The longest state that a newcomer can inherit. */
+export const mostStateLength = 2 ** 24
+
+/** The most letters in one call, and the most parcels that they may form. */
+export const mostLetters = 256
+export const mostParcels = 64
+
+/** The most letters that wait in a process. Further senders wait for room. */
+export const mostUnsent = 1024
+
+/** The most items that wait for a member by default, and their greatest total length. */
+export const usualCapacity = 16_384
+export const mostWaitingLength = 2 ** 24
+
+const limit = (what: string, least: number, most: number, cure: string) => (given: number) =>
+  given >= least && given <= most ? Effect.void : Effect.fail(new LimitExceeded({ what, given, least, most, cure }))
+
+export const checkGroupName = limit("the length of a group's name", 1, 256, "choose another name")
+export const checkMemberName = limit("the length of a member's name", 0, 256, "choose a shorter name")
+export const checkCapacity = limit("the capacity of a member", 1, 2 ** 20, "choose another")
+export const checkTimeToLive = limit(
+  "the time to live of a process, in milliseconds,",
+  100,
+  3_600_000,
+  "choose another",
+)
+export const checkGroupSize = limit("the number of members in a group", 1, 1024, "divide the group")
+export const checkSeats = limit("the number of members in a process", 1, 4096, "leave some groups")
+export const checkMembers = limit("the number of members in all groups", 1, 65_536, "leave some groups")
+export const checkProcesses = limit("the number of processes in groups", 1, 16_384, "share one layer in each process")

@@ -1,0 +1,116 @@
+/**
+ * How a newcomer inherits the state. Every member keeps the state as of the newcomer's view until it sees the handover. The
+ * oldest one sends it, in pieces. If that one leaves, the next begins again.
+ *
+ * The oldest member serves newcomers in the order in which they came. So if it has no state itself, nobody has one.
+ *
+ * @module
+ */
+import { Cause, Effect, Option, Result, Schema } from "effect"
+import { TooLarge, type Undecodable } from "../errors.ts"
+import { mostLength } from "../limits.ts"
+import type { Seat } from "../process/Connection.ts"
+import type { Notice } from "../service/messages.ts"
+import { Chores } from "./Chores.ts"
+import type { Codec } from "./Codec.ts"
+
+/** The text of a handover: `null` if the pieces are complete, or the reason why there are none. */
+const Outcome = Schema.fromJsonString(Schema.toCodecJson(Schema.Union([Schema.Null, TooLarge, Schema.String])))
+
+/** The message of a failure, short enough for a letter. */
+export const summaryOf = (cause: Cause.Cause<unknown>): string =>
+  Cause.prettyErrors(cause).map(({ message }) => message).join("; ").slice(0, 1024)
+
+/** The side of the older members. */
+export class Bequests<State> {
+  /** The states that newcomers wait for, by their ids. */
+  private readonly owed = new Map<number, { readonly state: State }>()
+  /** The youngest newcomer that this member has begun to serve. */
+  private served = 0
+  private readonly chores = new Chores(Infinity)
+  private readonly codec: Codec<State>
+  private readonly post: Seat["post"]
+
+  /** Sends the states. */
+  readonly run: Effect.Effect<never> = this.chores.run
+
+  constructor(codec: Codec<State>, post: Seat["post"]) {
+    this.codec = codec
+    this.post = post
+  }
+
+  owe(newcomer: number, state: State): void {
+    this.owed.set(newcomer, { state })
+  }
+
+  /** The newcomer has its state, or has left. */
+  settle(newcomer: number): void {
+    this.owed.delete(newcomer)
+  }
+
+  /** Call it at the oldest member. */
+  serve(): void {
+    for (const newcomer of this.owed.keys()) {
+      if (newcomer <= this.served) continue
+      this.served = newcomer
+      this.chores.add(Effect.suspend(() => this.give(newcomer)), 0)
+    }
+  }
+
+  /** A state that cannot be sent is the newcomer's problem. If it ended the giver, one join would end all members in turn. */
+  private give(number: number): Effect.Effect<void> {
+    const pieces = Effect.fnUntraced({ self: this }, function* (state: State) {
+      const whole = yield* this.codec.encode(state)
+      for (let at = 0; at < whole.length && this.owed.has(number); at += mostLength) {
+        yield* this.post(number, { kind: "piece", number, text: whole.slice(at, at + mostLength) })
+      }
+      return null
+    })
+    const owed = this.owed.get(number)
+    if (owed === undefined) return Effect.void
+    return pieces(owed.state).pipe(
+      Effect.catch(Effect.succeed),
+      Effect.catchDefect((defect) => Effect.succeed(summaryOf(Cause.die(defect)))),
+      Effect.flatMap((outcome) =>
+        this.post(null, { kind: "handover", number, text: Schema.encodeSync(Outcome)(outcome) })
+      ),
+    )
+  }
+}
+
+/** The side of a newcomer. It looks at the notices from its own view on. */
+export class Heir<State> {
+  private pieces: Array<string> = []
+  /** The older members that are still there, the oldest first. */
+  private elders: ReadonlyArray<number>
+  private readonly id: number
+  private readonly codec: Codec<State>
+
+  constructor(id: number, elders: ReadonlyArray<number>, codec: Codec<State>) {
+    this.id = id
+    this.elders = elders
+    this.codec = codec
+  }
+
+  /** Returns `undefined` while it must wait, and no state if no older member is left. */
+  receive(notice: Notice): Result.Result<Option.Option<State>, TooLarge | Undecodable> | undefined {
+    if (notice._tag === "Left") {
+      const [giver] = this.elders
+      this.elders = this.elders.filter((id) => !notice.members.includes(id))
+      if (this.elders[0] !== giver) this.pieces = []
+    }
+    if (this.elders.length === 0) return Result.succeed(Option.none())
+    if (notice._tag !== "Sent") return undefined
+    for (const { kind, number, text } of notice.letters) {
+      if (number !== this.id) continue
+      if (kind === "piece") this.pieces.push(text)
+      if (kind === "handover") return this.finish(Schema.decodeSync(Outcome)(text))
+    }
+    return undefined
+  }
+
+  private finish(outcome: typeof Outcome.Type): Result.Result<Option.Option<State>, TooLarge | Undecodable> {
+    if (typeof outcome === "string") throw new Error(`the oldest member cannot encode the group's state: ${outcome}`)
+    return outcome === null ? Result.map(this.codec.decode(this.pieces.join("")), Option.some) : Result.fail(outcome)
+  }
+}

@@ -1,0 +1,133 @@
+/**
+ * The life of a member: it joins, takes part, and leaves when it fails or its scope closes.
+ *
+ * @module
+ */
+import { Cause, Deferred, Effect, Exit, Result, type Scope } from "effect"
+import type { JoinOptions } from "../Definition.ts"
+import { Expelled, type JoinError, type MembershipError, TooSlow } from "../errors.ts"
+import { checkCapacity, usualCapacity } from "../limits.ts"
+import type { Event, Listener, Member, Office } from "../Member.ts"
+import type { Connection, Order } from "../process/Connection.ts"
+import type { Loss } from "../process/Loss.ts"
+import type { Notice } from "../service/messages.ts"
+import { Arrival } from "./Arrival.ts"
+import type { Compiled } from "./Codec.ts"
+import { Inbox, read } from "./Inbox.ts"
+import { Membership } from "./Membership.ts"
+import { makeAssign } from "./Office.ts"
+import * as Poll from "./Poll.ts"
+import { Requests } from "./Requests.ts"
+
+/** The options of a member, and what it does in its group. */
+export interface Role<State, Question, Answer, R> extends JoinOptions<State, Question, Answer, R> {
+  readonly listens: boolean
+  readonly coordinates: boolean
+}
+
+/** A member that has joined. Its role decides which parts it uses. */
+export interface Entered<Name extends string, Message, State, Question, Answer> {
+  readonly member: Member<Message, State, Question, Answer>
+  readonly listener: Listener<Event<Message, Name>>
+  /** Waits until the member is the coordinator. */
+  readonly office: Effect.Effect<Office<Message, State, Question, Answer>, never, Scope.Scope>
+}
+
+const errorOf = (group: string, { as, problem }: Loss): MembershipError =>
+  as === "TooSlow" ? new TooSlow({ group, problem }) : new Expelled({ group, problem })
+
+const offer = <Name extends string, Message, State, Question, Answer>(
+  membership: Membership<Name, Message, State, Question, Answer>,
+  { agree, message, question: codec }: Compiled<Name, Message, State, Question, Answer>,
+  requests: Requests<Answer>,
+  lost: Effect.Effect<never, MembershipError>,
+): Omit<Entered<Name, Message, State, Question, Answer>, "listener"> => {
+  const { inherited, self } = membership
+  const ask = <A>(rule: () => Poll.Rule<Answer, A>) => (question: Question) =>
+    Effect.flatMap(codec.encode(question), (text) => requests.ask(text, rule()))
+  const member: Member<Message, State, Question, Answer> = {
+    self,
+    inherited,
+    view: Effect.sync(() => membership.view),
+    state: Effect.sync(() => membership.state),
+    send: (value) => Effect.flatMap(message.encode(value), (text) => requests.send(text)),
+    askFirst: ask(Poll.first<Answer>),
+    askMajority: ask(() => Poll.majority(agree)),
+    askAll: ask(Poll.all<Answer>),
+    lost,
+  }
+  const office = membership.awaitView(({ coordinator }) => coordinator?.id === self.id).pipe(
+    Effect.andThen(makeAssign(membership, requests, codec, lost)),
+    Effect.map((assign) => ({ ...member, token: self.id, assign })),
+  )
+  return { member, office }
+}
+
+/** Joins a group. After a failure, the caller must close the scope. */
+export const enter = Effect.fnUntraced(function* <Name extends string, Message, State, Question, Answer, R>(
+  connection: Connection,
+  order: Order,
+  definition: Compiled<Name, Message, State, Question, Answer>,
+  { answer: given, capacity = usualCapacity, coordinates, listens, name = "" }: Role<State, Question, Answer, R>,
+): Effect.fn.Return<Entered<Name, Message, State, Question, Answer>, JoinError, R | Scope.Scope> {
+  yield* checkCapacity(capacity)
+  const { group, hasState } = definition
+  const context = yield* Effect.context<R>()
+  const answer = given && ((...asked: Parameters<typeof given>) => Effect.provideContext(given(...asked), context))
+  const seat = connection.seat({ group, receive: (notice, place) => receive(notice, place) })
+  const requests = new Requests(group, definition.answer, seat.post)
+  const inbox = new Inbox<Event<Message, Name>>(order, capacity)
+  const parts = { definition, post: seat.post, capacity, requests, inbox: listens ? inbox : undefined, answer }
+  const ended = Deferred.makeUnsafe<never, MembershipError>()
+  const started = Deferred.makeUnsafe<Membership<Name, Message, State, Question, Answer>, JoinError>()
+  let stage: Arrival<State> | Membership<Name, Message, State, Question, Answer> | undefined
+  stage = new Arrival(definition.state, capacity)
+
+  const end = (cause: Cause.Cause<MembershipError>, isVoluntary = false): void => {
+    if (stage === undefined) return
+    stage = undefined
+    const exit = Exit.failCause(cause)
+    inbox.end(isVoluntary ? Effect.undefined : exit, order.place, Cause.squash(cause) instanceof TooSlow)
+    requests.end(exit)
+    Deferred.doneUnsafe(started, exit)
+    Deferred.doneUnsafe(ended, exit)
+  }
+  const take = (notice: Notice, place: number): void => {
+    if (stage === undefined) return
+    if (stage instanceof Membership) {
+      const error = stage.receive(notice, place)
+      return error && end(Cause.fail(error))
+    }
+    const start = stage.receive(notice, place)
+    if (start === undefined) return
+    if (Result.isFailure(start)) return void Deferred.doneUnsafe(started, Exit.fail(start.failure))
+    const membership = stage = new Membership(start.success, parts)
+    const { missed } = start.success
+    for (let next = missed.take(); next !== undefined; next = missed.take()) take(next.notice, next.place)
+    Deferred.doneUnsafe(started, Exit.succeed(membership))
+  }
+  // The user's `apply` may throw. That must end only this member.
+  const receive = (notice: Notice, place: number): void => {
+    try {
+      take(notice, place)
+    } catch (defect) {
+      end(Cause.die(defect))
+    }
+  }
+
+  const life = Effect.raceAllFirst([
+    Deferred.await(ended),
+    Effect.catchCause(
+      connection.lost,
+      (cause) => Effect.sync(() => end(Cause.map(cause, (loss) => errorOf(group, loss)))),
+    ),
+    Effect.flatMap(Deferred.await(started), ({ run }) => run),
+  ])
+  const left = Effect.sync(() => end(Cause.fail(new Expelled({ group, problem: "its scope is closed" })), true))
+  yield* Effect.forkScoped(Effect.ensuring(life, Effect.andThen(left, seat.leave)), { startImmediately: true })
+
+  const joined = seat.join({ name, answers: answer !== undefined, coordinates, inherits: hasState })
+  const membership = yield* Effect.raceFirst(Deferred.await(started), Effect.andThen(joined, Effect.never))
+  const listener = { events: read([inbox]), "~feed": inbox }
+  return { ...offer(membership, definition, requests, Deferred.await(ended)), listener }
+})

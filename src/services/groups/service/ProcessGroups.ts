@@ -1,0 +1,159 @@
+/**
+ * The replicated service behind process groups. The log puts its changes into one order, and each change names the
+ * processes that are in the group at that moment. That is all that virtual synchrony needs.
+ *
+ * @module
+ */
+import { Clock, Effect, Option, Random, Schema } from "effect"
+import * as Rpc from "effect/rpc/Rpc"
+import * as RpcGroup from "effect/rpc/RpcGroup"
+import * as Table from "../../../model/Table.ts"
+import * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
+import { LimitExceeded } from "../../LimitExceeded.ts"
+import * as Limits from "../limits.ts"
+import { Change, Parcel, Peer, ProcessExpired } from "./messages.ts"
+import { audienceOf, expel, initial, type Member, membersOf, type Process, remove, State } from "./State.ts"
+
+const leased = { lease: Schema.String }
+
+/** A process makes these calls one at a time, and numbers them. So it can repeat one whose outcome it does not know. */
+const inTurn = { ...leased, turn: Schema.Natural }
+
+const rpcs = RpcGroup.make(
+  Rpc.make("Open", {
+    payload: { timeToLiveMs: Schema.Int },
+    success: Schema.Struct({ ...leased, address: Schema.String, from: Schema.Natural }),
+    error: LimitExceeded,
+  }),
+  Rpc.make("Renew", { payload: leased, error: ProcessExpired }),
+  Rpc.make("Close", { payload: leased, error: ProcessExpired }),
+  Rpc.make("Join", {
+    payload: {
+      ...inTurn,
+      seat: Schema.Natural,
+      group: Schema.String,
+      name: Schema.String,
+      answers: Schema.Boolean,
+      coordinates: Schema.Boolean,
+      inherits: Schema.Boolean,
+    },
+    error: Schema.Union([ProcessExpired, LimitExceeded]),
+  }),
+  Rpc.make("Send", {
+    payload: { ...inTurn, parcels: Schema.Array(Parcel).check(Schema.isMaxLength(Limits.mostParcels)) },
+    error: ProcessExpired,
+  }),
+  Rpc.make("Leave", { payload: { ...inTurn, seat: Schema.Natural }, error: ProcessExpired }),
+  Rpc.make("Members", { payload: { group: Schema.String }, success: Schema.Array(Peer) })
+    .annotate(ReplicatedService.ReadOnly, true),
+)
+
+const processOf = ({ processes }: State, lease: string): Effect.Effect<Process, ProcessExpired> =>
+  Effect.fromOption(Table.get(processes, lease), () => new ProcessExpired())
+
+const seated = ({ members }: State, { address }: Process, seat: number): Option.Option<Member> =>
+  Table.getBy(members, "seat", [address, seat])
+
+/** Does something for a process, unless this turn or a later one has been taken. */
+function* takeTurn<E>(
+  state: State,
+  { lease, turn }: { readonly lease: string; readonly turn: number },
+  act: (state: State, process: Process) => Effect.Effect<readonly [State, ReadonlyArray<Change>], E>,
+): ReplicatedService.Program<ReplicatedService.Outcome<State, void, Change>, E | ProcessExpired> {
+  const process = yield* processOf(state, lease)
+  if (turn <= process.turn) return [state, undefined]
+  const [next, changes] = yield* act({ ...state, processes: Table.set(state.processes, { ...process, turn }) }, process)
+  return [next, undefined, changes]
+}
+
+/** A parcel is dropped if its sender or its only recipient is not in the group. */
+const deliver = (state: State, process: Process, { letters, seat, to }: Parcel): ReadonlyArray<Change> =>
+  Option.toArray(seated(state, process, seat)).flatMap(({ group, peer }) => {
+    const recipients = to === null ? membersOf(state, group) : Option.toArray(Table.get(state.members, [group, to]))
+    if (recipients.length === 0) return []
+    return [{ _tag: "Sent", audience: audienceOf(recipients), group, from: peer.id, to, letters }]
+  })
+
+const randomText = Effect.map(Random.nextInt, (number) => Math.abs(number).toString(36))
+
+const noRoom = (_: unknown, { keptBytes, mostBytes, node }: ReplicatedService.Fullness) =>
+  new LimitExceeded({
+    what: `the memory for data on node "${node}", in bytes,`,
+    given: keptBytes,
+    least: 0,
+    most: mostBytes,
+    cure: "delete data, or give the node more memory",
+  })
+
+/** Existing groups go on while a node is full. Their messages take only the bounded room of the kept changes. */
+const letIn = () => undefined
+
+export const ProcessGroups = ReplicatedService.make("ProcessGroups", {
+  rpcs,
+  state: State,
+  initial,
+  changes: Change,
+  topics: ({ audience }) => audience.split(" "),
+  whenFull: { Open: noRoom, Join: noRoom, Renew: letIn, Close: letIn, Send: letIn, Leave: letIn },
+  onDue: {
+    *processes(state, process) {
+      return expel(state, process)
+    },
+  },
+  handlers: {
+    *Open(state, { timeToLiveMs }, { index }) {
+      yield* Limits.checkTimeToLive(timeToLiveMs)
+      yield* Limits.checkProcesses(Table.size(state.processes) + 1)
+      const opened = state.opened + 1
+      const address = opened.toString(36)
+      const lease = `${address}-${yield* randomText}${yield* randomText}`
+      const expiresAtMs = (yield* Clock.currentTimeMillis) + timeToLiveMs
+      const processes = Table.set(state.processes, { lease, address, timeToLiveMs, expiresAtMs, turn: 0 })
+      return [{ ...state, processes, opened }, { lease, address, from: index }]
+    },
+    *Renew(state, { lease }) {
+      const process = yield* processOf(state, lease)
+      const expiresAtMs = (yield* Clock.currentTimeMillis) + process.timeToLiveMs
+      return [{ ...state, processes: Table.set(state.processes, { ...process, expiresAtMs }) }, undefined]
+    },
+    *Close(state, { lease }) {
+      const [next, changes] = expel(state, yield* processOf(state, lease))
+      return [next, undefined, changes]
+    },
+    Join: (state, { answers, coordinates, group, inherits, name, seat, ...call }) =>
+      takeTurn(state, call, (state, process) =>
+        Effect.gen(function* () {
+          if (Option.isSome(seated(state, process, seat))) return [state, []]
+          const [{ address }, elders] = [process, membersOf(state, group)]
+          yield* Limits.checkGroupName(group.length)
+          yield* Limits.checkMemberName(name.length)
+          yield* Limits.checkGroupSize(elders.length + 1)
+          yield* Limits.checkSeats(Table.count(state.members, { index: "seat", prefix: [address] }) + 1)
+          yield* Limits.checkMembers(Table.size(state.members) + 1)
+          const peer = { id: state.views + 1, name, answers, coordinates }
+          const member = { group, address, seat, peer }
+          return [{ ...state, members: Table.set(state.members, member), views: peer.id }, [
+            { _tag: "Welcomed", audience: address, group, seat, elders: elders.map(({ peer }) => peer) },
+            { _tag: "Joined", audience: audienceOf([...elders, member]), group, member: peer, inherits },
+          ]]
+        })),
+    Send: (state, { parcels, ...call }) =>
+      takeTurn(
+        state,
+        call,
+        (state, process) => Effect.succeed([state, parcels.flatMap((parcel) => deliver(state, process, parcel))]),
+      ),
+    Leave: (state, { seat, ...call }) =>
+      takeTurn(
+        state,
+        call,
+        (state, process) => Effect.succeed(remove(state, Option.toArray(seated(state, process, seat)))),
+      ),
+    *Members(state, { group }) {
+      return [state, membersOf(state, group).map(({ peer }) => peer)]
+    },
+  },
+})
+
+/** A typed client of the service. */
+export type Client = Effect.Success<typeof ProcessGroups.client>

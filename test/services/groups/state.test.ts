@@ -1,0 +1,87 @@
+import { describe, expect } from "@effect/vitest"
+import { Effect, Fiber, Schema } from "effect"
+import { ProcessGroup } from "../../../src/mod.ts"
+import { inheritedBy, later, member, next, type Tamper, test, Text } from "./fixture.ts"
+
+/** A process that goes silent when it is about to send a letter of this kind, after it has sent so many. */
+const dyingAt = (kind: string, after = 0): Tamper => ({ call }) => {
+  let left = after
+  return {
+    call: (procedure) => {
+      if (JSON.stringify(procedure.payload).includes(`"kind":"${kind}"`)) left--
+      return left < 0 ? Effect.never : call(procedure)
+    },
+  }
+}
+
+describe("A newcomer", () => {
+  test("gets the state as of its view, and the later messages on top", function* () {
+    const a = yield* member(Text.join({ name: "a" }))
+    yield* a.send("before")
+    yield* a.hears.close
+    const joining = yield* later(member(Text.join({ name: "b" })))
+    yield* later(a.send(" and after"))
+    yield* a.hears.open
+    const b = yield* Fiber.join(joining)
+    expect([inheritedBy(a), inheritedBy(b), yield* b.state]).toEqual([undefined, "before", "before and after"])
+    expect(yield* next(b, 2)).toEqual(["[a b]", "a:  and after"])
+  })
+
+  test("gets it from the next member if the oldest dies between two pieces", function* () {
+    const a = yield* member(Text.enlist(), dyingAt("piece", 2))
+    const b = yield* member(Text.enlist())
+    const long = "🙂".repeat(100_000)
+    yield* Effect.replicateEffect(b.send(long), 3)
+    const joining = yield* later(member(Text.enlist()))
+    yield* b.send("meanwhile")
+    const c = yield* Fiber.join(joining)
+    expect((yield* Effect.flip(a.lost))._tag).toBe("Expelled")
+    expect(inheritedBy(c) === long.repeat(3)).toBe(true)
+    expect((yield* c.state) === (yield* b.state)).toBe(true)
+  })
+
+  test("starts afresh, and says so, if all who had the state have gone; then it serves the next one", function* () {
+    const a = yield* member(Text.enlist(), dyingAt("piece"))
+    yield* a.send("lost")
+    const joining = [yield* later(member(Text.enlist())), yield* later(member(Text.enlist()))]
+    const [b, c] = yield* Fiber.joinAll(joining)
+    expect([b && inheritedBy(b), c && inheritedBy(c)]).toEqual([undefined, ""])
+  })
+
+  test("answers a question that came while it waited, by the state of that moment", function* () {
+    const a = yield* member(Text.enlist())
+    const b = yield* member(Text.enlist())
+    yield* b.send("1")
+    yield* a.hears.close
+    yield* later(member(Text.enlist({ answer: (_, { state }) => Effect.succeed(state) })))
+    yield* b.send("2")
+    const asking = yield* later(b.askFirst(""))
+    yield* Effect.andThen(b.send("3"), a.hears.open)
+    expect(yield* Fiber.join(asking)).toBe("12")
+  })
+
+  test("fails alone if the state is too large, or of another version", function* () {
+    const a = yield* member(Text.enlist())
+    const Older = ProcessGroup.make("text", { state: { schema: Schema.Int, initial: 0, apply: (count) => count } })
+    expect(yield* Effect.flip(member(Older.enlist()))).toMatchObject({ _tag: "Undecodable", what: "state" })
+    yield* Effect.replicateEffect(a.send("x".repeat(2 ** 18 - 2)), 65, { discard: true })
+    expect(yield* Effect.flip(member(Text.enlist()))).toMatchObject({ _tag: "TooLarge", what: "state" })
+    yield* a.send("")
+    expect((yield* a.view).members).toEqual([a.self])
+  })
+
+  test("dies alone if the state breaks its Schema", function* () {
+    const Odd = ProcessGroup.make("odd", { state: { schema: Schema.Int, initial: 0.5, apply: (half) => half } })
+    const a = yield* member(Odd.join({ name: "a" }))
+    expect(String(yield* Effect.exit(member(Odd.enlist({ name: "b" }))))).toContain("cannot encode the group's state")
+    expect(yield* next(a, 3)).toEqual(["[a]", "[a b]", "[a]"])
+  })
+
+  test("keeps a bounded amount while it waits", function* () {
+    const [a, b] = [yield* member(Text.enlist()), yield* member(Text.enlist())]
+    yield* a.hears.close
+    const joining = yield* later(Effect.flip(member(Text.enlist({ capacity: 2 }))))
+    yield* Effect.forEach(["1", "2"], b.send)
+    expect((yield* Fiber.join(joining))._tag).toBe("TooSlow")
+  })
+})
