@@ -9,6 +9,7 @@ import type { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import { withoutSecrets } from "../replicated/client/inClear.ts"
 import * as WebSocketClient from "../replicated/client/mod.ts"
 import { problemOf } from "../internal/files.ts"
+import { type InvalidKeyFile, readPublic } from "../serve/settings/keyFiles.ts"
 import { readText } from "../internal/text.ts"
 
 /** The addresses of a cluster, and how to connect to it. */
@@ -18,16 +19,21 @@ export interface Reach {
   readonly token: Option.Option<Redacted.Redacted>
   /** A PEM file of the trusted authorities, if not those of this machine. */
   readonly authority: Option.Option<string>
+  /** The file of the nodes' public keys, if the nodes may lie. */
+  readonly keys: Option.Option<string>
   readonly timeout: Duration.Duration
   /** The name or the id of the only cluster to talk to. */
   readonly cluster: Option.Option<string>
 }
 
+/** The addresses of this many nodes of `synod start`. */
+const localNodes = (count: number): string => Array.from({ length: count }, (_, at) => `127.0.0.1:${7200 + at}`).join()
+
 /** The nodes' addresses from the environment. Default: those of `synod start`. */
-export const nodes: Config.Config<string> = Config.withDefault(
-  Config.NonEmptyString("SYNOD_NODES"),
-  "127.0.0.1:7200,127.0.0.1:7201,127.0.0.1:7202",
-)
+export const nodes: Config.Config<string> = Config.withDefault(Config.NonEmptyString("SYNOD_NODES"), localNodes(3))
+
+/** The file of the nodes' public keys from the environment. */
+export const keys: Config.Config<string> = Config.NonEmptyString("SYNOD_KEYS")
 
 /** The nodes' token from the environment. */
 export const token: Config.Config<Redacted.Redacted> = Config.Redacted("SYNOD_TOKEN")
@@ -67,16 +73,19 @@ const urlOf = (address: string, scheme: string): Effect.Effect<string, WebSocket
 
 /** A client of the cluster. */
 export const layer = (
-  { authority, cluster, nodes, timeout, token }: Reach,
-): Layer.Layer<ReplicatedClient, WebSocketClient.InvalidUrls | NoAuthority, FileSystem.FileSystem> =>
+  { authority, cluster, keys: file, nodes: given, timeout, token }: Reach,
+): Layer.Layer<ReplicatedClient, WebSocketClient.InvalidUrls | NoAuthority | InvalidKeyFile, FileSystem.FileSystem> =>
   Layer.unwrap(Effect.gen(function* () {
     const certificates = yield* readAuthority(authority)
+    const keys = Option.isSome(file) ? yield* readPublic(file.value) : undefined
+    const nodes = keys !== undefined && given === localNodes(3) ? localNodes(Object.keys(keys).length) : given
     // The same form as `synod start` prints.
     const scheme = Option.isSome(authority) ? "https" : "http"
     const urls = yield* Effect.forEach(nodes.split(","), (address) => urlOf(address.trim(), scheme))
     return WebSocketClient.layer({
       urls,
       timeout,
+      ...keys && { keys },
       ...Option.isSome(cluster) ? { cluster: cluster.value } : {},
       ...Option.isSome(token) ? { token: token.value } : {},
       ...Option.isSome(certificates) ? { tls: { authority: certificates.value } } : {},

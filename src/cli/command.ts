@@ -13,6 +13,7 @@ import { compareCommand } from "./command/compare.ts"
 import { exploreCommand } from "./command/explore.ts"
 import { switches } from "./command/flags.ts"
 import { initCommand } from "./command/init.ts"
+import { keysCommand } from "./command/keys.ts"
 import { kvCommand } from "./command/kv.ts"
 import { membersCommand, protocolCommand } from "./command/members.ts"
 import { serveCommand, startCommand } from "./command/nodes.ts"
@@ -30,7 +31,15 @@ export const synod = Command.make("synod").pipe(
     { group: "Projects", commands: [initCommand] },
     {
       group: "Nodes",
-      commands: [startCommand, serveCommand, membersCommand, protocolCommand, backupCommand, restoreCommand],
+      commands: [
+        startCommand,
+        serveCommand,
+        keysCommand,
+        membersCommand,
+        protocolCommand,
+        backupCommand,
+        restoreCommand,
+      ],
     },
     {
       group: "Tests",

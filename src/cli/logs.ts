@@ -9,9 +9,11 @@ import { nearestSize } from "../protocols/Claims.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import type { Protocol } from "../protocols/Protocol.ts"
 import {
+  bearsLies,
   builtIn,
   including,
   keepsNoLog,
+  needsNewCluster,
   needsViewService,
   problemWithDeploying,
   problemWithFounders,
@@ -50,7 +52,7 @@ const Known = Effect.mapError(Effect.flatMap(Logs, including), ({ message }) => 
 /** The log of this name, if a node of this program can run it. */
 export const logNamed: (name: string) => Effect.Effect<OfNode[number], UnknownProtocol | NotDeployable> = Effect
   .fnUntraced(function* (name) {
-    const known = yield* Known
+    const known: ReadonlyArray<OfNode[number]> = [...yield* Known, ...(yield* Logs).filter(bearsLies)]
     const deployable = known.flatMap((log) => problemWithDeploying(log) === undefined ? [log.name] : [])
     const protocol = known.find((log) => log.name === name) ??
       (yield* Effect.mapError(protocolNamed(name), () => new UnknownProtocol({ given: name, known: deployable })))
@@ -60,6 +62,14 @@ export const logNamed: (name: string) => Effect.Effect<OfNode[number], UnknownPr
       : `the ready-made ${name} clashes with a protocol of this program: run it from a program without that one`
     return problem === undefined ? protocol : yield* new NotDeployable({ problem })
   })
+
+/** The same, if a cluster that has run another protocol can go on with it. */
+export const successorNamed = (name: string): Effect.Effect<OfNode[number], UnknownProtocol | NotDeployable> =>
+  Effect.filterOrFail(
+    logNamed(name),
+    (protocol) => !bearsLies(protocol),
+    (protocol) => new NotDeployable({ problem: needsNewCluster(protocol) }),
+  )
 
 /** The flags of a command that starts a cluster. */
 export interface ClusterFlags {

@@ -121,8 +121,8 @@ export const change = (asked: Change) =>
 
 /** Adds what this program knows about a protocol that some nodes do not know. */
 const explain = Effect.fnUntraced(function* (protocol: string, refusal: ChangeRefused) {
-  const { logNamed } = yield* logs
-  yield* Effect.catchTag(logNamed(protocol), "UnknownProtocol", () => refusal)
+  const { successorNamed } = yield* logs
+  yield* Effect.catchTag(successorNamed(protocol), "UnknownProtocol", () => refusal)
   const cure = `For ${protocol}, each node needs this program and the setting variants = "all"`
   return yield* new ChangeRefused({ problem: `${refusal.problem}. ${cure}` })
 })

@@ -16,7 +16,7 @@ import * as ViewsDisk from "../protocols/reconfiguration/diskLayer.ts"
 import * as BackupFile from "../serve/backup/Reader.ts"
 import { Storage, type Write } from "../storage/mod.ts"
 import { readBackup, SqliteDisk, SqliteStorage } from "../storage/sqlite/mod.ts"
-import { logNamed, Logs } from "./logs.ts"
+import { Logs, successorNamed } from "./logs.ts"
 import { print } from "./output.ts"
 import * as Protocols from "../serve/protocols.ts"
 
@@ -155,7 +155,7 @@ const make = ({ cluster, directory, node }: Target, writes: ReadonlyArray<Write>
 export const prepare = Effect.fnUntraced(function* (options: Omit<Options, "node">) {
   const { cluster, directory, from, protocol: asked } = options
   const known = yield* Protocols.including(yield* Logs)
-  const chosen = yield* Effect.transposeOption(Option.map(asked, logNamed))
+  const chosen = yield* Effect.transposeOption(Option.map(asked, successorNamed))
   const files = yield* FileSystem.FileSystem
   const notRestored = (problem: string) => new NotRestored({ from, problem })
   const names = yield* Effect.catch(files.readDirectory(directory), (error) => {

@@ -12,6 +12,7 @@ import {
   FileSystem,
   Option,
   Path,
+  type PlatformError,
   Redacted,
   Schedule,
   Schema,
@@ -30,7 +31,9 @@ import { makeDataDirectory, NotWritten, problemOf, write } from "../internal/fil
 import type { Member } from "../serve/settings/Member.ts"
 import { variableOf } from "../serve/settings/load.ts"
 import { printWords } from "./output.ts"
-import { builtIn } from "../serve/protocols.ts"
+import { bearsLies, builtIn } from "../serve/protocols.ts"
+import { privateNameOf, publicName } from "../serve/settings/keyFiles.ts"
+import * as Keys from "./keys.ts"
 import { type ClusterFlags, clusterOf } from "./logs.ts"
 import * as Self from "./self.ts"
 import type { Settings } from "../serve/settings/settings.ts"
@@ -113,7 +116,19 @@ const secretIn = Effect.fnUntraced(function* (directory: string) {
     const secret = randomBytes(32).toString("base64")
     yield* files.writeFileString(file, secret, { mode: 0o600, flag: "wx" })
   }
-  return Redacted.make(yield* files.readFileString(file))
+  const secret = Redacted.make(yield* files.readFileString(file))
+  return () => ({ [variableOf("secret")]: secret })
+})
+
+/** The same for the keys of nodes that do not trust each other. A disk is bound to its keys, so lost ones stay lost. */
+const keysIn = Effect.fnUntraced(function* (directory: string, members: ReadonlyArray<Member>, isNew: boolean) {
+  const [files, { join }] = [yield* FileSystem.FileSystem, yield* Path.Path]
+  const nodes = members.map(({ id }) => id)
+  if (isNew && !(yield* files.exists(join(directory, publicName)))) yield* Keys.write(directory, nodes)
+  return (node: NodeId) => ({
+    [variableOf("privateKey")]: join(directory, privateNameOf(node)),
+    [variableOf("publicKeys")]: join(directory, publicName),
+  })
 })
 
 /** Prints the output of a process line by line, with the name of its node in front. */
@@ -148,11 +163,10 @@ const prepare = Effect.fnUntraced(function* ({ directory, env, flags, members, p
   const files = yield* FileSystem.FileSystem
   const { join } = yield* Path.Path
   const isData = (name: string) =>
-    ["secret", "unfinished", "views", FirstFlags.fileName].includes(name) || /^[a-z]$/.test(name)
-  const secret = yield* makeDataDirectory(directory, isData).pipe(
-    Effect.andThen(secretIn(directory)),
-    Effect.mapError((error) => new NotWritten({ file: directory, problem: problemOf(error) })),
-  )
+    ["secret", "unfinished", "views", FirstFlags.fileName, publicName].includes(name) || /^[a-z](\.key)?$/.test(name)
+  const notWritten = (error: PlatformError.PlatformError) =>
+    new NotWritten({ file: directory, problem: problemOf(error) })
+  yield* Effect.mapError(makeDataDirectory(directory, isData), notWritten)
   const all = members.map(({ clientPort, host, id, peerPort }) => `${id}=${host}:${peerPort}:${clientPort}`).join(",")
 
   const hasDisk = ({ id }: Member) => files.exists(filesOf(join(directory, id)).database)
@@ -167,6 +181,10 @@ const prepare = Effect.fnUntraced(function* ({ directory, env, flags, members, p
     Effect.mapError((lost) => explain(lost, members)),
   )
   if (flags !== undefined) yield* FirstFlags.keepOrCheck(directory, flags, [...isThere.values()])
+  const isNew = ![...isThere.values()].includes(true)
+  const credentialsOf = bearsLies(protocol)
+    ? yield* keysIn(directory, members, isNew)
+    : yield* Effect.mapError(secretIn(directory), notWritten)
   const finish = Effect.forEach(members, hasDisk).pipe(
     Effect.repeat({ until: (are) => !are.includes(false), schedule: Schedule.spaced("200 millis") }),
     Effect.andThen(files.remove(unfinished, { force: true })),
@@ -185,7 +203,7 @@ const prepare = Effect.fnUntraced(function* ({ directory, env, flags, members, p
         env: {
           [variableOf("node")]: id,
           [variableOf("members")]: all,
-          [variableOf("secret")]: secret,
+          ...credentialsOf(id),
           [variableOf("directory")]: disk,
           [variableOf("disk")]: start,
           [variableOf("protocol")]: protocol.name,
@@ -228,7 +246,7 @@ const viewPorts = 50
 
 /** Starts the cluster, and its view service if that is to be local. All nodes end with the scope. */
 export const start = Effect.fnUntraced(function* ({ directory, port, ...options }: Options) {
-  const { join } = yield* Path.Path
+  const { join, resolve } = yield* Path.Path
   const { nodes, protocol } = yield* clusterOf(options)
   const members = membersOf(nodes, port)
   const servers = Option.contains(options.viewService, "local") ? membersOf(3, port + viewPorts, "x") : []
@@ -246,6 +264,9 @@ export const start = Effect.fnUntraced(function* ({ directory, port, ...options 
   ], prepare)
   yield* Console.log(`Starting ${counted(members.length, "node")}. Press Ctrl-C to stop. Clients can connect to:`)
   for (const { clientPort, host, id } of members) yield* Console.log(`  ${id}  http://${host}:${clientPort}`)
+  if (bearsLies(protocol)) {
+    yield* Console.log(`Clients need the nodes' public keys: export SYNOD_KEYS=${resolve(directory, publicName)}`)
+  }
   if (local) {
     yield* Console.log(`The nodes ${servers.map(({ id }) => id).join(", ")} run the view service, at ${local}.`)
   }

@@ -5,17 +5,19 @@
  */
 import process from "node:process"
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
-import { Cause, Context, Effect, Exit, Layer, Predicate, Scheduler, Schema, Scope } from "effect"
+import { Cause, Context, Effect, Exit, Layer, Option, Predicate, Scheduler, Schema, Scope } from "effect"
+import { lazy } from "../internal/lazy.ts"
 import { messageOf } from "../internal/messageOf.ts"
 import { unknownOptionIn } from "../internal/options.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
-import { ReplicatedClient, type ReplicatedService } from "../replicated/mod.ts"
+import type { ReplicatedLog } from "../protocols/ReplicatedLog.ts"
+import { type Replica, ReplicatedClient, type ReplicatedService } from "../replicated/mod.ts"
 import { check as checkServices } from "../replicated/replica/options.ts"
 import { ViewService } from "../services/view/mod.ts"
 import * as Application from "./application/Application.ts"
 import type { ServerDisk } from "./disk/ServerDisk.ts"
-import { Members } from "./membership/Members.ts"
+import { Seat } from "./membership/Seat.ts"
 import { ServerNetwork } from "./network/ServerNetwork.ts"
 import * as Node from "./node.ts"
 import { withFormat } from "./observability/logging.ts"
@@ -69,20 +71,30 @@ const failed = (cause: unknown) => new ServerFailed({ cause })
 
 const exit = ({ message }: ServerFailed) => Effect.andThen(Effect.logFatal(message), Effect.sync(() => process.exit(1)))
 
+const Byzantine = lazy<typeof import("./byzantine/node.ts")>(() => import("./byzantine/node.ts" satisfies string))
+
+type Running = Layer.Layer<Seat | Replica | ReplicatedClient | ReplicatedLog, unknown, ServerNetwork | ServerDisk>
+
+/** `wary` is the node's protocol, if that bears lies. */
 const start = Effect.fnUntraced(
-  function* (options: Node.Options, onFailure: (error: ServerFailed) => Effect.Effect<void>) {
+  function* (
+    options: Node.Options,
+    wary: LogProtocol | undefined,
+    onFailure: (error: ServerFailed) => Effect.Effect<void>,
+  ) {
     const { settings } = options
+    const layer: Running = wary === undefined ? Node.layer(options) : (yield* Byzantine).layer(options, wary)
     const warn = (self: Member) => Effect.forEach(cautionsOf(settings, self), (caution) => Effect.logWarning(caution))
     const isJoining = settings.join.length > 0
     if (!isJoining) yield* warn(yield* selfOf(settings))
     const scope = yield* Scope.fork(yield* Effect.scope)
     // Nodes in one program must not share any layer.
-    const build = Layer.buildWithScope(Layer.fresh(Node.layer(options)), scope)
+    const build = Layer.buildWithScope(Layer.fresh(layer), scope)
     const { scheduler = yield* Scheduler.Scheduler } = yield* ServerNetwork
     const node = yield* Effect.provideService(build, Scheduler.Scheduler, scheduler)
     // A node that joins has only now learned its address.
-    if (isJoining) yield* warn(Context.get(node, Members).self)
-    yield* run(settings, (yield* Parts).protocols(options.protocols)).pipe(
+    if (isJoining) yield* warn(Context.get(node, Seat).self)
+    yield* run(settings, wary === undefined ? (yield* Parts).protocols(options.protocols) : [wary]).pipe(
       Effect.provideContext(node),
       Effect.catchDefect((defect) => Effect.andThen(Effect.logError(Cause.die(defect)), Effect.fail(defect))),
       Effect.catch((cause) => Effect.andThen(Scope.close(scope, Exit.void), () => onFailure(failed(cause)))),
@@ -123,7 +135,14 @@ const make = Effect.fnUntraced(function* (options: Options) {
   const own = settings.serves === "views" ? { services: [ViewService] } : options
   const services = Services.including(own.services ?? [])
   yield* checkServices({ id: settings.node, services })
-  return yield* start({ ...own, settings, protocols, services, spans }, onFailure).pipe(withFormat(settings))
+  const wary = ownProtocols.find((protocol) => protocol.name === settings.protocol && Protocols.bearsLies(protocol))
+  const ofKeys = (["privateKey", "publicKeys"] as const).find((name) => Option.isSome(settings[name]))
+  if (wary === undefined && ofKeys !== undefined) {
+    const problem = `keys are for a protocol that bears lies, and this node knows none named "${settings.protocol}": ` +
+      'set "protocol" to one such as pbft, or use "secret"'
+    return yield* new InvalidSetting({ setting: ofKeys, problem })
+  }
+  return yield* start({ ...own, settings, protocols, services, spans }, wary, onFailure).pipe(withFormat(settings))
 }, Effect.mapError(failed))
 
 /**

@@ -39,13 +39,29 @@ export class ProtocolsClash extends ProtocolsClashBase {
   }
 }
 
-/** The built-in protocols, followed by a program's own, each with its twin for a view service. */
+/** Whether a protocol claims to bear members that lie. Its nodes have keys, and its members never change. */
+export const bearsLies = ({ bears }: Pick<Protocol, "bears">): boolean => bears.includes("arbitrary")
+
+/** Why a running cluster, or its backup, cannot go on under such a protocol. */
+export const needsNewCluster = ({ name }: Protocol): string =>
+  `a change to ${name} would trust single nodes to pass on the data: start a new cluster with it (docs/byzantine.md)`
+
+/**
+ * The protocols among which a cluster can change: the built-in ones, followed by a program's own, each with its twin for a
+ * view service.
+ */
 export const including: (own: ReadonlyArray<Protocols[number]>) => Effect.Effect<Protocols, ProtocolsClash> = Effect
-  .fnUntraced(function* (own) {
+  .fnUntraced(function* (given) {
+    const other = given.find((protocol): boolean => !("engineOf" in protocol))
+    if (other !== undefined) return yield* new ProtocolsClash({ problem: keepsNoLog(other) })
+    const names = [...builtIn, ...given].map(({ name }) => name)
+    const twice = given.find((one) => bearsLies(one) && names.indexOf(one.name) !== names.lastIndexOf(one.name))
+    if (twice !== undefined) {
+      return yield* new ProtocolsClash({ problem: `two are named "${twice.name}"; give each a name of its own` })
+    }
+    const own = given.filter((protocol) => !bearsLies(protocol))
     // Codecs are cached by the identity of this list.
     if (own.length === 0) return builtIn
-    const other = own.find((protocol): boolean => !("engineOf" in protocol))
-    if (other !== undefined) return yield* new ProtocolsClash({ problem: keepsNoLog(other) })
     const all: Protocols = [...builtIn, ...own, ...own.flatMap(({ withViewService }) => withViewService ?? [])]
     const problem = clashAmong(all, yield* Effect.orDie(settle(majority(1))))
     return problem === undefined ? all : yield* new ProtocolsClash({ problem })
@@ -85,7 +101,7 @@ export const keepsNoLog = ({ kind, name }: Protocol): string =>
 export const problemWithDeploying = (protocol: LogProtocol): string | undefined =>
   protocol.reads === "none"
     ? `${protocol.name} claims no linearizable reads, and services need them: choose another protocol`
-    : builtIn.includes(protocol)
+    : builtIn.includes(protocol) || bearsLies(protocol)
     ? undefined
     : disjointQuorums(protocol)
 

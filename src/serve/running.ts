@@ -6,7 +6,7 @@
 import { Effect, Option, Stream } from "effect"
 import { ReplicatedLog } from "../protocols/ReplicatedLog.ts"
 import { Replica } from "../replicated/mod.ts"
-import { Members } from "./membership/Members.ts"
+import { Seat } from "./membership/Seat.ts"
 import type { Protocols } from "./protocols.ts"
 import type { Settings } from "./settings/settings.ts"
 
@@ -27,7 +27,7 @@ const logLeaders = Effect.fnUntraced(function* ({ node }: Settings) {
 /** Logs what a started node does, until it fails. When interrupted, a leader hands over first, if its protocol can. */
 export const run = Effect.fnUntraced(function* (settings: Settings, protocols: Protocols) {
   const { failure } = yield* Replica
-  const { book, conflict, noteViolation } = yield* Members
+  const { book, conflict, noteViolation } = yield* Seat
   const { leader, resign } = yield* ReplicatedLog
   // A leader that is stopped hands over before it disconnects its clients.
   const handOver = Effect.gen(function* () {

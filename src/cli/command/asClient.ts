@@ -35,6 +35,11 @@ export const client = {
       "FILE",
       "Connect by TLS, and trust the authorities in this PEM file [env: SYNOD_AUTHORITY]",
     ).pipe(Flag.withFallbackConfig(Cluster.authority), Flag.optional),
+    keys: text(
+      "keys",
+      "FILE",
+      "The nodes' public keys, for a protocol such as pbft: believe only what enough nodes have signed [env: SYNOD_KEYS]",
+    ).pipe(Flag.withFallbackConfig(Cluster.keys), Flag.optional),
     timeout: duration("timeout", "How long to wait for an answer", "10 seconds"),
     cluster: Flag.optional(text("cluster", "NAME-OR-ID", "Talk only to nodes of this cluster")),
   },

@@ -18,6 +18,7 @@ export const init = Effect.andThen(
   refuseInBundle("init"),
   lazy<typeof import("../init.ts")>(() => import("../init.ts" satisfies string)),
 )
+export const keys = lazy<typeof import("../keys.ts")>(() => import("../keys.ts" satisfies string))
 export const lock = Effect.andThen(
   refuseInBundle("lock"),
   lazy<typeof import("../lock.ts")>(() => import("../lock.ts" satisfies string)),

@@ -34,6 +34,8 @@ export interface Membership {
   readonly disk: Disk
   /** The id of the cluster, once the node has learned it. */
   readonly cluster?: Lineage
+  /** Set if the protocol bears lies. Such a cluster has no views that would name it. */
+  readonly protocol?: string
   /** The node's latest starts on this disk. */
   readonly starts?: Starts.Starts
   /** The disks of the other members that this node has met. One with format 5 or less has no mark. */
@@ -55,6 +57,7 @@ export const Membership: Schema.Codec<Membership, unknown> = Schema.Struct({
   members: Schema.Array(NodeId),
   disk: Disk,
   cluster: Schema.optionalKey(Lineage),
+  protocol: Schema.optionalKey(Schema.String),
   starts: Schema.optionalKey(Starts.Starts),
   others: Schema.Array(
     Schema.Struct({

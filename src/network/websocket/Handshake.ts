@@ -6,11 +6,14 @@
  * between other nodes. The connecting side proves itself first, so that a stranger gets nothing from which to guess the
  * secret.
  *
+ * Nodes that have keys of their own sign the same text instead. Then no node can pose as another.
+ *
  * @module
  */
 import { Effect, Redacted, Result, Schema } from "effect"
 import { Buffer } from "node:buffer"
 import { createHmac, randomBytes, timingSafeEqual } from "node:crypto"
+import type { Keys } from "../../model/Keys.ts"
 import { Introduction } from "../../model/Membership.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import type { Admission } from "./Admission.ts"
@@ -21,7 +24,7 @@ import type { Versions } from "./Wire.ts"
 export interface Party {
   readonly self: NodeId
   readonly cluster: string
-  readonly secret: Redacted.Redacted<string>
+  readonly secret: Redacted.Redacted<string> | Keys
   readonly versions: Versions
   /** A random text that identifies this process. */
   readonly life: string
@@ -52,6 +55,9 @@ export interface Dialogue {
 const Version = Schema.Natural
 const hex256 = Schema.String.check(Schema.isPattern(/^[0-9a-f]{64}$/, { expected: "64 hexadecimal digits" }))
 
+/** An HMAC, or a signature in base64. */
+const Proof = Schema.String.check(Schema.isPattern(/^([0-9a-f]{64}|[\w+/]{86}==)$/))
+
 const Hello = Schema.TaggedStruct("Hello", {
   cluster: Schema.String,
   from: NodeId,
@@ -62,12 +68,12 @@ const Hello = Schema.TaggedStruct("Hello", {
 })
 const Challenge = Schema.TaggedStruct("Challenge", { oldest: Version, newest: Version, nonce: hex256 })
 const Answer = Schema.TaggedStruct("Answer", {
-  proof: hex256,
+  proof: Proof,
   life: Schema.optionalKey(Schema.String),
   introduction: Schema.optionalKey(Introduction),
 })
 const Welcome = Schema.TaggedStruct("Welcome", {
-  proof: hex256,
+  proof: Proof,
   introduction: Schema.optionalKey(Introduction),
   /** Why this side refuses the other one. A close frame has no room for it. */
   problem: Schema.optionalKey(Schema.String),
@@ -79,16 +85,18 @@ interface Transcript {
   readonly challenge: typeof Challenge.Type
 }
 
-const prove = (
-  secret: Redacted.Redacted<string>,
-  who: "connecting" | "accepting",
-  { challenge, hello }: Transcript,
-) => {
+type Side = "connecting" | "accepting"
+
+const covered = (who: Side, { challenge, hello }: Transcript): string => {
   const { cluster, from, to } = hello
   const said = [hello, challenge].flatMap(({ newest, nonce, oldest }) => [oldest, newest, nonce])
-  const covered = JSON.stringify(["synod", who, cluster, from, to, ...said])
-  return createHmac("sha256", Redacted.value(secret)).update(covered).digest("hex")
+  return JSON.stringify(["synod", who, cluster, from, to, ...said])
 }
+
+const prove = (secret: Party["secret"], who: Side, transcript: Transcript): string =>
+  Redacted.isRedacted(secret)
+    ? createHmac("sha256", Redacted.value(secret)).update(covered(who, transcript)).digest("hex")
+    : secret.sign(covered(who, transcript))
 
 const refuse = (end: Why, problem: string) => Effect.fail(new Closed({ end, problem }))
 
@@ -106,10 +114,20 @@ const hear = Effect.fnUntraced(function* <A extends { readonly _tag: string }>(
   )
 })
 
-const check = (party: Party, who: "connecting" | "accepting", transcript: Transcript, proof: string) =>
-  timingSafeEqual(Buffer.from(prove(party.secret, who, transcript)), Buffer.from(proof))
+const check = ({ secret }: Party, who: Side, transcript: Transcript, proof: string) => {
+  const peer = who === "connecting" ? transcript.hello.from : transcript.hello.to
+  if (Redacted.isRedacted(secret) === proof.endsWith("=")) {
+    return refuse("WrongProof", 'one node has keys, and the other a secret: give all nodes the same "protocol"')
+  }
+  if (Redacted.isRedacted(secret)) {
+    return timingSafeEqual(Buffer.from(prove(secret, who, transcript)), Buffer.from(proof))
+      ? Effect.void
+      : refuse("WrongProof", "the secrets differ: give all nodes of the cluster the same one")
+  }
+  return secret.verify(peer, covered(who, transcript), proof)
     ? Effect.void
-    : refuse("WrongProof", "the secrets differ: give all nodes of the cluster the same one")
+    : refuse("WrongProof", `"${peer}" has not signed with its key: give all nodes the same public keys`)
+}
 
 const describe = ({ newest, oldest }: Versions) =>
   oldest === newest ? `version ${oldest}` : `versions ${oldest} to ${newest}`

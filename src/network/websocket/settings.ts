@@ -3,7 +3,8 @@
  *
  * @module
  */
-import { Duration, Effect, Redacted, Schema } from "effect"
+import { Duration, Effect, Predicate, Redacted, Schema } from "effect"
+import type { Keys } from "../../model/Keys.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { redacted } from "../../internal/redacted.ts"
 import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
@@ -72,9 +73,9 @@ export interface Options {
   readonly cluster: string
   /**
    * Shared by all nodes of the cluster, and known to nobody else. At least 16 characters; best 32 random bytes in
-   * base64.
+   * base64. Or this node's own keys, so that no node can pose as another.
    */
-  readonly secret: string | Redacted.Redacted<string>
+  readonly secret: string | Redacted.Redacted<string> | Keys
   readonly tls?: Tls
   readonly limits?: Limits
   readonly pace?: Pace
@@ -84,7 +85,7 @@ export interface Options {
 
 /** Options with every default filled in. Durations are in milliseconds. */
 export interface Settings extends Pick<Options, "self" | "listen" | "cluster"> {
-  readonly secret: Redacted.Redacted<string>
+  readonly secret: Redacted.Redacted<string> | Keys
   readonly peers: ReadonlyMap<NodeId, string>
   readonly tls: Tls | undefined
   readonly frameBytes: number
@@ -119,7 +120,7 @@ const problemWithUrl = (peer: string, url: string, tls: Tls | undefined): string
 /** The problems with the settings, each with its cure. */
 function* problems({ cluster, heartbeatMs, listen, peers, reconnectMs, secret, tls, ...rest }: Settings) {
   if (cluster === "") yield "the name of the cluster is empty; choose one"
-  if (Redacted.value(secret).length < leastSecret) {
+  if (Redacted.isRedacted(secret) && Redacted.value(secret).length < leastSecret) {
     yield `the secret has fewer than ${leastSecret} characters; make one from 32 random bytes (openssl rand -base64 32)`
   }
   if (!Schema.is(Schema.Port)(listen.port)) yield `the port to listen on is ${listen.port}; choose one from 0 to 65535`
@@ -149,7 +150,7 @@ export const resolveOptions: (options: Options) => Effect.Effect<Settings, Inval
     const [first, most] = pace.reconnect ?? ["50 millis", "5 seconds"]
     const settings: Settings = {
       ...options,
-      secret: redacted(options.secret),
+      secret: Predicate.hasProperty(options.secret, "verify") ? options.secret : redacted(options.secret),
       tls,
       // Checked below, each name with its URL.
       peers: new Map(Object.entries(peers).filter(([peer]) => peer !== options.self) as Array<[NodeId, string]>),

@@ -81,7 +81,8 @@ export class Sessions {
       return
     }
     if (answer._tag !== "Opened") {
-      for (const member of waiting) member.refuse(`it answered ${answer._tag} to Open`)
+      const problem = answer._tag === "Invalid" ? answer.problem : `it answered ${answer._tag} to Open`
+      for (const member of waiting) member.refuse(problem)
       return
     }
     const session = new Session(answer.session)

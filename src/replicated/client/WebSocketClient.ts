@@ -5,6 +5,7 @@
  */
 import { Effect, Layer, Redacted } from "effect"
 import { hasBuiltins } from "../../internal/builtin.ts"
+import { lazy } from "../../internal/lazy.ts"
 import { redacted } from "../../internal/redacted.ts"
 import * as Token from "../wire/token.ts"
 import * as BrowserSockets from "./browserSockets.ts"
@@ -14,6 +15,10 @@ import * as NodeSockets from "./nodeSockets.ts"
 import { ReplicatedClient } from "./ReplicatedClient.ts"
 import type { Transport } from "./Transport.ts"
 import { InvalidUrls, isSecure, type Options } from "./webSocketOptions.ts"
+
+const Quorum = lazy<typeof import("./quorum/QuorumClient.ts")>(() =>
+  import("./quorum/QuorumClient.ts" satisfies string)
+)
 
 const problemWith = (urls: ReadonlyArray<string>): string | undefined => {
   if (!Array.isArray(urls)) {
@@ -54,6 +59,8 @@ export const layer = (options: Options): Layer.Layer<ReplicatedClient, InvalidUr
   Layer.unwrap(Effect.gen(function* () {
     const { urls } = options
     const given = yield* transports(options)
+    // A key that is undefined by mistake must not leave the client to trust one node.
+    if ("keys" in options) return (yield* Quorum).layer(given, options)
     const transportOf = yield* connector(options)
     const { protocol } = new URL(urls.find(isSecure) ?? urls[0] ?? "")
     const transportTo = atClientPort((address) => transportOf(`${protocol}//${address}`))

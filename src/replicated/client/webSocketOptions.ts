@@ -5,6 +5,7 @@
  */
 import { type Redacted, Schema } from "effect"
 import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
+import type { PublicKeys } from "../wire/Signatories.ts"
 import type { Options as ClientOptions } from "./ReplicatedClient.ts"
 
 /** TLS settings of a client. */
@@ -30,6 +31,11 @@ export interface Options extends ClientOptions {
   readonly urls: ReadonlyArray<string>
   /** The token of the nodes, if they require one. `Redacted` keeps it out of logs. */
   readonly token?: string | Redacted.Redacted<string>
+  /**
+   * The public key of each node, for a cluster whose nodes may lie: the contents of its `keys.json`. The client then asks all
+   * nodes, and believes only what enough of them have signed. Get the keys from the operator, never from a node.
+   */
+  readonly keys?: PublicKeys
   /** Not in a browser, which has its own settings for TLS. */
   readonly tls?: Tls
 }
@@ -37,7 +43,7 @@ export interface Options extends ClientOptions {
 const InvalidUrlsBase: TaggedErrorClass<InvalidUrls, "InvalidUrls", { readonly problem: Schema.String }> = Schema
   .TaggedError<InvalidUrls>()("InvalidUrls", { problem: Schema.String })
 
-/** The options of a client are invalid: no URL, a wrong one, or a token or certificate that cannot be used. */
+/** The options of a client are invalid: no URL, a wrong one, or a token, key or certificate that cannot be used. */
 export class InvalidUrls extends InvalidUrlsBase {
   override get message(): string {
     return `the nodes of a client: ${this.problem}`

@@ -44,6 +44,8 @@ export interface StateMachineImage {
   readonly sessions: ReadonlyArray<SessionImage>
   /** Checked in slices, when it is restored. */
   readonly remembered?: ReadonlyArray<unknown>
+  /** Only where nodes may lie; see `replica/byzantine/Signers.ts`. */
+  readonly signers?: ReadonlyArray<readonly [signer: string, number: number, usedMs: number]>
   readonly services: ReadonlyArray<ServiceInstanceImage>
 }
 export const StateMachineImage: Schema.Codec<StateMachineImage, unknown> = Schema.Struct({
@@ -59,6 +61,7 @@ export const StateMachineImage: Schema.Codec<StateMachineImage, unknown> = Schem
   limits: Limits,
   sessions: Schema.Array(SessionImage),
   remembered: Schema.optionalKey(Schema.Array(Schema.Any)),
+  signers: Schema.optionalKey(Schema.Array(Schema.Tuple([Schema.String, Schema.Natural, Schema.Natural]))),
   services: Schema.Array(ServiceInstanceImage),
 })
 

@@ -37,6 +37,8 @@ export interface Dependencies {
   /** `undefined` if the replica has no peers to compare itself with. */
   readonly checkpoints: Checkpoints | undefined
   readonly compactor: Compactor
+  /** Finds the batch in a command, right before it is applied. Default: `toBatch`. */
+  readonly read?: typeof toBatch
   /** Called for each applied batch. There are no answers if the batch was ignored. */
   readonly onApplied: (batch: Batch, answers: ReadonlyArray<Answer> | undefined) => void
   /** Called when a slot has been applied. */
@@ -152,8 +154,8 @@ export class Applier {
   }
 
   private applyBatch(command: unknown, slot: Slot.Slot, index: number): void {
-    const { budget, compactor, machine, onApplied } = this.with
-    const batch = toBatch(command)
+    const { budget, compactor, machine, onApplied, read = toBatch } = this.with
+    const batch = read(command)
     if (Exit.isFailure(batch)) {
       const problem = `it is not a batch of client requests: ${Cause.prettyErrors(batch.cause)[0]?.message}`
       throw new ForeignCommand({ slot, index, problem })

@@ -133,6 +133,9 @@ export class ClientConnection implements Connection {
         return this.awaitLeader(id, request.other)
       case "AskStatus":
         return this.askStatus(request)
+      case "Submit":
+      case "Relay":
+        return this.refuse(id, "the nodes of this cluster have no keys: connect without any")
     }
   }
 

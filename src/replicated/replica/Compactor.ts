@@ -35,6 +35,9 @@ export interface Dependencies {
 /** The length of an entry without its payload, roughly. */
 const entryLength = 150
 
+/** The log between two agreed slots, if a snapshot is wanted soon. */
+const soonLength = 4096
+
 /** A draft that keeps its parts until the log gets them all. */
 const inMemory = (end: Slot.Slot): SnapshotDraft => {
   const rest: Array<string> = []
@@ -88,10 +91,8 @@ export class Compactor {
 
   /** Begins a snapshot if one is due. The machine must have applied exactly the slots below `end`. */
   compactIfDue(end: Slot.Slot): void {
-    const { budget, compactAfterLength, draw, fork, onDefect } = this.with
-    const dueLength = Math.max(compactAfterLength, this.snapshotLength / 2) * (1 - this.eagerness / 2)
-    const isDue = this.sinceSnapshot >= dueLength || budget.isTight || budget.isUncertain
-    if (this.isCompacting || !isDue) return
+    const { budget, draw, fork, onDefect } = this.with
+    if (this.isCompacting || !this.isDue(end)) return
     this.sinceSnapshot = 0
     this.eagerness = draw()
     this.isCompacting = true
@@ -109,6 +110,15 @@ export class Compactor {
           onDefect("the snapshot", defect)
         }),
     }))
+  }
+
+  /** Where nodes may lie, they must make their snapshots at the same slots, to vouch for each other's. */
+  private isDue(end: Slot.Slot): boolean {
+    const { budget: { isTight, isUncertain }, compactAfterLength, log: { byzantine } } = this.with
+    const usual = Math.max(compactAfterLength, this.snapshotLength / 2)
+    if (byzantine === undefined) return this.sinceSnapshot >= usual * (1 - this.eagerness / 2) || isTight || isUncertain
+    const length = isUncertain ? soonLength : isTight ? Math.max(this.snapshotLength / 8, soonLength) : usual
+    return this.dropsAll || byzantine.isSnapshotDue(end, Math.min(length, usual))
   }
 
   /** Takes the machine's image now, and returns the work that is left. */

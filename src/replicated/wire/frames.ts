@@ -9,9 +9,11 @@ import { Identity } from "../../model/Identity.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import * as Message from "../../role/Message.ts"
 import * as Edge from "../../runtime/Edge.ts"
+import { Name } from "./Caller.ts"
 import { isWithin } from "./Depth.ts"
 import { Outdated } from "./live.ts"
 import * as messages from "./messages.ts"
+import { Attested, type BundleName, Relay, Submit } from "./signed.ts"
 
 /**
  * The path where clients connect. It contains the version of the protocol, so that a node can serve several versions.
@@ -27,7 +29,7 @@ export const Welcome: Schema.Codec<{
   readonly cluster?: Identity
 }, unknown> = Schema.Struct({ node: NodeId, frameBytes: Schema.Natural, cluster: Schema.optionalKey(Identity) })
 
-const requests = Edge.make(Schema.Array(Message.union([
+const Requests = Schema.Array(Message.union([
   messages.Open,
   messages.Call,
   messages.Query,
@@ -37,7 +39,11 @@ const requests = Edge.make(Schema.Array(Message.union([
   messages.Unwatch,
   messages.AwaitLeader,
   messages.AskStatus,
-])))
+  Submit,
+  Relay,
+]))
+const requests = Edge.make(Requests)
+const contents = Edge.make(Schema.Struct({ key: Name, number: Schema.Natural, requests: Requests }))
 
 const responses = Edge.make(Schema.Array(Message.union([
   messages.Opened,
@@ -53,6 +59,7 @@ const responses = Edge.make(Schema.Array(Message.union([
   messages.NoSession,
   messages.Invalid,
   messages.Status,
+  Attested,
 ])))
 
 const welcome = Edge.make(Welcome)
@@ -79,6 +86,14 @@ const decodeBy = <A>(edge: Edge.Edge<A>, text: string, depth = Infinity): A | st
 /** The requests in a frame, or an error message. */
 export const decodeRequests = (text: string): ReadonlyArray<messages.Request> | string =>
   decodeBy(requests, text, maxDepth)
+
+/** What a client signs. */
+export interface Contents extends BundleName {
+  readonly requests: ReadonlyArray<messages.Request>
+}
+
+/** The contents of a bundle's text, or an error message. */
+export const decodeContents = (text: string): Contents | string => decodeBy(contents, text, maxDepth)
 
 /** The responses in a frame, or an error message. */
 export const decodeResponses = (text: string): ReadonlyArray<messages.Response> | string => decodeBy(responses, text)

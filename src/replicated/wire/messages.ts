@@ -11,6 +11,7 @@ import * as Message from "../../role/Message.ts"
 import { type Caller, fields as caller, Guest } from "./Caller.ts"
 import { Exit } from "./Exit.ts"
 import type { Outdated } from "./live.ts"
+import type { Attested, Relay, Submit } from "./signed.ts"
 import { Status } from "./Status.ts"
 import { Topics } from "./Topics.ts"
 
@@ -109,6 +110,8 @@ export interface Watch extends Caller {
   readonly from: number | null
   readonly epoch?: number | undefined
   readonly topics?: Topics | undefined
+  /** Asks a node that may lie to sign the changes together with this text (`signed.ts`). */
+  readonly nonce?: string | undefined
 }
 export const Watch: Message.Message<Watch> = Message.make("Watch", {
   id: Count,
@@ -116,6 +119,7 @@ export const Watch: Message.Message<Watch> = Message.make("Watch", {
   from: Schema.NullOr(Count),
   epoch: added.count,
   topics: added.topics,
+  nonce: Schema.optional(Schema.String),
   ...caller,
 })
 
@@ -162,7 +166,18 @@ export const AskStatus: Message.Message<AskStatus> = Message.make("AskStatus", {
 })
 
 /** A request of a client. */
-export type Request = Open | Call | Query | KeepAlive | Close | Watch | Unwatch | AwaitLeader | AskStatus
+export type Request =
+  | Open
+  | Call
+  | Query
+  | KeepAlive
+  | Close
+  | Watch
+  | Unwatch
+  | AwaitLeader
+  | AskStatus
+  | Submit
+  | Relay
 
 /** The session is open. It expires if it is not used for `timeToLiveMs` of the service's time. */
 export interface Opened {
@@ -336,3 +351,4 @@ export type Response =
   | NoSession
   | Invalid
   | Status
+  | Attested

@@ -55,6 +55,9 @@ export const route: (
   return async (request, guest) => {
     const { method, signal, url } = request
     if (new URL(url).pathname !== path) return await others(request, guest)
+    if (log.byzantine !== undefined) {
+      return problem(403, "a backup would trust the node that makes it, and the nodes of this cluster may lie", {})
+    }
     if (method !== "GET") return problem(405, `ask for a backup with GET ${path}`, { allow: "GET" })
     if (!sending.aborted) return unavailable("this node is sending another backup")
     sending = signal

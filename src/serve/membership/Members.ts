@@ -5,18 +5,16 @@
  * @module
  */
 import { Clock, Context, Effect, Layer } from "effect"
-import type { Identity } from "../../model/Identity.ts"
 import * as Membership from "../../model/Membership.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import * as View from "../../model/View.ts"
-import type { Admission } from "../../network/websocket/mod.ts"
 import * as ViewsDisk from "../../protocols/reconfiguration/diskLayer.ts"
 import type { Host as ReplicaHost } from "../../replicated/replica/Host.ts"
 import type { Status } from "../../replicated/wire/messages.ts"
 import { SqliteDisk, type SqliteDiskService } from "../../storage/sqlite/mod.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { InvalidSetting } from "../settings/load.ts"
-import { contactOf, type Member } from "../settings/Member.ts"
+import { contactOf } from "../settings/Member.ts"
 import type * as Protocols from "../protocols.ts"
 import type { Settings } from "../settings/settings.ts"
 import { Version } from "../version.ts"
@@ -28,28 +26,20 @@ import * as Host from "./host.ts"
 import { awaitInvitation, latestOf, lookUp, type Reach } from "./lookUp.ts"
 import * as MembershipRecord from "./MembershipRecord.ts"
 import { Refusals } from "./Refusals.ts"
+import { Seat, type SeatService } from "./Seat.ts"
 
 /** The members, and how this node judges others that connect. */
-export interface MembersService {
+export interface MembersService extends SeatService {
   /** View 1. */
   readonly first: View.View
-  /** Where this node runs. */
-  readonly self: Member
-  readonly book: AddressBook
-  readonly identity: () => Identity
   readonly host: ReplicaHost
   /**
    * Notes how far the disks of the peers have come, and how many slots this node knows to be decided. Returns the peers
    * with the digests that count.
    */
   readonly hear: (peers: ReadonlyArray<Status>, decided: number) => Effect.Effect<ReadonlyArray<Status>>
-  /** Records that the node has violated an invariant, so that it does not start on this disk again. */
-  readonly noteViolation: (problem: string) => Effect.Effect<void>
   /** The members that ran a version without views when this node last met them. */
   readonly outdated: Effect.Effect<ReadonlyArray<NodeId>>
-  readonly admission: Admission
-  /** Fails when a member shows that this node must not run on its disk, or when the disk fails. */
-  readonly conflict: MembershipRecord.MembershipRecord["failure"]
   /** Why this node has lately refused a peer, or was refused by it; `undefined` if neither happened. */
   readonly refusalOf: (peer: NodeId) => Effect.Effect<string | undefined>
   /** Settings that the node ignores, and nodes that it has refused lately, each with the cure. */
@@ -173,6 +163,11 @@ const make = Effect.fnUntraced(function* (settings: Settings, dependencies: Depe
 /** The members of this node's cluster. */
 export class Members extends MembersBase {
   /** Reads them from the disk of the node that these settings describe. */
-  static readonly layer = (settings: Settings, dependencies: Dependencies): Layer.Layer<Members, Error, SqliteDisk> =>
-    Layer.effect(Members, make(settings, dependencies))
+  static readonly layer = (
+    settings: Settings,
+    dependencies: Dependencies,
+  ): Layer.Layer<Members | Seat, Error, SqliteDisk> =>
+    Layer.effectContext(
+      Effect.map(make(settings, dependencies), (all) => Context.add(Context.make(Members, all), Seat, all)),
+    )
 }

@@ -10,7 +10,7 @@ import * as Server from "../../replicated/server/mod.ts"
 import * as Http from "../../services/http/mod.ts"
 import { path as backupPath } from "../backup/format.ts"
 import * as Backup from "../backup/route.ts"
-import { Members } from "../membership/Members.ts"
+import { Seat } from "../membership/Seat.ts"
 import { builtIn, NodeServices } from "../services.ts"
 import type { Member } from "../settings/Member.ts"
 import type { Settings } from "../settings/settings.ts"
@@ -61,7 +61,7 @@ const makeRoutes = Effect.fnUntraced(function* ({ node, token }: Settings) {
   if (own.length > 0) {
     yield* Effect.promise(async () => (await services(new Request("http://localhost/openapi.json"))).body?.cancel())
   }
-  const [log, members, program] = [yield* ReplicatedLog, yield* Members, yield* Version]
+  const [log, members, program] = [yield* ReplicatedLog, yield* Seat, yield* Version]
   const origin = Effect.sync(() => ({
     cluster: members.identity(),
     node,
@@ -75,7 +75,7 @@ const makeRoutes = Effect.fnUntraced(function* ({ node, token }: Settings) {
 export const portOf = (settings: Settings) =>
   Effect.map(optionsOf(settings), (options) =>
     Layer.effectDiscard(Effect.gen(function* () {
-      const { book, self } = yield* Members
+      const { book, self } = yield* Seat
       const names = [...settings.members, ...book.listed].map(({ host }) => host)
       const listen = { hostname: settings.listen, port: self.clientPort }
       const origins = [...options.origins ?? [], ...originsOf([...settings.members, ...book.listed], options)]

@@ -4,13 +4,22 @@
  * @module
  */
 import type { Effect, Layer, Scheduler } from "effect"
+import type { Keys } from "../../model/Keys.ts"
 import type { Network } from "../../network/mod.ts"
 import type { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
+import type { ClientKeys } from "../../replicated/client/quorum/ClientKeys.ts"
 import type { Replica, ReplicatedClient } from "../../replicated/mod.ts"
+import type { NodeKeys } from "../../replicated/replica/byzantine/NodeKeys.ts"
 import type { Reach } from "../membership/lookUp.ts"
-import type { Members } from "../membership/Members.ts"
+import type { Seat } from "../membership/Seat.ts"
 import type { Member } from "../settings/Member.ts"
 import type { Settings } from "../settings/settings.ts"
+
+/** The keys of a node. */
+export interface OwnKeys extends NodeKeys {
+  /** Draws the key of the node's own client. */
+  readonly newClient: Effect.Effect<ClientKeys>
+}
 
 /** The two ports of a node, before they are open. */
 export interface Ports {
@@ -18,9 +27,9 @@ export interface Ports {
   /** Fails if the node could not listen at this address. */
   readonly checkFree: (self: Member) => Effect.Effect<void, Error>
   /** Connects to the other members. */
-  readonly peers: Layer.Layer<Network, Error, Members>
+  readonly peers: Layer.Layer<Network, Error, Seat>
   /** Serves clients. */
-  readonly clients: Layer.Layer<never, Error, Members | Replica | ReplicatedClient | ReplicatedLog>
+  readonly clients: Layer.Layer<never, Error, Seat | Replica | ReplicatedClient | ReplicatedLog>
 }
 
 /**
@@ -32,5 +41,7 @@ export interface ServerNetworkService {
   /** Runs the fibers of a node. Default: that of the program. */
   readonly scheduler?: Scheduler.Scheduler
   /** Checks the settings that concern the network, and opens nothing. */
-  readonly portsOf: (settings: Settings) => Effect.Effect<Ports, Error>
+  readonly portsOf: (settings: Settings, keys?: Keys) => Effect.Effect<Ports, Error>
+  /** The keys of a node whose protocol bears lies. Its ports use them in place of the secret. */
+  readonly keysOf: (settings: Settings) => Effect.Effect<OwnKeys, Error>
 }

@@ -4,13 +4,14 @@
  * @module
  */
 import { Effect, Layer, Queue } from "effect"
+import type { Keys } from "../../model/Keys.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { check, type Options, WebSocketNetwork } from "../../network/websocket/mod.ts"
 import * as Certificates from "./certificates.ts"
 import type { Member } from "../settings/Member.ts"
 import type { Settings } from "../settings/settings.ts"
 import type { AddressBook } from "../membership/AddressBook.ts"
-import { Members } from "../membership/Members.ts"
+import { Seat } from "../membership/Seat.ts"
 
 /** The first and the longest pause before a node connects to a peer again. */
 export const reconnectMs: readonly [first: number, most: number] = [50, 500]
@@ -44,13 +45,14 @@ const follow = Effect.fnUntraced(function* (book: AddressBook, self: NodeId, url
 })
 
 /** The network of the node that these settings describe. Checks them at once, before anything is created. */
-export const networkOf = Effect.fnUntraced(function* (settings: Settings) {
-  const { cluster, listen: hostname, members, node, secret } = settings
+export const networkOf = Effect.fnUntraced(function* (settings: Settings, keys?: Keys) {
+  const { cluster, listen: hostname, members, node } = settings
+  const secret = keys ?? settings.secret
   const tls = yield* Certificates.ofPeers(settings)
   const urlOf = ({ host, peerPort }: Member) => `${tls === undefined ? "ws" : "wss"}://${host}:${peerPort}`
   const options: Options = { self: node, peers: {}, listen: { hostname, port: 0 }, cluster, secret, ...tls && { tls } }
   yield* check({ ...options, peers: Object.fromEntries(members.map((member) => [member.id, urlOf(member)])) })
-  return Layer.unwrap(Effect.map(Members, ({ admission, book, self }) => {
+  return Layer.unwrap(Effect.map(Seat, ({ admission, book, self }) => {
     // No certificate fits a node whose host is unknown, if the name depends on the host.
     const names = (id: NodeId) => Certificates.nameOf(settings, book.find(id) ?? { id, host: "an unknown host" })
     const listen = { hostname, port: self.peerPort }

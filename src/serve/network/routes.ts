@@ -7,7 +7,8 @@ import { Context, Effect, Exit, Option } from "effect"
 import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
 import type { ReplicaService } from "../../replicated/mod.ts"
 import * as View from "../../model/View.ts"
-import { Members, removal } from "../membership/Members.ts"
+import { removal } from "../membership/Members.ts"
+import { Seat } from "../membership/Seat.ts"
 import { scrape } from "../observability/gauges.ts"
 
 /** Answers a request. `guest` stands for a caller who needed no token, although the node has one. */
@@ -68,7 +69,7 @@ export const routes = (
   const run = Effect.runPromiseWith(context)
   const runExit = Effect.runPromiseExitWith(context)
   const ready = Effect.timeout(log.readIndex, readyTimeout)
-  const members = Context.getOption(context, Members)
+  const members = Context.getOption(context, Seat)
   const isRemoved = () => Option.exists(members, ({ book, self }) => !View.lists(book.view, self.id))
   const findOwn = Context.get(context, OwnRoutes)
   return async (request, guest, address) => {

@@ -5,6 +5,7 @@
  */
 import { Effect, FileSystem, Layer, Option } from "effect"
 import { lazy } from "../../internal/lazy.ts"
+import type { Keys } from "../../model/Keys.ts"
 import { scheduler } from "../../network/websocket/Pacer.ts"
 import * as Port from "../../network/websocket/port.ts"
 import type { Transport } from "../../replicated/client/Transport.ts"
@@ -19,6 +20,8 @@ import { networkOf } from "./peers.ts"
 const WebSocketClient = lazy<typeof import("../../replicated/client/WebSocketClient.ts")>(() =>
   import("../../replicated/client/WebSocketClient.ts" satisfies string)
 )
+
+const KeyFiles = lazy<typeof import("../byzantine/keys.ts")>(() => import("../byzantine/keys.ts" satisfies string))
 
 /** Connects by the first transport, or by the second if the node refuses the token of the first. */
 const orIfRefused = (first: Transport, second: Transport): Transport => ({
@@ -68,8 +71,10 @@ export const make: Effect.Effect<ServerNetworkService, never, FileSystem.FileSys
   FileSystem.FileSystem,
   (files) => ({
     scheduler,
-    portsOf: Effect.fnUntraced(function* (settings: Settings) {
-      const peers = yield* networkOf(settings)
+    keysOf: (settings) =>
+      Effect.provideService(Effect.flatMap(KeyFiles, ({ read }) => read(settings)), FileSystem.FileSystem, files),
+    portsOf: Effect.fnUntraced(function* (settings: Settings, keys?: Keys) {
+      const peers = yield* networkOf(settings, keys)
       const clients = Layer.provide(yield* portOf(settings), Layer.succeed(FileSystem.FileSystem, files))
       return { peers, clients, reach: yield* reachOf(settings), checkFree: checkFree(settings) }
     }, Effect.provideService(FileSystem.FileSystem, files)),

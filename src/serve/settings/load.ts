@@ -96,7 +96,11 @@ export const parse: (values: Given) => Effect.Effect<Settings, InvalidSetting> =
       return yield* invalid(composed, `"${composed}" must be one text or number, as in a settings file`)
     }
     const isNeeded = (name: keyof Settings) =>
-      name === "members" ? given.join === undefined : settings[name].otherwise === ""
+      name === "members"
+        ? given.join === undefined
+        : name === "secret"
+        ? (given.privateKey ?? given.publicKeys) === undefined
+        : settings[name].otherwise === ""
     const missing = names.find((name) => given[name] === undefined && isNeeded(name))
     if (missing !== undefined) {
       const { what } = settings[missing]
@@ -119,6 +123,8 @@ export const parse: (values: Given) => Effect.Effect<Settings, InvalidSetting> =
       members: read("members"),
       join: read("join"),
       secret: read("secret"),
+      privateKey: read("privateKey"),
+      publicKeys: read("publicKeys"),
       cluster: read("cluster"),
       directory: read("directory"),
       disk: read("disk"),

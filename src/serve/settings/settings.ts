@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Config, Duration, type Option, type Redacted } from "effect"
+import { Config, Duration, type Option, Redacted } from "effect"
 import { NodeId } from "../../model/NodeId.ts"
 import { Amount } from "./amount.ts"
 import { DurationInWords } from "./duration.ts"
@@ -27,6 +27,8 @@ export interface Settings {
   readonly members: ReadonlyArray<Member>
   readonly join: ReadonlyArray<string>
   readonly secret: Redacted.Redacted
+  readonly privateKey: Option.Option<string>
+  readonly publicKeys: Option.Option<string>
   readonly directory: string
   readonly disk: "new" | "existing" | "replaced"
   readonly protocol: string
@@ -100,9 +102,21 @@ export const settings: { readonly [Name in keyof Settings]: Setting<Settings[Nam
     Config.schema(ClientPorts, "join"),
   ),
   secret: required(
-    "The secret by which nodes recognise each other: the same on every node, and known to nobody else",
+    "The secret by which nodes recognise each other: the same on every node, and known to nobody else. Not needed with privateKey",
     "SECRET",
-    Config.Redacted("secret"),
+    Config.withDefault(Config.Redacted("secret"), Redacted.make("")),
+  ),
+  privateKey: optional(
+    "none",
+    "This node's own key from synod keys, for a protocol that bears lies, such as pbft. It replaces the secret",
+    "FILE",
+    Config.NonEmptyString("privateKey"),
+  ),
+  publicKeys: optional(
+    "none",
+    "The public keys of all members for such a protocol: the file keys.json from synod keys",
+    "FILE",
+    Config.NonEmptyString("publicKeys"),
   ),
   cluster: otherwise(
     "synod",

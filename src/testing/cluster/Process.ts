@@ -10,14 +10,16 @@ import type { Admission } from "../../network/websocket/Admission.ts"
 import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import { Replica, ReplicatedClient } from "../../replicated/mod.ts"
 import type { Reach } from "../../serve/membership/lookUp.ts"
-import { Members } from "../../serve/membership/Members.ts"
+import { Seat } from "../../serve/membership/Seat.ts"
 import { MostBytes } from "../../serve/memory.ts"
 import { Server, ServerDisk, ServerNetwork } from "../../serve/mod.ts"
 import { OwnRoutes } from "../../serve/network/routes.ts"
+import { bearsLies } from "../../serve/protocols.ts"
 import type { Settings } from "../../serve/settings/settings.ts"
 import { Storage } from "../../storage/mod.ts"
 import { NodeDown } from "../simulation/Cluster.ts"
 import { ProcessDisk } from "./disk.ts"
+import * as SimulatedKeys from "./keys.ts"
 import * as Peers from "./peers.ts"
 
 /** What a machine runs. */
@@ -89,7 +91,7 @@ const serve = Effect.fnUntraced(
     const onDefect = (cause: unknown) => onFailure(new Server.ServerFailed({ cause }))
     const peersOf = ({ cluster }: Settings) =>
       Effect.flatMap(
-        Members,
+        Seat,
         ({ admission: judge, book }) =>
           Peers.make({ ...host, node, cluster, book, admission: admission(judge), onDefect }, wire, switchboard),
       )
@@ -100,9 +102,12 @@ const serve = Effect.fnUntraced(
     const clients = Layer.effectDiscard(Effect.map(served, serves))
     const portsOf = (checked: Settings) =>
       Effect.succeed({ peers: Layer.effect(Network, peersOf(checked)), clients, reach, checkFree: () => Effect.void })
-    const all = { ...settings, node, secret: "unused", directory: "unused", disk: kind }
+    const isWary = options.protocols?.some((one) => one.name === settings.protocol && bearsLies(one)) === true
+    const credentials = isWary ? { privateKey: "unused" } : { secret: "unused" }
+    const all = { ...settings, ...credentials, node, directory: "unused", disk: kind }
+    const keysOf = ({ members }: Settings) => SimulatedKeys.ofNode(node, members.map(({ id }) => id))
     const surroundings = Context.make(ServerDisk, disk).pipe(
-      Context.add(ServerNetwork, { portsOf }),
+      Context.add(ServerNetwork, { portsOf, keysOf }),
       Context.add(MostBytes, mostBytes),
       Context.merge(references),
     )

@@ -11,11 +11,12 @@ import { make as makeClient, ReplicatedClient } from "../../replicated/client/Re
 import { Machine } from "../../replicated/replica/Machine.ts"
 import { Server } from "../../serve/mod.ts"
 import { OwnRoutes } from "../../serve/network/routes.ts"
-import { defaultName } from "../../serve/protocols.ts"
+import { bearsLies, defaultName } from "../../serve/protocols.ts"
 import { Events } from "../simulation/Events.ts"
 import * as FreeRun from "../simulation/FreeRun.ts"
 import type { Cluster } from "../simulation/mod.ts"
 import { Agreement } from "./Agreement.ts"
+import * as SimulatedKeys from "./keys.ts"
 import * as Site from "./Site.ts"
 
 /** What the nodes of a test cluster run. */
@@ -27,8 +28,8 @@ export interface TestClusterOptions
   readonly seed?: number | string
 }
 
-/** The name of a node of a test cluster. */
-export type TestNode = "a" | "b" | "c"
+/** The name of a node of a test cluster. There is a node "d" only if the protocol bears lies. */
+export type TestNode = "a" | "b" | "c" | "d"
 
 /** What a test can do to the nodes. */
 export interface TestClusterService {
@@ -50,8 +51,7 @@ export interface TestClusterService {
   readonly fetch: (node: TestNode, path: string, init?: RequestInit) => Effect.Effect<Response, Cluster.NodeDown>
 }
 
-const names: ReadonlyArray<TestNode> = ["a", "b", "c"]
-const nodes = names.map((name) => NodeId.make(name))
+type Names = ReadonlyArray<TestNode>
 
 /** In a test, a node that is crashed or restarted is no news. */
 const quiet = Context.make(References.MinimumLogLevel, "Warn")
@@ -59,17 +59,18 @@ const quiet = Context.make(References.MinimumLogLevel, "Warn")
 const refused = (problem: string) => new Server.ServerFailed({ cause: new Error(problem) })
 
 /** The groups of a partition, and the other nodes as one more. */
-const sidesOf = (groups: ReadonlyArray<ReadonlyArray<TestNode>>): ReadonlyArray<ReadonlyArray<TestNode>> => {
+const sidesOf = (names: Names, groups: ReadonlyArray<Names>): ReadonlyArray<Names> => {
   const named = groups.flat()
   const sides = [...groups, names.filter((name) => !named.includes(name))].filter((side) => side.length > 0)
   if (groups.every(Array.isArray) && sides.length > 1 && sides.flat().length === names.length) return sides
+  const all = `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`
   throw new Error(
-    `${JSON.stringify(groups)} does not divide the nodes a, b and c; name each at most once, as in partition(["a"])`,
+    `${JSON.stringify(groups)} does not divide the nodes ${all}; name each at most once, as in partition(["a"])`,
   )
 }
 
 /** Nodes that are cut off from their leader still name it for a moment, so it must confirm a read. */
-const leaderOf = (site: Site.Site): Effect.Effect<TestNode> => {
+const leaderOf = (names: Names, site: Site.Site): Effect.Effect<TestNode> => {
   const leads = Effect.fnUntraced(function* (name: TestNode) {
     const node = NodeId.make(name)
     if ((yield* site.statusOf(node))?.leader !== node) return false
@@ -90,6 +91,9 @@ const answer = Effect.fnUntraced(function* (request: Request) {
 })
 
 const start = Effect.fnUntraced(function* ({ protocol = defaultName, ...options }: Omit<TestClusterOptions, "seed">) {
+  const isWary = options.protocols?.some((one) => one.name === protocol && bearsLies(one)) === true
+  const names: Names = isWary ? ["a", "b", "c", "d"] : ["a", "b", "c"]
+  const nodes = names.map((name) => NodeId.make(name))
   let failure: Server.ServerFailed | undefined
   const agreement = new Agreement()
   const references = Context.add(quiet, Machine, agreement.machine)
@@ -108,13 +112,14 @@ const start = Effect.fnUntraced(function* ({ protocol = defaultName, ...options 
   // A node that restarts must see what it saw at its first start, and nothing that the test provides.
   const context = yield* Effect.context<never>()
   const restart = (node: NodeId) => Effect.setContext(Effect.andThen(site.restart(node), site.started(node)), context)
-  return Context.make(ReplicatedClient, yield* makeClient(nodes.map(site.reach))).pipe(Context.add(TestCluster, {
+  const client = yield* isWary ? SimulatedKeys.client(nodes, site.reach) : makeClient(nodes.map(site.reach))
+  return Context.make(ReplicatedClient, client).pipe(Context.add(TestCluster, {
     nodes: names,
-    leader: leaderOf(site),
+    leader: leaderOf(names, site),
     crash: (node) => site.crash(NodeId.make(node)),
     restart: (node) => restart(NodeId.make(node)),
     partition: (...groups) =>
-      Effect.suspend(() => site.partition(sidesOf(groups).map((side) => side.map((name) => NodeId.make(name))))),
+      Effect.suspend(() => site.partition(sidesOf(names, groups).map((side) => side.map((name) => NodeId.make(name))))),
     heal: site.heal,
     fetch: (node, path, init) =>
       site.on(NodeId.make(node))(Effect.suspend(() => answer(new Request(new URL(path, `http://${node}`), init)))),
@@ -144,7 +149,7 @@ const make = Effect.fnUntraced(function* (given: TestClusterOptions) {
 const TestClusterBase: Context.ServiceClass<TestCluster, "@synod/synod/testing/TestCluster", TestClusterService> =
   Context.Service<TestCluster, TestClusterService>()("@synod/synod/testing/TestCluster")
 
-/** Three nodes in this process. */
+/** Three nodes in this process, or four if their protocol bears lies. */
 export class TestCluster extends TestClusterBase {
   /**
    * Starts the nodes, and provides a client that follows their restarts. If a node fails by itself, or the replicas have

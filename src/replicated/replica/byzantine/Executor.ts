@@ -1,0 +1,163 @@
+/**
+ * Turns a decided proposal into a batch for the state machine, and the outcome into responses. Reads run right after the
+ * batch, so all correct replicas give the same responses, character for character.
+ *
+ * @module
+ */
+import { Exit, type Schema } from "effect"
+import type { Batch, Entry } from "../../machine/Batch.ts"
+import { type Answer, type StateMachine, UnsupportedEntry } from "../../machine/StateMachine.ts"
+import * as Members from "../../wire/members.ts"
+import * as messages from "../../wire/messages.ts"
+import { checkPayload, responseTo } from "../payloads.ts"
+import type { Watch, Watches } from "../Watches.ts"
+import { type Bundles, type Opened, trustsOneNode } from "./Bundles.ts"
+import * as Proposal from "./Proposal.ts"
+import type { Signers } from "./Signers.ts"
+
+/** The parts that an executor works with. */
+export interface Dependencies {
+  readonly machine: StateMachine
+  readonly bundles: Bundles
+  readonly signers: Signers
+  readonly watches: Watches
+}
+
+/** The source of a response: the index of an entry, a read, or a refusal. */
+type Step = number | messages.Query | messages.Watch | {
+  readonly _tag: "Refused"
+  readonly response: messages.Response
+}
+
+/** A bundle that takes effect in the present batch. */
+export interface Applied extends Opened {
+  readonly steps: ReadonlyArray<Step>
+}
+
+/** The most that the reads of one batch may return, in UTF-16 units. Its bundles share that. */
+const mostRead = 2 ** 23
+
+/** Finding the position of a watch takes about as long as a read of this length. */
+const watchLength = 8192
+
+/** The value of a defect may have a stack, which differs between replicas. */
+const portable = (exit: messages.Exit): messages.Exit =>
+  exit._tag === "Died" ? { _tag: "Died", defect: exit.defect } : exit
+
+/** Applies proposals. */
+export class Executor {
+  /** The bundles of the latest batch. */
+  applied: ReadonlyArray<Applied> = []
+  private readonly with: Dependencies
+
+  constructor(dependencies: Dependencies) {
+    this.with = dependencies
+  }
+
+  /** The batch of a decided command. It spends the bundles, so apply it at once. */
+  read(command: unknown): Exit.Exit<Batch, Schema.SchemaError> {
+    return Exit.map(Proposal.edge.decode(command), (proposal) => this.batchOf(proposal))
+  }
+
+  /** The responses to a bundle of the latest batch, as JSON. */
+  responsesTo({ requests, steps }: Applied, { seed }: Batch, answers: ReadonlyArray<Answer>): string {
+    let room = mostRead / this.applied.length
+    const texts = steps.map((step, index) => {
+      if (typeof step === "number") {
+        const [answer, id] = [answers[step], requests[index]?.id]
+        if (answer === undefined) throw new Error(`entry ${step} of a batch has no answer`)
+        return JSON.stringify(
+          answer._tag === "Answered" ? { ...answer, id, exit: portable(answer.exit) } : { ...answer, id },
+        )
+      }
+      if (step._tag === "Refused") return JSON.stringify(step.response)
+      if (room <= 0) return JSON.stringify(messages.Unavailable({ id: step.id, why: "too much is read at once" }))
+      const text = JSON.stringify(step._tag === "Query" ? this.query(step, seed ^ index) : this.positionOf(step))
+      room -= step._tag === "Query" ? text.length : watchLength
+      return text
+    })
+    return `[${texts.join()}]`
+  }
+
+  /** Answers a query from the present state. */
+  query(query: messages.Query, seed: number, ageMs = 0): messages.Response {
+    const { id, procedure, service } = query
+    if (service === Members.service) {
+      return messages.Invalid({ id, problem: trustsOneNode("listing or changing the members or the protocol") })
+    }
+    const checked = checkPayload(this.with.machine, query, true)
+    if (checked.problem !== undefined) return messages.Invalid({ id, problem: checked.problem })
+    const exit = this.with.machine.query(checked.located, procedure, checked.payload, seed)
+    return messages.Answered({ id, exit: portable(exit), ageMs })
+  }
+
+  /** The first response to a watch. */
+  private positionOf({ epoch, from, id, service, topics }: messages.Watch): messages.Response {
+    const { machine, watches } = this.with
+    let first: messages.Response = messages.Invalid({ id, problem: `there is no service "${service}"` })
+    const respond = (response: messages.Response) => {
+      first = response
+      watches.end(watch)
+    }
+    const watch: Watch = { id, service, topics, respond, onEnd: () => {} }
+    const history = machine.services.get(service)?.history
+    if (history !== undefined) {
+      watches.begin(watch, from === null ? null : { index: Math.max(from, 1) - 1, epoch }, history)
+    }
+    watches.end(watch)
+    return first
+  }
+
+  private batchOf({ bundles, limits, nowMs, origin, rules, seed, unique }: Proposal.Proposal): Batch {
+    const { machine, signers } = this.with
+    const timeMs = Math.max(nowMs, machine.nowMs)
+    const entries: Array<Entry> = limits === undefined ? [] : [{ _tag: "Configure", limits }]
+    signers.expire(timeMs - machine.limits.sessionTimeToLiveMs)
+    this.applied = bundles.flatMap(({ bundle, notes }) => {
+      const opened = this.with.bundles.open(bundle)
+      if (typeof opened === "string") throw new UnsupportedEntry({ problem: opened })
+      if (signers.isSpent(opened)) return []
+      signers.spend(opened.signer, opened.number, timeMs)
+      const byIndex = new Map(notes.map((note) => [note.index, note]))
+      const steps = opened.requests.map((request, index) => {
+        const step = this.entryOf(request, opened.signer, byIndex.get(index), timeMs)
+        return step._tag === "Query" || step._tag === "Watch" || step._tag === "Refused" ? step : entries.push(step) - 1
+      })
+      return [{ ...opened, steps }]
+    })
+    const length = bundles.reduce((sum, { bundle }) => sum + bundle.text.length, 0)
+    // The backups have checked its time, so it need not have seen anything.
+    return { origin, number: 0, seen: machine.batches, nowMs: timeMs, seed, rules, unique, length, entries }
+  }
+
+  private entryOf(
+    given: messages.Request,
+    signer: string,
+    note: Proposal.Note | undefined,
+    nowMs: number,
+  ): Entry | Exclude<Step, number> {
+    switch (given._tag) {
+      case "Open":
+        return { _tag: "Open", nonce: signer }
+      case "KeepAlive":
+      case "Close":
+        return { _tag: given._tag, session: given.session }
+      case "Query":
+      case "Watch":
+        return given
+      case "Call": {
+        const { payload, procedure, request, service, session, settled } = given
+        const { remembered, sessions } = this.with.machine
+        const { keys, refusal } = note ?? {}
+        if (refusal && !sessions.knows(session, request) && !keys?.some((key) => remembered.knows(key, nowMs))) {
+          return { _tag: "Refused", response: responseTo(given, refusal) }
+        }
+        return { _tag: "Call", session, request, settled, service, procedure, payload, ...keys && { keys } }
+      }
+      default:
+        throw new UnsupportedEntry({
+          problem: `a bundle has the request ${given._tag}, which this version does not apply`,
+        })
+    }
+  }
+}

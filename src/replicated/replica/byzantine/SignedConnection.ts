@@ -1,0 +1,158 @@
+/**
+ * A client's connection to a replica whose word counts only together with that of others.
+ *
+ * @module
+ */
+import type { StateMachine } from "../../machine/StateMachine.ts"
+import type { Connection } from "../../wire/Connection.ts"
+import * as Members from "../../wire/members.ts"
+import * as messages from "../../wire/messages.ts"
+import { type Relay, safeLength, statements, type Submit } from "../../wire/signed.ts"
+import { maxWatches } from "../ClientConnection.ts"
+import type { Bundles, Verified } from "./Bundles.ts"
+import type { Executor } from "./Executor.ts"
+import type { Pool } from "./Pool.ts"
+import { fitting, mostAheadMs } from "./Proposal.ts"
+import type { Replies, Waiter } from "./Replies.ts"
+import { type Dependencies as OfWatches, SignedWatch } from "./SignedWatch.ts"
+
+/** The parts of the replica that serve clients. */
+export interface Dependencies extends OfWatches {
+  readonly machine: StateMachine
+  readonly bundles: Bundles
+  readonly pool: Pool
+  readonly replies: Replies
+  readonly executor: Executor
+  /** The watches that wait for this replica to catch up. Each function begins one, or returns false. */
+  readonly early: Map<SignedWatch, () => boolean>
+  /** Called after bundles have entered the pool. */
+  readonly onWaiting: () => void
+  readonly askStatus: (request: messages.AskStatus, respond: (response: messages.Response) => void) => void
+  /** Why the replica has stopped; `undefined` while it runs. */
+  readonly stopped: () => string | undefined
+  readonly seed: () => number
+  readonly nowMs: () => number
+  readonly wallMs: () => number
+}
+
+const needsKeys =
+  "the nodes of this cluster may lie, and a client without their public keys would trust one of them: " +
+  'give it the keys (option "keys"; synod: SYNOD_KEYS or --keys)'
+
+/** The responses to a bundle that cannot enter the log. Its sound requests come again in another one. */
+const refusalOf = ({ problems, requests }: Verified): ReadonlyArray<messages.Response> =>
+  requests.map(({ id }, index) => {
+    const problem = problems.get(index)
+    return problem === undefined
+      ? messages.Unavailable({ id, why: "another request in its bundle was invalid" })
+      : messages.Invalid({ id, problem })
+  })
+
+/** The requests of one connection. */
+export class SignedConnection implements Connection {
+  private isClosed = false
+  private readonly waiters = new Set<Waiter>()
+  private readonly watches = new Map<number, SignedWatch>()
+  private readonly with: Dependencies
+  private readonly respond: (response: messages.Response) => void
+
+  constructor(dependencies: Dependencies, respond: (response: messages.Response) => void) {
+    this.with = dependencies
+    this.respond = (response) => {
+      if (!this.isClosed) respond(response)
+    }
+  }
+
+  request(request: messages.Request): void {
+    const { id } = request
+    const why = this.with.stopped()
+    if (why !== undefined) return this.respond(messages.Unavailable({ id, why }))
+    switch (request._tag) {
+      case "Submit":
+        return this.submit(request)
+      case "Relay":
+        return this.relay(request)
+      case "Watch":
+        return request.nonce === undefined ? this.refuse(id, needsKeys) : this.watch(request)
+      case "Unwatch":
+        return this.unwatch(id)
+      case "AskStatus":
+        return this.with.askStatus(request, this.respond)
+      case "Query":
+        return this.query(request)
+      default:
+        return this.refuse(id, needsKeys)
+    }
+  }
+
+  close(): void {
+    this.isClosed = true
+    for (const id of this.watches.keys()) this.unwatch(id)
+    for (const waiter of this.waiters) this.with.replies.forget(waiter)
+  }
+
+  private submit({ bundle, id }: Submit): void {
+    const { bundles, nowMs, onWaiting, pool, replies } = this.with
+    const verified = bundles.verify(bundle)
+    if (typeof verified === "string") return this.refuse(id, verified)
+    const { key, number, signer } = verified
+    const respond = (response: messages.Response) => {
+      this.waiters.delete(waiter)
+      this.respond(response)
+    }
+    const waiter: Waiter = { id, key, number, signer, respond }
+    if (verified.problems.size > 0) return replies.send(waiter, JSON.stringify(refusalOf(verified)))
+    this.waiters.add(waiter)
+    replies.await(waiter)
+    pool.add(verified, nowMs())
+    onWaiting()
+  }
+
+  private relay({ bundles, from, id, signature }: Relay): void {
+    const { keys, nowMs, onWaiting, pool } = this.with
+    if (!keys.verify(from, statements.relay(keys.node, bundles), signature)) {
+      return this.refuse(id, `node "${from}" has not signed this relay`)
+    }
+    const sound = bundles.values().map((bundle) => this.with.bundles.verify(bundle))
+      .flatMap((verified) => typeof verified === "string" || verified.problems.size > 0 ? [] : [verified])
+    pool.relay(from, fitting(sound, safeLength), nowMs())
+    onWaiting()
+    this.respond(messages.Answered({ id, exit: { _tag: "Success", value: null }, ageMs: 0 }))
+  }
+
+  /** The caller of a stale read has chosen to trust one node. The state was current at the time of its latest batch. */
+  private query(query: messages.Query): void {
+    const { executor, machine, seed, wallMs } = this.with
+    if (query.consistency !== "stale" && query.service !== Members.service) return this.refuse(query.id, needsKeys)
+    const ageMs = machine.batches === 0 ? Number.MAX_SAFE_INTEGER : Math.max(wallMs() - machine.nowMs + mostAheadMs, 0)
+    this.respond(executor.query(query, seed(), ageMs))
+  }
+
+  private watch(request: messages.Watch): void {
+    const { id, service } = request
+    const instance = this.with.machine.services.get(service)
+    if (instance === undefined) return this.refuse(id, `there is no service "${service}"`)
+    if (this.watches.has(id) || this.watches.size >= maxWatches) {
+      return this.refuse(id, `a connection may have ${maxWatches} watches, each with a number of its own`)
+    }
+    const watch = new SignedWatch(request, (response) => {
+      if (response.isLive !== true) this.watches.delete(id)
+      this.respond(response)
+    }, this.with)
+    this.watches.set(id, watch)
+    const begin = () => watch.begin(instance.history)
+    if (!begin()) this.with.early.set(watch, begin)
+  }
+
+  private unwatch(id: number): void {
+    const watch = this.watches.get(id)
+    if (watch === undefined) return
+    this.watches.delete(id)
+    this.with.early.delete(watch)
+    watch.end()
+  }
+
+  private refuse(id: number, problem: string): void {
+    this.respond(messages.Invalid({ id, problem }))
+  }
+}

@@ -1,0 +1,79 @@
+/**
+ * Judges the payload of a request before it enters the log.
+ *
+ * @module
+ */
+import { Cause, Exit, Schema } from "effect"
+import { messageOf } from "../../internal/messageOf.ts"
+import { CheckedJson } from "../../model/CheckedJson.ts"
+import { type Fullness, unavailable } from "../machine/Service.ts"
+import type { Located, StateMachine } from "../machine/StateMachine.ts"
+import { isWithin, maxDepth } from "../wire/Depth.ts"
+import { makingRoom } from "../wire/makingRoom.ts"
+import * as messages from "../wire/messages.ts"
+
+/** A payload that matches its Schema, and its JSON. */
+export interface Accepted {
+  readonly problem?: never
+  readonly located: Located
+  readonly payload: unknown
+  readonly json: Schema.Json
+}
+
+/** An accepted payload, or an error message. */
+export type Checked = Accepted | { readonly problem: string }
+
+/**
+ * Decodes the payload, and encodes it again for the log. Decoding may fill in values that depend on time or chance,
+ * and these must be the same at every replica.
+ */
+export const checkPayload = (
+  machine: StateMachine,
+  { payload, procedure, service }: Pick<messages.Call, "service" | "procedure" | "payload">,
+  isQuery: boolean,
+): Checked => {
+  const located = machine.find(service, procedure)
+  if (typeof located === "string") return { problem: located }
+  const { isReadOnly, payload: edge } = located.procedure
+  if (isReadOnly !== isQuery) {
+    return {
+      problem: `${service}.${procedure} ${isReadOnly ? "only reads: query it" : "may change things: call it"}`,
+    }
+  }
+  if (!isWithin(payload, maxDepth)) {
+    return { problem: `the payload nests deeper than ${maxDepth} levels; make it flatter` }
+  }
+  const decoded = edge.decode(payload)
+  if (Exit.isFailure(decoded)) {
+    return { problem: `the payload does not match its Schema: ${Cause.prettyErrors(decoded.cause)[0]?.message}` }
+  }
+  if (isQuery) return { located, payload: decoded.value, json: null }
+  try {
+    return { located, payload: decoded.value, json: edge.encode(decoded.value) }
+  } catch (error) {
+    return { problem: `the payload cannot be encoded again: ${messageOf(error)}` }
+  }
+}
+
+/** Why a call must not grow the state. It has an `error` if its procedure names one. */
+export interface Growth {
+  readonly why: string
+  readonly error?: Schema.Json
+}
+export const Growth: Schema.Codec<Growth, unknown> = Schema.Struct({
+  why: Schema.String,
+  error: Schema.optionalKey(CheckedJson),
+})
+
+/** Refuses a call for which a full node has no room; `undefined` if it needs none. */
+export const refusalOfGrowth = ({ located: { procedure }, payload }: Accepted, full: Fullness): Growth | undefined => {
+  const error = procedure.whenFull === undefined ? unavailable : procedure.whenFull(payload, full)
+  if (error === unavailable) return { why: `node "${full.node}" has no memory for more: ${makingRoom}` }
+  return error === undefined ? undefined : { why: messageOf(error), error: procedure.error.encode(error) }
+}
+
+/** The response to such a call. The client can be sure that nothing was done only if this is its first attempt. */
+export const responseTo = ({ id, isFirst = false }: messages.Call, { error, why }: Growth): messages.Response =>
+  isFirst && error !== undefined
+    ? messages.Answered({ id, exit: { _tag: "Failure", error }, ageMs: 0 })
+    : messages.Unavailable({ id, why, isFinal: true })

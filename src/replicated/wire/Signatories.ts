@@ -1,0 +1,57 @@
+/**
+ * The nodes of a cluster that bears lies. Their public keys define it, so no node can tell a client otherwise.
+ *
+ * @module
+ */
+import { Predicate, Schema } from "effect"
+import { ofText } from "../../model/digest/hash.ts"
+import { NodeId } from "../../model/NodeId.ts"
+
+/** The public key of each node, by its name, as `synod keys` writes them. */
+export interface PublicKeys {
+  readonly [node: string]: string
+}
+
+/** The nodes of a cluster. */
+export interface Signatories {
+  /** The cluster's id: a checksum of the keys, which shows a mistake in them. Every signature covers it. */
+  readonly id: string
+  readonly nodes: ReadonlyArray<NodeId>
+  /** How many of them may lie. */
+  readonly faulty: number
+}
+
+/** Fewer nodes cannot outvote one that lies. */
+export const fewest = 4
+
+/** The nodes with these keys. */
+export const of = (keys: PublicKeys): Signatories => {
+  const nodes = Object.keys(keys).sort().map((node) => NodeId.make(node))
+  const text = JSON.stringify(nodes.map((node) => [node, keys[node]]))
+  const id = (ofText(text) >>> 0).toString(16).padStart(8, "0")
+  return { id, nodes, faulty: Math.floor((nodes.length - 1) / 3) }
+}
+
+/** An Ed25519 key as SPKI in base64. Decoders accept other spellings too, which would give a cluster several ids. */
+const keyForm = /^MCowBQYDK2VwAyEA[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=$/
+
+/** What is wrong with the public keys of a cluster; `undefined` if nothing is. It never quotes a key, which may be secret. */
+export const problemWith = (keys: unknown): string | undefined => {
+  if (!Predicate.isObject(keys)) return 'give the key of each node by its name, as in { "a": "MCow…", "b": "MCow…" }'
+  const entries = Object.entries(keys)
+  for (const [node, key] of entries) {
+    if (!Schema.is(NodeId)(node)) {
+      return `"${node}" is not the name of a node: use 1 to 64 letters, digits, ".", "_" or "-"`
+    }
+    if (!Predicate.isString(key) || !keyForm.test(key)) {
+      return `that of "${node}" is not a public Ed25519 key, which has 60 characters and begins with MCow: copy it again`
+    }
+    const [first] = entries.find(([, other]) => other === key) ?? [node]
+    if (first !== node) {
+      return `"${first}" and "${node}" have the same key, so one could pose as the other: give each its own`
+    }
+  }
+  return entries.length < fewest
+    ? `there are ${entries.length}, and it takes ${fewest} nodes to outvote one that lies: give the key of every node`
+    : undefined
+}

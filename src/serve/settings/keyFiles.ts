@@ -1,0 +1,76 @@
+/**
+ * The files of a cluster that bears lies: the public keys of all nodes in JSON, and each node's private key in PEM.
+ *
+ * Their errors never quote a file, since the wrong one may hold a secret.
+ *
+ * @module
+ */
+import { Effect, type FileSystem, Redacted, Schema } from "effect"
+import { problemOf } from "../../internal/files.ts"
+import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
+import { oddCharacterIn, readText } from "../../internal/text.ts"
+import * as Signatories from "../../replicated/wire/Signatories.ts"
+
+const InvalidKeyFileBase: TaggedErrorClass<InvalidKeyFile, "InvalidKeyFile", {
+  readonly file: Schema.String
+  readonly problem: Schema.String
+}> = Schema.TaggedError<InvalidKeyFile>()("InvalidKeyFile", { file: Schema.String, problem: Schema.String })
+
+/** A file of keys cannot be read, or holds something else. */
+export class InvalidKeyFile extends InvalidKeyFileBase {
+  override get message(): string {
+    return `the keys in ${this.file}: ${this.problem}`
+  }
+}
+
+/** The name of the file with the public keys. */
+export const publicName = "keys.json"
+
+/** The name of a node's file with its private key. */
+export const privateNameOf = (node: string): string => `${node}.key`
+
+/** The text of such a file, given the key as PKCS #8 in base64. */
+export const pemOf = (key: Redacted.Redacted<string>): string =>
+  `-----BEGIN PRIVATE KEY-----\n${Redacted.value(key)}\n-----END PRIVATE KEY-----\n`
+
+const read = (file: string) =>
+  Effect.mapBoth(readText(file), {
+    onSuccess: ({ text }) => text,
+    onFailure: (error) => new InvalidKeyFile({ file, problem: `it cannot be read: ${problemOf(error)}` }),
+  })
+
+const decode = Schema.decodeEffect(Schema.fromJsonString(Schema.Record(Schema.String, Schema.String)))
+
+const problemWithJson = (text: string): string => {
+  if (text.includes("PRIVATE KEY")) {
+    return `this is a private key: name the file ${publicName}, and keep this one secret`
+  }
+  const odd = oddCharacterIn(text.replace(/[\n\t]/g, ""))
+  if (odd !== undefined) return `it contains ${odd}: remove that character`
+  return 'it is not JSON with a key for each node, as in { "a": "MCow…", "b": "MCow…" }: copy the file again'
+}
+
+/** Reads the public keys of a cluster. */
+export const readPublic: (
+  file: string,
+) => Effect.Effect<Signatories.PublicKeys, InvalidKeyFile, FileSystem.FileSystem> = Effect.fnUntraced(function* (file) {
+  const text = yield* read(file)
+  const keys = yield* Effect.mapError(decode(text), () => new InvalidKeyFile({ file, problem: problemWithJson(text) }))
+  // JSON keeps only the last of two equal names, and no name or key contains a colon.
+  const isRepeated = text.split(":").length - 1 > Object.keys(keys).length
+  const problem = Signatories.problemWith(keys) ?? (isRepeated ? "it names a node twice: remove one line" : undefined)
+  return problem === undefined ? keys : yield* new InvalidKeyFile({ file, problem })
+})
+
+/** Reads a private key. Returns it as PKCS #8 in base64. */
+export const readPrivate: (
+  file: string,
+) => Effect.Effect<Redacted.Redacted<string>, InvalidKeyFile, FileSystem.FileSystem> = Effect.fnUntraced(
+  function* (file) {
+    const blocks = [...(yield* read(file)).matchAll(/-----BEGIN PRIVATE KEY-----([^-]*)-----END PRIVATE KEY-----/g)]
+    const [[, key] = []] = blocks
+    if (key !== undefined && blocks.length === 1) return Redacted.make(key.replace(/\s/g, ""))
+    const problem = "it must hold one private key in PEM, without a password: name this node's own file from synod keys"
+    return yield* new InvalidKeyFile({ file, problem })
+  },
+)

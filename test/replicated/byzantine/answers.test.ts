@@ -1,0 +1,248 @@
+import { expect, it } from "@effect/vitest"
+import { Clock, Effect, Fiber, Option, Random, Schema, Stream } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import type { NodeId } from "../../../src/model/NodeId.ts"
+import { make as makePlain } from "../../../src/replicated/client/ReplicatedClient.ts"
+import { Members, ReadOnly, ReplicatedClient, ReplicatedService } from "../../../src/replicated/mod.ts"
+import type { Response } from "../../../src/replicated/wire/messages.ts"
+import { statements } from "../../../src/replicated/wire/signed.ts"
+import { Election } from "../../../src/services/election/mod.ts"
+import { KeyValue } from "../../../src/services/keyvalue/mod.ts"
+import { LockServer } from "../../../src/services/lock/mod.ts"
+import * as Keys from "../../../src/testing/cluster/keys.ts"
+import { simulatedKeys } from "../../../src/testing/simulation/simulatedKeys.ts"
+import { Counter, Misfit } from "../services.ts"
+import { a, b, c, type Council, d, inCouncil, nodes } from "./Council.ts"
+
+const add = (by: number) => Effect.flatMap(Counter.client, ({ Add }) => Add({ by }))
+const count = Effect.flatMap(Counter.client, ({ Get }) => Get())
+
+type Lie = (responses: ReadonlyArray<Response>) => ReadonlyArray<object>
+
+/** Lets these nodes change their responses, and sign them again. Each then sends them this many times. */
+const lying = (liars: ReadonlyArray<NodeId>, lie: Lie, times = 1): Council["says"] => {
+  const counts = new Map<object, number>()
+  return (node, honest, request) => {
+    if (!liars.includes(node) || honest._tag !== "Attested" || request === undefined) return [honest]
+    const { digest, sign } = simulatedKeys(node)
+    const text = JSON.stringify(lie(JSON.parse(honest.text)))
+    return Array.from({ length: times }, () => {
+      const count = counts.get(request) ?? 0
+      counts.set(request, count + 1)
+      const statement = request._tag === "Watch"
+        ? statements.changes(request, count, digest(text))
+        : statements.answers(JSON.parse(request._tag === "Submit" ? request.bundle.text : ""), digest(text))
+      return { ...honest, text, signature: sign(statement), isLive: true }
+    })
+  }
+}
+
+const each = (lie: (id: number) => object): Lie => (responses) => responses.map(({ id }) => lie(id))
+const answering = (exit: object): Lie => (responses) =>
+  responses.map((one) => one._tag === "Answered" ? { ...one, exit } : one)
+const wrong = answering({ _tag: "Success", value: 666 })
+
+it.effect.each<readonly [string, Lie]>([
+  ["another value", wrong],
+  ["an error", answering({ _tag: "Failure", error: { _tag: "BelowZero", count: 0 } })],
+  ["that nothing was done", each((id) => ({ _tag: "Unavailable", id, why: "no", isFinal: true }))],
+  ["that the request is invalid", each((id) => ({ _tag: "Invalid", id, problem: "no" }))],
+  ["that the session has ended", each((id) => ({ _tag: "NoSession", id }))],
+  ["another session", each((id) => ({ _tag: "Opened", id, session: "x", timeToLiveMs: 1 }))],
+  ["nonsense", () => [{}]],
+])("calls and reads are right if one node answers %s, first and twice", ([, lie]) =>
+  inCouncil(function* (council) {
+    council.says = lying([a], lie, 2)
+    expect([yield* add(1), yield* add(2), yield* count]).toEqual([1, 3, 3])
+  }))
+
+it.effect("two liars among four nodes are one too many", () =>
+  inCouncil(function* (council) {
+    council.says = lying([a, b], wrong)
+    expect(yield* count).toBe(666)
+  }))
+
+it.effect.each([["its own name", a], ["the name of another node", b]] as const)(
+  "a node at two addresses counts once, under %s",
+  ([, name]) =>
+    inCouncil(function* (council) {
+      council.says = lying([a], wrong)
+      const client = yield* Keys.client(nodes, (node) => node === b ? council.reach(a, name) : council.reach(node))
+      expect(yield* Effect.provideService(count, ReplicatedClient, client)).toBe(0)
+    }),
+)
+
+it.effect("an answer that a correct node has signed does not count for a later request", () =>
+  inCouncil(function* (council) {
+    const first = new Map<NodeId, Response>()
+    council.says = (node, honest) => {
+      if (node !== a && node !== b) return [honest]
+      first.set(node, first.get(node) ?? honest)
+      return [{ ...first.get(node)!, id: honest.id }]
+    }
+    expect([yield* count, yield* add(1), yield* count]).toEqual([0, 1, 1])
+  }))
+
+it.effect("the word of one node is not enough, and the call's outcome is then unknown", () =>
+  inCouncil(function* (council) {
+    yield* add(1)
+    council.says = (node, honest) => node === a ? [honest] : []
+    expect(yield* Effect.flip(add(1))).toMatchObject({ _tag: "OutcomeUnknown" })
+    council.says = (_, honest) => [honest]
+    expect(yield* count).toBe(2)
+  }))
+
+const Oracle = ReplicatedService.make("Oracle", {
+  rpcs: RpcGroup.make(Rpc.make("Ask", { success: Schema.Array(Schema.Number) }).annotate(ReadOnly, true)),
+  state: Schema.Null,
+  initial: null,
+  handlers: {
+    *Ask() {
+      return [null, [yield* Clock.currentTimeMillis, yield* Random.next]]
+    },
+  },
+})
+
+it.effect("reads of the time and of chance, and defects, are the same at all nodes", () =>
+  inCouncil(function* (council) {
+    const texts = new Map(nodes.map((node) => [node, ""]))
+    council.says = (node, honest) => {
+      if (honest._tag === "Attested") texts.set(node, texts.get(node) + honest.text)
+      return [honest]
+    }
+    const { Do, Look } = yield* Misfit.client
+    yield* Effect.all([Look(), Effect.exit(Do({ what: "throw" })), (yield* Oracle.client).Ask()], { concurrency: 3 })
+    expect(texts.get(a)).toContain("thrown")
+    expect(new Set(texts.values()).size).toBe(1)
+  }, { services: [Oracle] }))
+
+/** The first changes of the counter, while a client adds 1, 2 and 3. */
+const watched = Effect.fnUntraced(function* (afterwards: Effect.Effect<void> = Effect.void) {
+  const changes = yield* Effect.forkScoped(Stream.runCollect(Stream.take(Counter.watch(), 3)))
+  yield* Effect.sleep("1 second")
+  yield* Effect.forEach([1, 2, 3], add)
+  yield* afterwards
+  return (yield* Fiber.join(changes)).map(({ changes, index }) => [index, ...changes])
+})
+
+const ofChanges = (lie: (changed: Extract<Response, { _tag: "Changed" }>) => ReadonlyArray<object>): Lie => (all) =>
+  all.flatMap((one) => one._tag === "Changed" ? lie(one) : [one])
+
+it.effect.each<readonly [string, Lie]>([
+  ["changes them", ofChanges((one) => [{ ...one, changes: [666] }])],
+  ["makes up more", ofChanges((one) => [one, { ...one, index: one.index + 1, changes: [666] }])],
+  ["leaves them out", ofChanges(({ id }) => [{ _tag: "Watching", id, next: 1000 }])],
+  ["says that they are compacted", ofChanges(({ id }) => [{ _tag: "ChangesCompacted", id, first: 1000 }])],
+  ["names a later start", (all) => all.map((one) => one._tag === "Watching" ? { ...one, next: 3 } : one)],
+])("a watch gets the true changes if one node %s", ([, lie]) =>
+  inCouncil(function* (council) {
+    council.says = lying([a], lie, 2)
+    expect(yield* watched()).toEqual([[1, 1], [2, 2], [3, 3]])
+  }))
+
+it.effect("a liar cannot hide a change by confirming only the later ones of the fastest node", () =>
+  inCouncil(function* (council) {
+    const lie = lying([a], ofChanges((one) => one.index === 1 ? [] : [one]))
+    const held: Array<() => void> = []
+    council.says = lie
+    const slowly = (node: NodeId): ReturnType<Council["reach"]> => ({
+      address: node,
+      connect: (listener) =>
+        council.reach(node).connect({
+          ...listener,
+          responded: (one) =>
+            "isLive" in one && (node === c || node === d)
+              ? held.push(() => listener.responded(one))
+              : listener.responded(one),
+        }),
+    })
+    const release = Effect.delay(Effect.sync(() => held.forEach((send) => send())), "1 second")
+    const changes = Effect.provideService(watched(release), ReplicatedClient, yield* Keys.client(nodes, slowly))
+    expect(yield* changes).toEqual([[1, 1], [2, 2], [3, 3]])
+  }))
+
+it.effect("a watch goes on at a node that lagged when it began", () =>
+  inCouncil(function* (council) {
+    council.lagging.add(c).add(d)
+    yield* add(5)
+    const changes = yield* Effect.forkScoped(Stream.runHead(Counter.watch()))
+    yield* Effect.sleep("1 second")
+    council.says = (node, honest) => node === a || node === b ? [] : [honest]
+    council.lagging.clear()
+    yield* add(6)
+    expect(Option.getOrThrow(yield* Fiber.join(changes))).toEqual({ index: 2, changes: [6] })
+  }))
+
+it.effect("a watch of changes that are dropped fails, as the log says", () =>
+  inCouncil(function* () {
+    yield* Effect.forEach([1, 2, 3], add)
+    expect(yield* Effect.flip(Stream.runHead(Counter.watch({ from: 1 })))).toMatchObject({ first: 3 })
+    expect(yield* Stream.runHead(Counter.watch({ from: 3 }))).toEqual(Option.some({ index: 3, changes: [3] }))
+  }, { own: () => ({ limits: { historyCalls: 1 } }) }))
+
+it.effect("locks exclude each other, and an election finds a master, while the primary lies to all", () =>
+  inCouncil(function* (council) {
+    council.says = lying([a], wrong)
+    const events: Array<string> = []
+    const hold = LockServer.withLock("door")(({ token }) =>
+      Effect.gen(function* () {
+        events.push(`in ${token}`)
+        yield* Effect.sleep("15 seconds")
+        events.push(`out ${token}`)
+      })
+    )
+    const other = Effect.provideService(hold, ReplicatedClient, yield* council.client)
+    yield* Effect.all([hold, other], { concurrency: 2 })
+    expect(events).toEqual(["in 1", "out 1", "in 2", "out 2"])
+    const master = Stream.runHead(Stream.filter(Election.observe("chair"), (master) => master !== null))
+    expect(JSON.stringify(yield* Election.campaign("chair", "here")(() => master))).toContain("here")
+  }))
+
+it.effect("a live query follows the state", () =>
+  inCouncil(function* () {
+    const values = yield* Effect.forkScoped(Stream.runCollect(Stream.take(Counter.live.Get(), 2)))
+    yield* Effect.delay(add(4), "1 second")
+    expect(yield* Fiber.join(values)).toEqual([0, 4])
+  }))
+
+it.effect("a thousand calls at once share a few signatures", () =>
+  inCouncil(function* (council) {
+    yield* Effect.forEach(Array(1000).fill(1), add, { concurrency: "unbounded" })
+    expect(yield* count).toBe(1000)
+    expect(council.decided.flatMap(({ bundles }) => bundles).length).toBeLessThan(20)
+  }))
+
+it.effect("a call that is too long for a frame is rejected", () =>
+  inCouncil(function* () {
+    const refusal = yield* Effect.flip((yield* KeyValue.client).Put({ key: "k", value: "ä".repeat(600_000) }))
+    expect(refusal).toMatchObject({ _tag: "Rejected", problem: expect.stringContaining("split it") })
+  }))
+
+it.effect("a client without the keys is refused with the cure, unless it asks for a stale read", () =>
+  inCouncil(function* (council) {
+    const plain = Effect.provideService(ReplicatedClient, yield* makePlain(nodes.map((node) => council.reach(node))))
+    const uses: Array<Effect.Effect<unknown, Error | object, ReplicatedClient>> = [
+      add(1),
+      count,
+      Stream.runHead(Counter.watch()),
+    ]
+    for (const use of uses) {
+      expect(yield* Effect.flip(plain(use))).toMatchObject({ message: expect.stringContaining("give it the keys") })
+    }
+    expect(yield* plain(Effect.flatMap(Counter.stale, ({ Get }) => Get()))).toMatchObject({ value: 0 })
+  }))
+
+it.effect("a client with the keys of another cluster is told so, and sends nothing", () =>
+  inCouncil(function* (council) {
+    const client = yield* Keys.client(
+      [...nodes, "e" as NodeId],
+      (node) => council.reach(nodes.includes(node) ? node : a),
+    )
+    const refusal = yield* Effect.flip(Effect.provideService(add(1), ReplicatedClient, client))
+    expect(refusal).toMatchObject({ _tag: "Unavailable", problem: expect.stringContaining("has other keys") })
+  }))
+
+it.effect("the members can be neither listed nor changed", () =>
+  inCouncil(function* () {
+    expect(`${yield* Effect.flip(Members.list)}`).toContain("would trust a single node")
+  }))
