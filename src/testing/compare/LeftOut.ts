@@ -34,8 +34,18 @@ export const attempt = <A, R>(
   )
 }
 
+/** An error, with the first warning that a node logged before it. */
+export class Explained extends Error {
+  override readonly cause: unknown
+
+  constructor(cause: unknown, warning: string | undefined) {
+    super(messageOf(cause) + (warning === undefined ? "" : `. A node logged: ${warning}`))
+    this.cause = cause
+  }
+}
+
 /** Silences the log. If the effect fails, its error also tells the first warning, which is the likely cause. */
-export const explained = <A, R>(effect: Effect.Effect<A, unknown, R>): Effect.Effect<A, Error, R> =>
+export const explained = <A, R>(effect: Effect.Effect<A, unknown, R>): Effect.Effect<A, Explained, R> =>
   Effect.suspend(() => {
     let first: string | undefined
     const logger = Logger.make(({ cause, logLevel, message }) => {
@@ -44,9 +54,7 @@ export const explained = <A, R>(effect: Effect.Effect<A, unknown, R>): Effect.Ef
     })
     return effect.pipe(
       Effect.provide(Logger.layer([logger])),
-      Effect.mapError((error) =>
-        new Error(messageOf(error) + (first === undefined ? "" : `. A node logged: ${first}`))
-      ),
+      Effect.mapError((error) => new Explained(error, first)),
     )
   })
 

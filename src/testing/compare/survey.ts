@@ -4,10 +4,11 @@
  * @module
  */
 import { Effect } from "effect"
-import { messageOf } from "../../internal/messageOf.ts"
 import type { Protocol } from "../../protocols/Protocol.ts"
 import { at } from "./at.ts"
-import { hasLeader, wrongLeader } from "./cluster/start.ts"
+import { hasLeader } from "./cluster/start.ts"
+import { WrongLeader } from "./cluster/WrongLeader.ts"
+import { Explained } from "./LeftOut.ts"
 import type { Topology } from "./regions/Topology.ts"
 import { mean } from "./report/mean.ts"
 import { alone, type CommitLatency, contended } from "./virtual.ts"
@@ -68,6 +69,8 @@ const measure: (protocol: Protocol, topology: Topology, options: Options) => Eff
     return { protocol, topology, placements, given, best, contested, conflicting: duels.flat() }
   })
 
+const isWrongLeader = (error: unknown): boolean => error instanceof Explained && error.cause instanceof WrongLeader
+
 /**
  * Runs the simulations. `"elected"` is the default claim, so a log whose first member always leads may carry it. Such a
  * leader can be moved only by turning the members.
@@ -76,12 +79,10 @@ export const survey = (protocol: Protocol, topology: Topology, options: Options)
   Effect.catch(
     measure(protocol, topology, options),
     (error) =>
-      protocol.firstLeader !== "elected" || !messageOf(error).includes(wrongLeader)
-        ? Effect.fail(error)
-        : Effect.mapBoth(
-          measure({ ...protocol, firstLeader: 0 }, topology, options),
-          { onSuccess: (turned) => ({ ...turned, protocol }), onFailure: () => error },
-        ),
+      protocol.firstLeader !== "elected" || !isWrongLeader(error) ? Effect.fail(error) : Effect.mapBoth(
+        measure({ ...protocol, firstLeader: 0 }, topology, options),
+        { onSuccess: (turned) => ({ ...turned, protocol }), onFailure: () => error },
+      ),
   )
 
 /** The surveys of each topology. */

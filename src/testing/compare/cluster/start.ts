@@ -15,6 +15,7 @@ import type { Storage } from "../../../storage/Storage.ts"
 import { at } from "../at.ts"
 import type { Host } from "./machines.ts"
 import { inTime, nearby, type Timing } from "./Timing.ts"
+import { WrongLeader } from "./WrongLeader.ts"
 
 /**
  * Proposes a command, and returns once the node knows that it is chosen. Commands with the same subject compete for one
@@ -46,9 +47,6 @@ export interface Member {
 export const hasLeader = ({ firstLeader, kind }: Protocol): boolean =>
   typeof firstLeader === "number" || (firstLeader === "elected" && kind === "log")
 
-/** The cure if another member leads than the chosen one. */
-export const wrongLeader = "correct its claim firstLeader"
-
 /** Every node gets the same members, and the same leader. */
 interface Seat {
   readonly node: Required<Pick<Parameters<LogProtocol["make"]>[0], "id" | "members" | "quorums" | "edge" | "timeout">>
@@ -64,13 +62,17 @@ const ofLog = Effect.fnUntraced(function* (protocol: LogProtocol, { leader, node
     pace: { heartbeat: heartbeatMs, electionTimeout: [timeoutMs, timeoutMs] },
   })
   const known = Effect.map(Stream.runHead(Stream.filter(log.leaderChanges, Option.isSome)), Option.flatten)
-  const ready = Effect.flatMap(known, (found) =>
-    Option.contains(found, leader) ? Effect.void : Effect.fail(
-      new Error(`${Option.getOrElse(found, () => "nobody")} leads, and not ${leader}: ${wrongLeader}`),
-    ))
+  const follows = (chosen: NodeId) =>
+    Effect.flatMap(
+      known,
+      (found) =>
+        Option.contains(found, chosen)
+          ? Effect.void
+          : Effect.fail(new WrongLeader({ found: Option.getOrElse(found, () => "nobody"), chosen })),
+    )
   return {
     commit: (command) => Effect.asVoid(log.propose(command)),
-    ready: leader === undefined ? Effect.void : ready,
+    ready: leader === undefined ? Effect.void : follows(leader),
   } satisfies Member
 })
 
