@@ -84,6 +84,13 @@ export const namesOfLog: ReadonlyArray<string> = Object.keys(usualOfLog({}))
 /** The names of the claims of a register. */
 export const namesOfRegister: ReadonlyArray<string> = Object.keys(usualOfRegister)
 
+/** Whether a protocol stays safe while members lie. Its members are then fixed, because views trust every member. */
+export const bearsLies = ({ bears = usual.bears }: Partial<Pick<Claims, "bears">>): boolean =>
+  bears.includes("arbitrary")
+
+/** How many of this many members may lie: fewer than a third. */
+export const mostLiars = (members: number): number => Math.floor((members - 1) / 3)
+
 /** The sizes as they follow "works with": "3 to 5 members". */
 export const formatSizes = ({ least, most }: Sizes): string =>
   most === Infinity

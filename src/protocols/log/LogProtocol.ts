@@ -32,7 +32,7 @@ export interface LogProtocol extends Protocol, LogClaims {
   readonly make: (options: Options) => Effect.Effect<ReplicatedLogService, Refused, Network | Storage | Scope.Scope>
   /** A node as the `ReplicatedLog` of the services on it. */
   readonly layer: (options: Options) => Layer.Layer<ReplicatedLog, Refused, Network | Storage>
-  /** A replica with these settings, for a view to run. */
+  /** A replica with these settings, for a view to run. A protocol that bears lies has none, and may throw. */
   readonly engineOf: (options: ReplicaOptions) => Engine
 }
 

@@ -8,6 +8,7 @@ import { Effect, Option, Schedule, type Scope } from "effect"
 import { NodeId } from "../../model/NodeId.ts"
 import { majority } from "../../model/Quorum.ts"
 import { Network } from "../../network/Network.ts"
+import { bearsLies } from "../../protocols/Claims.ts"
 import { settle } from "../../protocols/log/settings.ts"
 import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
 import { type Faults, type Node as AnyNode, startNode, withFaults } from "./faults.ts"
@@ -62,7 +63,7 @@ export const start = Effect.fnUntraced(
     const members = Array.from({ length: size }, (_, index) => NodeId.make((10 + index).toString(36)))
     const quorums = majority(size)
     const common = { ...settings, members, ...size % 2 === 0 && { quorums } }
-    const rules = subject.engineOf?.(yield* settle(quorums))
+    const rules = bearsLies(subject) ? undefined : subject.engineOf?.(yield* settle(quorums))
     const choosesAlone = ({ id }: Node) => rules?.chooses?.([id], members) ?? rules?.quorums?.phase2 === 1
     const nodes = yield* Effect.forEach(
       members,

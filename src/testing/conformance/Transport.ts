@@ -5,9 +5,11 @@
  */
 import { randomUUID } from "node:crypto"
 import { Effect, Redacted, type Scope, Semaphore } from "effect"
-import type { NodeId } from "../../model/NodeId.ts"
+import { Keyring } from "../../model/Keys.ts"
+import { NodeId } from "../../model/NodeId.ts"
 import { Link, Network, type NetworkService } from "../../network/mod.ts"
 import * as WebSockets from "../../network/websocket/mod.ts"
+import * as Ed25519 from "../../runtime/Ed25519.ts"
 import { Simulation } from "../simulation/mod.ts"
 
 /** A network and a clock for tests. */
@@ -57,8 +59,13 @@ const mesh: Effect.Effect<NetworkService, never, Scope.Scope> = Effect.gen(funct
   }
 })
 
-/** WebSockets on loopback, in real time. */
+/** WebSockets on loopback, in real time, with real keys. */
 export const overWebSockets: Transport = {
   name: "over WebSockets",
-  run: (test) => Effect.scoped(Effect.provideServiceEffect(test, Network, mesh)),
+  run: (test) =>
+    test.pipe(
+      Effect.provideServiceEffect(Network, mesh),
+      Effect.provideServiceEffect(Keyring, Ed25519.keyring(Array.from("abcdefghi", (name) => NodeId.make(name)))),
+      Effect.scoped,
+    ),
 }

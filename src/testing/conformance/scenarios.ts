@@ -160,6 +160,10 @@ export const scenarios: ReadonlyArray<Scenario> = [{
     faults.isolated = away
     yield* client.write(leader, 10)
     const snapshot = yield* compact(client, [leader, ...others])
+    // Where members may lie, a snapshot replaces slots only once a quorum has signed it.
+    for (const { id, service: log } of [leader, ...others].filter(({ service }) => service.byzantine !== undefined)) {
+      yield* until(`${id} to drop the slots`, Effect.map(log.status, ({ first }) => first > 0))
+    }
     faults.isolated = null
     yield* client.write(leader)
     yield* client.verify(nodes, snapshot.end)

@@ -6,6 +6,7 @@ import { sequencer } from "../../../examples/fixed-sequencer.ts"
 import { inMemory, LogConformance, type Subject } from "../../../src/testing/conformance/mod.ts"
 import type { ReplicatedLogService } from "../../../src/protocols/mod.ts"
 import { multiPaxos, variant } from "../../../src/protocols/multipaxos/mod.ts"
+import { pbft } from "../../../src/protocols/pbft/mod.ts"
 import { raft } from "../../../src/protocols/raft/mod.ts"
 import { viewstamped } from "../../../src/protocols/viewstamped/mod.ts"
 import { Storage } from "../../../src/storage/mod.ts"
@@ -14,6 +15,7 @@ const subjects: ReadonlyArray<Subject & { readonly name: string }> = [
   multiPaxos,
   raft,
   viewstamped,
+  pbft,
   sequencer,
 ]
 

@@ -1,0 +1,145 @@
+/**
+ * Checkpoints and watermarks (section 4.3).
+ *
+ * A frequent checkpoint names a chain of digests. It moves the watermarks, and lets a replica forget its votes. A rare one
+ * also names a snapshot of the service, and lets the replica forget the slots.
+ *
+ * @module
+ */
+import * as Log from "../../model/Log.ts"
+import type { Signed } from "../../model/Signed.ts"
+import { advance, type Slot } from "../../model/Slot.ts"
+import * as Text from "../../model/Text.ts"
+import { broadcastToPeers } from "../../role/Command.ts"
+import { invariant } from "../../role/invariant.ts"
+import { digest, sign, verify } from "../../role/signing.ts"
+import type { Compact } from "../log/messages.ts"
+import { type Action, type Context, role } from "./Action.ts"
+import { areSame, bySigner, certify, isProven } from "./certificates.ts"
+import { Checkpoint, type Stable } from "./messages.ts"
+import { caught } from "./peers.ts"
+import { nextOf, promote, staged, tellOfSnapshot } from "./snapshots.ts"
+import { at, type State } from "./state.ts"
+import { type Certificate, endOf, type Image, Reached } from "./statements.ts"
+
+/** Whether a slot is undecided, and below the high watermark. A replica keeps nothing for any other. */
+export const isInWindow = ({ chosen, stable }: State, slot: number, { rules }: Context): boolean =>
+  slot >= chosen && slot < endOf(stable) + rules.span
+
+/** The history and the weight of the decided slots below `end`, which is not before the end of the stable snapshot. */
+export const summaryOf = ({ proofs, snapshot }: State, end: Slot): Pick<Reached, "history" | "weight"> =>
+  end > endOf(snapshot) ? at(proofs, end - 1) : snapshot === null ? { history: "", weight: 0 } : snapshot[0].statement
+
+const statementAt = (state: State, end: Slot, image: Image | null): Reached => {
+  const { history, weight } = summaryOf(state, end)
+  return Reached({ end, history, weight, image })
+}
+
+/** Whether a checkpoint goes beyond those of its kind that are stable at a replica. */
+export const isBeyond = ({ end, image }: Reached, ends: { readonly stable: Slot; readonly snapshot: Slot }): boolean =>
+  end > (image === null ? ends.stable : ends.snapshot)
+
+const isUnstable = ({ snapshot, stable }: State, statement: Reached): boolean =>
+  isBeyond(statement, { stable: endOf(stable), snapshot: endOf(snapshot) })
+
+/** The first slot to keep below a stable snapshot: `keep` slots before its end, or fewer if they outweigh a message. */
+const firstKept = ({ proofs }: State, { end, weight }: Reached, { rules }: Context): number => {
+  let first = Math.max(Log.firstIndex(proofs), end - rules.keep)
+  while (first < end && weight - at(proofs, first).weight > rules.maxMessageLength) first++
+  return first
+}
+
+const isTentative = ({ tentative }: State, statement: Reached): boolean =>
+  tentative !== null && areSame(tentative.statement, statement)
+
+/** Takes a proven checkpoint, unless the replica has not reached it yet. */
+export function* stabilize(state: State, certificate: Certificate<Reached>, context: Context): Action {
+  const [{ statement }] = certificate
+  const { end } = statement
+  if (end > state.chosen) return state
+  let next = state
+  if (end > endOf(state.stable)) {
+    invariant(
+      summaryOf(state, end).history === statement.history,
+      `a quorum has decided other batches below slot ${end}, so more members lie than the cluster tolerates`,
+    )
+    next = { ...state, stable: certificate, votes: Log.dropBefore(state.votes, end) }
+  }
+  if (isTentative(state, statement)) {
+    next = yield* promote(next, certificate, state.tentative?.dropsAll ? end : firstKept(state, statement, context))
+  }
+  return { ...next, checkpoints: next.checkpoints.filter((vote) => isUnstable(next, vote.statement)) }
+}
+
+/** How many checkpoints of each kind a replica keeps per member. */
+const mostPerMember = 4
+
+/** The checkpoints of the same member and kind. */
+const rivalsOf = ({ checkpoints }: State, { signer, statement: { image } }: Signed<Reached>) =>
+  checkpoints.filter((known) => known.signer === signer && (known.statement.image === null) === (image === null))
+
+/** Counts a vote whose signature is valid. */
+function* count(state: State, vote: Signed<Reached>, context: Context): Action {
+  const rivals = rivalsOf(state, vote)
+  const outdated = rivals.filter(({ statement }, index) =>
+    statement.end === vote.statement.end || index <= rivals.length - mostPerMember
+  )
+  const checkpoints = [...state.checkpoints.filter((known) => !outdated.includes(known)), vote]
+    .sort((one, other) => one.statement.end - other.statement.end || bySigner(one, other))
+  const certificate = certify(checkpoints.filter(({ statement }) => areSame(statement, vote.statement)), context)
+  const counted = { ...state, checkpoints }
+  return certificate === undefined ? counted : yield* stabilize(counted, certificate, context)
+}
+
+/** Signs a checkpoint of this replica, and tells the others. */
+export function* vouch(state: State, statement: Reached, context: Context): Action {
+  const vote = yield* sign(statement)
+  yield* broadcastToPeers(role, Checkpoint({ vote }))
+  return yield* count(state, vote, context)
+}
+
+/** Signs the latest checkpoint beyond slot `since`, if the replica has passed one. */
+export function* checkpoint(state: State, since: Slot, context: Context): Action {
+  const end = advance(state.chosen, -(state.chosen % context.rules.checkpointInterval))
+  const isDue = end > since && end > endOf(state.stable)
+  return isDue ? yield* vouch(state, statementAt(state, end, null), context) : state
+}
+
+/** Counts the checkpoint of another member. */
+export function* onCheckpoint(state: State, { vote }: Checkpoint, context: Context): Action {
+  const { end } = vote.statement
+  const rivals = rivalsOf(state, vote)
+  const isNews = rivals.every(({ statement }) => statement.end !== end) &&
+    rivals.filter(({ statement }) => statement.end > end).length < mostPerMember
+  const isNear = isUnstable(state, vote.statement) && end <= state.chosen + context.rules.span
+  if (vote.signer !== context.from || !isNews || !isNear) return state
+  return (yield* verify(vote))
+    ? yield* count(state, vote, context)
+    : yield* caught(state, context, "a forged checkpoint")
+}
+
+/** Takes a stable checkpoint whose votes the replica has missed. */
+export function* onStable(state: State, { certificate }: Stable, context: Context): Action {
+  const [{ statement }] = certificate
+  const helps = statement.end <= state.chosen && (statement.end > endOf(state.stable) || isTentative(state, statement))
+  if (!helps) return state
+  return (yield* isProven(certificate, context))
+    ? yield* stabilize(state, certificate, context)
+    : yield* caught(state, context, "a forged checkpoint")
+}
+
+/** Stores a snapshot of this node's service, a few parts at a time, and signs it once it is whole. */
+export function* onCompact(state: State, { dropsAll = false, end, parts, upTo }: Compact, context: Context): Action {
+  const latest = state.tentative === null ? endOf(state.snapshot) : state.tentative.statement.end
+  // The service asks again. An incoming snapshot needs the same place, and covers more.
+  if (end > state.chosen || end <= latest || state.incoming !== null) return state
+  const first = nextOf(state)
+  let next = state
+  for (const [index, part] of parts.slice(0, upTo).entries()) {
+    if (Log.get(next.parts, first + index) !== part) next = staged(next, index, part, yield* digest(Text.read(part)))
+  }
+  if (upTo !== undefined) return next
+  const image = { parts: parts.length, digest: yield* digest(Log.slice(next.digests, first, first + parts.length)) }
+  const statement = statementAt(state, end, image)
+  return yield* vouch(yield* tellOfSnapshot({ ...next, tentative: { statement, dropsAll } }), statement, context)
+}

@@ -1,0 +1,113 @@
+/**
+ * Repeats what the network has lost, and what a restart has forgotten. The paper leaves both out.
+ *
+ * @module
+ */
+import * as Address from "../../model/Address.ts"
+import * as Log from "../../model/Log.ts"
+import * as Slot from "../../model/Slot.ts"
+import { broadcastToPeers, send, setTimer } from "../../role/Command.ts"
+import { sign } from "../../role/signing.ts"
+import { type Action, type Context, leads, primaryOf, role } from "./Action.ts"
+import { catchUp } from "./catchUp.ts"
+import { isAlike, tallied } from "./certificates.ts"
+import { checkpoint, isBeyond, vouch } from "./checkpoints.ts"
+import { tellOfSlot } from "./deciding.ts"
+import { Checkpoint, Commit, Prepare, PrePrepare, Stable, type Status } from "./messages.ts"
+import { isPrepared, restOf } from "./ordering.ts"
+import { mayServe, noted, peerOf, refreshed, serve } from "./peers.ts"
+import { age } from "./requests.ts"
+import { tellOfSnapshot } from "./snapshots.ts"
+import { at, begunOf, hasOpenSlot, isActive, type State } from "./state.ts"
+import { Accepted, endOf, Prepared } from "./statements.ts"
+import { suspect, tellStatus, wait } from "./suspecting.ts"
+import { fetchBatches, report, tellOfLeader } from "./viewChange.ts"
+
+/** Signs the votes on the disk again. They are the same statements, so the replica does not contradict itself. */
+function* recall(state: State): Action {
+  let { commits, prepares } = state
+  for (let slot = state.chosen; slot < Log.endIndex(state.votes); slot = Slot.advance(slot)) {
+    const vote = Log.get(state.votes, slot)
+    if (vote?.view !== state.view) continue
+    const placement = { view: vote.view, slot, digest: vote.digest }
+    prepares = tallied(prepares, yield* sign(Accepted(placement)))
+    if (isPrepared(state, slot)) commits = tallied(commits, yield* sign(Prepared(placement)))
+  }
+  return { ...state, prepares, commits }
+}
+
+/** Reports what the disk holds, and goes on from there. */
+export function* onStart(state: State, context: Context): Action {
+  yield* tellOfSnapshot(state)
+  for (let slot = Slot.Slot.make(Log.firstIndex(state.log)); slot < state.chosen; slot = Slot.advance(slot)) {
+    yield* tellOfSlot(state, slot)
+  }
+  yield* setTimer("Heartbeat", context.rules.heartbeatMs)
+  const waiting = yield* wait(yield* tellOfLeader(yield* recall(state), context), context)
+  const next = yield* checkpoint(waiting, endOf(state.stable), context)
+  return next.tentative === null ? next : yield* vouch(next, next.tentative.statement, context)
+}
+
+/** Whether to send batches again. They may be long and still on their way, so the pauses grow. */
+const isTimeForBatches = ({ stalled }: State): boolean => stalled % 8 === 0 || stalled === 2 || stalled === 4
+
+/** Sends the replica's votes for the open slots again, and the primary its batches to the backups that have not voted. */
+function* repeatVotes(state: State, context: Context): Action {
+  const { members, self } = context
+  for (const vote of state.prepares.filter(({ signer }) => signer === self)) {
+    yield* broadcastToPeers(role, Prepare({ vote }))
+    if (!leads(state, context) || !isTimeForBatches(state)) continue
+    const voters = state.prepares.filter(({ statement }) => isAlike(statement, vote.statement))
+    for (const node of members.filter((node) => voters.every(({ signer }) => signer !== node))) {
+      yield* send(Address.make(node, role), PrePrepare({ vote, batch: at(state.log, vote.statement.slot) }))
+    }
+  }
+  for (const vote of state.commits) if (vote.signer === self) yield* broadcastToPeers(role, Commit({ vote }))
+  return state
+}
+
+/** The work of every heartbeat. */
+export function* onHeartbeat(state: State, context: Context): Action {
+  yield* setTimer("Heartbeat", context.rules.heartbeatMs)
+  const next = yield* catchUp(yield* age(yield* tellStatus(refreshed(state)), context), context)
+  const counted = { ...next, idle: next.idle + 1, stalled: hasOpenSlot(next) ? next.stalled + 1 : 0 }
+  if (isActive(counted)) return counted.stalled < 2 ? counted : yield* repeatVotes(counted, context)
+  for (const change of counted.changes) yield* fetchBatches(counted, change)
+  return yield* report(counted, context)
+}
+
+/** Sends a member the view and the checkpoints that its status lacks. */
+function* fillIn(state: State, status: Status, context: Context): Action {
+  const { checkpoints, newView, snapshot, stable } = state
+  let next = state
+  if (newView !== null && status.begun < begunOf(state)) {
+    next = yield* serve(next, context, newView, 2 ** 18)
+  }
+  for (const certificate of new Set([stable, snapshot])) {
+    if (certificate !== null && endOf(certificate) <= status.chosen && isBeyond(certificate[0].statement, status)) {
+      next = yield* serve(next, context, Stable({ certificate }))
+    }
+  }
+  for (const vote of checkpoints) {
+    if (vote.signer === context.self && isBeyond(vote.statement, status)) {
+      next = yield* serve(next, context, Checkpoint({ vote }))
+    }
+  }
+  return next
+}
+
+/** A backup trusts a primary that is heard, as long as it owes no slot. */
+function* hearPrimary(state: State, { begun, wish }: Status, context: Context): Action {
+  if (wish > state.view) return yield* suspect(state, context, "it has resigned")
+  const owesNothing = begun === state.view && isActive(state) && !hasOpenSlot(state) && state.idle < 2 * restOf(context)
+  return owesNothing ? yield* wait(state, context) : state
+}
+
+/** Notes where another member stands. */
+export function* onStatus(state: State, status: Status, context: Context): Action {
+  const { from } = context
+  const wish = Math.max(status.wish, peerOf(state, from, context).wish)
+  const known = noted(state, context, { wish, chosen: status.chosen })
+  const next = mayServe(known, context) ? yield* fillIn(known, status, context) : known
+  return from === primaryOf(next.view, context) ? yield* hearPrimary(next, status, context) : next
+}

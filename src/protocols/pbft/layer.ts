@@ -1,0 +1,133 @@
+/**
+ * A replica of PBFT on a node, behind the `ReplicatedLog` interface.
+ *
+ * @module
+ */
+import { Cause, Effect, Queue, type Schema, type Scope } from "effect"
+import { messageOf } from "../../internal/messageOf.ts"
+import { InvalidConfiguration } from "../../model/Configuration.ts"
+import { InvalidQuorums, majority } from "../../model/Quorum.ts"
+import { Network } from "../../network/Network.ts"
+import * as Message from "../../role/Message.ts"
+import type { Role } from "../../role/Role.ts"
+import type { Storage } from "../../storage/Storage.ts"
+import { type LogClaims, mostLiars } from "../Claims.ts"
+import { configure } from "../configure.ts"
+import * as Command from "../log/client/Command.ts"
+import { Snapshotted } from "../log/events.ts"
+import { type Invalid, type Options, type Refused, run } from "../log/layer.ts"
+import { settle } from "../log/settings.ts"
+import type { CommandCheck, ReplicatedLogService } from "../ReplicatedLog.ts"
+import type { Settings } from "./Action.ts"
+import { isCanonical, maxDepth } from "./Batch.ts"
+import { gated } from "./gateLayer.ts"
+import { Caught, Checked, Distrust, Milestone, Suspected, Unchecked } from "./messages.ts"
+import { quorum } from "./rules.ts"
+
+/** PBFT, or a variant of it. */
+export interface Protocol extends Pick<LogClaims, "sizes"> {
+  readonly name: string
+  readonly makeReplica: (settings: Settings) => Role
+}
+
+/** The options that would make a replica believe others, each with its cure. */
+function* problems({ detector, founds, lease, rejoin }: Options): Generator<string> {
+  if (lease !== undefined) yield "has no leases, since it trusts no leader: remove the option lease"
+  if (detector !== undefined) yield "judges its primary by its work: remove the option detector"
+  if (founds === true) yield "needs no founders: remove the option founds"
+  if (rejoin === true) yield "cannot recover from a lost disk, since the node could contradict its own votes"
+}
+
+/** Checks the options and fills in the defaults. */
+export const settled: (protocol: Protocol, options: Options) => Effect.Effect<Settings, Invalid> = Effect.fnUntraced(
+  function* ({ name, sizes }, options) {
+    const { checkCommand, members, pace } = options
+    const usual = majority(members.length)
+    yield* configure({ name, sizes }, members, usual)
+    const size = quorum(members.length)
+    // Tools state majorities for every protocol that claims no flexible quorums.
+    const { phase1, phase2 } = options.quorums ?? usual
+    if (phase1 !== phase2 || (phase1 !== size && phase1 !== usual.phase1)) {
+      const problem = `${name} always takes ${size}; leave the quorums out`
+      return yield* new InvalidQuorums({ acceptors: members.length, phase1, phase2, problem })
+    }
+    for (const problem of problems(options)) {
+      return yield* new InvalidConfiguration({ members, problem: `${name} ${problem}` })
+    }
+    return { ...yield* settle({ phase1: size, phase2: size }, pace), checks: checkCommand !== undefined }
+  },
+)
+
+/** The command as the other replicas will read it. Throws if they would refuse it. */
+const canonical = (command: Schema.Json): Schema.Json => {
+  Command.check(command)
+  if (isCanonical(command, maxDepth)) return command
+  const copy: unknown = JSON.parse(JSON.stringify(command))
+  if (isCanonical(copy, maxDepth)) return copy
+  throw new RangeError(`the command nests more than ${maxDepth} levels deep: flatten it`)
+}
+
+/** The verdict on the commands of a slot. A check that throws on a liar's command has refused it. */
+const verdictOn = ({ commands, ...placement }: Unchecked, check: CommandCheck): Effect.Effect<Checked> =>
+  Effect.matchCause(Effect.forEach(commands, (command) => Effect.suspend(() => check(command)), { discard: true }), {
+    onSuccess: () => Checked({ ...placement, refusal: null }),
+    onFailure: (cause) => Checked({ ...placement, refusal: messageOf(Cause.squash(cause)) }),
+  })
+
+/** More than the watermarks let wait. If a slow check falls further behind, the oldest slots are decided or given up. */
+const mostUnchecked = 128
+
+/** Starts a node of this protocol and returns its side of the log. The node stops with the scope. */
+export const make: (
+  protocol: Protocol,
+  options: Options,
+) => Effect.Effect<ReplicatedLogService, Refused, Network | Storage | Scope.Scope> = Effect.fnUntraced(
+  function* (protocol, options) {
+    const { checkCommand, id, members } = options
+    const settings = yield* settled(protocol, options)
+    const { network, replica } = gated(protocol.makeReplica(settings), yield* Network, settings.maxMessageLength)
+    const runFork = Effect.runForkWith(yield* Effect.context<never>())
+    const warn = (text: string) => void runFork(Effect.logWarning(`${protocol.name} at ${id}: ${text}`))
+    const unchecked = yield* Queue.sliding<Unchecked>(mostUnchecked)
+    const spacings = new Map<number, number>()
+    const onEvent = (event: Message.Any) => {
+      if (Message.is(Unchecked, event)) Queue.offerUnsafe(unchecked, event)
+      if (Message.is(Milestone, event)) spacings.set(event.end, event.spacing)
+      if (Message.is(Snapshotted, event)) {
+        for (const end of spacings.keys()) if (end <= event.first) spacings.delete(end)
+      }
+      if (Message.is(Suspected, event)) warn(`this node wants to replace the primary ${event.primary}: ${event.reason}`)
+      if (Message.is(Caught, event)) {
+        warn(`${event.node} has sent ${event.what}; it lies, or its keys or settings differ`)
+      }
+    }
+    const prepared = { name: () => protocol.name, replica, settings, isAlone: () => false, onEvent }
+    const { log, node } = yield* Effect.provideService(run(options, prepared), Network, network)
+    const service = yield* node.endpoint({ name: "Service", receives: [], onMessage: () => {} })
+    const tell = (message: Checked | Distrust) => Effect.sync(() => void service.send(replica.name, "", message))
+    if (checkCommand !== undefined) {
+      const checkOne = Effect.flatMap(
+        Queue.take(unchecked),
+        (slot) => Effect.flatMap(verdictOn(slot, checkCommand), tell),
+      )
+      // A fiber for each slot, because on Deno 2.9.6 each suspension leaks until its fiber ends.
+      const scope = yield* Effect.scope
+      const checkAll: Effect.Effect<void> = Effect.asVoid(
+        Effect.forkIn(Effect.andThen(checkOne, Effect.suspend(() => checkAll)), scope, { startImmediately: false }),
+      )
+      yield* checkAll
+    }
+    return {
+      ...log,
+      propose: (command) => Effect.suspend(() => log.propose(canonical(command))),
+      byzantine: {
+        faulty: mostLiars(members.length),
+        suspect: (reason) => tell(Distrust({ reason })),
+        isSnapshotDue: (end, length) => {
+          const spacing = spacings.get(end)
+          return spacing !== undefined && spacing >= length
+        },
+      },
+    }
+  },
+)

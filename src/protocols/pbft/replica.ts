@@ -1,0 +1,116 @@
+/**
+ * The role of a replica.
+ *
+ * @module
+ */
+import * as Role from "../../role/Role.ts"
+import type { Situation } from "../../role/Step.ts"
+import * as Events from "../log/events.ts"
+import * as Clients from "../log/messages.ts"
+import { type Action, type Between, type Context, leads, type Local, role, type Rules } from "./Action.ts"
+import { onFetch, onManifest, onParts, onSlots } from "./catchUp.ts"
+import { onCheckpoint, onCompact, onStable } from "./checkpoints.ts"
+import { onHeartbeat, onStart, onStatus } from "./heartbeat.ts"
+import * as M from "./messages.ts"
+import { onChecked, onCommit, onPrepare, onPrePrepare, order } from "./ordering.ts"
+import { peerOf } from "./peers.ts"
+import { bundle, onPropose, requested, withdrawn } from "./requests.ts"
+import { durable, fields, initial, isActive, type State } from "./state.ts"
+import { join, suspect, tellStatus } from "./suspecting.ts"
+import { announce, changeView, onFetchBatch, onFetchedBatch, onNewView, onViewChange } from "./viewChange.ts"
+
+const between = [
+  ...[M.Request, M.PrePrepare, M.Prepare, M.Commit, M.Checkpoint, M.Stable],
+  ...[M.ViewChange, M.NewView, M.FetchBatch, M.FetchedBatch],
+  ...[M.Status, M.Fetch, M.Slots, M.Manifest, M.Parts],
+] as const
+
+const receives = [
+  ...between,
+  ...[Clients.Propose, Clients.Withdraw, Clients.ReadIndex, Clients.Compact, Clients.Resign, M.Checked, M.Distrust],
+] as const
+
+const sends = [
+  ...between,
+  ...[Clients.ProposalsDecided, Clients.ProposalsUnresolved, Clients.ProposalRefused, Clients.ReadAt],
+] as const
+
+const emits = [
+  ...[Events.Snapshotted, Events.Decided, Events.Leading, Events.Following, Events.Leaderless],
+  ...[M.Unchecked, M.Suspected, M.Caught, M.Milestone],
+] as const
+
+type Handler<M> = (state: State, message: M, context: Context) => Action
+
+/** Does what the latest messages have made possible. Requests that have arrived together share a slot. */
+function* onDrained(state: State, context: Context): Action {
+  const inView = yield* announce(yield* changeView(yield* join(state, context), context), context)
+  return yield* order(yield* bundle(inView, context), context)
+}
+
+/** A replica that follows these rules. */
+export const replicaOf = (rules: Rules): Role.Role<State, Between | Local> => {
+  const contextOf = ({ from, members, self }: Situation): Context => ({
+    self: self.node,
+    from: from.node,
+    members,
+    rules,
+  })
+  const isPeer = ({ from, members, self }: Context) => from !== self && members.includes(from)
+  const fromPeer = <M>(handle: Handler<M>) => (state: State, message: M, situation: Situation): Action => {
+    const context = contextOf(situation)
+    const isHeard = isPeer(context) && peerOf(state, context.from, context).muted === 0
+    return isHeard ? handle(state, message, context) : Role.ignore(state)
+  }
+  const local = <M>(handle: Handler<M>) => (state: State, message: M, situation: Situation): Action => {
+    const context = contextOf(situation)
+    return isPeer(context) ? Role.ignore(state) : handle(state, message, context)
+  }
+  return Role.make(role, {
+    receives,
+    sends,
+    emits,
+    timers: ["Heartbeat", "Election"],
+    state: fields,
+    durable,
+    signs: true,
+    unchecked: true,
+    initial,
+    onStart: (state, situation) => onStart(state, contextOf(situation)),
+    onDrained: (state, situation) => onDrained(state, contextOf(situation)),
+    onTimer: {
+      Heartbeat: (state, situation) => onHeartbeat(state, contextOf(situation)),
+      Election: (state, situation) => suspect(state, contextOf(situation), "it has made no progress in time"),
+    },
+    on: {
+      Propose: local(onPropose),
+      Withdraw: local((state, message) => Role.ignore(withdrawn(state, message))),
+      ReadIndex: local((state, read) => Role.ignore({ ...state, read })),
+      Compact: local(onCompact),
+      Checked: local(onChecked),
+      Distrust: local((state, { reason }, context) =>
+        isActive(state) ? suspect(state, context, reason) : Role.ignore(state)
+      ),
+      Resign: local((state, _, context) =>
+        leads(state, context)
+          ? tellStatus({ ...state, wish: Math.max(state.wish, state.view + 1) })
+          : Role.ignore(state)
+      ),
+      Request: fromPeer((state, message, context) => Role.ignore(requested(state, message, context))),
+      PrePrepare: fromPeer(onPrePrepare),
+      Prepare: fromPeer(onPrepare),
+      Commit: fromPeer(onCommit),
+      Checkpoint: fromPeer(onCheckpoint),
+      Stable: fromPeer(onStable),
+      ViewChange: fromPeer(onViewChange),
+      NewView: fromPeer(onNewView),
+      FetchBatch: fromPeer(onFetchBatch),
+      FetchedBatch: fromPeer(onFetchedBatch),
+      Status: fromPeer(onStatus),
+      Fetch: fromPeer(onFetch),
+      Slots: fromPeer(onSlots),
+      Manifest: fromPeer(onManifest),
+      Parts: fromPeer(onParts),
+    },
+  })
+}
