@@ -5,7 +5,17 @@
  */
 import { availableParallelism } from "node:os"
 import { Effect, Option, Schema, Stdio } from "effect"
-import { Campaign, Coverage, Finding, Plan, shrink, Team, Verdict, withNodeCount } from "../testing/campaign/mod.ts"
+import {
+  Campaign,
+  Coverage,
+  Finding,
+  Plan,
+  shrink,
+  Team,
+  Verdict,
+  withLiars,
+  withNodeCount,
+} from "../testing/campaign/mod.ts"
 import { endOf, isIdle } from "../testing/campaign/shrink.ts"
 import { Schedule } from "../testing/faults/Schedule.ts"
 import { counted } from "../internal/counted.ts"
@@ -26,6 +36,8 @@ const searchMs = 180_000
 export interface Options extends Names {
   /** The number of nodes, instead of the one that each seed draws. */
   readonly nodes: Option.Option<number>
+  /** The number of nodes that lie, whatever the subject tolerates. */
+  readonly liars: Option.Option<number>
   /** How long faults strike on each day, in virtual milliseconds. */
   readonly durationMs: number
   /** Where to write the trace of a day. */
@@ -70,7 +82,7 @@ export const checkTogether = (
 }
 
 const chosen = Effect.fnUntraced(function* (options: Options) {
-  const { nodes, trace } = options
+  const { liars, nodes, trace } = options
   const problem = problemWithInvariants(yield* Extensions)
   if (problem !== undefined) return yield* new Contradiction({ problem })
   const subjects = yield* named(options)
@@ -79,7 +91,10 @@ const chosen = Effect.fnUntraced(function* (options: Options) {
       "choose one with --protocol or --service"
     return yield* new Contradiction({ problem })
   }
-  return Option.isNone(nodes) ? subjects : yield* Effect.forEach(subjects, (one) => withNodeCount(one, nodes.value))
+  const sized = Option.isNone(nodes)
+    ? subjects
+    : yield* Effect.forEach(subjects, (one) => withNodeCount(one, nodes.value))
+  return Option.isNone(liars) ? sized : yield* Effect.forEach(sized, (one) => withLiars(one, liars.value))
 })
 
 /** Simulates a day again, and writes its trace. */

@@ -5,6 +5,7 @@
  * @module
  */
 import type { Schema } from "effect"
+import { withoutTwin } from "../model/twin.ts"
 import type { Event } from "./Event.ts"
 import { textOf } from "./json.ts"
 import type { Note } from "./Notes.ts"
@@ -83,7 +84,8 @@ export class Ties {
   tie(note: Note): Event {
     if (note._tag === "Started" && this.links === "ordered") this.forget(note.node)
     if (!("from" in note)) return note
-    const link = this.link(`${note.from} ${note.to}`)
+    // Only the network knows which copy of a node gets a message.
+    const link = this.link(`${withoutTwin(note.from)} ${withoutTwin(note.to)}`)
     const { message = null, ...rest } = note
     if (rest._tag === "Sent") {
       const id = ++this.lastId

@@ -36,6 +36,13 @@ export const simulateCommand = Command.make(
       Flag.optional,
     ),
     nodes: count("nodes", "COUNT", "How many nodes each day has (default: the seed draws 1 to 5)").pipe(Flag.optional),
+    liars: Flag.Int("liars").pipe(
+      Flag.withMetavar("COUNT"),
+      Flag.withDescription(
+        "How many nodes lie on each day, of 3 × COUNT + 1 without --nodes (default: up to as many as the protocol tolerates)",
+      ),
+      Flag.optional,
+    ),
     seeds: count(
       "seeds",
       "COUNT",

@@ -39,8 +39,8 @@ export interface Standing {
 
 function* tasks({ durationMs, from, seeds, subjects }: Options): Generator<Task, undefined> {
   for (let seed = from; seed < from + seeds; seed++) {
-    for (const { name: subject, nodeCount: nodes } of subjects) {
-      yield { subject, seed, durationMs, ...nodes === undefined ? {} : { nodes } }
+    for (const { liarCount: liars, name: subject, nodeCount: nodes } of subjects) {
+      yield { subject, seed, durationMs, ...nodes !== undefined && { nodes }, ...liars !== undefined && { liars } }
     }
   }
 }

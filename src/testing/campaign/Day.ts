@@ -5,9 +5,10 @@
  * @module
  */
 import { Cause, Clock, Deferred, Effect, Exit, Option, Random, References, type Scope } from "effect"
-import { Schedule } from "../faults/mod.ts"
+import { Fault, Schedule } from "../faults/mod.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { majority } from "../../model/Quorum.ts"
+import { withoutTwin } from "../../model/twin.ts"
 import { Events } from "../simulation/Events.ts"
 import { Nemesis, Simulation } from "../simulation/mod.ts"
 import type { Plan } from "./Plan.ts"
@@ -35,6 +36,7 @@ class Day implements Stage {
   told: Trial["told"]
   judged: Judged = { "the checks at the end of a day that was cut short": 0 }
   readonly #plan: Plan
+  readonly #liars: ReadonlyArray<NodeId>
   readonly #clock: Clock.Clock
   readonly #endsAtViolation: boolean
   readonly #cutShort = Deferred.makeUnsafe<void>()
@@ -42,6 +44,7 @@ class Day implements Stage {
   constructor(plan: Plan, clock: Clock.Clock, endsAtViolation: boolean) {
     this.#endsAtViolation = endsAtViolation
     this.#plan = plan
+    this.#liars = Schedule.liarsOf(plan.schedule)
     this.#clock = clock
     this.situations = new Situations(plan.subject.situations)
   }
@@ -61,7 +64,9 @@ class Day implements Stage {
     const listen = yield* Events
     let [second, sent] = [0, 0]
     listen?.((event) => {
-      if (event._tag === "Stopped" && event.violation !== undefined) this.violated(event.violation)
+      if (event._tag === "Stopped" && event.violation !== undefined && this.#isCorrect(event.node)) {
+        this.violated(event.violation)
+      }
       if (event._tag !== "Sent" || event.from.node === event.to.node) return
       const now = Math.floor(this.#clock.currentTimeMillisUnsafe() / 1000)
       sent = now === second ? sent + 1 : 1
@@ -75,7 +80,7 @@ class Day implements Stage {
 
   readonly #phases: Effect.Effect<void, unknown, Scope.Scope> = Effect.gen({ self: this }, function* () {
     const { schedule, setup } = this.#plan
-    const trial = yield* setup.start(this)
+    const trial = yield* setup.start(this, this.#liars)
     this.told = trial.told
     const { cluster } = trial
     const nemesis = yield* Nemesis.make(cluster)
@@ -88,11 +93,14 @@ class Day implements Stage {
     const recoveries = alive.map((node) =>
       this.#within(setup.boundMs, `no new operation completed at ${node}`, trial.insist(node))
     )
-    this.recoveryMs = Math.max(...yield* Effect.all(recoveries, all))
+    this.recoveryMs = Math.max(0, ...yield* Effect.all(recoveries, all))
 
     yield* trial.rest
     yield* Effect.forEach(cluster.nodes, cluster.crash, all)
     yield* nemesis.heal()
+    for (const { fault, forMs } of schedule.strikes) {
+      if (forMs === undefined && Fault.isLie(fault) && !this.#isCorrect(fault.node)) yield* nemesis.strike(fault)
+    }
     this.restartMs = yield* this.#within(
       setup.restoreMs,
       "not every node recovered all acknowledged data after the restart",
@@ -103,10 +111,18 @@ class Day implements Stage {
     this.judged = {
       ...trial.judged?.() ?? { "the subject's own checks": 1 },
       "progress after the faults, and after a restart of all nodes": 1,
+      ...this.#liars.length > 0 && { "the correct nodes of a day with liars": 1 },
     }
   })
 
-  /** Heals a connected majority. Returns the nodes that must make progress from now on. */
+  #isCorrect(copy: NodeId): boolean {
+    return !this.#liars.some((liar) => liar === withoutTwin(copy))
+  }
+
+  /**
+   * Heals a connected majority. Returns the nodes that must make progress from now on. Liars count among the nodes that may
+   * stay away, but they stay connected, and go on lying.
+   */
   #recover(
     { crash, nodes }: Nemesis.Target<unknown>,
     { heal, strike }: Nemesis.Nemesis<unknown>,
@@ -115,17 +131,26 @@ class Day implements Stage {
       const { schedule, setup } = this.#plan
       const { away: mayStayAway = nodes.length - majority(nodes.length).phase1, limits: { needed = [] }, minority } =
         setup
-      const doomed = Schedule.doomed(schedule, nodes)
+      const liars = this.#liars
+      const doomed = [...new Set([...Schedule.doomed(schedule, nodes), ...liars])]
       const rank = (node: NodeId) =>
-        needed.includes(node) ? -1 : doomed.includes(node) ? 2 : schedule.faulty.includes(node) ? 1 : 0
+        liars.includes(node)
+          ? 3
+          : needed.includes(node)
+          ? -1
+          : doomed.includes(node)
+          ? 2
+          : schedule.faulty.includes(node)
+          ? 1
+          : 0
       // A node that lost its disk needs all other nodes before it can vote again. So it is the first to stay away, or
       // no node stays away.
       const order = (yield* Random.shuffle(nodes)).toSorted((a, b) => rank(a) - rank(b))
-      const healed = nodes.length - (minority === "recovers too" ? doomed.length : mayStayAway)
+      const healed = nodes.length - (minority === "recovers too" ? doomed.length : Math.max(mayStayAway, liars.length))
       const away = order.splice(Math.max(healed, needed.length))
       yield* heal(order)
-      if (minority === "is down") yield* Effect.forEach(away, crash, all)
-      if (minority === "is cut off") yield* strike({ _tag: "Partition", groups: [order] })
+      if (minority === "is down") yield* Effect.forEach(away.filter((node) => !liars.includes(node)), crash, all)
+      if (minority === "is cut off") yield* strike({ _tag: "Partition", groups: [[...order, ...liars]] })
       return away.length === 0 ? order : order.filter((node) => !schedule.faulty.includes(node))
     })
   }
@@ -137,7 +162,7 @@ class Day implements Stage {
       Effect.flatMap(votes(node), (has) => has ? Effect.void : Effect.delay(awaitVote(node), 50))
     const { restoreMs } = this.#plan.setup
     return Effect.forEach(
-      cluster.nodes,
+      cluster.nodes.filter((node) => this.#isCorrect(node)),
       (node) => this.#within(restoreMs, `${node} did not get its vote back`, awaitVote(node)),
       { ...all, discard: true },
     )

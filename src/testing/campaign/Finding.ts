@@ -25,8 +25,13 @@ export const violations = ({ violations }: Verdict.Verdict): string => {
 }
 
 /** Formats the faults, one per line. */
-export const schedule = ({ schedule: { strikes } }: Verdict.Verdict): string =>
-  indent(strikes.length === 0 ? "no faults" : strikes.map(Schedule.format).join("\n"))
+export const schedule = ({ schedule }: Verdict.Verdict): string => {
+  const [liars, { strikes }] = [Schedule.liarsOf(schedule), schedule]
+  const faults = strikes.length === 0 ? ["no faults"] : strikes.map(Schedule.format)
+  return indent(
+    [...faults, ...liars.length === 0 ? [] : [`liars, which are not judged: ${liars.join(", ")}`]].join("\n"),
+  )
+}
 
 /** Quotes a word for a shell, if necessary. */
 const quoted = (word: string): string => /^[\w./:=-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`

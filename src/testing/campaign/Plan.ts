@@ -31,7 +31,9 @@ export const plan: (subject: Subject, seed: number, options?: Options) => Effect
   function* (subject, seed, { durationMs = 60_000, schedule } = {}) {
     const setup = yield* Random.withSeed(subject.draw, `mix of ${subject.name} ${seed}`)
     const random = yield* Random.withSeed(Effect.service(Random.Random), `schedule of ${subject.name} ${seed}`)
-    const drawn = Aim.schedule(random, { nodes: setup.nodes, durationMs, bears: subject.bears, ...setup.limits })
+    const { bears, liarCount: liars } = subject
+    const options = { nodes: setup.nodes, durationMs, bears, ...setup.limits, ...liars !== undefined && { liars } }
+    const drawn = Aim.schedule(random, options)
     return { subject, seed, setup, durationMs, schedule: schedule ?? drawn }
   },
 )

@@ -30,6 +30,10 @@ export interface Subject {
   readonly draw: Effect.Effect<Setup>
   /** The number of nodes on every day, if `withNodeCount` has fixed it. */
   readonly nodeCount?: number
+  /** Whether its trials judge only the correct nodes. Default: false, and `withLiars` refuses it. */
+  readonly takesLiars?: boolean
+  /** The number of liars on every day, if `withLiars` has fixed it. */
+  readonly liarCount?: number
 }
 
 /** What happens to the minority of nodes when the majority recovers. */
@@ -41,7 +45,7 @@ export interface Setup {
   readonly mix: object
   readonly nodes: ReadonlyArray<NodeId>
   /** Which of the tolerated faults these settings allow. */
-  readonly limits: Omit<Draw.Options, "nodes" | "durationMs" | "bears">
+  readonly limits: Omit<Draw.Options, "nodes" | "durationMs" | "bears" | "liars">
   /** What happens to the minority after the last fault. Nodes that the quorums need do not stay away. */
   readonly minority: Minority
   /** How many nodes are down or cut off then. None of them is among `limits.needed`. Default: all but a majority. */
@@ -53,8 +57,11 @@ export interface Setup {
   readonly boundMs: number
   /** After a restart of all nodes, every node has all acknowledged data within this time, in milliseconds. */
   readonly restoreMs: number
-  /** Starts the cluster, its clients and its watchers. They end when the scope closes. */
-  readonly start: (stage: Stage) => Effect.Effect<Trial, unknown, Scope.Scope>
+  /**
+   * Starts the cluster, its clients and its watchers. They end when the scope closes. They must not judge the `liars`, of
+   * which there are none by default.
+   */
+  readonly start: (stage: Stage, liars?: ReadonlyArray<NodeId>) => Effect.Effect<Trial, unknown, Scope.Scope>
 }
 
 /** Receives what a trial observes. */

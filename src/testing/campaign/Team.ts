@@ -7,6 +7,7 @@ import { Console, Effect, Exit, Queue, Schema, type Scope, Stream } from "effect
 import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { Schedule } from "../faults/Schedule.ts"
 import { live } from "./Day.ts"
+import { withLiars, type WrongLiars } from "./liars.ts"
 import { withNodeCount, type WrongNodeCount } from "./nodeCount.ts"
 import { plan } from "./Plan.ts"
 import * as Process from "../../internal/process/Process.ts"
@@ -23,6 +24,8 @@ export interface Task {
   readonly schedule?: Schedule
   /** The number of nodes, instead of the one that the seed draws. */
   readonly nodes?: number
+  /** The number of liars, instead of the one that the seed draws. */
+  readonly liars?: number
 }
 
 /** The Schema of a task. */
@@ -32,6 +35,7 @@ export const Task: Schema.Codec<Task, unknown> = Schema.Struct({
   durationMs: Schema.Finite,
   schedule: Schema.optionalKey(Schedule),
   nodes: Schema.optionalKey(Schema.Int),
+  liars: Schema.optionalKey(Schema.Int),
 })
 
 const NoSubjectBase: TaggedErrorClass<NoSubject, "NoSubject", {
@@ -75,7 +79,7 @@ export class DayUnfinished extends DayUnfinishedBase {
 }
 
 /** Why a day could not be simulated. */
-export type Failure = NoSubject | WrongNodeCount | DayUnfinished | Process.ProcessFailed
+export type Failure = NoSubject | WrongNodeCount | WrongLiars | DayUnfinished | Process.ProcessFailed
 
 /** Workers that simulate days. */
 export interface Team {
@@ -87,9 +91,10 @@ export interface Team {
 /** A team that consists of this process. */
 export const alone = (subjects: ReadonlyArray<Subject>): Team => ({
   size: 1,
-  live: Effect.fnUntraced(function* ({ nodes, seed, subject: name, ...options }) {
+  live: Effect.fnUntraced(function* ({ liars, nodes, seed, subject: name, ...options }) {
     const found = yield* find(subjects, name)
-    const subject = nodes === undefined ? found : yield* withNodeCount(found, nodes)
+    const sized = nodes === undefined || nodes === found.nodeCount ? found : yield* withNodeCount(found, nodes)
+    const subject = liars === undefined ? sized : yield* withLiars(sized, liars)
     const { verdict } = yield* Effect.orDie(live(yield* plan(subject, seed, options)))
     return verdict
   }),

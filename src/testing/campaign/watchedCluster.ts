@@ -34,6 +34,8 @@ export const together = (...watchers: ReadonlyArray<Watcher>): Watcher => ({
 /** The options of a cluster, and the likelihood that sending a message crashes the role that sends it. */
 export interface Options<R, E> extends Cluster.Options<R, E> {
   readonly defects: number
+  /** The watcher sees nothing that happens on these nodes. Default: none. */
+  readonly liars?: ReadonlyArray<NodeId>
   /** Counts what the nodes send and learn. */
   readonly traffic?: (Watcher & { readonly counted: (network: NetworkService) => NetworkService }) | undefined
 }
@@ -52,7 +54,7 @@ export const names = (count: number): ReadonlyArray<NodeId> =>
 
 /** Starts a cluster whose events the watcher sees. */
 export const watchedCluster = <R, E>(
-  { defects, layer, traffic, ...options }: Options<R, E>,
+  { defects, layer, liars = [], traffic, ...options }: Options<R, E>,
   watcher: Watcher,
   { network = (same) => same, storage = (same) => same }: Tampering = {},
 ): Effect.Effect<Cluster.Cluster<R, E>, E | Cluster.NodeDown, Scope.Scope> =>
@@ -78,7 +80,7 @@ export const watchedCluster = <R, E>(
         return { ...disk, load: Effect.tap(load, (found) => Effect.sync(() => loaded(found))) }
       })
     const watched = (node: NodeId, isReplaced: boolean) =>
-      layer(node, isReplaced).pipe(
+      liars.includes(node) ? layer(node, isReplaced) : layer(node, isReplaced).pipe(
         Layer.provide(Layer.effect(Storage, disk(node))),
         Layer.provide(
           Layer.effect(Network, Effect.map(Network, (own) => defective(network(traffic?.counted(own) ?? own)))),

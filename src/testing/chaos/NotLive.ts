@@ -32,6 +32,8 @@ const never: { readonly [Tag in Fault.Fault["_tag"]]?: string } = {
   Misreport: honest,
   SkipWrites: honest,
   Equivocate: honest,
+  Resend: honest,
+  Twin: "a second process would need the same address; simulate it instead",
   Replay: aimed,
   CrashOnCue: aimed,
   PartitionOnCue: aimed,

@@ -11,7 +11,7 @@ import type { Random } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
 import { Dice } from "./Dice.ts"
 import * as Draw from "./Draw.ts"
-import { type Aim, classOf, type Fault } from "./Fault.ts"
+import { type Aim, classOf, type Fault, isLie } from "./Fault.ts"
 import type { Schedule, Strike } from "./Schedule.ts"
 
 /** The share of all runs that have aimed faults. */
@@ -76,7 +76,7 @@ const isTolerated = (fault: Fault, { bears, canLoseDisks, nodes }: Draw.Options)
   return fault._tag === "PauseOnCue" || nodes.length > 1
 }
 
-/** Draws a schedule as `Draw.schedule` does, and on most runs replaces most of its strikes with aimed ones. */
+/** Draws a schedule as `Draw.schedule` does, and on most runs replaces most of its strikes with aimed ones. Lies stay. */
 export const schedule = (random: Random.Random, options: Draw.Options): Schedule => {
   const { durationMs, maxDown, nodes } = options
   const unaimed = Draw.schedule(random, options)
@@ -94,7 +94,8 @@ export const schedule = (random: Random.Random, options: Draw.Options): Schedule
   }
   // A cluster that random faults keep from working gives no cues. Other crashes could take too many nodes down.
   const isKept = ({ fault }: Strike) =>
-    dice.isDrawn(1 / 8) && (maxDown >= nodes.length || ["omission", "timing"].includes(classOf(fault._tag)))
+    isLie(fault) ||
+    (dice.isDrawn(1 / 8) && (maxDown >= nodes.length || ["omission", "timing"].includes(classOf(fault._tag))))
   const strikes = [...aimed, ...unaimed.strikes.filter(isKept)]
-  return { faulty, strikes: strikes.sort((one, other) => one.atMs - other.atMs) }
+  return { ...unaimed, strikes: strikes.sort((one, other) => one.atMs - other.atMs) }
 }

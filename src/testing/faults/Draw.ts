@@ -10,17 +10,13 @@
 import type { Random } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
 import { Dice } from "./Dice.ts"
-import { classOf, type FaultClass } from "./Fault.ts"
+import { classOf } from "./Fault.ts"
 import { type Kind, kinds } from "./Kinds.ts"
+import * as Lying from "./Lying.ts"
 import { beginnings, type Schedule, type Strike } from "./Schedule.ts"
 
 /** The nodes, the length of the run, and the faults that the subject claims to tolerate. */
-export interface Options {
-  readonly nodes: ReadonlyArray<NodeId>
-  /** Every strike begins within this time. A strike that ends also ends within it. */
-  readonly durationMs: number
-  /** The classes of faults that the subject tolerates. */
-  readonly bears: ReadonlyArray<FaultClass>
+export interface Options extends Lying.Options {
   /**
    * How many nodes may suffer faults that only a minority may have: faults that never end, lost or damaged disks, and
    * lies.
@@ -28,8 +24,6 @@ export interface Options {
   readonly canLose: number
   /** The nodes that are never among them, such as a leader that nobody replaces. Default: none. */
   readonly needed?: ReadonlyArray<NodeId>
-  /** Whether those nodes may have faults that never end. Default: true. */
-  readonly canLoseForEver?: boolean
   /** Whether a node can rejoin after losing its disk. */
   readonly canLoseDisks: boolean
   /** How many nodes may be down at once. */
@@ -50,8 +44,6 @@ const isTolerated = ({ isLocal, tag, takes }: Kind, options: Options): boolean =
       return maxDown > 0 && bears.includes(classOf(tag))
     case "disk":
       return maxDown > 0 && canLose > 0 && canLoseDisks
-    case "truth":
-      return canLose > 0 && bears.includes(classOf(tag))
   }
 }
 
@@ -104,7 +96,7 @@ export const schedule = (random: Random.Random, options: Options): Schedule => {
   const hasEternal = dice.isDrawn(1 / 4) && canLoseForEver
 
   const drawStrike = ({ kind, longestMs }: Rated, atMs: number): Strike | undefined => {
-    const hit = kind.takes === "disk" || kind.takes === "truth" ? faulty : nodes
+    const hit = kind.takes === "disk" ? faulty : nodes
     const node = hit[dice.below(hit.length)]
     if (node === undefined) return undefined
     const fault = kind.draw(dice, node, options)
@@ -127,5 +119,5 @@ export const schedule = (random: Random.Random, options: Options): Schedule => {
     if (takesNode) down.push(strike)
     strikes.push(strike)
   }
-  return { faulty, strikes }
+  return Lying.add(dice, { faulty, strikes }, options)
 }

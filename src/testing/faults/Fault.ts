@@ -52,6 +52,22 @@ export type AimedFault =
    */
   | { readonly _tag: "Collide"; readonly likelihood: number; readonly lastsMs: number }
 
+/** A fault by which a node says what is not so. It signs what it makes up, with its own key. */
+export type Lie =
+  /** The node reports wrong values: some of the messages that it sends have one value changed. */
+  | { readonly _tag: "Misreport"; readonly node: NodeId; readonly likelihood: number }
+  /** The node forgets: some of its writes never reach its disk, and it is not notified. */
+  | { readonly _tag: "SkipWrites"; readonly node: NodeId; readonly likelihood: number }
+  /** The node sends different values to different peers. */
+  | { readonly _tag: "Equivocate"; readonly node: NodeId; readonly likelihood: number }
+  /** With some of its messages, the node also sends an earlier one: its own, or one that it has received. */
+  | { readonly _tag: "Resend"; readonly node: NodeId; readonly likelihood: number }
+  /**
+   * A second copy of the node runs, with the same key and a copy of its disk. These peers talk to the twin, and the others
+   * to the node. With `"all"`, everybody talks to both. Here and in a `Partition`, the twin of `a` is `a.twin`.
+   */
+  | { readonly _tag: "Twin"; readonly node: NodeId; readonly seenBy: ReadonlyArray<NodeId> | "all" }
+
 /** A fault, present from its beginning to its end. A likelihood is from 0 to 1 and applies to each event. */
 export type Fault =
   /** The node is down. When it restarts, it finds the data that it had synced, or an empty disk. */
@@ -97,20 +113,18 @@ export type Fault =
   | { readonly _tag: "Clog"; readonly from: NodeId; readonly to: NodeId }
   /** Messages in this direction are lost. */
   | { readonly _tag: "Cut"; readonly from: NodeId; readonly to: NodeId }
-  /** Nodes can reach each other only within a group. A node in two groups is a bridge between them. */
+  /**
+   * Nodes can reach each other only within a group. A node in two groups is a bridge between them. A twin that is in no
+   * group is where its node is.
+   */
   | { readonly _tag: "Partition"; readonly groups: ReadonlyArray<ReadonlyArray<NodeId>> }
-  /** The node reports wrong values: some of the messages that it sends have one value changed. */
-  | { readonly _tag: "Misreport"; readonly node: NodeId; readonly likelihood: number }
-  /** The node forgets: some of its writes never reach its disk, and it is not notified. */
-  | { readonly _tag: "SkipWrites"; readonly node: NodeId; readonly likelihood: number }
-  /** The node lies: it sends different values to different peers. */
-  | { readonly _tag: "Equivocate"; readonly node: NodeId; readonly likelihood: number }
   /**
    * A message arrives when its receiver enters the same mode again or restarts, unless a later one of its kind has taken
    * its place. The original arrives in time too, or is held until then.
    */
   | { readonly _tag: "Replay"; readonly original: "delivered" | "held"; readonly likelihood: number }
   | AimedFault
+  | Lie
 
 const node = { node: NodeId }
 const likely = { node: NodeId, likelihood: Likelihood }
@@ -148,6 +162,8 @@ export const Fault: Schema.Codec<Fault, unknown> = Schema.Union([
   Schema.TaggedStruct("Misreport", likely),
   Schema.TaggedStruct("SkipWrites", likely),
   Schema.TaggedStruct("Equivocate", likely),
+  Schema.TaggedStruct("Resend", likely),
+  Schema.TaggedStruct("Twin", { ...node, seenBy: Schema.Union([Schema.Literal("all"), Schema.Array(NodeId)]) }),
   Schema.TaggedStruct("Replay", { original: Schema.Literals(["delivered", "held"]), likelihood: Likelihood }),
   Schema.TaggedStruct("CrashOnCue", { ...aim, among: Schema.Array(NodeId), disk }),
   Schema.TaggedStruct("PartitionOnCue", aim),
@@ -183,10 +199,16 @@ const classes: { readonly [Tag in Fault["_tag"]]: FaultClass } = {
   Misreport: "response",
   SkipWrites: "response",
   Equivocate: "arbitrary",
+  Resend: "arbitrary",
+  Twin: "arbitrary",
 }
 
 /** The class of the faults with this tag. */
 export const classOf = (tag: Fault["_tag"]): FaultClass => classes[tag]
+
+/** Whether a fault is a lie. Damage that a disk detects is none. */
+export const isLie = (fault: Fault): fault is Lie =>
+  ["response", "arbitrary"].includes(classOf(fault._tag)) && !["DamageRecord", "LoseRecord"].includes(fault._tag)
 
 /** The nodes that a fault affects, out of `all` nodes. */
 export const nodesOf = (fault: Fault, all: ReadonlyArray<NodeId>): ReadonlyArray<NodeId> => {
@@ -269,6 +291,12 @@ export const format = (fault: Fault): string => {
       return `${percent(fault.likelihood)} of the writes of ${fault.node} never reach its disk`
     case "Equivocate":
       return `${fault.node} sends its peers different values, ${percent(fault.likelihood)} of the time`
+    case "Resend":
+      return `${fault.node} sends an earlier message with ${percent(fault.likelihood)} of its messages`
+    case "Twin":
+      return `${fault.node} has a twin, which ${
+        fault.seenBy === "all" ? "everybody sees too" : `${fault.seenBy.join(", ") || "nobody"} can see in its place`
+      }`
     case "Replay":
       return `${percent(fault.likelihood)} of all messages are ${
         fault.original === "held" ? "held until" : "repeated when"

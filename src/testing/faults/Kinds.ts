@@ -17,10 +17,10 @@ export interface Setting {
 export interface Kind {
   readonly tag: Fault["_tag"]
   /**
-   * What the cluster loses while the fault lasts: a running node, a disk, a truthful node, or nothing. A damaged disk
-   * counts as a lost one, because the node detects the damage when it loads the disk.
+   * What the cluster loses while the fault lasts: a running node, a disk, or nothing. A damaged disk counts
+   * as a lost one, because the node detects the damage when it loads the disk.
    */
-  readonly takes: "node" | "disk" | "truth" | "nothing"
+  readonly takes: "node" | "disk" | "nothing"
   /** Whether it affects a single node, and so may last for ever. */
   readonly isLocal: boolean
   /** Draws a fault of this kind for this node or its links. */
@@ -93,7 +93,7 @@ const between = <Tag extends Fault["_tag"]>(
 
 const likelihood = (dice: Dice): number => dice.oneOf(0.02, 0.1, 0.3, 1)
 
-/** Every kind of fault that can be drawn. */
+/** Every kind of fault that can be drawn at a random time. `Lying` draws the lies. */
 export const kinds: ReadonlyArray<Kind> = [
   local("Crash", "node", (_, node) => ({ _tag: "Crash", node, disk: "kept" })),
   local("Crash", "disk", (_, node) => ({ _tag: "Crash", node, disk: "lost" })),
@@ -130,7 +130,4 @@ export const kinds: ReadonlyArray<Kind> = [
   local("DamageRecord", "disk", (_, node) => ({ _tag: "DamageRecord", node, how: "corrupt" })),
   local("DamageRecord", "disk", (_, node) => ({ _tag: "DamageRecord", node, how: "misdirected" })),
   local("LoseRecord", "disk", (_, node) => ({ _tag: "LoseRecord", node })),
-  local("Misreport", "truth", (dice, node) => ({ _tag: "Misreport", node, likelihood: likelihood(dice) })),
-  local("SkipWrites", "truth", (dice, node) => ({ _tag: "SkipWrites", node, likelihood: likelihood(dice) })),
-  local("Equivocate", "truth", (dice, node) => ({ _tag: "Equivocate", node, likelihood: likelihood(dice) })),
 ]

@@ -41,6 +41,8 @@ export interface Schedule {
    * The nodes that may suffer what only a minority may: lost or damaged disks, wrong answers, lies, permanent faults.
    */
   readonly faulty: ReadonlyArray<NodeId>
+  /** Those of them that lie. No check judges them, and no client asks them. Default: none. */
+  readonly liars?: ReadonlyArray<NodeId>
   /** In the order in which they begin. */
   readonly strikes: ReadonlyArray<Strike>
 }
@@ -48,8 +50,14 @@ export interface Schedule {
 /** The Schema of a schedule. */
 export const Schedule: Schema.Codec<Schedule, unknown> = Schema.Struct({
   faulty: Schema.Array(NodeId),
+  liars: Schema.optionalKey(Schema.Array(NodeId)),
   strikes: Schema.Array(Strike),
 })
+
+/** The liars of a schedule. A node with a twin is one, even if the schedule does not name it. */
+export const liarsOf = ({ liars = [], strikes }: Schedule): ReadonlyArray<NodeId> => [
+  ...new Set([...liars, ...strikes.flatMap(({ fault }) => fault._tag === "Twin" ? [fault.node] : [])]),
+]
 
 /** The times at which a strike begins. */
 export const beginnings = ({ again, atMs }: Strike): ReadonlyArray<number> =>

@@ -3,14 +3,17 @@
  *
  * @module
  */
-import { type Duration, Effect, type Layer, Scope, Semaphore } from "effect"
+import { type Duration, Effect, Layer, Scope, Semaphore } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
+import { Recorder } from "../../model/Trace.ts"
+import { withoutTwin } from "../../model/twin.ts"
 import type * as MemoryNetwork from "../../network/Memory.ts"
 import type { Network } from "../../network/Network.ts"
 import type { Storage } from "../../storage/Storage.ts"
 import * as FaultyNetwork from "./FaultyNetwork.ts"
 import { Incarnation, NodeDown } from "./Incarnation.ts"
 import * as Hardware from "./Hardware.ts"
+import { ofTwin } from "./Twins.ts"
 
 export { NodeDown } from "./Incarnation.ts"
 
@@ -43,7 +46,10 @@ export interface Cluster<R, E>
    * cannot reach other nodes. Returns once all its fibers have ended. Does nothing if the node is down.
    */
   readonly crash: (node: NodeId) => Effect.Effect<void>
-  /** Starts a node from its disk, after crashing it if it is running. Returns once it has started. */
+  /**
+   * Starts a node from its disk, after crashing it if it is running. Returns once it has started. A twin, such as `a.twin`,
+   * starts from a copy of its node's disk.
+   */
   readonly restart: (node: NodeId) => Effect.Effect<void, E | NodeDown>
   /** Crashes a node, and replaces its disk with an empty one. */
   readonly loseDisk: (node: NodeId) => Effect.Effect<void>
@@ -61,7 +67,23 @@ interface Place<R> {
   /** Counts the calls to crash or start the node. The last call wins. */
   orders: number
   life: Incarnation<R> | undefined
+  /** The node that runs here a second time, if this is the place of a twin. */
+  readonly original?: NodeId
 }
+
+const placeWith = <R>(hardware: Hardware.Hardware): Place<R> => ({
+  hardware,
+  turn: Semaphore.makeUnsafe(1),
+  orders: 0,
+  life: undefined,
+})
+
+/** Records the events of a node under the name of its twin. */
+const twinRecorder = (node: NodeId): Layer.Layer<never> =>
+  Layer.effect(
+    Recorder,
+    Effect.map(Recorder, (recorder): Recorder => recorder && ((event) => recorder(ofTwin(node, event)))),
+  )
 
 /** Starts a cluster, and returns once all its nodes have started. They stop when the scope closes. */
 export const make = <R, E>(
@@ -72,10 +94,7 @@ export const make = <R, E>(
     const scope = yield* Scope.fork(outer)
     const network = yield* FaultyNetwork.make(nodes, links)
     const places = new Map<NodeId, Place<R>>()
-    for (const node of nodes) {
-      const hardware = yield* Hardware.make(syncTime)
-      places.set(node, { hardware, turn: Semaphore.makeUnsafe(1), orders: 0, life: undefined })
-    }
+    for (const node of nodes) places.set(node, placeWith(yield* Hardware.make(syncTime)))
     // Runs before the nodes end: the finalizers of a paused node would never finish.
     yield* Scope.addFinalizer(
       outer,
@@ -85,8 +104,22 @@ export const make = <R, E>(
     )
     const placeOf = (node: NodeId): Place<R> => {
       const place = places.get(node)
-      if (place === undefined) throw new Error(`the cluster has no node "${node}"; its nodes are ${nodes.join(", ")}`)
-      return place
+      if (place !== undefined) return place
+      const original = nodes.find((other) => other === withoutTwin(node))
+      if (original === undefined) {
+        throw new Error(`the cluster has no node "${node}"; its nodes are ${nodes.join(", ")}`)
+      }
+      places.set(node, { ...placeWith(placeOf(original).hardware.another()), original })
+      return placeOf(node)
+    }
+    const boot = (life: Incarnation<R>, node: NodeId, { hardware: { disk }, original }: Place<R>) => {
+      if (original === undefined) return life.start(layer(node, disk.isReplaced), network)
+      const copied = placeOf(original).hardware.disk
+      disk.putBack(copied.copy())
+      return life.start(
+        Layer.provide(layer(original, copied.isReplaced), twinRecorder(original)),
+        network.ofTwin(original),
+      )
     }
 
     const end = (place: Place<R>, life: Incarnation<R> | undefined) =>
@@ -113,12 +146,11 @@ export const make = <R, E>(
       Effect.gen(function* () {
         if (isOvertaken()) return yield* new NodeDown({ node })
         yield* end(place, place.life)
-        const { hardware } = place
         const lifeScope = yield* Scope.fork(scope)
-        const life = new Incarnation<R>(node, hardware, lifeScope)
+        const life = new Incarnation<R>(node, place.hardware, lifeScope)
         place.life = life
         if (isOvertaken()) life.kill()
-        yield* Effect.onError(life.start(layer(node, hardware.disk.isReplaced), network), () => end(place, life))
+        yield* Effect.onError(boot(life, node, place), () => end(place, life))
       })
     const restart = (node: NodeId) =>
       Effect.suspend(() => {

@@ -16,6 +16,8 @@ import * as VirtualClock from "./VirtualClock.ts"
 export interface Hardware {
   readonly clock: HardwareClock
   readonly disk: Disk
+  /** New hardware of the same make, with an empty disk and no faults. */
+  readonly another: () => Hardware
   /** Pauses the node. Returns a function that ends this pause; the node then continues where it stopped. */
   readonly pause: () => () => void
   /** Ends all pauses. */
@@ -30,11 +32,17 @@ export interface Hardware {
   readonly diskClock: (gate: Gate) => Clock.Clock
 }
 
-/** Makes hardware in the current simulated world. */
-export const make: (syncTime: Duration.Input) => Effect.Effect<Hardware> = Effect.fnUntraced(function* (syncTime) {
-  const world = yield* Clock.Clock
-  const timers = yield* Timers
-  const scheduler = yield* Scheduler.Scheduler
+/** What hardware takes from its world. */
+interface Parts {
+  readonly world: Clock.Clock
+  readonly timers: Timers
+  readonly scheduler: Scheduler.Scheduler
+  readonly random: Random.Random
+  readonly syncTime: Duration.Input
+}
+
+const assemble = (parts: Parts): Hardware => {
+  const { random, scheduler, syncTime, timers, world } = parts
   const trueMs = () => monotonicMs(world)
   const clock = new HardwareClock(trueMs, timers)
   let life: Gate | undefined
@@ -42,7 +50,8 @@ export const make: (syncTime: Duration.Input) => Effect.Effect<Hardware> = Effec
 
   return {
     clock,
-    disk: new Disk(syncTime, yield* Random.Random),
+    disk: new Disk(syncTime, random),
+    another: () => assemble(parts),
     pause: () => pauses.begin(true),
     resume: () => pauses.endAll(),
     openLife: () => {
@@ -72,4 +81,10 @@ export const make: (syncTime: Duration.Input) => Effect.Effect<Hardware> = Effec
         readyAfter: (delayMs, task) => timers.after(delayMs, () => gate.scheduleTask(task, 0)),
       }),
   }
+}
+
+/** Makes hardware in the current simulated world. */
+export const make: (syncTime: Duration.Input) => Effect.Effect<Hardware> = Effect.fnUntraced(function* (syncTime) {
+  const [world, timers, scheduler] = [yield* Clock.Clock, yield* Timers, yield* Scheduler.Scheduler]
+  return assemble({ world, timers, scheduler, random: yield* Random.Random, syncTime })
 })

@@ -7,18 +7,11 @@ import type { Fault } from "../faults/Fault.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import * as Link from "../../network/Link.ts"
 
-/** A fault of the network, or of the messages that a node sends. */
-export type NetworkFault = Extract<Fault, {
-  readonly _tag:
-    | "OmitSends"
-    | "OmitReceives"
-    | "Disturb"
-    | "Clog"
-    | "Cut"
-    | "Partition"
-    | "Misreport"
-    | "Equivocate"
-}>
+/** A fault of the links between nodes. */
+export type LinkFault = Extract<
+  Fault,
+  { readonly _tag: "OmitSends" | "OmitReceives" | "Disturb" | "Clog" | "Cut" | "Partition" }
+>
 
 /** How messages in one direction are disturbed. Likelihoods are from 0 to 1. */
 export interface Hindrance {
@@ -26,10 +19,6 @@ export interface Hindrance {
   isClogged: boolean
   /** The likelihood that a message is lost at one of its ends, besides the losses of the link. */
   omission: number
-  /** The likelihood that a message has a changed value, the same for all receivers. */
-  misreport: number
-  /** The likelihood that a message has a changed value for this receiver alone. */
-  equivocation: number
   /** Replaces the normal link, if set. */
   link: Link.Link | undefined
 }
@@ -41,8 +30,6 @@ const none = (): Hindrance => ({
   isCut: false,
   isClogged: false,
   omission: 0,
-  misreport: 0,
-  equivocation: 0,
   link: undefined,
 })
 
@@ -52,19 +39,13 @@ const applies = (ends: { readonly from: NodeId; readonly to: NodeId }, from: Nod
   ends.from === from && ends.to === to
 
 /** Adds the effect of a fault to one direction. */
-const hinder = (hindrance: Hindrance, fault: NetworkFault, from: NodeId, to: NodeId): void => {
+const hinder = (hindrance: Hindrance, fault: LinkFault, from: NodeId, to: NodeId): void => {
   switch (fault._tag) {
     case "OmitSends":
       if (fault.node === from) hindrance.omission = either(hindrance.omission, fault.likelihood)
       return
     case "OmitReceives":
       if (fault.node === to) hindrance.omission = either(hindrance.omission, fault.likelihood)
-      return
-    case "Misreport":
-      if (fault.node === from) hindrance.misreport = either(hindrance.misreport, fault.likelihood)
-      return
-    case "Equivocate":
-      if (fault.node === from) hindrance.equivocation = either(hindrance.equivocation, fault.likelihood)
       return
     case "Clog":
       if (applies(fault, from, to)) hindrance.isClogged = true
@@ -83,14 +64,25 @@ const hinder = (hindrance: Hindrance, fault: NetworkFault, from: NodeId, to: Nod
   }
 }
 
-/** Combines the effects of all these faults. If several disturb one direction, the latest one applies. */
-export const hindrances = (faults: ReadonlyArray<NetworkFault>, nodes: ReadonlyArray<NodeId>): Hindrances => {
+/**
+ * Combines the effects of all these faults. If several disturb one direction, the latest one applies. A twin has the
+ * faults of its node, but a partition may put it into another group.
+ */
+export const hindrances = (
+  faults: ReadonlyArray<LinkFault>,
+  copies: ReadonlyArray<NodeId>,
+  nodeOf: (copy: NodeId) => NodeId,
+): Hindrances => {
   const between = (from: NodeId, to: NodeId): Hindrance => {
     const hindrance = none()
-    for (const fault of faults) hinder(hindrance, fault, from, to)
+    for (const fault of faults) {
+      const nameOf = (copy: NodeId) =>
+        fault._tag === "Partition" && fault.groups.some((group) => group.includes(copy)) ? copy : nodeOf(copy)
+      hinder(hindrance, fault, nameOf(from), nameOf(to))
+    }
     return hindrance
   }
   return new Map(
-    nodes.map((from) => [from, new Map(nodes.filter((to) => to !== from).map((to) => [to, between(from, to)]))]),
+    copies.map((from) => [from, new Map(copies.filter((to) => to !== from).map((to) => [to, between(from, to)]))]),
   )
 }

@@ -9,6 +9,7 @@ import * as Fault from "../faults/Fault.ts"
 import * as Schedule from "../faults/Schedule.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { Recorder } from "../../model/Trace.ts"
+import { twinOf } from "../../model/twin.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import { Ambush } from "./Ambush.ts"
@@ -74,6 +75,16 @@ export const make: <E>(target: Target<E>) => Effect.Effect<Nemesis<E>, never, Sc
       if (downs.get(node)?.delete(id) && isToBeUp(node)) revive(node)
     }
 
+    const twinned = new Map(nodes.map((node) => [node, 0]))
+    /** A twin runs from the first of its faults to the end of the last, so it keeps its state when only its peers change. */
+    const countTwin = (node: NodeId, more: 1 | -1) => {
+      const before = twinned.get(node)
+      if (before === undefined) return
+      twinned.set(node, before + more)
+      if (before === 0) fork(Effect.ignore(target.restart(twinOf(node))))
+      if (before + more === 0) fork(target.crash(twinOf(node)))
+    }
+
     const listen = yield* Events
     const means = { nodes, dice: new Dice(yield* Random.Random), timers: yield* Timers, partition: { end: () => {} } }
     const ambushes = new Set<Ambush>()
@@ -126,6 +137,11 @@ export const make: <E>(target: Target<E>) => Effect.Effect<Nemesis<E>, never, Sc
           return both(disk.failNextSync(), startIfFailed)
         case "TearWrite":
           return both(disk.tearNextSync(() => tear(id, node)), () => letUp(id, node))
+        case "Twin": {
+          const end = target.hinder(fault)
+          countTwin(node, 1)
+          return both(end, () => countTwin(node, -1))
+        }
         case "SkipWrites":
           return disk.skipWrites(fault.likelihood)
         case "DamageRecord":

@@ -64,8 +64,8 @@ describe("a drawn schedule", () => {
       const { faulty, strikes } = schedule
       expect(faulty.length).toBe(everything.canLose)
       for (const { fault } of strikes) {
-        const isLie = ["Misreport", "SkipWrites", "Equivocate"].includes(fault._tag)
-        if ("node" in fault && (isLie || losesDisk(fault))) expect(faulty).toContain(fault.node)
+        if (Fault.isLie(fault)) expect(schedule.liars).toContain(fault.node)
+        if ("node" in fault && (Fault.isLie(fault) || losesDisk(fault))) expect(faulty).toContain(fault.node)
       }
       for (const node of Schedule.doomed(schedule, nodes)) expect(faulty).toContain(node)
     }
@@ -74,6 +74,19 @@ describe("a drawn schedule", () => {
     for (const options of [{ canLose: 0 }, { canLoseDisks: false }]) {
       expect(all(options).flatMap(({ strikes }) => strikes.filter(({ fault }) => losesDisk(fault)))).toEqual([])
     }
+  })
+
+  it("has liars on most runs, and they go on lying after the last fault has ended", () => {
+    expect(new Set(schedules.map(({ liars }) => liars?.length))).toEqual(new Set([undefined, 1, 2]))
+    for (const schedule of schedules) {
+      expect(Schedule.doomed(schedule, nodes)).toEqual(expect.arrayContaining([...Schedule.liarsOf(schedule)]))
+    }
+  })
+
+  it("has as many liars as asked for, whatever the subject tolerates", () => {
+    const counts = (options: Partial<Draw.Options>) => new Set(all(options).map((one) => Schedule.liarsOf(one).length))
+    expect(counts({ bears: ["crash"], canLose: 1, liars: 3 })).toEqual(new Set([3]))
+    expect(counts({ liars: 0 })).toEqual(new Set([0]))
   })
 
   it("never has more than `maxDown` nodes down at once", () => {

@@ -58,6 +58,8 @@ const oneOfEach: { readonly [Tag in Fault.Fault["_tag"]]: Fault.Fault & { readon
   Misreport: { _tag: "Misreport", node: a, likelihood: 1 },
   SkipWrites: { _tag: "SkipWrites", node: a, likelihood: 1 },
   Equivocate: { _tag: "Equivocate", node: a, likelihood: 1 },
+  Resend: { _tag: "Resend", node: a, likelihood: 0.2 },
+  Twin: { _tag: "Twin", node: a, seenBy: [b] },
   Replay: { _tag: "Replay", original: "held", likelihood: 0.5 },
   CrashOnCue: { _tag: "CrashOnCue", ...aim, selection: 7, among: [a, b], disk: "lost" },
   PartitionOnCue: { _tag: "PartitionOnCue", ...aim },

@@ -205,7 +205,7 @@ describe("a node that sends wrong values", () => {
       expect(all.filter(([toB]) => toB !== truth).length / all.length).toBeCloseTo(0.5, 1)
       expect(lies.size).toBeGreaterThan(5)
       const shape =
-        /^\{"_tag":"Accept","ballot":\{"round":\d+,"node":"[a-e]"\},"entries":\[\{"slot":\d+,"command":"x'?"\}\],"isLast":(true|false)\}$/
+        /^\{"_tag":"Accept","ballot":\{"round":\d+,"node":"[a-e]"\},"entries":\[(\{"slot":\d+,"command":"x'?"\})?\],"isLast":(true|false)\}$/
       for (const lie of lies) expect(lie).toMatch(shape)
     }))
 

@@ -3,6 +3,7 @@ import { Clock, Context, Effect, Layer, Option, type Scope } from "effect"
 import type { Fault } from "../../../src/testing/faults/mod.ts"
 import * as Address from "../../../src/model/Address.ts"
 import type { NodeId } from "../../../src/model/NodeId.ts"
+import { withoutTwin } from "../../../src/model/twin.ts"
 import { Link } from "../../../src/network/mod.ts"
 import { Network } from "../../../src/network/Network.ts"
 import { Cluster, Nemesis, Simulation } from "../../../src/testing/simulation/mod.ts"
@@ -65,7 +66,7 @@ const make: Effect.Effect<Bare, Cluster.NodeDown, Scope.Scope> = Effect.gen(func
         network.send({ from: Address.make(from, "R"), to: Address.make(node, "R"), message })
       }
     }))
-  const tell = (from: NodeId, message: unknown) => sendAll(from, nodes.filter((node) => node !== from), message)
+  const tell = (from: NodeId, message: unknown) => sendAll(from, nodes.filter((node) => node !== withoutTwin(from)), message)
   return {
     cluster,
     nemesis,

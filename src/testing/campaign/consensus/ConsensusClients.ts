@@ -27,12 +27,16 @@ export class ConsensusClients implements Clients, ConsensusHistory.ConsensusHist
   readonly #on: Cluster.Cluster<Consensus, unknown>["on"]
   readonly #mix: Pick<Mix, "instances" | "thinkMs" | "turnMs">
   readonly #stage: Stage
+  /** A liar may propose any value, so validity cannot be judged. */
+  readonly #hasLiars: boolean
 
   constructor(
     { on }: Cluster.Cluster<Consensus, unknown>,
     mix: Pick<Mix, "instances" | "thinkMs" | "turnMs">,
     stage: Stage,
+    hasLiars = false,
   ) {
+    this.#hasLiars = hasLiars
     this.#on = on
     this.#mix = mix
     this.#stage = stage
@@ -61,7 +65,8 @@ export class ConsensusClients implements Clients, ConsensusHistory.ConsensusHist
   }
 
   judged(): Judged {
-    return { "agreement and validity of an instance": new Set(this.learned.map(({ instance }) => instance)).size }
+    const what = this.#hasLiars ? "agreement on an instance" : "agreement and validity of an instance"
+    return { [what]: new Set(this.learned.map(({ instance }) => instance)).size }
   }
 
   /** Proposes a new value. Returns whether the node has learned the chosen value. */
@@ -73,6 +78,7 @@ export class ConsensusClients implements Clients, ConsensusHistory.ConsensusHist
       return Effect.match(proposal, {
         onSuccess: (chosen) => {
           if (chosen !== value) this.#stage.situations.reached("a proposal that lost to another")
+          if (this.#hasLiars) this.proposed.get(instance)?.add(String(chosen))
           return this.learned.push({ learner: node, instance, value: String(chosen) }) > 0
         },
         onFailure: () => {

@@ -42,8 +42,13 @@ export interface Checks {
 export interface Usage<R> {
   readonly layer: (options: Options) => Layer.Layer<R, unknown, Network | Storage>
   readonly situations: ReadonlyArray<string>
-  readonly clients: (cluster: Cluster.Cluster<R, unknown>, mix: Mix, stage: Stage) => Clients
-  readonly checks?: (mix: Mix, stage: Stage) => Checks
+  readonly clients: (
+    cluster: Cluster.Cluster<R, unknown>,
+    mix: Mix,
+    stage: Stage,
+    liars: ReadonlyArray<NodeId>,
+  ) => Clients
+  readonly checks?: (mix: Mix, stage: Stage, liars: ReadonlyArray<NodeId>) => Checks
 }
 
 /** Nodes keep running, however often their roles crash. */
@@ -69,6 +74,7 @@ export const ofRoles = <R>(
   protocol,
   bears: protocol.bears,
   situations: usage.situations,
+  takesLiars: true,
   draw: Effect.map(draw(protocol), (mix) => {
     const { canLoseDisks, defects, maxDown, maxDrift, minority, quorums, syncMs: syncTime } = mix
     const members = names(mix.nodes)
@@ -82,23 +88,24 @@ export const ofRoles = <R>(
       away: spare,
       boundMs,
       restoreMs,
-      start: Effect.fnUntraced(function* (stage) {
+      start: Effect.fnUntraced(function* (stage, liars = []) {
+        const correct = members.filter((node) => !liars.includes(node))
         const layer = (id: NodeId) =>
           usage.layer({ id, members, quorums, patience, timeout: clientTimeoutMs, restarts })
-        const checks = usage.checks?.(mix, stage) ?? { watchers: [], judged: {} }
+        const checks = usage.checks?.(mix, stage, liars) ?? { watchers: [], judged: {} }
         const cluster = yield* watchedCluster(
-          { nodes: members, layer, links: calm, syncTime, defects },
+          { nodes: members, layer, links: calm, syncTime, defects, liars },
           together(crashes(stage), ...checks.watchers),
           tampering,
         )
-        const clients = usage.clients(cluster, mix, stage)
-        const fibers = yield* Effect.forEach(members, (node) => Effect.forkScoped(clients.client(node)))
+        const clients = usage.clients(cluster, mix, stage, liars)
+        const fibers = yield* Effect.forEach(correct, (node) => Effect.forkScoped(clients.client(node)))
         return {
           cluster,
           faultsEnded: () => clients.faultsEnded?.(),
           insist: (node) => clients.insist(node),
           rest: Fiber.interruptAll(fibers),
-          settle: Effect.forEach(members, (node) => clients.insistOnAll(node), {
+          settle: Effect.forEach(correct, (node) => clients.insistOnAll(node), {
             concurrency: "unbounded",
             discard: true,
           }),

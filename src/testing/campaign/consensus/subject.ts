@@ -23,9 +23,9 @@ export const ofConsensus = (protocol: ConsensusProtocol, tampering?: Tampering):
   return ofRoles(protocol, {
     layer: protocol.layer,
     situations: [...isPaxos ? Paxos.situations : [], ...situations],
-    clients: (cluster, mix, stage) => new ConsensusClients(cluster, mix, stage),
-    checks: ({ canLoseDisks, nodes, quorums }, stage) =>
-      isPaxos && !canLoseDisks && followsPaxos(protocol, nodes, quorums)
+    clients: (cluster, mix, stage, liars) => new ConsensusClients(cluster, mix, stage, liars.length > 0),
+    checks: ({ canLoseDisks, nodes, quorums }, stage, liars) =>
+      isPaxos && liars.length === 0 && !canLoseDisks && followsPaxos(protocol, nodes, quorums)
         ? { watchers: [new Paxos.Watch(stage, quorums.phase2)], judged: { "the roles' messages and disks": 1 } }
         : { watchers: [], judged: { "the roles' messages and disks": 0 } },
   }, tampering)

@@ -3,7 +3,6 @@
  *
  * @module
  */
-import crc32 from "crc-32"
 import { Effect, Option, Queue, Random, type Schema, Stream } from "effect"
 import type { LogHistory } from "../../checking/mod.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
@@ -19,6 +18,7 @@ import type { Cluster } from "../../simulation/mod.ts"
 import { between, oneOf } from "../chance.ts"
 import { awaitBusy, type Rhythm } from "../quiet.ts"
 import type { Stage } from "../Subject.ts"
+import * as Applied from "./Applied.ts"
 
 /** The situations that a campaign of any replicated log should reach. */
 export const situations = [
@@ -30,33 +30,12 @@ export const situations = [
 ] as const
 
 /** How the clients and readers behave. */
-export interface Habits {
+export interface Habits extends Applied.Snapshots {
   /** The average time between two requests of a client, in milliseconds. */
   readonly thinkMs: number
   readonly rhythm: Rhythm
-  /** The number of slots between two snapshots of a node. */
-  readonly compactEvery: number
-  /** The length of one part of a snapshot, in characters. */
-  readonly partLength: number
   /** Whether clients ask for read indexes. Default: true. */
   readonly reads?: boolean
-}
-
-/** The state that readers compute from the log: the number of commands, and a digest of them. */
-interface Applied {
-  readonly count: number
-  readonly digest: number
-}
-
-/** The length of a snapshot grows with the log, up to about this many characters. */
-const maxLength = 3900
-
-const imageOf = (applied: Applied, partLength: number): ReadonlyArray<string> => {
-  // No two snapshots have a part in common, so a mixture of them has a wrong checksum.
-  const filling = "".padEnd(Math.min(20 * applied.count, maxLength), `${applied.digest} `)
-  const image = JSON.stringify({ ...applied, filling })
-  const count = Math.ceil(image.length / partLength)
-  return Array.from({ length: count }, (_, part) => image.slice(part * partLength, (part + 1) * partLength))
 }
 
 /** The share of a client's turns that are bursts, and the most requests in one. */
@@ -203,7 +182,7 @@ export class LogClients implements LogHistory.LogHistory {
     return Effect.gen({ self: this }, function* () {
       const snapshot = Option.getOrUndefined(yield* log.snapshot)
       const end = snapshot?.end ?? Slot.Slot.make(0)
-      const received = snapshot === undefined ? [] : this.#restore(node, JSON.parse(snapshot.parts.join("")))
+      const received = snapshot === undefined ? [] : this.#restore(node, Applied.fromParts(snapshot.parts))
       const reading = { reader: `reader ${this.readings.length} at ${node}`, told: received }
       this.readings.push(reading)
       this.#latest.set(node, reading)
@@ -218,11 +197,11 @@ export class LogClients implements LogHistory.LogHistory {
           this.#receive(received, { slot, index, command: String(command) })
         }
         this.#compacting.delete(node)
-        if (end - compacted < this.#habits.compactEvery) return Effect.void
+        if (!Applied.isDue(log, this.#habits, compacted, end)) return Effect.void
         this.#compacting.add(node)
         compacted = end
         const count = received.length
-        return log.compact({ end, parts: imageOf({ count, digest: this.#digest(count) }, this.#habits.partLength) })
+        return log.compact({ end, parts: Applied.toParts({ count, digest: this.#digest(count) }, this.#habits) })
       }
       const all = Stream.runForEach(follows ? followed(log, end) : log.decidedSlots(end), takeSlot)
       const again = ({ first }: Compacted) => {
@@ -234,15 +213,15 @@ export class LogClients implements LogHistory.LogHistory {
   }
 
   #receive(received: Array<LogHistory.Placed>, placed: LogHistory.Placed): void {
-    const { command, index, slot } = placed
+    const count = received.length
     received.push(placed)
     if (received.length <= this.#log.length) return
-    const digest = crc32.str(`${slot}.${index} ${command}`, this.#digest(received.length - 1))
+    const { digest } = Applied.after({ count, digest: this.#digest(count) }, placed)
     this.#log.push({ last: placed, digest })
   }
 
   /** The commands that the reader behind this snapshot had received. */
-  #restore(node: NodeId, { count, digest }: Applied): Array<LogHistory.Placed> {
+  #restore(node: NodeId, { count, digest }: Applied.Applied): Array<LogHistory.Placed> {
     this.#stage.situations.reached("a reader that restarted from a snapshot")
     if (count > this.#log.length || digest !== this.#digest(count)) {
       this.#stage.violated(`the snapshot of ${node} does not match the ${count} commands that it stands for`)

@@ -16,8 +16,10 @@ import type { Stage } from "../Subject.ts"
 import type { Tampering } from "../Tampering.ts"
 import type { Traffic } from "../Traffic.ts"
 import { names, together, watchedCluster } from "../watchedCluster.ts"
+import { accomplice } from "./accomplice.ts"
 import { Confirmations } from "./Confirmations.ts"
 import { Copies } from "./Copies.ts"
+import type { Habits } from "./LogClients.ts"
 import { electionTimeoutMs, type Mix } from "./Mix.ts"
 import { quorumsOf } from "./vocabulary.ts"
 import { Votes } from "./Votes.ts"
@@ -53,6 +55,7 @@ export const startCluster = (
   stage: Stage,
   tampering?: Tampering,
   traffic?: Traffic,
+  lying?: { readonly liars: ReadonlyArray<NodeId>; readonly habits: Habits },
 ): Effect.Effect<Cluster.Cluster<ReplicatedLog, Refused>, Refused | Cluster.NodeDown, Scope.Scope> => {
   const { defects, founds = false, pace, quorums, syncMs: syncTime } = mix
   const members = names(mix.nodes)
@@ -66,6 +69,10 @@ export const startCluster = (
     restarts,
   }
   const layer = (id: NodeId, isReplaced: boolean) => {
+    // A liar that has lost its disk keeps quiet about it.
+    if (lying?.liars.includes(id)) {
+      return Layer.provideMerge(accomplice(id, lying.habits), protocol.layer({ ...options, id, founds }))
+    }
     // After a lost disk, the first founder is told so. The others start as founders again.
     const rejoin = isReplaced && (!founds || id === members[0])
     const log = protocol.layer({ ...options, id, rejoin, founds: founds && !rejoin })
@@ -74,7 +81,9 @@ export const startCluster = (
   return Effect.flatMap(Clock.Clock, (clock) => {
     const own = quorumsOf(protocol, quorums)
     const isConfirmed = protocol.reads === "leased" || protocol.reads === "confirmed"
-    const watcher = together(
+    const liars = lying?.liars ?? []
+    // The other checks count on what every replica says and holds.
+    const watcher = liars.length > 0 ? new Watch(stage, protocol, own) : together(
       new Watch(stage, protocol, own),
       new Copies(stage, protocol, { members, quorums: own }),
       new Votes(stage, protocol, options),
@@ -82,6 +91,6 @@ export const startCluster = (
         ? [new Confirmations(stage, protocol, { ...mix, quorums: own, nowMs: () => monotonicMs(clock) })]
         : [],
     )
-    return watchedCluster({ nodes: members, layer, links: calm, syncTime, defects, traffic }, watcher, tampering)
+    return watchedCluster({ nodes: members, layer, links: calm, syncTime, defects, traffic, liars }, watcher, tampering)
   })
 }

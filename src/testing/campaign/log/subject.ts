@@ -16,6 +16,7 @@ import { neededOf, spareOf } from "../sizes.ts"
 import type { Subject } from "../Subject.ts"
 import type { Tampering } from "../Tampering.ts"
 import { Traffic } from "../Traffic.ts"
+import type { Judged } from "../Verdict.ts"
 import { names } from "../watchedCluster.ts"
 import { checkCalm } from "./calming.ts"
 import { startCluster } from "./cluster.ts"
@@ -54,6 +55,17 @@ const drawMix = Effect.fnUntraced(function* (protocol: LogProtocol) {
   }
 })
 
+const amongLiars: Judged = {
+  "the subject's own checks": 1,
+  "with liars: the amount of traffic, the steps that count on every replica, and that a client proposed each command": 0,
+}
+
+/** A liar may propose any command, so the log may hold some that no client has proposed. */
+const withAnyCommands = ({ acknowledged, readings, refused }: LogHistory.LogHistory): LogHistory.LogHistory => ({
+  ...{ acknowledged, readings, refused },
+  proposed: new Set(readings.flatMap(({ told }) => told.map(({ command }) => command))),
+})
+
 /** Multi-Paxos as a subject. `tampering` can plant a bug. */
 export const multiPaxos = (tampering?: Tampering): Subject => ofLog(MultiPaxos.multiPaxos, tampering)
 
@@ -69,6 +81,7 @@ export const ofLog = (protocol: LogProtocol, tampering?: Tampering): Subject => 
   kind: "protocol",
   protocol,
   bears: protocol.bears,
+  takesLiars: true,
   situations: reachable(protocol, [...situations, ...LogClients.situations]),
   draw: Effect.gen(function* () {
     const mix = yield* drawMix(protocol)
@@ -88,25 +101,30 @@ export const ofLog = (protocol: LogProtocol, tampering?: Tampering): Subject => 
       away: spareOf(protocol, mix),
       boundMs,
       restoreMs: boundMs,
-      start: Effect.fnUntraced(function* (given) {
+      start: Effect.fnUntraced(function* (given, liars = []) {
+        const correct = names(nodes).filter((node) => !liars.includes(node))
         const stage = lenient(given)
         const traffic = new Traffic()
-        const cluster = yield* startCluster(protocol, mix, stage, tampering, traffic)
+        const cluster = yield* startCluster(protocol, mix, stage, tampering, traffic, { liars, habits: mix })
         const logClients = new LogClients.LogClients(cluster, { ...mix, reads: protocol.reads !== "none" }, stage)
-        if (founds && !strikesFounders) yield* awaitFounding(cluster.nodes, (node) => logClients.votes(node))
-        for (const node of cluster.nodes) yield* Effect.forkScoped(logClients.reader(node))
-        const clients = yield* Effect.forEach(cluster.nodes, (node) => Effect.forkScoped(logClients.client(node)))
+        if (founds && !strikesFounders) yield* awaitFounding(correct, (node) => logClients.votes(node))
+        for (const node of correct) yield* Effect.forkScoped(logClients.reader(node))
+        const clients = yield* Effect.forEach(correct, (node) => Effect.forkScoped(logClients.client(node)))
         const operators = yield* Operator.start(cluster, mix.resignEveryMs)
         return {
           cluster,
           faultsEnded: () => traffic.begin(),
           insist: (node) => logClients.insist(node),
           votes: (node) => logClients.votes(node),
-          rest: Effect.andThen(Fiber.interruptAll([...clients, ...operators]), checkCalm(traffic, nodes, stage)),
-          settle: awaitReaders(logClients, cluster.nodes),
-          verdict: checkHeldReaders(logClients, cluster.nodes, stage).pipe(
-            Effect.andThen(founds ? foundAgain(cluster) : Effect.void),
-            Effect.map(() => LogHistory.violations(logClients)),
+          rest: Effect.andThen(
+            Fiber.interruptAll([...clients, ...operators]),
+            liars.length > 0 ? Effect.void : checkCalm(traffic, nodes, stage),
+          ),
+          ...liars.length > 0 && { judged: () => amongLiars },
+          settle: awaitReaders(logClients, correct),
+          verdict: checkHeldReaders(logClients, correct, stage).pipe(
+            Effect.andThen(founds && liars.length === 0 ? foundAgain(cluster) : Effect.void),
+            Effect.map(() => LogHistory.violations(liars.length > 0 ? withAnyCommands(logClients) : logClients)),
           ),
         }
       }),
