@@ -27,6 +27,17 @@ const maxViolations = 100
 /** Nodes that send more messages within one second have lost control. Ordinary days stay far below. */
 const maxMessagesPerSecond = 50_000
 
+/** Counts a message with each call. Returns true for the one that makes a flood. */
+const floodMeter = (clock: Clock.Clock): () => boolean => {
+  let [second, sent] = [0, 0]
+  return () => {
+    const now = Math.floor(clock.currentTimeMillisUnsafe() / 1000)
+    sent = now === second ? sent + 1 : 1
+    second = now
+    return sent === maxMessagesPerSecond
+  }
+}
+
 /** A running day, and what its trial and its watchers have observed. */
 class Day implements Stage {
   readonly violations: Array<Violation> = []
@@ -62,17 +73,16 @@ class Day implements Stage {
   /** A flood of messages ends the day at once, because it may double with every round trip. */
   readonly program: Effect.Effect<void, unknown, Scope.Scope> = Effect.gen({ self: this }, function* () {
     const listen = yield* Events
-    let [second, sent] = [0, 0]
+    const [floodsPeers, floodsItself] = [floodMeter(this.#clock), floodMeter(this.#clock)]
     listen?.((event) => {
       if (event._tag === "Stopped" && event.violation !== undefined && this.#isCorrect(event.node)) {
         this.violated(event.violation)
       }
-      if (event._tag !== "Sent" || event.from.node === event.to.node) return
-      const now = Math.floor(this.#clock.currentTimeMillisUnsafe() / 1000)
-      sent = now === second ? sent + 1 : 1
-      second = now
-      if (sent !== maxMessagesPerSecond) return
-      this.violated(`the nodes sent each other ${maxMessagesPerSecond} messages within a second`, "liveness")
+      if (event._tag !== "Sent") return
+      const isToItself = event.from.node === event.to.node
+      if (!(isToItself ? floodsItself() : floodsPeers())) return
+      const whom = isToItself ? "themselves" : "each other"
+      this.violated(`the nodes sent ${whom} ${maxMessagesPerSecond} messages within a second`, "liveness")
       Deferred.doneUnsafe(this.#cutShort, Exit.void)
     })
     yield* Effect.raceFirst(this.#phases, Effect.andThen(Deferred.await(this.#cutShort), Effect.yieldNow))

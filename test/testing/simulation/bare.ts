@@ -66,7 +66,8 @@ const make: Effect.Effect<Bare, Cluster.NodeDown, Scope.Scope> = Effect.gen(func
         network.send({ from: Address.make(from, "R"), to: Address.make(node, "R"), message })
       }
     }))
-  const tell = (from: NodeId, message: unknown) => sendAll(from, nodes.filter((node) => node !== withoutTwin(from)), message)
+  const tell = (from: NodeId, message: unknown) =>
+    sendAll(from, nodes.filter((node) => node !== withoutTwin(from)), message)
   return {
     cluster,
     nemesis,

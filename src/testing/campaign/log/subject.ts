@@ -57,7 +57,8 @@ const drawMix = Effect.fnUntraced(function* (protocol: LogProtocol) {
 
 const amongLiars: Judged = {
   "the subject's own checks": 1,
-  "with liars: the amount of traffic, the steps that count on every replica, and that a client proposed each command": 0,
+  "with liars: the amount of traffic, the steps that count on every replica, and that a client proposed each command":
+    0,
 }
 
 /** A liar may propose any command, so the log may hold some that no client has proposed. */
