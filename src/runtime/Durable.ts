@@ -26,6 +26,8 @@ export interface Durable {
   readonly changes: (instance: string, before: object, after: object) => ReadonlyArray<Write>
   /** The writes that take the disk from `before` to `after`, even if only lazy fields have changed. */
   readonly allChanges: (instance: string, before: object, after: object) => ReadonlyArray<Write>
+  /** The writes that delete the state of an instance. Throws if the role keeps a log. */
+  readonly erase: (instance: string) => ReadonlyArray<Write>
   /** Hands the long texts of a state over to the disk, which has just synced these writes. */
   readonly synced: (state: object, writes: ReadonlyArray<Write>, texts: TextStorage) => void
   /**
@@ -196,6 +198,13 @@ export const make = (role: Role, initial: object): Durable => {
       return forced.length === 0 ? forced : collect(lazy, instance, before as State, after as State, forced)
     },
     allChanges: (instance, before, after) => collect(all, instance, before as State, after as State),
+    erase: (instance) =>
+      all.map(({ field, isLog }) => {
+        if (isLog) throw new Error(`${role.name} cannot retire an instance, because its "${field}" is a log`)
+        const cell = keyOf(role.name, field, instance)
+        unseen.delete(cell)
+        return { _tag: "SetCell", cell, value: undefined }
+      }),
     synced: (state, writes, texts) => {
       for (const write of writes) {
         if (write._tag !== "ChangeLog") continue

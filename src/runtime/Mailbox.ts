@@ -11,6 +11,8 @@ import type * as Message from "../role/Message.ts"
 export type Item =
   | { readonly _tag: "Message"; readonly message: Message.Any; readonly from: Address; readonly instance: string }
   | { readonly _tag: "Timer"; readonly name: string; readonly id: number; readonly instance: string }
+  /** Asks the role to delete its retired instances. */
+  | { readonly _tag: "Sweep" }
 
 /** Wakes nobody: the reader is busy, or there is none. */
 const nobody = (): void => {}
@@ -37,6 +39,10 @@ export class Mailbox {
 
   ring(name: string, id: number, instance: string): void {
     this.add({ _tag: "Timer", name, id, instance })
+  }
+
+  sweep(): void {
+    this.add({ _tag: "Sweep" })
   }
 
   /** Discards all waiting items. */

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Deferred, Effect, Exit, Schema, Scope } from "effect"
+import { Deferred, Effect, Exit, Schema, Scope, Stream } from "effect"
 import { Keyring } from "../model/Keys.ts"
 import { NodeId } from "../model/NodeId.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
@@ -18,9 +18,10 @@ import * as GroupCommit from "./GroupCommit.ts"
 import { Mailbox } from "./Mailbox.ts"
 import * as Router from "./Router.ts"
 import * as RestartPolicy from "./RestartPolicy.ts"
+import type { Retirement } from "./Retirement.ts"
 import { NodeFailed, supervise } from "./Supervisor.ts"
 
-export { NodeFailed }
+export { NodeFailed, type Retirement }
 
 const InvalidNodeBase: TaggedErrorClass<InvalidNode, "InvalidNode", {
   readonly node: typeof NodeId
@@ -65,6 +66,8 @@ export interface Options {
    * events.
    */
   readonly onEvent?: { readonly [role: string]: Router.Listener }
+  /** Which instances of the roles the node may forget. Default: none. */
+  readonly retirement?: Retirement
 }
 
 /** A running node. */
@@ -124,7 +127,7 @@ export const make: (
   options: Options,
 ) => Effect.Effect<Node, InvalidNode | NodeIdTaken, Network | Storage | Scope.Scope> = Effect.fnUntraced(
   function* (options) {
-    const { admitsAll = false, id, members } = options
+    const { admitsAll = false, id, members, retirement } = options
     const invalid = (problem: string) => new InvalidNode({ node: id, problem })
     const problem = problemWith(options)
     if (problem !== undefined) return yield* invalid(problem)
@@ -152,9 +155,13 @@ export const make: (
         texts,
         flush: () => network.flush?.(),
         spans: options.spans ?? false,
+        isRetired: retirement?.isRetired,
         ...router.open(role, mailbox),
       }
-      return supervise(role, mailbox, load, options.restarts ?? RestartPolicy.standard, host)
+      const life = supervise(role, mailbox, load, options.restarts ?? RestartPolicy.standard, host)
+      if (retirement === undefined) return life
+      const sweeping = Stream.runForEach(retirement.changes, () => Effect.sync(() => mailbox.sweep()))
+      return Effect.andThen(Effect.forkChild(sweeping), life)
     })
 
     const outer = yield* Effect.scope

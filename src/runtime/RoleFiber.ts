@@ -47,6 +47,8 @@ export interface Host {
   readonly count: (message: Message.Any) => void
   /** Whether to trace each batch as a span. */
   readonly spans: boolean
+  /** Whether an instance is over for good; `undefined` if none ever is. */
+  readonly isRetired?: ((instance: string) => boolean) | undefined
 }
 
 type Turn = (batch: ReadonlyArray<Item>) => Effect.Effect<void, StorageError>
@@ -110,6 +112,7 @@ export const run: (
   // The current batch: the instances that took part, and the outputs that wait for the sync.
   let touched: Array<RoleInstance> = []
   let held: Array<{ readonly self: Address.Address; readonly output: Leaving }> = []
+  let isSweepDue = false
 
   const take = (instance: RoleInstance, outputs: ReadonlyArray<Output>) => {
     for (const output of outputs) {
@@ -147,6 +150,8 @@ export const run: (
     take(instance, outputs)
   }
   const handleItem = (item: Item) => {
+    if (item._tag === "Sweep") return void (isSweepDue = true)
+    if (host.isRetired?.(item.instance)) return
     const instance = instances.get(item.instance) ?? begin(item.instance)
     if (item._tag === "Message") {
       host.count(item.message)
@@ -165,6 +170,16 @@ export const run: (
   const release = (outputs: typeof held) => {
     for (const { output, self } of outputs) host.release(self, output)
   }
+  /** Removes the retired instances, and adds the writes that delete their state. */
+  const sweep = (writes: Array<Write>) => {
+    isSweepDue = false
+    for (const [id, instance] of instances) {
+      if (!host.isRetired?.(id)) continue
+      instance.timers.cancelAll()
+      instances.delete(id)
+      writes.push(...durable.erase(id))
+    }
+  }
   /** Ends the batch: runs `onDrained`, syncs the changes, and then releases the outputs. */
   const settle = (): Effect.Effect<void, StorageError> => {
     if (role.handlesDrained) { for (const instance of touched) handle(instance, drained, instance.self) }
@@ -179,6 +194,7 @@ export const run: (
       for (const write of own) writes.push(write)
     }
     touched = []
+    if (isSweepDue) sweep(writes)
     const outputs = held
     held = []
     if (writes.length === 0) {
@@ -202,7 +218,11 @@ export const run: (
     Effect.flatMap(durable.restore),
     Effect.flatMap((recovered) => {
       begin("", recovered.get(""))
-      for (const [id, fields] of recovered) if (id !== "") begin(id, fields)
+      for (const [id, fields] of recovered) {
+        if (host.isRetired?.(id)) addInstance(id, fields)
+        else if (id !== "") begin(id, fields)
+      }
+      isSweepDue = true
       return settle()
     }),
     Effect.flatMap(() => mailbox.drain(host.spans ? traced(role, host.node, turn) : turn)),
