@@ -37,8 +37,9 @@ class Platter {
   private readonly logs = new Map<string, Log.Log<unknown>>()
 
   apply(write: Write): void {
-    if (write._tag === "SetCell") this.cells.set(write.cell, write.value)
-    else this.logs.set(write.log, change(this.logs.get(write.log) ?? Log.empty(), write))
+    if (write._tag === "ChangeLog") this.logs.set(write.log, change(this.logs.get(write.log) ?? Log.empty(), write))
+    else if (write.value === undefined) this.cells.delete(write.cell)
+    else this.cells.set(write.cell, write.value)
   }
 
   contents(): Contents {

@@ -9,7 +9,7 @@ import type { LongText } from "../model/Text.ts"
 
 /** A change to what is stored. Values are in their Schemas' JSON encoding. */
 export type Write =
-  /** Replaces the value of a cell. */
+  /** Replaces the value of a cell. The value `undefined` deletes the cell. */
   | { readonly _tag: "SetCell"; readonly cell: string; readonly value: unknown }
   /**
    * Sets the bounds of a log (`endIndex` is exclusive), drops the entries outside them, and writes the given ones,

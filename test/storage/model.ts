@@ -29,8 +29,9 @@ export const applyAll = (writes: ReadonlyArray<Write>): Contents => {
   const cells = new Map<string, unknown>()
   const logs = new Map<string, StoredLog>()
   for (const write of writes) {
-    if (write._tag === "SetCell") cells.set(write.cell, write.value)
-    else logs.set(write.log, changed(logs.get(write.log), write))
+    if (write._tag === "ChangeLog") logs.set(write.log, changed(logs.get(write.log), write))
+    else if (write.value === undefined) cells.delete(write.cell)
+    else cells.set(write.cell, write.value)
   }
   return { cells, logs }
 }
@@ -51,7 +52,10 @@ const changed = (log = empty, { endIndex, firstIndex, writes }: Extract<Write, {
  * An event in the life of a disk. A change of a log has the new bounds, and says which of the kept entries it replaces.
  */
 export const Happening = Schema.Union([
-  Schema.TaggedStruct("SetCell", { cell: Schema.Literals(["promised", "accepted"]), value: Schema.Int }),
+  Schema.TaggedStruct("SetCell", {
+    cell: Schema.Literals(["promised", "accepted"]),
+    value: Schema.UndefinedOr(Schema.Int),
+  }),
   Schema.TaggedStruct("ChangeLog", {
     log: Schema.Literals(["log", "promised"]),
     firstIndex: Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: 12 })),

@@ -46,12 +46,14 @@ export class CellTable {
   /** The values that trailers have set, by name. If such a cell has a row too, that is older. */
   private readonly inTrailers = new Map<string, number>()
   private readonly put: StatementSync
+  private readonly remove: StatementSync
   private readonly one: StatementSync
   private readonly all: StatementSync
 
   /** Reads the names of all cells in the table, and takes the cells of the newest trailer. */
   constructor(db: DatabaseSync, fromTrailer: ReadonlyArray<TrailerCell>) {
     this.put = db.prepare("INSERT OR REPLACE INTO cells (name, checksum, value) VALUES (?, ?, ?)")
+    this.remove = db.prepare("DELETE FROM cells WHERE name = ?")
     this.one = db.prepare("SELECT checksum, value FROM cells WHERE name = ?")
     this.all = db.prepare("SELECT name, checksum, value FROM cells WHERE name <> 'meta'")
     // If SQLite cannot read a page, `iterate` ends without an error (Deno 2.9.6), and cells would be missing.
@@ -87,9 +89,14 @@ export class CellTable {
     this.inTrailers.clear()
   }
 
-  /** Sets a cell by writing its row. Returns the new sum of all checksums. */
+  /** Sets a cell by writing its row, or deletes it if the value is `undefined`. Returns the new sum of all checksums. */
   set(name: string, value: unknown, before: number): number {
     const cell = this.at(name)
+    if (value === undefined) {
+      this.known.delete(name)
+      run(this.remove, cell.name)
+      return Checksums.minus(before, cell.checksum)
+    }
     const text = JSON.stringify(value)
     const sum = this.change(cell, text, before)
     run(this.put, cell.name, cell.checksum, text)
