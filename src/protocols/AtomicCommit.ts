@@ -46,8 +46,9 @@ export interface AtomicCommitService {
    * Asks the `Resource` of each participant to prepare its work, and commits only if all vote yes. This node must be
    * one of the participants. Returns once this node's resource has applied the outcome; the others may lag.
    *
-   * A name stands for one transaction of this node, for ever. Repeating the call returns the same outcome, even after a
-   * restart. To try an aborted transaction again, give it a new name. Interrupting the call does not abort it.
+   * A name stands for one transaction of this node, for ever unless you set `keepOutcomes`. Repeating the call returns
+   * the same outcome, even after a restart. To try an aborted transaction again, give it a new name. Interrupting the
+   * call does not abort it.
    */
   readonly commit: (name: string, work: Work) => Effect.Effect<Outcome, InDoubt | InvalidTransaction | NodeFailed>
   /** Fails once this node has stopped, for example because its disk failed. */

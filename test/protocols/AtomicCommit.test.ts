@@ -19,11 +19,14 @@ import { ReplicatedDisk } from "../../src/protocols/two-phase-commit/diskLayer.t
 import { makeDisk, Storage, type StorageService } from "../../src/storage/mod.ts"
 import { meet, node, run } from "../network/websocket/nodes.ts"
 import { complaintsOf } from "../support/days.ts"
-import { a, b, c, everywhere, members, participants, start, x, y, z } from "./commit/cluster.ts"
+import { losing } from "../support/tampering.ts"
+import { a, b, c, everywhere, members, participants, settle, start, x, y, z } from "./commit/cluster.ts"
 import { conformance, simulated } from "./commit/conformance.ts"
+import { forgetting } from "./commit/forgetting.ts"
 
 for (const protocol of all) {
   conformance(protocol)
+  forgetting(protocol)
 
   it.effect(`${protocol.name} keeps its guarantees on a day of faults: seed 1`, () =>
     Effect.map(complaintsOf(ofCommit(protocol), [1]), (complaints) => expect(complaints).toEqual([])))
@@ -46,6 +49,25 @@ for (const protocol of all) {
       expect(yield* Effect.provide(commit, yield* startOn(b, networks.b))).toBe("committed")
     })))
 }
+
+it.effect("a day of faults finds records that are never deleted: seed 1", () => {
+  const keeping = losing((write) => write._tag === "SetCell" && write.value === undefined)
+  return Effect.map(
+    complaintsOf(ofCommit(twoPhase, keeping), [1]),
+    (complaints) => expect(complaints.join()).toContain("records of ended transactions remain"),
+  )
+})
+
+simulated("a replicated coordinator deletes its record of an abort from its log", function* () {
+  const { cluster, commit } = yield* start(twoPhaseOn(raft))
+  yield* cluster.crash(z)
+  yield* commit("t")
+  const log = () => JSON.stringify([...cluster.hardware(a).disk.copy().logs]).replaceAll("\\", "")
+  yield* settle
+  expect(log().match(/(?<=Coordinator.decision\/x#0\/t",)[^\]]+/g)).toEqual(['"abort"'])
+  yield* Effect.andThen(cluster.restart(z), settle)
+  expect(log().match(/(?<=Coordinator.decision\/x#0\/t",)[^\]]+/g)).toEqual(['"abort"', "null"])
+})
 
 it.effect("a commit among five costs what figure 4 of Gray and Lamport says", () =>
   Effect.gen(function* () {
@@ -123,6 +145,34 @@ describe("A node of a commit protocol", () => {
     },
   )
 
+  simulated("ends a transaction that an older version left in doubt, and keeps its outcome", function* () {
+    const { cluster, commit, resources, states } = yield* start(twoPhase)
+    const work = workOf([x, y])
+    const parts = [x, y].map((node) => ({ node, work: work[node] }))
+    const cells = {
+      [a]: { "Coordinator.decision/x/t": { commit: [x, y] } },
+      [x]: { "Participant.status/x/t": "prepared", "Participant.transaction/x/t": { participants: [x, y], parts } },
+      [y]: { "Participant.status/x/t": "prepared", "Participant.transaction/x/t": { participants: [x, y], parts: [] } },
+    }
+    for (const node of [a, x, y]) {
+      yield* cluster.crash(node)
+      cluster.hardware(node).disk.putBack({ cells: new Map(Object.entries(cells[node] ?? {})), logs: new Map() })
+    }
+    for (const { node, work = null } of parts) {
+      yield* Effect.provide(Effect.flatMap(Resource, ({ prepare }) => prepare("x/t", work)), resources.layer(node))
+    }
+    yield* Effect.forEach([x, y, a], cluster.restart)
+    expect(yield* states("t")).toEqual({ x: "committed", y: "committed" })
+    expect([yield* commit("new"), yield* commit("t", work)]).toEqual(["committed", "committed"])
+    expect((yield* Effect.flip(commit("t"))).message).toContain("used for other work")
+  })
+
+  simulated("takes the same work with its keys in another order for a repeated call", function* () {
+    const { commit } = yield* start(twoPhase)
+    yield* commit("t", { x: { vote: "yes", among: [x] } })
+    expect(yield* commit("t", { x: { among: [x], vote: "yes" } })).toBe("committed")
+  })
+
   simulated("refuses an invalid transaction, and names the cure", function* () {
     const { commit } = yield* start(twoPhase)
     const calls = [commit(""), commit("t", workOf([y, z])), commit("t", workOf([x, "w"])), commit("t", { x: NaN })]
@@ -145,6 +195,7 @@ describe("A node of a commit protocol", () => {
     expect(yield* starting(paxos, { faults: 3 })).toContain("list 7 members instead of 6")
     expect(yield* starting(paxos, { faults: 0.5 })).toContain("a whole number")
     expect(yield* starting(paxos, { stepTimeout: 0 })).toContain("a finite time above 0")
+    expect(yield* starting(paxos, { keepOutcomes: 0 })).toContain("keepOutcomes is 0")
     expect(yield* starting(paxos, { members: participants })).toContain('"a" is not among the members')
     expect(yield* starting(twoPhase)).toBe("started")
     expect(yield* starting(twoPhase, { members: [a, b, c] })).toBe("started")

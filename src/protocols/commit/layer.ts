@@ -3,17 +3,18 @@
  *
  * @module
  */
-import { Duration, Effect, Equal, Option, Schema, type Scope } from "effect"
+import { Duration, Effect, Option, type Scope } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
 import type { Network, NodeIdTaken } from "../../network/Network.ts"
 import * as Node from "../../runtime/Node.ts"
 import { Storage, type StorageError } from "../../storage/Storage.ts"
-import { type AtomicCommitService, InDoubt, InvalidTransaction, Resource, type Work } from "../AtomicCommit.ts"
-import { BeginCommit, type Part } from "./messages.ts"
-import { serve } from "./resourceLayer.ts"
+import type { AtomicCommitService, Resource } from "../AtomicCommit.ts"
+import { type Settings, startNode } from "./nodeLayer.ts"
+
+export type { Settings }
 
 /** The options that all commit protocols have. Every member can begin transactions, and take part in them. */
-export interface Options extends Omit<Node.Options, "roles" | "onEvent"> {
+export interface Options extends Omit<Node.Options, "roles" | "onEvent" | "retirement"> {
   /**
    * How long a node waits for an answer before it aborts or asks again. It should be well above a round trip, a sync and
    * a resource's `prepare` together. Default: 1 second.
@@ -21,6 +22,11 @@ export interface Options extends Omit<Node.Options, "roles" | "onEvent"> {
   readonly stepTimeout?: Duration.Input
   /** How long a call may take before it fails with `InDoubt`. Default: 10 times `stepTimeout`. */
   readonly timeout?: Duration.Input
+  /**
+   * How long, at least, this node keeps the outcome of a transaction that it began, after that has ended everywhere. A
+   * later call with the same name begins a new transaction. Default: for ever, at the cost of one small cell each.
+   */
+  readonly keepOutcomes?: Duration.Input
 }
 
 /** Why a node cannot take part. */
@@ -28,14 +34,6 @@ export type Refused = Node.InvalidNode | NodeIdTaken | StorageError
 
 /** What the layer of a commit protocol needs. */
 export type Needs = Network | Storage | Resource
-
-/** The options of a node, checked. */
-export interface Settings {
-  /** The nodes that a transaction may name. */
-  readonly participants: ReadonlyArray<NodeId>
-  readonly stepMs: number
-  readonly callMs: number
-}
 
 /** The cell that says who decides the transactions on this disk. */
 const cell = "AtomicCommit.protocol/"
@@ -48,7 +46,7 @@ export const check: (
   options: Options,
   coordinators: ReadonlyArray<NodeId>,
 ) => Effect.Effect<Settings, Node.InvalidNode> = Effect.fnUntraced(
-  function* ({ id, members, stepTimeout = "1 second", timeout }, coordinators) {
+  function* ({ id, keepOutcomes = Infinity, members, stepTimeout = "1 second", timeout }, coordinators) {
     const refuse = (problem: string) => new Node.InvalidNode({ node: id, problem })
     const stepMs = millisOf(stepTimeout)
     const callMs = millisOf(timeout ?? 10 * stepMs)
@@ -56,12 +54,14 @@ export const check: (
       return yield* refuse(`stepTimeout is ${stepTimeout}; set it to a finite time above 0`)
     }
     if (!(callMs > 0)) return yield* refuse(`timeout is ${timeout}; set it to a time above 0`)
+    const keepMs = millisOf(keepOutcomes)
+    if (!(keepMs > 0)) return yield* refuse(`keepOutcomes is ${keepOutcomes}; set it to a time above 0`)
     const stranger = [id, ...coordinators].find((node) => !members.includes(node))
     if (stranger !== undefined) {
       return yield* refuse(`"${stranger}" is not among the members [${members.join(", ")}]; add it`)
     }
     if (new Set(members).size < members.length) return yield* refuse("a member is listed twice; list each member once")
-    return { participants: members, stepMs, callMs }
+    return { participants: members, stepMs, callMs, keepMs }
   },
 )
 
@@ -90,52 +90,12 @@ export const claimDisk: (
   },
 )
 
-const isJson = Schema.is(Schema.Json)
-const isName = /^[^\p{Control}\p{Surrogate}]{1,256}$/u
-
-/** Checks a transaction and returns its parts: first this node's, then the others by name. */
-const partsOf = Effect.fnUntraced(function* (id: NodeId, members: ReadonlyArray<NodeId>, name: string, work: Work) {
-  const refuse = (problem: string) => new InvalidTransaction({ transaction: name, problem })
-  if (!isName.test(name)) return yield* refuse("choose a name of 1 to 256 printable characters")
-  if (!Object.hasOwn(work, id)) {
-    return yield* refuse(`"${id}" has no work in it; give it some, or begin on a participant`)
-  }
-  const parts: Array<Part> = []
-  for (const key of new Set([id, ...Object.keys(work).toSorted()])) {
-    const node = members.find((member) => member === key)
-    if (node === undefined) return yield* refuse(`"${key}" is not a member; choose from ${members.join(", ")}`)
-    if (!isJson(work[key])) return yield* refuse(`the work of "${key}" is not JSON; encode it first`)
-    // A copy as the disk will return it, which the caller cannot change.
-    parts.push({ node, work: JSON.parse(JSON.stringify(work[key])) })
-  }
-  return parts
-})
-
 /** Starts a node with these roles, one of which is named `Participant`. The node stops when the scope closes. */
-export const start: (
+export const start = (
   options: Node.Options,
   settings: Settings,
-) => Effect.Effect<AtomicCommitService, Refused, Needs | Scope.Scope> = Effect.fnUntraced(
-  function* (options, { callMs, participants, stepMs }) {
-    const recovered = new Set(yield* (yield* Resource).prepared)
-    const node = yield* Node.make(options)
-    const begin = yield* serve(node, recovered, stepMs)
-    const commit = Effect.fnUntraced(function* (transaction: string, work: Work) {
-      const parts = yield* partsOf(node.id, participants, transaction, work)
-      const decided = yield* begin(`${node.id}/${transaction}`, BeginCommit({ parts })).pipe(
-        Effect.timeoutOrElse({ duration: callMs, orElse: () => Effect.fail(new InDoubt({ transaction })) }),
-        Effect.raceFirst(node.failure),
-      )
-      // A transaction that a crash aborted before its first sync has no parts on record.
-      if (decided.parts.length === 0 || Equal.equals(decided.parts, parts)) return decided.outcome
-      return yield* new InvalidTransaction({
-        transaction,
-        problem: "the name was used for other work; choose a new one",
-      })
-    })
-    return { commit, failure: node.failure }
-  },
-)
+): Effect.Effect<AtomicCommitService, Refused, Needs | Scope.Scope> =>
+  Effect.map(startNode(options, settings), ({ service }) => service)
 
 /** The options of a protocol with several coordinators. */
 export interface FaultTolerantOptions extends Options {

@@ -65,7 +65,9 @@ export class ReplicatedDisk {
         for (const write of writes) pending.push(write)
       },
       sync: Effect.gen({ self: this }, function* () {
-        const cells = pending.splice(0).map((write) => write._tag === "SetCell" ? [write.cell, write.value] : write)
+        const cells = pending.splice(0).map((write) =>
+          write._tag === "SetCell" ? [write.cell, write.value ?? null] : write
+        )
         const command = yield* Effect.orDie(decode({ version: version++, cells }))
         const { slot } = yield* Effect.mapError(this.#log.propose(command), failing("sync"))
         yield* this.#reach(advance(slot))

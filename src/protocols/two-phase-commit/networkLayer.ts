@@ -24,6 +24,7 @@ export const shareNetwork: (
     const deliver = (envelope: Envelope) => {
       const { from, to } = envelope
       if (to.role === "Coordinator") attached.get(to.role)?.({ ...envelope, to: { ...to, node: coordinator } })
+      else if (to.role === "Collector") attached.get("Participant")?.(envelope)
       else if (to.role !== "Participant") attached.get("log")?.(envelope)
       else if (replicas.includes(from.node)) {
         attached.get(to.role)?.({ ...envelope, from: { ...from, node: coordinator } })

@@ -11,6 +11,7 @@ import * as Node from "../../runtime/Node.ts"
 import { Storage } from "../../storage/Storage.ts"
 import { AtomicCommit } from "../AtomicCommit.ts"
 import * as Commit from "../commit/layer.ts"
+import { startNode } from "../commit/nodeLayer.ts"
 import type { Refused } from "../log/layer.ts"
 import type { LogProtocol } from "../log/LogProtocol.ts"
 import type { Pace } from "../log/settings.ts"
@@ -30,7 +31,7 @@ export interface ReplicatedOptions extends Commit.FaultTolerantOptions {
 
 /** Keeps this node's replica of the coordinator's disk, and runs the coordinator whenever this node leads the log. */
 const coordinate = (
-  options: Commit.Options,
+  options: Omit<Node.Options, "roles">,
   log: ReplicatedLogService,
   stepMs: number,
 ): Effect.Effect<never, Node.NodeFailed, Network> => {
@@ -80,13 +81,13 @@ export const layerReplicated = (
 
     const withCoordinator = { ...options, members: [...members, coordinator] }
     const roles = [makeParticipant(coordinator, settings.stepMs)]
-    const participant = yield* Commit.start({ ...withCoordinator, roles }, settings)
+    const { retirement, service: participant } = yield* startNode({ ...withCoordinator, roles }, settings)
       .pipe(onDisk, Effect.provideService(Network, networkOf("Participant")))
     if (!replicas.includes(id)) return participant
 
     const log = yield* protocol.make({ ...options, members: replicas, timeout: 5 * settings.stepMs })
       .pipe(onDisk, Effect.provideService(Network, networkOf("log")))
-    const coordinating = yield* coordinate(withCoordinator, log, settings.stepMs)
+    const coordinating = yield* coordinate({ ...withCoordinator, retirement }, log, settings.stepMs)
       .pipe(Effect.provideService(Network, networkOf("Coordinator")), Effect.forkScoped)
     return { ...participant, failure: Effect.raceFirst(participant.failure, Fiber.join(coordinating)) }
   }))

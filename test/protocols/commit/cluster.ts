@@ -4,7 +4,9 @@ import { Effect, Layer } from "effect"
 import type { CommitProtocol } from "../../../src/testing/campaign/commit/protocols.ts"
 import { Resources, workOf } from "../../../src/testing/campaign/commit/Resources.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
-import { Link } from "../../../src/network/mod.ts"
+import { Recorder } from "../../../src/model/Trace.ts"
+import type { Options } from "../../../src/protocols/commit/mod.ts"
+import { type Envelope, Link, Network } from "../../../src/network/mod.ts"
 import { AtomicCommit, Resource, type ResourceService, type Work } from "../../../src/protocols/mod.ts"
 import { Cluster } from "../../../src/testing/simulation/mod.ts"
 
@@ -26,7 +28,11 @@ export const everywhere = (state: string) => ({ x: state, y: state, z: state })
 export const start = Effect.fnUntraced(function* (
   protocol: CommitProtocol,
   atY: (resource: ResourceService) => Partial<ResourceService> = () => ({}),
+  options: Pick<Options, "keepOutcomes"> = {},
 ) {
+  const sent: Array<Envelope> = []
+  const inboxes = new Map<NodeId, (envelope: Envelope) => void>()
+  let steps = 0
   const violations: Array<string> = []
   yield* Effect.addFinalizer(() => Effect.sync(() => expect(violations).toEqual([])))
   const resources = new Resources((violation) => violations.push(violation))
@@ -34,7 +40,20 @@ export const start = Effect.fnUntraced(function* (
     nodes: members,
     links: { ...Link.perfect, delay: Link.constant(delayMs) },
     layer: (id) =>
-      protocol.layer({ id, members, stepTimeout: 200 }).pipe(
+      protocol.layer({ id, members, stepTimeout: 200, ...options }).pipe(
+        Layer.updateService(Network, (network) => ({
+          send: (envelope) => {
+            if (envelope.to.instance !== "") sent.push(envelope)
+            network.send(envelope)
+          },
+          attach: (node, deliver) => {
+            inboxes.set(node, deliver)
+            return network.attach(node, deliver)
+          },
+        })),
+        Layer.provide(Layer.succeed(Recorder, (event) => {
+          if (event._tag === "Received" && event.to.instance !== "") steps++
+        })),
         Layer.updateService(Resource, (resource) => id === y ? { ...resource, ...atY(resource) } : resource),
         Layer.provide(resources.layer(id, 1)),
       ),
@@ -50,5 +69,9 @@ export const start = Effect.fnUntraced(function* (
   })
   /** The states of the resources, once they have settled. */
   const states = (name: string) => Effect.map(settle, () => resources.statesOf(`x/${name}`))
-  return { cluster, commit, resources, states, untilVoted }
+  /** Delivers every message about a transaction once more, to the nodes that are up. */
+  const replay = Effect.map(cluster.up, (up) => {
+    for (const envelope of sent.filter(({ to }) => up.includes(to.node))) inboxes.get(envelope.to.node)?.(envelope)
+  })
+  return { cluster, commit, replay, resources, states, steps: () => steps, untilVoted }
 })

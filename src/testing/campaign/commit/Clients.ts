@@ -43,6 +43,11 @@ export class Clients {
     this.#reached = reached
   }
 
+  /** The names of all transactions so far. */
+  get names(): ReadonlySet<string> {
+    return new Set(this.#calls.map(({ name }) => name))
+  }
+
   /** Begins a transaction among random nodes from time to time. */
   load(thinkMs: number): Effect.Effect<never> {
     const transaction = Effect.gen({ self: this }, function* () {

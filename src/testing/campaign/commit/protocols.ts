@@ -21,6 +21,8 @@ export interface CommitProtocol {
   readonly bears: ReadonlyArray<FaultClass>
   /** Whether every transaction ends while a minority of the coordinators stays away. If not, it ignores `faults`. */
   readonly isFaultTolerant: boolean
+  /** Whether its nodes delete the records of ended transactions, as those of `Commit.start` do. Default: false. */
+  readonly deletesRecords?: boolean
   readonly layer: (options: FaultTolerantOptions) => Layer.Layer<AtomicCommit, Error, Needs>
 }
 
@@ -31,6 +33,7 @@ export const twoPhase: CommitProtocol = {
   name: "two-phase-commit",
   bears,
   isFaultTolerant: false,
+  deletesRecords: true,
   layer: (options) => TwoPhaseCommit.layer({ ...options, coordinator: options.members[0] ?? options.id }),
 }
 
@@ -39,6 +42,7 @@ export const twoPhaseOn = (log: LogProtocol): CommitProtocol => ({
   name: `two-phase-commit-${log.name}`,
   bears,
   isFaultTolerant: true,
+  deletesRecords: true,
   // The log keeps few slots, so that replicas that lag need snapshots.
   layer: (options) => TwoPhaseCommit.layerReplicated({ ...options, log, pace: { keep: 8 } }),
 })
@@ -48,11 +52,18 @@ export const threePhase: CommitProtocol = {
   name: "three-phase-commit",
   bears: ["crash"],
   isFaultTolerant: false,
+  deletesRecords: true,
   layer: ThreePhaseCommit.layer,
 }
 
 /** Paxos Commit. */
-export const paxos: CommitProtocol = { name: "paxos-commit", bears, isFaultTolerant: true, layer: PaxosCommit.layer }
+export const paxos: CommitProtocol = {
+  name: "paxos-commit",
+  bears,
+  isFaultTolerant: true,
+  deletesRecords: true,
+  layer: PaxosCommit.layer,
+}
 
 /** One protocol for each layer. */
 export const all: ReadonlyArray<CommitProtocol> = [twoPhase, twoPhaseOn(multiPaxos), threePhase, paxos]

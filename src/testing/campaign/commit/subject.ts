@@ -11,6 +11,7 @@ import type { Minority, Stage, Subject } from "../Subject.ts"
 import type { Tampering } from "../Tampering.ts"
 import { names, watchedCluster, type Watcher } from "../watchedCluster.ts"
 import { Clients, situations } from "./Clients.ts"
+import { leftovers } from "./leftovers.ts"
 import type { CommitProtocol } from "./protocols.ts"
 import { Resources } from "./Resources.ts"
 
@@ -79,13 +80,20 @@ export const ofCommit = (protocol: CommitProtocol, tampering?: Tampering): Subje
         const cluster = yield* watchedCluster(options, watcherOf(stage, resources), tampering)
         const clients = new Clients(cluster, resources, stage.situations.reached)
         const load = yield* Effect.forkScoped(clients.load(mix.thinkMs))
+        const collected = Effect.gen(function* () {
+          const left = () => leftovers(cluster, clients.names)
+          for (let ms = 0; ms < boundMs && left().length > 0; ms += stepTimeout) yield* Effect.sleep(stepTimeout)
+          const [first, ...others] = left()
+          if (first === undefined) return
+          stage.violated(`records of ended transactions remain: ${first}, and ${others.length} more`, "liveness")
+        })
         return {
           cluster,
           insist: (node) => clients.insist(node),
           rest: Fiber.interrupt(load),
           settle: clients.settle,
           // The resources report each violation when it happens.
-          verdict: Effect.succeed([]),
+          verdict: Effect.as(protocol.deletesRecords === true ? collected : Effect.void, []),
         }
       }),
     }
