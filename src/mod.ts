@@ -36,6 +36,8 @@ export {
   Unavailable,
   type WatchError,
 } from "./replicated/client/errors.ts"
+export * as Transaction from "./replicated/client/transactions/Transaction.ts"
+export { TransactionAborted } from "./replicated/client/transactions/TransactionAborted.ts"
 export { leaveAsyncContext } from "./runtime/AsyncContext.ts"
 
 // The cluster

@@ -36,7 +36,10 @@ export interface ReplicatedService<
   Used extends string = never,
 > extends
   Required<Pick<Definition<Rpcs, State, Change>, "changes" | "initial" | "rpcs" | "state">>,
-  Pick<Definition<Rpcs, State, Change, Used>, "onDue" | "gauges" | "version" | "provided" | "watchMiddleware" | "open">,
+  Pick<
+    Definition<Rpcs, State, Change, Used>,
+    "onDue" | "stamp" | "gauges" | "version" | "provided" | "watchMiddleware" | "open"
+  >,
   TypedClient.Clients<Rpcs, Change> {
   /** The name, unique among the services of a log. */
   readonly name: Name

@@ -17,6 +17,7 @@ import * as LaterClient from "./application/LaterClient.ts"
 import * as Middleware from "./application/middleware.ts"
 import * as Router from "./application/router.ts"
 import * as Singletons from "./application/singletons.ts"
+import * as Clusters from "./clusters.ts"
 import { ServerDisk } from "./disk/ServerDisk.ts"
 import * as Log from "./log.ts"
 import { AddressBook } from "./membership/AddressBook.ts"
@@ -62,7 +63,7 @@ const clientOf = ({ node }: Settings, reachAny: Reach) =>
   }))
 
 /** The node's services. */
-const replicaOf = ({ services, settings }: Options, reach: Reach) =>
+const replicaOf = ({ services, settings }: Options, reach: Reach, later: LaterClient.LaterClient) =>
   Layer.unwrap(Effect.gen(function* () {
     const { sizeBytes } = yield* SqliteDisk
     const members = yield* Members
@@ -80,6 +81,7 @@ const replicaOf = ({ services, settings }: Options, reach: Reach) =>
       mostBytes: yield* MostBytes,
       others: Effect.flatMap(peers, (peers) => Effect.flatMap(status, ({ decided }) => members.hear(peers, decided))),
       host: members.host,
+      clusters: Clusters.make({ identity: members.identity, own: later.client, others: new Map() }),
       diskBytes: Effect.orElseSucceed(sizeBytes, () => 0),
       diskFormat: (yield* ServerDisk).format,
       version: yield* Version,
@@ -141,7 +143,7 @@ export const layer = (options: Options) =>
       Layer.provide([Layer.succeed(OwnRoutes, routes), Layer.succeed(NodeServices, options.services)]),
       Layer.provide(later.connect),
       Layer.provideMerge(clientOf(settings, reach)),
-      Layer.provideMerge(replicaOf({ ...options, services }, reach)),
+      Layer.provideMerge(replicaOf({ ...options, services }, reach, later)),
       Layer.provide(awaitOldPeers(settings)),
       Layer.provideMerge(Log.layer(settings, protocols, spans, reach)),
       Layer.provide(peers),

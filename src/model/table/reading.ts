@@ -6,7 +6,7 @@
 import { Function, Iterable, Option } from "effect"
 import { checked, type Key } from "./Key.ts"
 import type { AnyRange, Cursor, Range } from "./Range.ts"
-import { open } from "./opening.ts"
+import { open, typed } from "./opening.ts"
 import { type Indexes, isTable, type Table } from "./type.ts"
 
 /** A range of a table's keys, or of the keys of one of its indexes. */
@@ -24,17 +24,30 @@ export interface Page<out Row> {
 const isDataFirst = (args: IArguments): boolean => args.length > 1 || isTable(args[0])
 
 /** The number of rows. O(1). */
-export const size = (self: Table<unknown>): number => open(self).size
+export const size = (self: Table<unknown>): number => open(self).consulted().size
 
 /** Whether a table has no rows. */
-export const isEmpty = (self: Table<unknown>): boolean => size(self) === 0
+export const isEmpty = (self: Table<unknown>): boolean => {
+  const table = open(self)
+  // A transaction then locks the table only up to its first row.
+  return table.observer === undefined ? table.size === 0 : table.first({}) === undefined
+}
 
 /** The sum of the option `weight` over all rows. O(1). */
-export const weight = (self: Table<unknown>): number => open(self).weight
+export const weight = (self: Table<unknown>): number => open(self).consulted().weight
+
+/**
+ * The same rows, for reads that take no lock in a transaction. Their results may be out of date when it commits, so use it
+ * only for limits that need not be exact, as in `Table.weight(Table.unlocked(table))`.
+ */
+export const unlocked = <Row, K extends Key, I extends Indexes>(self: Table<Row, K, I>): Table<Row, K, I> =>
+  typed(open(self).observedBy(undefined))
 
 /** When the first row is due, or `undefined` if none ever is, as `deadlines.next` of a service returns it. */
 export const nextDueMs = (self: Table<unknown, Key, { readonly due: number }>): number | undefined => {
-  const time = open(self).index("due").lowest
+  const table = open(self)
+  const due = table.index("due")
+  const time = table.observer === undefined ? due.lowest : due.keyOf(table.first({ index: "due" }))
   return time === undefined ? undefined : Number(time)
 }
 

@@ -9,6 +9,7 @@ import type { Definition } from "./Definition.ts"
 import { DuplicateKey } from "./DuplicateKey.ts"
 import { Index } from "./Index.ts"
 import { compare, type Key, textOf } from "./Key.ts"
+import { type Observer, scanning } from "./Observer.ts"
 import { type AnyRange, type Cursor, type Side, sideOf } from "./Range.ts"
 import * as Tree from "./tree.ts"
 
@@ -61,6 +62,8 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
   readonly #rows: Tree.Tree<Key, unknown>
   readonly #indexes: ReadonlyArray<Index>
   readonly #weight: number
+  /** Only a table that a handler gets while there are locks has one. */
+  readonly #observer: Observer | undefined
   /** Only tables whose digest is taken record their edits, and only from one digest to the next. */
   #edits: Edits | undefined
   /** The last look-up. A change needs the old row, which its handler has usually just read. */
@@ -73,6 +76,7 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
     indexes: ReadonlyArray<Index>,
     weight: number,
     edits?: Edits,
+    observer?: Observer,
   ) {
     super()
     this.#definition = definition
@@ -80,6 +84,7 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
     this.#indexes = indexes
     this.#weight = weight
     this.#edits = edits
+    this.#observer = observer
   }
 
   /**
@@ -111,6 +116,22 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
     return this.#weight
   }
 
+  get observer(): Observer | undefined {
+    return this.#observer
+  }
+
+  /** The same rows with another observer, or with none. */
+  observedBy(observer: Observer | undefined): TableValue {
+    if (observer === this.#observer) return this
+    return new TableValue(this.#definition, this.#rows, this.#indexes, this.#weight, this.#edits, observer)
+  }
+
+  /** Tells the observer that a result depends on all rows of a range. Returns this table. */
+  consulted(range: AnyRange = {}): TableValue {
+    this.#observer?.scanned({ range: { ...range }, last: undefined })
+    return this
+  }
+
   /** Throws if there is no index of that name. */
   index(name: string): Index {
     for (const index of this.#indexes) if (index.definition.name === name) return index
@@ -120,6 +141,7 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
 
   /** The row with a key, or `undefined`. */
   get(key: Key): unknown {
+    this.#observer?.read(key)
     if (typeof key === "object") return this.#rows.get(key)
     if (key !== this.#foundKey) {
       this.#found = this.#rows.get(key)
@@ -132,13 +154,14 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
   within(range: AnyRange): Iterable<Placed> {
     const [side, reverse] = [sideOf(range), range.reverse === true]
     const index = range.index === undefined ? undefined : this.index(range.index)
-    return {
-      [Symbol.iterator]: () => index === undefined ? this.#byKey(side, reverse) : this.#byIndex(index, side, reverse),
-    }
+    const rows = () => index === undefined ? this.#byKey(side, reverse) : this.#byIndex(index, side, reverse)
+    const observer = this.#observer
+    return { [Symbol.iterator]: observer === undefined ? rows : () => scanning(observer, range, rows()) }
   }
 
   /** The first row of a range, if it has any. */
   first(range: AnyRange): unknown {
+    if (this.#observer !== undefined) return Iterator.from(this.within(range)).next().value?.[1]
     const [side, reverse] = [sideOf(range), range.reverse === true]
     const key = range.index === undefined
       ? Tree.firstKey(this.#rows, (key) => side(key, key), reverse)
@@ -149,15 +172,18 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
   /** The number of rows in a range. */
   count(range: AnyRange): number {
     const side = sideOf(range)
-    return range.index === undefined
+    const count = range.index === undefined
       ? Tree.count(this.#rows, (key) => side(key, key))
       : this.index(range.index).count(side)
+    this.consulted(range)
+    return count
   }
 
   /** Sets the row of a key, or removes it if `now` is `undefined`. Throws a `DuplicateKey` if that breaks a unique index. */
   changed(key: Key, now: unknown): TableValue {
     const before = this.get(key)
     if (now === before) return this
+    if (this.#observer !== undefined) this.#consultUnique(now, before)
     const { weightOf } = this.#definition
     const last = this.#edits
     return new TableValue(
@@ -166,6 +192,7 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
       this.#indexes.length === 0 ? this.#indexes : this.#indexes.map((index) => index.changed(key, now, before)),
       this.#weight - weightOf(before) + weightOf(now),
       last === undefined || last.count === mostEdits ? undefined : { count: last.count + 1, last, key, now, before },
+      this.#observer,
     )
   }
 
@@ -210,11 +237,11 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
   }
 
   [Symbol.iterator](): Iterator<unknown> {
-    return this.#rows.values()
+    return this.consulted().#rows.values()
   }
 
   [Equal.symbol](that: unknown): boolean {
-    if (!(that instanceof TableValue) || that.size !== this.size) return false
+    if (!(that instanceof TableValue) || that.consulted().size !== this.consulted().size) return false
     const others = that[Symbol.iterator]()
     for (const row of this) if (!Equal.equals(row, others.next().value)) return false
     return true
@@ -238,11 +265,20 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
     return this.toJSON()
   }
 
+  /** A new key in a unique index is looked up there. */
+  #consultUnique(now: unknown, before: unknown): void {
+    for (const index of this.#indexes) {
+      const [to, from] = index.definition.isUnique ? [index.keyOf(now), index.keyOf(before)] : []
+      if (to === undefined || (from !== undefined && compare(to, from) === 0)) continue
+      this.consulted({ index: index.definition.name, equals: to })
+    }
+  }
+
   *#byKey(side: Side, reverse: boolean): Generator<Placed> {
     for (const [key, row] of Tree.within(this.#rows, (key) => side(key, key), reverse)) yield [[key, key], row]
   }
 
   *#byIndex(index: Index, side: Side, reverse: boolean): Generator<Placed> {
-    for (const { indexKey, key } of index.within(side, reverse)) yield [[indexKey, key], this.get(key)]
+    for (const { indexKey, key } of index.within(side, reverse)) yield [[indexKey, key], this.#rows.get(key)]
   }
 }

@@ -58,7 +58,7 @@ export class Command extends Waiting<Exit, CallError> implements Member {
     this.number = session.number()
   }
 
-  refuse(problem: string, reason?: "KeyReused"): void {
+  refuse(problem: string, reason?: Rejected["reason"]): void {
     const { procedure, service } = this.procedure
     // Another node may have taken the call, because nodes of different versions accept different requests.
     this.finish(
@@ -105,7 +105,7 @@ export class Command extends Waiting<Exit, CallError> implements Member {
           ),
         )
       case "Invalid":
-        return this.refuse(answer.problem, answer.reason === "KeyReused" ? answer.reason : undefined)
+        return this.refuse(answer.problem, answer.reason === "Token" ? undefined : answer.reason)
       case "TokenRefused":
         return this.finish(Effect.fail(this.isInDoubt ? this.outcomeUnknown(answer.message) : answer))
       default:

@@ -145,7 +145,7 @@ export class Route implements Asker {
         this.leave(link, `${link.address}: ${response.why}`, "busy")
         return this.ask(inquiry)
       case "Unknown":
-        this.leave(link, `${link.address}: the leader changed`)
+        this.leave(link, `${link.address}: ${response.why ?? "the leader changed"}`)
         return this.retry(inquiry)
       default:
         this.moves = 0

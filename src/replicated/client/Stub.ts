@@ -13,12 +13,16 @@ import { ReadOnly } from "../machine/ReadOnly.ts"
 import type * as messages from "../wire/messages.ts"
 import * as Calling from "./Calling.ts"
 import type { Procedure } from "./Command.ts"
+import { Current, type Enclosing } from "./transactions/Current.ts"
+
+/** Sends a request, given the transaction that its caller runs in. */
+export type Ask<A> = (procedure: Procedure, transaction: Enclosing | undefined) => Effect.Effect<A, unknown>
 
 /** Makes a request, sends it through the client's middleware, and passes it to `ask`. */
 type Send = <A>(
   payload: unknown,
   options: Calling.ReadOptions | undefined,
-  ask: (procedure: Procedure) => Effect.Effect<A, unknown>,
+  ask: Ask<A>,
 ) => Effect.Effect<A, unknown>
 
 /** A procedure of a service. */
@@ -73,11 +77,11 @@ export const make = (service: string, rpc: Rpc.Any): Stub => {
     bind: (context) => {
       const calling = callingIn(context)
       return (payload, options, ask) =>
-        Effect.suspend(() =>
+        Effect.withFiber((fiber) =>
           calling(
             construct(payload),
             options,
-            (made, caller) => ask({ service, procedure, payload: encode(made), ...caller }),
+            (made, caller) => ask({ service, procedure, payload: encode(made), ...caller }, fiber.getRef(Current)),
           )
         )
     },

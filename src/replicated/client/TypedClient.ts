@@ -7,6 +7,7 @@ import { Context, Duration, Effect, Schema, Stream } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Edge from "../../runtime/Edge.ts"
+import type { Exit } from "../wire/messages.ts"
 import type { Position } from "../wire/Position.ts"
 import * as Middleware from "../machine/Middleware.ts"
 import { concern, type Topics } from "../wire/Topics.ts"
@@ -143,10 +144,15 @@ export const make = <Rpcs extends Rpc.Any, Change>(definition: Definition<Rpcs, 
     client: withClient((client, context) =>
       each(({ bind, decode, discard, isReadOnly }) => {
         const send = bind(context)
-        const ask = (procedure: Procedure) =>
-          isReadOnly ? Effect.map(client.query(procedure, "linearizable"), ({ exit }) => exit) : client.call(procedure)
-        const answered = (procedure: Procedure) => Effect.flatMap(ask(procedure), decode)
-        const done = (procedure: Procedure) => Effect.flatMap(ask(procedure), discard)
+        const ask: Stub.Ask<Exit> = (procedure, transaction) =>
+          transaction !== undefined
+            ? transaction.call(client, procedure)
+            : isReadOnly
+            ? Effect.map(client.query(procedure, "linearizable"), ({ exit }) => exit)
+            : client.call(procedure)
+        const answered: Stub.Ask<unknown> = (procedure, transaction) =>
+          Effect.flatMap(ask(procedure, transaction), decode)
+        const done: Stub.Ask<unknown> = (procedure, transaction) => Effect.flatMap(ask(procedure, transaction), discard)
         return (payload, options) => send(payload, options, options?.discard === true ? done : answered)
       }) as TypedClient<Rpcs>
     ),

@@ -82,13 +82,13 @@ const RejectedBase: TaggedErrorClass<Rejected, "Rejected", {
   readonly service: Schema.String
   readonly procedure: Schema.String
   readonly problem: Schema.String
-  readonly reason: Schema.optionalKey<Schema.Literal<"KeyReused">>
+  readonly reason: Schema.optionalKey<Schema.Literals<readonly ["KeyReused", "Aborted"]>>
   readonly denial: Schema.optionalKey<typeof Schema.Json>
 }> = Schema.TaggedError<Rejected>()("Rejected", {
   service: Schema.String,
   procedure: Schema.String,
   problem: Schema.String,
-  reason: Schema.optionalKey(Schema.Literal("KeyReused")),
+  reason: Schema.optionalKey(Schema.Literals(["KeyReused", "Aborted"])),
   denial: Schema.optionalKey(Schema.Json),
 })
 
@@ -96,7 +96,8 @@ const RejectedBase: TaggedErrorClass<Rejected, "Rejected", {
  * The replicas refuse the request, and nothing was done. Either they run another version of the service, without this
  * procedure or with another Schema for its payload, or the payload is too large.
  *
- * `reason` is "KeyReused" if the call's idempotency key belongs to another payload. If middleware denies a watch in JSON,
+ * `reason` is "KeyReused" if the call's idempotency key belongs to another payload. "Aborted" stays within `Transaction.run`,
+ * which tries again. If middleware denies a watch in JSON,
  * `denial` is the JSON of its error; a service's own `watch` fails with that error instead.
  */
 export class Rejected extends RejectedBase {

@@ -6,9 +6,11 @@
 import { Schema } from "effect"
 import { CheckedJson } from "../../model/CheckedJson.ts"
 import * as Message from "../../role/Message.ts"
+import { Ticket } from "../wire/transactions.ts"
 import { Limits } from "./Limits.ts"
 import * as Provided from "./Provided.ts"
 import { Key } from "./Remembered.ts"
+import { Lock } from "./transactions/Footprint.ts"
 
 /** Opens a session. The nonce keeps its name unpredictable, and different from names in an earlier log. */
 export interface Open {
@@ -35,6 +37,8 @@ export interface Call {
   readonly provided?: Provided.Values | undefined
   /** The keys under which the answer is remembered. The first one that is known decides. */
   readonly keys?: ReadonlyArray<Key> | undefined
+  /** The transaction that it belongs to. Then the procedure may also be a read-only one. */
+  readonly transaction?: Ticket | undefined
 }
 export const Call: Message.Message<Call> = Message.make("Call", {
   session: Schema.String,
@@ -45,6 +49,18 @@ export const Call: Message.Message<Call> = Message.make("Call", {
   payload: CheckedJson,
   provided: Schema.optionalKey(Provided.Values),
   keys: Schema.optionalKey(Schema.Array(Key)),
+  transaction: Schema.optionalKey(Ticket),
+})
+
+/** Gives a read a place in the queue for these locks. Only the replica that holds the read back knows its name. */
+export interface AwaitLocks {
+  readonly _tag: "AwaitLocks"
+  readonly name: string
+  readonly locks: ReadonlyArray<Lock>
+}
+export const AwaitLocks: Message.Message<AwaitLocks> = Message.make("AwaitLocks", {
+  name: Schema.String,
+  locks: Schema.Array(Lock),
 })
 
 /** Keeps a session from expiring. */
@@ -69,7 +85,7 @@ export interface Configure {
 export const Configure: Message.Message<Configure> = Message.make("Configure", { limits: Limits })
 
 /** An entry. The state machine applies each entry as a whole, and answers it. */
-export type Entry = Open | Call | KeepAlive | Close | Configure
+export type Entry = Open | Call | AwaitLocks | KeepAlive | Close | Configure
 
 /** Proposes an id for the cluster. `source` is the checksum of the backup from which it was restored, if any. */
 export interface Founding {
@@ -133,5 +149,5 @@ export const headFields = {
 
 export const Batch: Schema.Codec<Batch, unknown> = Schema.Struct({
   ...headFields,
-  entries: Schema.Array(Message.union([Open, Call, KeepAlive, Close, Configure])),
+  entries: Schema.Array(Message.union([Open, Call, AwaitLocks, KeepAlive, Close, Configure])),
 })

@@ -162,7 +162,7 @@ export class DueRows {
     return this.firstAt(moment)
   }
 
-  /** Goes on behind a row whose handler has died. */
+  /** Goes on behind a row whose handler has died, or waits for a lock. */
   skip({ atMs, index, key, table }: DueRow, nowMs: number): void {
     const { after, untilMs } = this.skipped ?? { untilMs: nowMs + skippedMs, after: {} }
     this.skipped = { untilMs, after: { ...after, [skippedName(table, index)]: [atMs, key] } }

@@ -15,9 +15,14 @@ import type { Handled, OnCopy, State } from "./State.ts"
 /** The running service. `Frame` stands for the surroundings of one run of a handler. */
 export interface Worker<Frame> {
   readonly state: () => State
+  /** The state that a handler gets. */
+  readonly stateIn: (frame: Frame) => unknown
   readonly run: <A>(where: string, frame: Frame, handle: (state: unknown, call: Call) => Body<A>) => Handled<A, never>
-  /** Takes a state that is already kept. Throws, and changes nothing, if a change does not match its Schema. */
-  readonly commit: (state: unknown, changes: ReadonlyArray<unknown>, frame: Frame) => void
+  /**
+   * Takes a state that is already kept. Throws, and changes nothing, if a change does not match its Schema. Returns false,
+   * and changes nothing, if a lock is in the way: then `resume` follows.
+   */
+  readonly commit: (state: unknown, changes: ReadonlyArray<unknown>, frame: Frame) => boolean
   readonly onDefect: OnDefect
   readonly onCopy: OnCopy
 }
@@ -115,6 +120,12 @@ export class DueWork<Frame> {
     this.knownDeadline = this.runsDeadlines ? this.nextDeadline() : "outdated"
   }
 
+  /** Makes the work due again that has waited for locks. */
+  resume(): void {
+    this.rows = new DueRows(this.service.deadlines?.ofRows)
+    this.schedule()
+  }
+
   /** Runs all overdue deadlines, and handles as many due rows as the batch may. */
   run(moment: Moment, next: () => Frame): void {
     this.runDeadlines(moment.nowMs, next)
@@ -163,8 +174,9 @@ export class DueWork<Frame> {
         if (runs > maxRuns) throw new Error(endlessProblem)
         const frame = next()
         const [returned, changes = []] = this.handle(where, frame, (value, call) => deadlines.onDue(value, call))
-        if (returned === state.value) throw new Error(unchangedProblem)
-        this.worker.commit(state.keep(returned, state.value), changes, frame)
+        const last = this.worker.stateIn(frame)
+        if (returned === last) throw new Error(unchangedProblem)
+        if (!this.worker.commit(state.keep(returned, last), changes, frame)) this.knownDeadline = undefined
       } catch (defect) {
         this.knownDeadline = undefined
         this.worker.onDefect(where, defect)
@@ -176,9 +188,10 @@ export class DueWork<Frame> {
     const [state, where] = [this.worker.state(), `${this.service.name}.${row.table.name}`]
     try {
       const [returned, changes = []] = this.handle(where, frame, (value, call) => row.handle(value, call))
-      const kept = state.keep(returned, state.value)
-      if (row.isLeftIn(kept, state.value, moment)) throw new Error(stillDueProblem)
-      this.worker.commit(kept, changes, frame)
+      const last = this.worker.stateIn(frame)
+      const kept = state.keep(returned, last)
+      if (row.isLeftIn(kept, last, moment)) throw new Error(stillDueProblem)
+      if (!this.worker.commit(kept, changes, frame)) this.rows.skip(row, moment.nowMs)
     } catch (defect) {
       this.rows.skip(row, moment.nowMs)
       const problem = `for the row ${JSON.stringify(row.key)}: ${described(defect)}`

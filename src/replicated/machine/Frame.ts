@@ -7,7 +7,8 @@ import type { Context } from "effect"
 import type { EntryContext } from "./EntryContext.ts"
 import type { Limits } from "./Limits.ts"
 import type { Dispatch } from "./Local.ts"
-import type { Pending } from "./Pending.ts"
+import type { Pending, Step } from "./Pending.ts"
+import type { Call } from "./Service.ts"
 
 /** The calls that one handler makes. */
 export interface Calls<Service> {
@@ -18,6 +19,15 @@ export interface Calls<Service> {
   readonly undo: () => void
 }
 
+/** Stands between handlers and the states of their services, while there are locks. */
+export interface Isolation<Service> {
+  /** The state for the first handler of a service. */
+  readonly stateOf: (service: Service) => unknown
+  readonly callOf: (service: Service, call: Call) => Call
+  /** Takes what the handlers have done. Returns false if it is already clear that they must run again later. */
+  readonly commit: (steps: ReadonlyArray<Step<Service>>) => boolean
+}
+
 /** What a handler runs with. */
 export interface Frame<Service> {
   readonly context: EntryContext
@@ -26,4 +36,5 @@ export interface Frame<Service> {
   readonly calls: Calls<Service> | undefined
   /** The Effect services of the handler that has called this one, if any. */
   readonly inherits: Context.Context<never> | undefined
+  readonly isolation: Isolation<Service> | undefined
 }

@@ -6,7 +6,7 @@
  */
 import { Cause, type Context, Exit } from "effect"
 import type { EntryContext } from "./EntryContext.ts"
-import type { Frame } from "./Frame.ts"
+import type { Frame, Isolation } from "./Frame.ts"
 import type { Limits } from "./Limits.ts"
 import { type Dispatch, undeclared } from "./Local.ts"
 import { Pending } from "./Pending.ts"
@@ -18,6 +18,7 @@ interface Shared {
   readonly context: EntryContext
   readonly limits: Limits
   readonly pending: Pending<ServiceInstance>
+  readonly isolation: Isolation<ServiceInstance> | undefined
 }
 
 const none: ReadonlyArray<ServiceInstance> = []
@@ -47,9 +48,10 @@ export class InnerCalls {
     isReadOnly: boolean,
     context: EntryContext,
     limits: Limits,
+    isolation?: Isolation<ServiceInstance>,
   ): Frame<ServiceInstance> {
-    if (service.service.uses.size === 0) return { context, limits, calls: undefined, inherits: undefined }
-    return this.nest(service, isReadOnly, { context, limits, pending: new Pending() }, undefined)
+    if (service.service.uses.size === 0) return { context, limits, calls: undefined, inherits: undefined, isolation }
+    return this.nest(service, isReadOnly, { context, limits, pending: new Pending(), isolation }, undefined)
   }
 
   private nest(
@@ -58,7 +60,7 @@ export class InnerCalls {
     shared: Shared,
     inherits: Context.Context<never> | undefined,
   ): Frame<ServiceInstance> {
-    const { context, limits, pending } = shared
+    const { context, isolation, limits, pending } = shared
     const dispatch: Dispatch = (service, name, payload, services) => {
       if (!caller.service.uses.has(service)) throw undeclared(service, name)
       const callee = this.named(service)
@@ -79,10 +81,11 @@ export class InnerCalls {
       if (exit._tag !== "Success") frame.calls?.undo()
       return exit
     }
-    return { context, limits, calls: { dispatch, pending, undo: pending.savepoint() }, inherits }
+    return { context, limits, calls: { dispatch, pending, undo: pending.savepoint() }, inherits, isolation }
   }
 
-  private named(name: string): ServiceInstance {
+  /** Throws if there is no such service. */
+  named(name: string): ServiceInstance {
     const service = this.services.get(name)
     if (service === undefined) throw new Error(`there is no service "${name}"`)
     return service

@@ -11,6 +11,7 @@ import { copyOf } from "../../model/Json.ts"
 import * as Storable from "../../model/storable/Storable.ts"
 import { isAnyJson } from "../../model/storable/names.ts"
 import type { IndexDefinition } from "../../model/table/Index.ts"
+import { once } from "../../internal/once.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import * as Edge from "../../runtime/Edge.ts"
 import { defectSchemaOf, parseOptionsOf } from "./annotations.ts"
@@ -27,6 +28,7 @@ import { ReadOnly } from "./ReadOnly.ts"
 import type { Any, Call, Deadlines, Fullness, Gauges, Outcome, Program } from "./Service.ts"
 import { StateReader } from "./snapshot/StateReader.ts"
 import { StateWriter } from "./snapshot/StateWriter.ts"
+import { Layout } from "./transactions/Layout.ts"
 import { isUnchecked } from "./Unchecked.ts"
 import { uniqueIndexesIn } from "./UniqueIndexes.ts"
 
@@ -78,6 +80,8 @@ export interface Compiled {
   readonly schemas: number
   /** The unique indexes of the tables in its state. */
   readonly unique: ReadonlyArray<IndexDefinition>
+  readonly layout: () => Layout
+  readonly stamp: { readonly rows: unknown; readonly change: (change: unknown, index: number) => unknown } | undefined
   readonly initial: unknown
   readonly change: Edge.JsonEdge<unknown>
   readonly topics: ((change: unknown) => ReadonlyArray<string>) | undefined
@@ -206,6 +210,8 @@ const compiled = (service: Any): Compiled => {
     difference: differenceOf(service.state),
     schemas: shapeOf([service.state, changes, ...answers]),
     unique: uniqueIndexesIn(service.state),
+    layout: once(() => new Layout(service.state, state)),
+    stamp: service.stamp as Compiled["stamp"],
     initial,
     change: edgeOf(changes, "the Schema of its changes", refuse),
     topics: service.topics as Compiled["topics"],

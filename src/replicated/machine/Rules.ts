@@ -35,6 +35,9 @@ export const packed = 2
 /** From these rules on, a batch has a date besides the service's time. */
 export const withDates = 2
 
+/** From these rules on, entries may belong to transactions. */
+export const withTransactions = 2
+
 /**
  * The latest rules.
  *
@@ -42,6 +45,7 @@ export const withDates = 2
  * changes a copy. Records in a state have no prototype.
  *
  * 2: The ready-made services handle what is due in portions. The limits have a quota. Handlers cannot read
- * `Config` or metrics, and can retry. Entries name their callers. Batches have a date, and may be packed.
+ * `Config` or metrics, and can retry. Entries name their callers. Batches have a date, and may be packed. There are
+ * transactions.
  */
 export const latest = 2

@@ -17,6 +17,8 @@ export interface Call {
   /**
    * The index of the changes that this call makes. It is one higher than that of the last call that changed the
    * service. It only ever rises, so it can serve as a revision or as a fencing token.
+   *
+   * Reading it in a transaction locks the whole service, unless that has a `stamp`.
    */
   readonly index: number
   /**
@@ -30,6 +32,8 @@ export interface Call {
    * under rules 1 or older have none; use `Clock` there, as the option `dueDate` of a table does.
    */
   readonly dateMs?: number | undefined
+  /** Whether the call belongs to a transaction, and so takes effect only when that commits. */
+  readonly isInTransaction?: boolean | undefined
 }
 
 /** The result of a procedure: the new state, the answer for the caller, and the changes for watches. */
@@ -139,6 +143,18 @@ export interface Deadlines<State, Change, Used extends string = never> {
   readonly isReplaced?: boolean
 }
 
+/** Functions that stamp rows, in the shape of the state, as in `OnDue`. */
+export type RowStamps<Part> = Part extends Table<infer Row> ? (row: Row, index: number) => Row
+  : Part extends Iterable<unknown> ? never
+  : Part extends object ? { readonly [Name in keyof Part]?: RowStamps<Part[Name]> }
+  : never
+
+/** Writes the index of a transaction into its rows and its changes, when it commits. A row must keep its keys. */
+export interface Stamp<State, Change> {
+  readonly rows: RowStamps<State>
+  readonly change: (change: Change, index: number) => Change
+}
+
 /** The present, in milliseconds since 1970: by the service's time, and by the node's date. */
 export interface Now {
   readonly nowMs: number
@@ -198,6 +214,11 @@ export interface Definition<Rpcs extends Rpc.Any, State, Change, Used extends st
    * of procedures that are missing here fail with `Unavailable`.
    */
   readonly whenFull?: NoInfer<WhenFull<Rpcs>>
+  /**
+   * For a service that stores `call.index` in its rows, and whose transactions should not lock it whole. In a transaction,
+   * `call.index` is then only the least that the index can be. Default: none.
+   */
+  readonly stamp?: NoInfer<Stamp<State, Change>>
   /** Metrics of the state. Default: none. */
   readonly gauges?: NoInfer<Gauges<State>>
   /**
@@ -229,6 +250,7 @@ export interface Any {
   readonly onDue?: unknown
   readonly deadlines: object | undefined
   readonly whenFull: object
+  readonly stamp?: object
   readonly gauges?: object
   readonly provided?: object
   readonly watchMiddleware?: ReadonlyArray<RpcMiddleware.AnyService>

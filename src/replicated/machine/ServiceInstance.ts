@@ -13,7 +13,6 @@ import type { Limits } from "./Limits.ts"
 import type { ServiceDigest } from "../wire/Digests.ts"
 import type * as messages from "../wire/messages.ts"
 import type { Frame } from "./Frame.ts"
-import type { Step } from "./Pending.ts"
 import type { Compiled, OnDefect, Procedure } from "./Procedure.ts"
 import { ServiceDigests } from "./digest/ServiceDigests.ts"
 import type { Body, Call } from "./Service.ts"
@@ -26,6 +25,12 @@ export type OnSlowState = (service: string, advice: string) => void
 
 /** Reports the changes of a call, and their index. */
 export type OnChanges = (service: string, index: number, changes: Changes) => void
+
+/** The changes of a call, and their JSON. */
+export interface Published {
+  readonly changes: ReadonlyArray<unknown>
+  readonly encoded: Changes
+}
 
 /** The part of a snapshot for a service. */
 export interface ServiceInstanceImage extends StateImage, DueImage {
@@ -70,6 +75,7 @@ export class ServiceInstance {
     this.digests = new ServiceDigests(service)
     this.dueWork = new DueWork(service, {
       state: () => this.state,
+      stateIn: (frame) => this.stateIn(frame),
       run: (where, frame, handle) => {
         this.isUsed = true
         return this.run(where, frame, (state, call) => handle(state, call))
@@ -185,14 +191,25 @@ export class ServiceInstance {
     }
   }
 
+  /** Runs code of the service on the way to a commit, which nothing may stop. If it throws, `otherwise` counts. */
+  checked<A>(run: () => A, otherwise: A): A {
+    try {
+      return run()
+    } catch (defect) {
+      this.onDefect(`${this.service.name}, the changes of a transaction`, defect)
+      return otherwise
+    }
+  }
+
   /** Runs a handler. A second run begins without the calls of the first. */
   private run<A, E>(
     where: string,
     frame: Frame<ServiceInstance>,
     handle: (state: unknown, call: Call, isAgain: boolean) => Body<A, E>,
   ): Handled<A, E> {
-    const { calls, context, inherits, limits } = frame
-    const call = { index: this.indexIn(frame), quota: limits.quota, dateMs: context.dateMs }
+    const { calls, context, inherits, isolation, limits } = frame
+    const plain = { index: this.indexIn(frame), quota: limits.quota, dateMs: context.dateMs }
+    const call = isolation === undefined ? plain : isolation.callOf(this, plain)
     return this.state.run(
       this.stateIn(frame),
       (state, isAgain) => context.run(() => handle(state, call, isAgain), calls?.dispatch, inherits),
@@ -203,9 +220,10 @@ export class ServiceInstance {
     )
   }
 
-  private stateIn({ calls }: Frame<ServiceInstance>): unknown {
+  private stateIn({ calls, isolation }: Frame<ServiceInstance>): unknown {
     const step = calls?.pending.latest(this)
-    return step === undefined ? this.state.value : step.state
+    if (step !== undefined) return step.state
+    return isolation === undefined ? this.state.value : isolation.stateOf(this)
   }
 
   private indexIn({ calls }: Frame<ServiceInstance>): number {
@@ -215,29 +233,30 @@ export class ServiceInstance {
   /**
    * Replaces the state with one that is already kept, and commits the handler's calls too. If another handler has called
    * this one, all that stays pending. Throws, and changes nothing, if a change does not match its Schema.
+   * Returns false if a lock is in the way.
    */
   private commit(
     state: unknown,
     changes: ReadonlyArray<unknown>,
     frame: Frame<ServiceInstance>,
     isSampled: boolean,
-  ): void {
-    const { calls, inherits, limits } = frame
+  ): boolean {
+    const { calls, inherits, isolation, limits } = frame
     const encoded = changes.map((change) => this.service.change.encode(change))
     const nextIndex = this.indexIn(frame) + (encoded.length > 0 ? 1 : 0)
     const step = { service: this, state, changes, encoded, nextIndex, isSampled }
-    if (calls === undefined) {
-      this.become(state)
-      return this.publish(step, limits)
-    }
-    calls.pending.add(step)
-    if (inherits !== undefined) return
+    calls?.pending.add(step)
+    if (inherits !== undefined) return true
+    const steps = calls === undefined ? [step] : calls.pending.steps
+    if (isolation !== undefined) return isolation.commit(steps)
     // No watch hears of a change before all states are in place.
-    for (const { service, state } of calls.pending.steps) service.become(state)
-    for (const step of calls.pending.steps) step.service.publish(step, limits)
+    for (const { service, state } of steps) service.become(state)
+    for (const step of steps) step.service.publish(step, step.isSampled, limits)
+    return true
   }
 
-  private become(state: unknown): void {
+  /** Replaces the state with one that is already kept. */
+  become(state: unknown): void {
     if (state === this.state.value) return
     const advice = this.bulk.adviceOn(state, this.state.value)
     if (advice !== undefined) this.onSlowState(this.service.name, advice)
@@ -246,7 +265,8 @@ export class ServiceInstance {
     this.dueWork.schedule()
   }
 
-  private publish({ changes, encoded, isSampled }: Step<ServiceInstance>, limits: Limits): void {
+  /** Gives changes the next index, and tells the watches. */
+  publish({ changes, encoded }: Published, isSampled: boolean, limits: Limits): void {
     if (encoded.length === 0) return
     if (isSampled) this.digests.changed(encoded)
     const index = this.history.next

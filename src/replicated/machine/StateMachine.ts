@@ -4,16 +4,16 @@
  *
  * @module
  */
-import { Cause, type Context, Exit, Schema } from "effect"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
+import { Cause, type Context, Exit } from "effect"
 import { ActiveServices } from "./ActiveServices.ts"
 import { type Answer, done, refusals, tooManySessions } from "./answers.ts"
-import { type Batch, type Call, type Entry, IndexName } from "./Batch.ts"
+import type { Batch, Call, Entry } from "./Batch.ts"
 import * as History from "./History.ts"
-import { type OnChanges, type OnSlowState, ServiceInstance, ServiceInstanceImage } from "./ServiceInstance.ts"
-import { Limits, standard } from "./Limits.ts"
+import { type OnChanges, type OnSlowState, ServiceInstance } from "./ServiceInstance.ts"
+import { type Limits, standard } from "./Limits.ts"
 import type * as messages from "../wire/messages.ts"
 import { EntryContext } from "./EntryContext.ts"
+import * as TransactionWire from "../wire/transactions.ts"
 import type { Frame } from "./Frame.ts"
 import { InnerCalls } from "./InnerCalls.ts"
 import type { Moment } from "./Moment.ts"
@@ -21,73 +21,17 @@ import type { Outlet } from "./Outlet.ts"
 import type { Compiled, OnDefect, Procedure } from "./Procedure.ts"
 import { Remembered } from "./Remembered.ts"
 import * as Rules from "./Rules.ts"
-import { type Kept, measure, measured, ownerOf, SessionImage, Sessions } from "./Sessions.ts"
+import { type Kept, measure, measured, ownerOf, Sessions } from "./Sessions.ts"
 import type { OnCopy } from "./State.ts"
+import type { StateMachineImage } from "./snapshot/StateMachineImage.ts"
 import { finish, type Work } from "./snapshot/Work.ts"
+import { Scheduler } from "./transactions/Scheduler.ts"
+import type { Trial } from "./transactions/Trial.ts"
 import { type Stop, UniqueIndexes } from "./UniqueIndexes.ts"
+import { UnsupportedEntry } from "./UnsupportedEntry.ts"
 
-export type { Answer }
-
-/** The contents of a snapshot: the whole state machine. */
-export interface StateMachineImage {
-  readonly nowMs: number
-  readonly dateMs?: number
-  readonly ordinal: number
-  readonly batches: number
-  readonly origin: string
-  readonly since: number
-  readonly history?: History.History
-  readonly adoptedRules?: number
-  /** The unique indexes that the latest batch named, if any. */
-  readonly unique?: ReadonlyArray<IndexName>
-  readonly limits: Limits
-  readonly sessions: ReadonlyArray<SessionImage>
-  /** Checked in slices, when it is restored. */
-  readonly remembered?: ReadonlyArray<unknown>
-  /** Only where nodes may lie; see `replica/byzantine/Signers.ts`. */
-  readonly signers?: ReadonlyArray<readonly [signer: string, number: number, usedMs: number]>
-  readonly services: ReadonlyArray<ServiceInstanceImage>
-}
-export const StateMachineImage: Schema.Codec<StateMachineImage, unknown> = Schema.Struct({
-  nowMs: Schema.Natural,
-  dateMs: Schema.optionalKey(Schema.Int),
-  ordinal: Schema.Natural,
-  batches: Schema.Natural,
-  origin: Schema.String,
-  since: Schema.Natural,
-  history: Schema.optionalKey(History.History),
-  adoptedRules: Schema.optionalKey(Schema.Natural),
-  unique: Schema.optionalKey(Schema.Array(IndexName)),
-  limits: Limits,
-  sessions: Schema.Array(SessionImage),
-  remembered: Schema.optionalKey(Schema.Array(Schema.Any)),
-  signers: Schema.optionalKey(Schema.Array(Schema.Tuple([Schema.String, Schema.Natural, Schema.Natural]))),
-  services: Schema.Array(ServiceInstanceImage),
-})
-
-const UnsupportedEntryBase: TaggedErrorClass<UnsupportedEntry, "StrangeEntry", {
-  readonly problem: Schema.String
-  readonly cure: Schema.optionalKey<Schema.String>
-}> = Schema.TaggedError<UnsupportedEntry>()("StrangeEntry", {
-  problem: Schema.String,
-  cure: Schema.optionalKey(Schema.String),
-})
-
-/**
- * The log requires something that this replica cannot do and others can. It must stop, or it would differ from them.
- * Its tag is "StrangeEntry".
- */
-export class UnsupportedEntry extends UnsupportedEntryBase {
-  override get message(): string {
-    const { cure = "start this node with the same services, in the same versions, as the nodes that have led" } = this
-    return `${this.problem}; ${cure}`
-  }
-}
-
-/** @deprecated Use `UnsupportedEntry`. */
-export type StrangeEntry = UnsupportedEntry
-/** @deprecated Use `UnsupportedEntry`. */
-export const StrangeEntry: typeof UnsupportedEntry = UnsupportedEntry
+export type { Answer, StateMachineImage }
+export { StrangeEntry, UnsupportedEntry } from "./UnsupportedEntry.ts"
 
 /** A procedure, and the running service that it belongs to. */
 export interface Located {
@@ -118,8 +62,11 @@ export class StateMachine implements Moment {
   readonly services: ReadonlyMap<string, ServiceInstance>
   readonly active: ActiveServices
   readonly unique: UniqueIndexes
+  readonly scheduler: Scheduler
   /** Counts runs of handlers and new sessions. It makes their random numbers and names differ. */
   protected ordinal = 0
+  /** The seed of the batch that is being applied. */
+  private seed = 0
   private readonly context: EntryContext
   private readonly inner: InnerCalls
 
@@ -143,12 +90,22 @@ export class StateMachine implements Moment {
     )
     this.inner = new InnerCalls(this.services)
     this.active = new ActiveServices([...this.services.values()], this.inner)
+    this.scheduler = new Scheduler({
+      moment: this,
+      limits: () => this.limits,
+      reachOf: (service) => this.inner.reachOf(service),
+      activate: (service) => this.active.add(service),
+      instanceOf: (name) => this.inner.named(name),
+      call: (call) => this.call(call, this.seed),
+      runDue: (service) => this.runDue(service, this.seed),
+    })
   }
 
-  /** When something is next due by the service's time, or a session or a key expires. */
+  /** When something is next due by the service's time, or a session, a key or a transaction expires. */
   get due(): number | undefined {
-    const { limits, remembered, serviceDue, sessions } = this
-    const due = Math.min(serviceDue, sessions.nextExpiryMs(limits) ?? Infinity, remembered.nextExpiryMs)
+    const { limits, remembered, scheduler: { transactions }, serviceDue, sessions } = this
+    const sessionDue = sessions.nextExpiryMs(limits) ?? Infinity
+    const due = Math.min(serviceDue, sessionDue, remembered.nextExpiryMs, transactions.nextExpiryMs)
     return due === Infinity ? undefined : due
   }
 
@@ -222,8 +179,15 @@ export class StateMachine implements Moment {
     this.sessions.expire(this.nowMs, this.limits)
     this.remembered.expire(this.nowMs)
     this.active.enter(origin, rules)
+    this.seed = seed
+    this.scheduler.enter()
     for (const service of this.active.services) this.runDue(service, seed)
-    const answers = entries.map((entry) => this.answer(entry, seed))
+    this.scheduler.wake()
+    const answers = entries.map((entry) => {
+      const answer = this.answer(entry, seed)
+      this.scheduler.wake()
+      return answer
+    })
     stopAt(this.unique.conflict)
     return answers
   }
@@ -236,9 +200,10 @@ export class StateMachine implements Moment {
     seed: number,
     provided?: Context.Context<never>,
     moment: Moment = this,
+    trial?: Trial,
   ): messages.Exit {
     this.context.setForRead(moment, seed, this.ordinal, provided)
-    const frame = this.inner.frameOf(service, true, this.context, this.limits)
+    const frame = this.inner.frameOf(service, true, this.context, this.limits, trial)
     return service.call(name, procedure, payload, () => payload, frame, (exit) => exit)
   }
 
@@ -249,6 +214,7 @@ export class StateMachine implements Moment {
 
   /** The rows of large tables are encoded only when the image is written. */
   get image(): StateMachineImage {
+    const transactions = this.scheduler.transactions.image
     return {
       nowMs: this.nowMs,
       ...this.dateMs !== undefined && { dateMs: this.dateMs },
@@ -262,6 +228,7 @@ export class StateMachine implements Moment {
       limits: this.limits,
       sessions: this.sessions.image,
       ...!this.remembered.isEmpty && { remembered: this.remembered.image },
+      ...transactions && { transactions },
       services: Array.from(this.services.values(), ({ image }) => image),
     }
   }
@@ -291,7 +258,7 @@ export class StateMachine implements Moment {
       })
     }
     const remembered = yield* Remembered.restoring(image.remembered)
-    const installs: Array<() => void> = []
+    const installs = [this.scheduler.prepare(image.transactions)]
     for (const [name, service] of this.services) installs.push(yield* service.prepare(images.get(name)))
     this.adoptedRules = adoptedRules
     this.unique.latest = unique
@@ -320,6 +287,8 @@ export class StateMachine implements Moment {
       }
       case "Call":
         return this.call(entry, seed)
+      case "AwaitLocks":
+        return this.scheduler.awaitLocks(entry.name, entry.locks)
       case "KeepAlive":
         return this.sessions.use(entry.session, this.nowMs) ? done : refusals["no session"]
       case "Close":
@@ -336,21 +305,39 @@ export class StateMachine implements Moment {
     const known = this.sessions.find(session, request, settled, this.nowMs, this.limits, owner)
     if (typeof known !== "string") return { _tag: "Answered", exit: known, ageMs: 0 }
     if (known !== "new") return refusals[known]
-    if (keys === undefined) return this.keep(session, this.run(entry, seed))
+    if (keys === undefined) return this.keep(session, this.schedule(entry, seed))
     const [remembered, fresh] = this.remembered.find(keys, this.nowMs, this.limits)
     if (remembered === "reused" || remembered === "no room") return refusals[remembered]
-    const kept = remembered === "new" ? this.run(entry, seed) : measure(request, remembered, owner)
+    const kept = remembered === "new" ? this.schedule(entry, seed) : measure(request, remembered, owner)
+    if ("_tag" in kept) return kept
     for (const key of fresh) this.remembered.keep(key, kept.exit, kept.length, this.nowMs)
     return this.keep(session, kept)
   }
 
-  private keep(session: string, kept: Kept): Answer {
+  private keep(session: string, kept: Kept | Answer): Answer {
+    if ("_tag" in kept) return kept
     this.sessions.keep(session, kept)
     this.sessions.makeRoom(this.limits)
     return { _tag: "Answered", exit: kept.exit, ageMs: 0 }
   }
 
-  protected run(entry: Call, seed: number): Kept {
+  /** Runs a call, unless a lock is in its way. An answer in place of an exit is not kept. */
+  private schedule(entry: Call, seed: number): Kept | Answer {
+    const { scheduler } = this
+    if (entry.service === TransactionWire.service) return this.carryOut(entry)
+    const service = scheduler.transactions.locks.isEmpty ? undefined : this.services.get(entry.service)
+    const isFree = entry.transaction === undefined && (service === undefined || !scheduler.concerns(service))
+    return isFree ? this.run(entry, seed) : scheduler.call(entry, (trial) => this.run(entry, seed, trial))
+  }
+
+  private carryOut({ payload, request }: Call): Kept {
+    const order = TransactionWire.order().decode(payload)
+    if (Exit.isFailure(order)) throw new UnsupportedEntry({ problem: "an order about transactions is unknown here" })
+    const found = this.scheduler.transactions.carryOut(order.value)
+    return measure(request, { _tag: "Success", value: TransactionWire.receipt().encode({ found, nowMs: this.nowMs }) })
+  }
+
+  protected run(entry: Call, seed: number, trial?: Trial): Kept {
     const { payload, procedure: name, request, service: serviceName } = entry
     const found = this.find(serviceName, name)
     if (typeof found === "string") throw new UnsupportedEntry({ problem: found })
@@ -369,21 +356,27 @@ export class StateMachine implements Moment {
     // An earlier call of the batch may have made something due.
     this.runDue(service, seed)
     const seal = (exit: messages.Exit) => measured(request, exit, this.limits, ownerOf(entry))
-    return service.call(name, procedure, decoded, decode, this.next(service, seed, provided), seal)
+    return service.call(name, procedure, decoded, decode, this.next(service, seed, provided, trial), seal)
   }
 
   private runDue(service: ServiceInstance, seed: number): void {
-    if (service.dueWork.nextMs(this) <= this.nowMs) service.dueWork.run(this, () => this.next(service, seed))
+    if (service.dueWork.nextMs(this) > this.nowMs) return
+    service.dueWork.run(this, () => this.next(service, seed, undefined, this.scheduler.trialOfDueWork(service)))
   }
 
   /** Prepares the next run of a handler. The services that it may call do their due work first, each for itself. */
-  private next(service: ServiceInstance, seed: number, provided?: Context.Context<never>): Frame<ServiceInstance> {
+  private next(
+    service: ServiceInstance,
+    seed: number,
+    provided?: Context.Context<never>,
+    trial?: Trial,
+  ): Frame<ServiceInstance> {
     this.active.add(service)
     const reach = this.inner.reachOf(service)
     for (const used of reach) this.runDue(used, seed)
     this.unique.watch(service.service.name, reach)
     this.context.set(this, seed, this.ordinal++, provided)
-    return this.inner.frameOf(service, false, this.context, this.limits)
+    return this.inner.frameOf(service, false, this.context, this.limits, trial)
   }
 }
 

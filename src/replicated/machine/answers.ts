@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Answered, Invalid, NoSession, Opened, Unavailable } from "../wire/messages.ts"
+import type { Answered, Invalid, NoSession, Opened, Unavailable, Unknown } from "../wire/messages.ts"
 
 /** The answer to an entry. */
 export type Answer =
@@ -12,6 +12,7 @@ export type Answer =
   | Omit<NoSession, "id">
   | Omit<Unavailable, "id">
   | Omit<Invalid, "id">
+  | Omit<Unknown, "id">
 
 export const done: Answer = { _tag: "Answered", exit: { _tag: "Success", value: null }, ageMs: 0 }
 

@@ -34,7 +34,7 @@ const packed = Edge.make(Schema.Struct({ ...headFields, runs: Schema.Array(Run) 
 const whole = Edge.make(Batch)
 
 const isPlainCall = (entry: Entry): entry is Call =>
-  entry._tag === "Call" && entry.provided === undefined && entry.keys === undefined
+  entry._tag === "Call" && entry.provided === undefined && entry.keys === undefined && entry.transaction === undefined
 
 const pack = (calls: ReadonlyArray<Call>): ReadonlyArray<Run> => {
   const runs: Array<Run> = []

@@ -21,6 +21,7 @@ import type { Leaders, Waiter } from "./Leaders.ts"
 import type { LiveQueries, LiveQuery } from "./LiveQueries.ts"
 import { unavailable } from "../machine/Service.ts"
 import type { Located, StateMachine } from "../machine/StateMachine.ts"
+import type { Trial } from "../machine/transactions/Trial.ts"
 import { makingRoom } from "../wire/makingRoom.ts"
 import * as messages from "../wire/messages.ts"
 import type { Present } from "./Present.ts"
@@ -29,6 +30,8 @@ import type { Reads } from "./Reads.ts"
 import type { Fullness } from "../machine/Service.ts"
 import type { Connection } from "../wire/Connection.ts"
 import * as Members from "../wire/members.ts"
+import type { Parking } from "./transactions/Parking.ts"
+import type { Enlisted, TransactionRequests } from "./transactions/TransactionRequests.ts"
 import type { ViewRequests, ViewWaiter } from "./ViewRequests.ts"
 import type { Watch, Watches } from "./Watches.ts"
 
@@ -43,6 +46,8 @@ export interface Dependencies {
   readonly leaders: Leaders
   readonly rules: CommonRules
   readonly viewRequests: ViewRequests
+  readonly transactions: TransactionRequests
+  readonly parking: Parking
   readonly identification: Identification
   readonly fork: (effect: Effect.Effect<void>) => void
   /** The longest payload, in UTF-16 units of JSON, roughly. */
@@ -66,6 +71,9 @@ const tooMany = (id: number, what: string): messages.Response => {
   const why = `this connection has ${maxWatches} ${what}, the most that it may have: end some, or use another client`
   return messages.Unavailable({ id, why, isFinal: true })
 }
+
+const hasKeys =
+  "its answer is remembered by its key, even if a transaction is rolled back; call it outside the transaction"
 
 /** A literal is several times as fast as a spread, and nearly all outcomes are answers. */
 const responseOf = (outcome: Outcome, id: number): messages.Response =>
@@ -139,6 +147,14 @@ export class ClientConnection implements Connection {
     }
   }
 
+  /** Answers a request about transactions, or passes the call within it to `proceed`. */
+  requestOfTransaction(request: messages.Call | messages.Query, proceed: (call: Enlisted) => void): void {
+    const resolve = (outcome: Outcome) => this.respond(responseOf(outcome, request.id))
+    const why = this.with.stopped() ?? this.with.idle()
+    if (why !== undefined) return resolve({ _tag: "Unavailable", why })
+    this.with.transactions.take(request, resolve, (call) => this.isClosed ? undefined : proceed(call))
+  }
+
   close(): void {
     this.isClosed = true
     for (const id of [...this.own.keys(), ...this.live.keys()]) this.unwatch(id)
@@ -148,7 +164,10 @@ export class ClientConnection implements Connection {
   }
 
   private propose(id: number, entry: Entry, length = 0): void {
-    this.with.proposer.add(entry, length, (outcome) => this.respond(responseOf(outcome, id)))
+    this.with.proposer.add(entry, length, (outcome) => {
+      if (outcome._tag !== "Unknown" || entry._tag !== "Call") return this.respond(responseOf(outcome, id))
+      this.with.parking.call(entry, outcome, (late) => this.respond(responseOf(late, id)))
+    })
   }
 
   private open({ guest, id }: messages.Open): void {
@@ -158,9 +177,9 @@ export class ClientConnection implements Connection {
     this.propose(id, Open({ nonce: nonceOf(guest), guest: guest.address }))
   }
 
-  private call(call: messages.Call): void {
-    const { id, payload, procedure, request, service, session, settled } = call
-    const checked = this.check(service, procedure, payload, false)
+  private call(call: Enlisted): void {
+    const { id, procedure, request, service, session, settled, transaction } = call
+    const checked = this.check(call)
     if (checked.problem !== undefined) return this.refuse(id, checked.problem)
     const { json } = checked
     const length = JsonLength.of(json) + (this.pass === undefined ? 0 : JsonLength.of(this.pass.values))
@@ -173,6 +192,7 @@ export class ClientConnection implements Connection {
     }
     const keys = keysOf(call, checked, this.pass?.values)
     if (typeof keys === "string") return this.refuse(id, keys)
+    if (keys !== undefined && transaction !== undefined) return this.refuse(id, hasKeys)
     const refusal = this.refusalOfGrowth(call, checked, keys)
     if (refusal !== undefined) return this.respond(refusal)
     const plain: Call = { _tag: "Call", session, request, settled, service, procedure, payload: json }
@@ -183,7 +203,7 @@ export class ClientConnection implements Connection {
     }
     const misfit = this.with.refusalOf(entry)
     if (misfit !== undefined) return this.respond(messages.Unavailable({ id, ...misfit }))
-    this.propose(id, entry, length)
+    this.propose(id, transaction === undefined ? entry : { ...entry, transaction }, length)
   }
 
   /**
@@ -215,9 +235,8 @@ export class ClientConnection implements Connection {
   ): messages.Response | undefined {
     const full = this.with.full()
     const { nowMs, remembered, sessions } = this.with.machine
-    if (full === undefined || sessions.knows(session, request) || keys?.some((key) => remembered.knows(key, nowMs))) {
-      return undefined
-    }
+    if (full === undefined || procedure.isReadOnly || sessions.knows(session, request)) return undefined
+    if (keys?.some((key) => remembered.knows(key, nowMs))) return undefined
     const error = procedure.whenFull === undefined ? unavailable : procedure.whenFull(payload, full)
     if (error === unavailable) {
       const why = `node "${full.node}" has no memory for more: ${makingRoom}`
@@ -229,22 +248,22 @@ export class ClientConnection implements Connection {
       : messages.Unavailable({ id, why: messageOf(error), isFinal: true })
   }
 
-  private query({ consistency, id, isLive = false, payload, procedure, service }: messages.Query): void {
-    const checked = this.check(service, procedure, payload, true)
+  private query(query: messages.Query): void {
+    const { consistency, id, isLive = false, procedure } = query
+    const checked = this.check(query)
     if (checked.problem !== undefined) return this.refuse(id, checked.problem)
-    const { machine, present, reads, seed } = this.with
-    const { located } = checked
-    const run = () =>
-      machine.query(located, procedure, checked.payload, seed(), this.pass?.services, present.momentOf(located.service))
-    const answer = (ageMs: number) => {
-      const exit = run()
+    const { machine, parking, present, reads, seed } = this.with
+    const { located, located: { service }, payload } = checked
+    const run = (trial?: Trial) =>
+      machine.query(located, procedure, payload, seed(), this.pass?.services, present.momentOf(service), trial)
+    const onAnswer = (exit: messages.Exit, ageMs = 0) => {
       const referral = consistency === "stale" ? undefined : present.referral()
       if (referral !== undefined) return this.respond({ ...referral, id })
       return isLive ? this.answerLive(id, run, exit, ageMs) : this.respond(messages.Answered({ id, exit, ageMs }))
     }
-    if (consistency === "stale") return answer(reads.ageMs)
-    reads.whenCurrent(present.onTime(located.service, {
-      onCurrent: () => answer(0),
+    if (consistency === "stale") return onAnswer(run(), reads.ageMs)
+    reads.whenCurrent(present.onTime(service, {
+      onCurrent: () => parking.read({ service, run, onAnswer, onRefused: (why) => this.respond(responseOf(why, id)) }),
       onRefused: (why) => this.respond(messages.Unavailable({ id, why })),
     }))
   }
@@ -339,11 +358,13 @@ export class ClientConnection implements Connection {
    * Decodes the payload, and encodes it again for the log. Decoding may fill in values that depend on time or chance,
    * and these must be the same at every replica.
    */
-  check(service: string, procedure: string, payload: Schema.Json, isQuery: boolean): Checked {
+  check(request: Enlisted | messages.Query): Checked {
+    const { payload, procedure, service } = request
+    const isQuery = request._tag === "Query"
     const located = this.with.machine.find(service, procedure)
     if (typeof located === "string") return { problem: located }
     const { isReadOnly, payload: edge } = located.procedure
-    if (isReadOnly !== isQuery) {
+    if (isReadOnly !== isQuery && (isQuery || request.transaction === undefined)) {
       return {
         problem: `${service}.${procedure} ${isReadOnly ? "only reads: query it" : "may change things: call it"}`,
       }

@@ -62,7 +62,7 @@ const batchBytes = 150
 const callBytes = 130
 
 const bytesOfEntry = (entry: Entry): number =>
-  entry._tag === "Call" && entry.provided === undefined && entry.keys === undefined
+  entry._tag === "Call" && entry.provided === undefined && entry.keys === undefined && entry.transaction === undefined
     ? callBytes + bytesIn(entry.payload)
     : bytesIn(entry)
 

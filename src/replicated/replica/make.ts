@@ -45,6 +45,9 @@ import { ServiceClock } from "./ServiceClock.ts"
 import * as Status from "./status.ts"
 import { makeAlarm } from "./testClock.ts"
 import { Ticker } from "./Ticker.ts"
+import { Courier } from "./transactions/Courier.ts"
+import { Parking } from "./transactions/Parking.ts"
+import { TransactionRequests } from "./transactions/TransactionRequests.ts"
 import { ViewRequests } from "./ViewRequests.ts"
 import { Watches } from "./Watches.ts"
 
@@ -136,6 +139,9 @@ export const make: (
       forkSoon,
     })
     const reads = new Reads(log, clock, timers, forkSoon)
+    const parking = new Parking(machine, proposer, origin)
+    const { clusters } = options
+    const courier = clusters && new Courier({ machine, clusters, after: timers.after, fork })
     const liveQueries = new LiveQueries(reads, timers.after, () => monotonicMs(clock))
     const budget = new MemoryBudget(id, mostBytes, () => monotonicMs(clock))
     const tick = () => proposer.tick()
@@ -159,18 +165,21 @@ export const make: (
         if (batch.founding !== undefined) identification.observe()
         rules.observe()
         proposer.applied(batch, answers)
+        if (answers !== undefined) parking.applied()
       },
       onProgress: () => {
         present.applied()
         reads.applied(applier.end)
         liveQueries.advanced()
         ticker.arm()
+        courier?.advanced()
       },
       onRestored: () => {
         observeTime()
         identification.observe()
         rules.observe()
         proposer.forget()
+        parking.dismiss()
         for (const [name, { history }] of machine.services) watches.replaced(name, history)
       },
     })
@@ -182,6 +191,8 @@ export const make: (
     const stopServing = (why: string) => {
       ticker.stop()
       proposer.stop(why)
+      parking.dismiss()
+      courier?.lead(false)
       reads.stop(why)
       present.stop(why)
       watches.stop(why)
@@ -219,6 +230,8 @@ export const make: (
       const leader = Option.getOrNull(known)
       isLeader = leader === id
       ticker.lead(isLeader)
+      if (!isLeader) parking.dismiss()
+      courier?.lead(isLeader && stopped === undefined && retired === undefined)
       present.follow(leader)
       leaders.changed(leader)
       announce()
@@ -286,6 +299,11 @@ export const make: (
       leaders,
       rules,
       viewRequests,
+      parking,
+      transactions: new TransactionRequests({
+        ...{ self: id, machine, proposer, reads, leaders, rules, clock: serviceClock },
+        ...{ host, clusters, courier, maxPayloadLength, fork },
+      }),
       identification,
       fork,
       maxPayloadLength,

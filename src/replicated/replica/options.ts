@@ -11,8 +11,10 @@ import * as Limits from "../machine/Limits.ts"
 import { compile, type Compiled } from "../machine/Procedure.ts"
 import type * as Service from "../machine/Service.ts"
 import { reachOf } from "../machine/uses.ts"
+import * as Transactions from "../wire/transactions.ts"
 import type { Host } from "./Host.ts"
 import type { Peer } from "./PeerMonitor.ts"
+import type { Clusters } from "./transactions/Clusters.ts"
 
 /** The options of a replica. */
 export interface Options {
@@ -41,6 +43,8 @@ export interface Options {
   readonly others?: Effect.Effect<ReadonlyArray<Peer>>
   /** The deployed node that runs the replica. Without it, the cluster gets no id, and keeps to rules 1. */
   readonly host?: Host
+  /** The clusters that a deployed node reaches. Without them, the replica has only transactions of its own cluster. */
+  readonly clusters?: Clusters
   /** The size of the disk's contents in bytes, for `Status`. Default: 0, which means unknown. */
   readonly diskBytes?: Effect.Effect<number>
   /** The format of the disk, for `Status`. Default: 0, which means unknown. */
@@ -69,6 +73,7 @@ export const compileAll = ({ id, services }: Options): Result.Result<ReadonlyArr
   const names = services.map(({ name }) => name)
   const twice = names.find((name, index) => names.indexOf(name) !== index)
   if (twice !== undefined) return refuse(`two services are named "${twice}"; give each a name of its own`)
+  if (names.includes(Transactions.service)) return refuse(`the name "${Transactions.service}" is taken; choose another`)
   try {
     const compiled = services.map(compile)
     for (const service of compiled) reachOf(service, compiled)

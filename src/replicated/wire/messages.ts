@@ -303,8 +303,13 @@ export const Unavailable: Message.Message<Unavailable> = Message.make("Unavailab
 export interface Unknown {
   readonly _tag: "Unknown"
   readonly id: number
+  /** Default: the leader has changed. */
+  readonly why?: string | undefined
 }
-export const Unknown: Message.Message<Unknown> = Message.make("Unknown", { id: Count })
+export const Unknown: Message.Message<Unknown> = Message.make("Unknown", {
+  id: Count,
+  why: Schema.optional(Schema.String),
+})
 
 /**
  * The session does not exist, or no longer does. This request was not done, but earlier ones of the session may have
@@ -318,18 +323,19 @@ export const NoSession: Message.Message<NoSession> = Message.make("NoSession", {
 
 /**
  * The replica cannot understand the request: it has no such service or procedure, or the payload does not match its
- * Schema. Or the request needs the node's token, or its key belongs to another payload: then `reason` says so.
+ * Schema. Or the request needs the node's token, or its key belongs to another payload, or its transaction is aborted:
+ * then `reason` says so.
  */
 export interface Invalid {
   readonly _tag: "Invalid"
   readonly id: number
   readonly problem: string
-  readonly reason?: "Token" | "KeyReused" | undefined
+  readonly reason?: "Token" | "KeyReused" | "Aborted" | undefined
 }
 export const Invalid: Message.Message<Invalid> = Message.make("Invalid", {
   id: Count,
   problem: Schema.String,
-  reason: Schema.optional(Schema.Literals(["Token", "KeyReused"])),
+  reason: Schema.optional(Schema.Literals(["Token", "KeyReused", "Aborted"])),
 })
 
 /** Refuses a guest. It does not say whether there is such a service. */

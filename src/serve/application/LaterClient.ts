@@ -14,6 +14,8 @@ export interface LaterClient {
     effect: Effect.Effect<A, E, R>,
     refuse: (problem: string) => E,
   ) => Effect.Effect<A, E, Exclude<R, ReplicatedClient>>
+  /** Its requests wait until the node has a client. */
+  readonly client: ReplicatedClientService
   /** Lets the node's client take over. */
   readonly connect: Layer.Layer<never, never, ReplicatedClient>
 }
@@ -44,5 +46,6 @@ export const make: Effect.Effect<LaterClient> = Effect.map(Deferred.make<Replica
       )
       return Effect.raceFirst(Effect.provideService(effect, ReplicatedClient, later), stuck)
     }),
+  client: standIn(Deferred.await(client)),
   connect: Layer.effectDiscard(Effect.flatMap(ReplicatedClient, (made) => Deferred.succeed(client, made))),
 }))

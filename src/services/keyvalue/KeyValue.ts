@@ -11,7 +11,7 @@ import { freshId, keepAlive } from "../Leases.ts"
 import { check, noRoom, timeToLive } from "../LimitExceeded.ts"
 import { CompareFailed, LeaseNotFound } from "./errors.ts"
 import { checkGrant, checkPut, checkWrites, entriesOfRange, lengthOfFound, partsOfTransaction } from "./limits.ts"
-import { Change, keyOf } from "./model.ts"
+import { Change, committedAt, keyOf, uncommitted } from "./model.ts"
 import {
   CompareAndSwap,
   Delete,
@@ -27,9 +27,13 @@ import {
 import { range } from "./range.ts"
 import { dropLease, empty, entryOf, grant, holds, leaseOf, put, remove, Store, write } from "./store.ts"
 
+/** The revision of a call's writes. */
+const revisionFor = ({ index, isInTransaction }: ReplicatedService.Call): number =>
+  isInTransaction ? uncommitted : index
+
 /** The store's revision after a call with these changes. */
-const revisionOf = (changes: ReadonlyArray<Change>, { index }: ReplicatedService.Call): number =>
-  changes.length > 0 ? index : index - 1
+const revisionOf = (changes: ReadonlyArray<Change>, call: ReplicatedService.Call): number =>
+  changes.length > 0 ? revisionFor(call) : call.index - 1
 
 /**
  * A replicated key-value store.
@@ -67,8 +71,8 @@ export const KeyValue: ReplicatedService.ReplicatedService<Procedures, Store, Ch
 
       *Put(store, value, call) {
         yield* checkPut(store, value, call)
-        const [next, changes] = put(store, value, call.index)
-        return [next, { revision: call.index }, changes]
+        const [next, changes] = put(store, value, revisionFor(call))
+        return [next, { revision: revisionFor(call) }, changes]
       },
 
       *Delete(store, { key }, call) {
@@ -82,8 +86,8 @@ export const KeyValue: ReplicatedService.ReplicatedService<Procedures, Store, Ch
         if (!holds(store, { key, ...expected })) {
           return yield* new CompareFailed({ key, found: entryOf(store, key) ?? null })
         }
-        const [next, changes] = put(store, value, call.index)
-        return [next, { revision: call.index }, changes]
+        const [next, changes] = put(store, value, revisionFor(call))
+        return [next, { revision: revisionFor(call) }, changes]
       },
 
       *Transact(store, { conditions, else: otherwise = [], then }, call) {
@@ -92,7 +96,7 @@ export const KeyValue: ReplicatedService.ReplicatedService<Procedures, Store, Ch
         const succeeded = conditions.every((condition) => holds(store, condition))
         const found = succeeded ? [] : conditions.map(({ key }) => entryOf(store, key) ?? null)
         yield* check(lengthOfFound, found.reduce((length, entry) => length + (entry?.value.length ?? 0), 0))
-        const [next, changes] = write(store, succeeded ? then : otherwise, call.index)
+        const [next, changes] = write(store, succeeded ? then : otherwise, revisionFor(call))
         return [next, { revision: revisionOf(changes, call), succeeded, found }, changes]
       },
 
@@ -128,6 +132,11 @@ export const KeyValue: ReplicatedService.ReplicatedService<Procedures, Store, Ch
       *onDue(store) {
         return dropLease(store, Option.getOrThrow(Table.first(store.leases, { index: "due" })))
       },
+    },
+    stamp: {
+      rows: { entries: committedAt },
+      change: (change, index) =>
+        change._tag === "Put" ? { ...change, entry: committedAt(change.entry, index) } : change,
     },
     whenFull: {
       Put: (_, full) => noRoom(full),

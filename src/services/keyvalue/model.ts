@@ -29,6 +29,16 @@ export const Entry: Schema.Codec<Entry, unknown> = Schema.Struct({
   lease: Schema.NullOr(Schema.String),
 }).annotate({ identifier: "Entry" })
 
+/** Stands for the revision of a write within `Transaction.run`. The write gets its real one when that commits. */
+export const uncommitted: number = Number.MAX_SAFE_INTEGER
+
+/** An entry once its transaction has committed at this revision. */
+export const committedAt = (entry: Entry, revision: number): Entry => ({
+  ...entry,
+  createRevision: entry.createRevision === uncommitted ? revision : entry.createRevision,
+  modRevision: revision,
+})
+
 /**
  * An expectation of a key: whether it exists, its value, or the revision that last wrote it. A `modRevision` of 0 means
  * that the key does not exist.

@@ -28,8 +28,12 @@ export const lengthOf = (entry: { readonly key: string; readonly value: string }
 /** How much a lease adds to the length of the store, without its keys. */
 export const lengthOfLease: number = overhead
 
-/** The approximate size of the store in a snapshot, in UTF-16 units, if no character needs escaping. */
-export const length = ({ entries, leases }: Store): number => Table.weight(entries) + lengthOfLease * Table.size(leases)
+/**
+ * The approximate size of the store in a snapshot, in UTF-16 units, if no character needs escaping. Every put
+ * changes it, so transactions must not lock it.
+ */
+export const length = ({ entries, leases }: Store): number =>
+  Table.weight(Table.unlocked(entries)) + lengthOfLease * Table.size(Table.unlocked(leases))
 
 const Entries = Table.schema(Entry, { key: ({ key }) => key, weight: lengthOf })
 const Keys = Table.schema(Schema.String, { key: (key) => key })

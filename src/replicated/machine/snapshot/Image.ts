@@ -13,7 +13,7 @@ import * as Edge from "../../../runtime/Edge.ts"
 import { Sha256 } from "../../../internal/sha256.ts"
 import { read } from "./JsonReader.ts"
 import { cut, LazyJson, listed, piecesOf } from "./JsonWriter.ts"
-import { StateMachineImage } from "../StateMachine.ts"
+import { StateMachineImage } from "./StateMachineImage.ts"
 import { finish, type Work } from "./Work.ts"
 
 const InvalidImageBase: TaggedErrorClass<InvalidImage, "InvalidImage", { readonly problem: Schema.String }> = Schema
@@ -31,11 +31,11 @@ export const toInvalid = (error: unknown): InvalidImage =>
   error instanceof InvalidImage ? error : new InvalidImage({ problem: messageOf(error) })
 
 /** The version of the format. A change that older versions cannot read needs a new one. */
-export const version = 4
+export const version = 5
 
-/** The version of the format that an image needs. Only version 4 can hold states that their Schemas refuse. */
-const versionOf = ({ services }: StateMachineImage): number =>
-  services.some(({ raw }) => raw !== undefined) ? version : 3
+/** The version of the format that an image needs: 5 for transactions, and 4 for states that their Schemas refuse. */
+const versionOf = ({ services, transactions }: StateMachineImage): number =>
+  transactions !== undefined ? 5 : services.some(({ raw }) => raw !== undefined) ? 4 : 3
 
 const Header = Schema.Struct({
   format: Schema.Literal("synod services"),

@@ -13,6 +13,7 @@ import { maxHeadersLength } from "../../wire/Caller.ts"
 import type { Connection } from "../../wire/Connection.ts"
 import { isWithin, maxDepth } from "../../wire/Depth.ts"
 import * as messages from "../../wire/messages.ts"
+import * as Transactions from "../../wire/transactions.ts"
 import { ClientConnection, type Dependencies as Parts, maxWatches, type Pass } from "../ClientConnection.ts"
 import type { Guard, Guards } from "./Guards.ts"
 import { type Dependencies as Passing, Passage, type Traveller } from "./Passage.ts"
@@ -59,6 +60,9 @@ export class Gate implements Connection {
     }
     const guards = this.with.guards.get(request.service)
     if (request.guest !== undefined && guards?.isOpen !== true) return this.respond(messages.needsToken(request.id))
+    if (request.service === Transactions.service && request._tag !== "Watch" && !("transaction" in request)) {
+      return this.direct.requestOfTransaction(request, (call) => this.request(call))
+    }
     const guard = request._tag === "Watch" ? guards?.watch : guards?.procedures.get(request.procedure)
     if (guard === undefined && request.guest !== undefined && request._tag !== "Watch") {
       // Each procedure of an open service has a guard. The replica's own refusal would list them all.
@@ -118,7 +122,7 @@ export class Gate implements Connection {
       if (service === undefined) throw new Error(`service "${request.service}" has guards, but does not run`)
       return { service, payload: { topics: request.topics }, success: nothing, error: service.watchError }
     }
-    const checked = this.direct.check(request.service, request.procedure, request.payload, request._tag === "Query")
+    const checked = this.direct.check(request)
     if (checked.problem !== undefined) return checked.problem
     const { procedure: { error, success }, service: { service } } = checked.located
     return { service, payload: checked.payload, success, error }

@@ -1,0 +1,227 @@
+/**
+ * One attempt of a transaction, at its client. The cluster of its first call is its home.
+ *
+ * @module
+ */
+import { Deferred, Effect } from "effect"
+import type { Exit } from "../../wire/messages.ts"
+import * as Wire from "../../wire/transactions.ts"
+import type { Procedure } from "../Command.ts"
+import { type CallError, OutcomeUnknown, Rejected, type TokenRefused, type Unavailable } from "../errors.ts"
+import type { ReplicatedClientService } from "../ReplicatedClientService.ts"
+import { Current, type Enclosing } from "./Current.ts"
+import { Party } from "./Party.ts"
+import { TransactionAborted } from "./TransactionAborted.ts"
+
+/** The errors of a transaction itself. Only after `OutcomeUnknown` can it have taken effect. */
+export type TransactionError = TransactionAborted | OutcomeUnknown | Rejected | TokenRefused | Unavailable
+
+/** An attempt has had no effect, and another one may succeed. */
+export class Again {
+  readonly problem: string
+
+  constructor(problem: string) {
+    this.problem = problem
+  }
+}
+
+/** Why an attempt ends without a commit. */
+export type Stop = Again | TransactionError
+
+/** How long a rollback waits for a cluster. One that does not hear of it asks the home, or waits for the deadline. */
+const rollbackPatience = "1 second"
+
+const afterTheEnd = ({ procedure, service }: Procedure): Error =>
+  new Error(
+    `${service}.${procedure} was called after its transaction had ended; join the fiber within Transaction.run, or ` +
+      "wrap it in Transaction.outside",
+  )
+
+/** The transaction is rolled back anyway, so a lost answer to a call leaves no doubt. */
+const stopOf = (error: CallError): Stop => {
+  switch (error._tag) {
+    case "Rejected":
+      return error.reason === "Aborted" ? new Again(error.problem) : error
+    case "Unavailable":
+      return error.isRefused === true ? error : new Again(error.problem)
+    case "OutcomeUnknown":
+      return new Again(error.problem)
+    case "SessionExpired":
+      return new Again("the client's session expired")
+    case "TokenRefused":
+      return error
+  }
+}
+
+const partyOf = (client: ReplicatedClientService): Effect.Effect<Party, Stop> =>
+  Effect.mapError(Party.of(client), stopOf)
+
+/** The home, and the ticket as the home gets it. */
+interface Begun {
+  readonly home: Party
+  readonly ticket: Wire.Ticket
+}
+
+/** Makes the calls of an attempt, and ends it. */
+export class Attempt implements Enclosing {
+  /** Why the attempt cannot go on, as soon as that is known. */
+  stop: Stop | undefined
+  private readonly stopped = Deferred.makeUnsafe<never>()
+  private readonly plan: Omit<Wire.Ticket, "deadlineMs" | "home">
+  private firstClient: ReplicatedClientService | undefined
+  private begun: Begun | undefined
+  private readonly others: Array<Party> = []
+  private readonly unanswered = new Set<Procedure>()
+  private spoiled: string | undefined
+  private isOver = false
+  /** The time that it has spent with no call under way, apart from the present stretch. */
+  private ownMs = 0
+  private idleSinceMs: number
+  private readonly nowMs: () => number
+
+  constructor(plan: Omit<Wire.Ticket, "deadlineMs" | "home">, nowMs: () => number) {
+    this.plan = plan
+    this.nowMs = nowMs
+    this.idleSinceMs = nowMs()
+  }
+
+  /** Runs the code of the transaction, and interrupts it if the attempt stops. */
+  run<A, E, R>(body: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
+    const expiry = Effect.flatMap(Effect.sleep(this.plan.timeoutMs), () => {
+      this.expire()
+      return Effect.interrupt
+    })
+    return Effect.raceAllFirst([Effect.provideService(body, Current, this), Deferred.await(this.stopped), expiry])
+  }
+
+  call(client: ReplicatedClientService, procedure: Procedure): Effect.Effect<Exit> {
+    return Effect.suspend(() => {
+      if (this.isOver) return Effect.die(afterTheEnd(procedure))
+      if (this.stop !== undefined) return Effect.interrupt
+      if (this.unanswered.size === 0) this.ownMs += this.nowMs() - this.idleSinceMs
+      this.unanswered.add(procedure)
+      const firstClient = this.firstClient ??= client
+      const sent = Effect.flatMap(
+        partyOf(firstClient),
+        (home) => Effect.flatMap(partyOf(client), (party) => this.send(home, party, procedure)),
+      )
+      return Effect.matchEffect(sent, {
+        onSuccess: (exit) => {
+          this.unanswered.delete(procedure)
+          this.idleSinceMs = this.nowMs()
+          return Effect.succeed(exit)
+        },
+        onFailure: (stop) => {
+          this.halt(stop)
+          return Effect.interrupt
+        },
+      })
+    })
+  }
+
+  spoil(problem: string): void {
+    this.spoiled ??= problem
+  }
+
+  /** Commits. Fails with `Again` only if that has certainly not happened. */
+  commit(): Effect.Effect<void, Stop> {
+    this.isOver = true
+    const { begun, others, spoiled, unanswered: [waiting] } = this
+    const problem = waiting === undefined
+      ? spoiled
+      : `${waiting.service}.${waiting.procedure} was interrupted, and may ` +
+        "or may not be part of it; put timeouts and races around the whole transaction"
+    if (problem !== undefined) return this.giveUp(new TransactionAborted({ reason: "Incomplete", problem }))
+    if (begun === undefined) return Effect.void
+    const { home, ticket: attempt } = begun
+    return Effect.matchEffect(home.send({ _tag: "Commit", attempt, others: others.map(({ cluster }) => cluster) }), {
+      onSuccess: ({ found: [found] }) =>
+        found === "aborted" ? Effect.andThen(this.release(), Effect.fail(new Again("it was aborted"))) : Effect.void,
+      onFailure: (error) =>
+        error._tag === "OutcomeUnknown" || error._tag === "SessionExpired"
+          ? Effect.fail(unknown(error._tag === "OutcomeUnknown" ? error.problem : "the client's session expired"))
+          : Effect.flatMap(this.explain(home, { service: "Transaction", procedure: "run" }, error), this.giveUp),
+    })
+  }
+
+  /** Rolls back. Returns whether the attempt was still open, so that all it has read was true at one time. */
+  rollBack(): Effect.Effect<boolean> {
+    this.isOver = true
+    if (this.begun === undefined) return Effect.succeed(true)
+    const { home, ticket: attempt } = this.begun
+    const abort = home.send({ _tag: "Ask", attempts: [{ attempt, aborts: true }] }).pipe(
+      Effect.timeout(rollbackPatience),
+      Effect.match({ onSuccess: ({ found: [found] }) => found === "open", onFailure: () => false }),
+    )
+    return this.others.length === 0 ? abort : Effect.zipWith(abort, this.release(), (was) => was, { concurrent: true })
+  }
+
+  private readonly giveUp = (stop: Stop): Effect.Effect<never, Stop> =>
+    Effect.andThen(this.rollBack(), Effect.fail(stop))
+
+  /** Frees the locks in the other clusters. Only this client could commit, and it never will. */
+  private release(): Effect.Effect<void> {
+    const aborted = this.begun === undefined ? [] : [Wire.nameOf(this.begun.ticket)]
+    const finish = (party: Party) =>
+      Effect.ignore(Effect.timeout(party.send({ _tag: "Finish", committed: [], aborted }), rollbackPatience))
+    return Effect.forEach(this.others, finish, { concurrency: "unbounded", discard: true })
+  }
+
+  /** Stops the attempt because its time is over. If it has mostly waited for clusters, that was not its own fault. */
+  private expire(): void {
+    const { timeoutMs } = this.plan
+    const [waiting] = this.unanswered
+    if (this.ownMs + (waiting === undefined ? this.nowMs() - this.idleSinceMs : 0) > timeoutMs / 2) {
+      const problem = `it took longer than ${timeoutMs} ms; do slow work before it, or raise the option "timeout"`
+      return this.halt(new TransactionAborted({ reason: "TooLong", problem }))
+    }
+    const name = waiting === undefined ? "its calls" : `${waiting.service}.${waiting.procedure}`
+    this.halt(new Again(`${name} waited too long for a lock or a cluster; synod transactions shows the locks`))
+  }
+
+  private halt(stop: Stop): void {
+    this.stop ??= stop
+    Deferred.doneUnsafe(this.stopped, Effect.interrupt)
+  }
+
+  private send(first: Party, party: Party, procedure: Procedure): Effect.Effect<Exit, Stop> {
+    const { home, ticket } = this.begun ??= {
+      home: first,
+      ticket: { ...this.plan, deadlineMs: first.nowMs + this.plan.timeoutMs, home: null },
+    }
+    const isHome = party.isSameAs(home)
+    const known = isHome ? home : this.others.find((other) => other.isSameAs(party))
+    if (known === undefined) this.others.push(party)
+    const payload = Wire.call().encode({
+      // If the cluster has been restored meanwhile, it must refuse this attempt.
+      to: (known ?? party).cluster.id,
+      ticket: isHome ? ticket : { ...ticket, home: home.cluster },
+      service: procedure.service,
+      procedure: procedure.procedure,
+      payload: procedure.payload,
+    })
+    return Effect.catch(
+      party.client.call({ ...procedure, service: Wire.service, procedure: "Call", payload }),
+      (error) => Effect.flatMap(this.explain(known ?? party, procedure, error), Effect.fail),
+    )
+  }
+
+  /** A cluster that was restored refuses requests for its source. The next attempt knows its new id. */
+  private explain(
+    party: Party,
+    { procedure, service }: Pick<Procedure, "procedure" | "service">,
+    error: CallError,
+  ): Effect.Effect<Stop> {
+    if (error._tag !== "Rejected" || error.reason === "Aborted") return Effect.succeed(stopOf(error))
+    return Effect.match(Party.anew(party.client), {
+      onSuccess: ({ cluster }) =>
+        cluster.id === party.cluster.id
+          ? new Rejected({ service, procedure, problem: error.problem })
+          : new Again(error.problem),
+      onFailure: stopOf,
+    })
+  }
+}
+
+const unknown = (problem: string): OutcomeUnknown =>
+  new OutcomeUnknown({ service: "Transaction", procedure: "run", problem })

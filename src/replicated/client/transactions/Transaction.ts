@@ -1,0 +1,145 @@
+/**
+ * Transactions: calls of typed clients, in one cluster or in several, that take effect together or not at all. They are
+ * strictly serializable.
+ *
+ * @module
+ */
+import { Clock, Duration, Effect, Exit, Formatter, Option, Random } from "effect"
+import { unknownOptionIn } from "../../../internal/options.ts"
+import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
+import { type Listed, mostTimeoutMs } from "../../wire/transactions.ts"
+import type { QueryError } from "../errors.ts"
+import { ReplicatedClient } from "../ReplicatedClient.ts"
+import { Again, Attempt, type Stop, type TransactionError } from "./Attempt.ts"
+import { Current, type Enclosing } from "./Current.ts"
+import * as Requests from "./requests.ts"
+import { TransactionAborted } from "./TransactionAborted.ts"
+
+export type { Cluster, Listed } from "../../wire/transactions.ts"
+export type { TransactionError } from "./Attempt.ts"
+
+/** Options of a transaction. */
+export interface Options {
+  /**
+   * How long one attempt may take, up to a minute. If its client dies, its locks stay that long. Default: 5 seconds.
+   */
+  readonly timeout?: Duration.Input | undefined
+  /** How long after its start a transaction may begin another attempt. Default: 30 seconds. */
+  readonly retryFor?: Duration.Input | undefined
+}
+
+const millisOf = (name: string, input: Duration.Input, [least, most]: readonly [number, number], cure: string) => {
+  const ms = Option.getOrUndefined(Option.map(Duration.fromInput(input), Duration.toMillis))
+  if (ms !== undefined && ms >= least && ms <= most) return Math.ceil(ms)
+  throw new RangeError(`the option "${name}" of a transaction is ${Formatter.format(input)}: ${cure}`)
+}
+
+const settle = (options: Options): { readonly timeoutMs: number; readonly retryForMs: number } => {
+  const unknown = unknownOptionIn(options, ["timeout", "retryFor"])
+  if (unknown !== undefined) throw new TypeError(`Transaction.run: ${unknown}`)
+  const { retryFor = 30_000, timeout = 5000 } = options
+  return {
+    timeoutMs: millisOf(
+      "timeout",
+      timeout,
+      [1, mostTimeoutMs],
+      `set a duration of up to a minute, such as "5 seconds"`,
+    ),
+    retryForMs: millisOf("retryFor", retryFor, [0, Infinity], `set a duration, such as "30 seconds"`),
+  }
+}
+
+const freshId = Effect.map(
+  Effect.all([Random.nextInt, Random.nextInt]),
+  (numbers) => numbers.map((number) => Math.abs(number).toString(36)).join(""),
+)
+
+/** Ends an attempt whose code has ended. A failure of that code counts only if it has read nothing untrue. */
+const conclude = <A, E>(attempt: Attempt, exit: Exit.Exit<A, E>): Effect.Effect<Exit.Exit<A, E>, Stop> => {
+  const { stop } = attempt
+  if (stop === undefined && Exit.isSuccess(exit)) return Effect.as(attempt.commit(), exit)
+  return Effect.flatMap(attempt.rollBack(), (wasOpen) => {
+    if (stop !== undefined) return Effect.fail(stop)
+    return wasOpen || Exit.hasInterrupts(exit) ? Effect.succeed(exit) : Effect.fail(new Again("it was aborted"))
+  })
+}
+
+const attempts = Effect.fnUntraced(function* <A, E, R>(body: Effect.Effect<A, E, R>, options: Options) {
+  const { retryForMs, timeoutMs } = settle(options)
+  const [clock, id] = [yield* Clock.Clock, yield* freshId]
+  const [beganMs, startMs] = [Math.floor(clock.currentTimeMillisUnsafe()), monotonicMs(clock)]
+  for (let number = 1;; number++) {
+    const attempt = new Attempt({ id, number, beganMs, timeoutMs }, () => monotonicMs(clock))
+    const outcome = yield* Effect.result(
+      Effect.uninterruptibleMask((restore) =>
+        Effect.flatMap(Effect.exit(restore(attempt.run(body))), (exit) => conclude(attempt, exit))
+      ),
+    )
+    if (outcome._tag === "Success") return yield* outcome.success
+    if (!(outcome.failure instanceof Again)) return yield* outcome.failure
+    if (monotonicMs(clock) - startMs >= retryForMs) {
+      const problem =
+        `none of its ${number} attempts got through in ${retryForMs} ms; in the last, ${outcome.failure.problem}`
+      return yield* new TransactionAborted({ reason: "GaveUp", problem })
+    }
+    // The first retries follow at once: they wait in the queue of the lock.
+    if (number > 3) yield* Effect.sleep(Math.min(2 ** (number - 2), 200))
+  }
+})
+
+/** A part cannot be rolled back by itself. */
+const within = <A, E, R>(outer: Enclosing, body: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.onError(
+    body,
+    () => Effect.sync(() => outer.spoil("a nested transaction failed; let its error end the outer one too")),
+  )
+
+/**
+ * Runs an effect as a transaction. All calls and reads of typed clients within it take effect together when it succeeds.
+ * If it fails or is interrupted, none does.
+ *
+ * After a conflict the effect is interrupted and runs again, so it should do nothing else that must happen only once.
+ * Within another transaction, it is a part of that one.
+ *
+ * @example
+ * ```ts
+ * import { KeyValue, Transaction } from "@synod/synod"
+ * import { Effect } from "effect"
+ *
+ * const move = Effect.gen(function* () {
+ *   const store = yield* KeyValue.client
+ *   yield* Transaction.run(Effect.gen(function* () {
+ *     const soup = yield* store.Get({ key: "today" })
+ *     if (soup !== null) yield* store.Put({ key: "yesterday", value: soup.value })
+ *     yield* store.Delete({ key: "today" })
+ *   }))
+ * })
+ * ```
+ */
+export const run = <A, E, R>(
+  body: Effect.Effect<A, E, R>,
+  options: Options = {},
+): Effect.Effect<A, E | TransactionError, R> =>
+  Effect.withFiber((fiber) => {
+    const outer = fiber.getRef(Current)
+    return outer === undefined ? attempts(body, options) : within(outer, body)
+  })
+
+/** Runs an effect outside the transaction around it. Its calls take effect at once, and wait for that transaction's locks. */
+export const outside = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.provideService(effect, Current, undefined)
+
+/** The transactions that are open in a cluster, and its commits that other clusters have yet to finish. */
+export const list: Effect.Effect<ReadonlyArray<Listed>, QueryError, ReplicatedClient> = ReplicatedClient.use(
+  Requests.list,
+)
+
+/**
+ * Ends a transaction in one cluster, by its name in `list`. If its home answers, that decides, and another outcome is
+ * `Rejected`. Otherwise this one counts, so use it only if the home is gone for good, and give all clusters the same.
+ */
+export const end = (
+  name: string,
+  outcome: "committed" | "aborted",
+): Effect.Effect<void, QueryError, ReplicatedClient> =>
+  ReplicatedClient.use((client) => Requests.end(client, { name, outcome }))

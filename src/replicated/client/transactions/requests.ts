@@ -1,0 +1,48 @@
+/**
+ * The requests about transactions, as clients and other clusters make them.
+ *
+ * @module
+ */
+import { Effect, type Schema } from "effect"
+import type { Edge } from "../../../runtime/Edge.ts"
+import type { Exit } from "../../wire/messages.ts"
+import * as Wire from "../../wire/transactions.ts"
+import { type CallError, type QueryError, Rejected } from "../errors.ts"
+import type { ReplicatedClientService } from "../ReplicatedClientService.ts"
+
+const { service } = Wire
+
+const read = <A>({ decode }: Edge<A>, exit: Exit): Effect.Effect<A> =>
+  exit._tag === "Success"
+    ? Effect.orDie(decode(exit.value))
+    : Effect.die(new Error(`${service} answered ${JSON.stringify(exit)}`))
+
+/** Older nodes take these requests for those of an unknown service. */
+const explain = (error: QueryError): QueryError =>
+  error._tag === "Rejected" && error.problem.includes(`no service "${service}"`)
+    ? new Rejected({ ...error, problem: "a node runs a version without transactions: upgrade all nodes" })
+    : error
+
+const ask = (client: ReplicatedClientService, procedure: Wire.Procedure, payload: Schema.Json) =>
+  Effect.mapError(client.query({ service, procedure, payload }, "linearizable"), explain)
+
+/** The client's cluster, and the service's time there. */
+export const identify = (client: ReplicatedClientService): Effect.Effect<Wire.Identified, QueryError> =>
+  Effect.flatMap(ask(client, "Identify", null), ({ exit }) => read(Wire.identified(), exit))
+
+/** Sends an order to the cluster with this id. */
+export const send = (
+  client: ReplicatedClientService,
+  to: string,
+  order: Wire.Order,
+): Effect.Effect<Wire.Receipt, CallError> =>
+  Effect.flatMap(
+    client.call({ service, procedure: "Order", payload: Wire.addressed().encode({ to, order }) }),
+    (exit) => read(Wire.receipt(), exit),
+  )
+
+export const list = (client: ReplicatedClientService): Effect.Effect<ReadonlyArray<Wire.Listed>, QueryError> =>
+  Effect.flatMap(ask(client, "List", null), ({ exit }) => read(Wire.list(), exit))
+
+export const end = (client: ReplicatedClientService, wish: Wire.End): Effect.Effect<void, QueryError> =>
+  Effect.asVoid(ask(client, "End", Wire.end().encode(wish)))

@@ -1,0 +1,158 @@
+/**
+ * Locks, and which of them conflict.
+ *
+ * @module
+ */
+import { Schema } from "effect"
+import { compare, Key } from "../../../model/table/Key.ts"
+import { type AnyRange, Cursor, type Side, sideOf } from "../../../model/table/Range.ts"
+
+/** Every call has one on each service that it runs: shared, or exclusive if it changes more than rows. */
+export interface ServiceLock {
+  readonly _tag: "Shared" | "Exclusive"
+  readonly service: string
+}
+
+/** On a key that was looked up, whether or not a row has it. */
+export interface ReadLock {
+  readonly _tag: "Read"
+  readonly service: string
+  readonly table: string
+  readonly key: Key
+}
+
+/** On a range, up to the last position that was read. No row can enter it, leave it, or change within it. */
+export interface RangeLock {
+  readonly _tag: "Range"
+  readonly service: string
+  readonly table: string
+  readonly range: AnyRange
+  readonly last: Cursor | null
+}
+
+/** On a row that was set or removed. `indexed` has its keys in the indexes, before the change and after it. */
+export interface WriteLock {
+  readonly _tag: "Write"
+  readonly service: string
+  readonly table: string
+  readonly key: Key
+  readonly indexed: ReadonlyArray<readonly [index: string, key: Key]>
+}
+
+export type Lock = ServiceLock | ReadLock | RangeLock | WriteLock
+
+const bound = Schema.optionalKey(Key)
+const Range = Schema.Struct({
+  index: Schema.optionalKey(Schema.String),
+  ...{ equals: bound, prefix: bound, gt: bound, gte: bound, lt: bound, lte: bound },
+  reverse: Schema.optionalKey(Schema.Boolean),
+  after: Schema.optionalKey(Cursor),
+})
+const onTable = { service: Schema.String, table: Schema.String }
+export const Lock: Schema.Codec<Lock, unknown> = Schema.Union([
+  Schema.Struct({ _tag: Schema.Literals(["Shared", "Exclusive"]), service: Schema.String }),
+  Schema.TaggedStruct("Read", { ...onTable, key: Key }),
+  Schema.TaggedStruct("Range", { ...onTable, range: Range, last: Schema.NullOr(Cursor) }),
+  Schema.TaggedStruct("Write", { ...onTable, key: Key, indexed: Schema.Array(Schema.Tuple([Schema.String, Key])) }),
+])
+
+const rangeFields = Object.keys(Range.fields)
+
+/** A copy of a handler's query as a lock holds it: without other fields, and without those that are `undefined`. */
+export const rangeOf = (query: AnyRange): AnyRange =>
+  JSON.parse(JSON.stringify({ ...query, reverse: query.reverse === true }, rangeFields))
+
+/** A lock on a range, ready to test rows. */
+interface Scan {
+  readonly lock: RangeLock
+  readonly side: Side
+}
+
+const covers = ({ lock: { last, range, service, table }, side }: Scan, write: WriteLock): boolean => {
+  if (write.service !== service || write.table !== table) return false
+  const { indexed, key } = write
+  const includes = (indexKey: Key) =>
+    side(indexKey, key) === 0 &&
+    (last === null || (range.reverse === true ? -1 : 1) * (compare(indexKey, last[0]) || compare(key, last[1])) <= 0)
+  return range.index === undefined
+    ? includes(key)
+    : indexed.some(([index, indexKey]) => index === range.index && includes(indexKey))
+}
+
+/**
+ * A set of locks. It bears marks by which the lock table finds it, and knows the marks of the sets that it conflicts
+ * with. For a range, the marks only narrow the search.
+ */
+export class Footprint {
+  readonly marks: Set<string> = new Set()
+  /** Any footprint with one of these marks conflicts with this one. */
+  readonly opposed: Set<string> = new Set()
+  /** A footprint with one of these marks conflicts if the two `overlap`. */
+  readonly suspect: Set<string> = new Set()
+  /** The length of the locks' JSON, roughly. */
+  length = 0
+  private readonly byName = new Map<string, Lock>()
+  private readonly scans: Array<Scan> = []
+  private readonly writes: Array<WriteLock> = []
+
+  constructor(locks: Iterable<Lock> = []) {
+    for (const lock of locks) this.add(lock)
+  }
+
+  get size(): number {
+    return this.byName.size
+  }
+
+  get locks(): ReadonlyArray<Lock> {
+    return [...this.byName.values()]
+  }
+
+  add(lock: Lock): void {
+    const { _tag, service } = lock
+    if (lock._tag === "Read" || lock._tag === "Write") return this.addRow(lock)
+    if (lock._tag === "Range") return this.addRange(lock)
+    if (!this.isNew(`${_tag} ${service}`, lock)) return
+    this.marks.add(`${_tag} ${service}`)
+    this.opposed.add(`${_tag === "Shared" ? "Exclusive" : "Shared"} ${service}`)
+  }
+
+  /** Adds all locks of another footprint. */
+  merge(other: Footprint): void {
+    for (const [name, lock] of other.byName) if (!this.byName.has(name)) this.add(lock)
+  }
+
+  /** Whether one of the two writes within a range of the other. */
+  overlaps(other: Footprint): boolean {
+    const hits = (reader: Footprint, writer: Footprint) =>
+      reader.scans.some((scan) => writer.writes.some((write) => covers(scan, write)))
+    return hits(this, other) || hits(other, this)
+  }
+
+  private addRow(lock: ReadLock | WriteLock): void {
+    const table = `${lock.service} ${lock.table}`
+    const row = `${table} ${JSON.stringify(lock.key)}`
+    const [read, write] = [`Read ${row}`, `Write ${row}`]
+    if (!this.isNew(lock._tag === "Read" ? read : `${write} ${JSON.stringify(lock.indexed)}`, lock)) return
+    this.opposed.add(write)
+    if (lock._tag === "Read") return void this.marks.add(read)
+    this.writes.push(lock)
+    this.marks.add(write).add(`Writes ${table}`)
+    this.opposed.add(read)
+    this.suspect.add(`Ranges ${table}`)
+  }
+
+  private addRange(lock: RangeLock): void {
+    const table = `${lock.service} ${lock.table}`
+    if (!this.isNew(`Range ${table} ${JSON.stringify([lock.range, lock.last])}`, lock)) return
+    this.scans.push({ lock, side: sideOf(lock.range) })
+    this.marks.add(`Ranges ${table}`)
+    this.suspect.add(`Writes ${table}`)
+  }
+
+  private isNew(name: string, lock: Lock): boolean {
+    if (this.byName.has(name)) return false
+    this.byName.set(name, lock)
+    this.length += name.length
+    return true
+  }
+}

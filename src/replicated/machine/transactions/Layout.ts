@@ -1,0 +1,114 @@
+/**
+ * Where a service's state has its tables. Their rows are locked one by one. Everything else is "the rest".
+ *
+ * @module
+ */
+import { Equal, Schema, SchemaAST } from "effect"
+import { isObject, isPlain, type Properties } from "../../../model/storable/containers.ts"
+import { partAt } from "../../../model/storable/tables.ts"
+import { type Definition, definitionOf } from "../../../model/table/Definition.ts"
+import { TableValue } from "../../../model/table/value.ts"
+import type * as Edge from "../../../runtime/Edge.ts"
+import * as Exact from "../Exact.ts"
+
+/** A table that every state has: the state itself, or a required field of its structs and classes. */
+export interface Place {
+  /** The JSON of its path. */
+  readonly name: string
+  readonly path: ReadonlyArray<string>
+  readonly definition: Definition
+  readonly row: Edge.JsonEdge<unknown>
+}
+
+/** A table, or the fields that lead to tables. */
+type Node = Place | Fields
+type Fields = Map<string, Node>
+
+const fieldsOf = (ast: SchemaAST.AST): ReadonlyArray<SchemaAST.PropertySignature> => {
+  if (SchemaAST.isObjects(ast)) return ast.propertySignatures
+  const source = ast.encoding?.[0]?.to
+  const isClass = SchemaAST.isDeclaration(ast) && source !== undefined && source === ast.typeParameters[0]
+  return isClass ? fieldsOf(source) : []
+}
+
+const nodeOf = (ast: SchemaAST.AST, path: ReadonlyArray<string>): Node | undefined => {
+  const definition = definitionOf(ast)
+  if (definition !== undefined) {
+    const row = Exact.make(Schema.make<Schema.Codec<unknown, unknown>>(definition.row), { disableChecks: true })
+    return { name: JSON.stringify(path), path, definition, row }
+  }
+  const fields: Fields = new Map()
+  for (const { name, type } of fieldsOf(ast)) {
+    if (typeof name !== "string" || SchemaAST.isOptional(type)) continue
+    const node = nodeOf(type, [...path, name])
+    if (node !== undefined) fields.set(name, node)
+  }
+  return fields.size === 0 ? undefined : fields
+}
+
+const placesIn = (node: Node): ReadonlyArray<Place> =>
+  node instanceof Map ? [...node.values()].flatMap(placesIn) : [node]
+
+const propertiesOf = (part: unknown): Properties => {
+  if (isObject(part)) return part
+  throw new Error("a state lacks a struct that its Schema requires")
+}
+
+const rebuilt = (node: Node, part: unknown, tableAt: (place: Place) => TableValue): unknown => {
+  if (!(node instanceof Map)) return tableAt(node)
+  const old = propertiesOf(part)
+  const copy: Record<string, unknown> = { ...old }
+  for (const [name, inner] of node) copy[name] = rebuilt(inner, old[name], tableAt)
+  if (!isPlain(old) || Object.getPrototypeOf(old) === null) Object.setPrototypeOf(copy, Object.getPrototypeOf(old))
+  return Object.freeze(copy)
+}
+
+const sameRest = (node: Node | undefined, a: unknown, b: unknown, isSame: typeof Object.is): boolean => {
+  if (a === b) return true
+  if (node === undefined) return isSame(a, b)
+  if (!(node instanceof Map)) return true
+  const [one, other] = [propertiesOf(a), propertiesOf(b)]
+  const names = Object.keys(one)
+  return names.length === Object.keys(other).length &&
+    names.every((name) => Object.hasOwn(other, name) && sameRest(node.get(name), one[name], other[name], isSame))
+}
+
+/** The table at a place. */
+export const tableAt = (state: unknown, { name, path }: Place): TableValue => {
+  const table = partAt(state, path)
+  if (table instanceof TableValue) return table
+  throw new Error(`a state lacks the table at ${name}, which its Schema requires`)
+}
+
+/** The layout of the states of one Schema. */
+export class Layout {
+  readonly places: ReadonlyArray<Place>
+  private readonly root: Node | undefined
+  private readonly edge: Edge.JsonEdge<unknown>
+
+  constructor({ ast }: Schema.Constraint, edge: Edge.JsonEdge<unknown>) {
+    this.root = nodeOf(ast, [])
+    this.places = this.root === undefined ? [] : placesIn(this.root)
+    this.edge = edge
+  }
+
+  /** The rest of a kept state, with other tables. */
+  withTables(state: unknown, tableAt: (place: Place) => TableValue): unknown {
+    return this.root === undefined ? state : rebuilt(this.root, state, tableAt)
+  }
+
+  /** The JSON of a state with empty tables. */
+  encodeRest(state: unknown): Schema.Json {
+    return this.edge.encode(this.withTables(state, ({ definition }) => TableValue.of(definition, [], "refused")))
+  }
+
+  /**
+   * Whether two states have the same rest. Equal parts are the same object at some replicas only, so the JSON decides. It
+   * also shows an order, which `Equal` may ignore.
+   */
+  haveSameRest(a: unknown, b: unknown): boolean {
+    return sameRest(this.root, a, b, Object.is) ||
+      (sameRest(this.root, a, b, Equal.equals) &&
+        JSON.stringify(this.encodeRest(a)) === JSON.stringify(this.encodeRest(b)))
+  }
+}

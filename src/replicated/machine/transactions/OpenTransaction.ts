@@ -1,0 +1,114 @@
+/**
+ * What a cluster keeps of an attempt until it ends: its locks, and its changes.
+ *
+ * @module
+ */
+import { Schema } from "effect"
+import { nameOf, Ticket } from "../../wire/transactions.ts"
+import type { ServiceInstance } from "../ServiceInstance.ts"
+import { Footprint, Lock } from "./Footprint.ts"
+import { ofOne, onGrid } from "./limits.ts"
+import type { Claim, Rank } from "./LockTable.ts"
+import { Shadow, ShadowImage } from "./Shadow.ts"
+import type { Result } from "./Trial.ts"
+
+/** The part of a snapshot for an open transaction. */
+export interface OpenImage {
+  readonly ticket: Ticket
+  readonly sinceMs: number
+  readonly calls: number
+  readonly isWounded: boolean
+  readonly locks: ReadonlyArray<Lock>
+  readonly shadows: ReadonlyArray<ShadowImage>
+}
+export const OpenImage: Schema.Codec<OpenImage, unknown> = Schema.Struct({
+  ticket: Ticket,
+  sinceMs: Schema.Natural,
+  calls: Schema.Natural,
+  isWounded: Schema.Boolean,
+  locks: Schema.Array(Lock),
+  shadows: Schema.Array(ShadowImage),
+})
+
+/** A later attempt counts as older than an earlier one, and so never waits for what that has left behind. */
+const rankOf = ({ beganMs, id, number }: Ticket): Rank => ({
+  beganMs,
+  name: `${id} ${String(Number.MAX_SAFE_INTEGER - number).padStart(16, "0")}`,
+})
+
+const lengthOf = (footprint: Footprint, shadows: Iterable<Shadow>): number =>
+  Iterator.from(shadows).reduce((sum, { length }) => sum + length, footprint.length)
+
+/** An attempt that has called this cluster. It is prepared at all times: whatever it has been answered, it can commit. */
+export class OpenTransaction implements Claim {
+  readonly ticket: Ticket
+  readonly name: string
+  readonly rank: Rank
+  /** The service's time of its first call. */
+  readonly sinceMs: number
+  readonly footprint: Footprint = new Footprint()
+  readonly shadows: Map<ServiceInstance, Shadow> = new Map()
+  /** Whether an older transaction waits for it, so that its home is asked to abort it. */
+  isWounded = false
+  private calls = 0
+
+  constructor(ticket: Ticket, sinceMs: number) {
+    this.ticket = ticket
+    this.name = nameOf(ticket)
+    this.rank = rankOf(ticket)
+    this.sinceMs = sinceMs
+  }
+
+  static restore(image: OpenImage, instanceOf: (service: string) => ServiceInstance): OpenTransaction {
+    const open = new OpenTransaction(image.ticket, image.sinceMs)
+    open.calls = image.calls
+    open.isWounded = image.isWounded
+    for (const lock of image.locks) open.footprint.add(lock)
+    for (const shadow of image.shadows) {
+      const instance = instanceOf(shadow.service)
+      open.shadows.set(instance, Shadow.restore(instance, shadow))
+    }
+    return open
+  }
+
+  get image(): OpenImage {
+    const { calls, footprint: { locks }, isWounded, shadows, sinceMs, ticket } = this
+    return { ticket, sinceMs, calls, isWounded, locks, shadows: Array.from(shadows.values(), ({ image }) => image) }
+  }
+
+  /** Whether this cluster decides. */
+  get isAtHome(): boolean {
+    return this.ticket.home === null
+  }
+
+  /** When this cluster aborts it. Only its home ever does. */
+  get expiryMs(): number {
+    const { deadlineMs, timeoutMs } = this.ticket
+    return this.isAtHome ? onGrid(Math.min(deadlineMs, this.sinceMs + timeoutMs)) : Infinity
+  }
+
+  get length(): number {
+    return lengthOf(this.footprint, this.shadows.values())
+  }
+
+  /** The limit that one more call with this result would break, if any. */
+  excessOf({ footprint, shadows }: Result): string | undefined {
+    if (this.calls >= ofOne.calls) return `makes more than ${ofOne.calls} calls`
+    if (this.footprint.size + footprint.size > ofOne.locks) return `needs more than ${ofOne.locks} locks`
+    if (this.length + lengthOf(footprint, shadows) > ofOne.length) {
+      return `changes more than ${ofOne.length} characters of JSON`
+    }
+    return undefined
+  }
+
+  /** Keeps the locks and the changes of a call. */
+  add({ footprint, shadows }: Result): void {
+    this.calls++
+    this.footprint.merge(footprint)
+    for (const shadow of shadows) {
+      const earlier = this.shadows.get(shadow.instance)
+      if (earlier === undefined) this.shadows.set(shadow.instance, shadow)
+      else earlier.merge(shadow)
+    }
+  }
+}

@@ -1,0 +1,159 @@
+/**
+ * A run of a handler that takes no effect by itself. It shows which locks the handler needs, and what it would change.
+ *
+ * @module
+ */
+import { compare, type Key } from "../../../model/table/Key.ts"
+import type { Observer, Scan } from "../../../model/table/Observer.ts"
+import type { TableValue } from "../../../model/table/value.ts"
+import type { Isolation } from "../Frame.ts"
+import type { Step } from "../Pending.ts"
+import type { Call } from "../Service.ts"
+import type { ServiceInstance } from "../ServiceInstance.ts"
+import { Footprint, rangeOf, type WriteLock } from "./Footprint.ts"
+import { type Place, tableAt } from "./Layout.ts"
+import { Shadow } from "./Shadow.ts"
+
+/** The locks that a run needs, and its changes. */
+export interface Result {
+  readonly footprint: Footprint
+  readonly shadows: ReadonlyArray<Shadow>
+}
+
+/** Notes the reads of one table. A handler may store the table in a row, so the notes end with the run. */
+class Reads implements Observer {
+  private notes: { readonly keys: Array<Key>; readonly scans: Array<Scan> } | undefined = { keys: [], scans: [] }
+
+  read(key: Key): void {
+    this.notes?.keys.push(copyOf(key))
+  }
+
+  scanned(scan: Scan): void {
+    this.notes?.scans.push(scan)
+  }
+
+  /** Stops noting, and adds the locks for all notes. */
+  lock(footprint: Footprint, service: string, table: string): void {
+    const { notes } = this
+    if (notes === undefined) throw new Error("a trial has ended twice")
+    this.notes = undefined
+    for (const key of notes.keys) footprint.add({ _tag: "Read", service, table, key })
+    for (const { last = null, range } of notes.scans) {
+      footprint.add({ _tag: "Range", service, table, range: rangeOf(range), last })
+    }
+  }
+}
+
+/** A service that the run has reached. */
+interface Visit {
+  /** The state that its first handler was given, with observed tables. */
+  readonly given: unknown
+  readonly reads: ReadonlyMap<Place, Reads>
+  readonly shadow: Shadow
+  /** The state that its last handler returned. */
+  latest: unknown
+}
+
+const copyOf = (key: Key): Key => typeof key === "object" ? [...key] : key
+
+/** The keys of both versions of a row in the indexes. */
+const indexedOf = ({ indexes }: TableValue, now: unknown, before: unknown): WriteLock["indexed"] =>
+  indexes.flatMap((index) => {
+    const [to, from] = [index.keyOf(now), index.keyOf(before)]
+    const keys = to !== undefined && from !== undefined && compare(to, from) === 0 ? [to] : [to, from]
+    return keys.flatMap((key) => key === undefined ? [] : [[index.definition.name, key] as const])
+  })
+
+/** The surroundings of one run. */
+export class Trial implements Isolation<ServiceInstance> {
+  private readonly visits = new Map<ServiceInstance, Visit>()
+  private readonly pending: ReadonlyMap<ServiceInstance, Shadow> | undefined
+  private readonly onCommit: ((trial: Trial) => boolean) | undefined
+
+  /**
+   * A call of a transaction runs on top of its `pending` changes. `onCommit` is called when the handler has succeeded, and
+   * returns whether its changes have taken effect.
+   */
+  constructor(pending?: ReadonlyMap<ServiceInstance, Shadow>, onCommit?: (trial: Trial) => boolean) {
+    this.pending = pending
+    this.onCommit = onCommit
+  }
+
+  stateOf(instance: ServiceInstance): unknown {
+    return this.visit(instance).given
+  }
+
+  /** In a transaction, an index is true only while nobody else changes the service, unless that is stamped later. */
+  callOf(instance: ServiceInstance, call: Call): Call {
+    if (this.pending === undefined) return call
+    if (instance.service.stamp !== undefined) return { ...call, index: instance.history.next, isInTransaction: true }
+    const { shadow } = this.visit(instance)
+    const index = call.index + (this.pending.get(instance)?.indexes ?? 0)
+    return {
+      ...call,
+      isInTransaction: true,
+      get index() {
+        shadow.hasSeenIndex = true
+        return index
+      },
+    }
+  }
+
+  commit(steps: ReadonlyArray<Step<ServiceInstance>>): boolean {
+    for (const step of steps) {
+      const visit = this.visit(step.service)
+      visit.latest = step.state
+      visit.shadow.publish({ changes: step.changes, encoded: step.encoded })
+    }
+    return this.onCommit?.(this) ?? true
+  }
+
+  /** Ends the run. */
+  finish(): Result {
+    const footprint = new Footprint()
+    for (const [{ service: { name } }, visit] of this.visits) {
+      footprint.add({ _tag: "Shared", service: name })
+      if (visit.latest !== visit.given) this.compare(visit, footprint)
+      if (visit.shadow.hasSeenIndex) footprint.add({ _tag: "Exclusive", service: name })
+      // Only now, because encoding a row reads the tables within it.
+      for (const [place, reads] of visit.reads) reads.lock(footprint, name, place.name)
+    }
+    const shadows = Array.from(this.visits.values(), ({ shadow }) => shadow)
+    return { footprint, shadows: shadows.filter(({ isEmpty }) => !isEmpty) }
+  }
+
+  private visit(instance: ServiceInstance): Visit {
+    const known = this.visits.get(instance)
+    if (known !== undefined) return known
+    const shadow = this.pending?.get(instance)
+    const state = shadow === undefined ? instance.value : shadow.state
+    const reads = new Map<Place, Reads>()
+    const given = instance.service.layout().withTables(state, (place) => {
+      const observer = new Reads()
+      reads.set(place, observer)
+      return tableAt(state, place).observedBy(observer)
+    })
+    const visit = { given, reads, shadow: new Shadow(instance), latest: given }
+    this.visits.set(instance, visit)
+    return visit
+  }
+
+  private compare({ given, latest, reads, shadow }: Visit, footprint: Footprint): void {
+    const { layout, name: service } = shadow.instance.service
+    if (!layout().haveSameRest(latest, given)) shadow.rest = { state: latest }
+    let isReplaced = false
+    for (const [place, observer] of reads) {
+      const [table, old] = [tableAt(latest, place), tableAt(given, place)]
+      isReplaced ||= table.observer !== observer
+      if (table === old) continue
+      table.visitDifferences(old, (key, row, before) => {
+        const json = row === undefined ? undefined : place.row.encode(row)
+        // Equal rows are the same object at some replicas only, and all must take the same locks.
+        if (before !== undefined && JSON.stringify(json) === JSON.stringify(place.row.encode(before))) return
+        shadow.write(place, { key, row, json })
+        footprint.add({ _tag: "Write", service, table: place.name, key, indexed: indexedOf(table, row, before) })
+      })
+    }
+    if (isReplaced || shadow.rest !== undefined) footprint.add({ _tag: "Exclusive", service })
+  }
+}

@@ -1,0 +1,108 @@
+/**
+ * The work that waits for locks, the oldest first. It is part of the replicated state, so it runs in the very entry that
+ * frees its locks, and nothing younger can slip in between.
+ *
+ * @module
+ */
+import { Schema } from "effect"
+import * as JsonLength from "../../../model/JsonLength.ts"
+import { Call } from "../Batch.ts"
+import { Footprint, Lock } from "./Footprint.ts"
+import { ofWaiters } from "./limits.ts"
+import { byAge, type Claim, Rank } from "./LockTable.ts"
+
+/** A call; a read that a replica holds back; or the due work of a service. */
+export type Job = Call | { readonly _tag: "Read" | "Due"; readonly name: string }
+
+/** The part of a snapshot for a waiter. */
+export interface WaiterImage {
+  readonly job: Job
+  readonly rank: Rank
+  readonly locks: ReadonlyArray<Lock>
+  readonly expiryMs: number | null
+}
+export const WaiterImage: Schema.Codec<WaiterImage, unknown> = Schema.Struct({
+  job: Schema.Union([Call.schema, Schema.Struct({ _tag: Schema.Literals(["Read", "Due"]), name: Schema.String })]),
+  rank: Rank,
+  locks: Schema.Array(Lock),
+  expiryMs: Schema.NullOr(Schema.Natural),
+})
+
+/** The same for all entries of one job. */
+export const nameOfJob = (job: Job): string =>
+  job._tag === "Call" ? `Call ${job.session} ${job.request}` : `${job._tag} ${job.name}`
+
+/** A job, and the locks that it needed when it last ran. */
+export class Waiter implements Claim {
+  readonly job: Job
+  readonly name: string
+  readonly rank: Rank
+  readonly footprint: Footprint
+  readonly expiryMs: number
+  readonly length: number
+  /** A claim that it waits for. While that exists, there is no need to look at the lock table. */
+  behind: Claim | undefined
+
+  constructor(job: Job, rank: Rank, footprint: Footprint, expiryMs: number) {
+    this.job = job
+    this.name = nameOfJob(job)
+    this.rank = rank
+    this.footprint = footprint
+    this.expiryMs = expiryMs
+    this.length = footprint.length + (job._tag === "Call" ? JsonLength.of(job.payload) : 0)
+  }
+
+  static restore({ expiryMs, job, locks, rank }: WaiterImage): Waiter {
+    return new Waiter(job, rank, new Footprint(locks), expiryMs ?? Infinity)
+  }
+
+  get image(): WaiterImage {
+    const { expiryMs, footprint: { locks }, job, rank } = this
+    return { job, rank, locks, expiryMs: expiryMs === Infinity ? null : expiryMs }
+  }
+}
+
+/** A queue of waiters. */
+export class Waiters {
+  private readonly queue: Array<Waiter> = []
+  private readonly byName = new Map<string, Waiter>()
+  private length = 0
+
+  /** A copy, the oldest first. */
+  get all(): ReadonlyArray<Waiter> {
+    return [...this.queue]
+  }
+
+  get isEmpty(): boolean {
+    return this.queue.length === 0
+  }
+
+  get isFull(): boolean {
+    return this.queue.length >= ofWaiters.count || this.length >= ofWaiters.length
+  }
+
+  find(job: Job): Waiter | undefined {
+    return this.isEmpty ? undefined : this.byName.get(nameOfJob(job))
+  }
+
+  has(waiter: Waiter): boolean {
+    return this.byName.get(waiter.name) === waiter
+  }
+
+  /** The calls of one transaction. */
+  of({ name }: Rank): ReadonlyArray<Waiter> {
+    return this.queue.filter(({ rank }) => rank.name === name)
+  }
+
+  add(waiter: Waiter): void {
+    this.queue.splice(this.queue.findLastIndex(({ rank }) => byAge(rank, waiter.rank) <= 0) + 1, 0, waiter)
+    this.byName.set(waiter.name, waiter)
+    this.length += waiter.length
+  }
+
+  delete(waiter: Waiter): void {
+    this.queue.splice(this.queue.indexOf(waiter), 1)
+    this.byName.delete(waiter.name)
+    this.length -= waiter.length
+  }
+}

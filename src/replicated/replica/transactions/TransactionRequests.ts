@@ -1,0 +1,166 @@
+/**
+ * Checks the requests about transactions before they reach the log, and answers those that need no entry.
+ *
+ * @module
+ */
+import { Cause, Effect, Exit, type Schema } from "effect"
+import * as JsonLength from "../../../model/JsonLength.ts"
+import type { NodeId } from "../../../model/NodeId.ts"
+import type { Edge } from "../../../runtime/Edge.ts"
+import * as Rules from "../../machine/Rules.ts"
+import type { StateMachine } from "../../machine/StateMachine.ts"
+import type * as messages from "../../wire/messages.ts"
+import * as Wire from "../../wire/transactions.ts"
+import type { CommonRules } from "../CommonRules.ts"
+import type { Host } from "../Host.ts"
+import type { Leaders } from "../Leaders.ts"
+import type { Outcome, Proposer, Resolve } from "../Proposer.ts"
+import type { Reads } from "../Reads.ts"
+import type { ServiceClock } from "../ServiceClock.ts"
+import type { Clusters, Unreachable } from "./Clusters.ts"
+import type { Courier } from "./Courier.ts"
+import { end } from "./ending.ts"
+import { list } from "./listing.ts"
+
+/** The parts of the replica that it works with. */
+export interface Dependencies {
+  readonly self: NodeId
+  readonly machine: StateMachine
+  readonly proposer: Proposer
+  readonly reads: Reads
+  readonly leaders: Leaders
+  readonly rules: CommonRules
+  readonly clock: ServiceClock
+  readonly host: Host | undefined
+  /** A replica without them has only transactions of its own cluster. */
+  readonly clusters: Clusters | undefined
+  readonly courier: Courier | undefined
+  readonly maxPayloadLength: number
+  readonly fork: (effect: Effect.Effect<void>) => void
+}
+
+/** A call of a procedure, and the transaction that it belongs to, if any. */
+export interface Enlisted extends messages.Call {
+  readonly transaction?: Wire.Ticket
+}
+
+type Request = messages.Call | messages.Query
+
+const answered = (value: Schema.Json): Outcome => ({ _tag: "Answered", exit: { _tag: "Success", value }, ageMs: 0 })
+const invalid = (problem: string): Outcome => ({ _tag: "Invalid", problem })
+
+/** The client of an aborted attempt makes another. */
+const outcomeOf = ({ isFinal, problem }: Unreachable): Outcome =>
+  isFinal ? invalid(problem) : { _tag: "Invalid", problem, reason: "Aborted" }
+
+const alone = "this replica is no deployed node, so it has no transactions with other clusters; use Server.layer"
+
+/** Takes the requests of `Wire.service`. Only the leader does. */
+export class TransactionRequests {
+  private readonly with: Dependencies
+
+  constructor(dependencies: Dependencies) {
+    this.with = dependencies
+  }
+
+  /** Answers a request, or passes the call within it to `proceed`. */
+  take(request: Request, resolve: Resolve, proceed: (call: Enlisted) => void): void {
+    const { host, leaders: { leader }, rules, self } = this.with
+    if (leader !== self) return resolve({ _tag: "NotLeader", leader })
+    const why = rules.need(Rules.withTransactions)
+    if (why !== undefined) {
+      return resolve({ _tag: "Unavailable", why, isFinal: rules.areUnknown(Rules.withTransactions) })
+    }
+    const { id, name } = host?.identity() ?? { name: "", id: "" }
+    if (id === null) return resolve({ _tag: "Unavailable", why: "the cluster has no id yet" })
+    const read = <A>({ decode }: Edge<A>, use: (payload: A) => void) => {
+      const exit = decode(request.payload)
+      if (Exit.isSuccess(exit)) use(exit.value)
+      else resolve(invalid(`the payload does not match its Schema: ${Cause.prettyErrors(exit.cause)[0]?.message}`))
+    }
+    if (request._tag === "Call" && request.procedure === "Call") {
+      return read(Wire.call(), (call) => this.call(id, request, call, resolve, proceed))
+    }
+    if (request._tag === "Call" && request.procedure === "Order") {
+      return read(Wire.addressed(), (addressed) => this.order(id, request, addressed, resolve))
+    }
+    switch (request._tag === "Query" && request.procedure) {
+      case "Identify":
+        return resolve(answered(Wire.identified().encode({ cluster: { name, id }, nowMs: this.nowMs })))
+      case "List":
+        return this.whenCurrent(resolve, () => resolve(answered(Wire.list().encode(this.listed))))
+      case "End":
+        return read(Wire.end(), (wish) => this.whenCurrent(resolve, () => this.end(wish, resolve)))
+      default:
+        return resolve(invalid(`${Wire.service} has no such ${request._tag.toLowerCase()}: "${request.procedure}"`))
+    }
+  }
+
+  private get nowMs(): number {
+    return Math.floor(this.with.clock.nowMs)
+  }
+
+  private get listed(): ReadonlyArray<Wire.Listed> {
+    const { courier, machine } = this.with
+    return list(machine.scheduler.transactions, this.nowMs, (cluster) => courier?.problemWith(cluster))
+  }
+
+  private call(
+    own: string,
+    request: messages.Call,
+    call: Wire.Call,
+    resolve: Resolve,
+    proceed: (call: Enlisted) => void,
+  ) {
+    const { payload, procedure, service, ticket, to } = call
+    if (to !== own) return resolve(this.misdirected(to))
+    const enlisted = { ...request, service, procedure, payload, transaction: ticket }
+    this.whenKnown(request, ticket.home === null ? [] : [ticket.home], resolve, () => proceed(enlisted))
+  }
+
+  private order(own: string, request: messages.Call, { order, to }: Wire.Addressed, resolve: Resolve): void {
+    const { host, maxPayloadLength, proposer } = this.with
+    // A restored cluster may hold transactions of its source. But it cannot know what that has decided since the backup.
+    const isOwn = to === own || (order._tag === "Finish" && host?.identity().ancestors.includes(to) === true)
+    if (!isOwn) return resolve(this.misdirected(to))
+    const payload = Wire.order().encode(order)
+    const length = JsonLength.of(payload)
+    if (length > maxPayloadLength) return resolve(invalid(`the order is longer than ${maxPayloadLength} characters`))
+    const { procedure, request: number, service, session, settled } = request
+    const propose = () =>
+      proposer.add({ _tag: "Call", session, request: number, settled, service, procedure, payload }, length, resolve)
+    this.whenKnown(request, order._tag === "Commit" ? order.others : [], resolve, propose)
+  }
+
+  private misdirected(to: string): Outcome {
+    const isSource = this.with.host?.identity().ancestors.includes(to) === true
+    return invalid(
+      isSource
+        ? `cluster ${to} has been restored from a backup, and no longer knows what it has decided`
+        : `it is meant for the cluster with the id ${to}, and this one has another`,
+    )
+  }
+
+  /** A transaction must not depend on a cluster that this node cannot reach. */
+  private whenKnown(call: messages.Call, others: ReadonlyArray<Wire.Cluster>, resolve: Resolve, go: () => void): void {
+    const { clusters, fork, machine } = this.with
+    if (others.length === 0) return go()
+    if (clusters === undefined) return resolve(invalid(alone))
+    if (others.every(clusters.knows) || machine.sessions.knows(call.session, call.request)) return go()
+    const check = Effect.forEach(others, clusters.check, { concurrency: "unbounded", discard: true })
+    fork(Effect.match(check, { onSuccess: go, onFailure: (unreachable) => resolve(outcomeOf(unreachable)) }))
+  }
+
+  private whenCurrent(resolve: Resolve, onCurrent: () => void): void {
+    this.with.reads.whenCurrent({ onCurrent, onRefused: (why) => resolve({ _tag: "Unavailable", why }) })
+  }
+
+  private end(wish: Wire.End, resolve: Resolve): void {
+    const { clusters, fork, machine } = this.with
+    if (clusters === undefined) return resolve(invalid(alone))
+    fork(Effect.match(end(machine.scheduler.transactions, clusters, wish), {
+      onSuccess: (refusal) => resolve(refusal === undefined ? answered(null) : invalid(refusal)),
+      onFailure: ({ problem }) => resolve({ _tag: "Unknown", why: problem }),
+    }))
+  }
+}

@@ -1,0 +1,134 @@
+import { describe, expect, it } from "@effect/vitest"
+import { Cause, Deferred, Effect, Exit, Fiber } from "effect"
+import { KeyValue, Transaction } from "../../../src/mod.ts"
+import { TestCluster } from "../../../src/testing/mod.ts"
+import { Bank, Overdrawn, Till } from "./services.ts"
+
+const cluster = TestCluster.layer({ services: [Bank, Till] })
+
+const test = (name: string, body: () => Generator<Effect.Effect<unknown, unknown, unknown>, void, never>) =>
+  it.effect(name, () => Effect.provide(Effect.gen(body) as Effect.Effect<void>, cluster))
+
+describe("Transaction.run", () => {
+  test("commits calls of several services together, and leaves no record", function* () {
+    const [bank, store] = [yield* Bank.client, yield* KeyValue.client]
+    const seen = yield* Transaction.run(Effect.gen(function* () {
+      yield* bank.Add({ name: "ada", amount: 10 })
+      yield* store.Put({ key: "paid", value: "ada" })
+      return [yield* bank.Balance({ name: "ada" }), yield* Transaction.outside(store.Get({ key: "paid" }))]
+    }))
+    expect(seen).toEqual([10, null])
+    expect([(yield* store.Get({ key: "paid" }))?.modRevision, yield* Transaction.list]).toEqual([1, []])
+  })
+
+  test("rolls back after a failure, a defect and an interruption", function* () {
+    const bank = yield* Bank.client
+    const after = <E>(end: Effect.Effect<unknown, E>) =>
+      Transaction.run(Effect.andThen(bank.Add({ name: "ada", amount: 10 }), end))
+    expect(yield* Effect.flip(after(bank.Add({ name: "bob", amount: -1 })))).toEqual(new Overdrawn())
+    expect(yield* Effect.exit(after(Effect.die("bug")))).toEqual(Exit.die("bug"))
+    expect((yield* Effect.flip(Effect.timeout(after(Effect.never), "1 second")))._tag).toBe("TimeoutError")
+    expect([yield* bank.Size(), yield* Transaction.list]).toEqual([0, []])
+  })
+
+  test("gets every one of many transactions through that lock two rows in opposite orders", function* () {
+    const bank = yield* Bank.client
+    const both = (names: ReadonlyArray<string>) =>
+      Transaction.run(
+        Effect.forEach(names, (name) =>
+          Effect.flatMap(bank.Balance({ name }), (amount) => bank.Set({ name, amount: amount + 1 }))),
+      )
+    const orders = Array.from({ length: 12 }, (_, at) => at % 2 === 0 ? ["ada", "bob"] : ["bob", "ada"])
+    yield* Effect.forEach(orders, both, { concurrency: "unbounded" })
+    expect([yield* bank.Balance({ name: "ada" }), yield* bank.Balance({ name: "bob" })]).toEqual([12, 12])
+  })
+
+  test("does not report a failure that comes from what it read after it was wounded", function* () {
+    const bank = yield* Bank.client
+    yield* bank.Set({ name: "ada", amount: 1 })
+    const [hasRead, hasMoved] = [yield* Deferred.make<void>(), yield* Deferred.make<void>()]
+    const move = Transaction.run(Effect.gen(function* () {
+      yield* Deferred.await(hasRead)
+      yield* bank.Set({ name: "ada", amount: 2 })
+    }))
+    yield* Effect.forkChild(Effect.andThen(move, Deferred.succeed(hasMoved, undefined)))
+    yield* Effect.sleep("10 millis")
+    const read = yield* Transaction.run(Effect.gen(function* () {
+      const amount = yield* bank.Balance({ name: "ada" })
+      yield* Deferred.succeed(hasRead, undefined)
+      yield* Deferred.await(hasMoved)
+      return amount === 1 ? yield* Effect.fail("outdated") : amount
+    }))
+    expect(read).toBe(2)
+  })
+
+  test("goes on after a change of leader, while a plain call waits for its lock", function* () {
+    const [bank, nodes] = [yield* Bank.client, yield* TestCluster]
+    const plain = yield* Transaction.run(Effect.gen(function* () {
+      yield* bank.Add({ name: "ada", amount: 1 })
+      const plain = yield* Effect.forkDetach(Transaction.outside(bank.Add({ name: "ada", amount: 10 })))
+      yield* Effect.sleep("100 millis")
+      yield* nodes.crash(yield* nodes.leader)
+      yield* bank.Add({ name: "ada", amount: 1 })
+      return plain
+    }))
+    expect(yield* Fiber.join(plain)).toBe(12)
+  })
+
+  test("fails without a retry if its own code is too slow", function* () {
+    const bank = yield* Bank.client
+    const slow = Effect.andThen(bank.Add({ name: "ada", amount: 1 }), Effect.sleep("2 seconds"))
+    expect(yield* Effect.flip(Transaction.run(slow, { timeout: "1 second" }))).toMatchObject({ reason: "TooLong" })
+    expect(yield* bank.Size()).toBe(0)
+  })
+
+  test("gives up on a lock that it does not get, and lists who waits for whom meanwhile", function* () {
+    const bank = yield* Bank.client
+    const add = bank.Add({ name: "ada", amount: 1 })
+    yield* Effect.forkChild(Transaction.run(Effect.andThen(add, Effect.never), { timeout: "1 minute" }))
+    yield* Effect.sleep("100 millis")
+    const waiting = yield* Effect.forkChild(Transaction.run(add, { timeout: "1 second", retryFor: "2 seconds" }))
+    yield* Effect.sleep("500 millis")
+    const [holder, waiter] = yield* Transaction.list
+    expect([holder?.services, waiter?.waitsFor]).toEqual([["Bank"], [holder?.name]])
+    expect((yield* Effect.flip(Fiber.join(waiting))).message).toMatch(
+      /none of its 2 attempts .* waited .*for a lock/,
+    )
+  })
+
+  test("does not commit after an interrupted call, or a nested transaction that failed", function* () {
+    const bank = yield* Bank.client
+    const add = bank.Add({ name: "ada", amount: 1 })
+    const locked = bank.Add({ name: "bob", amount: 1 })
+    yield* Effect.forkChild(Transaction.run(Effect.andThen(locked, Effect.never)))
+    yield* Effect.sleep("100 millis")
+    const raced = Effect.timeoutOption(locked, "100 millis")
+    const nested = Effect.ignore(Transaction.run(Effect.andThen(add, Effect.fail("no"))))
+    for (const body of [raced, nested]) {
+      expect(yield* Effect.flip(Transaction.run(body))).toMatchObject({ reason: "Incomplete" })
+    }
+    expect(yield* bank.Size()).toBe(0)
+  })
+
+  test("refuses a call from a fiber that has outlived it", function* () {
+    const bank = yield* Bank.client
+    const late = yield* Transaction.run(
+      Effect.forkDetach(Effect.delay(bank.Add({ name: "ada", amount: 1 }), "1 second")),
+    )
+    expect(Cause.pretty(yield* Effect.flip(Effect.sandbox(Fiber.join(late))))).toContain(
+      "after its transaction had ended",
+    )
+  })
+
+  it.effect.each(
+    [
+      [{ timeout: "2 minutes" }, `"timeout" of a transaction is "2 minutes"`],
+      [{ retryFor: "soon" }, `"retryFor" of a transaction is "soon"`],
+      [{ retries: 3 }, "retries"],
+    ] as const,
+  )("refuses the options %j", ([options, problem]) =>
+    Effect.gen(function* () {
+      const run = Transaction.run(Effect.void, options as Transaction.Options)
+      expect(Cause.pretty(yield* Effect.flip(Effect.sandbox(run)))).toContain(problem)
+    }))
+})
