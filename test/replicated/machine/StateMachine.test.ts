@@ -527,12 +527,12 @@ describe("StateMachine: images", () => {
       [[header], /it has 0 of \d+ characters/],
       [[header, ...body, ...body], /it has \d+ of \d+ characters/],
       [
-        [header.replace(`"version":3`, `"version":5`), ...body],
-        /format 5, and this version reads 4.+run a newer version/,
+        [header.replace(`"version":3`, `"version":6`), ...body],
+        /format 5, and this version reads 5.+run a newer version/,
       ],
       [
         [header.replace(`"version":3`, `"version":2`), ...body],
-        /format 2, and this version reads 4.+run the older version/,
+        /format 2, and this version reads 5.+run the older version/,
       ],
       [
         Image.encode({ ...bench.machine.image, nowMs: -1 }),
