@@ -528,7 +528,7 @@ describe("StateMachine: images", () => {
       [[header, ...body, ...body], /it has \d+ of \d+ characters/],
       [
         [header.replace(`"version":3`, `"version":6`), ...body],
-        /format 5, and this version reads 5.+run a newer version/,
+        /format 6, and this version reads 5.+run a newer version/,
       ],
       [
         [header.replace(`"version":3`, `"version":2`), ...body],
