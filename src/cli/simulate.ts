@@ -16,6 +16,7 @@ import {
   withLiars,
   withNodeCount,
 } from "../testing/campaign/mod.ts"
+import type { Subject } from "../testing/campaign/Subject.ts"
 import { endOf, isIdle } from "../testing/campaign/shrink.ts"
 import { Schedule } from "../testing/faults/Schedule.ts"
 import { counted } from "../internal/counted.ts"
@@ -45,7 +46,10 @@ export interface Options extends Names {
 }
 
 /** A campaign. */
-export interface CampaignOptions extends Options, Omit<Campaign.Options, "subjects"> {}
+export interface CampaignOptions extends Options, Omit<Campaign.Options, "subjects" | "seeds"> {
+  /** The number of days of each subject. Default: all scenarios of a subject that has them, and otherwise 100. */
+  readonly seeds: Option.Option<number>
+}
 
 /** One day. */
 export interface DayOptions extends Options {
@@ -86,6 +90,12 @@ const chosen = Effect.fnUntraced(function* (options: Options) {
   const problem = problemWithInvariants(yield* Extensions)
   if (problem !== undefined) return yield* new Contradiction({ problem })
   const subjects = yield* named(options)
+  const scripted = subjects.find(({ scenarios }) => scenarios !== undefined)
+  if (scripted !== undefined && options.durationMs !== Plan.usualDurationMs) {
+    return yield* new Contradiction({
+      problem: `the scenarios of ${scripted.name} have a fixed length: remove --duration`,
+    })
+  }
   if (Option.isSome(trace) && subjects.length > 1) {
     const problem = `--trace writes a single file, but there are ${subjects.length} protocols and services: ` +
       "choose one with --protocol or --service"
@@ -96,6 +106,15 @@ const chosen = Effect.fnUntraced(function* (options: Options) {
     : yield* Effect.forEach(subjects, (one) => withNodeCount(one, nodes.value))
   return Option.isNone(liars) ? sized : yield* Effect.forEach(sized, (one) => withLiars(one, liars.value))
 })
+
+const seedsOf = Effect.fnUntraced(
+  function* ({ from, seeds, withinMs }: CampaignOptions, [first]: ReadonlyArray<Subject>) {
+    if (Option.isSome(seeds)) return seeds.value
+    if (first?.scenarios === undefined) return withinMs === Infinity ? 100 : Infinity
+    const { setup } = yield* Plan.plan(first, from)
+    return first.scenarios(setup.nodes, first.liarCount).count
+  },
+)
 
 /** Simulates a day again, and writes its trace. */
 const traced = Effect.fnUntraced(function* (file: string, plan: Plan.Plan) {
@@ -185,7 +204,11 @@ export const campaign = Effect.fnUntraced(function* (options: CampaignOptions) {
   const workers = yield* Team.processes(availableParallelism(), { command, args: [...args, Self.workerName] })
   const stdio = yield* Effect.context<Stdio.Stdio>()
   const team = Team.withDeadline(workers, (notice) => Effect.provideContext(Progress.say(notice), stdio))
-  const lived = Campaign.run({ ...options, subjects }, team, showProgress(yield* Progress.reporter))
+  const lived = Campaign.run(
+    { ...options, subjects, seeds: yield* seedsOf(options, subjects) },
+    team,
+    showProgress(yield* Progress.reporter),
+  )
   const { coverage, days, elapsedMs, failures, simulatedMs } = yield* Effect.ensuring(lived, Progress.show(""))
   // Report one failure per subject, because most others have the same cause.
   const firsts = [...new Map(failures.toReversed().map((failed) => [failed.subject, failed])).values()]

@@ -15,6 +15,7 @@ import {
   ofCommit,
   ofProtocol,
   ofService,
+  ofTwins,
   onProtocol,
   primaryBackup,
   primaryBackupPaxos,
@@ -57,7 +58,7 @@ const distinct = (subjects: ReadonlyArray<Subject>): ReadonlyArray<Subject> =>
 export interface Choice {
   /** What `simulate` tests if nothing is named. */
   readonly usual: ReadonlyArray<Subject>
-  /** Also every service on every protocol. */
+  /** Also every service on every protocol, and every log in the scenarios of Twins. */
   readonly all: ReadonlyArray<Subject>
 }
 
@@ -89,7 +90,10 @@ export const Choice: Effect.Effect<Choice> = Effect.gen(function* () {
     ...special,
     ...readyMade.flatMap(onUsual),
   ]
-  const others = [...own, ...ofServices, ...readyMade].flatMap((service) => onEach(service, protocols))
+  const others = [
+    ...[...own, ...ofServices, ...readyMade].flatMap((service) => onEach(service, protocols)),
+    ...protocols.flatMap((protocol) => protocol.kind === "log" ? [ofTwins(protocol)] : []),
+  ]
   const application = [
     ...Object.keys(singletons).map((name) => `the singleton "${name}"`),
     ...(routes ?? openRoutes) === undefined ? [] : ["the program's routes"],

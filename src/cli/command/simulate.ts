@@ -26,7 +26,11 @@ const parseSchedule = (value: string) =>
 export const simulateCommand = Command.make(
   "simulate",
   {
-    protocol: text("protocol", "NAME", "Only this protocol, such as raft. With --service: also that service on it")
+    protocol: text(
+      "protocol",
+      "NAME",
+      "Only this protocol, such as raft. With --service: also that service on it. NAME-twins runs all scenarios of Twins on a log",
+    )
       .pipe(Flag.optional),
     service: text(
       "service",
@@ -88,7 +92,7 @@ export const simulateCommand = Command.make(
     const options = { ...rest, protocol, service, durationMs: Duration.toMillis(duration) }
     const lived = Option.isSome(seed) ? day({ ...options, schedule, seed: seed.value }) : campaign({
       ...options,
-      seeds: Option.getOrElse(seeds, () => Option.isSome(minutes) ? Infinity : 100),
+      seeds,
       withinMs: Option.match(minutes, { onNone: () => Infinity, onSome: (minutes) => minutes * 60_000 }),
     })
     yield* runCommand(

@@ -6,6 +6,7 @@
 import type { Effect, Scope } from "effect"
 import type * as Draw from "../faults/Draw.ts"
 import type { FaultClass } from "../faults/Fault.ts"
+import type { Schedule } from "../faults/Schedule.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import type { Protocol } from "../../protocols/Protocol.ts"
 import type { Target } from "../simulation/Nemesis.ts"
@@ -34,6 +35,14 @@ export interface Subject {
   readonly takesLiars?: boolean
   /** The number of liars on every day, if `withLiars` has fixed it. */
   readonly liarCount?: number
+  /** Numbered schedules for these nodes and this many liars. If given, a seed is such a number, and draws no faults. */
+  readonly scenarios?: (nodes: ReadonlyArray<NodeId>, liars?: number) => Scenarios
+}
+
+/** A list of schedules that is short enough to try them all. */
+export interface Scenarios {
+  readonly count: number
+  readonly schedule: (number: number) => Schedule
 }
 
 /** What happens to the minority of nodes when the majority recovers. */

@@ -4,6 +4,7 @@
  * @module
  */
 import type { NodeId } from "../../model/NodeId.ts"
+import * as Signed from "../../model/Signed.ts"
 import type { TraceEvent } from "../../model/Trace.ts"
 import type { NetworkService } from "../../network/Network.ts"
 import { Decided, Snapshotted } from "../../protocols/log/events.ts"
@@ -13,6 +14,9 @@ import { isEmpty, type Watcher } from "./watchedCluster.ts"
 
 /** A message counts as data beyond this length. Heartbeats, votes and confirmations of reads are shorter. */
 const envelopeBytes = 256
+
+/** Signed statements are votes, however many of them a message passes on. They do not count as data. */
+const withoutProofs = (_field: string, value: unknown): unknown => Signed.is(value) ? null : value
 
 /** How often data may be sent. An election reports and proposes entries again, and a new snapshot restarts a transfer. */
 const maxRepeats = 4
@@ -40,9 +44,8 @@ export class Traffic implements Watcher {
       attach,
       send: (envelope) => {
         if (this.#count !== undefined) {
-          const { length } = JSON.stringify(envelope.message)
-          this.#count.all += length
-          this.#count.data += Math.max(0, length - envelopeBytes)
+          this.#count.all += JSON.stringify(envelope.message).length
+          this.#count.data += Math.max(0, JSON.stringify(envelope.message, withoutProofs).length - envelopeBytes)
         }
         send(envelope)
       },

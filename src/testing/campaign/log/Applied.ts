@@ -47,7 +47,7 @@ export const toParts = ({ count, digest }: Applied, { partLength }: Snapshots): 
 export const fromParts = (parts: ReadonlyArray<string>): Applied => JSON.parse(parts.join(""))
 
 /** About how long a slot is, for a log that asks for snapshots by length. */
-const slotLength = 64
+const slotLength = 1200
 
 /** Whether to make a snapshot of the slots below `end`. Where nodes may lie, all must choose the same slots. */
 export const isDue = (

@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect, Random } from "effect"
-import type { Claims, LogClaims } from "../../../protocols/Claims.ts"
+import { bearsLies, type Claims, type LogClaims } from "../../../protocols/Claims.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import type { Pace } from "../../../protocols/log/settings.ts"
 import { oneOf } from "../chance.ts"
@@ -23,6 +23,9 @@ export const boundMs: number = 10 * electionTimeoutMs
 
 /** One to five nodes. Most bugs need three, and a miscounted quorum needs more. */
 export const usualNodeCounts = [1, 2, 3, 3, 3, 3, 4, 5, 5, 5] as const
+
+/** Room for one liar or for two, and now and then a node to spare. */
+const nodeCountsWithLiars = [4, 4, 4, 4, 4, 4, 5, 6, 7, 7] as const
 
 /** The settings of a day. Times are in milliseconds. */
 export interface Mix extends Sizes {
@@ -57,7 +60,10 @@ export const drawFor = (protocol: LogProtocol): Effect.Effect<Mix> =>
   })
 
 const draw: (claims: LogClaims) => Effect.Effect<Mix> = Effect.fnUntraced(function* (claims) {
-  const { minority, nodes, quorums } = yield* drawSizes(claims, usualNodeCounts)
+  const { minority, nodes, quorums } = yield* drawSizes(
+    claims,
+    bearsLies(claims) ? nodeCountsWithLiars : usualNodeCounts,
+  )
   return {
     nodes,
     quorums,
@@ -76,9 +82,11 @@ const draw: (claims: LogClaims) => Effect.Effect<Mix> = Effect.fnUntraced(functi
     minority,
     maxDown: yield* oneOf(1, Math.floor(nodes / 2), nodes),
     maxDrift: yield* oneOf(0, 0.2),
-    detector: yield* oneOf<Mix["detector"]>("none", "none", "heartbeat", "phi-accrual"),
+    // A liar answers every failure detector.
+    detector: bearsLies(claims) ? "none" : yield* oneOf<Mix["detector"]>("none", "none", "heartbeat", "phi-accrual"),
     // If a single node can form a quorum, its promises and choices would be lost with its disk.
-    canLoseDisks: Math.min(quorums.phase1, quorums.phase2) > 1 && (yield* Random.nextBoolean),
+    // Among liars, losing a disk is one of their lies.
+    canLoseDisks: Math.min(quorums.phase1, quorums.phase2) > 1 && !bearsLies(claims) && (yield* Random.nextBoolean),
     leaseMs: yield* oneOf(null, claims.reads === "leased" ? electionTimeoutMs / 2 : null),
     rhythm: yield* drawRhythm,
   }

@@ -101,6 +101,7 @@ export class Watch extends ReplicaWatcher {
         `${node} promised ${Ballot.format(claims.promised)}, but its disk has ${Ballot.format(promised)}`,
       )
     }
+    if (!this.vocabulary.isCommon) return
     const log = logs.get(`${this.replica}.log/`)
     const snapshot = cells.get(`${this.replica}.snapshot/`)
     const { end } = snapshot === undefined ? Image.none : decodeImage(snapshot)

@@ -21,7 +21,8 @@ import { Confirmations } from "./Confirmations.ts"
 import { Copies } from "./Copies.ts"
 import type { Habits } from "./LogClients.ts"
 import { electionTimeoutMs, type Mix } from "./Mix.ts"
-import { quorumsOf } from "./vocabulary.ts"
+import { Statements } from "./Statements.ts"
+import { quorumsOf, vocabularyOf } from "./vocabulary.ts"
 import { Votes } from "./Votes.ts"
 import { Watch } from "./Watch.ts"
 
@@ -79,17 +80,22 @@ export const startCluster = (
     return Layer.provide(log, clockAhead(members.indexOf(id)))
   }
   return Effect.flatMap(Clock.Clock, (clock) => {
-    const own = quorumsOf(protocol, quorums)
-    const isConfirmed = protocol.reads === "leased" || protocol.reads === "confirmed"
     const liars = lying?.liars ?? []
-    // The other checks count on what every replica says and holds.
-    const watcher = liars.length > 0 ? new Watch(stage, protocol, own) : together(
-      new Watch(stage, protocol, own),
+    const { isCommon, signs } = vocabularyOf(protocol)
+    const own = isCommon ? quorumsOf(protocol, quorums) : quorums
+    const isConfirmed = protocol.reads === "leased" || protocol.reads === "confirmed"
+    // These count on what every replica says and holds.
+    const amongCorrect = () => [
       new Copies(stage, protocol, { members, quorums: own }),
       new Votes(stage, protocol, options),
       ...isConfirmed
         ? [new Confirmations(stage, protocol, { ...mix, quorums: own, nowMs: () => monotonicMs(clock) })]
         : [],
+    ]
+    const watcher = together(
+      new Watch(stage, protocol, own),
+      ...isCommon && liars.length === 0 ? amongCorrect() : [],
+      ...signs ? [new Statements(stage, members, liars)] : [],
     )
     return watchedCluster({ nodes: members, layer, links: calm, syncTime, defects, traffic, liars }, watcher, tampering)
   })

@@ -13,6 +13,7 @@ import { settle } from "../../../protocols/log/settings.ts"
 import type { Internal as OfMultiPaxos } from "../../../protocols/multipaxos/Action.ts"
 import { multiPaxos } from "../../../protocols/multipaxos/layer.ts"
 import type { Internal as OfRaft } from "../../../protocols/raft/election.ts"
+import { PrePrepare } from "../../../protocols/pbft/messages.ts"
 import { raft } from "../../../protocols/raft/layer.ts"
 import { viewstamped } from "../../../protocols/viewstamped/layer.ts"
 import type { Internal as OfViewstamped } from "../../../protocols/viewstamped/viewChange.ts"
@@ -29,6 +30,10 @@ export interface Vocabulary {
   readonly isKnown: (message: unknown) => message is Said
   /** Whether a replica keeps its latest leadership as a ballot. If it keeps a round, each round has one leader. */
   readonly keepsBallots: boolean
+  /** Whether it has the state and the disk of the common parts of logs. */
+  readonly isCommon: boolean
+  /** Whether it uses the signed messages of PBFT. */
+  readonly signs: boolean
 }
 
 const optionsWith = (quorums: Quorums) => Effect.runSync(settle(quorums))
@@ -54,6 +59,8 @@ export const vocabularyOf: (protocol: LogProtocol) => Vocabulary = memoize((prot
   const initial = role.initial({ self: Address.make(NodeId.make("a"), role.name), members })
   return {
     tags,
+    isCommon: "whole" in initial,
+    signs: messagesOf(role).includes(PrePrepare.schema.ast),
     isKnown: (message): message is Said => Predicate.hasProperty(message, "_tag") && tags.has(String(message._tag)),
     keepsBallots: typeof Reflect.get(initial, protocol.latest.slice(protocol.latest.indexOf(".") + 1, -1)) !== "number",
   }
