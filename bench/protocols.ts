@@ -30,6 +30,7 @@ const titles = new Map([
   ["caspaxos", "CASPaxos"],
   ["chain", "Chain replication"],
   ["primary-backup", "Primary-backup"],
+  ["pbft", "PBFT"],
 ])
 
 const titled = <P extends Protocol>(protocol: P): Titled<P> => ({

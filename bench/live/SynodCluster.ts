@@ -1,9 +1,12 @@
 /**
- * Three processes of `synod serve`, and a process that loads them.
+ * Three processes of `synod serve`, or as many as their protocol needs, and a process that loads them.
  *
  * @module
  */
-import { Effect, type FileSystem, type PlatformError, type Scope } from "effect"
+import { Effect, type FileSystem, Path, type PlatformError, type Scope } from "effect"
+import * as Keys from "../../src/cli/keys.ts"
+import { bearsLies, nearestSize } from "../../src/protocols/Claims.ts"
+import { privateNameOf, publicName } from "../../src/serve/settings/keyFiles.ts"
 import { variableOf } from "../../src/serve/settings/load.ts"
 import type { NodeId } from "../../src/model/NodeId.ts"
 import { membersOf } from "../../src/testing/compare/cluster/machines.ts"
@@ -56,8 +59,10 @@ export const place: (
   ) {
     const { protocol } = log ?? (yield* ChosenLogs)[0]
     const flags = heapMebibytes === undefined ? [] : [`--v8-flags=--max-old-space-size=${heapMebibytes}`]
-    const members = membersOf(3)
+    const members = membersOf(nearestSize(protocol, 3))
     const data = yield* temporaryDirectory
+    const keys = bearsLies(protocol) ? `${data}/${publicName}` : undefined
+    if (keys !== undefined) yield* Effect.orDie(Effect.provide(Keys.write(data, members), Path.layer))
     const ports = yield* freePorts(2 * members.length)
     const clientPorts = ports.slice(members.length)
     const addresses = members.map((member, index) => `${member}=${hostname}:${ports[index]}:${clientPorts[index]}`)
@@ -65,14 +70,20 @@ export const place: (
     return {
       members,
       urls,
-      connect: startLoader({ command: Deno.execPath(), args: ["run", "--quiet", "-A", client, ...urls] }),
+      connect: startLoader({
+        command: Deno.execPath(),
+        args: ["run", "--quiet", "-A", client, ...urls],
+        ...keys && { env: { SYNOD_KEYS: keys } },
+      }),
       serve: (member, disk, ownSettings) => {
         const given = {
           ...settings,
           protocol: protocol.name,
           node: member,
           members: addresses.join(","),
-          secret: "known to all of this bench",
+          ...keys === undefined
+            ? { secret: "known to all of this bench" }
+            : { publicKeys: keys, privateKey: `${data}/${privateNameOf(member)}` },
           directory: `${data}/${member}`,
           disk,
           ...ownSettings,

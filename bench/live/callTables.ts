@@ -65,7 +65,7 @@ const costOf = (measured: ReadonlyArray<Calls>): Section => ({
   measured:
     "Processor time per put, as the kernel counts it for each process; puts per second of processor time, over all nodes; and " +
     "the memory of a process at the end (resident set). The busiest node counts as the leader. For the followers, the table " +
-    "shows their mean time, and the memory of the larger one. All figures are medians over the rounds.",
+    "shows their mean time, and the memory of the largest one. All figures are medians over the rounds.",
   table: {
     columns: [
       { title: "system" },

@@ -6,7 +6,8 @@
 import { Effect, type FileSystem, type PlatformError } from "effect"
 import type { Section } from "../../src/testing/compare/report/Report.ts"
 import type { ProcessFailed, Spawner } from "../../src/internal/process/Process.ts"
-import { ChosenLogs } from "../protocols.ts"
+import { bearsLies } from "../../src/protocols/Claims.ts"
+import { allLogs, ChosenLogs, logs as usual } from "../protocols.ts"
 import { mixes } from "./Load.ts"
 import { measureCalls } from "./measureCalls.ts"
 import { sectionsOf } from "./callTables.ts"
@@ -24,13 +25,14 @@ export const putSections: Effect.Effect<
   ProcessFailed | PlatformError.PlatformError,
   Spawner | FileSystem.FileSystem
 > = Effect.gen(function* () {
-  const logs = yield* ChosenLogs
+  const chosen = yield* ChosenLogs
+  const logs = chosen === usual ? [...usual, ...allLogs.filter(({ protocol }) => bearsLies(protocol))] : chosen
   const clusters = yield* Effect.all(Object.fromEntries(logs.map((log) => [log.name, startSynod({ log })])))
   const measured = yield* measureCalls(clusters, mixes.puts, efforts)
   return sectionsOf(
     measured,
-    "Real time from a put to its acknowledgement. Three processes of `synod serve` sync every put to their SQLite disks. The " +
-      "typed client runs in its own process. Each client puts one new value of 256 bytes at a time, at one of 10,000 keys of 8 " +
+    "Real time from a put to its acknowledgement. Three processes of `synod serve`, or four for PBFT, sync every put to their " +
+      "SQLite disks. The typed client runs in its own process. Each client puts one new value of 256 bytes at a time, at one of 10,000 keys of 8 " +
       "bytes. The table shows medians over the rounds.",
   )
 }).pipe(Effect.scoped)

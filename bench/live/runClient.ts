@@ -15,12 +15,14 @@ const isRefusal = (error: unknown): error is LimitExceeded => error instanceof L
 /** Connects to the URLs in the arguments of this process, and takes orders once a first put has succeeded. */
 export const runClient = (makeStore: Effect.Effect<Store, never, ReplicatedClient>): void => {
   leaveAsyncContext()
+  const file = Deno.env.get("SYNOD_KEYS")
+  const keys = file === undefined ? {} : { keys: JSON.parse(Deno.readTextFileSync(file)) }
   Effect.gen(function* () {
     const store = yield* makeStore
     yield* store.put("0".repeat(keyBytes), "")
     yield* Effect.catchIf(serveOrders(store), isRefusal, ({ message }) => say({ refusal: message } satisfies Refusal))
   }).pipe(
-    Effect.provide(WebSocketClient.layer({ urls: Deno.args, timeout: "1 minute" })),
+    Effect.provide(WebSocketClient.layer({ urls: Deno.args, timeout: "1 minute", ...keys })),
     // Standard output is for the answers to orders.
     Effect.provideService(Logger.LogToStderr, true),
     NodeRuntime.runMain,

@@ -9,7 +9,7 @@ import type { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import { withoutSecrets } from "../replicated/client/inClear.ts"
 import * as WebSocketClient from "../replicated/client/mod.ts"
 import { problemOf } from "../internal/files.ts"
-import { type InvalidKeyFile, readPublic } from "../serve/settings/keyFiles.ts"
+import { type InvalidKeyFile, pemOf, readPrivate, readPublic } from "../serve/settings/keyFiles.ts"
 import { readText } from "../internal/text.ts"
 
 /** The addresses of a cluster, and how to connect to it. */
@@ -21,6 +21,8 @@ export interface Reach {
   readonly authority: Option.Option<string>
   /** The file of the nodes' public keys, if the nodes may lie. */
   readonly keys: Option.Option<string>
+  /** The file of this client's private key, if the nodes allow only some clients. */
+  readonly signingKey: Option.Option<string>
   readonly timeout: Duration.Duration
   /** The name or the id of the only cluster to talk to. */
   readonly cluster: Option.Option<string>
@@ -34,6 +36,9 @@ export const nodes: Config.Config<string> = Config.withDefault(Config.NonEmptySt
 
 /** The file of the nodes' public keys from the environment. */
 export const keys: Config.Config<string> = Config.NonEmptyString("SYNOD_KEYS")
+
+/** The file of this client's private key from the environment. */
+export const signingKey: Config.Config<string> = Config.NonEmptyString("SYNOD_SIGNING_KEY")
 
 /** The nodes' token from the environment. */
 export const token: Config.Config<Redacted.Redacted> = Config.Redacted("SYNOD_TOKEN")
@@ -73,7 +78,7 @@ const urlOf = (address: string, scheme: string): Effect.Effect<string, WebSocket
 
 /** A client of the cluster. */
 export const layer = (
-  { authority, cluster, keys: file, nodes: given, timeout, token }: Reach,
+  { authority, cluster, keys: file, nodes: given, signingKey, timeout, token }: Reach,
 ): Layer.Layer<ReplicatedClient, WebSocketClient.InvalidUrls | NoAuthority | InvalidKeyFile, FileSystem.FileSystem> =>
   Layer.unwrap(Effect.gen(function* () {
     const certificates = yield* readAuthority(authority)
@@ -86,6 +91,7 @@ export const layer = (
       urls,
       timeout,
       ...keys && { keys },
+      ...Option.isSome(signingKey) ? { signingKey: pemOf(yield* readPrivate(signingKey.value)) } : {},
       ...Option.isSome(cluster) ? { cluster: cluster.value } : {},
       ...Option.isSome(token) ? { token: token.value } : {},
       ...Option.isSome(certificates) ? { tls: { authority: certificates.value } } : {},

@@ -7,7 +7,6 @@ import { Effect, FileSystem, Path, Schema } from "effect"
 import { NotWritten, problemOf } from "../internal/files.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { NodeId } from "../model/NodeId.ts"
-import { fewest } from "../replicated/wire/Signatories.ts"
 import * as Ed25519 from "../runtime/Ed25519.ts"
 import { pemOf, privateNameOf, publicName } from "../serve/settings/keyFiles.ts"
 import { printWords } from "./output.ts"
@@ -58,16 +57,8 @@ export const keys = Effect.fnUntraced(function* (directory: string, nodes: Reado
   if (twice !== undefined) return yield* new NoKeys({ problem: `"${twice}" is named twice: name each node once` })
   yield* write(directory, nodes)
   const lines = [
-    ...nodes.map((node) =>
-      `${join(directory, privateNameOf(node))} is secret. Give it only to node ${node}, as "privateKey".`
-    ),
-    nodes.length < fewest
-      ? `${
-        join(directory, publicName)
-      } is public. Merge it with those of the other nodes: a cluster has at least ${fewest}.`
-      : `${
-        join(directory, publicName)
-      } is public. Give it to every node as "publicKeys", and to every client as --keys.`,
+    ...nodes.map((node) => `${join(directory, privateNameOf(node))} is secret: give it only to ${node}.`),
+    `${join(directory, publicName)} is public. docs/byzantine.md says who needs it.`,
   ]
   yield* printWords(({ part }) => lines.map(part).join("\n"))
 })

@@ -5,11 +5,10 @@
  */
 import { Effect, Option, Schema } from "effect"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
-import { nearestSize } from "../protocols/Claims.ts"
+import { bearsLies, nearestSize } from "../protocols/Claims.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import type { Protocol } from "../protocols/Protocol.ts"
 import {
-  bearsLies,
   builtIn,
   including,
   keepsNoLog,

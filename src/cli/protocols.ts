@@ -7,6 +7,7 @@ import { Effect, Schema } from "effect"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { multiPaxos } from "../protocols/multipaxos/layer.ts"
 import { paxos } from "../protocols/paxos/layer.ts"
+import { pbft } from "../protocols/pbft/pbftProtocol.ts"
 import { primaryBackup } from "../protocols/primary-backup/primaryBackupProtocol.ts"
 import type { Protocol } from "../protocols/Protocol.ts"
 import { raft } from "../protocols/raft/layer.ts"
@@ -18,7 +19,7 @@ import { Extensions } from "./Extensions.ts"
 const standard: ReadonlyArray<Protocol> = [paxos, multiPaxos, raft, viewstamped]
 
 /** Further ready-made protocols. One of the program's own replaces that of the same name. */
-const variants: ReadonlyArray<Protocol> = [primaryBackup, fastPaxos, casPaxos, chain]
+const variants: ReadonlyArray<Protocol> = [primaryBackup, fastPaxos, casPaxos, chain, pbft]
 
 /** The ready-made protocols, then the program's own. */
 export const Protocols: Effect.Effect<ReadonlyArray<Protocol>> = Effect.map(Extensions, ({ protocols: own = [] }) => {

@@ -10,6 +10,7 @@ import { lazy } from "../internal/lazy.ts"
 import { messageOf } from "../internal/messageOf.ts"
 import { unknownOptionIn } from "../internal/options.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
+import { bearsLies } from "../protocols/Claims.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import type { ReplicatedLog } from "../protocols/ReplicatedLog.ts"
 import { type Replica, ReplicatedClient, type ReplicatedService } from "../replicated/mod.ts"
@@ -135,8 +136,8 @@ const make = Effect.fnUntraced(function* (options: Options) {
   const own = settings.serves === "views" ? { services: [ViewService] } : options
   const services = Services.including(own.services ?? [])
   yield* checkServices({ id: settings.node, services })
-  const wary = ownProtocols.find((protocol) => protocol.name === settings.protocol && Protocols.bearsLies(protocol))
-  const ofKeys = (["privateKey", "publicKeys"] as const).find((name) => Option.isSome(settings[name]))
+  const wary = ownProtocols.find((protocol) => protocol.name === settings.protocol && bearsLies(protocol))
+  const ofKeys = (["privateKey", "publicKeys", "allowedClients"] as const).find((name) => Option.isSome(settings[name]))
   if (wary === undefined && ofKeys !== undefined) {
     const problem = `keys are for a protocol that bears lies, and this node knows none named "${settings.protocol}": ` +
       'set "protocol" to one such as pbft, or use "secret"'

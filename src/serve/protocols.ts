@@ -7,7 +7,7 @@ import { Effect, Schema } from "effect"
 import type { NonEmptyReadonlyArray } from "effect/Array"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { majority } from "../model/Quorum.ts"
-import { problemWithSize } from "../protocols/Claims.ts"
+import { bearsLies, problemWithSize } from "../protocols/Claims.ts"
 import { settle } from "../protocols/log/settings.ts"
 import { goesByMajority } from "../protocols/reconfiguration/claims.ts"
 import { clashAmong } from "../protocols/reconfiguration/clashes.ts"
@@ -38,9 +38,6 @@ export class ProtocolsClash extends ProtocolsClashBase {
     return `the protocols of a node: ${this.problem}`
   }
 }
-
-/** Whether a protocol claims to bear members that lie. Its nodes have keys, and its members never change. */
-export const bearsLies = ({ bears }: Pick<Protocol, "bears">): boolean => bears.includes("arbitrary")
 
 /** Why a running cluster, or its backup, cannot go on under such a protocol. */
 export const needsNewCluster = ({ name }: Protocol): string =>

@@ -1,6 +1,10 @@
 /** What runs each command line of README and docs, or why no test can. */
 export const runners: ReadonlyArray<readonly [line: RegExp, runner: string]> = [
   [/^deno (run|test) -A (theatre|visit|follow|service\.test)\.ts\b/, "test/manual/first-service.system.test.ts"],
+  [
+    /^(synod (start --protocol pbft|keys|kv (put|get) colour)|export SYNOD_KEYS)\b/,
+    "test/manual/byzantine.system.test.ts",
+  ],
   [/^(export SYNOD_|.*deno run -A examples\/effect\/|curl localhost:300)/, "test/effect/examples.system.test.ts"],
   [/^synod (workflows|queues)\b/, "test/effect/examples.system.test.ts"],
   [/^deno run examples\//, "test/examples.system.test.ts"],

@@ -40,6 +40,11 @@ export const client = {
       "FILE",
       "The nodes' public keys, for a protocol such as pbft: believe only what enough nodes have signed [env: SYNOD_KEYS]",
     ).pipe(Flag.withFallbackConfig(Cluster.keys), Flag.optional),
+    signingKey: text(
+      "signing-key",
+      "FILE",
+      "This client's private key, if the nodes have allowedClients [env: SYNOD_SIGNING_KEY]",
+    ).pipe(Flag.withFallbackConfig(Cluster.signingKey), Flag.optional),
     timeout: duration("timeout", "How long to wait for an answer", "10 seconds"),
     cluster: Flag.optional(text("cluster", "NAME-OR-ID", "Talk only to nodes of this cluster")),
   },

@@ -17,7 +17,7 @@ export const keysCommand = Command.make(
       Flag.withDefault("keys"),
     ),
     nodes: Argument.String("node").pipe(
-      Argument.withDescription("The names of the nodes, as in their setting members"),
+      Argument.withDescription("The names of the nodes, as in their setting members, or of clients"),
       Argument.variadic({ min: 1 }),
     ),
   },

@@ -49,7 +49,12 @@ export const startCommand = Command.make(
     ),
     port: countOr(7100, "port", "PORT", "The first port for peers. The ports for clients begin 100 above it", 65_000),
     // Letters name the nodes.
-    nodes: count("nodes", "COUNT", withOtherwise("How many nodes: an odd number, if they decide by majority", 3), 25)
+    nodes: count(
+      "nodes",
+      "COUNT",
+      withOtherwise("How many nodes: an odd number, if they decide by majority", "3, or 4 for pbft"),
+      25,
+    )
       .pipe(Flag.optional),
     protocol,
     viewService: text(

@@ -5,7 +5,6 @@
  */
 import { type Redacted, Schema } from "effect"
 import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
-import type { PublicKeys } from "../wire/Signatories.ts"
 import type { Options as ClientOptions } from "./ReplicatedClient.ts"
 
 /** TLS settings of a client. */
@@ -35,7 +34,9 @@ export interface Options extends ClientOptions {
    * The public key of each node, for a cluster whose nodes may lie: the contents of its `keys.json`. The client then asks all
    * nodes, and believes only what enough of them have signed. Get the keys from the operator, never from a node.
    */
-  readonly keys?: PublicKeys
+  readonly keys?: { readonly [node: string]: string }
+  /** With `keys`: this client's private key as PEM text, if the nodes have `allowedClients`. Default: it draws one. */
+  readonly signingKey?: string | Redacted.Redacted<string>
   /** Not in a browser, which has its own settings for TLS. */
   readonly tls?: Tls
 }

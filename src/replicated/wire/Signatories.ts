@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Predicate, Schema } from "effect"
+import { Predicate, Redacted, Schema } from "effect"
 import { ofText } from "../../model/digest/hash.ts"
 import { NodeId } from "../../model/NodeId.ts"
 
@@ -22,7 +22,7 @@ export interface Signatories {
 }
 
 /** Fewer nodes cannot outvote one that lies. */
-export const fewest = 4
+const fewest = 4
 
 /** The nodes with these keys. */
 export const of = (keys: PublicKeys): Signatories => {
@@ -35,8 +35,8 @@ export const of = (keys: PublicKeys): Signatories => {
 /** An Ed25519 key as SPKI in base64. Decoders accept other spellings too, which would give a cluster several ids. */
 const keyForm = /^MCowBQYDK2VwAyEA[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=$/
 
-/** What is wrong with the public keys of a cluster; `undefined` if nothing is. It never quotes a key, which may be secret. */
-export const problemWith = (keys: unknown): string | undefined => {
+/** What is wrong with a list of public keys; `undefined` if nothing is. It never quotes a key, which may be secret. */
+export const problemWith = (keys: unknown, least: number = fewest): string | undefined => {
   if (!Predicate.isObject(keys)) return 'give the key of each node by its name, as in { "a": "MCow…", "b": "MCow…" }'
   const entries = Object.entries(keys)
   for (const [node, key] of entries) {
@@ -51,7 +51,14 @@ export const problemWith = (keys: unknown): string | undefined => {
       return `"${first}" and "${node}" have the same key, so one could pose as the other: give each its own`
     }
   }
-  return entries.length < fewest
-    ? `there are ${entries.length}, and it takes ${fewest} nodes to outvote one that lies: give the key of every node`
+  return entries.length < least
+    ? `there are ${entries.length}, and at least ${least} are needed: give all keys`
     : undefined
+}
+
+/** The one private key in a PEM text, as PKCS #8 in base64; `undefined` if there is none, or several. */
+export const privateKeyIn = (pem: string): Redacted.Redacted<string> | undefined => {
+  const [block, ...others] = pem.matchAll(/-----BEGIN PRIVATE KEY-----([^-]*)-----END PRIVATE KEY-----/g)
+  const key = others.length === 0 ? block?.[1] : undefined
+  return key === undefined ? undefined : Redacted.make(key.replace(/\s/g, ""))
 }

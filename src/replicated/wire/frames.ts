@@ -9,7 +9,6 @@ import { Identity } from "../../model/Identity.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import * as Message from "../../role/Message.ts"
 import * as Edge from "../../runtime/Edge.ts"
-import { Name } from "./Caller.ts"
 import { isWithin } from "./Depth.ts"
 import { Outdated } from "./live.ts"
 import * as messages from "./messages.ts"
@@ -43,7 +42,9 @@ const Requests = Schema.Array(Message.union([
   Relay,
 ]))
 const requests = Edge.make(Requests)
-const contents = Edge.make(Schema.Struct({ key: Name, number: Schema.Natural, requests: Requests }))
+const contents = Edge.make(
+  Schema.Struct({ key: Schema.String.check(Schema.isMaxLength(128)), number: Schema.Natural, requests: Requests }),
+)
 
 const responses = Edge.make(Schema.Array(Message.union([
   messages.Opened,

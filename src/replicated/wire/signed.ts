@@ -22,10 +22,13 @@ export const Bundle: Schema.Codec<Bundle, unknown> = Schema.Struct({
 
 /** Names a bundle. It takes effect at most once, and never after one of the same client with a higher number. */
 export interface BundleName {
-  /** The client's public key. */
+  /** The client's public key. If several clients share that, a space and a random text follow. */
   readonly key: string
   readonly number: number
 }
+
+/** The public key in the `key` of a bundle. */
+export const publicKeyIn = (key: string): string => key.replace(/ .*/s, "")
 
 /** The most requests in a bundle. */
 export const maxRequests = 1024

@@ -29,10 +29,19 @@ const fileOf = (settings: Settings, setting: "privateKey" | "publicKeys") =>
 
 const client = NodeId.make("client")
 
+const allowedIn = Effect.fnUntraced(function* (file: string, ofNodes: Signatories.PublicKeys) {
+  const allowed = new Set(Object.values(yield* readPublic(file, 1).pipe(blame("allowedClients"))))
+  const [node] = Object.entries(ofNodes).find(([, key]) => allowed.has(key)) ?? []
+  if (node === undefined) return allowed
+  const problem =
+    `${file} has the key of node "${node}", which could then act as a client: give clients keys of their own`
+  return yield* new InvalidSetting({ setting: "allowedClients", problem })
+})
+
 /** The keys of the node that these settings describe. */
 export const read: (settings: Settings) => Effect.Effect<OwnKeys, InvalidSetting, FileSystem.FileSystem> = Effect
   .fnUntraced(function* (settings) {
-    const { members, node } = settings
+    const { allowedClients, members, node } = settings
     const [publicFile, privateFile] = [yield* fileOf(settings, "publicKeys"), yield* fileOf(settings, "privateKey")]
     const publicKeys = yield* readPublic(publicFile).pipe(blame("publicKeys"))
     const signatories = Signatories.of(publicKeys)
@@ -55,6 +64,7 @@ export const read: (settings: Settings) => Effect.Effect<OwnKeys, InvalidSetting
     return {
       ...yield* keysAs(node).pipe(blame("privateKey")),
       signatories,
+      allowed: Option.isSome(allowedClients) ? yield* allowedIn(allowedClients.value, publicKeys) : undefined,
       verifyClient: (publicKey, text, signature) =>
         Effect.runSync(Effect.match(Ed25519.verifier({ ...known, publicKeys: { [client]: publicKey } }), {
           onSuccess: ({ verify }) => verify(client, text, signature),

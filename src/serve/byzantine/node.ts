@@ -67,12 +67,11 @@ const replicaOf = (
   warnings: Effect.Effect<ReadonlyArray<string>>,
 ) =>
   Layer.unwrap(Effect.gen(function* () {
-    const { isReplaced, sizeBytes } = yield* SqliteDisk
+    const { sizeBytes } = yield* SqliteDisk
     const check = yield* Deferred.make<CommandCheck>()
     const log = protocol.layer({
       ...logOptionsOf(settings, keys),
       spans,
-      rejoin: yield* isReplaced,
       checkCommand: (command) => Effect.flatMap(Deferred.await(check), (checkCommand) => checkCommand(command)),
     })
     const replica = Effect.gen(function* () {

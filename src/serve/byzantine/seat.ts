@@ -41,6 +41,12 @@ const recordOf = Effect.fnUntraced(function* (settings: Settings, { id, nodes }:
       "file with which the node first started. For a new cluster, name another directory"
     return yield* new InvalidSetting({ setting: "publicKeys", problem })
   }
+  if (yield* disk.isReplaced) {
+    yield* Effect.logWarning(
+      "this node has lost its disk, and may contradict its earlier votes: count it as faulty until it has caught up",
+    )
+    yield* disk.markWhole
+  }
   return yield* MembershipRecord.begin(disk, recorded, yield* newId)
 })
 

@@ -50,27 +50,31 @@ const problemWithJson = (text: string): string => {
   return 'it is not JSON with a key for each node, as in { "a": "MCow…", "b": "MCow…" }: copy the file again'
 }
 
-/** Reads the public keys of a cluster. */
+/** Reads public keys: by default those of a cluster, and otherwise at least this many. */
 export const readPublic: (
   file: string,
-) => Effect.Effect<Signatories.PublicKeys, InvalidKeyFile, FileSystem.FileSystem> = Effect.fnUntraced(function* (file) {
-  const text = yield* read(file)
-  const keys = yield* Effect.mapError(decode(text), () => new InvalidKeyFile({ file, problem: problemWithJson(text) }))
-  // JSON keeps only the last of two equal names, and no name or key contains a colon.
-  const isRepeated = text.split(":").length - 1 > Object.keys(keys).length
-  const problem = Signatories.problemWith(keys) ?? (isRepeated ? "it names a node twice: remove one line" : undefined)
-  return problem === undefined ? keys : yield* new InvalidKeyFile({ file, problem })
-})
+  least?: number,
+) => Effect.Effect<Signatories.PublicKeys, InvalidKeyFile, FileSystem.FileSystem> = Effect.fnUntraced(
+  function* (file, least) {
+    const text = yield* read(file)
+    const keys = yield* Effect.mapError(
+      decode(text),
+      () => new InvalidKeyFile({ file, problem: problemWithJson(text) }),
+    )
+    // JSON keeps only the last of two equal names, and no name or key contains a colon.
+    const isRepeated = text.split(":").length - 1 > Object.keys(keys).length
+    const ofNames = isRepeated ? "it has a name twice: give each key a name of its own" : undefined
+    const problem = Signatories.problemWith(keys, 0) ?? ofNames ?? Signatories.problemWith(keys, least)
+    return problem === undefined ? keys : yield* new InvalidKeyFile({ file, problem })
+  },
+)
 
 /** Reads a private key. Returns it as PKCS #8 in base64. */
 export const readPrivate: (
   file: string,
 ) => Effect.Effect<Redacted.Redacted<string>, InvalidKeyFile, FileSystem.FileSystem> = Effect.fnUntraced(
   function* (file) {
-    const blocks = [...(yield* read(file)).matchAll(/-----BEGIN PRIVATE KEY-----([^-]*)-----END PRIVATE KEY-----/g)]
-    const [[, key] = []] = blocks
-    if (key !== undefined && blocks.length === 1) return Redacted.make(key.replace(/\s/g, ""))
-    const problem = "it must hold one private key in PEM, without a password: name this node's own file from synod keys"
-    return yield* new InvalidKeyFile({ file, problem })
+    const problem = "it must hold one private key in PEM, without a password: name a file such as a.key from synod keys"
+    return Signatories.privateKeyIn(yield* read(file)) ?? (yield* new InvalidKeyFile({ file, problem }))
   },
 )

@@ -125,6 +125,7 @@ export const parse: (values: Given) => Effect.Effect<Settings, InvalidSetting> =
       secret: read("secret"),
       privateKey: read("privateKey"),
       publicKeys: read("publicKeys"),
+      allowedClients: read("allowedClients"),
       cluster: read("cluster"),
       directory: read("directory"),
       disk: read("disk"),

@@ -29,6 +29,7 @@ export interface Settings {
   readonly secret: Redacted.Redacted
   readonly privateKey: Option.Option<string>
   readonly publicKeys: Option.Option<string>
+  readonly allowedClients: Option.Option<string>
   readonly directory: string
   readonly disk: "new" | "existing" | "replaced"
   readonly protocol: string
@@ -117,6 +118,12 @@ export const settings: { readonly [Name in keyof Settings]: Setting<Settings[Nam
     "The public keys of all members for such a protocol: the file keys.json from synod keys",
     "FILE",
     Config.NonEmptyString("publicKeys"),
+  ),
+  allowedClients: optional(
+    "every client with the token, and so every node",
+    "The public keys of the only clients that may call, for such a protocol. Then a faulty node cannot act as a client",
+    "FILE",
+    Config.NonEmptyString("allowedClients"),
   ),
   cluster: otherwise(
     "synod",

@@ -3,7 +3,8 @@
  *
  * @module
  */
-import { Effect, Layer, type Scope, Struct } from "effect"
+import { Effect, Layer, Redacted, type Scope, Struct } from "effect"
+import { redacted } from "../../../internal/redacted.ts"
 import { Timers } from "../../../internal/time/Timers.ts"
 import * as Signatories from "../../wire/Signatories.ts"
 import * as ReplicatedClient from "../ReplicatedClient.ts"
@@ -39,7 +40,7 @@ const invalid = (problem: string) => new InvalidUrls({ problem: `their public ke
 /** A client of the nodes that have the option `keys`. */
 export const layer = (
   transports: ReadonlyArray<Transport>,
-  { keys: publicKeys = {}, ...options }: Options,
+  { keys: publicKeys = {}, signingKey, ...options }: Options,
 ): Layer.Layer<ReplicatedClient.ReplicatedClient, InvalidUrls> =>
   Layer.effect(
     ReplicatedClient.ReplicatedClient,
@@ -50,12 +51,15 @@ export const layer = (
       if (new Set(options.urls).size < signatories.nodes.length) {
         return yield* invalid(`they are for ${signatories.nodes.length} nodes: give the address of every one`)
       }
-      const keys = ClientKeys.make({ cluster: signatories.id, publicKeys })
-      return yield* make(
-        transports,
-        signatories,
-        yield* Effect.mapError(keys, ({ message }) => invalid(message)),
-        options,
+      const own = signingKey === undefined ? undefined : Signatories.privateKeyIn(Redacted.value(redacted(signingKey)))
+      if (signingKey !== undefined && own === undefined) {
+        return yield* new InvalidUrls({
+          problem: '"signingKey" is not one private key in PEM: give the text of its file',
+        })
+      }
+      const keys = yield* ClientKeys.make({ cluster: signatories.id, publicKeys }, own).pipe(
+        Effect.mapError(({ problem }) => new InvalidUrls({ problem })),
       )
+      return yield* make(transports, signatories, keys, options)
     }),
   )

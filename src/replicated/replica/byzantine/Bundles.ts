@@ -9,7 +9,7 @@ import type { Key } from "../../machine/Remembered.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
 import { type Contents, decodeContents } from "../../wire/frames.ts"
 import type { Call, Request } from "../../wire/messages.ts"
-import { type Bundle, fits, maxRequests, statements } from "../../wire/signed.ts"
+import { type Bundle, fits, maxRequests, publicKeyIn, statements } from "../../wire/signed.ts"
 import { keysOf } from "../gate/keys.ts"
 import { checkPayload } from "../payloads.ts"
 import type { NodeKeys } from "./NodeKeys.ts"
@@ -40,6 +40,10 @@ const kinds: ReadonlySet<string> = new Set(["Open", "Call", "Query", "KeepAlive"
 /** Says that something would rest on the word of one node. */
 export const trustsOneNode = (what: string): string =>
   `${what} would trust a single node, so a cluster whose nodes may lie refuses that (docs/byzantine.md)`
+
+const notAllowed =
+  'the nodes serve only the clients in their setting "allowedClients", and no callers by HTTP: sign with ' +
+  'the private key of one (option "signingKey"; synod: SYNOD_SIGNING_KEY or --signing-key)'
 
 const problemWithForm = (request: Request, signer: string): string | undefined => {
   if (!kinds.has(request._tag)) return trustsOneNode(`the request ${request._tag}`)
@@ -94,12 +98,14 @@ export class Bundles {
     if (typeof opened === "string") return opened
     const { length } = opened.requests
     if (length === 0 || length > maxRequests) return `a bundle has ${length} requests, not 1 to ${maxRequests}`
-    if (!this.keys.verifyClient(opened.key, statements.bundle(this.keys.digest(text)), signature)) {
+    const publicKey = publicKeyIn(opened.key)
+    if (!this.keys.verifyClient(publicKey, statements.bundle(this.keys.digest(text)), signature)) {
       return "a bundle is not signed by its client"
     }
     const [keys, problems] = [new Map<number, ReadonlyArray<Key>>(), new Map<number, string>()]
+    const ofClient = this.keys.allowed?.has(publicKey) === false ? notAllowed : undefined
     opened.requests.forEach((request, index) => {
-      const found = problemWithForm(request, opened.signer) ??
+      const found = ofClient ?? problemWithForm(request, opened.signer) ??
         (request._tag === "Call" ? this.keysOf(request) : undefined)
       if (typeof found === "string") problems.set(index, found)
       else if (found !== undefined) keys.set(index, found)
