@@ -90,8 +90,9 @@ export const rooms: ReadonlyArray<Room> = [
   room("testing/simulation", ["testing/faults", "trace", ...contracts, "modules of Node"]),
   room("testing/conformance", ["testing/simulation", "testing/checking", ...protocols]),
   room("testing/cluster", ["testing/simulation", "serve", ...services, ...protocols, "internal"]),
+  room("testing/bank", [...services, "model"]),
   room("testing/campaign", [
-    ...tools("simulation", "cluster", "faults", "checking"),
+    ...tools("simulation", "cluster", "faults", "checking", "bank"),
     "serve",
     ...services,
     ...protocols,
@@ -99,7 +100,7 @@ export const rooms: ReadonlyArray<Room> = [
     "internal",
   ]),
   room("testing/chaos", [
-    ...tools("faults", "checking"),
+    ...tools("faults", "checking", "bank"),
     ...services,
     "detector role",
     "storage",
