@@ -3,27 +3,24 @@
  *
  * @module
  */
-import { Cause, type Context, Effect, Exit, type Schema } from "effect"
+import { type Context, Effect } from "effect"
 import * as JsonLength from "../../model/JsonLength.ts"
-import { messageOf } from "../../internal/messageOf.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { type Call, Close, type Entry, KeepAlive, Open } from "../machine/Batch.ts"
 import type * as Provided from "../machine/Provided.ts"
 import type { Key } from "../machine/Remembered.ts"
 import * as Rules from "../machine/Rules.ts"
 import { nonceOf } from "../wire/Caller.ts"
-import { isWithin, maxDepth } from "../wire/Depth.ts"
 import type { CommonRules } from "./CommonRules.ts"
 import { keysOf } from "./gate/keys.ts"
 import type { Refusal } from "./CommonServices.ts"
 import type { Identification } from "./Identification.ts"
 import type { Leaders, Waiter } from "./Leaders.ts"
 import type { LiveQueries, LiveQuery } from "./LiveQueries.ts"
-import { unavailable } from "../machine/Service.ts"
-import type { Located, StateMachine } from "../machine/StateMachine.ts"
+import type { StateMachine } from "../machine/StateMachine.ts"
 import type { Trial } from "../machine/transactions/Trial.ts"
-import { makingRoom } from "../wire/makingRoom.ts"
 import * as messages from "../wire/messages.ts"
+import { type Accepted, checkPayload, refusalOfGrowth, responseTo } from "./payloads.ts"
 import type { Present } from "./Present.ts"
 import type { Outcome, Proposer } from "./Proposer.ts"
 import type { Reads } from "./Reads.ts"
@@ -78,17 +75,6 @@ const hasKeys =
 /** A literal is several times as fast as a spread, and nearly all outcomes are answers. */
 const responseOf = (outcome: Outcome, id: number): messages.Response =>
   outcome._tag === "Answered" ? { _tag: "Answered", id, exit: outcome.exit, ageMs: outcome.ageMs } : { ...outcome, id }
-
-/** A payload that matches its Schema, and its JSON. */
-interface Accepted {
-  readonly problem?: never
-  readonly located: Located
-  readonly payload: unknown
-  readonly json: Schema.Json
-}
-
-/** An accepted payload, or an error message. */
-type Checked = Accepted | { readonly problem: string }
 
 /** What middleware has provided: for the log, and for the handler of a query. */
 export interface Pass {
@@ -179,7 +165,7 @@ export class ClientConnection implements Connection {
 
   private call(call: Enlisted): void {
     const { id, procedure, request, service, session, settled, transaction } = call
-    const checked = this.check(call)
+    const checked = checkPayload(this.with.machine, call)
     if (checked.problem !== undefined) return this.refuse(id, checked.problem)
     const { json } = checked
     const length = JsonLength.of(json) + (this.pass === undefined ? 0 : JsonLength.of(this.pass.values))
@@ -224,33 +210,23 @@ export class ClientConnection implements Connection {
     return rules.need(Rules.withCallers) ?? { ...entry, ...provided && { provided }, ...keys && { keys } }
   }
 
-  /**
-   * Refuses a call for which a full node has no room. The client can be sure that nothing was done only if this is its
-   * first attempt.
-   */
+  /** Refuses a call for which a full node has no room, unless its answer is known. */
   private refusalOfGrowth(
-    { id, isFirst = false, request, session }: messages.Call,
-    { located: { procedure }, payload }: Accepted,
+    call: messages.Call,
+    accepted: Accepted,
     keys: ReadonlyArray<Key> | undefined,
   ): messages.Response | undefined {
     const full = this.with.full()
     const { nowMs, remembered, sessions } = this.with.machine
-    if (full === undefined || procedure.isReadOnly || sessions.knows(session, request)) return undefined
+    if (full === undefined || sessions.knows(call.session, call.request)) return undefined
     if (keys?.some((key) => remembered.knows(key, nowMs))) return undefined
-    const error = procedure.whenFull === undefined ? unavailable : procedure.whenFull(payload, full)
-    if (error === unavailable) {
-      const why = `node "${full.node}" has no memory for more: ${makingRoom}`
-      return messages.Unavailable({ id, why, isFinal: true })
-    }
-    if (error === undefined) return undefined
-    return isFirst
-      ? messages.Answered({ id, exit: { _tag: "Failure", error: procedure.error.encode(error) }, ageMs: 0 })
-      : messages.Unavailable({ id, why: messageOf(error), isFinal: true })
+    const refusal = refusalOfGrowth(accepted, full)
+    return refusal && responseTo(call, refusal)
   }
 
   private query(query: messages.Query): void {
     const { consistency, id, isLive = false, procedure } = query
-    const checked = this.check(query)
+    const checked = checkPayload(this.with.machine, query)
     if (checked.problem !== undefined) return this.refuse(id, checked.problem)
     const { machine, parking, present, reads, seed } = this.with
     const { located, located: { service }, payload } = checked
@@ -352,35 +328,5 @@ export class ClientConnection implements Connection {
 
   private refuse(id: number, problem: string): void {
     this.respond(messages.Invalid({ id, problem }))
-  }
-
-  /**
-   * Decodes the payload, and encodes it again for the log. Decoding may fill in values that depend on time or chance,
-   * and these must be the same at every replica.
-   */
-  check(request: Enlisted | messages.Query): Checked {
-    const { payload, procedure, service } = request
-    const isQuery = request._tag === "Query"
-    const located = this.with.machine.find(service, procedure)
-    if (typeof located === "string") return { problem: located }
-    const { isReadOnly, payload: edge } = located.procedure
-    if (isReadOnly !== isQuery && (isQuery || request.transaction === undefined)) {
-      return {
-        problem: `${service}.${procedure} ${isReadOnly ? "only reads: query it" : "may change things: call it"}`,
-      }
-    }
-    if (!isWithin(payload, maxDepth)) {
-      return { problem: `the payload nests deeper than ${maxDepth} levels; make it flatter` }
-    }
-    const decoded = edge.decode(payload)
-    if (Exit.isFailure(decoded)) {
-      return { problem: `the payload does not match its Schema: ${Cause.prettyErrors(decoded.cause)[0]?.message}` }
-    }
-    if (isQuery) return { located, payload: decoded.value, json: null }
-    try {
-      return { located, payload: decoded.value, json: edge.encode(decoded.value) }
-    } catch (error) {
-      return { problem: `the payload cannot be encoded again: ${messageOf(error)}` }
-    }
   }
 }

@@ -3,9 +3,7 @@
  *
  * @module
  */
-import { Cause, Clock, Context, Deferred, Effect, FiberSet, Option, Random, type Scope, Stream } from "effect"
-import { ChangesInPlace } from "../../model/ChangesInPlace.ts"
-import { isChangeInPlace } from "../../model/storable/inPlace.ts"
+import { Cause, Clock, Deferred, Effect, Option, type Scope, Stream } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
 import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import { Views } from "../../protocols/Views.ts"
@@ -22,13 +20,11 @@ import { Gate } from "./gate/Gate.ts"
 import * as Guards from "./gate/Guards.ts"
 import * as Gauges from "./gauges.ts"
 import { Identification } from "./Identification.ts"
-import * as Defects from "./Defects.ts"
+import * as Core from "./core.ts"
 import { Applier, type Failure } from "./Applier.ts"
 import type { InvalidImage } from "../machine/snapshot/Image.ts"
 import type { Call } from "../machine/Batch.ts"
 import * as Catalogs from "../machine/catalog.ts"
-import type { OnChanges } from "../machine/ServiceInstance.ts"
-import * as Outlet from "../machine/Outlet.ts"
 import * as Rules from "../machine/Rules.ts"
 import type { ReplicaService } from "../wire/Connection.ts"
 import type * as messages from "../wire/messages.ts"
@@ -49,7 +45,7 @@ import { Courier } from "./transactions/Courier.ts"
 import { Parking } from "./transactions/Parking.ts"
 import { TransactionRequests } from "./transactions/TransactionRequests.ts"
 import { ViewRequests } from "./ViewRequests.ts"
-import { Watches } from "./Watches.ts"
+import type { Watches } from "./Watches.ts"
 
 /** A running replica. */
 export interface RunningReplica extends ReplicaService {
@@ -90,35 +86,9 @@ export const make: (
     }
     const clock = yield* Clock.Clock
     const timers = yield* Timers
-    const random = yield* Random.Random
-    const runFork = yield* FiberSet.makeRuntime()
-    /** A part that dies stops the whole replica, so that everyone who waits for it learns of it. */
-    const broken = yield* Deferred.make<never>()
-    const fork = (effect: Effect.Effect<void>) => {
-      runFork(Effect.catchCauseIf(
-        effect,
-        (cause) => !Cause.hasInterruptsOnly(cause),
-        (cause) => Effect.asVoid(Deferred.failCause(broken, cause)),
-      ))
-    }
-    const { context, currentDispatcher: dispatcher } = yield* Effect.withFiber((fiber) => Effect.succeed(fiber))
-    const forkSoon = (effect: Effect.Effect<void>) => dispatcher.scheduleTask(() => fork(effect), 0)
-    const seed = () => random.nextIntUnsafe()
-
-    const watches = new Watches(timers.after)
+    const core = yield* Core.make(yield* Machine, services)
+    const { broken, draw, fork, forkSoon, machine, onDefect, origin, runFork, seed, watches } = core
     const leaders = new Leaders()
-    const onDefect = yield* Defects.make
-    const refusesChanges = Context.get(context, ChangesInPlace) === "refused"
-    const onCopy = (where: string, why: Error) => {
-      if (refusesChanges && isChangeInPlace(why.cause)) throw why
-      onDefect(where, why, "which ran again on a copy of the state")
-    }
-    const onSlowState = (service: string, advice: string) =>
-      fork(Effect.logWarning(`service "${service}" is slow: ${advice}`))
-    const StateMachine = yield* Machine
-    const origin = Math.abs(seed()).toString(36)
-    const onChanges: OnChanges = (...change) => watches.changed(...change)
-    const machine = new StateMachine(services, onDefect, onChanges, onCopy, onSlowState, Outlet.make(origin, context))
     const serviceClock = new ServiceClock(clock)
     const rules = new CommonRules(host, machine)
     const identification = new Identification(host, machine)
@@ -148,7 +118,6 @@ export const make: (
     const ticker = new Ticker(machine, serviceClock, timers, tick, yield* makeAlarm(clock, serviceClock, tick))
     const present = new Present({ self: id, machine, clock: serviceClock, timers, tick })
     const observeTime = () => serviceClock.observe(machine.nowMs, machine.origin === origin ? "itself" : "another")
-    const draw = () => random.nextDoubleUnsafe()
     const compactor = new Compactor({ log, machine, budget, compactAfterLength, draw, fork, onDefect })
     const backlogs = new Backlogs((message) => fork(Effect.logWarning(message)))
     const applier = new Applier({

@@ -11,6 +11,7 @@ import type { Located, StateMachine } from "../machine/StateMachine.ts"
 import { isWithin, maxDepth } from "../wire/Depth.ts"
 import { makingRoom } from "../wire/makingRoom.ts"
 import * as messages from "../wire/messages.ts"
+import type { Enlisted } from "./transactions/TransactionRequests.ts"
 
 /** A payload that matches its Schema, and its JSON. */
 export interface Accepted {
@@ -29,13 +30,14 @@ export type Checked = Accepted | { readonly problem: string }
  */
 export const checkPayload = (
   machine: StateMachine,
-  { payload, procedure, service }: Pick<messages.Call, "service" | "procedure" | "payload">,
-  isQuery: boolean,
+  request: Enlisted | messages.Query,
 ): Checked => {
+  const { payload, procedure, service } = request
+  const isQuery = request._tag === "Query"
   const located = machine.find(service, procedure)
   if (typeof located === "string") return { problem: located }
   const { isReadOnly, payload: edge } = located.procedure
-  if (isReadOnly !== isQuery) {
+  if (isReadOnly !== isQuery && (isQuery || request.transaction === undefined)) {
     return {
       problem: `${service}.${procedure} ${isReadOnly ? "only reads: query it" : "may change things: call it"}`,
     }
@@ -67,6 +69,7 @@ export const Growth: Schema.Codec<Growth, unknown> = Schema.Struct({
 
 /** Refuses a call for which a full node has no room; `undefined` if it needs none. */
 export const refusalOfGrowth = ({ located: { procedure }, payload }: Accepted, full: Fullness): Growth | undefined => {
+  if (procedure.isReadOnly) return undefined
   const error = procedure.whenFull === undefined ? unavailable : procedure.whenFull(payload, full)
   if (error === unavailable) return { why: `node "${full.node}" has no memory for more: ${makingRoom}` }
   return error === undefined ? undefined : { why: messageOf(error), error: procedure.error.encode(error) }

@@ -1,6 +1,7 @@
 import { expect, it } from "@effect/vitest"
 import { Clock, Effect, Fiber, Option, Random, Schema, Stream } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
+import { Transaction } from "../../../src/mod.ts"
 import type { NodeId } from "../../../src/model/NodeId.ts"
 import { make as makePlain } from "../../../src/replicated/client/ReplicatedClient.ts"
 import { Members, ReadOnly, ReplicatedClient, ReplicatedService } from "../../../src/replicated/mod.ts"
@@ -205,6 +206,15 @@ it.effect("a live query follows the state", () =>
     expect(yield* Fiber.join(values)).toEqual([0, 4])
   }))
 
+it.effect("the attempts of a client do not pile up at a node while nothing is decided", () =>
+  inCouncil(function* (council) {
+    const ended: Array<string> = []
+    council.says = (node, honest) => (node === d && ended.push(honest._tag), [honest])
+    nodes.forEach((node) => council.lagging.add(node))
+    yield* Effect.flip(count)
+    expect(ended).toEqual(["Unknown", "Unknown"])
+  }))
+
 it.effect("a thousand calls at once share a few signatures", () =>
   inCouncil(function* (council) {
     yield* Effect.forEach(Array(1000).fill(1), add, { concurrency: "unbounded" })
@@ -240,6 +250,12 @@ it.effect("a client with the keys of another cluster is told so, and sends nothi
     )
     const refusal = yield* Effect.flip(Effect.provideService(add(1), ReplicatedClient, client))
     expect(refusal).toMatchObject({ _tag: "Unavailable", problem: expect.stringContaining("has other keys") })
+  }))
+
+it.effect("a transaction is refused, and does nothing", () =>
+  inCouncil(function* () {
+    expect(`${yield* Effect.flip(Transaction.run(add(1)))}`).toContain("a transaction would trust a single node")
+    expect(yield* count).toBe(0)
   }))
 
 it.effect("the members can be neither listed nor changed", () =>

@@ -90,6 +90,7 @@ it.effect.each<readonly [string, Lie, string]>([
   ["calls an unknown procedure", fromEve({ procedure: "Nothing" }), 'no procedure "Nothing"'],
   ["has a payload that does not decode", fromEve({ payload: { by: "x" } }), "does not match its Schema"],
   ["has a payload that nests too deeply", fromEve({ payload: nested(200) }), "nests deeper"],
+  ["decides a transaction", fromEve({ service: "Synod.Transactions" }), "a transaction would trust"],
   ["calls as a guest", fromEve({ guest: "x" }), "would trust a single node"],
   ["has a request that is no entry", fromEve({ _tag: "AskStatus" }), "would trust a single node"],
   [

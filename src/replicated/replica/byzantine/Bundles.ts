@@ -14,6 +14,7 @@ import { keysOf } from "../gate/keys.ts"
 import { checkPayload } from "../payloads.ts"
 import type { NodeKeys } from "./NodeKeys.ts"
 import { Recent } from "./Recent.ts"
+import { refusalOf } from "./refused.ts"
 
 /** A bundle that has been read. */
 export interface Opened extends Contents {
@@ -30,28 +31,14 @@ export interface Verified extends Opened {
   readonly problems: ReadonlyMap<number, string>
 }
 
-/** The fields of the requests that work here. Any other one asks for something that a single node would do. */
-const fields: ReadonlySet<string> = new Set([
-  ...["_tag", "id", "session", "request", "settled", "service", "procedure", "payload", "isFirst", "idempotencyKey"],
-  ...["consistency", "isLive", "from", "epoch", "topics", "headers", "span"],
-])
-const kinds: ReadonlySet<string> = new Set(["Open", "Call", "Query", "KeepAlive", "Close", "Watch"])
-
-/** Says that something would rest on the word of one node. */
-export const trustsOneNode = (what: string): string =>
-  `${what} would trust a single node, so a cluster whose nodes may lie refuses that (docs/byzantine.md)`
-
 const notAllowed =
   'the nodes serve only the clients in their setting "allowedClients", and no callers by HTTP: sign with ' +
   'the private key of one (option "signingKey"; synod: SYNOD_SIGNING_KEY or --signing-key)'
 
-const problemWithForm = (request: Request, signer: string): string | undefined => {
-  if (!kinds.has(request._tag)) return trustsOneNode(`the request ${request._tag}`)
-  for (const name in request) if (!fields.has(name)) return trustsOneNode(`a request with "${name}"`)
-  return "session" in request && !request.session.endsWith(`-${signer}`)
+const problemWithForm = (request: Request, signer: string): string | undefined =>
+  "session" in request && !request.session.endsWith(`-${signer}`)
     ? "the session belongs to another client's key"
-    : undefined
-}
+    : refusalOf(request)
 
 /** Whether two values of JSON are equal, in whatever order they have their keys. */
 export const isSame = (one: unknown, other: unknown): boolean => {
@@ -122,7 +109,7 @@ export class Bundles {
 
   /** The keys of a call, if it has any, or an error message. */
   private keysOf(call: Call): ReadonlyArray<Key> | string | undefined {
-    const checked = checkPayload(this.machine, call, false)
+    const checked = checkPayload(this.machine, call)
     if (checked.problem !== undefined) return checked.problem
     // Decoding may fill in values that depend on time or chance, and nobody may add them to what the client has signed.
     if (!isSame(checked.json, call.payload)) {

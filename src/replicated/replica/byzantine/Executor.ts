@@ -7,11 +7,10 @@
 import { Exit, type Schema } from "effect"
 import type { Batch, Entry } from "../../machine/Batch.ts"
 import { type Answer, type StateMachine, UnsupportedEntry } from "../../machine/StateMachine.ts"
-import * as Members from "../../wire/members.ts"
 import * as messages from "../../wire/messages.ts"
 import { checkPayload, responseTo } from "../payloads.ts"
 import type { Watch, Watches } from "../Watches.ts"
-import { type Bundles, type Opened, trustsOneNode } from "./Bundles.ts"
+import type { Bundles, Opened } from "./Bundles.ts"
 import * as Proposal from "./Proposal.ts"
 import type { Signers } from "./Signers.ts"
 
@@ -81,11 +80,8 @@ export class Executor {
 
   /** Answers a query from the present state. */
   query(query: messages.Query, seed: number, ageMs = 0): messages.Response {
-    const { id, procedure, service } = query
-    if (service === Members.service) {
-      return messages.Invalid({ id, problem: trustsOneNode("listing or changing the members or the protocol") })
-    }
-    const checked = checkPayload(this.with.machine, query, true)
+    const { id, procedure } = query
+    const checked = checkPayload(this.with.machine, query)
     if (checked.problem !== undefined) return messages.Invalid({ id, problem: checked.problem })
     const exit = this.with.machine.query(checked.located, procedure, checked.payload, seed)
     return messages.Answered({ id, exit: portable(exit), ageMs })

@@ -69,7 +69,7 @@ export const fitting = (bundles: Iterable<Verified>, mostLength: number = maxBun
 /** The notes on the calls of a bundle. */
 export const notesOn = ({ keys, requests }: Verified, machine: StateMachine, full?: Fullness): ReadonlyArray<Note> =>
   keys.size === 0 && full === undefined ? [] : requests.flatMap((request, index) => {
-    const checked = full && request._tag === "Call" ? checkPayload(machine, request, false) : undefined
+    const checked = full && request._tag === "Call" ? checkPayload(machine, request) : undefined
     const refusal = full && checked && checked.problem === undefined ? refusalOfGrowth(checked, full) : undefined
     const own = keys.get(index)
     return (own ?? refusal) === undefined ? [] : [{ index, ...own && { keys: own }, ...refusal && { refusal } }]

@@ -5,7 +5,6 @@
  */
 import type { StateMachine } from "../../machine/StateMachine.ts"
 import type { Connection } from "../../wire/Connection.ts"
-import * as Members from "../../wire/members.ts"
 import * as messages from "../../wire/messages.ts"
 import { type Relay, safeLength, statements, type Submit } from "../../wire/signed.ts"
 import { maxWatches } from "../ClientConnection.ts"
@@ -13,6 +12,7 @@ import type { Bundles, Verified } from "./Bundles.ts"
 import type { Executor } from "./Executor.ts"
 import type { Pool } from "./Pool.ts"
 import { fitting, mostAheadMs } from "./Proposal.ts"
+import { refusedServices } from "./refused.ts"
 import type { Replies, Waiter } from "./Replies.ts"
 import { type Dependencies as OfWatches, SignedWatch } from "./SignedWatch.ts"
 
@@ -51,7 +51,8 @@ const refusalOf = ({ problems, requests }: Verified): ReadonlyArray<messages.Res
 /** The requests of one connection. */
 export class SignedConnection implements Connection {
   private isClosed = false
-  private readonly waiters = new Set<Waiter>()
+  /** By signer. A client waits only for its latest bundle. */
+  private readonly waiters = new Map<string, Waiter>()
   private readonly watches = new Map<number, SignedWatch>()
   private readonly with: Dependencies
   private readonly respond: (response: messages.Response) => void
@@ -88,7 +89,7 @@ export class SignedConnection implements Connection {
   close(): void {
     this.isClosed = true
     for (const id of this.watches.keys()) this.unwatch(id)
-    for (const waiter of this.waiters) this.with.replies.forget(waiter)
+    for (const waiter of this.waiters.values()) this.with.replies.forget(waiter)
   }
 
   private submit({ bundle, id }: Submit): void {
@@ -97,12 +98,17 @@ export class SignedConnection implements Connection {
     if (typeof verified === "string") return this.refuse(id, verified)
     const { key, number, signer } = verified
     const respond = (response: messages.Response) => {
-      this.waiters.delete(waiter)
+      if (this.waiters.get(signer) === waiter) this.waiters.delete(signer)
       this.respond(response)
     }
     const waiter: Waiter = { id, key, number, signer, respond }
     if (verified.problems.size > 0) return replies.send(waiter, JSON.stringify(refusalOf(verified)))
-    this.waiters.add(waiter)
+    const earlier = this.waiters.get(signer)
+    this.waiters.set(signer, waiter)
+    if (earlier !== undefined) {
+      replies.forget(earlier)
+      this.respond(messages.Unknown({ id: earlier.id }))
+    }
     replies.await(waiter)
     pool.add(verified, nowMs())
     onWaiting()
@@ -123,7 +129,8 @@ export class SignedConnection implements Connection {
   /** The caller of a stale read has chosen to trust one node. The state was current at the time of its latest batch. */
   private query(query: messages.Query): void {
     const { executor, machine, seed, wallMs } = this.with
-    if (query.consistency !== "stale" && query.service !== Members.service) return this.refuse(query.id, needsKeys)
+    const problem = refusedServices.get(query.service) ?? (query.consistency === "stale" ? undefined : needsKeys)
+    if (problem !== undefined) return this.refuse(query.id, problem)
     const ageMs = machine.batches === 0 ? Number.MAX_SAFE_INTEGER : Math.max(wallMs() - machine.nowMs + mostAheadMs, 0)
     this.respond(executor.query(query, seed(), ageMs))
   }

@@ -15,6 +15,7 @@ import { isWithin, maxDepth } from "../../wire/Depth.ts"
 import * as messages from "../../wire/messages.ts"
 import * as Transactions from "../../wire/transactions.ts"
 import { ClientConnection, type Dependencies as Parts, maxWatches, type Pass } from "../ClientConnection.ts"
+import { checkPayload } from "../payloads.ts"
 import type { Guard, Guards } from "./Guards.ts"
 import { type Dependencies as Passing, Passage, type Traveller } from "./Passage.ts"
 
@@ -122,7 +123,7 @@ export class Gate implements Connection {
       if (service === undefined) throw new Error(`service "${request.service}" has guards, but does not run`)
       return { service, payload: { topics: request.topics }, success: nothing, error: service.watchError }
     }
-    const checked = this.direct.check(request)
+    const checked = checkPayload(this.with.parts.machine, request)
     if (checked.problem !== undefined) return checked.problem
     const { procedure: { error, success }, service: { service } } = checked.located
     return { service, payload: checked.payload, success, error }
