@@ -45,6 +45,9 @@ export interface Options extends ClusterFlags {
   readonly directory: string
   /** The first port for peers. The ports for clients begin 100 above it. */
   readonly port: number
+  /** The nodes' settings of these names. Default: the environment's. */
+  readonly cluster: Option.Option<string>
+  readonly clusters: Option.Option<string>
 }
 
 /** The nodes of one cluster. */
@@ -246,7 +249,7 @@ const prepare = Effect.fnUntraced(function* ({ directory, env, flags, members, p
 const viewPorts = 50
 
 /** Starts the cluster, and its view service if that is to be local. All nodes end with the scope. */
-export const start = Effect.fnUntraced(function* ({ directory, port, ...options }: Options) {
+export const start = Effect.fnUntraced(function* ({ cluster, clusters, directory, port, ...options }: Options) {
   const { join, resolve } = yield* Path.Path
   const { nodes, protocol } = yield* clusterOf(options)
   const members = membersOf(nodes, port)
@@ -256,6 +259,8 @@ export const start = Effect.fnUntraced(function* ({ directory, port, ...options 
   const env = {
     [variableOf("variants")]: "all",
     ...viewService !== undefined && { [variableOf("viewService")]: viewService },
+    ...Option.isSome(cluster) && { [variableOf("cluster")]: cluster.value },
+    ...Option.isSome(clusters) && { [variableOf("clusters")]: clusters.value },
   }
   const ofViews = { [variableOf("serves")]: "views", [variableOf("cluster")]: "views" }
   const flags = { protocol: options.protocol, nodes, viewService: Option.getOrUndefined(options.viewService) }

@@ -3,13 +3,18 @@
  *
  * @module
  */
-import { Effect } from "effect"
+import { Effect, type Scope } from "effect"
+import { atClientPort } from "../replicated/client/Discovery.ts"
 import type { CallError } from "../replicated/client/errors.ts"
+import { make as makeClient } from "../replicated/client/ReplicatedClient.ts"
 import * as Requests from "../replicated/client/transactions/requests.ts"
 import type { ReplicatedClientService } from "../replicated/mod.ts"
 import type { Clusters, Unreachable } from "../replicated/replica/transactions/Clusters.ts"
 import type { Identity } from "../model/Identity.ts"
 import type { Cluster } from "../replicated/wire/transactions.ts"
+import type { Ports } from "./network/contract.ts"
+import { otherClustersOf } from "./settings/otherClusters.ts"
+import type { Settings } from "./settings/settings.ts"
 
 /** A node's clients. */
 export interface Clients {
@@ -18,6 +23,30 @@ export interface Clients {
   /** By the name or the id under which the settings list each cluster. */
   readonly others: ReadonlyMap<string, ReplicatedClientService>
 }
+
+/** Makes the clients of the other clusters. Each connects once it is used. */
+export type Others = Effect.Effect<Clients["others"], never, Scope.Scope>
+
+/** Checks the settings about other clusters, and reads their files. */
+export const prepare: (
+  settings: Settings,
+  ports: Ports,
+) => Effect.Effect<Others, Error> = Effect.fnUntraced(
+  function* (settings, { reachOther }) {
+    const clients = yield* Effect.forEach(
+      yield* otherClustersOf(settings),
+      (other) =>
+        Effect.map(reachOther(other), (reach) => {
+          const client = makeClient(other.addresses.map(reach), {
+            cluster: other.key,
+            transportTo: atClientPort(reach),
+          })
+          return Effect.map(client, (client) => [other.key, client] as const)
+        }),
+    )
+    return Effect.map(Effect.all(clients), (entries) => new Map(entries))
+  },
+)
 
 /** A check must end before the attempt that waits for it, so that its client learns the reason. */
 const checkTimeout = "3 seconds"

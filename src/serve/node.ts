@@ -63,7 +63,12 @@ const clientOf = ({ node }: Settings, reachAny: Reach) =>
   }))
 
 /** The node's services. */
-const replicaOf = ({ services, settings }: Options, reach: Reach, later: LaterClient.LaterClient) =>
+const replicaOf = (
+  { services, settings }: Options,
+  reach: Reach,
+  later: LaterClient.LaterClient,
+  others: Clusters.Others,
+) =>
   Layer.unwrap(Effect.gen(function* () {
     const { sizeBytes } = yield* SqliteDisk
     const members = yield* Members
@@ -81,7 +86,7 @@ const replicaOf = ({ services, settings }: Options, reach: Reach, later: LaterCl
       mostBytes: yield* MostBytes,
       others: Effect.flatMap(peers, (peers) => Effect.flatMap(status, ({ decided }) => members.hear(peers, decided))),
       host: members.host,
-      clusters: Clusters.make({ identity: members.identity, own: later.client, others: new Map() }),
+      clusters: Clusters.make({ identity: members.identity, own: later.client, others: yield* others }),
       diskBytes: Effect.orElseSucceed(sizeBytes, () => 0),
       diskFormat: (yield* ServerDisk).format,
       version: yield* Version,
@@ -135,6 +140,7 @@ export const layer = (options: Options) =>
     const ports = yield* (yield* ServerNetwork).portsOf(settings)
     const { clients, peers, reach } = ports
     yield* Log.check(settings, protocols)
+    const others = yield* Clusters.prepare(settings, ports)
     const later = yield* LaterClient.make
     const services = yield* Middleware.build(settings.node, options.services, later)
     const routes = yield* routesOf(options, later)
@@ -143,7 +149,7 @@ export const layer = (options: Options) =>
       Layer.provide([Layer.succeed(OwnRoutes, routes), Layer.succeed(NodeServices, options.services)]),
       Layer.provide(later.connect),
       Layer.provideMerge(clientOf(settings, reach)),
-      Layer.provideMerge(replicaOf({ ...options, services }, reach, later)),
+      Layer.provideMerge(replicaOf({ ...options, services }, reach, later, others)),
       Layer.provide(awaitOldPeers(settings)),
       Layer.provideMerge(Log.layer(settings, protocols, spans, reach)),
       Layer.provide(peers),

@@ -62,6 +62,8 @@ export const startCommand = Command.make(
       "ADDRESSES",
       'Where a view service for primary-backup runs, or "local" to start one of three nodes too',
     ).pipe(Flag.optional),
+    cluster: text("cluster", "NAME", withOtherwise("The cluster's name", "synod")).pipe(Flag.optional),
+    clusters: text("clusters", settings.clusters.metavar, settings.clusters.what).pipe(Flag.optional),
   },
   (options) => runCommand(Effect.flatMap(Modules.start, ({ start }) => start(options))),
 ).pipe(

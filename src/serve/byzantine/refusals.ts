@@ -20,6 +20,11 @@ function* problemsWith(settings: Settings, protocol: LogProtocol): Generator<rea
     yield ["viewService", `${protocol.name} uses no view service: remove the setting`]
   }
   if (settings.serves === "views") yield ["serves", trustsOneNode("a cluster that asks this one for its views")]
+  for (const setting of ["clusters", "clusterTokens", "clusterAuthorities"] as const) {
+    if (Option.isSome<unknown>(settings[setting])) {
+      yield [setting, `${protocol.name} has no transactions: remove the setting`]
+    }
+  }
   if (Option.isSome(settings.lease)) yield ["lease", `${trustsOneNode("a read under a lease")}: remove the setting`]
   if (Option.isSome(settings.operatorToken)) {
     const problem =

@@ -11,6 +11,7 @@ import type { NodeId } from "../../model/NodeId.ts"
 import { problemOf } from "../../internal/files.ts"
 import { InvalidSetting } from "../settings/load.ts"
 import type { Member } from "../settings/Member.ts"
+import type { OtherCluster } from "../settings/otherClusters.ts"
 import type { Settings } from "../settings/settings.ts"
 import { readText } from "../../internal/text.ts"
 
@@ -94,3 +95,10 @@ export const trusted = ({ clientAuthority }: Settings) =>
     Option.map(clientAuthority, (file) =>
       Effect.flatMap(read("clientAuthority", file), (authority) => checked({ authority }, ofClient))),
   )
+
+/** The same when it connects to the nodes of another cluster. */
+export const trustedAt = Effect.fnUntraced(function* (settings: Settings, { authority }: OtherCluster) {
+  if (Option.isNone(authority)) return yield* trusted(settings)
+  const tls = { authority: yield* read("clusterAuthorities", authority.value) }
+  return Option.some(yield* checked(tls, { ...ofClient, authority: "clusterAuthorities" }))
+})

@@ -13,6 +13,7 @@ import type { NodeKeys } from "../../replicated/replica/byzantine/NodeKeys.ts"
 import type { Reach } from "../membership/lookUp.ts"
 import type { Seat } from "../membership/Seat.ts"
 import type { Member } from "../settings/Member.ts"
+import type { OtherCluster } from "../settings/otherClusters.ts"
 import type { Settings } from "../settings/settings.ts"
 
 /** The keys of a node. */
@@ -24,6 +25,8 @@ export interface OwnKeys extends NodeKeys {
 /** The two ports of a node, before they are open. */
 export interface Ports {
   readonly reach: Reach
+  /** Reaches the nodes of another cluster. It opens no connection yet. */
+  readonly reachOther: (cluster: OtherCluster) => Effect.Effect<Reach, Error>
   /** Fails if the node could not listen at this address. */
   readonly checkFree: (self: Member) => Effect.Effect<void, Error>
   /** Connects to the other members. */

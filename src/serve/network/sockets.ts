@@ -10,6 +10,7 @@ import { scheduler } from "../../network/websocket/Pacer.ts"
 import * as Port from "../../network/websocket/port.ts"
 import type { Transport } from "../../replicated/client/Transport.ts"
 import type { Member } from "../settings/Member.ts"
+import type { OtherCluster } from "../settings/otherClusters.ts"
 import type { Settings } from "../settings/settings.ts"
 import * as Certificates from "./certificates.ts"
 import { portOf } from "./clients.ts"
@@ -60,6 +61,17 @@ export const reachOf = Effect.fnUntraced(function* (settings: Settings) {
   }
 })
 
+/** The same for the nodes of another cluster. It shows them none of this node's own tokens. */
+const reachOtherOf = Effect.fnUntraced(function* (settings: Settings, cluster: OtherCluster) {
+  const { hasTls, token } = cluster
+  const authority = yield* Certificates.trustedAt(settings, cluster)
+  const transportTo = yield* (yield* WebSocketClient).connector({
+    ...Option.isSome(token) ? { token: token.value } : {},
+    ...hasTls && { tls: { ...Option.getOrElse(authority, () => ({})), optional: settings.tls === "optional" } },
+  })
+  return (address: string): Transport => transportTo(`${hasTls ? "wss" : "ws"}://${address}`)
+})
+
 const checkFree = ({ listen: hostname }: Settings) => ({ clientPort, peerPort }: Member) =>
   Effect.andThen(
     Port.check({ whom: "peers", hostname, port: peerPort }),
@@ -76,7 +88,9 @@ export const make: Effect.Effect<ServerNetworkService, never, FileSystem.FileSys
     portsOf: Effect.fnUntraced(function* (settings: Settings, keys?: Keys) {
       const peers = yield* networkOf(settings, keys)
       const clients = Layer.provide(yield* portOf(settings), Layer.succeed(FileSystem.FileSystem, files))
-      return { peers, clients, reach: yield* reachOf(settings), checkFree: checkFree(settings) }
+      const reachOther = (cluster: OtherCluster) =>
+        Effect.provideService(reachOtherOf(settings, cluster), FileSystem.FileSystem, files)
+      return { peers, clients, reach: yield* reachOf(settings), reachOther, checkFree: checkFree(settings) }
     }, Effect.provideService(FileSystem.FileSystem, files)),
   }),
 )

@@ -45,7 +45,8 @@ export const Members: Schema.Codec<ReadonlyArray<Member>, string> = Schema.Strin
     }),
   ))
 
-const isClientPort = (text: string): boolean => /^[^/@]+:\d+$/.test(text) && URL.canParse(`ws://${text}`)
+/** Whether a text is `HOST:PORT`. */
+export const isClientPort = (text: string): boolean => /^[^/@]+:\d+$/.test(text) && URL.canParse(`ws://${text}`)
 
 const problemWithClientPorts = (list: string): string | undefined => {
   const wrong = texts(list).find((text) => !isClientPort(text))

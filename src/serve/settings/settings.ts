@@ -36,6 +36,9 @@ export interface Settings {
   readonly variants: "needed" | "all"
   readonly viewService: ReadonlyArray<string>
   readonly serves: "services" | "views"
+  readonly clusters: Option.Option<string>
+  readonly clusterTokens: Option.Option<Redacted.Redacted>
+  readonly clusterAuthorities: Option.Option<string>
   readonly listen: string
   readonly heartbeat: Duration.Duration
   readonly electionTimeoutMin: Duration.Duration
@@ -172,6 +175,24 @@ export const settings: { readonly [Name in keyof Settings]: Setting<Settings[Nam
     "KIND",
     Config.Literals(["services", "views"], "serves"),
   ),
+  clusters: optional(
+    "none",
+    "The other clusters that share transactions with this one, each by its name or id: CLUSTER=HOST:CLIENT-PORT,…, separated by semicolons",
+    "CLUSTERS",
+    Config.NonEmptyString("clusters"),
+  ),
+  clusterTokens: optional(
+    "none is shown, not even this node's own",
+    "The tokens that those clusters require: CLUSTER=TOKEN, separated by semicolons",
+    "TOKENS",
+    Config.Redacted("clusterTokens"),
+  ),
+  clusterAuthorities: optional(
+    "clientAuthority",
+    "The authorities that sign their certificates for clients, in PEM: CLUSTER=FILE, separated by semicolons",
+    "FILES",
+    pem("clusterAuthorities"),
+  ),
   listen: otherwise(
     "127.0.0.1",
     "127.0.0.1",
@@ -269,7 +290,7 @@ export const settings: { readonly [Name in keyof Settings]: Setting<Settings[Nam
   token: optional("any client is served", "The token that clients must show", "TOKEN", Config.Redacted("token")),
   operatorToken: optional(
     "every client may do that",
-    "The only token that may back up, and change members and protocol. It also allows all that token does",
+    "The only token that may back up, end transactions, and change members and protocol. It also allows all that token does",
     "TOKEN",
     Config.Redacted("operatorToken"),
   ),

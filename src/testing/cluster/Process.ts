@@ -101,7 +101,13 @@ const serve = Effect.fnUntraced(
     )
     const clients = Layer.effectDiscard(Effect.map(served, serves))
     const portsOf = (checked: Settings) =>
-      Effect.succeed({ peers: Layer.effect(Network, peersOf(checked)), clients, reach, checkFree: () => Effect.void })
+      Effect.succeed({
+        peers: Layer.effect(Network, peersOf(checked)),
+        clients,
+        reach,
+        reachOther: () => Effect.succeed(reach),
+        checkFree: () => Effect.void,
+      })
     const isWary = options.protocols?.some((one) => one.name === settings.protocol && bearsLies(one)) === true
     const credentials = isWary ? { privateKey: "unused" } : { secret: "unused" }
     const all = { ...settings, ...credentials, node, directory: "unused", disk: kind }
