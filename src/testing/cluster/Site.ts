@@ -7,6 +7,7 @@
 import { Deferred, Effect, Layer, type Scope } from "effect"
 import { Timers } from "../../internal/time/Timers.ts"
 import type { NodeId } from "../../model/NodeId.ts"
+import type { Transport } from "../../replicated/client/Transport.ts"
 import { Replica } from "../../replicated/mod.ts"
 import { AskStatus, type Status } from "../../replicated/wire/messages.ts"
 import type { Reach } from "../../serve/membership/lookUp.ts"
@@ -23,6 +24,8 @@ export interface Options extends Omit<Cluster.Options<Process, never>, "layer"> 
   readonly programOf: (machine: NodeId, isReplaced: boolean) => Program | undefined
   /** Called when a process has ended by itself. Nothing restarts it. */
   readonly onFailure: (machine: NodeId, failure: Failure) => Effect.Effect<void>
+  /** Reaches the hosts of other sites; `undefined` for an address that none of them has. */
+  readonly elsewhere?: (address: string) => Transport | undefined
   /** Called when the nodes of two machines have judged each other. */
   readonly onHandshake?: (from: NodeId, to: NodeId, outcome: Outcome) => void
 }
@@ -94,7 +97,7 @@ const switchboardOf = (hosts: ReadonlyMap<string, NodeId>): Switchboard => {
 
 /** Starts the machines. They stop when the scope closes. */
 export const make: (options: Options, boot?: Boot) => Effect.Effect<Site, never, Scope.Scope> = Effect.fnUntraced(
-  function* ({ onFailure, onHandshake, programOf, ...options }, boot = Cluster.make) {
+  function* ({ elsewhere, onFailure, onHandshake, programOf, ...options }, boot = Cluster.make) {
     const world = { fork: Effect.runForkWith(yield* Effect.context<never>()), timers: yield* Timers }
     const hosts = new Map<string, NodeId>(options.nodes.map((machine) => [machine, machine]))
     const switchboard = switchboardOf(hosts)
@@ -110,6 +113,8 @@ export const make: (options: Options, boot?: Boot) => Effect.Effect<Site, never,
         if (machine !== undefined) {
           return transport({ on: () => on(machine) }, programs.get(machine)?.node ?? machine, world).connect(listener)
         }
+        const other = elsewhere?.(address)
+        if (other !== undefined) return other.connect(listener)
         listener.lost("there is no such host")
         return () => {}
       },

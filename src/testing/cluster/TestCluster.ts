@@ -18,6 +18,7 @@ import * as FreeRun from "../simulation/FreeRun.ts"
 import type { Cluster } from "../simulation/mod.ts"
 import { Agreement } from "./Agreement.ts"
 import * as SimulatedKeys from "./keys.ts"
+import { Neighbours } from "./Neighbours.ts"
 import * as Site from "./Site.ts"
 
 /** What the nodes of a test cluster run. */
@@ -27,6 +28,11 @@ export interface TestClusterOptions
   readonly protocol?: string
   /** Decides how fibers interleave, and what `Random` draws. Default: 1. Inside `Simulation.run`, that seed decides. */
   readonly seed?: number | string
+  /**
+   * Further clusters by their names, for transactions over several. All clusters list each other in their settings. The
+   * first one is named "synod". Default: none.
+   */
+  readonly others?: { readonly [name: string]: Omit<TestClusterOptions, "others" | "seed"> }
 }
 
 /** The name of a node of a test cluster. There is a node "d" only if the protocol bears lies. */
@@ -50,9 +56,16 @@ export interface TestClusterService {
   readonly heal: Effect.Effect<void>
   /** Asks one of your own routes at a node, as a caller with the nodes' token. Any other path gives 404. */
   readonly fetch: (node: TestNode, path: string, init?: RequestInit) => Effect.Effect<Response, Cluster.NodeDown>
+  /** The nodes and the client of another cluster, as in `Effect.provide(Bank.client, cluster.other("tokyo"))`. */
+  readonly other: (name: string) => Context.Context<TestCluster | ReplicatedClient>
 }
 
+type OneCluster = Omit<TestClusterOptions, "others" | "seed">
+
 type Names = ReadonlyArray<TestNode>
+
+/** The default of the setting `cluster`. */
+const firstName = "synod"
 
 /** In a test, a node that is crashed or restarted is no news. */
 const quiet = Context.make(References.MinimumLogLevel, "Warn")
@@ -91,9 +104,17 @@ const answer = Effect.fnUntraced(function* (request: Request) {
   return route === undefined ? new Response(null, { status: 404 }) : yield* Effect.promise(() => route.handler(request))
 })
 
-const start = Effect.fnUntraced(function* ({ protocol = defaultName, ...options }: Omit<TestClusterOptions, "seed">) {
-  const isWary = options.protocols?.some((one) => one.name === protocol && bearsLies(one)) === true
-  const names: Names = isWary ? ["a", "b", "c", "d"] : ["a", "b", "c"]
+const isWary = ({ protocol = defaultName, protocols }: OneCluster): boolean =>
+  protocols?.some((one) => one.name === protocol && bearsLies(one)) === true
+
+const start = Effect.fnUntraced(function* (
+  cluster: string,
+  given: OneCluster,
+  neighbours: Neighbours,
+  other: TestClusterService["other"],
+) {
+  const { protocol = defaultName, ...options } = given
+  const names: Names = isWary(given) ? ["a", "b", "c", "d"] : ["a", "b", "c"]
   const nodes = names.map((name) => NodeId.make(name))
   let failure: Server.ServerFailed | undefined
   const agreement = new Agreement()
@@ -102,18 +123,21 @@ const start = Effect.fnUntraced(function* ({ protocol = defaultName, ...options 
     const problem = agreement.difference ?? failure
     return problem === undefined ? Effect.void : Effect.die(problem)
   })
+  const settings = { members: Site.membersOf(nodes), protocol, ...neighbours.settingsOf(cluster) }
   const site = yield* Site.make({
     nodes,
-    programOf: (node) => ({ ...options, node, settings: { members: Site.membersOf(nodes), protocol }, references }),
+    programOf: (node) => ({ ...options, node, settings, references }),
+    elsewhere: (address) => neighbours.reach(address),
     onFailure: (_, { error, hadStarted }) => Effect.sync(() => void (hadStarted && (failure ??= error))),
   })
+  neighbours.add(cluster, site)
   yield* Effect.forEach(nodes, site.started).pipe(Effect.catchTag("NodeDown", Effect.die))
   // A new cluster needs all its founders once. Afterwards a test may crash any of them.
   yield* Effect.timeoutOption(site.until(() => nodes, Site.isFounded), "1 minute")
   // A node that restarts must see what it saw at its first start, and nothing that the test provides.
   const context = yield* Effect.context<never>()
   const restart = (node: NodeId) => Effect.setContext(Effect.andThen(site.restart(node), site.started(node)), context)
-  const client = yield* isWary ? SimulatedKeys.client(nodes, site.reach) : makeClient(nodes.map(site.reach))
+  const client = yield* isWary(given) ? SimulatedKeys.client(nodes, site.reach) : makeClient(nodes.map(site.reach))
   return Context.make(ReplicatedClient, client).pipe(Context.add(TestCluster, {
     nodes: names,
     leader: leaderOf(names, site),
@@ -124,26 +148,45 @@ const start = Effect.fnUntraced(function* ({ protocol = defaultName, ...options 
     heal: site.heal,
     fetch: (node, path, init) =>
       site.on(NodeId.make(node))(Effect.suspend(() => answer(new Request(new URL(path, `http://${node}`), init)))),
+    other,
   }))
 })
 
+/** Starts all clusters, and returns the first. */
+const startAll = Effect.fnUntraced(function* (first: OneCluster, others: ReadonlyArray<readonly [string, OneCluster]>) {
+  const names = [firstName, ...others.map(([name]) => name)]
+  const neighbours = new Neighbours(names)
+  const started = new Map<string, Context.Context<TestCluster | ReplicatedClient>>()
+  const other = (name: string) => {
+    const cluster = started.get(name)
+    if (cluster !== undefined) return cluster
+    throw new Error(`the test has no cluster "${name}", only ${names.join(", ")}; add it to the option "others"`)
+  }
+  for (const [name, options] of [[firstName, first] as const, ...others]) {
+    started.set(name, yield* start(name, options, neighbours, other))
+  }
+  return other(firstName)
+})
+
+const ofEach = ["services", "singletons", "routes", "openRoutes", "protocols", "protocol"] as const
+
+const problemWithOther = ([name, options]: readonly [string, OneCluster]): string | undefined => {
+  if (name === firstName) return `the first cluster is named "${firstName}"; give the others different names`
+  if (!/^[\w-]+$/.test(name)) return `"${name}" is no name for a test cluster; use letters, digits and hyphens`
+  return unknownOptionIn(options, ofEach)
+}
+
 const make = Effect.fnUntraced(function* (given: TestClusterOptions) {
-  const unknown = unknownOptionIn(given, [
-    "services",
-    "singletons",
-    "routes",
-    "openRoutes",
-    "protocols",
-    "protocol",
-    "seed",
-  ])
-  if (unknown !== undefined) return yield* refused(unknown)
-  const { seed, ...options } = given
+  const { others = {}, seed, ...first } = given
+  const problem = unknownOptionIn(given, [...ofEach, "seed", "others"]) ??
+    Object.entries(others).map(problemWithOther).find((problem) => problem !== undefined)
+  if (problem !== undefined) return yield* refused(problem)
+  const all = startAll(first, Object.entries(others))
   if ((yield* Events) !== undefined) {
-    return yield* seed === undefined ? start(options) : refused(`inside Simulation.run, pass "seed" to the simulation`)
+    return yield* seed === undefined ? all : refused(`inside Simulation.run, pass "seed" to the simulation`)
   }
   const world = FreeRun.start(seed ?? 1)
-  const cluster = yield* Effect.provideContext(start(options), world)
+  const cluster = yield* Effect.provideContext(all, world)
   return Context.merge(cluster, Context.pick(Clock.Clock, Scheduler.Scheduler, Random.Random)(world))
 })
 
