@@ -7,7 +7,7 @@ import { Array as Arr, Effect } from "effect"
 import { memoize } from "effect/Function"
 import { NodeId } from "../model/NodeId.ts"
 import { majority, type Quorums, type Sets } from "../model/Quorum.ts"
-import { nearestSize } from "../protocols/Claims.ts"
+import { bearsLies, nearestSize } from "../protocols/Claims.ts"
 import { settle } from "../protocols/log/settings.ts"
 import type { Protocol } from "../protocols/Protocol.ts"
 
@@ -26,9 +26,11 @@ interface Cluster {
 }
 
 const rulesOf = (protocol: Protocol, size: number): Partial<Sets> & { readonly quorums?: Quorums } =>
-  protocol.kind === "log"
-    ? protocol.engineOf(Effect.runSync(settle(majority(size))))
-    : protocol.setsOf?.(majority(size)) ?? {}
+  protocol.kind !== "log"
+    ? protocol.setsOf?.(majority(size)) ?? {}
+    : bearsLies(protocol)
+    ? {}
+    : protocol.engineOf(Effect.runSync(settle(majority(size))))
 
 /** All sets of these members but the empty one, the smallest first. */
 const subsetsOf = (members: Nodes): ReadonlyArray<Nodes> =>

@@ -187,6 +187,11 @@ export interface World {
    * makes a model much smaller. Even a `"set"` network does not repeat them. Default: none.
    */
   readonly urgent?: (envelope: Envelope) => boolean
+  /**
+   * Whether a role takes its urgent messages in the order of their senders' names, and not in every order. This leaves out
+   * yet more. Default: false.
+   */
+  readonly inTurn?: boolean
   /** What `eventually` and `leadsTo` may assume. Default: no fairness. */
   readonly fairness?: Fairness
   /**

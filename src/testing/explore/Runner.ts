@@ -21,7 +21,7 @@ import type { Outcome, Outcomes, Remains } from "./Outcome.ts"
 import { collect } from "./Outputs.ts"
 import type { Letter, Local, Parts } from "./Parts.ts"
 import { largestBound, Script } from "./Script.ts"
-import { symbolicKeys } from "./symbolicKeys.ts"
+import { Symbols } from "./Symbols.ts"
 
 /** A step to run. */
 export interface Task {
@@ -47,6 +47,7 @@ export class Runner {
   private readonly parts: Parts
   private readonly disks: Disks
   private readonly histories: Chronicle
+  private readonly symbols = new Symbols()
 
   constructor(layout: Layout, parts: Parts, disks: Disks, histories: Chronicle) {
     this.layout = layout
@@ -116,7 +117,7 @@ export class Runner {
       from,
       outputs,
       randomInt: (bound) => script.draw(this.checkedBound(slot, bound)),
-      keys: slot.role.signs ? symbolicKeys(slot.self.node) : undefined,
+      keys: slot.role.signs ? this.symbols.keysOf(slot.self.node) : undefined,
       onDecline: () => isDeclined = true,
     })
     freeze(before)

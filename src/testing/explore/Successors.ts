@@ -97,7 +97,11 @@ export class Successors<H> {
   private takeUrgent(row: Int32Array, count: number, visitor: Visitor): boolean {
     const urgent = this.gathered.filter(({ choice }, i) => i < count && choice.isUrgent === true)
     const first = Math.min(...urgent.map(({ slot }) => slot))
-    for (const move of urgent) if (move.slot === first) this.take(row, move, visitor)
+    const due = urgent.filter(({ slot }) => slot === first)
+    const { layout, parts } = this.tables
+    const senderOf = ({ choice }: Move) => parts.letters[choice.subject]?.envelope.from.node
+    const [next] = layout.world.inTurn === true ? due.map(senderOf).sort() : []
+    for (const move of due) if (next === undefined || senderOf(move) === next) this.take(row, move, visitor)
     return urgent.length > 0
   }
 

@@ -43,13 +43,15 @@ export interface Sketch extends Model.World, Pick<StandardWorld, "resumption" | 
 }
 
 /** The reductions that every model states in the same way. */
-function* reductionsOf({ network, timely, timers = {}, urgent, urgentOnes = "messages" }: Sketch): Generator<string> {
+function* reductionsOf(sketch: Sketch): Generator<string> {
+  const { inTurn, network, timely, timers = {}, urgent, urgentOnes = "messages" } = sketch
   if (network === "ordered") yield "lost, repeated and reordered messages"
   if (timely === true) yield "timeouts while a message is on its way"
   const idle = Object.keys(timers).filter((timer) => timers[timer] === 0)
   if (idle.length > 0) yield `the timer${idle.length > 1 ? "s" : ""} ${idle.join(", ")}`
   if (Object.keys(timers).length > idle.length) yield "further timeouts"
   if (urgent !== undefined) yield `any delay, loss or repeat of ${urgentOnes}`
+  if (inTurn === true) yield "other orders of the senders"
 }
 
 /** Makes a standard world. `leftOut` names the reductions that are hidden in its roles or its constraint. */

@@ -22,6 +22,7 @@ import { type Cast, freeOf, hasten, type Sketch, type StandardWorld, world, type
 import {
   type Annals,
   annals,
+  decision,
   isAnswered,
   isDecided,
   ofDecisions,
@@ -32,7 +33,7 @@ import {
 import { misfitOf } from "./misfit.ts"
 import { type Scene, scenesOf } from "./logScenes.ts"
 import { outageOf } from "./outage.ts"
-import { type Achievement, restarting } from "./restarting.ts"
+import { restarting } from "./restarting.ts"
 
 /** The command that a client proposes after its node has restarted. */
 const again = (command: string): string => `${command} again`
@@ -107,8 +108,6 @@ const conditionsOf = (
     timers: Object.fromEntries(role.timers.map((timer) => [timer, firingsOf(timer)])),
   }
 }
-
-const decision: Achievement<Annals> = { what: "a slot is decided", count: ({ decisions }) => decisions.length }
 
 /** On how many disks a decision must be, for the protocol to survive what it claims. */
 const copiesOf = ({ nodesThatMayFail }: LogProtocol, size: number): number => Math.min(nodesThatMayFail(size) + 1, size)

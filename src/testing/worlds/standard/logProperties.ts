@@ -13,6 +13,7 @@ import type * as Model from "../../explore/Model.ts"
 import { emittedIn } from "../../explore/narrow.ts"
 import { always, type Property, sometimes, type View } from "../../explore/Property.ts"
 import { linearizableReads, type Read, type Readings, readings } from "../logReads.ts"
+import type { Achievement } from "./restarting.ts"
 
 /** The decisions, the reads, and every leadership that a replica has announced. */
 export interface Annals extends Readings {
@@ -35,6 +36,9 @@ export const annals: Model.History<Annals> = {
 /** Whether a replica has decided this command. */
 export const isDecided = (command: string) => ({ history }: View<Annals>): boolean =>
   history.decisions.flat(2).includes(command)
+
+/** What a log achieves. */
+export const decision: Achievement<Annals> = { what: "a slot is decided", count: ({ decisions }) => decisions.length }
 
 /** Whether each decided slot is on this many disks. A disk that was lost counts until its node votes again. */
 const isHeld = ({ role }: Engine, copies: number) => ({ history, states }: View<Annals>): boolean =>

@@ -6,10 +6,11 @@
 import { Effect, Schema } from "effect"
 import { messageOf } from "../../../internal/messageOf.ts"
 import type { TaggedErrorClass } from "../../../internal/TaggedError.ts"
-import { nearestSize, problemWithSize } from "../../../protocols/Claims.ts"
+import { bearsLies, nearestSize, problemWithSize } from "../../../protocols/Claims.ts"
 import type { Protocol } from "../../../protocols/Protocol.ts"
 import { type Cast, castOf, names, type Size, type StandardWorld, type Worlds } from "./Cast.ts"
 import { ofConsensus } from "./consensus.ts"
+import { ofLiars } from "./liars.ts"
 import { ofLog } from "./log.ts"
 import { ofRegister } from "./register.ts"
 
@@ -40,7 +41,7 @@ function* problems(protocol: Protocol, size: Size): Generator<string> {
 const worldsOf = (protocol: Protocol, cast: Cast): Worlds => {
   switch (protocol.kind) {
     case "log":
-      return ofLog(protocol, cast)
+      return bearsLies(protocol) ? ofLiars(protocol, cast) : ofLog(protocol, cast)
     case "consensus":
       return ofConsensus(protocol, cast)
     case "register":
