@@ -33,6 +33,7 @@ const tells: Readonly<Record<string, RegExp>> = {
   "outbox.ts": /takes the desk\n.* ignores the desk: it has it already\n.* takes the lamp\n0 orders are left$/m,
   "place-an-order.ts":
     /order-2.* aborted\n {2}free: 20 chairs, 500 euros, 4 places[^]*200 held[^]*16 chairs, 300 euros, 3 places$/m,
+  "signing.ts": /a careful reader: every property holds[^]*a hasty reader: violated/,
   "primary-backup.ts": /^view 3: primary \w, backup \w\n"milk" is in slot 1$[^]*"biscuits" fails with ProposalTimeout/m,
   "primary-backup-shortcuts.ts":
     /acknowledged write" is violated after 4 steps[^]*before it" is violated after 5 steps[^]*backup: every property holds/,

@@ -6,6 +6,7 @@
 import { Predicate, Schema } from "effect"
 import { CheckedJson } from "../../model/CheckedJson.ts"
 import * as JsonText from "../../model/JsonText.ts"
+import { hasSameCommands } from "../log/Entry.ts"
 import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
 
 /** The commands that one node has asked for at once. A bundle for a read has none. */
@@ -18,6 +19,16 @@ export const Bundle: Schema.Codec<Bundle, unknown> = Schema.Struct({
   ticket: Schema.String.check(Schema.isMaxLength(256)),
   commands: Schema.Array(CheckedJson),
 })
+
+/**
+ * The index of a well-formed bundle among others, or -1. A liar may put other commands under a ticket that it has seen. It may
+ * also use one ticket many times, so only the last bundle with the ticket is compared.
+ */
+export const indexOf = (bundles: ReadonlyArray<Bundle>, bundle: Bundle): number => {
+  const index = bundles.findLastIndex(({ ticket }) => ticket === bundle.ticket)
+  const found = bundles[index]
+  return found !== undefined && hasSameCommands(found, bundle) ? index : -1
+}
 
 /** The most bundles in a batch. */
 export const maxBundles = 64

@@ -17,6 +17,7 @@ import { isProven } from "./certificates.ts"
 import { decide, proceed } from "./deciding.ts"
 import { type Committed, Fetch, Manifest, Parts, Slots, Stable } from "./messages.ts"
 import { caught, mayServe, peerOf, serve } from "./peers.ts"
+import { abandon } from "./requests.ts"
 import { nextOf, promote, staged } from "./snapshots.ts"
 import { at, isActive, type State } from "./state.ts"
 import { endOf } from "./statements.ts"
@@ -38,7 +39,10 @@ const isSource = ({ source }: State, { from }: Context): boolean => source?.node
  */
 export function* catchUp(state: State, context: Context): Action {
   const { chosen, idle, source } = state
-  const ahead = context.members.filter((node) => peerOf(state, node, context).chosen > chosen)
+  const ahead = context.members.filter((node) => {
+    const peer = peerOf(state, node, context)
+    return peer.chosen > chosen && peer.muted === 0
+  })
   if (ahead.length === 0) return { ...state, source: null }
   const patience = patienceOf(context)
   if (idle === 0 && (source === null || source.age < patience)) {
@@ -116,7 +120,13 @@ export function* onManifest(state: State, manifest: Manifest, context: Context):
 /** Replaces the log with a snapshot whose parts have all arrived. */
 function* install(state: State, { certificate }: Manifest, context: Context): Action {
   const end = endOf(certificate)
-  const moved = { ...state, chosen: end, stable: certificate, votes: Log.dropBefore(state.votes, end) }
+  // The snapshot may cover requests of this node, which must not be repeated.
+  const moved = {
+    ...yield* abandon(state, context),
+    chosen: end,
+    stable: certificate,
+    votes: Log.dropBefore(state.votes, end),
+  }
   return yield* proceed(yield* promote(moved, certificate, end), state.chosen, context)
 }
 

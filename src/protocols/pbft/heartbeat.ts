@@ -16,7 +16,7 @@ import { tellOfSlot } from "./deciding.ts"
 import { Checkpoint, Commit, Prepare, PrePrepare, Stable, type Status } from "./messages.ts"
 import { isPrepared, restOf } from "./ordering.ts"
 import { mayServe, noted, peerOf, refreshed, serve } from "./peers.ts"
-import { age } from "./requests.ts"
+import { insist } from "./requests.ts"
 import { tellOfSnapshot } from "./snapshots.ts"
 import { at, begunOf, hasOpenSlot, isActive, type State } from "./state.ts"
 import { Accepted, endOf, Prepared } from "./statements.ts"
@@ -69,7 +69,7 @@ function* repeatVotes(state: State, context: Context): Action {
 /** The work of every heartbeat. */
 export function* onHeartbeat(state: State, context: Context): Action {
   yield* setTimer("Heartbeat", context.rules.heartbeatMs)
-  const next = yield* catchUp(yield* age(yield* tellStatus(refreshed(state)), context), context)
+  const next = yield* catchUp(yield* insist(yield* tellStatus(refreshed(state)), context), context)
   const counted = { ...next, idle: next.idle + 1, stalled: hasOpenSlot(next) ? next.stalled + 1 : 0 }
   if (isActive(counted)) return counted.stalled < 2 ? counted : yield* repeatVotes(counted, context)
   for (const change of counted.changes) yield* fetchBatches(counted, change)

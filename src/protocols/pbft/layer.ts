@@ -5,6 +5,7 @@
  */
 import { Cause, Effect, Queue, type Schema, type Scope } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
+import * as ThrottledLog from "../../internal/time/ThrottledLog.ts"
 import { InvalidConfiguration } from "../../model/Configuration.ts"
 import { InvalidQuorums, majority } from "../../model/Quorum.ts"
 import { Network } from "../../network/Network.ts"
@@ -77,6 +78,9 @@ const verdictOn = ({ commands, ...placement }: Unchecked, check: CommandCheck): 
 /** More than the watermarks let wait. If a slow check falls further behind, the oldest slots are decided or given up. */
 const mostUnchecked = 128
 
+/** A liar must not fill the disk with warnings about it. */
+const warnAgainMs = 60_000
+
 /** Starts a node of this protocol and returns its side of the log. The node stops with the scope. */
 export const make: (
   protocol: Protocol,
@@ -86,8 +90,9 @@ export const make: (
     const { checkCommand, id, members } = options
     const settings = yield* settled(protocol, options)
     const { network, replica } = gated(protocol.makeReplica(settings), yield* Network, settings.maxMessageLength)
-    const runFork = Effect.runForkWith(yield* Effect.context<never>())
-    const warn = (text: string) => void runFork(Effect.logWarning(`${protocol.name} at ${id}: ${text}`))
+    const throttled = yield* ThrottledLog.make
+    const warn = (kind: string, text: string) =>
+      throttled(kind, Effect.logWarning(`${protocol.name} at ${id}: ${text}`), warnAgainMs)
     const unchecked = yield* Queue.sliding<Unchecked>(mostUnchecked)
     const spacings = new Map<number, number>()
     const onEvent = (event: Message.Any) => {
@@ -96,9 +101,11 @@ export const make: (
       if (Message.is(Snapshotted, event)) {
         for (const end of spacings.keys()) if (end <= event.first) spacings.delete(end)
       }
-      if (Message.is(Suspected, event)) warn(`this node wants to replace the primary ${event.primary}: ${event.reason}`)
+      if (Message.is(Suspected, event)) {
+        warn(`suspected ${event.primary}`, `this node wants to replace the primary ${event.primary}: ${event.reason}`)
+      }
       if (Message.is(Caught, event)) {
-        warn(`${event.node} has sent ${event.what}; it lies, or its keys or settings differ`)
+        warn(`caught ${event.node}`, `${event.node} has sent ${event.what}; it lies, or its keys or settings differ`)
       }
     }
     const prepared = { name: () => protocol.name, replica, settings, isAlone: () => false, onEvent }

@@ -12,13 +12,19 @@ import * as Message from "../../role/Message.ts"
 import { Batch, Bundle } from "./Batch.ts"
 import { Accepted, Begun, type Certificate, certificateOf, Left, Prepared, Reached } from "./statements.ts"
 
-/** A backup asks the primary of this view to order a bundle. */
+/** A backup asks the primary of this view to order a bundle, or asks another backup to pass it on. */
 export interface Request {
   readonly _tag: "Request"
   readonly view: number
+  /** The sender has not found the bundle in the slots below this one. */
+  readonly since: Slot
   readonly bundle: Bundle
 }
-export const Request: Message.Message<Request> = Message.make("Request", { view: Schema.Natural, bundle: Bundle })
+export const Request: Message.Message<Request> = Message.make("Request", {
+  view: Schema.Natural,
+  since: Slot,
+  bundle: Bundle,
+})
 
 /** The primary assigns a batch to a slot. */
 export interface PrePrepare {

@@ -14,7 +14,7 @@ import { onHeartbeat, onStart, onStatus } from "./heartbeat.ts"
 import * as M from "./messages.ts"
 import { onChecked, onCommit, onPrepare, onPrePrepare, order } from "./ordering.ts"
 import { peerOf } from "./peers.ts"
-import { bundle, onPropose, requested, withdrawn } from "./requests.ts"
+import { bundle, onPropose, onRequest, withdrawn } from "./requests.ts"
 import { durable, fields, initial, isActive, type State } from "./state.ts"
 import { join, suspect, tellStatus } from "./suspecting.ts"
 import { announce, changeView, onFetchBatch, onFetchedBatch, onNewView, onViewChange } from "./viewChange.ts"
@@ -96,7 +96,7 @@ export const replicaOf = (rules: Rules): Role.Role<State, Between | Local> => {
           ? tellStatus({ ...state, wish: Math.max(state.wish, state.view + 1) })
           : Role.ignore(state)
       ),
-      Request: fromPeer((state, message, context) => Role.ignore(requested(state, message, context))),
+      Request: fromPeer(onRequest),
       PrePrepare: fromPeer(onPrePrepare),
       Prepare: fromPeer(onPrepare),
       Commit: fromPeer(onCommit),

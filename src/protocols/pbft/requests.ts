@@ -2,7 +2,8 @@
  * The requests of a replica's own node, on their way into the log (section 4.1).
  *
  * The replica believes no answer of another node. It answers its client when it finds the request in a slot that it has
- * decided itself. A read is a request without a command.
+ * decided itself. A read is a request without a command. If a request is overdue, the replica asks all backups to pass it
+ * on. They suspect a primary that still leaves it out.
  *
  * @module
  */
@@ -11,13 +12,12 @@ import * as JsonLength from "../../model/JsonLength.ts"
 import * as JsonText from "../../model/JsonText.ts"
 import * as Log from "../../model/Log.ts"
 import * as Slot from "../../model/Slot.ts"
-import { send } from "../../role/Command.ts"
+import { broadcastToPeers, send } from "../../role/Command.ts"
 import { sign } from "../../role/signing.ts"
-import { hasSameCommands } from "../log/Entry.ts"
 import { ProposalRefused, ProposalsDecided, ProposalsUnresolved, type Propose, ReadAt } from "../log/messages.ts"
 import type { Withdraw } from "../log/messages.ts"
 import { type Action, type Context, leads, patienceOf, pipelineOf, primaryOf, role } from "./Action.ts"
-import { type Batch, type Bundle, fits, isWellFormed } from "./Batch.ts"
+import { type Batch, type Bundle, commandsOf, fits, indexOf, isWellFormed } from "./Batch.ts"
 import { Request } from "./messages.ts"
 import { isActive, type Sent, type State } from "./state.ts"
 import { Asked } from "./statements.ts"
@@ -39,78 +39,81 @@ export function* onPropose(state: State, proposal: Propose, context: Context): A
 export const withdrawn = (state: State, { upTo }: Withdraw): State => ({
   ...state,
   waiting: Log.fromIterable(Array.from(state.waiting).filter(({ request }) => request > upTo)),
-  sent: state.sent.filter(({ proposals, read }) => read !== null || proposals.some(({ request }) => request > upTo)),
 })
 
-/** The heartbeats after which the primary should have ordered a bundle. */
-const deadlineOf = (state: State, context: Context): number => 2 * patienceOf(context) * growthOf(state)
+const requestOf = ({ chosen, view }: State, bundle: Bundle): Request => Request({ view, since: chosen, bundle })
 
-/** Hands the waiting requests to the primary, as far as the pipeline has room. */
+/** Gives a bundle to the primary, and remembers it until it is decided. */
+function* submit(state: State, sent: Sent, context: Context): Action {
+  const [{ bundle }, primary] = [sent, primaryOf(state.view, context)]
+  const next = { ...state, sent: [...state.sent, sent] }
+  if (primary === context.self) return { ...next, queue: [...state.queue, { node: primary, bundle }] }
+  yield* send(Address.make(primary, role), requestOf(state, bundle))
+  return next
+}
+
+/** Bundles the waiting requests, as far as the pipeline has room. */
 export function* bundle(state: State, context: Context): Action {
   const { rules: { maxBatch, maxMessageLength }, self } = context
-  const { read, view, waiting } = state
+  const { read, waiting } = state
   if (!isActive(state) || (Log.isEmpty(waiting) && read === null)) return state
-  // A bundle that is overdue may be lost, and must not hold up the others.
-  if (state.sent.filter(({ age }) => age < patienceOf(context)).length >= pipelineOf(context)) return state
+  // A bundle that is overdue must not hold up the others.
+  const ahead = state.sent.filter(({ age, node }) => node === self && age < patienceOf(context))
+  if (ahead.length >= pipelineOf(context)) return state
   const first = Log.firstIndex(waiting)
   const next = Log.slice(waiting, first, first + maxBatch)
-  const proposals = next.slice(
-    0,
-    JsonLength.fitting(next, ({ command }) => JsonText.lengthOf(command), maxMessageLength),
-  )
+  const count = JsonLength.fitting(next, ({ command }) => JsonText.lengthOf(command), maxMessageLength)
+  const proposals = next.slice(0, count)
   // If the primary could guess the ticket, it could order a read before the client has asked.
   const asked = Asked({ proposal: proposals[0]?.request ?? null, read: read?.request ?? null })
-  const { signature: ticket } = yield* sign(asked)
-  const own: Bundle = { ticket, commands: proposals.map(({ command }) => command) }
-  const primary = primaryOf(view, context)
-  if (primary !== self) yield* send(Address.make(primary, role), Request({ view, bundle: own }))
-  return yield* bundle({
-    ...state,
-    waiting: Log.dropBefore(waiting, first + proposals.length),
-    read: null,
-    sent: [...state.sent, { ticket, proposals, read, age: 0 }],
-    queue: primary === self ? [...state.queue, { node: self, bundle: own }] : state.queue,
-  }, context)
+  const own = { ticket: (yield* sign(asked)).signature, commands: proposals.map(({ command }) => command) }
+  const rest = { ...state, waiting: Log.dropBefore(waiting, first + count), read: null }
+  return yield* bundle(yield* submit(rest, { node: self, bundle: own, proposals, read, age: 0 }, context), context)
 }
 
-/** The primary lets the bundle of a backup wait for a slot. Each backup has its own share of the queue. */
-export const requested = (state: State, { bundle, view }: Request, context: Context): State => {
-  const { from, rules } = context
-  if (view !== state.view || !leads(state, context) || (rules.checks && bundle.commands.length > 0)) return state
-  const theirs = state.queue.filter(({ node }) => node === from)
-  const hasRoom = theirs.length < 2 * pipelineOf(context) && theirs.every((one) => one.bundle.ticket !== bundle.ticket)
-  return hasRoom && isWellFormed([bundle]) && fits([bundle], rules)
-    ? { ...state, queue: [...state.queue, { node: from, bundle }] }
-    : state
-}
+/** Whether the log holds a bundle in a slot from `since` on, decided or not. */
+const holds = ({ log }: State, since: number, bundle: Bundle): boolean =>
+  indexOf(Log.slice(log, since, Log.endIndex(log)).flat(), bundle) >= 0
 
-/** Whether the primary has ordered a bundle as it was sent. */
-const isIntact = ({ proposals }: Sent, { commands }: Bundle): boolean =>
-  commands.length === proposals.length &&
-  (proposals.every(({ command }, index) => command === commands[index]) ||
-    hasSameCommands({ commands }, { commands: proposals.map(({ command }) => command) }))
+/** Whether a request may have a slot, and has none yet. If its sender lags too far to tell, it has to catch up first. */
+const isOpen = (state: State, { bundle, since, view }: Request, { rules }: Context): boolean =>
+  view === state.view && isActive(state) && since >= Math.max(Log.firstIndex(state.log), state.chosen - rules.span) &&
+  !(rules.checks && bundle.commands.length > 0) && isWellFormed([bundle]) && fits([bundle], rules) &&
+  !holds(state, since, bundle)
+
+/** The primary queues a backup's bundle, and a backup passes it on. Each member has its own share of their room. */
+export function* onRequest(state: State, request: Request, context: Context): Action {
+  const [{ bundle }, { from: node }] = [request, context]
+  if (!leads(state, context)) {
+    const isTaken = state.sent.every((one) => one.node !== node) && isOpen(state, request, context)
+    return isTaken ? yield* submit(state, { node, bundle, proposals: [], read: null, age: 0 }, context) : state
+  }
+  const isTaken = state.queue.filter((one) => one.node === node).length < 2 * pipelineOf(context) &&
+    isOpen(state, request, context) && indexOf(state.queue.map((one) => one.bundle), bundle) < 0
+  return isTaken ? { ...state, queue: [...state.queue, { node, bundle }] } : state
+}
 
 /** Answers the requests of this node that a decided slot holds. */
 export function* answer(state: State, slot: Slot.Slot, batch: Batch): Action {
-  let { sent } = state
-  let offset = 0
-  for (const ordered of batch) {
-    const own = sent.find((one) => one.ticket === ordered.ticket && isIntact(one, ordered))
-    if (own !== undefined) {
-      const { proposals, read } = own
-      const requests = proposals.map(({ request }, index) => ({ request, index: offset + index }))
-      if (proposals[0] !== undefined) yield* send(proposals[0].client, ProposalsDecided({ slot, requests }))
-      if (read !== null) yield* send(read.client, ReadAt({ slot: Slot.advance(slot), requests: [read.request] }))
-      sent = sent.filter((one) => one !== own)
+  const sent: Array<Sent> = []
+  for (const one of state.sent) {
+    const { bundle, proposals, read } = one
+    const place = indexOf(batch, bundle)
+    if (place < 0) {
+      sent.push(one)
+      continue
     }
-    offset += ordered.commands.length
+    const offset = commandsOf(batch.slice(0, place)).length
+    const requests = proposals.map(({ request }, index) => ({ request, index: offset + index }))
+    if (proposals[0] !== undefined) yield* send(proposals[0].client, ProposalsDecided({ slot, requests }))
+    if (read !== null) yield* send(read.client, ReadAt({ slot: Slot.advance(slot), requests: [read.request] }))
   }
   return { ...state, sent }
 }
 
-/** Gives up the bundles of a view that is over. They may be decided or not. The node repeats its reads by itself. */
+/** Gives up the bundles that are on their way. They may be decided or not. The node repeats its reads by itself. */
 export function* abandon(state: State, { rules }: Context): Action {
-  // The service checks the time of a command, so one that has waited through a view change would depose the next primary.
+  // A service may check the time of a command. One that has waited through a view change would depose the next primary.
   const waiting = rules.checks ? Log.empty() : state.waiting
   const lost = [...state.sent.flatMap(({ proposals }) => proposals), ...rules.checks ? state.waiting : []]
   const requests = lost.map(({ request }) => request)
@@ -118,11 +121,21 @@ export function* abandon(state: State, { rules }: Context): Action {
   return { ...state, waiting, sent: [], queue: [] }
 }
 
-/** Counts a heartbeat for each bundle, and suspects a primary that leaves one out for too long. */
-export function* age(state: State, context: Context): Action {
-  const deadline = deadlineOf(state, context)
-  const older = state.sent.map((one) => ({ ...one, age: one.age + 1 }))
-  const aged = { ...state, sent: older.filter(({ age, proposals }) => age < deadline || proposals.length > 0) }
-  const isOverdue = !leads(state, context) && older.some(({ age }) => age === deadline)
-  return isOverdue ? yield* suspect(aged, context, "it has not ordered a request of this node") : aged
+/** At a heartbeat, a backup repeats the bundles that have no slot yet. Its oldest one goes to all once it is overdue. */
+export function* insist(state: State, context: Context): Action {
+  if (leads(state, context)) return state
+  const patience = patienceOf(context)
+  const deadline = 2 * patience * growthOf(state)
+  const sent = state.sent.map((one) => ({ ...one, age: one.age + 1 })).filter(({ age }) => age < 4 * deadline)
+  const oldest = sent.find(({ node }) => node === context.self)
+  for (const one of sent) {
+    const isDue = one.age === 2 || one.age % Math.ceil(patience / 2) === 0
+    if (!isDue || holds(state, state.chosen, one.bundle)) continue
+    const request = requestOf(state, one.bundle)
+    if (one === oldest && one.age >= patience) yield* broadcastToPeers(role, request)
+    else yield* send(Address.make(primaryOf(state.view, context), role), request)
+  }
+  const ignored = sent.find(({ age, node }) => node !== context.self && age >= deadline)
+  const next = { ...state, sent }
+  return ignored === undefined ? next : yield* suspect(next, context, `it has not ordered a request of ${ignored.node}`)
 }

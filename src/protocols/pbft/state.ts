@@ -31,9 +31,12 @@ export interface Proof extends Pick<Reached, "history" | "weight"> {
   readonly spacing: number
 }
 
-/** A bundle of this node that is on its way into the log. */
+/** A bundle that is on its way into the log. */
 export interface Sent {
-  readonly ticket: string
+  /** This node, or the backup for which it has passed the bundle on. */
+  readonly node: NodeId
+  readonly bundle: Bundle
+  /** The requests of this node that the bundle serves. */
   readonly proposals: ReadonlyArray<Propose>
   readonly read: ReadIndex | null
   /** In heartbeats. */
@@ -138,7 +141,8 @@ export const fields: { readonly [Field in keyof State]: Schema.Codec<State[Field
   waiting: Log.schema(Propose.schema),
   read: Schema.NullOr(ReadIndex.schema),
   sent: Schema.Array(Schema.Struct({
-    ticket: Schema.String,
+    node: NodeId,
+    bundle: Bundle,
     proposals: Schema.Array(Propose.schema),
     read: Schema.NullOr(ReadIndex.schema),
     age: count,

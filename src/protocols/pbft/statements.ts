@@ -17,6 +17,9 @@ export const certificateOf = <A extends Signed.Statement>(
   kind: Message.Kind<A>,
 ): Schema.Codec<Certificate<A>, unknown> => Schema.NonEmptyArray(Signed.schema(kind.schema))
 
+/** A replica keeps what a liar has signed, so even a digest needs a limit. */
+const Digest = Schema.String.check(Schema.isMaxLength(128))
+
 /** A batch in a slot, in a view. */
 export interface Placement {
   readonly view: number
@@ -24,7 +27,7 @@ export interface Placement {
   readonly digest: string
 }
 
-const placement = { view: Schema.Natural, slot: Slot, digest: Schema.String }
+const placement = { view: Schema.Natural, slot: Slot, digest: Digest }
 
 /** The signer has accepted this batch, and no other for the view and the slot. The primary signs it as its pre-prepare. */
 export interface Accepted extends Placement {
@@ -57,9 +60,9 @@ export interface Reached {
 }
 export const Reached: Message.Message<Reached> = Message.make("Reached", {
   end: Slot,
-  history: Schema.String,
+  history: Digest,
   weight: Schema.Natural,
-  image: Schema.NullOr(Schema.Struct({ parts: Schema.Natural, digest: Schema.String })),
+  image: Schema.NullOr(Schema.Struct({ parts: Schema.Natural, digest: Digest })),
 })
 
 /** The signer has left all views before this one. */
@@ -87,7 +90,7 @@ export interface Begun {
 export const Begun: Message.Message<Begun> = Message.make("Begun", {
   view: Schema.Natural,
   first: Slot,
-  digests: Schema.Array(Schema.String),
+  digests: Schema.Array(Digest),
 })
 
 /** The signer's client has made these requests. The signature is the ticket of their bundle. */

@@ -5,6 +5,7 @@
  */
 import { Effect, Schema } from "effect"
 import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
+import { bearsLies } from "../../protocols/Claims.ts"
 import type { Protocol } from "../../protocols/Protocol.ts"
 import { at } from "./at.ts"
 import { fiveRegions, lan, threeRegions } from "./regions/published.ts"
@@ -38,6 +39,10 @@ export class InvalidComparison extends InvalidComparisonBase {
     return `cannot compare: ${this.problem}`
   }
 }
+
+/** The size of a protocol's group where others have this many nodes. One that bears lies needs more to tolerate any fault. */
+export const sizeOf = (protocol: Protocol, nodes: number): number =>
+  bearsLies(protocol) ? Math.max(nodes, protocol.sizes.least) : nodes
 
 /** The networks of a comparison. */
 export interface Plan {

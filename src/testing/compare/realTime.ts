@@ -4,13 +4,16 @@
  * @module
  */
 import { Array, Effect, type FileSystem, References, Result } from "effect"
+import { Keyring } from "../../model/Keys.ts"
 import type { Protocol } from "../../protocols/Protocol.ts"
+import * as Ed25519 from "../../runtime/Ed25519.ts"
 import { at } from "./at.ts"
 import { load } from "./cluster/load.ts"
 import { inMemory, live } from "./cluster/machines.ts"
 import { type Commit, start } from "./cluster/start.ts"
 import { inTime, nearby } from "./cluster/Timing.ts"
 import { attempt, explained, type LeftOut } from "./LeftOut.ts"
+import { sizeOf } from "./plan.ts"
 import { type Proposer, proposersOf } from "./proposers.ts"
 import * as Latency from "./report/Latency.ts"
 
@@ -59,14 +62,17 @@ export const realTime: (machines: Machines, options: Options) => Effect.Effect<
 > = Effect.fnUntraced(
   function* (machines, { directory, nodes, protocols, quick }) {
     const { blockMs, blocks, warmUpMs } = efforts[quick ? "quick" : "full"][machines]
-    const network = { name: machines, nodes }
+    const networkOf = (protocol: Protocol) => ({ name: machines, nodes: sizeOf(protocol, nodes) })
     const startGroup = Effect.fnUntraced(function* (protocol: Protocol) {
-      const commits = yield* start(protocol, yield* machines === "live" ? live(nodes, directory) : inMemory(nodes))
+      const size = sizeOf(protocol, nodes)
+      const hosts = yield* machines === "live" ? live(size, directory) : inMemory(size)
+      const keyring = Ed25519.keyring(hosts.map(({ id }) => id))
+      const commits = yield* Effect.provideServiceEffect(start(protocol, hosts), Keyring, keyring)
       return proposersOf(protocol).map((one) => ({ ...one, commit: at(commits, one.place), latency: Latency.make() }))
     }, explained)
     const started = yield* Effect.forEach(
       protocols,
-      (protocol) => attempt(protocol, network, startGroup(protocol)),
+      (protocol) => attempt(protocol, networkOf(protocol), startGroup(protocol)),
       { concurrency: "unbounded" },
     )
     const leftOut = Array.getFailures(started)
@@ -77,7 +83,7 @@ export const realTime: (machines: Machines, options: Options) => Effect.Effect<
         if (!isIn(proposer)) continue
         const { commit, latency, protocol } = proposer
         const turn = block === 0 ? repeat(commit, warmUpMs, Latency.make()) : repeat(commit, blockMs, latency)
-        const outcome = yield* attempt(protocol, network, turn)
+        const outcome = yield* attempt(protocol, networkOf(protocol), turn)
         if (Result.isFailure(outcome)) leftOut.push(outcome.failure)
       }
     }

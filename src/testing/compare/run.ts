@@ -9,7 +9,7 @@ import type { Protocol } from "../../protocols/Protocol.ts"
 import { hasLeader } from "./cluster/start.ts"
 import type { Comparison } from "./Comparison.ts"
 import { attempt, notesOn } from "./LeftOut.ts"
-import { type InvalidComparison, type Options, type Plan, plan } from "./plan.ts"
+import { type InvalidComparison, type Options, type Plan, plan, sizeOf } from "./plan.ts"
 import { proposersOf } from "./proposers.ts"
 import { uniform } from "./regions/Topology.ts"
 import * as Machine from "./report/Machine.ts"
@@ -63,7 +63,7 @@ export const run: (options: Options) => Effect.Effect<Comparison, InvalidCompari
     const machine = yield* Machine.machine
     const [startedAt, beganNanos] = [yield* DateTime.now, yield* Clock.monotonicTimeNanos]
 
-    const counts = yield* Effect.forEach(options.protocols, (protocol) => count(protocol, nodes))
+    const counts = yield* Effect.forEach(options.protocols, (protocol) => count(protocol, sizeOf(protocol, nodes)))
     const counted = Array.getSuccesses(counts).flat()
     const isCounted = (protocol: Protocol) => counted.some((one) => one.protocol === protocol)
     const timed = yield* inRealTime({ ...options, protocols: options.protocols.filter(isCounted) }, nodes)
@@ -72,6 +72,9 @@ export const run: (options: Options) => Effect.Effect<Comparison, InvalidCompari
     const regional = surveys.filter(({ topology }) => worldwide.includes(topology))
 
     const leftOut = [...Array.getFailures(counts), ...timed.leftOut, ...Array.getFailures(attempts)]
+    const larger = options.protocols.filter((protocol) => sizeOf(protocol, nodes) > nodes).map((protocol) =>
+      `${protocol.name} bears lies, so it runs on ${sizeOf(protocol, nodes)} nodes where the others have ${nodes}.`
+    )
     const hasFailed = (protocol: Protocol) =>
       leftOut.some((one) => one.protocol === protocol.name && one.hasFailed) ||
       !(isCounted(protocol) || surveys.some((one) => one.protocol === protocol))
@@ -84,7 +87,7 @@ export const run: (options: Options) => Effect.Effect<Comparison, InvalidCompari
         contentionSection(surveys),
         ...timed.sections,
       ].filter(({ table }) => table.rows.length > 0),
-      notes: notesOn(leftOut),
+      notes: [...larger, ...notesOn(leftOut)],
       failed: options.protocols.filter(hasFailed).map(({ name }) => name),
       startedAt,
       elapsedMs: Math.round(Number((yield* Clock.monotonicTimeNanos) - beganNanos) / 1e6),

@@ -5,6 +5,7 @@ import { sequencer } from "../../../examples/fixed-sequencer.ts"
 import * as ConsensusProtocol from "../../../src/protocols/consensus/ConsensusProtocol.ts"
 import { multiPaxos, variant } from "../../../src/protocols/multipaxos/mod.ts"
 import { paxos } from "../../../src/protocols/paxos/mod.ts"
+import { pbft } from "../../../src/protocols/pbft/mod.ts"
 import type { Protocol } from "../../../src/protocols/Protocol.ts"
 import { viewstamped } from "../../../src/protocols/viewstamped/mod.ts"
 import { Role, send } from "../../../src/role/mod.ts"
@@ -36,6 +37,16 @@ it.effect("counts round trips, messages and syncs for a protocol of each kind", 
       ["caspaxos", "any node", 2, null, 8, 7],
     ])
     expect(comparison).toMatchObject({ failed: [], notes: [] })
+  }))
+
+it.effect("a protocol that bears lies is counted on the least cluster that it claims, and the report says so", () =>
+  Effect.gen(function* () {
+    const comparison = yield* compare([pbft])
+    expect(rowsOf(comparison, "Round trips")).toEqual([
+      ["pbft", "the leader", 1.5, null, 24, 12],
+      ["pbft", "a follower", 2, null, 25, 12],
+    ])
+    expect(comparison.notes).toContain("pbft bears lies, so it runs on 4 nodes where the others have 3.")
   }))
 
 describe("the leader", () => {
