@@ -43,7 +43,7 @@ const spare = 2 / 3
 
 /** Sets the environment of the command: it gets the lock's fencing token, but none of the cluster's secrets. */
 const setEnvironment = ({ token: fencing }: Holding, token: Options["token"]): void => {
-  for (const secret of ["secret", "token", "operatorToken"]) delete process.env[variableOf(secret)]
+  for (const secret of ["secret", "token", "operatorToken", "clusterTokens"]) delete process.env[variableOf(secret)]
   if (Option.isSome(token)) process.env[variableOf("token")] = Redacted.value(token.value)
   process.env.SYNOD_FENCING_TOKEN = `${fencing}`
 }

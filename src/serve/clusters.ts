@@ -3,55 +3,49 @@
  *
  * @module
  */
-import { Effect, type Scope } from "effect"
+import { Duration, Effect, RcMap, Result, type Scope } from "effect"
+import type { Identity } from "../model/Identity.ts"
 import { atClientPort } from "../replicated/client/Discovery.ts"
 import type { CallError } from "../replicated/client/errors.ts"
 import { make as makeClient } from "../replicated/client/ReplicatedClient.ts"
 import * as Requests from "../replicated/client/transactions/requests.ts"
 import type { ReplicatedClientService } from "../replicated/mod.ts"
 import type { Clusters, Unreachable } from "../replicated/replica/transactions/Clusters.ts"
-import type { Identity } from "../model/Identity.ts"
 import type { Cluster } from "../replicated/wire/transactions.ts"
 import type { Ports } from "./network/contract.ts"
 import { otherClustersOf } from "./settings/otherClusters.ts"
 import type { Settings } from "./settings/settings.ts"
 
-/** A node's clients. */
-export interface Clients {
+/** Makes a client, which connects once it is used. */
+type Connect = Effect.Effect<ReplicatedClientService, never, Scope.Scope>
+
+/** The other clusters, by the name or the id under which the settings list each. */
+export type Listed = ReadonlyMap<string, Connect>
+
+/** What a node knows of itself and of other clusters. */
+export interface Options {
   readonly identity: () => Identity
   readonly own: ReplicatedClientService
-  /** By the name or the id under which the settings list each cluster. */
-  readonly others: ReadonlyMap<string, ReplicatedClientService>
+  readonly listed: Listed
 }
 
-/** Makes the clients of the other clusters. Each connects once it is used. */
-export type Others = Effect.Effect<Clients["others"], never, Scope.Scope>
+/** A check must end before the attempt that waits for it, so that its client learns the reason. */
+const timeout = "3 seconds"
 
 /** Checks the settings about other clusters, and reads their files. */
-export const prepare: (
-  settings: Settings,
-  ports: Ports,
-) => Effect.Effect<Others, Error> = Effect.fnUntraced(
+export const listedIn: (settings: Settings, ports: Ports) => Effect.Effect<Listed, Error> = Effect.fnUntraced(
   function* (settings, { reachOther }) {
-    const clients = yield* Effect.forEach(
-      yield* otherClustersOf(settings),
-      (other) =>
-        Effect.map(reachOther(other), (reach) => {
-          const client = makeClient(other.addresses.map(reach), {
-            cluster: other.key,
-            transportTo: atClientPort(reach),
-          })
-          return Effect.map(client, (client) => [other.key, client] as const)
-        }),
-    )
-    return Effect.map(Effect.all(clients), (entries) => new Map(entries))
+    const listed = new Map<string, Connect>()
+    for (const other of yield* otherClustersOf(settings)) {
+      const reach = yield* reachOther(other)
+      const options = { cluster: other.key, timeout, transportTo: atClientPort(reach) } as const
+      listed.set(other.key, makeClient(other.addresses.map(reach), options))
+    }
+    return listed
   },
 )
 
-/** A check must end before the attempt that waits for it, so that its client learns the reason. */
-const checkTimeout = "3 seconds"
-
-const unnamed = (own: Identity, { id, name }: Cluster): Unreachable => ({
+const unlisted = (own: Identity, { id, name }: Cluster): Unreachable => ({
   isFinal: true,
   problem: name === own.name
     ? `both clusters are named "${name}", so the setting "clusters" of each must list the other by its id; ` +
@@ -59,40 +53,76 @@ const unnamed = (own: Identity, { id, name }: Cluster): Unreachable => ({
     : `the setting "clusters" of cluster "${own.name}" does not list cluster "${name}"; add it at every node`,
 })
 
-/** Makes the clusters of a node. */
-export const make = ({ identity, others, own }: Clients): Clusters => {
-  const checked = new Set<string>()
-  const clientOf = (cluster: Cluster): Effect.Effect<ReplicatedClientService, Unreachable> => {
-    const client = others.get(cluster.id) ?? (cluster.name === identity().name ? undefined : others.get(cluster.name))
-    return client === undefined ? Effect.fail(unnamed(identity(), cluster)) : Effect.succeed(client)
-  }
-  const failed = (name: string, problem: string, isFinal: boolean): Unreachable => ({
-    isFinal,
-    problem: `cluster "${identity().name}" cannot reach cluster "${name}" by its setting "clusters": ${problem}`,
-  })
-  const from = (name: string) => (error: CallError) =>
-    failed(
-      name,
-      "problem" in error ? error.problem : error.message,
-      error._tag === "TokenRefused" || error._tag === "Rejected",
-    )
-  return {
-    knows: ({ id }) => checked.has(id),
-    check: Effect.fnUntraced(function* (cluster) {
-      const { id, name } = cluster
-      const found = yield* Effect.timeoutOrElse(
-        Effect.mapError(Requests.identify(yield* clientOf(cluster)), from(name)),
-        { duration: checkTimeout, orElse: () => Effect.fail(failed(name, `no answer within ${checkTimeout}`, false)) },
-      )
-      if (found.cluster.id === id) return void checked.add(id)
-      return yield* Effect.fail(failed(name, `those nodes have the id ${found.cluster.id}, and not ${id}`, true))
-    }),
-    send: Effect.fnUntraced(function* (to, order) {
-      if (to !== null) return yield* Effect.mapError(Requests.send(yield* clientOf(to), to.id, order), from(to.name))
-      const { id } = identity()
-      const unreachable = (problem: string): Unreachable => ({ problem, isFinal: false })
-      if (id === null) return yield* Effect.fail(unreachable("this cluster has no id yet"))
-      return yield* Effect.mapError(Requests.send(own, id, order), ({ message }) => unreachable(message))
-    }),
-  }
+const problemOf = (error: CallError): string => {
+  if (error._tag !== "TokenRefused") return "problem" in error ? error.problem : error.message
+  const fault = error.isShown ? "does not take the token that it was shown" : "wants a token"
+  return `${error.address} ${fault}; give that cluster's token in the setting "clusterTokens"`
 }
+
+/** An entry of the settings, and the id of the cluster that it is to lead to. */
+interface Destination {
+  readonly key: string
+  readonly id: string
+}
+
+/** Makes the clusters of a node. */
+export const make: (options: Options) => Effect.Effect<Clusters, never, Scope.Scope> = Effect.fnUntraced(
+  function* ({ identity, listed, own }) {
+    const checked = new Set<string>()
+    // A client keeps to the first cluster that it finds. One that is founded anew under the same name needs another.
+    const clients = yield* RcMap.make({
+      lookup: ({ key }: Destination) => listed.get(key) ?? Effect.die(new Error(`"${key}" is not listed`)),
+      idleTimeToLive: Duration.infinity,
+    })
+    const failed = (key: string, problem: string, isFinal: boolean): Unreachable => ({
+      isFinal,
+      problem: `cluster "${identity().name}" cannot reach cluster "${key}" by its setting "clusters": ${problem}`,
+    })
+    const ask = <A>(to: Destination, request: (client: ReplicatedClientService) => Effect.Effect<A, CallError>) =>
+      Effect.mapError(
+        Effect.scoped(Effect.flatMap(RcMap.get(clients, to), request)),
+        (error) => failed(to.key, problemOf(error), error._tag === "TokenRefused" || error._tag === "Rejected"),
+      )
+    const destinationOf = (cluster: Cluster): Effect.Effect<Destination, Unreachable> => {
+      const key = [cluster.id, cluster.name].find((key) => listed.has(key))
+      return key === undefined ? Effect.fail(unlisted(identity(), cluster)) : Effect.succeed({ key, id: cluster.id })
+    }
+    /** A restored cluster has a new name. Once the settings list it in place of its source, it gets that one's orders. */
+    const heirOf = ({ id }: Cluster, otherwise: Unreachable): Effect.Effect<Destination, Unreachable> => {
+      const isHeir = (key: string) =>
+        Effect.map(
+          ask({ key, id }, ({ status }) => status),
+          (nodes) => nodes.some(({ status }) => Result.getOrUndefined(status)?.cluster?.ancestors.includes(id)),
+        )
+      return Effect.flatMap(
+        Effect.filter(listed.keys(), isHeir, { concurrency: "unbounded" }),
+        ([key]) => key === undefined ? Effect.fail(otherwise) : Effect.succeed({ key, id }),
+      )
+    }
+    return {
+      knows: ({ id }) => checked.has(id),
+      check: Effect.fnUntraced(function* (cluster) {
+        const to = yield* destinationOf(cluster)
+        yield* ask(to, Requests.identify).pipe(
+          Effect.filterOrFail(
+            (found) => found.cluster.id === to.id,
+            (found) => failed(to.key, `those nodes have the id ${found.cluster.id}, and not ${to.id}`, true),
+          ),
+          // Clients name the ids, so a wrong one must leave nothing behind.
+          Effect.onError(() => RcMap.invalidate(clients, to)),
+        )
+        checked.add(to.id)
+      }),
+      send: Effect.fnUntraced(function* (cluster, order) {
+        if (cluster !== null) {
+          const to = yield* Effect.catch(destinationOf(cluster), (unlisted) => heirOf(cluster, unlisted))
+          return yield* ask(to, (client) => Requests.send(client, to.id, order))
+        }
+        const { id } = identity()
+        const unreachable = (problem: string): Unreachable => ({ problem, isFinal: false })
+        if (id === null) return yield* Effect.fail(unreachable("this cluster has no id yet"))
+        return yield* Effect.mapError(Requests.send(own, id, order), ({ message }) => unreachable(message))
+      }),
+    }
+  },
+)

@@ -67,7 +67,7 @@ const replicaOf = (
   { services, settings }: Options,
   reach: Reach,
   later: LaterClient.LaterClient,
-  others: Clusters.Others,
+  listed: Clusters.Listed,
 ) =>
   Layer.unwrap(Effect.gen(function* () {
     const { sizeBytes } = yield* SqliteDisk
@@ -86,7 +86,7 @@ const replicaOf = (
       mostBytes: yield* MostBytes,
       others: Effect.flatMap(peers, (peers) => Effect.flatMap(status, ({ decided }) => members.hear(peers, decided))),
       host: members.host,
-      clusters: Clusters.make({ identity: members.identity, own: later.client, others: yield* others }),
+      clusters: yield* Clusters.make({ identity: members.identity, own: later.client, listed }),
       diskBytes: Effect.orElseSucceed(sizeBytes, () => 0),
       diskFormat: (yield* ServerDisk).format,
       version: yield* Version,
@@ -140,7 +140,7 @@ export const layer = (options: Options) =>
     const ports = yield* (yield* ServerNetwork).portsOf(settings)
     const { clients, peers, reach } = ports
     yield* Log.check(settings, protocols)
-    const others = yield* Clusters.prepare(settings, ports)
+    const listed = yield* Clusters.listedIn(settings, ports)
     const later = yield* LaterClient.make
     const services = yield* Middleware.build(settings.node, options.services, later)
     const routes = yield* routesOf(options, later)
@@ -149,7 +149,7 @@ export const layer = (options: Options) =>
       Layer.provide([Layer.succeed(OwnRoutes, routes), Layer.succeed(NodeServices, options.services)]),
       Layer.provide(later.connect),
       Layer.provideMerge(clientOf(settings, reach)),
-      Layer.provideMerge(replicaOf({ ...options, services }, reach, later, others)),
+      Layer.provideMerge(replicaOf({ ...options, services }, reach, later, listed)),
       Layer.provide(awaitOldPeers(settings)),
       Layer.provideMerge(Log.layer(settings, protocols, spans, reach)),
       Layer.provide(peers),

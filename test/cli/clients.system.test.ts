@@ -194,10 +194,15 @@ describe("synod, with nodes that require a token", () => {
       SYNOD_TOKEN: "sesame",
       SYNOD_OPERATOR_TOKEN: "simsim",
       SYNOD_SECRET: "of the nodes",
+      SYNOD_CLUSTER_TOKENS: "tokyo=theirs",
       SYNOD_NODES: cluster().nodes,
     }
     const found = async (...flags: ReadonlyArray<string>) => {
-      const command = ["sh", "-c", "echo token ${SYNOD_TOKEN-none}, secret ${SYNOD_SECRET-none}$SYNOD_OPERATOR_TOKEN"]
+      const command = [
+        "sh",
+        "-c",
+        "echo token ${SYNOD_TOKEN-none}, secret ${SYNOD_SECRET-none}$SYNOD_OPERATOR_TOKEN$SYNOD_CLUSTER_TOKENS",
+      ]
       const running = run(["lock", ...flags, "backup", "--", ...command], secrets)
       expect(await running.ended).toBe(0)
       return running.lines
