@@ -19,6 +19,7 @@ import { membersCommand, protocolCommand } from "./command/members.ts"
 import { serveCommand, startCommand } from "./command/nodes.ts"
 import { simulateCommand, workerCommand } from "./command/simulate.ts"
 import { traceCommand } from "./command/trace.ts"
+import { transactionsCommand } from "./command/transactions.ts"
 import { queuesCommand, workflowsCommand } from "./command/work.ts"
 import { formatter, refuse } from "./command/ending.ts"
 import { isUnclear, joinValues, markValue, pathOf } from "./command/words.ts"
@@ -47,7 +48,16 @@ export const synod = Command.make("synod").pipe(
     },
     {
       group: "Clients",
-      commands: [callCommand, kvCommand, lockCommand, workflowsCommand, queuesCommand, statusCommand, benchCommand],
+      commands: [
+        callCommand,
+        kvCommand,
+        lockCommand,
+        workflowsCommand,
+        queuesCommand,
+        transactionsCommand,
+        statusCommand,
+        benchCommand,
+      ],
     },
   ]),
 )

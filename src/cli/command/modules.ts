@@ -36,6 +36,9 @@ export const simulate = Effect.andThen(
 export const start = lazy<typeof import("../start.ts")>(() => import("../start.ts" satisfies string))
 export const status = lazy<typeof import("../status.ts")>(() => import("../status.ts" satisfies string))
 export const trace = lazy<typeof import("../trace.ts")>(() => import("../trace.ts" satisfies string))
+export const transactions = lazy<typeof import("../transactions.ts")>(() =>
+  import("../transactions.ts" satisfies string)
+)
 export const workflows = lazy<typeof import("../work/workflows.ts")>(() =>
   import("../work/workflows.ts" satisfies string)
 )

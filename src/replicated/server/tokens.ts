@@ -32,7 +32,7 @@ const notOperator: Verdict = {
   why: "Token",
   status: 403,
   problem:
-    'only the operator may back up, or change members and protocol: show the token of the setting "operatorToken" ' +
+    'only the operator may back up, end transactions, or change members and protocol: show the token of the setting "operatorToken" ' +
     "(synod: SYNOD_OPERATOR_TOKEN or --operator-token)",
 }
 

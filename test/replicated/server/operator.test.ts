@@ -1,10 +1,11 @@
 /** What only the operator's token allows. */
 import { get } from "node:http"
 import { describe, expect, it } from "vitest"
-import { Effect, Redacted } from "effect"
+import { Effect, Redacted, Result } from "effect"
 import { NodeId } from "../../../src/model/NodeId.ts"
 import * as Members from "../../../src/replicated/client/Members.ts"
 import * as WebSocketClient from "../../../src/replicated/client/mod.ts"
+import * as Transaction from "../../../src/replicated/client/transactions/Transaction.ts"
 import { Guesses } from "../../../src/replicated/server/Guesses.ts"
 import { type Options, settle } from "../../../src/replicated/server/settings.ts"
 import { onClient, onOperator } from "../../../src/replicated/server/tokens.ts"
@@ -52,9 +53,11 @@ describe("a node", () => {
           Effect.andThen(Effect.flip(Members.list), Effect.flip(change)),
           client,
         )
+        const ending = yield* Effect.provide(Effect.result(Transaction.end("x.1", "aborted")), client)
         const reached = cluster.asked.flatMap((request) => request._tag === "Query" ? [request.procedure] : [])
-        expect(reached).toEqual(mayOperate ? ["List", "Advance"] : ["List"])
+        expect(reached).toEqual(mayOperate ? ["List", "Advance", "End"] : ["List"])
         expect(/^the change is refused: .*"operatorToken"/.test(message)).toBe(!mayOperate)
+        expect(Result.isFailure(ending) && ending.failure.message.includes('"operatorToken"')).toBe(!mayOperate)
       })),
   )
 
