@@ -52,7 +52,9 @@ export interface TestClusterService {
    * client still reaches every node.
    */
   readonly partition: (...groups: ReadonlyArray<ReadonlyArray<TestNode>>) => Effect.Effect<void>
-  /** Ends the partition. */
+  /** Cuts this cluster off from the other clusters. The client still reaches it. */
+  readonly isolate: Effect.Effect<void>
+  /** Ends the partition and the isolation. */
   readonly heal: Effect.Effect<void>
   /** Asks one of your own routes at a node, as a caller with the nodes' token. Any other path gives 404. */
   readonly fetch: (node: TestNode, path: string, init?: RequestInit) => Effect.Effect<Response, Cluster.NodeDown>
@@ -127,7 +129,7 @@ const start = Effect.fnUntraced(function* (
   const site = yield* Site.make({
     nodes,
     programOf: (node) => ({ ...options, node, settings, references }),
-    elsewhere: (address) => neighbours.reach(address),
+    elsewhere: (address) => neighbours.reach(cluster, address),
     onFailure: (_, { error, hadStarted }) => Effect.sync(() => void (hadStarted && (failure ??= error))),
   })
   neighbours.add(cluster, site)
@@ -145,7 +147,8 @@ const start = Effect.fnUntraced(function* (
     restart: (node) => restart(NodeId.make(node)),
     partition: (...groups) =>
       Effect.suspend(() => site.partition(sidesOf(names, groups).map((side) => side.map((name) => NodeId.make(name))))),
-    heal: site.heal,
+    isolate: Effect.sync(() => neighbours.isolate(cluster)),
+    heal: Effect.map(site.heal, () => neighbours.heal(cluster)),
     fetch: (node, path, init) =>
       site.on(NodeId.make(node))(Effect.suspend(() => answer(new Request(new URL(path, `http://${node}`), init)))),
     other,
