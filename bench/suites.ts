@@ -23,6 +23,7 @@ import { spin } from "./suites/spin.ts"
 import { storesChaos } from "./suites/stores-chaos.ts"
 import { stores } from "./suites/stores.ts"
 import { throughput } from "./suites/throughput.ts"
+import { transactions } from "./suites/transactions.ts"
 import { views } from "./suites/views.ts"
 
 /** Every suite, in the order of `deno task bench all` and of the page of benchmarks. */
@@ -42,6 +43,7 @@ export const suites: Suites = [
   capacity,
   failureDetection,
   atomicCommit,
+  transactions,
   primaryBackup,
   sockets,
   clients,

@@ -32,6 +32,8 @@ export interface Place extends Site {
 export interface Options {
   /** Default: the first that this run measures. */
   readonly log?: ReplicatedLog
+  /** The number of nodes, if the protocol allows it. Default: 3. */
+  readonly size?: number
   /** The delay that is added to each round trip between nodes, in milliseconds. Default: 0. */
   readonly roundTripMs?: number
   /** The limit for the heap of each node. Default: Deno's. */
@@ -55,11 +57,11 @@ export const place: (
   options?: Options,
 ) => Effect.Effect<Place, PlatformError.PlatformError, FileSystem.FileSystem | Scope.Scope> = Effect.fnUntraced(
   function* (
-    { client = "bench/live/clientMain.ts", heapMebibytes, log, program, roundTripMs = 0, settings = {} } = {},
+    { client = "bench/live/clientMain.ts", heapMebibytes, log, program, roundTripMs = 0, settings = {}, size = 3 } = {},
   ) {
     const { protocol } = log ?? (yield* ChosenLogs)[0]
     const flags = heapMebibytes === undefined ? [] : [`--v8-flags=--max-old-space-size=${heapMebibytes}`]
-    const members = membersOf(nearestSize(protocol, 3))
+    const members = membersOf(nearestSize(protocol, size))
     const data = yield* temporaryDirectory
     const keys = bearsLies(protocol) ? `${data}/${publicName}` : undefined
     if (keys !== undefined) yield* Effect.orDie(Effect.provide(Keys.write(data, members), Path.layer))

@@ -21,6 +21,9 @@ export interface Contents {
   readonly [suite: string]: ReadonlyArray<Excerpt>
 }
 
+/** New suites. Each is only listed until its first results are recorded. */
+export const awaited: ReadonlyArray<string> = ["transactions"]
+
 const fewAndMany = { clients: [1, 256] }
 
 const gaps = ["shortest (ms)", "p99 (ms)"]
@@ -95,6 +98,13 @@ export const contents: Contents = {
     without: ["worst (ms)", "mean duration of these (ms)"],
   }],
   "atomic-commit": [{ title: "One commit among N participants", rows: { N: [3] }, without: ["syncs in a row"] }],
+  "transactions": [
+    { title: "Round trips" },
+    { title: "Transfers per second" },
+    { title: "p50 in milliseconds", rows: { clients: [1, 64] } },
+    { title: "p99 in milliseconds", rows: { clients: [1, 64] } },
+    { title: "Attempts per transfer", rows: { clients: [16, 256] } },
+  ],
   "primary-backup": [{ title: "Pings on a jittery link", ...pings }, { title: "Pings on a lossy link", ...pings }],
   "sockets": [{
     title: "Wire formats",

@@ -38,16 +38,19 @@ export const startRedis = (...flags: ReadonlyArray<string>) =>
     return `redis://${hostname}:${port}`
   }).pipe(needing("redis-server"))
 
-/** One server with its defaults, which sync every commit. */
-export const startPostgres = Effect.gen(function* () {
-  const [directory, [port]] = [resolve(yield* temporaryDirectory), yield* freePorts(1)]
-  const bin = (yield* output(commandOf("pg_config", "--bindir"))).trim()
-  // PostgreSQL does not run as root.
-  const isRoot = (yield* output(commandOf("id", "-u"))).trim() === "0"
-  const asUser = isRoot ? ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"] : []
-  if (isRoot) yield* output(commandOf("chown", "postgres", directory))
-  yield* output(commandOf(...asUser, `${bin}/initdb`, "-D", directory, "-U", "bench", "-E", "UTF8", "--auth=trust"))
-  yield* start(commandOf(...asUser, `${bin}/postgres`, "-D", directory, "-h", hostname, "-p", `${port}`, "-k", ""))
-  yield* untilSuccess(`${bin}/pg_isready`, "-h", hostname, "-p", `${port}`)
-  return `postgres://bench@${hostname}:${port}/postgres`
-}).pipe(needing("postgresql"))
+/** One server with its defaults, which sync every commit, and these flags. */
+export const startPostgres = (...flags: ReadonlyArray<string>) =>
+  Effect.gen(function* () {
+    const [directory, [port]] = [resolve(yield* temporaryDirectory), yield* freePorts(1)]
+    const bin = (yield* output(commandOf("pg_config", "--bindir"))).trim()
+    // PostgreSQL does not run as root.
+    const isRoot = (yield* output(commandOf("id", "-u"))).trim() === "0"
+    const asUser = isRoot ? ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"] : []
+    if (isRoot) yield* output(commandOf("chown", "postgres", directory))
+    yield* output(commandOf(...asUser, `${bin}/initdb`, "-D", directory, "-U", "bench", "-E", "UTF8", "--auth=trust"))
+    yield* start(
+      commandOf(...asUser, `${bin}/postgres`, "-D", directory, "-h", hostname, "-p", `${port}`, "-k", "", ...flags),
+    )
+    yield* untilSuccess(`${bin}/pg_isready`, "-h", hostname, "-p", `${port}`)
+    return `postgres://bench@${hostname}:${port}/postgres`
+  }).pipe(needing("postgresql"))

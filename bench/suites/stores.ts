@@ -32,7 +32,7 @@ const run = Effect.gen(function* () {
     "Synod": yield* callerOf("synod", yield* startSynod),
     "Redis": yield* callerOf("redis", yield* startRedis()),
     "Redis, synced": yield* callerOf("redis", yield* startRedis("--appendonly", "yes", "--appendfsync", "always")),
-    "PostgreSQL": yield* callerOf("postgres", yield* startPostgres),
+    "PostgreSQL": yield* callerOf("postgres", yield* startPostgres()),
   }
   const [redis, postgres] = [yield* versionOf("redis-server", "--version"), yield* versionOf("pg_config", "--version")]
   const inTurn = (order: Order) =>

@@ -1,0 +1,9 @@
+/**
+ * `synod`, with a bank among its services.
+ *
+ * @module
+ */
+import { main } from "../../src/cli/mod.ts"
+import { Bank } from "../../src/testing/bank/Bank.ts"
+
+main({ services: [Bank] })
