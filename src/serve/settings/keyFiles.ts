@@ -47,7 +47,8 @@ const problemWithJson = (text: string): string => {
   }
   const odd = oddCharacterIn(text.replace(/[\n\t]/g, ""))
   if (odd !== undefined) return `it contains ${odd}: remove that character`
-  return 'it is not JSON with a key for each node, as in { "a": "MCow…", "b": "MCow…" }: copy the file again'
+  if (/,\s*}/.test(text)) return "it has a comma after its last key: remove that comma"
+  return 'it must hold only JSON with a key for each name, as in { "a": "MCow…", "b": "MCow…" }, and no comments'
 }
 
 /** Reads public keys: by default those of a cluster, and otherwise at least this many. */

@@ -214,8 +214,12 @@ it.effect("a call that was refused does not take effect when the primary replays
     council.feeds.get(d)!.begin(council.feeds.get(b)!.status.snapshotEnd, snapshot)
     council.lagging.clear()
     yield* council.offer(holding(yield* tickOf(council), refused))
-    council.deaf.add(a).add(b)
     expect(yield* count).toBe(1)
+    // The node that began from the snapshot must vouch for later ones too.
+    for (let slot = 0; slot < 4; slot++) yield* council.offer(yield* tickOf(council))
+    yield* Effect.sleep("1 second")
+    expect(yield* council.feeds.get(d)!.snapshot).toEqual(yield* council.feeds.get(b)!.snapshot)
+    expect(yield* council.feeds.get(d)!.snapshot).not.toEqual(snapshot)
   }, { own: () => ({ limits: { answersPerSession: 1 } }) }))
 
 it.effect("a full cluster refuses a put through the log, and still deletes", () =>

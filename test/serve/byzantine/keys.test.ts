@@ -72,6 +72,7 @@ it.live.each<readonly [string, (site: Site) => Server.Settings, string]>([
     ({ holding, read }) => ({ publicKeys: holding(read("keys.json").replace('"b"', '"a"')) }),
     "it has a name twice",
   ],
+  ["a comma too many", ({ holding }) => ({ publicKeys: holding('{ "a": "x", }') }), "remove that comma"],
   ["a node among the allowed clients", ({ at }) => ({ allowedClients: at("keys.json") }), 'the key of node "a"'],
   ["keys and another protocol", () => ({ protocol: "raft" }), "keys are for a protocol that bears lies"],
   ["three members", ({ members }) => ({ members: members.slice(0, 3).join() }), "4 or more members"],
