@@ -67,8 +67,8 @@ class Quorum implements Observer {
     this.close()
     const refusals = [...problems.values()].filter((problem) => typeof problem !== "string")
     const reasons = Array.from(
-      problems,
-      ([{ address }, problem]) => typeof problem === "string" ? `${address}: ${problem}` : problem.message,
+      Map.groupBy(problems, ([, problem]) => typeof problem === "string" ? problem : "it does not take the token"),
+      ([problem, all]) => `${all.map(([{ address }]) => address).join(", ")}: ${problem}`,
     )
     this.listener.lost(refusals[faulty] ?? `fewer than ${faulty + 1} nodes can be used; ${reasons.join("; ")}`)
   }
