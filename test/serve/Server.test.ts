@@ -124,7 +124,7 @@ it.live("A node serves its program, reports its formats, and traces its work if 
       return yield* (yield* ReplicatedClient).status
     })
     expect(yield* Effect.provide(use, deployed(settings))).toMatchObject([
-      { status: { success: { formats: { disk: 6, image: 4 }, rules: 2 } } },
+      { status: { success: { formats: { disk: 6, image: 5 }, rules: 2 } } },
     ])
     expect(readFileSync(`${traceDirectory}/a.jsonl`, "utf8")).toContain("green")
   }).pipe(Effect.provideService(References.MinimumLogLevel, "None")))

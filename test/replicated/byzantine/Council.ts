@@ -35,6 +35,8 @@ export const bundleOf = (key: string, number: number, requests: ReadonlyArray<ob
 
 export class Council {
   view = 0
+  /** How long the log takes to decide a proposal. */
+  slotMs = 1
   /** The decided commands, and the reasons for which backups have refused one, or have suspected the primary. */
   readonly decided: Array<Proposal> = []
   readonly complaints: Array<string> = []
@@ -119,7 +121,7 @@ export class Council {
       return command === undefined ? Effect.never : this.offer(command)
     }
     return {
-      propose: (command) => Effect.andThen(Effect.sleep(1), () => propose(command)),
+      propose: (command) => Effect.andThen(Effect.sleep(this.slotMs), () => propose(command)),
       decided: (from) => feed.decided(from),
       decidedSlots: (from) => feed.decidedSlots(from),
       follow: (from, take) => feed.follow(from, take),

@@ -180,6 +180,7 @@ it.effect("nor does a client that sends each node another bundle, or an invalid 
 
 it.effect("nor does a client that fills the primary's pool", () =>
   inCouncil(function* (council) {
+    council.slotMs = 600
     const query = { _tag: "Query", id: 1, service: "Counter", procedure: "Get", consistency: "stale" }
     const filler = [{ ...query, payload: "x".repeat(1_000_000) }]
     for (let client = 0; client < 20; client++) {
