@@ -62,6 +62,8 @@ const tells: Readonly<Record<string, RegExp>> = {
     /^a deals the (\w+)\na deals the (\w+)\na dies\n[bc] deals the (\w+)(\n[abc] holds \1, \2, \3){3}$/m,
   "strawmen.ts": /A single acceptor, which may stop: violated/,
   "tables.ts": /unique index "receipt".*\nAda has Emma and Ulysses\nAda has Walden\nLater, 3 reminders are sent$/m,
+  "transactions.ts":
+    /Ada has 70 .* Bob 30 .*\n500 refused as Overdrawn: Ada has 70 .* Bob 30 .*\n.* crashed\n.* Ada has 50 .* Bob 50 in Tokyo$/m,
 }
 
 /** Shared by the problems; prints nothing by itself. */
@@ -77,10 +79,10 @@ const quotedFrom = (example: string): ReadonlyArray<string> => {
 
 it("every example is run here", () => {
   // The files of first-service and starter make projects. Those of effect and shop need permissions, and so do
-  // one-rule.ts and fixed-sequencer.ts. They have tests of their own.
+  // one-rule.ts, fixed-sequencer.ts and two-stores.ts. They have tests of their own.
   const examples = readdirSync("examples", { recursive: true, encoding: "utf8" })
     .filter((path) =>
-      path.endsWith(".ts") && !/^((first-service|starter|effect|shop)\/|one-rule|fixed-sequencer)/.test(path)
+      path.endsWith(".ts") && !/^((first-service|starter|effect|shop)\/|one-rule|fixed-sequencer|two-stores)/.test(path)
     )
   expect(examples.toSorted()).toEqual([...Object.keys(tells), shared].toSorted())
 })

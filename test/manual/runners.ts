@@ -7,6 +7,10 @@ export const runners: ReadonlyArray<readonly [line: RegExp, runner: string]> = [
   ],
   [/^(export SYNOD_|.*deno run -A examples\/effect\/|curl localhost:300)/, "test/effect/examples.system.test.ts"],
   [/^synod (workflows|queues)\b/, "test/effect/examples.system.test.ts"],
+  [
+    /^(synod (start --cluster|transactions)|deno run -A examples\/two-stores)\b/,
+    "test/manual/transactions.system.test.ts",
+  ],
   [/^deno run examples\//, "test/examples.system.test.ts"],
   [/^(synod explore|deno run -N) .* --serve$/, "test/cli/stepping.system.test.ts"],
   [/^(synod|deno run -A main\.ts) explore\b/, "test/cli/explore.test.ts"],
