@@ -13,6 +13,8 @@ export interface Mistake {
   readonly source: string
   /** How many days the campaign may run. */
   readonly seeds: number
+  /** The first seed, if one is known to show the bug. Default: 0. */
+  readonly from?: number
   /** What a violation must say to count. */
   readonly violation: RegExp
   readonly right: Subject
@@ -30,26 +32,27 @@ const maxTrials = 150
 const whatOf = ({ violations }: Verdict.Verdict): ReadonlyArray<string> => violations.map(({ what }) => what)
 
 /** Plants a bug in a protocol or a service. */
-export const campaigning = (name: string, { faults, right, seeds, source, violation, wrong }: Mistake): Bug => {
+export const campaigning = (
+  name: string,
+  { faults, from = 0, right, seeds, source, violation, wrong }: Mistake,
+): Bug => {
   const lives = (subject: Subject, seed: number, schedule: Schedule.Schedule | undefined) =>
-    Team.alone([subject]).live({
-      subject: subject.name,
-      seed,
-      durationMs,
-      ...(schedule === undefined ? {} : { schedule }),
-    })
+    Plan.plan(subject, seed, { durationMs, ...schedule && { schedule } }).pipe(
+      Effect.flatMap((plan) => Day.live(plan, { endsAtViolation: violation })),
+      Effect.map(({ verdict }) => verdict),
+    )
   return {
     name,
     source,
     foundBy: "campaign",
     budget: seeds,
     hunt: Effect.gen(function* (): Effect.fn.Return<Found | undefined, unknown> {
-      for (let seed = 0; seed < seeds; seed++) {
+      for (let seed = from; seed < from + seeds; seed++) {
         const verdict = yield* lives(wrong, seed, faults?.wrong)
         const said = whatOf(verdict).join("\n")
         if (!violation.test(said)) continue
         return {
-          after: seed + 1,
+          after: seed - from + 1,
           said,
           control: Effect.orDie(Effect.map(lives(right, seed, faults?.right), whatOf)),
           shortest: Effect.orDie(shortest(name, wrong, verdict, violation)),

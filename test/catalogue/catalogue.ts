@@ -5,6 +5,7 @@ import { readMutants } from "../protocols/multipaxos/readMutants.ts"
 import { rejoinMutants } from "../protocols/multipaxos/rejoinMutants.ts"
 import { snapshotMutants } from "../protocols/multipaxos/snapshotMutants.ts"
 import { mutants as ofPaxos } from "../protocols/paxos/mutants.ts"
+import { simulated as amongLiars } from "../protocols/pbft/simulated.ts"
 import { mutants as ofPrimaryBackup } from "../protocols/primary-backup/mutants.ts"
 import { mutants as ofRaft } from "../protocols/raft/mutants.ts"
 import { mutants as ofViews } from "../protocols/reconfiguration/mutants.ts"
@@ -31,4 +32,5 @@ export const catalogue: ReadonlyArray<Bug> = [
   ...ofChain,
   ...ofFastPaxos,
   ...ofCasPaxos,
+  ...amongLiars,
 ]

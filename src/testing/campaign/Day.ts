@@ -49,10 +49,10 @@ class Day implements Stage {
   readonly #plan: Plan
   readonly #liars: ReadonlyArray<NodeId>
   readonly #clock: Clock.Clock
-  readonly #endsAtViolation: boolean
+  readonly #endsAtViolation: boolean | RegExp
   readonly #cutShort = Deferred.makeUnsafe<void>()
 
-  constructor(plan: Plan, clock: Clock.Clock, endsAtViolation: boolean) {
+  constructor(plan: Plan, clock: Clock.Clock, endsAtViolation: boolean | RegExp) {
     this.#endsAtViolation = endsAtViolation
     this.#plan = plan
     this.#liars = Schedule.liarsOf(plan.schedule)
@@ -67,7 +67,8 @@ class Day implements Stage {
       : this.violations.findLastIndex(({ atMs }) => atMs < earlierMs) + 1
     this.violations.splice(place, 0, { kind, what, atMs: earlierMs ?? this.#clock.currentTimeMillisUnsafe() })
     this.violations.splice(maxViolations)
-    if (this.#endsAtViolation) Deferred.doneUnsafe(this.#cutShort, Exit.void)
+    const ends = this.#endsAtViolation
+    if (typeof ends === "boolean" ? ends : ends.test(what)) Deferred.doneUnsafe(this.#cutShort, Exit.void)
   }
 
   /** A flood of messages ends the day at once, because it may double with every round trip. */
@@ -202,8 +203,8 @@ export interface Lived {
 export interface Options {
   /** Whether to keep the trace and the operations of clients. Default: false. */
   readonly record?: boolean
-  /** Whether the day ends at its first violation. Default: false. */
-  readonly endsAtViolation?: boolean
+  /** Whether the day ends at its first violation, or at the first one that matches. Default: false. */
+  readonly endsAtViolation?: boolean | RegExp
 }
 
 /** Simulates a day in a world of its own. The same plan always gives the same day, down to the last event. */

@@ -64,8 +64,9 @@ export class Forger {
     const mend = (value: unknown): unknown => {
       if (Array.isArray(value)) return value.map(mend)
       if (!Predicate.isObject(value)) return digests.get(value) ?? value
+      if (Signed.is(value) && value.signer !== keys.node) return value
       const mended = Object.fromEntries(Object.entries(value).map(([field, part]) => [field, mend(part)]))
-      return Signed.is(mended) && mended.signer === keys.node ? Signed.make(keys, mended.statement) : mended
+      return Signed.is(mended) ? Signed.make(keys, mended.statement) : mended
     }
     return mend(changed)
   }

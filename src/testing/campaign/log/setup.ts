@@ -18,7 +18,7 @@ import { checkCalm } from "./calming.ts"
 import { startCluster } from "./cluster.ts"
 import { awaitFounding, foundAgain } from "./founding.ts"
 import * as LogClients from "./LogClients.ts"
-import { boundMs, canLose, type Mix } from "./Mix.ts"
+import { boundMs, boundMsOf, canLose, type Mix } from "./Mix.ts"
 import * as Operator from "./operator.ts"
 import { awaitReaders, checkHeldReaders } from "./settling.ts"
 
@@ -57,7 +57,7 @@ export const setupOf = (protocol: LogProtocol, mix: Settings, tampering?: Tamper
     limits: { ...losses, maxDown, maxDrift, needed: neededOf(protocol, names(nodes)) },
     minority,
     away: spareOf(protocol, mix),
-    boundMs,
+    boundMs: boundMsOf(protocol, nodes),
     restoreMs: boundMs,
     start: Effect.fnUntraced(function* (given, liars = []) {
       const correct = names(nodes).filter((node) => !liars.includes(node))

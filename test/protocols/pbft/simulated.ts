@@ -1,0 +1,219 @@
+/** Too many liars, and PBFT with a mistake that others have made: a simulated day has to find every one. */
+import { Effect } from "effect"
+import * as Log from "../../../src/model/Log.ts"
+import { NodeId } from "../../../src/model/NodeId.ts"
+import { mostLiars } from "../../../src/protocols/Claims.ts"
+import { ReadAt } from "../../../src/protocols/log/messages.ts"
+import { multiPaxos } from "../../../src/protocols/multipaxos/layer.ts"
+import { leads, role } from "../../../src/protocols/pbft/Action.ts"
+import { decide } from "../../../src/protocols/pbft/deciding.ts"
+import { NewView } from "../../../src/protocols/pbft/messages.ts"
+import { type Changes, pbft } from "../../../src/protocols/pbft/pbftProtocol.ts"
+import { at, isActive } from "../../../src/protocols/pbft/state.ts"
+import { broadcastToPeers, Role, send, sign } from "../../../src/role/mod.ts"
+import { ofProtocol, ofTwins, type Subject, withLiars, withNodeCount } from "../../../src/testing/campaign/mod.ts"
+import type { Fault, Schedule } from "../../../src/testing/faults/mod.ts"
+import type { Bug } from "../../catalogue/Bug.ts"
+import { campaigning, type Mistake } from "../../catalogue/campaigning.ts"
+
+const [a, b, c, d] = [NodeId.make("a"), NodeId.make("b"), NodeId.make("c"), NodeId.make("d")]
+
+const sized = (subject: Subject, nodes: number, liars: number): Subject =>
+  Effect.runSync(Effect.flatMap(withNodeCount(subject, nodes), (fixed) => withLiars(fixed, liars)))
+
+const disagreement = /decides .+ for slot \d+, but others decided/
+const noProgress = /no new operation completed/
+
+type Told = Pick<Mistake, "from" | "source" | "violation"> & {
+  /** The faults, in place of a scenario of Twins. */
+  readonly schedule?: Schedule.Schedule
+  /** How many members may lie. Default: 1. */
+  readonly f?: number
+}
+
+/** A variant of PBFT, from a day on that is known to show its bug. */
+const planted = (name: string, changes: Omit<Changes, "name">, { f = 1, schedule, ...told }: Told): Bug =>
+  campaigning(name, {
+    ...told,
+    // With given faults, the bug may also need a request at the right moment.
+    seeds: schedule === undefined ? 1 : 50,
+    right: sized(ofTwins(pbft), 3 * f + 1, f),
+    wrong: sized(ofTwins(pbft.variant({ name: pbft.name, ...changes })), 3 * f + 1, f),
+    ...schedule && { faults: { right: schedule, wrong: schedule } },
+  })
+
+const during = (atMs: number, forMs: number, ...faults: ReadonlyArray<Fault.Fault>): ReadonlyArray<Schedule.Strike> =>
+  faults.map((fault) => ({ atMs, forMs, fault }))
+
+const only = (...nodes: ReadonlyArray<NodeId>): Fault.Fault => ({ _tag: "Partition", groups: [nodes] })
+
+const cuts = (from: ReadonlyArray<NodeId>, to: ReadonlyArray<NodeId>): ReadonlyArray<Fault.Fault> =>
+  from.flatMap((from) => to.map((to): Fault.Fault => ({ _tag: "Cut", from, to })))
+
+/** Only d prepares a batch, which c has not even seen. Then the view changes without d. */
+const preparedByOne: Schedule.Schedule = {
+  faulty: [],
+  strikes: [
+    ...during(500, 400, ...cuts([a], [c]), ...cuts([d], [a, b, c])),
+    ...during(900, 1200, only()),
+    ...during(2100, 700, only(a, b, c)),
+  ],
+}
+
+/** A batch is decided, but b hears nothing of it. Then b begins the next view with c, and with the liar a. */
+const missedByNextPrimary: Schedule.Schedule = {
+  faulty: [a],
+  liars: [a],
+  strikes: [
+    ...during(500, 400, ...cuts([a, c, d], [b]), ...cuts([d], [a])),
+    ...during(900, 1200, only()),
+    ...during(2100, 1500, only(a, b, c), { _tag: "Equivocate", node: a, likelihood: 0.5 }),
+  ],
+}
+
+/** Only the liar can tell d what it has missed. */
+const fetchingFromLiar: Schedule.Schedule = {
+  faulty: [a],
+  liars: [a],
+  strikes: [
+    ...during(0, 1500, only(a, b, c)),
+    ...during(1500, 2000, only(a, d), { _tag: "Equivocate", node: a, likelihood: 0.7 }),
+  ],
+}
+
+/** For a while, d hears nobody. */
+const deafBackup: Schedule.Schedule = { faulty: [], strikes: during(500, 1500, ...cuts([a, b, c], [d])) }
+
+/** From some time on, nobody hears the primary. */
+const mutePrimary: Schedule.Schedule = {
+  faulty: [a],
+  strikes: [{ atMs: 500, fault: { _tag: "OmitSends", node: a, likelihood: 1 } }],
+}
+
+/** Planted bugs that a day among liars finds. */
+export const simulated: ReadonlyArray<Bug> = [
+  campaigning("PBFT with two liars among four nodes", {
+    source: "Pease, Shostak and Lamport 1980",
+    from: 6,
+    seeds: 1,
+    violation: disagreement,
+    right: ofTwins(pbft),
+    wrong: sized(ofTwins(pbft), 4, 2),
+  }),
+  campaigning("Multi-Paxos with a twin", {
+    source: "Bano et al., OPODIS 2021",
+    from: 2,
+    seeds: 1,
+    violation: disagreement,
+    right: sized(ofTwins(multiPaxos), 3, 0),
+    wrong: sized(ofTwins(multiPaxos), 3, 1),
+  }),
+  campaigning("Multi-Paxos with one liar among four nodes", {
+    source: "Winter et al., OOPSLA 2023",
+    from: 11,
+    seeds: 20,
+    violation: disagreement,
+    right: sized(ofProtocol(multiPaxos), 4, 0),
+    wrong: sized(ofProtocol(multiPaxos), 4, 1),
+  }),
+  planted("PBFT with quorums of 2f, among twins", { rules: () => ({ quorum: (members) => 2 * mostLiars(members) }) }, {
+    source: "Castro and Liskov 1999, 4.2",
+    from: 2,
+    violation: disagreement,
+  }),
+  planted("a quorum that is right for four nodes only, where f + 1 is 2f", {
+    rules: () => ({ quorum: (members) => mostLiars(members) + 2 }),
+  }, { source: "hyperledger-archives/sawtooth-pbft#98", f: 2, from: 14, violation: disagreement }),
+  planted("a primary that begins its view again for a late view change", {
+    on: {
+      *ViewChange(state, message, { members, self }, { original, rules }) {
+        const context = { self: self.node, from: message.change.signer, members, rules }
+        const { newView, view } = state
+        const isLate = newView !== null && leads(state, context) && message.change.statement.view === view
+        if (!isLate) return yield* original(state, message)
+        const changes = [...newView.changes.filter(({ signer }) => signer !== context.from), message.change]
+        const plan = yield* sign(yield* rules.plan(view, changes.map(({ statement }) => statement), context))
+        yield* broadcastToPeers(role, NewView({ plan, changes }))
+        return state
+      },
+    },
+  }, {
+    source: "hyperledger-archives/sawtooth-pbft#98",
+    from: 2,
+    violation: /begins view \d+ in two ways/,
+    schedule: preparedByOne,
+  }),
+  planted("a view change that takes accepted batches for prepared ones", {
+    rules: ({ brings }) => ({
+      brings: (state) => [
+        ...brings(state),
+        ...Array.from(state.votes).flatMap((vote) => vote?.prepared ? [[vote.prepared[0]] as const] : []),
+      ],
+    }),
+  }, { source: "hyperledger-archives/fabric#1111", violation: noProgress, schedule: mutePrimary }),
+  planted("a view change that drops its prepared certificates, among twins", { rules: () => ({ brings: () => [] }) }, {
+    source: "johnhenry/raijin#8",
+    from: 132,
+    violation: /but another was committed/,
+  }),
+  planted("an invalid certificate that hides the valid ones", {
+    rules: ({ isSound, plan }) => ({
+      isSound: (change, context) => isSound({ ...change, prepared: [] }, context),
+      *plan(view, changes, context) {
+        for (const change of changes) {
+          if (yield* isSound(change, context)) continue
+          return yield* plan(view, changes.map((one) => ({ ...one, prepared: [] })), context)
+        }
+        return yield* plan(view, changes, context)
+      },
+    }),
+  }, {
+    source: "vmware/concord-bft#50",
+    from: 23,
+    violation: /but another was committed/,
+    schedule: missedByNextPrimary,
+  }),
+  planted("a state transfer that counts answers, equal or not", {
+    rules: () => ({ certifies: (votes, { members, rules }) => votes.length >= rules.quorum(members.length) }),
+  }, { source: "bft-smart/library#62", from: 8, violation: disagreement, schedule: fetchingFromLiar }),
+  planted("a commit rule that decides a batch once it is prepared", {
+    on: {
+      *Prepare(state, message, _, { original }) {
+        const next = yield* original(state, message)
+        const own = next.commits.find(({ statement }) => statement.slot === next.chosen)
+        if (own === undefined || !Log.get(next.votes, next.chosen)?.prepared) return next
+        return yield* decide(next, { batch: at(next.log, next.chosen), commits: [own] })
+      },
+    },
+  }, { source: "relab/hotstuff#249", from: 3, violation: disagreement, schedule: preparedByOne }),
+  planted("a read that does not go through the log", {
+    on: {
+      *ReadIndex(state, { client, request }) {
+        yield* send(client, ReadAt({ slot: state.chosen, requests: [request] }))
+        return state
+      },
+    },
+  }, { source: "Castro and Liskov 1999, 5.1", violation: /a read at d returned slot/, schedule: deafBackup }),
+  planted("a replica that the primary leaves out, and that fetches no decisions", {
+    on: { Slots: Role.ignore, Manifest: Role.ignore },
+  }, {
+    source: "Berger, Reiser and Bessani, arXiv 2107.11144",
+
+    violation: noProgress,
+    schedule: { faulty: [a], liars: [a], strikes: during(0, 1000, { _tag: "Twin", node: a, seenBy: [d] }) },
+  }),
+  planted("a replica that suspects alone, leaves its view, and takes no more decisions", {
+    rules: () => ({ leaveAt: () => 1 }),
+    on: {
+      // The others never hear of its suspicion.
+      Status: (state, status, _, { original }) => original(state, { ...status, wish: 0 }),
+      Slots: (state, slots, _, { original }) => isActive(state) ? original(state, slots) : Role.ignore(state),
+    },
+  }, { source: "hyperledger-labs/SmartBFT#622", violation: noProgress, schedule: deafBackup }),
+  planted("a view change that waits for a node that is cut off", { rules: () => ({ leaveAt: (members) => members }) }, {
+    source: "bft-smart/library#19",
+
+    violation: noProgress,
+    schedule: mutePrimary,
+  }),
+]

@@ -1,0 +1,80 @@
+import { describe, expect, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { pbft } from "../../../src/protocols/pbft/pbftProtocol.ts"
+import {
+  Coverage,
+  Day,
+  Finding,
+  multiPaxos,
+  ofProtocol,
+  ofTwins,
+  paxos,
+  Plan,
+  shrink,
+  type Subject,
+  Team,
+  views,
+  withLiars,
+  withNodeCount,
+} from "../../../src/testing/campaign/mod.ts"
+import { Fault } from "../../../src/testing/faults/mod.ts"
+import { Trace } from "../../../src/trace/mod.ts"
+
+const durationMs = 8000
+
+/** Simulates days that must pass. Returns their coverage. */
+const passed = Effect.fnUntraced(function* (subject: Subject, ...seeds: ReadonlyArray<number>) {
+  let coverage = Coverage.none(subject)
+  for (const seed of seeds) {
+    const { verdict } = yield* Day.live(yield* Plan.plan(subject, seed, { durationMs }))
+    expect(verdict.violations, `seed ${seed}`).toEqual([])
+    coverage = Coverage.add(coverage, verdict)
+  }
+  return coverage
+})
+
+describe("PBFT", () => {
+  it.effect("is safe in a sample of the scenarios of Twins, which decide in all three rounds and in three views", () =>
+    Effect.gen(function* () {
+      expect(Coverage.missed(yield* passed(ofTwins(pbft), 132, 1111, 2000, 3374 + 3375))).toEqual([])
+    }))
+
+  it.effect("is safe and live with one liar of four, through equivocation, view changes and state transfer", () =>
+    Effect.gen(function* () {
+      const missed = Coverage.missed(yield* passed(yield* withLiars(ofProtocol(pbft), 1), 0, 1, 2, 3))
+      expect(missed.filter((situation) => !situation.startsWith("a proposal refused"))).toEqual([])
+    }))
+
+  it.effect("is safe and live with two liars of seven", () =>
+    Effect.gen(function* () {
+      const { judged } = yield* passed(yield* withLiars(ofProtocol(pbft), 2), 0)
+      expect(judged).toMatchObject({ "the correct nodes of a day with liars": { days: 1 } })
+    }))
+})
+
+describe("A day with a liar that the protocol does not tolerate", () => {
+  it.effect("shrinks to one lie, which fails again, and shows in the trace", () =>
+    Effect.gen(function* () {
+      const subject = yield* withLiars(paxos(), 1)
+      const team = Team.alone([subject])
+      const failed = yield* team.live({ subject: subject.name, seed: 0, durationMs: 2000 })
+      const { schedule } = (yield* shrink(failed, 2000, team, { maxTrials: 15 })).verdict
+      const lies = schedule.strikes.map(({ fault }) => fault).filter(Fault.isLie)
+      expect(lies.map(({ node }) => node)).toEqual(schedule.liars)
+      const [again, text] = yield* Finding.trace(yield* Plan.plan(yield* withNodeCount(paxos(), 4), 0, { schedule }))
+      expect(again.violations[0]?.what).toMatch(/^agreement/)
+      expect((yield* Trace.decode(text)).events).toContainEqual(
+        expect.objectContaining({ why: "its sender lied instead" }),
+      )
+    }))
+})
+
+describe("withLiars", () => {
+  it.effect("refuses a day without a correct node, and a subject that would judge the liars", () =>
+    Effect.gen(function* () {
+      const refusal = (subject: Subject, liars: number) => Effect.map(Effect.flip(withLiars(subject, liars)), String)
+      expect(yield* refusal(yield* withNodeCount(multiPaxos(), 3), 3)).toMatch(/no correct node is left among 3/)
+      expect(yield* refusal(multiPaxos(), -1)).toMatch(/choose a whole number/)
+      expect(yield* refusal(views(), 1)).toMatch(/would judge the liars/)
+    }))
+})
