@@ -18,8 +18,13 @@ import { campaigning, type Mistake } from "../../catalogue/campaigning.ts"
 
 const [a, b, c, d] = [NodeId.make("a"), NodeId.make("b"), NodeId.make("c"), NodeId.make("d")]
 
-const sized = (subject: Subject, nodes: number, liars: number): Subject =>
-  Effect.runSync(Effect.flatMap(withNodeCount(subject, nodes), (fixed) => withLiars(fixed, liars)))
+/** These short days never make timeouts grow, so progress must come sooner than the subject claims. */
+const boundMs = 4000
+
+const sized = (subject: Subject, nodes: number, liars: number): Subject => {
+  const hurried = { ...subject, draw: Effect.map(subject.draw, (setup) => ({ ...setup, boundMs })) }
+  return Effect.runSync(Effect.flatMap(withNodeCount(hurried, nodes), (fixed) => withLiars(fixed, liars)))
+}
 
 const disagreement = /decides .+ for slot \d+, but others decided/
 const noProgress = /no new operation completed/

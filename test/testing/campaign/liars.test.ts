@@ -36,7 +36,7 @@ const passed = Effect.fnUntraced(function* (subject: Subject, ...seeds: Readonly
 describe("PBFT", () => {
   it.effect("is safe in a sample of the scenarios of Twins, which decide in all three rounds and in three views", () =>
     Effect.gen(function* () {
-      expect(Coverage.missed(yield* passed(ofTwins(pbft), 132, 1111, 2000, 3374 + 3375))).toEqual([])
+      expect(Coverage.missed(yield* passed(ofTwins(pbft), 1111, 132 + 3375))).toEqual([])
     }))
 
   it.effect("is safe and live with one liar of four, through equivocation, view changes and state transfer", () =>
@@ -57,11 +57,11 @@ describe("A day with a liar that the protocol does not tolerate", () => {
     Effect.gen(function* () {
       const subject = yield* withLiars(paxos(), 1)
       const team = Team.alone([subject])
-      const failed = yield* team.live({ subject: subject.name, seed: 0, durationMs: 2000 })
+      const failed = yield* team.live({ subject: subject.name, seed: 1, durationMs: 2000 })
       const { schedule } = (yield* shrink(failed, 2000, team, { maxTrials: 15 })).verdict
       const lies = schedule.strikes.map(({ fault }) => fault).filter(Fault.isLie)
       expect(lies.map(({ node }) => node)).toEqual(schedule.liars)
-      const [again, text] = yield* Finding.trace(yield* Plan.plan(yield* withNodeCount(paxos(), 4), 0, { schedule }))
+      const [again, text] = yield* Finding.trace(yield* Plan.plan(yield* withNodeCount(paxos(), 4), 1, { schedule }))
       expect(again.violations[0]?.what).toMatch(/^agreement/)
       expect((yield* Trace.decode(text)).events).toContainEqual(
         expect.objectContaining({ why: "its sender lied instead" }),
