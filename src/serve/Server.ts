@@ -6,7 +6,6 @@
 import process from "node:process"
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { Cause, Context, Effect, Exit, Layer, Option, Predicate, Scheduler, Schema, Scope } from "effect"
-import { lazy } from "../internal/lazy.ts"
 import { messageOf } from "../internal/messageOf.ts"
 import { unknownOptionIn } from "../internal/options.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
@@ -22,6 +21,7 @@ import { Seat } from "./membership/Seat.ts"
 import { ServerNetwork } from "./network/ServerNetwork.ts"
 import * as Node from "./node.ts"
 import { withFormat } from "./observability/logging.ts"
+import { ByzantineModule } from "./byzantine/module.ts"
 import { Parts } from "./Parts.ts"
 import * as Protocols from "./protocols.ts"
 import { run } from "./running.ts"
@@ -72,8 +72,6 @@ const failed = (cause: unknown) => new ServerFailed({ cause })
 
 const exit = ({ message }: ServerFailed) => Effect.andThen(Effect.logFatal(message), Effect.sync(() => process.exit(1)))
 
-const Byzantine = lazy<typeof import("./byzantine/node.ts")>(() => import("./byzantine/node.ts" satisfies string))
-
 type Running = Layer.Layer<Seat | Replica | ReplicatedClient | ReplicatedLog, unknown, ServerNetwork | ServerDisk>
 
 /** `wary` is the node's protocol, if that bears lies. */
@@ -84,7 +82,7 @@ const start = Effect.fnUntraced(
     onFailure: (error: ServerFailed) => Effect.Effect<void>,
   ) {
     const { settings } = options
-    const layer: Running = wary === undefined ? Node.layer(options) : (yield* Byzantine).layer(options, wary)
+    const layer: Running = wary === undefined ? Node.layer(options) : (yield* Effect.flatten(ByzantineModule)).layer(options, wary)
     const warn = (self: Member) => Effect.forEach(cautionsOf(settings, self), (caution) => Effect.logWarning(caution))
     const isJoining = settings.join.length > 0
     if (!isJoining) yield* warn(yield* selfOf(settings))

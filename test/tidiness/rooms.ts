@@ -73,7 +73,7 @@ export const rooms: ReadonlyArray<Room> = [
   room("root entry", [...services, ...contracts], { files: /^src\/mod\.ts$/ }),
   room("serve", [...services, ...protocols, "trace", "internal"]),
   room("testing/checking", ["model"], { pure: true }),
-  room("testing/faults", ["model"], { pure: true }),
+  room("testing/faults", ["replicated/wire", "model"], { pure: true }),
   room("status line", [], { files: /^src\/testing\/explore\/terminal\.ts$/ }),
   room("testing/explore", ["status line", "trace", "role", "model"], { pure: true }),
   room("testing/pictures", ["testing/explore", "trace"]),

@@ -79,8 +79,8 @@ export const watchedCluster = <R, E>(
         }
         return { ...disk, load: Effect.tap(load, (found) => Effect.sync(() => loaded(found))) }
       })
-    const watched = (node: NodeId, isReplaced: boolean) =>
-      liars.includes(node) ? layer(node, isReplaced) : layer(node, isReplaced).pipe(
+    const watched = (node: NodeId, isReplaced: boolean, isTwin?: boolean) =>
+      liars.includes(node) ? layer(node, isReplaced, isTwin) : layer(node, isReplaced).pipe(
         Layer.provide(Layer.effect(Storage, disk(node))),
         Layer.provide(
           Layer.effect(Network, Effect.map(Network, (own) => defective(network(traffic?.counted(own) ?? own)))),

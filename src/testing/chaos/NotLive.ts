@@ -33,6 +33,7 @@ const never: { readonly [Tag in Fault.Fault["_tag"]]?: string } = {
   SkipWrites: honest,
   Equivocate: honest,
   Resend: honest,
+  Misanswer: honest,
   Twin: "a second process would need the same address; simulate it instead",
   Replay: aimed,
   CrashOnCue: aimed,

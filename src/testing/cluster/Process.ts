@@ -10,6 +10,8 @@ import type { Admission } from "../../network/websocket/Admission.ts"
 import { bearsLies } from "../../protocols/Claims.ts"
 import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import { Replica, ReplicatedClient } from "../../replicated/mod.ts"
+import { ByzantineModule } from "../../serve/byzantine/module.ts"
+import * as ByzantineNode from "../../serve/byzantine/node.ts"
 import type { Reach } from "../../serve/membership/lookUp.ts"
 import { Seat } from "../../serve/membership/Seat.ts"
 import { MostBytes } from "../../serve/memory.ts"
@@ -47,7 +49,7 @@ export interface Failure {
 }
 
 /** The machine of a process, and its surroundings. */
-export interface Host extends Pick<Peers.Party, "machine" | "onHandshake"> {
+export interface Host extends Pick<Peers.Party, "machine" | "isTwin" | "onHandshake"> {
   /** Whether the machine has lost an earlier disk. */
   readonly isReplaced: boolean
   readonly reach: Reach
@@ -114,6 +116,7 @@ const serve = Effect.fnUntraced(
     const keysOf = ({ members }: Settings) => SimulatedKeys.ofNode(node, members.map(({ id }) => id))
     const surroundings = Context.make(ServerDisk, disk).pipe(
       Context.add(ServerNetwork, { portsOf, keysOf }),
+      Context.add(ByzantineModule, Effect.succeed(ByzantineNode)),
       Context.add(MostBytes, mostBytes),
       Context.merge(references),
     )

@@ -6,7 +6,8 @@
  */
 import { Deferred, Effect, Layer, type Scope } from "effect"
 import { Timers } from "../../internal/time/Timers.ts"
-import type { NodeId } from "../../model/NodeId.ts"
+import { NodeId } from "../../model/NodeId.ts"
+import { withoutTwin } from "../../model/twin.ts"
 import type { Transport } from "../../replicated/client/Transport.ts"
 import { Replica } from "../../replicated/mod.ts"
 import { AskStatus, type Status } from "../../replicated/wire/messages.ts"
@@ -111,7 +112,7 @@ export const make: (options: Options, boot?: Boot) => Effect.Effect<Site, never,
       connect: (listener) => {
         const machine = hosts.get(address.replace(/:\d+$/, ""))
         if (machine !== undefined) {
-          return transport({ on: () => on(machine) }, programs.get(machine)?.node ?? machine, world).connect(listener)
+          return transport({ on: () => on(machine) }, programs.get(NodeId.make(withoutTwin(machine)))?.node ?? machine, world).connect(listener)
         }
         const other = elsewhere?.(address)
         if (other !== undefined) return other.connect(listener)
@@ -119,13 +120,13 @@ export const make: (options: Options, boot?: Boot) => Effect.Effect<Site, never,
         return () => {}
       },
     })
-    const layer = (machine: NodeId, isReplaced: boolean) => {
+    const layer = (machine: NodeId, isReplaced: boolean, isTwin = false) => {
       const program = programOf(machine, isReplaced)
       programs.set(machine, program)
       return Layer.effect(
         Process,
         start(program, {
-          ...{ machine, isReplaced, reach, switchboard },
+          ...{ machine, isReplaced, isTwin, reach, switchboard },
           onFailure: (failure) => onFailure(machine, failure),
           onHandshake: (to, outcome) => onHandshake?.(machine, to, outcome),
         }),

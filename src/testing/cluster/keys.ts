@@ -35,10 +35,17 @@ export const ofNode = (node: NodeId, members: ReadonlyArray<NodeId>): Effect.Eff
     newClient: Effect.provideService(newClient, Keyring, keyring),
   }))
 
-/** A client that believes what enough of these nodes have signed. `reach` gives the transport to each. */
+/** Makes clients that believe what enough of these nodes have signed, given a transport to each. */
+export const clientOf = (nodes: ReadonlyArray<NodeId>): (
+  transports: ReadonlyArray<Transport>,
+  options?: ClientOptions,
+) => Effect.Effect<ReplicatedClientService, never, Scope.Scope> =>
+(transports, options) =>
+  Effect.flatMap(newClient, (keys) => QuorumClient.make(transports, signatoriesOf(nodes), keys, options))
+
+/** One such client. `reach` gives the transport to each. */
 export const client = (
   nodes: ReadonlyArray<NodeId>,
   reach: (node: NodeId) => Transport,
   options?: ClientOptions,
-): Effect.Effect<ReplicatedClientService, never, Scope.Scope> =>
-  Effect.flatMap(newClient, (keys) => QuorumClient.make(nodes.map(reach), signatoriesOf(nodes), keys, options))
+): Effect.Effect<ReplicatedClientService, never, Scope.Scope> => clientOf(nodes)(nodes.map(reach), options)

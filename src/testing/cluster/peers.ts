@@ -31,6 +31,8 @@ export interface Party {
   readonly node: NodeId
   readonly cluster: string
   readonly machine: NodeId
+  /** A twin has no port of its own. It takes what the peers send over their connections to its node. Default: false. */
+  readonly isTwin?: boolean
   readonly book: AddressBook
   readonly admission: Admission
   /** Hears how each handshake has ended that this node began with another machine, unless it broke off. */
@@ -148,7 +150,7 @@ export const make: (
   wire: NetworkService,
   switchboard: Switchboard,
 ) => Effect.Effect<NetworkService, never, Scope.Scope> = Effect.fnUntraced(function* (party, wire, switchboard) {
-  const { machine, node, onDefect } = party
+  const { isTwin = false, machine, node, onDefect } = party
   const recorder = yield* Recorder
   const peers = new Peers(party, switchboard)
   const fork = yield* FiberSet.makeRuntime()
@@ -162,11 +164,11 @@ export const make: (
   let deliver: ((envelope: Envelope) => void) | undefined
   yield* Effect.orDie(wire.attach(machine, (envelope) => {
     if (port.take(envelope)) return
-    const peer = peers.incoming.get(envelope.from.node)
+    const peer = isTwin ? envelope.from.node : peers.incoming.get(envelope.from.node)
     if (peer === undefined) recorder?.({ _tag: "Lost", ...envelope, why: "not connected" })
     else deliver?.(between(peer, node, envelope))
   }))
-  yield* switchboard.listen(port)
+  if (!isTwin) yield* switchboard.listen(port)
   yield* Effect.addFinalizer(() => Deferred.fail(port.closed, "the connection broke"))
   yield* follow(peers, port, party)
   return {

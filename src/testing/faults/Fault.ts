@@ -60,6 +60,8 @@ export type Lie =
   | { readonly _tag: "SkipWrites"; readonly node: NodeId; readonly likelihood: number }
   /** The node sends different values to different peers. */
   | { readonly _tag: "Equivocate"; readonly node: NodeId; readonly likelihood: number }
+  /** Some answers of the node to its clients have one value changed. It needs clients that ask several nodes. */
+  | { readonly _tag: "Misanswer"; readonly node: NodeId; readonly likelihood: number }
   /** With some of its messages, the node also sends an earlier one: its own, or one that it has received. */
   | { readonly _tag: "Resend"; readonly node: NodeId; readonly likelihood: number }
   /**
@@ -162,6 +164,7 @@ export const Fault: Schema.Codec<Fault, unknown> = Schema.Union([
   Schema.TaggedStruct("Misreport", likely),
   Schema.TaggedStruct("SkipWrites", likely),
   Schema.TaggedStruct("Equivocate", likely),
+  Schema.TaggedStruct("Misanswer", likely),
   Schema.TaggedStruct("Resend", likely),
   Schema.TaggedStruct("Twin", { ...node, seenBy: Schema.Union([Schema.Literal("all"), Schema.Array(NodeId)]) }),
   Schema.TaggedStruct("Replay", { original: Schema.Literals(["delivered", "held"]), likelihood: Likelihood }),
@@ -198,6 +201,7 @@ const classes: { readonly [Tag in Fault["_tag"]]: FaultClass } = {
   LoseRecord: "response",
   Misreport: "response",
   SkipWrites: "response",
+  Misanswer: "response",
   Equivocate: "arbitrary",
   Resend: "arbitrary",
   Twin: "arbitrary",
@@ -291,6 +295,8 @@ export const format = (fault: Fault): string => {
       return `${percent(fault.likelihood)} of the writes of ${fault.node} never reach its disk`
     case "Equivocate":
       return `${fault.node} sends its peers different values, ${percent(fault.likelihood)} of the time`
+    case "Misanswer":
+      return `${percent(fault.likelihood)} of the answers of ${fault.node} to clients have one value changed`
     case "Resend":
       return `${fault.node} sends an earlier message with ${percent(fault.likelihood)} of its messages`
     case "Twin":

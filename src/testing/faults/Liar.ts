@@ -10,7 +10,7 @@ import type { Fault } from "./Fault.ts"
 import { Forger, type Means } from "./Forger.ts"
 
 /** A lie in the messages of a node. */
-export type Falsehood = Extract<Fault, { readonly _tag: "Misreport" | "Equivocate" | "Resend" }>
+export type Falsehood = Extract<Fault, { readonly _tag: "Misreport" | "Equivocate" | "Resend" | "Misanswer" }>
 
 /** A message in its encoded form, and its two ends. */
 export interface Datagram {
@@ -54,6 +54,12 @@ export class Liar {
     const message = this.#tells("Equivocate") ? this.#forger.forge(report) : report
     const said = message === datagram.message ? datagram : { ...datagram, message }
     return this.#tells("Resend") ? [said, ...this.#again(datagram)] : [said]
+  }
+
+  /** What the node tells a client in place of this JSON: the same value, or a changed one. */
+  answers(truth: unknown): unknown {
+    this.#forger.note(truth)
+    return this.#tells("Misanswer") ? this.#forger.forge(truth) : truth
   }
 
   #report(datagram: Datagram): unknown {

@@ -55,7 +55,7 @@ const drawLie = (
 /** Faulty nodes that do not lie may be down instead, so not all of them lie on every run. */
 const drawLiars = (dice: Dice, { faulty }: Schedule, { liars, nodes }: Options): ReadonlyArray<NodeId> =>
   liars === undefined
-    ? faulty.slice(0, dice.isDrawn(3 / 4) ? faulty.length : dice.below(faulty.length))
+    ? faulty.slice(0, dice.isDrawn(7 / 8) ? faulty.length : dice.below(faulty.length))
     : [...new Set([...faulty, ...dice.shuffled(nodes)])].slice(0, liars)
 
 /** The schedule with liars and their lies. It draws nothing if the subject tolerates no lies, and none are asked for. */

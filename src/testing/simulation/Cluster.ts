@@ -22,9 +22,9 @@ export interface Options<R, E> {
   readonly nodes: ReadonlyArray<NodeId>
   /**
    * Builds a node each time it starts, on the cluster's network and the node's own disk. `isReplaced` means that the
-   * node lost an earlier disk: this one started empty, and holds only what was synced since.
+   * node lost an earlier disk: this one started empty, and holds only what was synced since. `isTwin` marks a second copy.
    */
-  readonly layer: (node: NodeId, isReplaced: boolean) => Layer.Layer<R, E, Network | Storage>
+  readonly layer: (node: NodeId, isReplaced: boolean, isTwin?: boolean) => Layer.Layer<R, E, Network | Storage>
   /** The links of the network. Default: perfect. */
   readonly links?: MemoryNetwork.Links
   /** How long a sync takes. Default: 0. */
@@ -33,7 +33,7 @@ export interface Options<R, E> {
 
 /** A running cluster. `R` is what a node's layer provides, `E` the error that it may fail with. */
 export interface Cluster<R, E>
-  extends Pick<FaultyNetwork.FaultyNetwork, "partition" | "cut" | "heal" | "setLinks" | "hinder"> {
+  extends Pick<FaultyNetwork.FaultyNetwork, "partition" | "cut" | "heal" | "setLinks" | "hinder" | "liar"> {
   readonly nodes: ReadonlyArray<NodeId>
   /** The nodes that are running or starting. */
   readonly up: Effect.Effect<ReadonlyArray<NodeId>>
@@ -117,7 +117,7 @@ export const make = <R, E>(
       const copied = placeOf(original).hardware.disk
       disk.putBack(copied.copy())
       return life.start(
-        Layer.provide(layer(original, copied.isReplaced), twinRecorder(original)),
+        Layer.provide(layer(original, copied.isReplaced, true), twinRecorder(original)),
         network.ofTwin(original),
       )
     }
@@ -172,6 +172,7 @@ export const make = <R, E>(
       hardware: hardwareOf,
       machine: hardwareOf,
       hinder: network.hinder,
+      liar: network.liar,
       partition: network.partition,
       cut: network.cut,
       heal: network.heal,

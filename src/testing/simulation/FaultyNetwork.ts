@@ -24,6 +24,8 @@ import { at, type Twin, Twins } from "./Twins.ts"
 export interface FaultyNetwork extends MemoryNetwork.MemoryNetworkService {
   /** Begins a fault. Returns a function that ends it. */
   readonly hinder: (fault: LinkFault | Replay | Falsehood | Twin) => () => void
+  /** The voice of a node that has lied, for its answers to clients, which do not go over this network. */
+  readonly liar: (node: NodeId) => Liar | undefined
   /** The network as the twin of a node sees it. The twin reaches others while a `Twin` fault lasts. */
   readonly ofTwin: (node: NodeId) => NetworkService
 }
@@ -128,6 +130,7 @@ export const make: (
     ...network,
     send,
     attach,
+    liar: (node) => liars.get(node),
     ofTwin: (node) => ({
       send: (envelope) => send({ ...envelope, from: at(twinOf(node), envelope.from) }),
       attach: (_, deliver) => attach(twinOf(node), deliver),

@@ -5,9 +5,11 @@ import {
   Coverage,
   Day,
   Finding,
+  keyValue,
   multiPaxos,
   ofProtocol,
   ofTwins,
+  onProtocol,
   paxos,
   Plan,
   shrink,
@@ -19,6 +21,7 @@ import {
 } from "../../../src/testing/campaign/mod.ts"
 import { Fault } from "../../../src/testing/faults/mod.ts"
 import { Trace } from "../../../src/trace/mod.ts"
+import { a, b } from "../faults/fixture.ts"
 
 const durationMs = 8000
 
@@ -49,6 +52,22 @@ describe("PBFT", () => {
     Effect.gen(function* () {
       const { judged } = yield* passed(yield* withLiars(ofProtocol(pbft), 2), 0)
       expect(judged).toMatchObject({ "the correct nodes of a day with liars": { days: 1 } })
+    }))
+})
+
+describe("The key-value store on deployed nodes with PBFT", () => {
+  it.effect("gives typed clients right answers while the primary has a twin, and signs wrong answers", () =>
+    Effect.gen(function* () {
+      const subject = yield* withNodeCount(onProtocol(keyValue(), pbft), 4)
+      const lies: ReadonlyArray<Fault.Fault> = [
+        { _tag: "Twin", node: a, seenBy: [b] },
+        { _tag: "Misanswer", node: a, likelihood: 1 },
+      ]
+      const schedule = { faulty: [a], strikes: lies.map((fault) => ({ atMs: 500, forMs: 3000, fault })) }
+      const { verdict: { situations, violations } } = yield* Day.live(yield* Plan.plan(subject, 1, { schedule }))
+      expect(violations).toEqual([])
+      expect(situations["a wrong answer that a liar signed"]).toBeGreaterThan(0)
+      expect(situations["correct nodes that accepted different batches from a lying primary"]).toBeGreaterThan(0)
     }))
 })
 

@@ -1,6 +1,7 @@
 /** Drawn schedules, and one fault of each tag. */
 import { Effect, Random } from "effect"
 import { Draw, type Fault, type Schedule } from "../../../src/testing/faults/mod.ts"
+import { amongPeers } from "../../../src/testing/faults/Lying.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
 
 export const id = (name: string): NodeId => NodeId.make(name)
@@ -12,6 +13,7 @@ export const everything: Draw.Options = {
   nodes,
   durationMs: 60_000,
   bears: ["crash", "omission", "timing", "response", "arbitrary"],
+  lies: [...amongPeers, "Misanswer"],
   canLose: 2,
   canLoseDisks: true,
   maxDown: 3,
@@ -58,6 +60,7 @@ const oneOfEach: { readonly [Tag in Fault.Fault["_tag"]]: Fault.Fault & { readon
   Misreport: { _tag: "Misreport", node: a, likelihood: 1 },
   SkipWrites: { _tag: "SkipWrites", node: a, likelihood: 1 },
   Equivocate: { _tag: "Equivocate", node: a, likelihood: 1 },
+  Misanswer: { _tag: "Misanswer", node: a, likelihood: 1 },
   Resend: { _tag: "Resend", node: a, likelihood: 0.2 },
   Twin: { _tag: "Twin", node: a, seenBy: [b] },
   Replay: { _tag: "Replay", original: "held", likelihood: 0.5 },

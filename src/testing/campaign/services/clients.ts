@@ -17,6 +17,8 @@ export const timeoutMs = 5000
 export interface Route {
   readonly transports: ReadonlyArray<Transport>
   readonly transportTo: TransportTo
+  /** Default: the usual client, which believes any node. */
+  readonly makeClient?: typeof make
 }
 
 /** The address that each call was first sent to, by session and request number. */
@@ -41,9 +43,9 @@ export class Clients {
 
   get #make() {
     return Effect.suspend(() => {
-      const { transports, transportTo } = this.#route()
+      const { makeClient = make, transports, transportTo } = this.#route()
       const sent: Sent = new Map()
-      return make(transports.map((transport) => this.#watched(transport, sent)), {
+      return makeClient(transports.map((transport) => this.#watched(transport, sent)), {
         timeout: timeoutMs,
         transportTo: (contact) => {
           const transport = transportTo(contact)

@@ -4,6 +4,7 @@
  * @module
  */
 import { Context, Effect } from "effect"
+import { bearsLies } from "../../../protocols/Claims.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { multiPaxos } from "../../../protocols/multipaxos/layer.ts"
 import type { ReplicatedLogService } from "../../../protocols/ReplicatedLog.ts"
@@ -19,6 +20,7 @@ import type { Base } from "../node/software.ts"
 import { start } from "../node/trial.ts"
 import type { Setup, Subject } from "../Subject.ts"
 import type { Tampering } from "../Tampering.ts"
+import { claimsAmongLiars, drawAmongLiars } from "./amongLiars.ts"
 import { answerMs, loadOf } from "./load.ts"
 import { begin } from "./Play.ts"
 import { type Script, scriptOf, Surroundings } from "./Script.ts"
@@ -86,7 +88,7 @@ const Under = Context.Reference<LogProtocol>("synod/campaign/Under", { defaultVa
 /** The same service with the same clients, on another protocol. Its name then ends with that of the protocol. */
 export const onProtocol = (subject: Subject, protocol: LogProtocol): Subject => {
   const bears = subject.bears.filter((one) => protocol.bears.includes(one))
-  return {
+  const usual = {
     ...subject,
     name: `${subject.name}-${protocol.name}`,
     protocol,
@@ -95,6 +97,7 @@ export const onProtocol = (subject: Subject, protocol: LogProtocol): Subject => 
     situations: reachable(protocol, subject.situations),
     draw: Effect.provideService(subject.draw, Under, protocol),
   }
+  return bearsLies(protocol) ? { ...usual, ...claimsAmongLiars(usual, protocol) } : usual
 }
 
 /**
@@ -118,6 +121,7 @@ export const ofService = (
           new Error(`the invariant "${idle.name}" is not about ${service.name}; pass it to main`),
         )
       }
+      if (bearsLies(base.protocol)) return yield* drawAmongLiars(base, script)
       return yield* drawDeployed(base, script, maxDrift ?? Infinity)
     }),
   }
