@@ -82,7 +82,9 @@ const start = Effect.fnUntraced(
     onFailure: (error: ServerFailed) => Effect.Effect<void>,
   ) {
     const { settings } = options
-    const layer: Running = wary === undefined ? Node.layer(options) : (yield* Effect.flatten(ByzantineModule)).layer(options, wary)
+    const layer: Running = wary === undefined
+      ? Node.layer(options)
+      : (yield* Effect.flatten(ByzantineModule)).layer(options, wary)
     const warn = (self: Member) => Effect.forEach(cautionsOf(settings, self), (caution) => Effect.logWarning(caution))
     const isJoining = settings.join.length > 0
     if (!isJoining) yield* warn(yield* selfOf(settings))

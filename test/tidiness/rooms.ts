@@ -24,7 +24,8 @@ const room = (
 /** The arrows of the design, from the ground up. A file belongs to the first room whose `files` it matches. */
 export const rooms: ReadonlyArray<Room> = [
   room("pure helpers", [], {
-    files: /^src\/internal\/(rows\/|(bindMetric|counted|InFlight|lazy|messageOf|once|options|redacted|TaggedError)\.ts$)/,
+    files:
+      /^src\/internal\/(rows\/|(bindMetric|counted|InFlight|lazy|messageOf|once|options|redacted|TaggedError)\.ts$)/,
     pure: true,
   }),
   room("modules of Node", [], { files: /^src\/internal\/builtin\.ts$/ }),

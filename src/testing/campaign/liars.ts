@@ -44,7 +44,9 @@ export const withLiars: (subject: Subject, liars: number) => Effect.Effect<Subje
       if (!Number.isInteger(liars) || liars < 0) return yield* refuse("choose a whole number, 0 or more")
       if (liars === 0) return { ...subject, liarCount: 0 }
       if (subject.takesLiars !== true) {
-        return yield* refuse("its checks would judge the liars too. Choose a log, a consensus protocol, a register, or a service on a log that bears lies")
+        return yield* refuse(
+          "its checks would judge the liars too. Choose a log, a consensus protocol, a register, or a service on a log that bears lies",
+        )
       }
       const nodes = subject.nodeCount ?? enoughFor(subject, liars)
       if (liars >= nodes) return yield* refuse(`no correct node is left among ${nodes}. Choose fewer liars`)

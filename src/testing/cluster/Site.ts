@@ -112,7 +112,11 @@ export const make: (options: Options, boot?: Boot) => Effect.Effect<Site, never,
       connect: (listener) => {
         const machine = hosts.get(address.replace(/:\d+$/, ""))
         if (machine !== undefined) {
-          return transport({ on: () => on(machine) }, programs.get(NodeId.make(withoutTwin(machine)))?.node ?? machine, world).connect(listener)
+          return transport(
+            { on: () => on(machine) },
+            programs.get(NodeId.make(withoutTwin(machine)))?.node ?? machine,
+            world,
+          ).connect(listener)
         }
         const other = elsewhere?.(address)
         if (other !== undefined) return other.connect(listener)

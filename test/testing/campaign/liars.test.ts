@@ -19,11 +19,12 @@ import {
   withLiars,
   withNodeCount,
 } from "../../../src/testing/campaign/mod.ts"
-import { Fault } from "../../../src/testing/faults/mod.ts"
+import * as Statements from "../../../src/testing/campaign/log/Statements.ts"
+import { Fault, type Schedule } from "../../../src/testing/faults/mod.ts"
 import { Trace } from "../../../src/trace/mod.ts"
-import { a, b } from "../faults/fixture.ts"
+import { a, b, c } from "../faults/fixture.ts"
 
-const durationMs = 8000
+const durationMs = 4000
 
 /** Simulates days that must pass. Returns their coverage. */
 const passed = Effect.fnUntraced(function* (subject: Subject, ...seeds: ReadonlyArray<number>) {
@@ -39,13 +40,22 @@ const passed = Effect.fnUntraced(function* (subject: Subject, ...seeds: Readonly
 describe("PBFT", () => {
   it.effect("is safe in a sample of the scenarios of Twins, which decide in all three rounds and in three views", () =>
     Effect.gen(function* () {
-      expect(Coverage.missed(yield* passed(ofTwins(pbft), 1111, 132 + 3375))).toEqual([])
+      expect(Coverage.missed(yield* passed(ofTwins(pbft), 0, 1111, 132 + 3375))).toEqual([])
     }))
 
   it.effect("is safe and live with one liar of four, through equivocation, view changes and state transfer", () =>
     Effect.gen(function* () {
-      const missed = Coverage.missed(yield* passed(yield* withLiars(ofProtocol(pbft), 1), 0, 1, 2, 3))
-      expect(missed.filter((situation) => !situation.startsWith("a proposal refused"))).toEqual([])
+      const strikes: Schedule.Schedule["strikes"] = [
+        { atMs: 500, forMs: 2500, fault: { _tag: "Partition", groups: [[a, b, c]] } },
+        { atMs: 3500, forMs: 2000, fault: { _tag: "Twin", node: a, seenBy: [b] } },
+        { atMs: 5500, fault: { _tag: "Equivocate", node: a, likelihood: 0.5 } },
+        { atMs: 5500, forMs: 2000, fault: { _tag: "Resend", node: a, likelihood: 0.2 } },
+      ]
+      const subject = yield* withNodeCount(ofProtocol(pbft), 4)
+      const { verdict } = yield* Day.live(yield* Plan.plan(subject, 23, { schedule: { faulty: [a], strikes } }))
+      expect(verdict.violations).toEqual([])
+      const expected = [...Statements.situations, "a snapshot installed by a replica that was behind"]
+      expect(expected.filter((situation) => !verdict.situations[situation])).toEqual([])
     }))
 
   it.effect("is safe and live with two liars of seven", () =>

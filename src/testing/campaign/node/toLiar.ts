@@ -29,12 +29,18 @@ export const withWrongAnswers = (
   },
 })
 
+/** A connection that is open once it has `send`. */
+interface Link {
+  send?: (request: Request) => void
+  close?: () => void
+}
+
 /** While the node has a twin, that gets the requests too, and both answer. */
 export const withTwin = (node: Transport, twin: Transport): Transport => ({
   address: node.address,
   connect: (listener) => {
-    let link: { send?: (request: Request) => void; close?: () => void } | undefined
-    const ofTwin = (own: NonNullable<typeof link>): Listener => ({
+    let link: Link | undefined
+    const ofTwin = (own: Link): Listener => ({
       opened: (_, send) => own.send = send,
       responded: listener.responded,
       silent: () => {},
@@ -42,7 +48,8 @@ export const withTwin = (node: Transport, twin: Transport): Transport => ({
     })
     const toTwin = (request: Request) => {
       if (link !== undefined) return link.send?.(request)
-      const own: typeof link = link = {}
+      const own: Link = {}
+      link = own
       own.close = twin.connect(ofTwin(own))
     }
     const toBoth = (send: (request: Request) => void) => (request: Request) => {

@@ -72,7 +72,11 @@ interface Day extends Base {
 const startSite = ({ liars, mix, play, protocol, script, stage, tampering }: Day) => {
   const nodes = names(mix.nodes)
   const settings = { members: Site.membersOf(nodes), protocol: protocol.name, snapshotBytes: mix.snapshotBytes }
-  const program = { settings, protocols: [protocol], services: script.services.filter((one) => !readyMade.includes(one)) }
+  const program = {
+    settings,
+    protocols: [protocol],
+    services: script.services.filter((one) => !readyMade.includes(one)),
+  }
   const watcher = together(
     new Watch(stage, protocol),
     ...vocabularyOf(protocol).signs ? [new Statements.Statements(stage, nodes, liars)] : [],
@@ -104,7 +108,11 @@ const routeOf = Effect.fnUntraced(function* (site: Site.Site, { liars, stage }: 
       return told
     })
   }
-  return { transports: site.nodes.map(reach), transportTo: () => undefined, makeClient: SimulatedKeys.clientOf(site.nodes) }
+  return {
+    transports: site.nodes.map(reach),
+    transportTo: () => undefined,
+    makeClient: SimulatedKeys.clientOf(site.nodes),
+  }
 })
 
 /** Draws such a day. */
