@@ -19,7 +19,6 @@ import {
   withLiars,
   withNodeCount,
 } from "../../../src/testing/campaign/mod.ts"
-import * as Statements from "../../../src/testing/campaign/log/Statements.ts"
 import { Fault, type Schedule } from "../../../src/testing/faults/mod.ts"
 import { Trace } from "../../../src/trace/mod.ts"
 import { a, b, c } from "../faults/fixture.ts"
@@ -54,7 +53,13 @@ describe("PBFT", () => {
       const subject = yield* withNodeCount(ofProtocol(pbft), 4)
       const { verdict } = yield* Day.live(yield* Plan.plan(subject, 23, { schedule: { faulty: [a], strikes } }))
       expect(verdict.violations).toEqual([])
-      const expected = [...Statements.situations, "a snapshot installed by a replica that was behind"]
+      const expected = [
+        "correct nodes that accepted different batches from a lying primary",
+        "a view that began with prepared certificates",
+        "a stable checkpoint",
+        "slots fetched with their certificates",
+        "a snapshot installed by a replica that was behind",
+      ]
       expect(expected.filter((situation) => !verdict.situations[situation])).toEqual([])
     }))
 
