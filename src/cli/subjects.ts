@@ -8,6 +8,7 @@ import type { Protocol } from "../protocols/Protocol.ts"
 import { builtIn as inEveryNode } from "../serve/protocols.ts"
 import { builtIn } from "../serve/services.ts"
 import {
+  bank,
   CommitProtocols,
   election,
   keyValue,
@@ -77,7 +78,7 @@ export const Choice: Effect.Effect<Choice> = Effect.gen(function* () {
   // A service that has its own subject may not pass with random requests.
   const lacksOwn = (subject: Subject) => !own.some(({ name }) => name === subject.name)
   const ofServices = services.map((service) => ofService(service)).filter(lacksOwn)
-  const readyMade = [keyValue(), lockServer(), election()].filter(lacksOwn)
+  const readyMade = [keyValue(), lockServer(), election(), bank()].filter(lacksOwn)
   const onUsual = (service: Subject) => [service, ...onEach(service, [...inEveryNode, ...ownProtocols])]
   const special = [...CommitProtocols.all.map((one) => ofCommit(one)), views(), primaryBackup(), primaryBackupPaxos()]
   const usual = [

@@ -33,6 +33,7 @@ describe("synod simulate", () => {
         "caspaxos",
         "chain",
         "key-value",
+        "bank",
         "lock-server-raft",
         "election-viewstamped",
       ]
@@ -40,7 +41,7 @@ describe("synod simulate", () => {
       expect(out).toMatch(new RegExp(`^${name}: 1 day$`, "m"))
     }
     expect(out).toMatch(/^ {2}a read index given: \d+ times, on 1 day$/m)
-    expect(out).toMatch(/^23 days, \d+ (s|min) of simulated time, in [\d.]+ s: all passed$/m)
+    expect(out).toMatch(/^24 days, \d+ (s|min) of simulated time, in [\d.]+ s: all passed$/m)
   })
 
   it("passes Deno's --config on to its workers", async () => {

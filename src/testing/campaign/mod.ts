@@ -3,6 +3,7 @@
  *
  * @module
  */
+export { bank } from "./bank/subject.ts"
 export * as Campaign from "./Campaign.ts"
 export * as CommitProtocols from "./commit/protocols.ts"
 export { ofCommit } from "./commit/subject.ts"

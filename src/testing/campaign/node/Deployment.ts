@@ -58,6 +58,7 @@ class Inventory {
       ...leased && { lease: `${this.#mix.leaseMs} millis`, leaseClockDrift: leased.maxClockDrift },
       protocol: this.#software.protocol.name,
       snapshotBytes: this.#mix.compactAfterLength,
+      ...this.#software.neighbours?.settings,
     }
     const references = Context.make(Parts, partsOf(this.#software, this.#mix)).pipe(
       Context.add(Machine, this.#software.machine),
@@ -128,6 +129,7 @@ export const make: (
       syncTime: mix.syncMs,
       programOf: (machine, isReplaced) => inventory.programOf(machine, isReplaced),
       onFailure,
+      elsewhere: (address) => software.neighbours?.reach(address),
       onHandshake: (...handshake) => listeners.forEach((listener) => listener(...handshake)),
     }, (options) => watchedCluster({ ...options, defects: mix.defects }, watch, tampering))
 

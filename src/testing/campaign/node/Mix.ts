@@ -40,6 +40,8 @@ type OfLog = "nodes" | "minority" | "syncMs" | "defects" | "thinkMs" | "rhythm" 
 
 /** The settings of a day. Times are in milliseconds. */
 export interface Mix extends Pick<LogMix.Mix, OfLog | "canLoseDisks"> {
+  /** The name of the cluster, on a day with several. The names of its machines begin with it. */
+  readonly cluster?: string
   /** How many nodes may fail for good or lose their disks. */
   readonly canLose: number
   /** Set if a cluster of this size is founded at once, although the size is even. */
@@ -61,27 +63,29 @@ export interface Mix extends Pick<LogMix.Mix, OfLog | "canLoseDisks"> {
   readonly founding: "calm" | "under faults"
 }
 
-const machines = (count: number): ReadonlyArray<NodeId> =>
-  Array.from({ length: count }, (_, index) => NodeId.make(String.fromCharCode("a".charCodeAt(0) + index)))
+const machines = (count: number, cluster?: string): ReadonlyArray<NodeId> =>
+  Array.from({ length: count }, (_, index) => String.fromCharCode("a".charCodeAt(0) + index))
+    .map((letter) => NodeId.make(cluster === undefined ? letter : `${cluster}-${letter}`))
 
 /** The members when faults begin. */
-export const membersOf = ({ nodes }: Pick<Mix, "nodes">): ReadonlyArray<NodeId> => machines(nodes)
+export const membersOf = ({ cluster, nodes }: Pick<Mix, "cluster" | "nodes">): ReadonlyArray<NodeId> =>
+  machines(nodes, cluster)
 
 /** A new cluster that decides by majority has an odd number of members. Any other size is reached by a node that joins. */
-export const foundersOf = ({ isFoundedWhole, nodes }: Mix): ReadonlyArray<NodeId> =>
-  machines(nodes % 2 === 1 || isFoundedWhole ? nodes : nodes - 1)
+export const foundersOf = ({ cluster, isFoundedWhole, nodes }: Mix): ReadonlyArray<NodeId> =>
+  machines(nodes % 2 === 1 || isFoundedWhole ? nodes : nodes - 1, cluster)
 
 const needSpare: ReadonlyArray<Accident["kind"] | undefined> = ["interrupted command", "corrected command"]
 
 /** The machines that faults strike: those of the members, and a spare one if a node may join. */
-export const machinesOf = ({ accident, changeEveryMs, nodes }: Mix): ReadonlyArray<NodeId> =>
-  machines(changeEveryMs !== null || needSpare.includes(accident?.kind) ? nodes + 1 : nodes)
+export const machinesOf = ({ accident, changeEveryMs, cluster, nodes }: Mix): ReadonlyArray<NodeId> =>
+  machines(changeEveryMs !== null || needSpare.includes(accident?.kind) ? nodes + 1 : nodes, cluster)
 
 /** The machines of a second cluster. No fault is aimed at them. */
 export const strangersOf = (mix: Mix): ReadonlyArray<NodeId> => {
   const count = mix.accident?.kind === "second cluster" ? foundersOf(mix).length : 1
   const hasStrangers = mix.accident?.kind === "second cluster" || mix.accident?.kind === "reused address"
-  return hasStrangers ? machines(count).map((name) => NodeId.make(`other-${name}`)) : []
+  return hasStrangers ? machines(count, "other") : []
 }
 
 /** The members to which an accident of this kind may happen, by the claims of the protocol. */

@@ -14,6 +14,8 @@ import { Replica } from "../../../replicated/mod.ts"
 import type { Parts } from "../../../serve/Parts.ts"
 import { builtIn, including, type Protocols } from "../../../serve/protocols.ts"
 import { readyMade, type Services } from "../../../serve/services.ts"
+import type { Program } from "../../cluster/Process.ts"
+import type { Options } from "../../cluster/Site.ts"
 import type { Tampering } from "../Tampering.ts"
 import type { Mix } from "./Mix.ts"
 import { Probe } from "./Probe.ts"
@@ -27,6 +29,8 @@ export interface Software {
   readonly protocol: LogProtocol
   readonly tampering: Tampering | undefined
   readonly log: (log: ReplicatedLogService) => ReplicatedLogService
+  /** The settings that name this cluster and others, and the way to those. */
+  readonly neighbours?: { readonly settings: Program["settings"]; readonly reach: NonNullable<Options["elsewhere"]> }
 }
 
 /** The part of it that is the same on all days. */

@@ -1,0 +1,168 @@
+/**
+ * The load of a day: clients that work, stall and die, and those that must get through once faults have ended.
+ *
+ * @module
+ */
+import { Effect, Schedule, type Scope, Stream } from "effect"
+import { messageOf } from "../../../internal/messageOf.ts"
+import { make, ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
+import type { ReplicatedClientService } from "../../../replicated/client/ReplicatedClientService.ts"
+import type { Transport } from "../../../replicated/client/Transport.ts"
+import { Bank } from "../../bank/Bank.ts"
+import { clientPortOf } from "../../cluster/Site.ts"
+import type { Dice } from "../../faults/Dice.ts"
+import type { Deployment } from "../node/Deployment.ts"
+import { forwarding } from "../node/forwarding.ts"
+import { scattering } from "../node/scattering.ts"
+import type { Stage } from "../Subject.ts"
+import { allOf, drawAudit, drawPlain, drawTransfer, type Errand } from "./errands.ts"
+import type { Ledger } from "./Ledger.ts"
+import { Line } from "./Line.ts"
+import { type Both, both, cities, type City, type Mix, otherThan } from "./Mix.ts"
+import { Teller } from "./Teller.ts"
+
+/** What the clients of a day work with. */
+export interface Surroundings {
+  readonly mix: Mix
+  readonly clusters: Both<Deployment>
+  readonly ledger: Ledger
+  readonly dice: Dice
+  readonly stage: Stage
+  /** Gives a line its troubles, until faults end. */
+  readonly expose: (line: Line) => Effect.Effect<void>
+  readonly isCalm: () => boolean
+  /** Stands between a teller and each of its clients. */
+  readonly client: (own: ReplicatedClientService) => ReplicatedClientService
+}
+
+/** Short, so that many troubles outlast a call. */
+const callTimeout = "2 seconds"
+
+/** The pause between two attempts of an operation that must succeed. */
+const again = Schedule.spaced("100 millis")
+
+/** The clients of a day. */
+export class Customers {
+  readonly #with: Surroundings
+  #count = 0
+
+  constructor(surroundings: Surroundings) {
+    this.#with = surroundings
+  }
+
+  /** Works until it is interrupted. When its client dies, a new one takes over. */
+  readonly customer: (index: number) => Effect.Effect<never> = Effect.fnUntraced({ self: this }, function* (index) {
+    const { clusters, expose, mix, stage } = this.#with
+    const lines = yield* Effect.all(both((city) => Line.make(`customer ${index}`, city, mix.latencyMs)))
+    yield* Effect.forEach(cities, (city) => expose(lines[city]))
+    const life = Effect.gen({ self: this }, function* () {
+      let isDead = false
+      const via = Effect.fnUntraced({ self: this }, function* (city: City) {
+        const own = yield* this.#connect(city, (transport) => lines[city].carrying(transport, () => isDead))
+        if (index === 0 && mix[city].forwarded > 0) return forwarding(own, clusters[city], stage, index)
+        return index === 1 ? scattering(own, clusters[city]) : own
+      })
+      const teller = yield* this.#tellerWith(via)
+      while (!isDead) yield* this.#act(teller, () => isDead = true)
+    })
+    return yield* Effect.forever(Effect.scoped(life))
+  })
+
+  /** Passes the changes of a bank to the ledger, from the first on. */
+  watch(city: City): Effect.Effect<void> {
+    const { ledger, stage } = this.#with
+    return Stream.runForEach(Bank.watch({ from: 1 }), ({ changes }) => Effect.sync(() => ledger.watched(changes))).pipe(
+      Effect.provideServiceEffect(ReplicatedClient, this.#connect(city)),
+      Effect.catch((error) => Effect.sync(() => stage.violated(`the watch of ${city} ended: ${messageOf(error)}`))),
+      Effect.scoped,
+    )
+  }
+
+  /** Returns once both banks answer, and transactions that contend with each other and with all customers are through. */
+  get contest(): Effect.Effect<void> {
+    const { dice, mix: { pauseMs }, stage } = this.#with
+    const compete = (errand: Errand) =>
+      this.#insist((teller) =>
+        Effect.tapErrorTag(
+          teller.transact(errand, { pause: Effect.sleep(pauseMs) }),
+          "TransactionAborted",
+          ({ message }) => Effect.sync(() => stage.violated(`without faults, ${message}`, "liveness")),
+        )
+      )
+    return Effect.gen({ self: this }, function* () {
+      yield* Effect.forEach(cities, (city) => this.#insist((teller) => teller.plain(allOf(city))))
+      const errands = [drawAudit(dice), ...cities.map((city) => drawTransfer(dice, city, otherThan(city)))]
+      yield* Effect.forEach(errands, compete, { concurrency: "unbounded" })
+    })
+  }
+
+  /** Audits the banks. Returns once the watches have seen a last payment to each, and so all earlier ones. */
+  get close(): Effect.Effect<void> {
+    const { dice, ledger } = this.#with
+    return Effect.gen({ self: this }, function* () {
+      yield* this.#insist((teller) => teller.transact(drawAudit(dice), { pause: Effect.void }))
+      for (const city of cities) {
+        const last = yield* this.#insist((teller) => teller.plain({ _tag: "Deposit", account: `${city}/a`, amount: 1 }))
+        while (!ledger.hasSeen(last)) yield* Effect.sleep(50)
+      }
+    })
+  }
+
+  /** One operation, after a pause. */
+  #act(teller: Teller, die: () => void): Effect.Effect<void> {
+    const { dice, isCalm, mix: { frailty, latencyMs, pauseMs, thinkMs, timeoutMs }, stage } = this.#with
+    const happens = () => !isCalm() && dice.isDrawn(frailty)
+    const transact = (errand: Errand) => {
+      const stalls = happens()
+      const pause = Effect.suspend(() => Effect.sleep(dice.below(stalls ? 2 * timeoutMs : pauseMs)))
+      const work = Effect.ignore(teller.transact(errand, { pause, timeout: timeoutMs, retryFor: 2 * timeoutMs }))
+      if (!happens()) return work
+      const death = Effect.map(Effect.sleep(dice.below(errand.steps.length * (pauseMs + latencyMs + 30))), () => {
+        die()
+        stage.situations.reached("a client that died in a transaction")
+      })
+      return Effect.raceFirst(work, death)
+    }
+    const plain = Effect.suspend(() => Effect.ignore(teller.plain(drawPlain(dice))))
+    const next = Effect.suspend(() => {
+      const payer = dice.oneOf(...cities)
+      switch (dice.oneOf("abroad", "abroad", "abroad", "at home", "audit", "plain", "plain", "plain")) {
+        case "abroad":
+          // A read right after a commit may find the other cluster still untold.
+          return Effect.andThen(
+            transact(drawTransfer(dice, payer, otherThan(payer))),
+            dice.isDrawn(0.5) ? plain : Effect.void,
+          )
+        case "at home":
+          return transact(drawTransfer(dice, payer, payer))
+        case "audit":
+          return transact(drawAudit(dice))
+        default:
+          return plain
+      }
+    })
+    return Effect.delay(next, dice.below(2 * thinkMs))
+  }
+
+  /** Repeats an operation of a new client until it succeeds. */
+  #insist<A>(act: (teller: Teller) => Effect.Effect<A, unknown>): Effect.Effect<A> {
+    const teller = this.#tellerWith((city) => this.#connect(city))
+    return Effect.scoped(Effect.flatMap(teller, (teller) => Effect.orDie(Effect.retry(act(teller), again))))
+  }
+
+  #tellerWith(
+    connect: (city: City) => Effect.Effect<ReplicatedClientService, never, Scope.Scope>,
+  ): Effect.Effect<Teller, never, Scope.Scope> {
+    const { client, ledger, stage } = this.#with
+    const banks = both((city) =>
+      Effect.provideServiceEffect(Bank.client, ReplicatedClient, Effect.map(connect(city), client))
+    )
+    return Effect.map(Effect.all(banks), (banks) => new Teller(`c${this.#count++}`, banks, ledger, stage))
+  }
+
+  /** A client knows all machines, because the members may all change while it is cut off. */
+  #connect(city: City, over = (same: Transport) => same): Effect.Effect<ReplicatedClientService, never, Scope.Scope> {
+    const { nodes, reach } = this.#with.clusters[city].site
+    return make(nodes.map((node) => over(reach(clientPortOf(node)))), { timeout: callTimeout })
+  }
+}

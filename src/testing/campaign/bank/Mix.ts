@@ -1,0 +1,84 @@
+/**
+ * The settings of a day of two banks.
+ *
+ * @module
+ */
+import { Effect } from "effect"
+import { majority } from "../../../model/Quorum.ts"
+import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
+import { builtIn } from "../../../serve/protocols.ts"
+import { oneOf, pick } from "../chance.ts"
+import * as Node from "../node/Mix.ts"
+import type { Setup } from "../Subject.ts"
+
+/** The names of the clusters. */
+export const cities = ["paris", "tokyo"] as const
+
+/** One of them. */
+export type City = typeof cities[number]
+
+/** Something of each cluster. */
+export type Both<A> = { readonly [city in City]: A }
+
+/** Makes something for each cluster. */
+export const both = <A>(of: (city: City) => A): Both<A> => ({ paris: of("paris"), tokyo: of("tokyo") })
+
+/** The cluster that is not this one. */
+export const otherThan = (city: City): City => city === "paris" ? "tokyo" : "paris"
+
+/** The settings of a day. Times are in milliseconds. */
+export interface Mix extends Both<Node.Mix & { readonly protocol: string }> {
+  readonly clients: number
+  /** The average time between two operations of a client. */
+  readonly thinkMs: number
+  /** The longest usual pause between two calls of a transaction. */
+  readonly pauseMs: number
+  /** The option `timeout` of each transaction. */
+  readonly timeoutMs: number
+  /** The likelihood that a client dies in a transaction. It stalls as often. */
+  readonly frailty: number
+  /** The longest usual delay on a slow line: between the two clusters, or between a client and a cluster. */
+  readonly latencyMs: number
+  /** The average time between two troubles of each of those lines; `null` for none. */
+  readonly troubleEveryMs: number | null
+}
+
+/** A day has two clusters, and should cost no more than a day of one. So each is the smaller of two draws. */
+const drawCluster = Effect.fnUntraced(function* (cluster: City, protocol: LogProtocol) {
+  const draw = Effect.repeat(Node.drawFor(protocol), { until: ({ accident }) => accident === null })
+  const [one, other] = [yield* draw, yield* draw]
+  return { ...other.nodes < one.nodes ? other : one, cluster, protocol: protocol.name }
+})
+
+/** Draws the protocols with which the clusters start. */
+export const drawProtocols: Effect.Effect<Both<LogProtocol>> = Effect.all(both(() => pick(builtIn)))
+
+/** Draws the other settings. */
+export const drawFor = (protocols: Both<LogProtocol>): Effect.Effect<Mix> =>
+  Effect.all({
+    ...both((city) => drawCluster(city, protocols[city])),
+    clients: oneOf(2, 3, 5),
+    thinkMs: oneOf(300, 1000, 2000),
+    pauseMs: oneOf(0, 100, 500),
+    timeoutMs: oneOf(1000, 2000, 5000),
+    frailty: oneOf(0, 0.05, 0.15),
+    latencyMs: oneOf(10, 100, 400),
+    troubleEveryMs: oneOf(null, 3000, 10_000, 10_000),
+  })
+
+/** The nodes of both clusters, and the faults that each of the two bears, wherever they strike. */
+export const faultsOf = (mix: Mix): Pick<Setup, "away" | "limits" | "minority" | "nodes"> => {
+  const { paris, tokyo } = mix
+  const least = (of: (cluster: Node.Mix) => number) => Math.min(of(paris), of(tokyo))
+  return {
+    nodes: cities.flatMap((city) => Node.machinesOf(mix[city])),
+    limits: {
+      canLose: least(({ canLose }) => canLose),
+      canLoseDisks: paris.canLoseDisks && tokyo.canLoseDisks,
+      maxDown: Math.max(paris.maxDown, tokyo.maxDown),
+      maxDrift: least(({ maxDrift }) => maxDrift),
+    },
+    minority: tokyo.minority === "recovers too" ? tokyo.minority : paris.minority,
+    away: least(({ nodes }) => nodes - majority(nodes).phase1),
+  }
+}
