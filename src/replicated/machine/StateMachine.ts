@@ -322,7 +322,7 @@ export class StateMachine implements Moment {
   }
 
   /** Runs a call, unless a lock is in its way. An answer in place of an exit is not kept. */
-  private schedule(entry: Call, seed: number): Kept | Answer {
+  protected schedule(entry: Call, seed: number): Kept | Answer {
     const { scheduler } = this
     if (entry.service === TransactionWire.service) return this.carryOut(entry)
     const service = scheduler.transactions.locks.isEmpty ? undefined : this.services.get(entry.service)

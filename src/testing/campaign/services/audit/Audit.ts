@@ -7,7 +7,10 @@
 import { Exit } from "effect"
 import type { Procedure } from "../../../../replicated/client/Command.ts"
 import { propsOf } from "../../../../replicated/machine/Middleware.ts"
+import type { Entry } from "../../../../replicated/machine/Batch.ts"
 import type { Answer } from "../../../../replicated/machine/StateMachine.ts"
+import { isWaiting } from "../../../../replicated/machine/transactions/Scheduler.ts"
+import { nameOfJob } from "../../../../replicated/machine/transactions/Waiters.ts"
 import type * as messages from "../../../../replicated/wire/messages.ts"
 import type { ClientOperations, Stage } from "../../Subject.ts"
 import type { Judged } from "../../Verdict.ts"
@@ -18,9 +21,10 @@ import { callAtRandom, reachDeadlines } from "./alone.ts"
 import type { Asked, Calls } from "./Calls.ts"
 import type { Failure } from "./Failure.ts"
 import { fewestCalls } from "./fewestCalls.ts"
-import type { Applied, Journal, Read } from "./Journal.ts"
+import { type Applied, type Journal, type Read, withLate } from "./Journal.ts"
 import { type Given, isSame, matchCalls, matchReads } from "./matching.ts"
-import { checkOf, dueWorkOf, type Program, Replay, requestOf, successOf, withoutSession } from "./Replay.ts"
+import type { Logged } from "./orders.ts"
+import { checkOf, commits, dueWorkOf, type Program, Replay, requestOf, successOf, withoutSession } from "./Replay.ts"
 import { afterTheDay, callInWords, exitInWords, failureInWords, impure, stepsAsOperations } from "./words.ts"
 
 /** What a day has left to judge. */
@@ -51,6 +55,8 @@ export class Audit {
   readonly #counts = new Map<string, number>()
   /** The calls of the log by their requests, because a client may send one several times. */
   readonly #entries = new Map<string, Given>()
+  /** The calls that have had to wait for locks, by the names of their jobs. */
+  readonly #waiting = new Map<string, Entry>()
   readonly #reads: Array<Given> = []
   #told: ClientOperations | undefined
   #heard = 0
@@ -99,6 +105,7 @@ export class Audit {
     const services = this.#program.services.filter(({ name }) => called.some((service) => service.name === name))
     const expected = [
       ...invariants.map(checkOf),
+      ...calls.all.some(({ procedure }) => procedure.transaction !== undefined) ? [commits] : [],
       ...services.flatMap(({ deadlines, name, procedures }) => [
         ...procedures.keys().map((procedure) => successOf(name, procedure)),
         ...deadlines === undefined ? [] : [dueWorkOf(name)],
@@ -122,11 +129,16 @@ export class Audit {
   }
 
   #apply({ answers, atMs, batch }: Applied, position: number): void {
-    const own = this.#replay.apply(batch)
+    const first = this.#replay.apply(batch) ?? []
     if (this.#replay.failure !== undefined) return void this.#explain(this.#replay.failure, atMs)
     for (const [index, entry] of batch.entries.entries()) {
-      const exit = exitOf(own?.[index])
-      if (entry._tag !== "Call" || exit === undefined) continue
+      if (entry._tag === "Call" && isWaiting(first[index])) this.#waiting.set(nameOfJob(entry), entry)
+    }
+    const own = withLate(this.#replay, first)
+    const late = this.#replay.scheduler.late.map(([job]) => this.#waiting.get(job))
+    for (const [index, entry] of [...batch.entries, ...late].entries()) {
+      const exit = exitOf(own[index])
+      if (entry?._tag !== "Call" || exit === undefined) continue
       for (const theirs of answers) this.#compare(entry, exit, exitOf(theirs[index]), atMs)
       if (this.#entries.has(requestOf(entry))) continue
       this.#entries.set(requestOf(entry), { key: this.#keyOf(entry), position, exit })
@@ -143,11 +155,11 @@ export class Audit {
   }
 
   /** A replica has only the decoded payload of a read, which may encode to other JSON than the client sent. */
-  #keyOf({ payload, procedure, service }: Procedure): string {
+  #keyOf({ payload, procedure, service, transaction }: Logged): string {
     const edge = this.#replay.services.get(service)?.service.procedures.get(procedure)?.payload
     const decoded = edge?.decode(payload)
     const json = edge && decoded && Exit.isSuccess(decoded) ? edge.encode(decoded.value) : payload
-    return JSON.stringify([service, procedure, json])
+    return JSON.stringify([service, procedure, json, transaction?.id, transaction?.number])
   }
 
   #compare(call: Procedure, own: messages.Exit, theirs: messages.Exit | undefined, atMs: number): void {

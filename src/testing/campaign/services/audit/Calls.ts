@@ -11,6 +11,7 @@ import type * as messages from "../../../../replicated/wire/messages.ts"
 import type { Trace } from "../../../../trace/mod.ts"
 import { mayBeDone } from "../Operations.ts"
 import type { Journal } from "./Journal.ts"
+import { asLogged, type Logged } from "./orders.ts"
 import { callInWords, exitInWords } from "./words.ts"
 
 /** A time, and how far the log had then been applied. */
@@ -23,7 +24,7 @@ export interface Moment {
 export interface Asked {
   readonly id: number
   readonly client: string
-  readonly procedure: Procedure
+  readonly procedure: Logged
   readonly isRead: boolean
   readonly began: Moment
   ended?: Moment
@@ -75,12 +76,14 @@ export class Calls {
   }
 
   #note<A, E extends { readonly _tag: string }>(
-    what: Pick<Asked, "client" | "procedure" | "isRead">,
+    what: Pick<Asked, "client" | "isRead"> & { readonly procedure: Procedure },
     answer: Effect.Effect<A, E>,
     exitOf: (answer: A) => messages.Exit,
   ): Effect.Effect<A, E> {
+    const procedure = asLogged(what.procedure)
+    if (procedure === undefined) return answer
     return Effect.suspend(() => {
-      const asked: Asked = { ...what, id: this.all.length, began: this.#now, outcome: "unknown" }
+      const asked: Asked = { ...what, procedure, id: this.all.length, began: this.#now, outcome: "unknown" }
       this.all.push(asked)
       return Effect.onExit(Effect.catchIf(answer, isOfPrimaryKey, Effect.die), (exit) =>
         Effect.sync(() => {

@@ -17,7 +17,7 @@ export interface Applied {
   readonly batch: Batch
   /** When a replica first applied it. */
   readonly atMs: number
-  /** The answers of each replica that applied it. */
+  /** The answers of each replica that applied it: to its entries, and then to the calls that had waited for locks. */
   readonly answers: Array<ReadonlyArray<Answer>>
 }
 
@@ -28,6 +28,10 @@ export interface Read {
   readonly asked: Parameters<StateMachine["query"]>
   readonly exit: Exit
 }
+
+/** The answers to the batch that a machine has just applied, as the journal keeps them. */
+export const withLate = ({ scheduler }: StateMachine, answers: ReadonlyArray<Answer>): ReadonlyArray<Answer> =>
+  scheduler.late.length === 0 ? answers : [...answers, ...scheduler.late.map(([, answer]) => answer)]
 
 /** Describes a defect of a service. */
 export const defectInWords = (where: string, defect: unknown): string =>
@@ -113,7 +117,7 @@ export const writingTo = (journal: Journal): typeof StateMachine =>
     override apply(batch: Batch): ReadonlyArray<Answer> | undefined {
       return journal.writing(() => {
         const answers = super.apply(batch)
-        if (answers !== undefined) journal.applied(this.batches, batch, answers)
+        if (answers !== undefined) journal.applied(this.batches, batch, withLate(this, answers))
         return answers
       })
     }

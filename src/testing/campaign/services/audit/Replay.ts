@@ -1,5 +1,5 @@
 /**
- * A state machine without a cluster, which checks invariants after every entry, and compares itself with a twin.
+ * A state machine without a cluster, which checks invariants after every call and commit, and compares itself with a twin.
  *
  * @module
  */
@@ -8,16 +8,17 @@ import type { Invariant } from "../../../../replicated/Invariant.ts"
 import type { Batch, Call } from "../../../../replicated/machine/Batch.ts"
 import type { Limits } from "../../../../replicated/machine/Limits.ts"
 import type { Compiled } from "../../../../replicated/machine/Procedure.ts"
-import type { ServiceInstance } from "../../../../replicated/machine/ServiceInstance.ts"
-import type { Kept } from "../../../../replicated/machine/Sessions.ts"
-import { type Answer, StateMachine } from "../../../../replicated/machine/StateMachine.ts"
+import type { Answer } from "../../../../replicated/machine/StateMachine.ts"
 import type { Exit } from "../../../../replicated/wire/messages.ts"
+import * as Wire from "../../../../replicated/wire/transactions.ts"
 import { RealWorld } from "../../../simulation/SimulationError.ts"
-import type { Failure, Ran, Step } from "./Failure.ts"
+import type { Failure, Step } from "./Failure.ts"
 import { defectInWords, type Read } from "./Journal.ts"
 import { isSame } from "./matching.ts"
+import { orderIn } from "./orders.ts"
+import { Stepwise, type Turn } from "./Stepwise.ts"
 import { withPlace } from "./thrown.ts"
-import { refuseCopy, Twin } from "./Twin.ts"
+import { type Likeness, refuseCopy, Twin } from "./Twin.ts"
 import { exitInWords, impure } from "./words.ts"
 
 /** What to replay, and what to check. */
@@ -34,6 +35,7 @@ export interface Program {
 export const checkOf = ({ name }: Invariant): string => `the invariant "${name}"`
 export const successOf = (service: string, procedure: string): string => `a successful call of ${service}.${procedure}`
 export const dueWorkOf = (service: string): string => `due work of ${service}`
+export const commits = "a committed transaction"
 
 /** The entry of a call that no client has made. */
 export const withoutSession = (call: Procedure, provided: Call["provided"], request = 0): Call => {
@@ -58,9 +60,11 @@ const problemWith = ({ holds, name }: Invariant, states: ReadonlyArray<unknown>)
 }
 
 /** Applies batches or single steps, and keeps the first failure. */
-export class Replay extends StateMachine {
+export class Replay extends Stepwise {
   failure: Failure | undefined
   readonly #steps: Array<Step> = []
+  /** The calls of each attempt of a transaction. They become a step when it commits. */
+  readonly #attempts = new Map<string, ReadonlyArray<Step>>()
   readonly #requests = new Set<string>()
   readonly #program: Program
   readonly #counts: Map<string, number>
@@ -74,22 +78,20 @@ export class Replay extends StateMachine {
   constructor(program: Program, counts: Map<string, number> = new Map()) {
     const defects: Array<readonly [where: string, defect: unknown]> = []
     super(program.services, (...defect) => void defects.push(defect), () => {}, refuseCopy)
-    this.#twin = new Twin(program.services)
-    this.limits = program.limits ?? this.limits
+    this.#twin = new Twin(program.services, program.tested)
+    this.limits = this.#twin.limits = program.limits ?? this.limits
     this.#program = program
     this.#defects = defects
     this.#counts = counts
     // A machine begins with copies, and keeps them at its first batch. That is no change.
-    for (const name of program.tested) this.#instanceOf(name).digest()
+    for (const name of program.tested) this.instanceOf(name).digest()
     this.#check(program.tested)
   }
 
   override apply(batch: Batch): ReadonlyArray<Answer> | undefined {
     this.#batch = batch
-    this.#twin.begin(batch, this, this.ordinal)
-    const answers = super.apply(batch)
-    this.#noteDueWork()
-    return answers
+    this.#twin.apply(batch)
+    return super.apply(batch)
   }
 
   /** Lets time pass until that of a batch. Runs what is due, but no entry. */
@@ -97,80 +99,97 @@ export class Replay extends StateMachine {
     this.apply({ ...batch, seen: this.batches, entries: [] })
   }
 
-  /** Runs a call at the time of a batch, without a session. */
-  perform(batch: Batch, call: Call, ordinal?: number): Exit {
+  /** Runs a call at the time of a batch, without a session. Returns `undefined` if its transaction has ended. */
+  perform(batch: Batch, call: Call, ordinal?: number): Exit | undefined {
     this.tick(batch)
-    if (ordinal !== undefined) this.ordinal = ordinal
-    return this.run(call, batch.seed).exit
+    this.#twin.take(call, batch.seed, ordinal ?? this.ordinal)
+    return this.take(call, batch.seed, ordinal ?? this.ordinal)
   }
 
   /** Answers the read of another machine again. It becomes a step only if it dies. */
-  read([, name, ...rest]: Read["asked"], read: Call): Exit {
+  read([, name, payload, seed, provided, moment]: Read["asked"], read: Call): Exit {
     const located = this.find(read.service, name)
     if (typeof located === "string") throw new Error(located)
-    const exit = this.query(located, name, ...rest)
+    const exit = this.query(located, name, payload, seed, provided, moment)
     if (exit._tag === "Success") this.#count(successOf(read.service, name))
-    if (exit._tag === "Died") this.#note([], { call: read, ordinal: this.ordinal, exit })
+    if (exit._tag === "Died") this.#note([], { ran: { call: read, ordinal: this.ordinal, exit } })
     return exit
   }
 
-  protected override run(call: Call, seed: number): Kept {
-    this.#noteDueWork()
-    const { ordinal } = this
-    const kept = super.run(call, seed)
-    const again = this.#twin.repeat(call, seed, this, ordinal)
-    if (kept.exit._tag === "Success") this.#count(successOf(call.service, call.procedure))
-    if (this.#program.tested.includes(call.service)) {
-      this.#note(this.#changed, { call, ordinal, exit: kept.exit })
-      const handler = `${call.service}.${call.procedure}`
-      if (!isSame(kept.exit, again)) {
-        const answers = `"${exitInWords(kept.exit)}" and "${exitInWords(again)}"`
-        this.#failAsImpure(handler, `two machines gave the answers ${answers}`, [])
-      }
-      this.#compare(handler, this.#differing)
+  protected paused(turn?: Turn): void {
+    const twin = this.#twin.likenesses.shift()
+    const differing = this.#program.tested.filter((name) =>
+      this.takeDigests(name) !== twin?.services.get(name)?.digests
+    )
+    const changed = this.#changed
+    if (turn === undefined) {
+      for (const name of changed) this.#count(dueWorkOf(name))
+      if (changed.length > 0 || differing.length > 0 || this.#defects.length > 0) this.#note(changed)
+      return this.#compare("due work", differing, twin)
     }
+    const { call, counts, exit } = turn
+    const again = twin?.turn?.exit
+    const hasOtherAnswer = again !== undefined && !isSame(exit, again)
+    this.#noteTurn(turn, changed, hasOtherAnswer || differing.length > 0 || this.#defects.length > 0)
+    const handler = call.service === Wire.service ? "a transaction" : `${call.service}.${call.procedure}`
+    if (hasOtherAnswer) {
+      const answers = `"${exitInWords(exit)}" and "${exitInWords(again)}"`
+      this.#failAsImpure(handler, `two machines gave the answers ${answers}`, [], twin)
+    }
+    if (counts !== twin?.turn?.counts) this.#failAsImpure(handler, "it got its locks at one of two machines", [], twin)
+    this.#compare(handler, differing, twin)
+    if (!counts) return
     if (this.#requests.has(requestOf(call))) this.#fail("safety", "sessions", "a call took effect twice", [])
     this.#requests.add(requestOf(call))
-    return kept
+  }
+
+  /** A call that has no effect yet, or none at all, becomes a step only if something is wrong with it. */
+  #noteTurn({ counts, ...ran }: Turn, changed: ReadonlyArray<string>, isWrong: boolean): void {
+    const { call, exit } = ran
+    const { found: [found] = [], order } = orderIn(call, exit) ?? {}
+    const committed = order?._tag === "Commit" && found === "open" ? order.attempt : undefined
+    const attempt = call.transaction ?? committed
+    const before = (attempt && this.#attempts.get(Wire.nameOf(attempt))) ?? []
+    const hasEffect = committed !== undefined || (counts && attempt === undefined && order === undefined)
+    if (committed !== undefined) this.#count(commits)
+    for (const one of hasEffect ? [...before.map(({ ran }) => ran), ran] : []) {
+      if (one?.exit._tag === "Success") this.#count(successOf(one.call.service, one.call.procedure))
+    }
+    if (counts && call.transaction !== undefined && this.#batch !== undefined) {
+      this.#attempts.set(Wire.nameOf(call.transaction), [...before, { batch: this.#batch, ran }])
+    }
+    const isTested = committed !== undefined || this.#program.tested.includes(call.service)
+    if (isWrong || (hasEffect && isTested)) this.#note(changed, { ran, ...attempt && { before } })
+    // A handler runs the work that has become due before it.
+    else if (changed.length > 0) this.#note(changed)
   }
 
   /** The services whose states have changed since the last check. */
   get #changed(): ReadonlyArray<string> {
-    return this.#program.tested.filter((name) => !Object.is(this.#instanceOf(name).value, this.#states.get(name)))
+    return this.#program.tested.filter((name) => !Object.is(this.instanceOf(name).value, this.#states.get(name)))
   }
 
-  /** The services in which the twin differs. */
-  get #differing(): ReadonlyArray<string> {
-    return this.#program.tested.filter((name) => this.#twin.differsFrom(this.#instanceOf(name)))
-  }
-
-  #compare(handler: string, differing: ReadonlyArray<string>): void {
+  #compare(handler: string, differing: ReadonlyArray<string>, twin: Likeness | undefined): void {
     if (differing.length === 0) return
-    this.#failAsImpure(handler, `two machines got different states or changes of ${differing.join(" and ")}`, differing)
+    const difference = `two machines got different states or changes of ${differing.join(" and ")}`
+    this.#failAsImpure(handler, difference, differing, twin)
   }
 
-  #failAsImpure(handler: string, difference: string, names: ReadonlyArray<string>): void {
+  #failAsImpure(handler: string, difference: string, names: ReadonlyArray<string>, twin: Likeness | undefined): void {
     const what = `${handler} is not deterministic: from the same log, ${difference}. ${impure}`
-    const twins = [...this.#twin.services.values()].filter(({ service }) => names.includes(service.name))
-    this.#fail("safety", handler, what, names, twins.map(({ service, value }) => [service, value]))
+    const twins = [...twin?.services ?? []].filter(([name]) => names.includes(name))
+    this.#fail("safety", handler, what, names, twins.map(([name, { state }]) => [this.instanceOf(name).service, state]))
   }
 
-  #noteDueWork(): void {
-    const [changed, differing] = [this.#changed, this.#differing]
-    for (const name of changed) this.#count(dueWorkOf(name))
-    if (changed.length > 0 || differing.length > 0 || this.#defects.length > 0) this.#note(changed)
-    this.#compare("due work", differing)
-  }
-
-  #note(changed: ReadonlyArray<string>, ran?: Ran): void {
+  #note(changed: ReadonlyArray<string>, step?: Omit<Step, "batch">): void {
     // A read may come before the first batch.
-    if (this.#batch !== undefined) this.#steps.push({ batch: this.#batch, ...ran && { ran } })
+    if (this.#batch !== undefined) this.#steps.push({ batch: this.#batch, ...step })
     this.#check(changed)
   }
 
   /** An invariant still holds if none of its states has changed. */
   #check(changed: ReadonlyArray<string>): void {
-    for (const name of changed) this.#states.set(name, this.#instanceOf(name).value)
+    for (const name of changed) this.#states.set(name, this.instanceOf(name).value)
     const [defect] = this.#defects
     if (defect !== undefined) this.#fail("defect", defect[0], defectInWords(...defect), this.#program.tested)
     for (const invariant of this.#program.invariants) {
@@ -189,17 +208,11 @@ export class Replay extends StateMachine {
     names: ReadonlyArray<string>,
     twinStates: Failure["states"] = [],
   ): void {
-    const states = names.map((name) => [this.#instanceOf(name).service, this.#states.get(name)] as const)
+    const states = names.map((name) => [this.instanceOf(name).service, this.#states.get(name)] as const)
     this.failure ??= { kind, where, what, steps: [...this.#steps], states, twinStates }
   }
 
   #count(what: string): void {
     this.#counts.set(what, (this.#counts.get(what) ?? 0) + 1)
-  }
-
-  #instanceOf(name: string): ServiceInstance {
-    const instance = this.services.get(name)
-    if (instance === undefined) throw new Error(`the nodes do not run the service "${name}"`)
-    return instance
   }
 }

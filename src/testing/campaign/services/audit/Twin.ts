@@ -3,47 +3,34 @@
  *
  * @module
  */
-import type { Batch, Call } from "../../../../replicated/machine/Batch.ts"
 import type { Compiled } from "../../../../replicated/machine/Procedure.ts"
-import type { ServiceInstance } from "../../../../replicated/machine/ServiceInstance.ts"
-import { StateMachine } from "../../../../replicated/machine/StateMachine.ts"
-import type { Exit } from "../../../../replicated/wire/messages.ts"
+import { Stepwise, type Turn } from "./Stepwise.ts"
 
 /** Makes a change in place a defect. */
 export const refuseCopy = (_: string, why: Error): never => {
   throw why
 }
 
-/** The digests of a state, and of the answers and changes since the last call of this function. */
-const takeDigests = (instance: ServiceInstance): string => {
-  const { outputs, state } = instance.digest()
-  instance.digests.checkpointed()
-  return `${state} ${outputs}`
+/** What the twin was like at one pause. */
+export interface Likeness {
+  readonly turn: Turn | undefined
+  /** By the name of each service under test. */
+  readonly services: ReadonlyMap<string, { readonly state: unknown; readonly digests: string }>
 }
 
-/** It has no sessions, so each step takes from the first machine what they would decide. */
-export class Twin extends StateMachine {
-  constructor(services: ReadonlyArray<Compiled>) {
+/** It takes each batch before the replay does, and leaves a likeness for each pause. */
+export class Twin extends Stepwise {
+  /** The oldest first. The replay takes them out. */
+  readonly likenesses: Array<Likeness> = []
+  readonly #tested: ReadonlyArray<string>
+
+  constructor(services: ReadonlyArray<Compiled>, tested: ReadonlyArray<string>) {
     super(services, () => {}, () => {}, refuseCopy)
+    this.#tested = tested
   }
 
-  /** Begins a batch, and runs what is due. */
-  begin(batch: Batch, first: StateMachine, ordinal: number): void {
-    this.limits = first.limits
-    this.ordinal = ordinal
-    this.apply({ ...batch, entries: [] })
-  }
-
-  /** Runs a call of that batch. */
-  repeat(call: Call, seed: number, first: StateMachine, ordinal: number): Exit {
-    this.limits = first.limits
-    this.ordinal = ordinal
-    return this.run(call, seed).exit
-  }
-
-  /** Whether a service of the first machine has another state, or has had other outputs since the last comparison. */
-  differsFrom(theirs: ServiceInstance): boolean {
-    const own = this.services.get(theirs.service.name)
-    return own === undefined || takeDigests(own) !== takeDigests(theirs)
+  protected paused(turn?: Turn): void {
+    const of = (name: string) => ({ digests: this.takeDigests(name), state: this.instanceOf(name).value })
+    this.likenesses.push({ turn, services: new Map(this.#tested.map((name) => [name, of(name)])) })
   }
 }

@@ -39,7 +39,9 @@ export const callAtRandom = (replay: Replay, last: Batch, caller: RandomCaller):
     const nowMs = random.nextDoubleUnsafe() < 0.03 ? dueMs(replay) ?? soonMs : soonMs
     const batch = { ...last, nowMs, seed: random.nextIntUnsafe() }
     const input = caller.next()
-    caller.learn(input, replay.perform(batch, withoutSession(input.call, input.provided, request++)))
+    const exit = replay.perform(batch, withoutSession(input.call, input.provided, request++))
+    if (exit === undefined) throw new Error("a call has met a lock, although there are no transactions")
+    caller.learn(input, exit)
   }
   return request
 }

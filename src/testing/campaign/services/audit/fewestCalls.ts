@@ -8,7 +8,7 @@ import type { Call } from "../../../../replicated/machine/Batch.ts"
 import type * as messages from "../../../../replicated/wire/messages.ts"
 import { drop } from "../../../faults/drop.ts"
 import { type Leaf, leavesOf, mapLeaves } from "../leaves.ts"
-import type { Failure, Step } from "./Failure.ts"
+import { type Failure, partsOf, type Step } from "./Failure.ts"
 import { type Program, Replay } from "./Replay.ts"
 
 /** How many steps the search may take in all: some seconds. */
@@ -24,8 +24,8 @@ class Renaming {
     this.#types = types
   }
 
-  learn(before: messages.Exit, now: messages.Exit): void {
-    if (before._tag !== "Success" || now._tag !== "Success") return
+  learn(before: messages.Exit, now: messages.Exit | undefined): void {
+    if (before._tag !== "Success" || now?._tag !== "Success") return
     for (const [[old], [renamed]] of Array.zip(leavesOf(before.value), leavesOf(now.value))) {
       if (this.#types.includes(typeof old)) this.#names.set(old, renamed)
     }
@@ -42,7 +42,7 @@ class Renaming {
 
 const failureOf = (program: Program, steps: ReadonlyArray<Step>, renaming: Renaming): Failure | undefined => {
   const replay = new Replay(program)
-  for (const { batch, ran } of steps) {
+  for (const { batch, ran } of steps.flatMap(partsOf)) {
     if (replay.failure !== undefined) break
     if (ran === undefined) replay.tick(batch)
     else renaming.learn(ran.exit, replay.perform(batch, renaming.of(ran.call, replay), ran.ordinal))
@@ -59,7 +59,7 @@ export const fewestCalls = (program: Program, failure: Failure): Failure | undef
   let taken = 0
   const fails = (steps: ReadonlyArray<Step>) =>
     renamed.some((types) => {
-      taken += steps.length
+      taken += steps.flatMap(partsOf).length
       const found = failureOf(program, steps, new Renaming(types))
       if (found?.where !== failure.where) return false
       smallest = found

@@ -7,9 +7,10 @@ import { counted } from "../../../../internal/counted.ts"
 import type { Procedure } from "../../../../replicated/client/Command.ts"
 import type { Call } from "../../../../replicated/machine/Batch.ts"
 import type { Exit } from "../../../../replicated/wire/messages.ts"
+import * as Wire from "../../../../replicated/wire/transactions.ts"
 import { words } from "../../../../trace/words.ts"
 import type { ClientOperations } from "../../Subject.ts"
-import type { Failure, Step } from "./Failure.ts"
+import { type Failure, partsOf, type Ran, type Step } from "./Failure.ts"
 
 /** The most steps to print, and the most characters of a value. */
 const [maxSteps, maxLength] = [40, 2000]
@@ -36,13 +37,20 @@ export const exitInWords = (exit: Exit): string => {
 const entryInWords = (call: Call): string =>
   callInWords(call) + (call.provided === undefined ? "" : ` with ${short(words(call.provided))}`)
 
-const stepInWords = ({ batch, ran }: Step): string =>
-  `  at ${batch.nowMs} ms: ${ran ? `${entryInWords(ran.call)}: ${exitInWords(ran.exit)}` : "the work that is due runs"}`
+const ranInWords = ({ call, exit }: Ran): string =>
+  call.service === Wire.service ? "it commits" : `${entryInWords(call)}: ${exitInWords(exit)}`
+
+const stepInWords = (step: Step): string => {
+  const calls = partsOf(step).flatMap(({ ran }) => ran ? [ranInWords(ran)] : [])
+  const what = step.before === undefined ? calls : ["a transaction runs", ...calls]
+  return `  at ${step.batch.nowMs} ms: ${what.join("\n    ") || "the work that is due runs"}`
+}
 
 const stateInWords = ([{ name, state }, value]: Failure["states"][number]): string =>
   `state of ${name} is then ${short(words(state.encode(value)))}`
 
-const callsIn = ({ steps }: Failure): number => steps.filter(({ ran }) => ran !== undefined).length
+const callsIn = ({ steps }: Failure): number =>
+  steps.flatMap(partsOf).filter(({ ran }) => ran !== undefined && ran.call.service !== Wire.service).length
 
 const headingOf = (first: Failure, smallest: Failure | undefined): string => {
   if (smallest === undefined) return `It came after ${counted(callsIn(first), "call")}:`
