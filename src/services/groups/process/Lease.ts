@@ -44,7 +44,9 @@ export const open: (client: Client, timeToLiveMs: number) => Effect.Effect<Lease
     )
     const problem = "its process could not renew its lease in time"
     const keep = Effect.gen(function* () {
-      yield* Effect.sleep(yield* leftMs(renewal))
+      // Renewals are moved forward to round times of the wall clock. Those of many processes then share an entry of the log.
+      const dueMs = yield* leftMs(renewal)
+      yield* Effect.sleep(Math.max(0, dueMs - ((yield* Clock.currentTimeMillis) + dueMs) % (timeToLiveMs * retrial)))
       sentMs = yield* Effect.timeoutOrElse(renew, {
         duration: yield* leftMs(trusted),
         orElse: () => Effect.fail(new Loss({ as: "Expelled", problem, isExpired: true })),
