@@ -13,6 +13,7 @@ import {
   election,
   keyValue,
   lockServer,
+  multicast,
   ofCommit,
   ofProtocol,
   ofService,
@@ -78,7 +79,7 @@ export const Choice: Effect.Effect<Choice> = Effect.gen(function* () {
   // A service that has its own subject may not pass with random requests.
   const lacksOwn = (subject: Subject) => !own.some(({ name }) => name === subject.name)
   const ofServices = services.map((service) => ofService(service)).filter(lacksOwn)
-  const readyMade = [keyValue(), lockServer(), election(), bank()].filter(lacksOwn)
+  const readyMade = [keyValue(), lockServer(), election(), multicast(), bank()].filter(lacksOwn)
   const onUsual = (service: Subject) => [service, ...onEach(service, [...inEveryNode, ...ownProtocols])]
   const special = [...CommitProtocols.all.map((one) => ofCommit(one)), views(), primaryBackup(), primaryBackupPaxos()]
   const usual = [

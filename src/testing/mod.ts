@@ -18,6 +18,7 @@ export {
   keyValue,
   lockServer,
   type MakeWorkload,
+  multicast,
   ofCommit,
   ofProtocol,
   ofService,

@@ -15,10 +15,12 @@ import { mutants as ofCasPaxos } from "../variants/caspaxos/mutants.ts"
 import { mutants as ofFastPaxos } from "../variants/fast-paxos/mutants.ts"
 import type { Bug } from "./Bug.ts"
 import { campaigns } from "./campaigns.ts"
+import { ofMulticast } from "./multicast.ts"
 
 /** All planted bugs. */
 export const catalogue: ReadonlyArray<Bug> = [
   ...campaigns,
+  ...ofMulticast,
   ...ofCommit,
   ...ofPaxos,
   ...ofMultiPaxos,
