@@ -14,6 +14,7 @@ import { disk } from "./suites/disk.ts"
 import { etcd } from "./suites/etcd.ts"
 import { failOverSuite } from "./suites/fail-over.ts"
 import { failureDetection } from "./suites/failure-detection.ts"
+import { groups } from "./suites/groups.ts"
 import { growth } from "./suites/growth.ts"
 import { live } from "./suites/live.ts"
 import { primaryBackup } from "./suites/primary-backup.ts"
@@ -47,6 +48,7 @@ export const suites: Suites = [
   primaryBackup,
   sockets,
   clients,
+  groups,
   stores,
   storesChaos,
 ]

@@ -115,6 +115,7 @@ export const contents: Contents = {
     without: ["both, per command (µs)"],
   }],
   "clients": [{ title: "The overhead of a call", rows: { "in flight": [1, 256] }, without: ["p50 (µs)", "p99 (µs)"] }],
+  "groups": [],
   "stores": [{ title: "Operations per second" }],
   "stores-chaos": [
     { title: "Workflows while their runners are killed" },
