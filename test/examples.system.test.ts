@@ -28,6 +28,8 @@ const tells: Readonly<Record<string, RegExp>> = {
     /at once: every property holds[^]*in a crash: violated[^]*On bad day 3 [^]*takes 1 round trip\nA running node draws 1$/m,
   "fencing-token.ts": /^Ada is refused: her token is 1, and 2 has been seen$/m,
   "flexible-paxos.ts": /two to promise and 3 to choose: every property holds in every behaviour/,
+  "groups.ts":
+    /first answer is 42$[^]*42, 42, 42, 1042, 1042\nthe majority says 42$[^]*expelled\nEdsger .* finds 2 done\n.* 1, 4, 9, 16, 25$/m,
   "middleware.ts": /^without a ticket: Unauthorized\n(line 1: .* by Ada)\nagain: \1$/m,
   "moving-to-a-table.ts": /^After row B, 12 seats are booked\nAfter row C, 18 seats are booked$/m,
   "outbox.ts": /takes the desk\n.* ignores the desk: it has it already\n.* takes the lamp\n0 orders are left$/m,
