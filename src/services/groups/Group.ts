@@ -21,7 +21,7 @@ export interface Process {
   readonly "~synod/ProcessGroup": "Process"
 }
 
-const Process = Context.Service<Process, Presence.Presence>("@synod/synod/ProcessGroup/Process")
+const ThisProcess = Context.Service<Process, Presence.Presence>("@synod/synod/ProcessGroup/Process")
 
 /** The options of a process. */
 export interface ProcessOptions {
@@ -36,7 +36,7 @@ export interface ProcessOptions {
 export const layer = (
   { timeToLive = "10 seconds" }: ProcessOptions = {},
 ): Layer.Layer<Process, never, ReplicatedClient> =>
-  Layer.effect(Process, Presence.make(Math.round(Duration.toMillis(timeToLive))))
+  Layer.effect(ThisProcess, Presence.make(Math.round(Duration.toMillis(timeToLive))))
 
 /** A group of processes. It exists while it has members. */
 export interface Group<Name extends string, Message, State = undefined, Question = never, Answer = never> {
@@ -93,7 +93,7 @@ export const make = <const Name extends string, Message = never, State = undefin
 ): Group<Name, Message, State, Question, Answer> => {
   const compiled = compile(name, definition)
   const as = <R>(role: Role<State, Question, Answer, R>) =>
-    Process.use(({ connect, order }) =>
+    ThisProcess.use(({ connect, order }) =>
       Effect.flatMap(connect, (connection) => inOwnScope(enter(connection, order, compiled, role)))
     )
   return {
