@@ -125,6 +125,7 @@ describe("A slow member", () => {
     const b = yield* member(Chat.join({ name: "b", capacity: 3 }))
     const other = yield* b.run(Other.join({ name: "b" }))
     yield* Effect.forEach(["1", "2", "3"], a.send)
+    expect((yield* Effect.flip(b.lost))._tag).toBe("TooSlow")
     expect((yield* Effect.flip(next(b, 1)))._tag).toBe("TooSlow")
     expect((yield* next(a, 6)).at(-1)).toBe("[a]")
     yield* other.send("still here")

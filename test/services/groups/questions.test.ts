@@ -102,10 +102,12 @@ describe("A coordinator", () => {
     yield* boss.run(Text.coordinate(({ assign, token }) =>
       Effect.gen(function* () {
         const assignAll = (...jobs: Array<string>) => Effect.forEach(jobs, assign, { concurrency: "unbounded" })
-        expect(yield* assignAll("1", "2", "3")).toEqual([`a 1 ${token}`, `b 2 ${token}`, `a 3 ${token}`])
-        expect(yield* Clock.currentTimeMillis).toBeLessThan(250)
+        const done = yield* assignAll("1", "2", "3", "4")
+        expect(done.map((answer) => answer[0]).toSorted()).toEqual(["a", "a", "b", "b"])
+        expect(done.map((answer) => answer.slice(2))).toEqual(["1", "2", "3", "4"].map((job) => `${job} ${token}`))
+        expect(yield* Clock.currentTimeMillis).toBe(200)
         yield* doomed.crash
-        expect(yield* assignAll("4", "5")).toEqual([`a 4 ${token}`, `a 5 ${token}`])
+        expect(yield* assignAll("5", "6")).toEqual([`a 5 ${token}`, `a 6 ${token}`])
       }), { answer: () => bug }))
   })
 
