@@ -36,12 +36,13 @@ describe("synod simulate", () => {
         "bank",
         "lock-server-raft",
         "election-viewstamped",
+        "multicast",
       ]
     ) {
       expect(out).toMatch(new RegExp(`^${name}: 1 day$`, "m"))
     }
     expect(out).toMatch(/^ {2}a read index given: \d+ times, on 1 day$/m)
-    expect(out).toMatch(/^24 days, \d+ (s|min) of simulated time, in [\d.]+ s: all passed$/m)
+    expect(out).toMatch(/^28 days, \d+ (s|min) of simulated time, in [\d.]+ s: all passed$/m)
   })
 
   it("passes Deno's --config on to its workers", async () => {
