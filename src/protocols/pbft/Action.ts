@@ -45,9 +45,11 @@ export type Local =
   | M.Checked
   | M.Distrust
 
-type Answer = Clients.ProposalsDecided | Clients.ProposalsUnresolved | Clients.ProposalRefused | Clients.ReadAt
+/** What a replica tells the client of its node. */
+export type Answer = Clients.ProposalsDecided | Clients.ProposalsUnresolved | Clients.ProposalRefused | Clients.ReadAt
 
-type Event =
+/** What a replica reports. */
+export type Event =
   | Events.Snapshotted
   | Events.Decided
   | Events.Leading

@@ -3,10 +3,10 @@
  *
  * @module
  */
-export type { Action, Context, Rules, Settings } from "./Action.ts"
+export type { Action, Answer, Between, Context, Event, Local, Rules, Settings } from "./Action.ts"
 export type { Batch, Bundle } from "./Batch.ts"
 export { isProven, isQuorum } from "./certificates.ts"
 export * from "./messages.ts"
 export * from "./pbftProtocol.ts"
-export type { State } from "./state.ts"
+export type { Durable, Peer, Proof, Sent, State, Vote } from "./state.ts"
 export * from "./statements.ts"

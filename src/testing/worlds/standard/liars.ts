@@ -74,7 +74,7 @@ const takeover = (role: Role, { first, members, second }: Cast): StandardWorld =
   // Otherwise its command could not compete for the first slot.
   const leadsAfresh = ({ history: { hasDecided, leaders } }: View<typeof history.initial>) =>
     !hasDecided && Object.values(leaders).flat().includes(second)
-  return world(
+  const staged = world(
     `The leader ${first} proposes x to some members and y to the others, and any message may be lost. ` +
       `Then all time out, and ${second} takes over, without hearing one member, and proposes z unless it has decided a slot.`,
     {
@@ -91,8 +91,10 @@ const takeover = (role: Role, { first, members, second }: Cast): StandardWorld =
       history,
       properties: [...safety, decides("x"), decides("y"), decides("z")],
     },
-    otherLies,
   )
+  // The replicas lose messages themselves, so the usual words about the network would be wrong.
+  const ofNetwork = ["delayed, repeated and reordered messages", "other losses after the timeouts", "all other timers"]
+  return { ...staged, leftOut: [...ofNetwork, ...otherLies] }
 }
 
 /** Nodes stop for good, and the others must decide a command. */
