@@ -62,7 +62,11 @@ function* repeatVotes(state: State, context: Context): Action {
       yield* send(Address.make(node, role), PrePrepare({ vote, batch: at(state.log, vote.statement.slot) }))
     }
   }
-  for (const vote of state.commits) if (vote.signer === self) yield* broadcastToPeers(role, Commit({ vote }))
+  for (
+    const vote of state.commits.filter(({ signer, statement }) => signer === self && statement.view === state.view)
+  ) {
+    yield* broadcastToPeers(role, Commit({ vote }))
+  }
   return state
 }
 

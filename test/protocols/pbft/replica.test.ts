@@ -213,6 +213,15 @@ describe("view changes", () => {
     expect(replicas.said("d", P.Prepare)).toEqual([])
   })
 
+  it("a replica repeats no vote of a view that it has left", () => {
+    const replicas = new Replicas("d")
+    replicas.tell("d", "a", prePrepare("a", x))
+    replicas.tell("d", "c", P.Prepare({ vote: certificate[1] }))
+    replicas.tell("d", "b", P.NewView({ plan: begun("b", x), changes: quorum }))
+    replicas.beat(3)
+    expect([replicas.said("d", P.Prepare).length, replicas.said("d", P.Commit).length]).toEqual([1, 1])
+  })
+
   it("a replica that suspects alone goes on voting", () => {
     const replicas = new Replicas("abc")
     replicas.fire("c", "Election")
