@@ -15,7 +15,7 @@ import type { Deployment } from "../node/Deployment.ts"
 import { forwarding } from "../node/forwarding.ts"
 import { scattering } from "../node/scattering.ts"
 import type { Stage } from "../Subject.ts"
-import { allOf, drawAudit, drawPlain, drawTransfer, type Errand } from "./errands.ts"
+import { allOf, drawAudit, drawDuel, drawPlain, drawTransfer, type Errand } from "./errands.ts"
 import type { Ledger } from "./Ledger.ts"
 import { Line } from "./Line.ts"
 import { type Both, both, cities, type City, type Mix, otherThan } from "./Mix.ts"
@@ -60,7 +60,7 @@ export class Customers {
       const via = Effect.fnUntraced({ self: this }, function* (city: City) {
         const own = yield* this.#connect(city, (transport) => lines[city].carrying(transport, () => isDead))
         if (index === 0 && mix[city].forwarded > 0) return forwarding(own, clusters[city], stage, index)
-        return index === 1 ? scattering(own, clusters[city]) : own
+        return this.#lagging(index === 1 ? scattering(own, clusters[city]) : own)
       })
       const teller = yield* this.#tellerWith(via)
       while (!isDead) yield* this.#act(teller, () => isDead = true)
@@ -126,13 +126,17 @@ export class Customers {
     const plain = Effect.suspend(() => Effect.ignore(teller.plain(drawPlain(dice))))
     const next = Effect.suspend(() => {
       const payer = dice.oneOf(...cities)
-      switch (dice.oneOf("abroad", "abroad", "abroad", "at home", "audit", "plain", "plain", "plain")) {
+      switch (dice.oneOf("abroad", "abroad", "duel", "at home", "audit", "plain", "plain", "plain")) {
         case "abroad":
           // A read right after a commit may find the other cluster still untold.
           return Effect.andThen(
             transact(drawTransfer(dice, payer, otherThan(payer))),
             dice.isDrawn(0.5) ? plain : Effect.void,
           )
+        case "duel": {
+          const [older, younger] = drawDuel(dice)
+          return Effect.all([transact(older), Effect.delay(transact(younger), 1)], { concurrency: 2, discard: true })
+        }
         case "at home":
           return transact(drawTransfer(dice, payer, payer))
         case "audit":
@@ -142,6 +146,13 @@ export class Customers {
       }
     })
     return Effect.delay(next, dice.below(2 * thinkMs))
+  }
+
+  /** Now and then a call leaves late, so that another cluster hears of a transaction long before its home does. */
+  #lagging(own: ReplicatedClientService): ReplicatedClientService {
+    const { dice, isCalm, mix: { frailty, timeoutMs } } = this.#with
+    const lags = () => !isCalm() && dice.isDrawn(2 * frailty)
+    return { ...own, call: (call) => lags() ? Effect.delay(own.call(call), dice.below(timeoutMs / 2)) : own.call(call) }
   }
 
   /** Repeats an operation of a new client until it succeeds. */

@@ -35,7 +35,7 @@ export interface Mix extends Both<Node.Mix & { readonly protocol: string }> {
   readonly pauseMs: number
   /** The option `timeout` of each transaction. */
   readonly timeoutMs: number
-  /** The likelihood that a client dies in a transaction. It stalls as often. */
+  /** The likelihood that a client dies in a transaction. It stalls as often, and a call of it lags twice as often. */
   readonly frailty: number
   /** The longest usual delay on a slow line: between the two clusters, or between a client and a cluster. */
   readonly latencyMs: number

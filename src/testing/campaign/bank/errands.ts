@@ -55,6 +55,11 @@ const drawRange = (dice: Dice, city: City): Input => ({
   to: `${city}/${dice.oneOf("f", "~")}`,
 })
 
+const paying = (from: string, to: string, amount: number): ReadonlyArray<Input> => [
+  { _tag: "Withdraw", account: from, amount },
+  { _tag: "Deposit", account: to, amount },
+]
+
 const inAnyOrder = (dice: Dice, calls: ReadonlyArray<Input>): Errand["steps"] =>
   dice.isDrawn(1 / 2) ? [dice.shuffled(calls)] : dice.shuffled(calls).map((call) => [call])
 
@@ -65,16 +70,23 @@ export const drawAudit = (dice: Dice): Errand => ({ steps: inAnyOrder(dice, citi
 export const drawTransfer = (dice: Dice, payer: City, payee: City): Errand => {
   const [from, to, amount] = [drawAccount(dice, payer), drawAccount(dice, payee), dice.oneOf(1, 1, 2) * coin]
   if (from === to) return drawTransfer(dice, payer, payee)
-  const payments = inAnyOrder(dice, [
-    { _tag: "Withdraw", account: from, amount },
-    { _tag: "Deposit", account: to, amount },
-  ])
+  const payments = inAnyOrder(dice, paying(from, to, amount))
   const reads = () =>
     dice.oneOf<Errand["steps"]>([], [], [], [[drawRange(dice, dice.oneOf(payer, payee))]], [[
       { _tag: "Balance", account: from },
       { _tag: "Balance", account: to },
     ]])
   return { steps: [...reads(), ...payments, ...reads()], isAudit: false }
+}
+
+/** Opposite transfers between two accounts. The first begins with a read elsewhere, so it comes late to its locks. */
+export const drawDuel = (dice: Dice): readonly [Errand, Errand] => {
+  const [here, there] = [drawAccount(dice, "paris"), drawAccount(dice, "tokyo")]
+  const elsewhere: Input = { _tag: "Balance", account: `${dice.oneOf(...cities)}/z` }
+  return [
+    { steps: [[elsewhere], dice.shuffled(paying(here, there, coin))], isAudit: false },
+    { steps: [dice.shuffled(paying(there, here, coin))], isAudit: false },
+  ]
 }
 
 /** A call or a read outside any transaction. */
