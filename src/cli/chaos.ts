@@ -5,18 +5,27 @@
  */
 import { Console, Effect, FileSystem, Option, Random, Schema } from "effect"
 import { type Options as Chaos, run } from "../testing/chaos/Chaos.ts"
+import { namesOf } from "../testing/chaos/Addresses.ts"
 import { format } from "../testing/chaos/report.ts"
 import { counted } from "../internal/counted.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
+import { bearsLies, mostLiars } from "../protocols/Claims.ts"
+import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
+import { publicName, readPublic } from "../serve/settings/keyFiles.ts"
+import * as Keys from "./keys.ts"
 import { Json, print } from "./output.ts"
 import { builtIn } from "../serve/protocols.ts"
-import { type ClusterFlags, clusterOf, NotDeployable } from "./logs.ts"
+import { type ClusterFlags, clusterOf, logNamed, NotDeployable } from "./logs.ts"
 import * as Self from "./self.ts"
 
 /** What to run, and for how long. */
 export interface Options extends Pick<Chaos, "seconds" | "service">, ClusterFlags {
   /** The seconds between two changes of the members or the protocol. Default: no changes. */
   readonly changeEvery: Option.Option<number>
+  /** How many nodes lie. Default: as many as the protocol tolerates. */
+  readonly liars: Option.Option<number>
+  /** The first port. Default: any free ones. */
+  readonly port: Option.Option<number>
   /** Default: a random one. */
   readonly seed: Option.Option<number>
   /**
@@ -67,23 +76,69 @@ const directoryFor = Effect.fnUntraced(function* (keepData: Options["keepData"],
   )
 })
 
+/** The most nodes of a cluster. */
+const mostNodes = 7
+
+/** The flags of the cluster. Without `--nodes`, it is large enough for its liars, if any size is. */
+const sized = Effect.fnUntraced(function* ({ liars, nodes, protocol, viewService }: Options) {
+  const enough = Option.map(
+    Option.filter(liars, (count) => count > 1),
+    (count) => Math.min(3 * count + 1, mostNodes),
+  )
+  return {
+    protocol,
+    viewService,
+    nodes: bearsLies(yield* logNamed(protocol)) ? Option.orElse(nodes, () => enough) : nodes,
+  }
+})
+
+/** Why these flags do not fit together, or do not fit the protocol. */
+const problemWith = ({ changeEvery, service }: Options, protocol: LogProtocol, nodes: number, liars: number) => {
+  const { bears, name } = protocol
+  if (!bears.includes("crash")) {
+    return `${name} does not claim to bear crashes, and chaos kills nodes: simulate it instead`
+  }
+  if (liars >= nodes) return `--liars: no correct node is left among ${nodes}; choose fewer liars`
+  if (service === "bank" && bearsLies(protocol)) {
+    return `--service bank needs transactions, which ${name} does not offer; choose another service or protocol`
+  }
+  if (service === "bank" && liars > 0) return "--liars: transactions trust every node; choose another service than bank"
+  if (Option.isNone(changeEvery)) return undefined
+  if (bearsLies(protocol)) {
+    return `--change-every: a cluster of ${name} keeps its members and its protocol; remove the flag`
+  }
+  if (liars > 0) return "--change-every: a change trusts every node; remove this flag or --liars"
+  if (service === "bank") {
+    return "--change-every: after a change, the clusters would reach each other past the proxies; remove this flag, " +
+      "or run simulate --service bank"
+  }
+}
+
+/** Makes the keys of the nodes. */
+const keysIn = Effect.fnUntraced(function* (directory: string, nodes: number) {
+  yield* Keys.write(directory, namesOf(nodes))
+  return { directory, publicKeys: yield* readPublic(`${directory}/${publicName}`) }
+})
+
 /** Runs the cluster, and fails if there were violations. */
 export const chaos = Effect.fnUntraced(function* (options: Options) {
   const { keepData, seconds, seed: given, service } = options
-  const { nodes, protocol: claims } = yield* clusterOf(options)
+  const { nodes, protocol: claims } = yield* clusterOf(yield* sized(options))
   const protocol = claims.name
-  if (!claims.bears.includes("crash")) {
-    return yield* new NotDeployable({
-      problem: `${protocol} does not claim to bear crashes, and chaos kills nodes: simulate it instead`,
-    })
-  }
+  const liars = Option.getOrElse(options.liars, () => bearsLies(claims) ? mostLiars(nodes) : 0)
+  const problem = problemWith(options, claims, nodes, liars)
+  if (problem !== undefined) return yield* new NotDeployable({ problem })
   const console = yield* Console.Console
   const json = yield* Json
   const seed = Option.isSome(given) ? given.value : yield* Random.nextIntBetween(0, 2 ** 31)
   let stays = false
   const directory = yield* directoryFor(keepData, () => stays)
   const say = (line: string) => json ? undefined : console.log(line)
-  say(`seed ${seed}: ${nodes} nodes of ${protocol}, ${seconds} s; disks and logs are in ${directory}. Ctrl-C ends it`)
+  say(
+    `seed ${seed}: ${nodes} nodes of ${protocol}${
+      service === "bank" ? " in each of two clusters" : ""
+    }, ${seconds} s; disks and logs are in ${directory}. Ctrl-C ends it`,
+  )
   // The built-in protocols bear every fault that is drawn for another.
   const protocols = [...new Set([...builtIn, claims])]
   const changes = Option.getOrUndefined(
@@ -100,6 +155,9 @@ export const chaos = Effect.fnUntraced(function* (options: Options) {
     service,
     protocol,
     claims,
+    liars,
+    keys: bearsLies(claims) ? yield* keysIn(`${directory}/keys`, nodes) : undefined,
+    port: Option.getOrUndefined(options.port),
     viewService: Option.getOrUndefined(options.viewService),
     directory,
     program: Self.program(),

@@ -7,7 +7,7 @@ import { Console, Effect } from "effect"
 import { CliError, CliOutput, Command } from "effect/cli"
 import { backupCommand, restoreCommand } from "./command/backups.ts"
 import { callCommand } from "./command/call.ts"
-import { chaosCommand } from "./command/chaos.ts"
+import { chaosCommand, liarCommand } from "./command/chaos.ts"
 import { benchCommand, lockCommand, statusCommand } from "./command/clients.ts"
 import { compareCommand } from "./command/compare.ts"
 import { exploreCommand } from "./command/explore.ts"
@@ -44,7 +44,15 @@ export const synod = Command.make("synod").pipe(
     },
     {
       group: "Tests",
-      commands: [exploreCommand, simulateCommand, compareCommand, chaosCommand, workerCommand, traceCommand],
+      commands: [
+        exploreCommand,
+        simulateCommand,
+        compareCommand,
+        chaosCommand,
+        liarCommand,
+        workerCommand,
+        traceCommand,
+      ],
     },
     {
       group: "Clients",

@@ -101,9 +101,11 @@ export const rooms: ReadonlyArray<Room> = [
     "internal",
   ]),
   room("testing/chaos", [
-    ...tools("faults", "checking", "bank"),
+    ...tools("faults", "checking", "simulation"),
+    "serve",
     ...services,
     "detector role",
+    "network",
     "storage",
     "model",
     "internal/time",

@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect } from "effect"
-import { Command, Flag } from "effect/cli"
+import { Argument, Command, Flag } from "effect/cli"
 import { runCommand } from "./ending.ts"
 import { count, countOr, protocol, text, withOtherwise } from "./flags.ts"
 import { json, withJson } from "./json.ts"
@@ -15,18 +15,27 @@ export const chaosCommand = Command.make(
   {
     options: {
       seconds: countOr(60, "seconds", "SECONDS", "How long faults strike", 86_400),
-      nodes: count("nodes", "COUNT", withOtherwise("How many nodes", 3), 7).pipe(Flag.optional),
+      nodes: count("nodes", "COUNT", withOtherwise("How many nodes a cluster has", 3), 7).pipe(Flag.optional),
       seed: Flag.Int("seed").pipe(
         Flag.withMetavar("SEED"),
         Flag.withDescription("Draw the same faults again. Their effects still depend on timing"),
         Flag.optional,
       ),
-      service: Flag.Literals("service", ["key-value", "lock-server"]).pipe(
+      service: Flag.Literals("service", ["key-value", "lock-server", "bank"]).pipe(
         Flag.withMetavar("NAME"),
-        Flag.withDescription(withOtherwise("Which service the clients use", "key-value")),
+        Flag.withDescription(withOtherwise("Which service the clients use. The bank has two clusters", "key-value")),
         Flag.withDefault("key-value" as const),
       ),
       protocol,
+      liars: Flag.Int("liars").pipe(
+        Flag.withMetavar("COUNT"),
+        Flag.withDescription(withOtherwise("How many nodes lie", "as many as the protocol tolerates")),
+        Flag.filter((value) => value >= 0, () => "a whole number, 0 or more"),
+        Flag.optional,
+      ),
+      port: count("port", "PORT", withOtherwise("The first port for nodes and proxies", "any free ones"), 65_000).pipe(
+        Flag.optional,
+      ),
       viewService: text(
         "view-service",
         "ADDRESSES",
@@ -51,3 +60,10 @@ export const chaosCommand = Command.make(
     "Breaks a cluster of processes on this computer while clients use it, and checks what they observe",
   ),
 )
+
+/** A node that lies. Only `chaos` starts it. */
+export const liarCommand = Command.make(
+  "chaos-liar",
+  { orders: Argument.File("orders", { mustExist: true }) },
+  ({ orders }) => runCommand(Effect.flatMap(Modules.chaosLiar, ({ liar }) => liar(orders))),
+).pipe(Command.unlisted)

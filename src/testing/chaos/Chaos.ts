@@ -3,50 +3,50 @@
  *
  * @module
  */
-import { randomBytes } from "node:crypto"
 import { writeFileSync } from "node:fs"
-import { Clock, Effect, Fiber, Layer, Random } from "effect"
+import { Clock, Context, Effect, Fiber, Layer, Random } from "effect"
 import type { Schedule } from "../faults/mod.ts"
-import { beginnings } from "../faults/Schedule.ts"
-import { NodeId } from "../../model/NodeId.ts"
-import type { Claims } from "../../protocols/Claims.ts"
+import { isLie } from "../faults/Fault.ts"
+import { beginnings, liarsOf } from "../faults/Schedule.ts"
+import type { NodeId } from "../../model/NodeId.ts"
+import { bearsLies, type Claims, mostLiars } from "../../protocols/Claims.ts"
 import * as WebSocketClient from "../../replicated/client/mod.ts"
+import { ReplicatedClient } from "../../replicated/mod.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
+import { type Cluster, clustersOf } from "./Addresses.ts"
+import * as BankLoad from "./bank/BankLoad.ts"
+import { branches } from "./bank/books.ts"
+import { drawAcross } from "./bank/draw.ts"
 import { draw, ofBuiltIn } from "./draw.ts"
-import { recovers } from "./health.ts"
+import type { PortTaken } from "./freePorts.ts"
+import { lacks, unanswered } from "./health.ts"
 import * as KeyValueLoad from "./KeyValueLoad.ts"
+import { withLies } from "./lies/draw.ts"
+import * as Orders from "./lies/orders.ts"
 import * as LiveNemesis from "./LiveNemesis.ts"
-import { type Connect, type Counts, type Start, timeout } from "./Load.ts"
+import { type Connect, type Counts, onlyCluster, type Start, timeout, type Urls } from "./Load.ts"
 import * as LockLoad from "./LockLoad.ts"
-import * as LiveNode from "./LiveNode.ts"
 import { check, type NotLive } from "./NotLive.ts"
 import * as Operator from "./operator.ts"
 import { overloadedMs, waitUntil } from "./waitUntil.ts"
-import { freePorts } from "./freePorts.ts"
 import type { RunReporter } from "./RunReporter.ts"
-import { hostname } from "./links/Proxy.ts"
-import * as Links from "./links/Links.ts"
+import { type Options as OfNodes, startNodes } from "./startNodes.ts"
 
-/** The cluster to start, and how to break it. */
-export interface Options {
+/** The clusters to start, and how to break them. */
+export interface Options extends OfNodes {
+  /** How many nodes a cluster has. */
   readonly nodes: number
   /** How long faults strike. */
   readonly seconds: number
   /** The same seed draws the same faults and requests. Their effects still depend on timing. */
   readonly seed: number
-  readonly service: keyof typeof loads
-  /** The protocol of the log, as `synod serve` takes it. Default: that of a node that is not told another. */
-  readonly protocol?: string
-  /** The claims of that protocol. They limit the faults and the changes. Default: those of the built-in protocols. */
+  readonly service: keyof typeof services
+  /** The claims of the protocol. They limit the faults and the changes. Default: those of the built-in protocols. */
   readonly claims?: Claims
-  /** The setting `viewService` of the nodes. Default: none. */
-  readonly viewService?: string | undefined
-  /** Changes the members and the protocol during the run. Default: they stay the same. */
+  /** How many nodes lie in a drawn schedule, whatever the protocol tolerates. Default: none. */
+  readonly liars?: number
+  /** Changes the members and the protocol of a single cluster during the run. Default: they stay the same. */
   readonly changes?: Operator.Options | undefined
-  /** The main module of the program that the nodes run: `synod`, or a program with the same command line. */
-  readonly program: string
-  /** An empty directory for disks and logs. */
-  readonly directory: string
   readonly print: (line: string) => void
   /** The faults. Default: drawn from the seed. */
   readonly schedule?: Schedule.Schedule
@@ -54,9 +54,19 @@ export interface Options {
   readonly connect?: Connect
 }
 
+/** The liars of a run, and the lies that they did tell. */
+export interface Lying {
+  readonly liars: ReadonlyArray<NodeId>
+  /** How many liars the protocol claims to tolerate. */
+  readonly tolerated: number
+  readonly lies: Orders.Counts
+}
+
 /** The result of a run. Times are in milliseconds. */
 export interface Report {
   readonly seed: number
+  readonly clusters: number
+  /** How many nodes a cluster has. */
   readonly nodes: number
   readonly service: Options["service"]
   readonly seconds: number
@@ -64,10 +74,13 @@ export interface Report {
   readonly faults: { readonly [tag: string]: number }
   /** How often each kind of change was completed. Absent if none was asked for. */
   readonly changes?: { readonly [tag: string]: number }
+  /** Absent if no node was a liar. */
+  readonly lying?: Lying
+  /** How often a node became the leader, by an election or in any other way. */
   readonly elections: number
   readonly operations: Counts
   /**
-   * The time from the end of the last fault until every node was healthy and every client had an answer; `null` if that
+   * The time from the end of the last fault until every correct node was healthy and every client had an answer; `null` if that
    * took too long.
    */
   readonly recoveredMs: number | null
@@ -92,15 +105,14 @@ const mostViolations = 10
 /** The number of clients. */
 const clients = 6
 
-/** Small, so that nodes take and send snapshots during the run. */
-const snapshotBytes = 256 * 1024
+/** The clients of each service, and the names of the clusters that they use. */
+const services = {
+  "key-value": { start: KeyValueLoad.start, clusters: [onlyCluster] },
+  "lock-server": { start: LockLoad.start, clusters: [onlyCluster] },
+  bank: { start: BankLoad.start, clusters: branches },
+} satisfies { readonly [service: string]: { readonly start: Start; readonly clusters: ReadonlyArray<string> } }
 
-const loads = { "key-value": KeyValueLoad.start, "lock-server": LockLoad.start } satisfies {
-  readonly [service: string]: Start
-}
-
-const namesOf = (nodes: number): ReadonlyArray<NodeId> =>
-  Array.from({ length: nodes }, (_, index) => NodeId.make(String.fromCharCode("a".charCodeAt(0) + index)))
+const limits = { withinMs: recoveryMs, mostMs: mostRecoveryMs, overloadedMs }
 
 /** Prints each event with the time since now, and collects violations. */
 const reporterOf = (print: Options["print"], nowMs: () => number) => {
@@ -122,43 +134,18 @@ const reporterOf = (print: Options["print"], nowMs: () => number) => {
   return { reporter, violations, elections: () => elections }
 }
 
-/** Starts the nodes, and the proxies between them. */
-const startCluster = Effect.fnUntraced(function* (options: Options, reporter: RunReporter) {
-  const { directory, nodes, program, protocol, viewService } = options
-  const names = namesOf(nodes)
-  const first = yield* freePorts(2 * nodes)
-  const peerPorts = new Map(names.map((name, index) => [name, first + index]))
-  const clientPort = (name: NodeId) => first + nodes + names.indexOf(name)
-  const links = yield* Links.make(peerPorts)
-  const secret = randomBytes(32).toString("base64")
-  // Each node gets its own address, and the addresses of proxies instead of its peers.
-  const membersFor = (self: NodeId) =>
-    names.map((name) => {
-      const peerPort = name === self ? peerPorts.get(name) : links.port(self, name)
-      return `${name}=${hostname}:${peerPort}:${clientPort(name)}`
-    }).join(",")
-  const live = new Map<NodeId, LiveNode.LiveNode>()
-  for (const node of names) {
-    const started = yield* LiveNode.make({
-      node,
-      program,
-      reporter,
-      directory: `${directory}/${node}`,
-      log: `${directory}/${node}.log`,
-      env: {
-        SYNOD_NODE: node,
-        SYNOD_MEMBERS: membersFor(node),
-        SYNOD_SECRET: secret,
-        SYNOD_SNAPSHOT_BYTES: `${snapshotBytes}`,
-        ...protocol === undefined ? {} : { SYNOD_PROTOCOL: protocol },
-        ...viewService === undefined ? {} : { SYNOD_VIEW_SERVICE: viewService },
-      },
-    })
-    live.set(node, started)
-  }
-  const contacts = names.map((node) => ({ node, address: `${hostname}:${peerPorts.get(node)}:${clientPort(node)}` }))
-  return { nodes: live, contacts, links, reporter, urls: names.map((name) => `ws://${hostname}:${clientPort(name)}`) }
+const drawFor = Effect.fnUntraced(function* (options: Options, clusters: ReadonlyArray<Cluster>) {
+  const { changes, claims = ofBuiltIn, liars = 0, seconds } = options
+  const [nodes, durationMs] = [clusters.flatMap(({ nodes }) => nodes), seconds * 1000]
+  const schedule = yield* clusters.length > 1
+    ? drawAcross(clusters, durationMs, claims)
+    : draw(nodes, durationMs, changes && Operator.faultsApartMs, claims)
+  return yield* withLies(schedule, { nodes, liars, durationMs })
 })
+
+/** A client of all nodes checks their signatures, if they have keys. One of fewer nodes asks only what each one holds. */
+const byWebSocket = ({ keys, nodes }: Options): Connect => (urls, timeout) =>
+  WebSocketClient.layer({ urls, timeout, ...keys !== undefined && urls.length === nodes && { keys: keys.publicKeys } })
 
 const countFaults = ({ strikes }: Schedule.Schedule): Report["faults"] => {
   const counts: Record<string, number> = {}
@@ -168,90 +155,112 @@ const countFaults = ({ strikes }: Schedule.Schedule): Report["faults"] => {
   return counts
 }
 
-/** Runs a schedule against a new cluster and checks the result. Everything that it starts has ended when it returns. */
-export const run: (options: Options) => Effect.Effect<Report, NotLive | WebSocketClient.InvalidUrls> = Effect
-  .fnUntraced(
-    function* (options) {
-      const { claims = ofBuiltIn, connect = byWebSocket, directory, print, seconds, seed, service } = options
-      const nodes = namesOf(options.nodes)
-      const clock = yield* Clock.Clock
-      const nowMs = () => monotonicMs(clock)
-      const { elections, reporter, violations } = reporterOf(print, nowMs)
-      const schedule = options.schedule ??
-        (yield* draw(nodes, seconds * 1000, options.changes && Operator.faultsApartMs, claims))
-      writeFileSync(`${directory}/schedule.json`, JSON.stringify(schedule, undefined, 2))
+/** Runs a schedule against new clusters and checks the result. Everything that it starts has ended when it returns. */
+export const run: (options: Options) => Effect.Effect<Report, NotLive | PortTaken | WebSocketClient.InvalidUrls> =
+  Effect
+    .fnUntraced(
+      function* (options) {
+        const { claims = ofBuiltIn, connect = byWebSocket(options), directory, nodes, print, seconds, seed, service } =
+          options
+        const clusters = clustersOf(services[service].clusters, nodes)
+        const clock = yield* Clock.Clock
+        const nowMs = () => monotonicMs(clock)
+        const { elections, reporter, violations } = reporterOf(print, nowMs)
+        const schedule = options.schedule ?? (yield* drawFor(options, clusters))
+        writeFileSync(`${directory}/schedule.json`, JSON.stringify(schedule, undefined, 2))
 
-      yield* check(schedule)
-      const cluster = yield* startCluster(options, reporter)
-      const nemesis = yield* LiveNemesis.make(cluster)
-      const monitor = yield* Layer.build(byWebSocket(cluster.urls, timeout))
-      const limits = { withinMs: recoveryMs, mostMs: mostRecoveryMs, overloadedMs }
-      const untilRecovered = (progress: () => ReadonlyArray<number>) =>
-        Effect.provideContext(recovers(progress, limits), monitor)
-      const idle = () => []
+        yield* check(schedule)
+        const liars = liarsOf(schedule)
+        const live = yield* startNodes(options, clusters, liars, reporter)
+        const nemesis = yield* LiveNemesis.make(live)
+        const urlsOf = (cluster: string): Urls => {
+          const own = clusters.flatMap(({ name, nodes }) => name === cluster ? nodes : [])
+          const urls = (some: ReadonlyArray<NodeId>) => some.map((node) => live.addresses.urlOf(node))
+          const correct = own.filter((node) => !liars.includes(node))
+          return { all: urls(own), correct: urls(correct), alone: options.keys === undefined ? urls(own) : [] }
+        }
+        /** A check of the health of all nodes, or of the correct ones. */
+        const healthOf = Effect.fnUntraced(function* (which: "all" | "correct") {
+          const monitors = yield* Effect.forEach(
+            clusters,
+            ({ name }) => Layer.build(WebSocketClient.layer({ urls: urlsOf(name)[which], timeout })),
+          )
+          const each = Effect.forEach(monitors, (monitor) => lacks(Context.get(monitor, ReplicatedClient)))
+          return Effect.map(each, (all) => all.flat())
+        })
+        /** Waits until nothing is lacking. Reports a violation and returns false if that takes too long. */
+        const until = (lacking: Effect.Effect<ReadonlyArray<string>>, otherwise: string) =>
+          Effect.map(waitUntil(lacking, limits), (left) => {
+            if (left.length > 0) reporter.violated(`${otherwise}: ${left.join("; ")}`)
+            return left.length === 0
+          })
 
-      const absent = yield* untilRecovered(idle)
-      if (absent.length > 0) {
-        reporter.violated(`the cluster did not start within ${recoveryMs} ms: ${absent.join("; ")}`)
-      }
-      reporter.happened(`${nodes.length} nodes are running; starting ${clients} clients and the faults`)
-      const load = yield* loads[service]({ clients, connect, urls: cluster.urls, violated: reporter.violated })
-      const endMs = nowMs() + seconds * 1000
-      const changes: Record<string, number> = {}
-      const count = (tag: string) => void (changes[tag] = (changes[tag] ?? 0) + 1)
-      const operator = options.changes &&
-        (yield* Effect.forkChild(
-          Effect.provideContext(Operator.operate({ ...cluster, claims }, options.changes, count), monitor),
-        ))
-      yield* nemesis.run(schedule)
-      yield* Effect.sleep(Math.max(0, endMs - nowMs()))
+        const started = Effect.flatMap(
+          healthOf("all"),
+          (all) => until(all, `the cluster did not start within ${recoveryMs} ms`),
+        )
+        yield* Effect.scoped(started)
+        const health = yield* healthOf("correct")
+        reporter.happened(`${live.nodes.size} nodes are running; starting ${clients} clients and the faults`)
+        const load = yield* services[service].start({ clients, connect, urlsOf, limits, violated: reporter.violated })
+        const endMs = nowMs() + seconds * 1000
+        const operator = options.changes &&
+          (yield* Operator.start({ ...live, claims }, options.changes))
+        yield* nemesis.run(schedule)
+        yield* Effect.sleep(Math.max(0, endMs - nowMs()))
 
-      yield* nemesis.heal
-      reporter.happened("all faults have ended")
-      const healedMs = nowMs()
-      if (operator !== undefined) {
-        yield* Fiber.interrupt(operator)
-        const obstacles = yield* Effect.provideContext(waitUntil(Operator.addAll(cluster), limits), monitor)
-        for (const obstacle of obstacles) reporter.violated(`not every node became a member again: ${obstacle}`)
-      }
-      const lacking = yield* untilRecovered(load.progress)
-      const recoveredMs = lacking.length === 0 ? Math.round(nowMs() - healedMs) : null
-      if (recoveredMs === null) {
-        reporter.violated(`not recovered ${recoveryMs} ms after the last fault: ${lacking.join("; ")}`)
-      } else reporter.happened(`recovered in ${recoveredMs} ms`)
+        const tolerated = bearsLies(claims) ? mostLiars(nodes) : 0
+        if (liars.length > 0 && liars.length <= tolerated) {
+          yield* nemesis.heal((fault) => !isLie(fault))
+          reporter.happened("only the lies go on")
+          yield* until(unanswered(load.progress), `no progress for ${recoveryMs} ms, while only lies went on`)
+        }
+        yield* nemesis.heal(() => true)
+        reporter.happened("all faults have ended")
+        const healedMs = nowMs()
+        if (operator !== undefined) {
+          yield* operator.stop
+          yield* until(operator.addAll, "not every node became a member again")
+        }
+        const lacking = Effect.zipWith(health, unanswered(load.progress), (some, others) => [...some, ...others])
+        const hasRecovered = yield* until(lacking, `not recovered ${recoveryMs} ms after the last fault`)
+        const recoveredMs = hasRecovered ? Math.round(nowMs() - healedMs) : null
+        if (hasRecovered) reporter.happened(`recovered in ${recoveredMs} ms`)
 
-      yield* Effect.sleep(workMs)
-      // Clients are still working, so even the latest acknowledged writes must be on the disks.
-      reporter.happened("killing and restarting all nodes")
-      const stopping = yield* Effect.forkChild(load.stop, { startImmediately: true })
-      const ends = yield* Effect.forEach(cluster.nodes.values(), ({ down }) => down, { concurrency: "unbounded" })
-      yield* Effect.forEach(ends, (end) => end, { discard: true })
-      const lost = yield* untilRecovered(idle)
-      if (lost.length > 0) {
-        reporter.violated(`not recovered ${recoveryMs} ms after the restart of all nodes: ${lost.join("; ")}`)
-      }
-      yield* Fiber.join(stopping)
-      const verdict = yield* load.judge
-      for (const violation of verdict.violations.slice(0, mostViolations)) reporter.violated(violation)
-      const more = verdict.violations.length - mostViolations
-      if (more > 0) reporter.violated(`and ${more} more`)
-      writeFileSync(`${directory}/seen.json`, JSON.stringify(load.seen()))
-      return {
-        seed,
-        nodes: nodes.length,
-        service,
-        seconds,
-        faults: countFaults(schedule),
-        ...options.changes && { changes },
-        elections: elections(),
-        operations: load.counts(),
-        recoveredMs,
-        holds: verdict.holds,
-        undecided: verdict.undecided,
-        violations,
-      }
-    },
-    (effect, { seed }) => Random.withSeed(Effect.scoped(effect), seed),
-  )
-
-const byWebSocket: Connect = (urls, timeout) => WebSocketClient.layer({ urls, timeout })
+        yield* Effect.sleep(workMs)
+        // Clients are still working, so even the latest acknowledged writes must be on the disks.
+        reporter.happened("killing and restarting all nodes")
+        const stopping = yield* Effect.forkChild(load.stop, { startImmediately: true })
+        const ends = yield* Effect.forEach(live.nodes.values(), ({ down }) => down, { concurrency: "unbounded" })
+        yield* Effect.forEach(ends, (end) => end, { discard: true })
+        yield* until(health, `not recovered ${recoveryMs} ms after the restart of all nodes`)
+        yield* Fiber.join(stopping)
+        const verdict = yield* load.judge
+        for (const violation of verdict.violations.slice(0, mostViolations)) reporter.violated(violation)
+        const more = verdict.violations.length - mostViolations
+        if (more > 0) reporter.violated(`and ${more} more`)
+        writeFileSync(`${directory}/seen.json`, JSON.stringify(load.seen()))
+        const lies = live.liars.counts()
+        const wereHonest = liars.length > 0 && !Orders.isAny(lies)
+        return {
+          seed,
+          clusters: clusters.length,
+          nodes,
+          service,
+          seconds,
+          faults: countFaults(schedule),
+          ...operator && { changes: operator.changes },
+          ...liars.length > 0 && { lying: { liars, tolerated, lies } },
+          elections: elections(),
+          operations: load.counts(),
+          recoveredMs,
+          holds: verdict.holds,
+          undecided: [
+            ...verdict.undecided,
+            ...wereHonest ? ["whether the cluster bears lies, because none was told"] : [],
+          ],
+          violations,
+        }
+      },
+      (effect, { seed }) => Random.withSeed(Effect.scoped(effect), seed),
+    )

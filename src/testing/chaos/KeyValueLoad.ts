@@ -8,7 +8,7 @@ import { type Models, Recorder } from "../checking/mod.ts"
 import { type Expectation, KeyValue, watchKeys } from "../../services/keyvalue/mod.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { judge } from "./keyValueVerdict.ts"
-import { type Start, timeout } from "./Load.ts"
+import { onlyCluster, type Start, timeout } from "./Load.ts"
 import { type Failure, outcomeOf } from "./outcome.ts"
 import { agree } from "./replicas.ts"
 import * as Workers from "./Workers.ts"
@@ -66,7 +66,8 @@ const draw = Effect.fnUntraced(function* (name: string, value: string, expected:
 
 /** Starts the clients, and a watch of all changes. */
 export const start: Start = Effect.fnUntraced(function* (options) {
-  const { connect, urls, violated } = options
+  const { connect, violated } = options
+  const { all: urls, alone, correct } = options.urlsOf(onlyCluster)
   const clock = yield* Clock.Clock
   const nowMs = () => monotonicMs(clock)
   const recorder = new Recorder<Input, Output>()
@@ -98,7 +99,7 @@ export const start: Start = Effect.fnUntraced(function* (options) {
     Effect.provide(connect(urls, timeout)),
     Effect.forkScoped,
   )
-  const workers = yield* Workers.start(options, urls, (client) =>
+  const workers = yield* Workers.start(options, urls, alone, (client) =>
     Effect.gen(function* () {
       const store = yield* KeyValue.client
       const number = drawn++
@@ -135,7 +136,7 @@ export const start: Start = Effect.fnUntraced(function* (options) {
         unanswered,
         changes,
         watched,
-        isSame: yield* agree(connect, urls, prefix),
+        isSame: yield* agree(connect, correct, prefix),
       })
     }).pipe(Effect.provide(connect(urls, timeout))),
   }

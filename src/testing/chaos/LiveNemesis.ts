@@ -8,6 +8,7 @@ import { Fault, type Schedule } from "../faults/mod.ts"
 import { beginnings } from "../faults/Schedule.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
+import type { Liars } from "./lies/Liars.ts"
 import type { End, LiveNode } from "./LiveNode.ts"
 import { type NotLive, refusal } from "./NotLive.ts"
 import type { RunReporter } from "./RunReporter.ts"
@@ -17,6 +18,7 @@ import type { Link, Links } from "./links/Links.ts"
 export interface Target {
   readonly nodes: ReadonlyMap<NodeId, LiveNode>
   readonly links: Links
+  readonly liars: Liars
   readonly reporter: RunReporter
 }
 
@@ -26,8 +28,8 @@ export interface LiveNemesis {
   readonly strike: (fault: Fault.Fault) => Effect.Effect<End, NotLive>
   /** Runs a schedule from now on. Returns once every fault that ends has ended. */
   readonly run: (schedule: Schedule.Schedule) => Effect.Effect<void, NotLive>
-  /** Ends all active faults. */
-  readonly heal: Effect.Effect<void>
+  /** Ends the active faults that `which` selects. */
+  readonly heal: (which: (fault: Fault.Fault) => boolean) => Effect.Effect<void>
 }
 
 /** The node with this name. An unknown name is a mistake in the schedule. */
@@ -78,6 +80,13 @@ const begin = (target: Target, fault: Fault.Fault): Effect.Effect<End, NotLive> 
       return cut([[fault.from, fault.to]])
     case "Partition":
       return cut(apart(links.all, fault.groups))
+    case "Misreport":
+    case "Equivocate":
+    case "Resend":
+    case "Misanswer":
+      return target.liars.tell(fault)
+    case "Twin":
+      return target.liars.twin(fault, on(target, fault.node))
     default:
       // `refusal` has already refused these.
       return Effect.die(new Error(`a live cluster cannot have ${fault._tag}`))
@@ -95,7 +104,7 @@ export const make: (target: Target) => Effect.Effect<LiveNemesis, never, Scope.S
   function* (target) {
     const clock = yield* Clock.Clock
     const { reporter } = target
-    const active = new Set<End>()
+    const active = new Map<End, Fault.Fault>()
 
     const strike = Effect.fnUntraced(function* (fault: Fault.Fault) {
       const refused = refusal(fault)
@@ -107,7 +116,7 @@ export const make: (target: Target) => Effect.Effect<LiveNemesis, never, Scope.S
         reporter.happened(`  ended: ${Fault.format(fault)}`)
         return undo
       })
-      active.add(end)
+      active.set(end, fault)
       return end
     })
     return {
@@ -129,9 +138,13 @@ export const make: (target: Target) => Effect.Effect<LiveNemesis, never, Scope.S
           { concurrency: "unbounded", discard: true },
         )
       }),
-      heal: Effect.suspend(() =>
-        Effect.forEach([...active], (end) => end, { concurrency: "unbounded", discard: true })
-      ),
+      heal: (which) =>
+        Effect.suspend(() =>
+          Effect.all([...active].flatMap(([end, fault]) => which(fault) ? [end] : []), {
+            concurrency: "unbounded",
+            discard: true,
+          })
+        ),
     }
   },
 )

@@ -14,12 +14,16 @@ export interface Options {
   readonly node: NodeId
   /** The program's main module: `synod`, or a program with the same command line. */
   readonly program: string
+  /** The command and its arguments. Default: `serve`. */
+  readonly command?: ReadonlyArray<string>
   /** The settings of the node, except those of its disk. */
   readonly env: { readonly [variable: string]: string }
   readonly directory: string
   /** The file that receives the output of the process. */
   readonly log: string
   readonly reporter: RunReporter
+  /** Called for each line that the running node prints. */
+  readonly line?: (line: string) => void
 }
 
 /** Ends a fault. Ending it again does nothing. */
@@ -91,7 +95,7 @@ const reasons = () => {
 
 /** Starts a node with an empty disk. When the scope closes, the process is killed. */
 export const make: (options: Options) => Effect.Effect<LiveNode, never, Scope.Scope> = Effect.fnUntraced(
-  function* ({ directory, env, log, node, program, reporter }) {
+  function* ({ command, directory, env, line: onLine, log, node, program, reporter }) {
     const [downs, pauses, fulls] = [reasons(), reasons(), reasons()]
     const wrong = { damaged: reasons(), readOnly: reasons() }
     const random = yield* Random.Random
@@ -105,6 +109,7 @@ export const make: (options: Options) => Effect.Effect<LiveNode, never, Scope.Sc
     const launch = (line: (line: string) => void) =>
       start({
         program,
+        command,
         log,
         line,
         env: { ...env, SYNOD_DIRECTORY: directory, SYNOD_DISK: Disk.isThere(directory) ? "existing" : absent },
@@ -113,6 +118,7 @@ export const make: (options: Options) => Effect.Effect<LiveNode, never, Scope.Sc
       if (life !== undefined && line.trim() !== "") life.lastLine = line.trim()
       const ballot = leading.exec(line)?.[1]
       if (ballot !== undefined) reporter.elected(node, ballot)
+      onLine?.(line)
     }
     const live = Effect.scoped(Effect.gen(function* () {
       const started = yield* power.withPermit(Effect.gen(function* () {

@@ -6,6 +6,7 @@
 import type { Duration, Effect, Layer, Scope } from "effect"
 import type { InvalidUrls } from "../../replicated/client/mod.ts"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
+import type { Limits } from "./waitUntil.ts"
 
 /** Connects a client to the nodes at these addresses. `timeout` limits each call. */
 export type Connect = (
@@ -13,12 +14,24 @@ export type Connect = (
   timeout: Duration.Input,
 ) => Layer.Layer<ReplicatedClient, InvalidUrls>
 
+/** The addresses of a cluster's nodes. */
+export interface Urls {
+  readonly all: ReadonlyArray<string>
+  /** Those of the nodes that do not lie. */
+  readonly correct: ReadonlyArray<string>
+  /** Those that a client may use without the others. None if it must compare their answers. */
+  readonly alone: ReadonlyArray<string>
+}
+
 /** The options of a load. */
 export interface Options {
   /** The number of clients that know all nodes. */
   readonly clients: number
   readonly connect: Connect
-  readonly urls: ReadonlyArray<string>
+  /** The addresses of the cluster with this name. */
+  readonly urlsOf: (cluster: string) => Urls
+  /** How long to wait for something that must happen once the faults have ended. */
+  readonly limits: Limits
   /** Called for each violation. */
   readonly violated: (violation: string) => void
 }
@@ -54,6 +67,16 @@ export interface Verdict {
   /** What could not be decided, and why. */
   readonly undecided: ReadonlyArray<string>
 }
+
+/** The verdict of several checks together. */
+export const together = (all: ReadonlyArray<Verdict>): Verdict => ({
+  holds: all.flatMap(({ holds }) => holds),
+  violations: all.flatMap(({ violations }) => violations),
+  undecided: all.flatMap(({ undecided }) => undecided),
+})
+
+/** The name of the cluster, if a load needs only one. */
+export const onlyCluster = "synod"
 
 /** Starts the clients of a service. They end when the scope closes. */
 export type Start = (options: Options) => Effect.Effect<Load, InvalidUrls, Scope.Scope>

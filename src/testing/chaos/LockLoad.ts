@@ -7,7 +7,7 @@ import { Clock, Effect, Exit, Random } from "effect"
 import { LockHistory } from "../checking/mod.ts"
 import { LockServer } from "../../services/lock/mod.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
-import { type Start, timeout, type Verdict } from "./Load.ts"
+import { onlyCluster, type Start, timeout, type Verdict } from "./Load.ts"
 import { outcomeOf } from "./outcome.ts"
 import * as Workers from "./Workers.ts"
 
@@ -72,6 +72,7 @@ const judge = ({ accepted, delays, held }: Seen): Verdict => {
 
 /** Starts the clients. */
 export const start: Start = Effect.fnUntraced(function* (options) {
+  const { all: urls } = options.urlsOf(onlyCluster)
   const clock = yield* Clock.Clock
   const nowMs = () => monotonicMs(clock)
   const held: Array<LockHistory.Held> = []
@@ -107,6 +108,7 @@ export const start: Start = Effect.fnUntraced(function* (options) {
 
   const workers = yield* Workers.start(
     options,
+    urls,
     [],
     (client) => Effect.flatMap(Effect.orDie(Random.choice(locks)), (lock) => operation(`client ${client}`, lock)),
   )
@@ -122,6 +124,6 @@ export const start: Start = Effect.fnUntraced(function* (options) {
       return isTaken
         ? verdict
         : { ...verdict, undecided: [...verdict.undecided, "a lock could not be taken after the restart"] }
-    }).pipe(Effect.provide(options.connect(options.urls, timeout))),
+    }).pipe(Effect.provide(options.connect(urls, timeout))),
   }
 })

@@ -16,6 +16,8 @@ import { signalChild } from "../../internal/process/signal.ts"
 export interface Options {
   /** The program's main module: `synod`, or a program with the same command line. */
   readonly program: string
+  /** The command and its arguments. Default: `serve`. */
+  readonly command?: ReadonlyArray<string> | undefined
   readonly env: { readonly [variable: string]: string }
   /** The file that receives its output. */
   readonly log: string
@@ -60,7 +62,7 @@ const read = (stream: Readable, file: number, line: (line: string) => void): voi
 
 /** Starts the process. It is killed when the scope closes, and when this process ends for any reason. */
 export const start: (options: Options) => Effect.Effect<NodeProcess, never, Scope.Scope> = Effect.fnUntraced(
-  function* ({ env, line, log, program }) {
+  function* ({ command = ["serve"], env, line, log, program }) {
     const file = yield* Effect.acquireRelease(
       Effect.sync(() => openSync(log, "a")),
       (file) => Effect.sync(() => closeSync(file)),
@@ -73,8 +75,8 @@ export const start: (options: Options) => Effect.Effect<NodeProcess, never, Scop
       })
     const child = yield* Effect.acquireRelease(
       Effect.sync(() => {
-        const command = ["-c", script, "sh", process.execPath, ...argumentsFor(program), "serve"]
-        const child = spawn("sh", command, {
+        const words = ["-c", script, "sh", process.execPath, ...argumentsFor(program), ...command]
+        const child = spawn("sh", words, {
           env: { ...inherited(), NO_COLOR: "1", ...env },
           stdio: ["ignore", "pipe", "pipe"],
         })

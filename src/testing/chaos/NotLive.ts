@@ -21,7 +21,6 @@ export class NotLive extends NotLiveBase {
 
 const clocks = "all processes share this computer's clocks; simulate it instead"
 const aimed = "the steps of a process cannot be seen from outside; simulate it instead"
-const honest = "the program itself would have to be changed; simulate it instead"
 
 /** Faults that a live cluster can never have, and why. */
 const never: { readonly [Tag in Fault.Fault["_tag"]]?: string } = {
@@ -29,12 +28,7 @@ const never: { readonly [Tag in Fault.Fault["_tag"]]?: string } = {
   Jump: clocks,
   SlowDisk: "slowing a disk down takes a special device; simulate it instead, or pause the node",
   TearWrite: "the middle of a sync cannot be hit from outside; crash the node at any moment, or simulate it instead",
-  Misreport: honest,
-  SkipWrites: honest,
-  Equivocate: honest,
-  Resend: honest,
-  Misanswer: honest,
-  Twin: "a second process would need the same address; simulate it instead",
+  SkipWrites: "SQLite does not skip single writes; simulate it instead, or give the node a twin, which forgets too",
   Replay: aimed,
   CrashOnCue: aimed,
   PartitionOnCue: aimed,
@@ -56,6 +50,10 @@ const whyNot = (fault: Fault.Fault): string | undefined => {
       return fault.loss === 0 && fault.duplication === 0 && fault.reordering === 0
         ? undefined
         : "TCP does not lose, duplicate or reorder data; use only delays, or simulate it instead"
+    case "Twin":
+      return fault.seenBy === "all"
+        ? "a node keeps one connection to each peer; name the peers that see the twin, or simulate it instead"
+        : undefined
     default:
       return never[fault._tag]
   }

@@ -23,37 +23,37 @@ export interface Workers {
 const [leastLifeMs, mostLifeMs] = [500, 10_000]
 
 /**
- * Starts clients that know all nodes, and one client for each address in `nodes` that knows only that node. Such a
- * client stays when the others have found a new leader, so it notices stale answers. Each client repeats the operation.
+ * Starts `clients` clients that must make progress, and `further` ones that need not. `begin` connects a client anew, and
+ * returns the operation that it repeats.
  */
-export const start: (
-  options: Options,
-  nodes: ReadonlyArray<string>,
-  operation: (client: number) => Effect.Effect<Outcome, never, ReplicatedClient>,
+export const repeat: (
+  clients: number,
+  further: number,
+  begin: (client: number) => Effect.Effect<Effect.Effect<Outcome>, never, Scope.Scope>,
 ) => Effect.Effect<Workers, never, Scope.Scope> = Effect.fnUntraced(
-  function* ({ clients, connect, urls }, nodes, operation) {
+  function* (clients, further, begin) {
     const clock = yield* Clock.Clock
     const counts = { answered: 0, refused: 0, unknown: 0 }
     const progress = new Array<number>(clients).fill(0)
     let isStopped = false
 
-    const life = Effect.fnUntraced(function* (client: number, known: ReadonlyArray<string>) {
-      // The cluster's own addresses are always valid.
-      const context = yield* Effect.orDie(Layer.build(connect(known, known.length > 1 ? timeout : shortTimeout)))
+    const life = Effect.fnUntraced(function* (client: number) {
+      const operation = yield* begin(client)
       const endMs = monotonicMs(clock) + (yield* Random.nextBetween(leastLifeMs, mostLifeMs))
       while (!isStopped && monotonicMs(clock) < endMs) {
-        const outcome = yield* Effect.provideContext(operation(client), context)
+        const outcome = yield* operation
         counts[outcome]++
         const answers = progress[client]
         if (outcome === "answered" && answers !== undefined) progress[client] = answers + 1
         yield* Effect.sleep(yield* Random.nextBetween(0, mostPauseMs))
       }
     }, Effect.scoped)
-    const work = Effect.fnUntraced(function* (client: number, known: ReadonlyArray<string>) {
-      while (!isStopped) yield* life(client, known)
+    const work = Effect.fnUntraced(function* (client: number) {
+      while (!isStopped) yield* life(client)
     })
-    const knowing = [...progress.map(() => urls), ...nodes.map((url) => [url])]
-    const fibers = yield* Effect.forEach(knowing, (known, client) => Effect.forkScoped(work(client, known)))
+    const fibers = yield* Effect.all(
+      Array.from({ length: clients + further }, (_, client) => Effect.forkScoped(work(client))),
+    )
     return {
       counts: () => ({ ...counts }),
       progress: () => [...progress],
@@ -64,3 +64,20 @@ export const start: (
     }
   },
 )
+
+/**
+ * Starts clients that know all `urls`, and one client for each address in `alone` that knows only that node. Such a
+ * client stays when the others have found a new leader, so it notices stale answers. Each client repeats the operation.
+ */
+export const start = (
+  { clients, connect }: Options,
+  urls: ReadonlyArray<string>,
+  alone: ReadonlyArray<string>,
+  operation: (client: number) => Effect.Effect<Outcome, never, ReplicatedClient>,
+): Effect.Effect<Workers, never, Scope.Scope> =>
+  repeat(clients, alone.length, (client) => {
+    const url = alone[client - clients]
+    const layer = url === undefined ? connect(urls, timeout) : connect([url], shortTimeout)
+    // The cluster's own addresses are always valid.
+    return Effect.map(Effect.orDie(Layer.build(layer)), (context) => Effect.provideContext(operation(client), context))
+  })

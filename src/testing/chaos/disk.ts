@@ -1,9 +1,9 @@
 /**
- * Damages the disk of a node that is down.
+ * Damages or copies the disk of a node that is not running.
  *
  * @module
  */
-import { chmodSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs"
+import { chmodSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { filesOf, sizeOf } from "../../storage/sqlite/files.ts"
 
 /** The default page size of SQLite. */
@@ -85,4 +85,14 @@ export const lose = (directory: string, keptAs?: string): void => {
   setWritable(directory, true)
   if (keptAs !== undefined) renameSync(directory, keptAs)
   else rmSync(directory, { recursive: true })
+}
+
+/** Replaces what `to` holds with the disk that a crash would leave in `from`. */
+export const copy = (from: string, to: string): void => {
+  rmSync(to, { recursive: true, force: true })
+  mkdirSync(to, { mode: 0o700 })
+  const [source, target] = [filesOf(from), filesOf(to)]
+  for (const file of ["marker", "database", "writeAheadLog"] as const) {
+    if (sizeOf(source[file]) !== undefined) writeFileSync(target[file], readFileSync(source[file]), { mode: 0o600 })
+  }
 }

@@ -13,7 +13,8 @@ import type { NodeId } from "../../model/NodeId.ts"
 import { type Claims, usual } from "../../protocols/Claims.ts"
 import { isNeverLive } from "./NotLive.ts"
 
-type Claimed = Pick<Claims, "bears" | "disksThatMayBeLost">
+/** The claims that limit the faults. */
+export type Claimed = Pick<Claims, "bears" | "disksThatMayBeLost">
 
 /** The claims of the protocols that every node has. */
 export const ofBuiltIn: Claims = { ...usual, disksThatMayBeLost: (members) => members > 1 ? 1 : 0 }
@@ -124,6 +125,22 @@ const storm = (
 /** Dense faults can keep a cluster from ever electing a leader. Without a calm, a long run would then test nothing. */
 const [stormMs, calmMs] = [60_000, 10_000]
 
+/** Draws storms of these kinds, with a calm after each. Only `faulty` nodes lose their disks. */
+export const storms = (
+  dice: Dice,
+  possible: ReadonlyArray<Kind>,
+  { faulty, nodes }: { readonly nodes: ReadonlyArray<NodeId>; readonly faulty: ReadonlyArray<NodeId> },
+  durationMs: number,
+  leastApartMs: number,
+): ReadonlyArray<Schedule.Strike> => {
+  const strikes: Array<Schedule.Strike> = []
+  for (let fromMs = 0; fromMs < durationMs; fromMs += stormMs + calmMs) {
+    const drawn = storm(dice, possible, nodes, faulty, Math.min(stormMs, durationMs - fromMs), leastApartMs)
+    strikes.push(...drawn.map((strike) => ({ ...strike, atMs: fromMs + strike.atMs })))
+  }
+  return strikes
+}
+
 /**
  * Draws a schedule of this length. All nodes may be down at once, but all come back. Only one of them ever loses its disk, and
  * only if the protocol claims to bear that. Two nodes that lack their disks at the same time cannot recover (multipaxos/README.md, "A lost disk").
@@ -137,13 +154,10 @@ export const draw: (
 ) => Effect.Effect<Schedule.Schedule> = Effect.fnUntraced(
   function* (nodes, durationMs, leastApartMs = 0, claims = ofBuiltIn) {
     const dice = new Dice(yield* Random.Random)
-    const possible = kindsFor(claims, nodes.length)
     const faulty = dice.shuffled(nodes).slice(0, Math.min(1, claims.disksThatMayBeLost(nodes.length)))
-    const strikes: Array<Schedule.Strike> = []
-    for (let fromMs = 0; fromMs < durationMs; fromMs += stormMs + calmMs) {
-      const drawn = storm(dice, possible, nodes, faulty, Math.min(stormMs, durationMs - fromMs), leastApartMs)
-      strikes.push(...drawn.map((strike) => ({ ...strike, atMs: fromMs + strike.atMs })))
+    return {
+      faulty,
+      strikes: storms(dice, kindsFor(claims, nodes.length), { nodes, faulty }, durationMs, leastApartMs),
     }
-    return { faulty, strikes }
   },
 )

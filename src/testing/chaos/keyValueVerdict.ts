@@ -5,7 +5,8 @@
  */
 import { Cause, Exit } from "effect"
 import { format, History, Linearizability, Models, RestartHistory, SessionHistory } from "../checking/mod.ts"
-import type { Verdict } from "./Load.ts"
+import { together, type Verdict } from "./Load.ts"
+import { sameData } from "./replicas.ts"
 
 type Seen = History.History<Models.KeyValueInput, Models.KeyValueOutput>
 
@@ -20,7 +21,7 @@ export interface Evidence {
   readonly changes: ReadonlyArray<string>
   /** How the watch ended. */
   readonly watched: Exit.Exit<void, { readonly message: string }>
-  /** Whether all nodes held the same data in the end. */
+  /** Whether all correct nodes held the same data in the end. */
   readonly isSame: boolean
 }
 
@@ -84,20 +85,9 @@ const once = ({ changes, history, watched }: Evidence): Verdict => {
   return { holds: violations.length === 0 ? ["every write took effect once"] : [], violations, undecided: [] }
 }
 
-const same = ({ isSame }: Evidence): Verdict =>
-  isSame
-    ? { holds: ["all nodes hold the same data"], violations: [], undecided: [] }
-    : { holds: [], violations: ["the nodes hold different data, although nobody writes any more"], undecided: [] }
-
 /**
  * Checks that the history is linearizable, that acknowledged writes survived the restart, that each write took effect
  * once, and that all nodes hold the same data.
  */
-export const judge = (evidence: Evidence): Verdict => {
-  const all = [linearizable(evidence.history), durable(evidence), once(evidence), same(evidence)]
-  return {
-    holds: all.flatMap(({ holds }) => holds),
-    violations: all.flatMap(({ violations }) => violations),
-    undecided: all.flatMap(({ undecided }) => undecided),
-  }
-}
+export const judge = (evidence: Evidence): Verdict =>
+  together([linearizable(evidence.history), durable(evidence), once(evidence), sameData(evidence.isSame)])

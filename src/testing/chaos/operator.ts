@@ -4,12 +4,15 @@
  *
  * @module
  */
-import { Effect, Random, Schedule } from "effect"
+import { Effect, Fiber, Layer, Random, Schedule, type Scope } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
 import type { Change } from "../../model/Reconfiguration.ts"
 import * as View from "../../model/View.ts"
 import type { Claims } from "../../protocols/Claims.ts"
+import * as WebSocketClient from "../../replicated/client/mod.ts"
 import { Members, type ReplicatedClient } from "../../replicated/mod.ts"
+import type { Addresses } from "./Addresses.ts"
+import { timeout } from "./Load.ts"
 import type { LiveNode } from "./LiveNode.ts"
 import type { RunReporter } from "./RunReporter.ts"
 
@@ -23,7 +26,7 @@ export interface Options {
 /** The nodes. All of them keep running, whether they are members or not. */
 export interface Cluster {
   readonly nodes: ReadonlyMap<NodeId, LiveNode>
-  readonly contacts: ReadonlyArray<View.Contact>
+  readonly addresses: Addresses
   readonly reporter: RunReporter
 }
 
@@ -45,7 +48,7 @@ const oneIn = (count: number): Effect.Effect<boolean> => Effect.map(Random.next,
 /** The changes of members that fit a view. Learners come first, so that no change is left open for long. */
 const changesOf = (
   { learners, members }: View.View,
-  { claims: { sizes }, contacts }: Claimed,
+  { addresses: { contacts }, claims: { sizes } }: Claimed,
 ): ReadonlyArray<Change> => {
   if (learners.length > 0) return learners.map(({ address, node }) => ({ _tag: "Add", node, address }))
   const outside = contacts.filter(({ node }) => View.find(members, node) === undefined)
@@ -94,7 +97,7 @@ const round = Effect.fnUntraced(
 )
 
 /** Starts a change at each interval, or as soon as the last one is done, until it is interrupted. */
-export const operate = (
+const operate = (
   cluster: Claimed,
   options: Options,
   count: (tag: string) => void,
@@ -104,8 +107,7 @@ export const operate = (
     Effect.repeat(Schedule.fixed(options.everyMs)),
   )
 
-/** Takes one step towards a cluster of all nodes. Returns the obstacle, or nothing once all are members. */
-export const addAll = ({ contacts }: Cluster): Effect.Effect<ReadonlyArray<string>, never, ReplicatedClient> =>
+const addAll = ({ addresses: { contacts } }: Cluster): Effect.Effect<ReadonlyArray<string>, never, ReplicatedClient> =>
   Effect.gen(function* () {
     const { view } = yield* Members.list
     const next = view.learners[0] ?? contacts.find(({ node }) => !View.lists(view, node))
@@ -114,3 +116,27 @@ export const addAll = ({ contacts }: Cluster): Effect.Effect<ReadonlyArray<strin
     const { isDone, note, view: current } = yield* Members.advance(change)
     return next === undefined && isDone && current === view.number ? [] : [note]
   }).pipe(Effect.catch(({ message }) => Effect.succeed([message])))
+
+/** An operator at work. */
+export interface Operator {
+  /** How often each kind of change has been completed. */
+  readonly changes: { readonly [tag: string]: number }
+  readonly stop: Effect.Effect<void>
+  /** Takes one step towards a cluster of all nodes. Returns the obstacle, or nothing once all are members. */
+  readonly addAll: Effect.Effect<ReadonlyArray<string>>
+}
+
+/** Starts the changes. */
+export const start: (
+  cluster: Claimed,
+  options: Options,
+) => Effect.Effect<Operator, WebSocketClient.InvalidUrls, Scope.Scope> = Effect.fnUntraced(
+  function* (cluster, options) {
+    const urls = cluster.addresses.nodes.map((node) => cluster.addresses.urlOf(node))
+    const client = yield* Layer.build(WebSocketClient.layer({ urls, timeout }))
+    const changes: Record<string, number> = {}
+    const count = (tag: string) => void (changes[tag] = (changes[tag] ?? 0) + 1)
+    const fiber = yield* Effect.forkScoped(Effect.provideContext(operate(cluster, options, count), client))
+    return { changes, stop: Fiber.interrupt(fiber), addAll: Effect.provideContext(addAll(cluster), client) }
+  },
+)

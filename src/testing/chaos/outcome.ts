@@ -21,6 +21,7 @@ export const outcomeOf = (exit: Exit.Exit<unknown, Failure>, violated: (violatio
   const failure = exit.cause.reasons.find(Cause.isFailReason)?.error
   switch (failure?._tag) {
     case "Unavailable":
+    case "TransactionAborted":
       return "refused"
     case "OutcomeUnknown":
     case "SessionExpired":

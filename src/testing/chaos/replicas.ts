@@ -6,7 +6,7 @@
 import { Effect } from "effect"
 import type { InvalidUrls } from "../../replicated/client/mod.ts"
 import { type Entry, KeyValue } from "../../services/keyvalue/mod.ts"
-import { type Connect, timeout } from "./Load.ts"
+import { type Connect, timeout, type Verdict } from "./Load.ts"
 
 /** How long the last node may take to catch up. */
 const catchUpTimeout = "20 seconds"
@@ -47,3 +47,9 @@ export const agree = (
     Effect.timeoutOrElse({ duration: catchUpTimeout, orElse: () => Effect.succeed(false) }),
   )
 }
+
+/** The verdict on the result of `agree`. */
+export const sameData = (isSame: boolean): Verdict =>
+  isSame
+    ? { holds: ["all nodes hold the same data"], violations: [], undecided: [] }
+    : { holds: [], violations: ["the nodes hold different data, although nobody writes any more"], undecided: [] }

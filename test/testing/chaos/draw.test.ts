@@ -61,9 +61,7 @@ describe("The faults of a live cluster", () => {
     { _tag: "Jump", node: a, ms: 1000 },
     { _tag: "SlowDisk", node: a, syncMs: 10 },
     { _tag: "TearWrite", node: a },
-    { _tag: "Misreport", node: a, likelihood: 1 },
     { _tag: "SkipWrites", node: a, likelihood: 1 },
-    { _tag: "Equivocate", node: a, likelihood: 1 },
   ])("refuses $_tag, which cannot be injected from outside", (fault) => {
     expect(isNeverLive(fault._tag)).toBe(true)
     expect(refusal(fault)).toMatchObject({ _tag: "NotLive", fault })
@@ -72,6 +70,7 @@ describe("The faults of a live cluster", () => {
 
   it.each<readonly [Fault.Fault, string]>([
     [{ _tag: "OmitSends", node: a, likelihood: 0.5 }, "use likelihood 1"],
+    [{ _tag: "Twin", node: a, seenBy: "all" }, "name the peers that see the twin"],
     [
       { _tag: "Disturb", directions: "all", minDelayMs: 0, maxDelayMs: 9, loss: 0.1, duplication: 0, reordering: 0 },
       "use only delays",

@@ -52,7 +52,7 @@ const echo = Effect.acquireRelease(
 export const proxied = Effect.gen(function* () {
   const server = yield* echo
   const [there, back] = [new Direction(() => 0.5), new Direction(() => 0.5)]
-  const port = yield* listen({ port: server.port, there, back })
+  const { port } = yield* listen({ port: 0, target: () => server.port, there, back })
   const talk: Effect.Effect<Talker, never, Scope.Scope> = Effect.acquireRelease(
     Effect.sync(() => {
       const socket = connect({ host: hostname, port })

@@ -11,18 +11,27 @@ import { Pipe } from "./Pipe.ts"
 /** The only address that proxies listen on and connect to. */
 export const hostname = "127.0.0.1"
 
-/** Where a proxy leads, and the faults of its two directions. */
+/** Where a proxy listens and leads, and the faults of its two directions. */
 export interface Options {
-  /** The port of the node that it connects to. */
+  /** Its own port. 0 takes any free one. */
   readonly port: number
+  /** The port to which it connects now; `undefined` if it leads nowhere. */
+  readonly target: () => number | undefined
   /** The direction from the node that connects. */
   readonly there: Direction
   /** The direction of the answers. */
   readonly back: Direction
 }
 
+/** A running proxy. */
+export interface Proxy {
+  readonly port: number
+  /** Breaks all connections if the target has changed. */
+  readonly follow: () => void
+}
+
 /** Connects to the node, and forwards data in both directions until a connection ends. */
-const join = (caller: Socket, { back, port, there }: Options, open: Set<Socket>): void => {
+const join = (caller: Socket, port: number, { back, there }: Options, open: Set<Socket>): void => {
   const callee = connect({ host: hostname, port, allowHalfOpen: true })
   open.add(callee)
   const pipes = [new Pipe(caller, callee, there), new Pipe(callee, caller, back)]
@@ -48,20 +57,24 @@ const hold = (caller: Socket, { back, there }: Options): void => {
   caller.once("close", () => unlisten.forEach((stop) => stop()))
 }
 
-/** Starts a proxy that listens until the scope closes. Returns its port. */
-export const listen: (options: Options) => Effect.Effect<number, never, Scope.Scope> = Effect.fnUntraced(
+/** Starts a proxy that listens until the scope closes. */
+export const listen: (options: Options) => Effect.Effect<Proxy, never, Scope.Scope> = Effect.fnUntraced(
   function* (options) {
     const open = new Set<Socket>()
+    const breakAll = () => open.forEach((socket) => socket.destroy())
+    let target = options.target()
     const server = createServer({ allowHalfOpen: true, noDelay: true }, (caller) => {
       open.add(caller)
       caller.on("error", () => {})
       caller.once("close", () => open.delete(caller))
       if (options.there.isCut || options.back.isCut) hold(caller, options)
-      else join(caller, options, open)
+      else if (target === undefined) caller.destroy()
+      else join(caller, target, options, open)
     })
-    return yield* Effect.acquireRelease(
+    const port = yield* Effect.acquireRelease(
       Effect.callback<number>((resume) => {
-        server.listen(0, hostname, () => {
+        server.once("error", (cause) => resume(Effect.die(cause)))
+        server.listen(options.port, hostname, () => {
           const address = server.address()
           resume(
             address === null || typeof address === "string"
@@ -73,8 +86,13 @@ export const listen: (options: Options) => Effect.Effect<number, never, Scope.Sc
       () =>
         Effect.sync(() => {
           server.close()
-          for (const socket of open) socket.destroy()
+          breakAll()
         }),
     )
+    const follow = () => {
+      if (options.target() !== target) breakAll()
+      target = options.target()
+    }
+    return { port, follow }
   },
 )

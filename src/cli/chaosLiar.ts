@@ -1,0 +1,18 @@
+/**
+ * Runs a node of this program that lies, for `chaos`.
+ *
+ * @module
+ */
+import { Effect, Layer, Logger, Struct } from "effect"
+import { ServerDisk } from "../serve/disk/ServerDisk.ts"
+import * as Server from "../serve/Server.ts"
+import * as LyingNetwork from "../testing/chaos/lies/network.ts"
+import { Extensions } from "./Extensions.ts"
+import { Logs } from "./logs.ts"
+
+/** Runs the node that the environment describes. `orders` is the file in which `chaos` says which lies to tell. */
+export const liar = Effect.fnUntraced(function* (orders: string) {
+  const own = Struct.omit(yield* Extensions, ["invariants", "protocols", "subjects"])
+  const node = Server.layer({ ...own, protocols: yield* Logs, settings: yield* Server.readSettings() })
+  return yield* Layer.launch(Layer.provide(node, [LyingNetwork.layer(orders), ServerDisk.layerSqlite]))
+}, Effect.provide(Logger.layer([Logger.consolePretty()])))

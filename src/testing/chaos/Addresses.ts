@@ -1,0 +1,122 @@
+/**
+ * The ports of a run, and the settings that lead each node to the others through proxies.
+ *
+ * @module
+ */
+import { NodeId } from "../../model/NodeId.ts"
+import { twinOf, withoutTwin } from "../../model/twin.ts"
+import type { Contact } from "../../model/View.ts"
+import { hostname } from "./links/Proxy.ts"
+
+/** A cluster. No two nodes of a run have the same name. */
+export interface Cluster {
+  readonly name: string
+  readonly nodes: ReadonlyArray<NodeId>
+}
+
+/** One of the two ports of a node. */
+export type Side = "peers" | "clients"
+
+/** The way from a node or a twin to a port of another node. Each has a proxy. */
+export interface Route {
+  readonly from: NodeId
+  readonly to: NodeId
+  readonly side: Side
+}
+
+/** The names of `count` nodes: letters, from the one at index `first` on. */
+export const namesOf = (count: number, first = 0): ReadonlyArray<NodeId> =>
+  Array.from({ length: count }, (_, index) => NodeId.make(String.fromCharCode("a".charCodeAt(0) + first + index)))
+
+/** Clusters of these names, with `size` nodes each. */
+export const clustersOf = (names: ReadonlyArray<string>, size: number): ReadonlyArray<Cluster> =>
+  names.map((name, number) => ({ name, nodes: namesOf(size, number * size) }))
+
+const nameOf = ({ from, side, to }: Route): string => `${from} to the ${side} of ${to}`
+
+/** Numbers the ports of nodes, twins and proxies. A copy is a node or a twin. */
+export class Addresses {
+  readonly nodes: ReadonlyArray<NodeId>
+  readonly routes: ReadonlyArray<Route>
+  readonly #clusters: ReadonlyArray<Cluster>
+  readonly #liars: ReadonlyArray<NodeId>
+  readonly #ports: ReadonlyMap<string, number>
+
+  constructor(clusters: ReadonlyArray<Cluster>, liars: ReadonlyArray<NodeId>, firstPort: number) {
+    this.#clusters = clusters
+    this.#liars = liars
+    this.nodes = clusters.flatMap(({ nodes }) => nodes)
+    const copies = [...this.nodes, ...liars.map(twinOf)]
+    this.routes = copies.flatMap((from) =>
+      this.nodes.flatMap((to) => this.#sidesBetween(from, to).map((side) => ({ from, to, side })))
+    )
+    const names = [...copies.flatMap((copy) => [`peers of ${copy}`, `clients of ${copy}`]), ...this.routes.map(nameOf)]
+    this.#ports = new Map(names.map((name, index) => [name, firstPort + index]))
+  }
+
+  /** How many ports the run takes. They follow each other. */
+  get count(): number {
+    return this.#ports.size
+  }
+
+  /** The true address of each node, without proxies. */
+  get contacts(): ReadonlyArray<Contact> {
+    return this.nodes.map((node) => ({
+      node,
+      address: `${hostname}:${this.of(node, "peers")}:${this.of(node, "clients")}`,
+    }))
+  }
+
+  /** The port on which a copy listens. */
+  of(copy: NodeId, side: Side): number {
+    return this.#port(`${side} of ${copy}`)
+  }
+
+  ofProxy(route: Route): number {
+    return this.#port(nameOf(route))
+  }
+
+  /** Where clients reach a node. No proxy is between them. */
+  urlOf(node: NodeId): string {
+    return `ws://${hostname}:${this.of(node, "clients")}`
+  }
+
+  /** The settings that tell a copy who it is, and where the others are. */
+  settingsOf(copy: NodeId): { readonly [variable: string]: string } {
+    const self = NodeId.make(withoutTwin(copy))
+    const own = this.#clusterOf(copy)
+    const port = (to: NodeId, side: Side) =>
+      this.#sidesBetween(copy, to).includes(side)
+        ? this.ofProxy({ from: copy, to, side })
+        : this.of(to === self ? copy : to, side)
+    const others = this.#clusters.filter((cluster) => cluster !== own).map(({ name, nodes }) =>
+      `${name}=${nodes.map((node) => `${hostname}:${port(node, "clients")}`).join(",")}`
+    )
+    return {
+      SYNOD_NODE: self,
+      SYNOD_CLUSTER: own.name,
+      SYNOD_MEMBERS: own.nodes.map((node) => `${node}=${hostname}:${port(node, "peers")}:${port(node, "clients")}`)
+        .join(),
+      ...others.length === 0 ? {} : { SYNOD_CLUSTERS: others.join(";") },
+    }
+  }
+
+  /** The ports that a copy reaches through proxies. Peers also pass requests to a liar, and its twin must get its share. */
+  #sidesBetween(from: NodeId, to: NodeId): ReadonlyArray<Side> {
+    if (withoutTwin(from) === to) return []
+    if (this.#clusterOf(from) !== this.#clusterOf(to)) return ["clients"]
+    return this.#liars.includes(to) ? ["peers", "clients"] : ["peers"]
+  }
+
+  #clusterOf(copy: NodeId): Cluster {
+    const found = this.#clusters.find(({ nodes }) => nodes.some((node) => node === withoutTwin(copy)))
+    if (found === undefined) throw new Error(`there is no node ${copy}; the nodes are ${this.nodes.join(", ")}`)
+    return found
+  }
+
+  #port(name: string): number {
+    const port = this.#ports.get(name)
+    if (port === undefined) throw new Error(`there is no port for the ${name}`)
+    return port
+  }
+}

@@ -1,0 +1,103 @@
+/**
+ * The liars of a run, as chaos sees them: it gives them their orders, starts their twins, and counts their lies.
+ *
+ * @module
+ */
+import { Effect, Exit, Scope, Semaphore } from "effect"
+import type { NodeId } from "../../../model/NodeId.ts"
+import { twinOf } from "../../../model/twin.ts"
+import type { Falsehood } from "../../faults/Liar.ts"
+import type { Twin } from "../../simulation/Twins.ts"
+import * as Disk from "../disk.ts"
+import type { Links } from "../links/Links.ts"
+import type { End, LiveNode } from "../LiveNode.ts"
+import * as NodeProcess from "../NodeProcess.ts"
+import * as Orders from "./orders.ts"
+
+/** Where the liars run. A copy is a node or a twin. */
+export interface Options {
+  readonly liars: ReadonlyArray<NodeId>
+  readonly links: Links
+  readonly program: string
+  /** Holds a disk, a log and orders for each copy. */
+  readonly directory: string
+  /** The settings of a copy, except those of its disk. */
+  readonly envOf: (copy: NodeId) => NodeProcess.Options["env"]
+}
+
+/** The liars of a run. */
+export interface Liars {
+  /** How to run the process of a liar, and to read its output. */
+  readonly processOf: (
+    copy: NodeId,
+  ) => { readonly command: ReadonlyArray<string>; readonly line: (line: string) => void }
+  /** Lets a liar and its twin tell this lie. */
+  readonly tell: (lie: Falsehood) => Effect.Effect<End>
+  /** Starts a twin on a copy of the node's disk. It replaces an earlier twin of that node. */
+  readonly twin: (fault: Twin, original: LiveNode) => Effect.Effect<End>
+  /** The lies so far. A process that is killed may not have reported its last ones. */
+  readonly counts: () => Orders.Counts
+}
+
+/** Writes the first orders, which are to tell the truth. Twins are killed when the scope closes. */
+export const make: (options: Options) => Effect.Effect<Liars, never, Scope.Scope> = Effect.fnUntraced(
+  function* ({ directory, envOf, liars, links, program }) {
+    const [scope, twinning] = [yield* Effect.scope, yield* Semaphore.make(1)]
+    const told = new Set<Falsehood>()
+    const twins = new Map<NodeId, Scope.Closeable>()
+    let counts = Orders.none
+
+    const fileOf = (copy: NodeId) => `${directory}/${copy}.lies.json`
+    const order = (change: () => void) =>
+      Effect.sync(() => {
+        change()
+        for (const liar of liars) {
+          const faults = [...told].filter(({ node }) => node === liar)
+          Orders.write(fileOf(liar), { isTwin: false, faults })
+          Orders.write(fileOf(twinOf(liar)), { isTwin: true, faults })
+        }
+      })
+    yield* order(() => {})
+
+    const processOf: Liars["processOf"] = (copy) => ({
+      command: ["chaos-liar", fileOf(copy)],
+      line: (line) => void (counts = Orders.add(counts, line)),
+    })
+    const checkLiar = (node: NodeId) =>
+      liars.includes(node) ? Effect.void : Effect.die(new Error(`${node} lies, but is not among the schedule's liars`))
+
+    const startTwin = Effect.fnUntraced(function* (fault: Twin, original: LiveNode) {
+      const twin = twinOf(fault.node)
+      const disk = `${directory}/${twin}`
+      const resume = yield* original.paused
+      Disk.copy(`${directory}/${fault.node}`, disk)
+      yield* resume
+      yield* NodeProcess.start({
+        ...processOf(twin),
+        program,
+        log: `${disk}.log`,
+        env: { ...envOf(twin), SYNOD_DIRECTORY: disk, SYNOD_DISK: Disk.isThere(disk) ? "existing" : "replaced" },
+      })
+      yield* Effect.acquireRelease(Effect.sync(() => links.divert(fault)), (end) => Effect.sync(end))
+    })
+
+    return {
+      processOf,
+      counts: () => counts,
+      tell: Effect.fnUntraced(function* (lie) {
+        yield* checkLiar(lie.node)
+        const own = { ...lie }
+        yield* order(() => told.add(own))
+        return order(() => told.delete(own))
+      }),
+      twin: Effect.fnUntraced(function* (fault, original) {
+        const earlier = twins.get(fault.node)
+        if (earlier !== undefined) yield* Scope.close(earlier, Exit.void)
+        const own = yield* Scope.fork(scope)
+        twins.set(fault.node, own)
+        yield* Scope.provide(startTwin(fault, original), own)
+        return twinning.withPermit(Scope.close(own, Exit.void))
+      }, (effect) => twinning.withPermit(effect)),
+    }
+  },
+)

@@ -1,0 +1,78 @@
+/**
+ * The replica of a lying process. It changes one value in some results and changes, and signs them as it would the truth.
+ *
+ * A lie depends only on the true response, so all liars tell the same one. Enough of them can then outvote the others.
+ *
+ * @module
+ */
+import { Schema } from "effect"
+import { chain, ofText } from "../../../model/digest/hash.ts"
+import type { Keys } from "../../../model/Keys.ts"
+import type { ReplicaService } from "../../../replicated/wire/Connection.ts"
+import { decodeResponses } from "../../../replicated/wire/frames.ts"
+import { Exit, type Response } from "../../../replicated/wire/messages.ts"
+import { Dice } from "../../faults/Dice.ts"
+import { Forger } from "../../faults/Forger.ts"
+import { misanswering } from "../../faults/misanswer.ts"
+import type { Count, Orders } from "./orders.ts"
+
+const diceOf = (text: string): Dice => {
+  let hash = ofText(text)
+  const nextIntUnsafe = () => hash = chain(hash, 0)
+  return new Dice({ nextIntUnsafe, nextDoubleUnsafe: () => (nextIntUnsafe() >>> 0) / 2 ** 32 })
+}
+
+/** Another value of the same form, with this likelihood. `number` tells equal values apart. */
+const forged = <A>(number: number, value: A, is: (value: unknown) => value is A, likelihood: number): A | undefined => {
+  const text = JSON.stringify(value)
+  const dice = diceOf(number + text)
+  if (!dice.isDrawn(likelihood)) return undefined
+  const other = new Forger({ nodes: [], keys: undefined, dice }).forge(value)
+  return is(other) && JSON.stringify(other) !== text ? other : undefined
+}
+
+const [isExit, areChanges] = [Schema.is(Exit), Schema.is(Schema.Array(Schema.Json))]
+
+/** A wrong response in place of this one, or `undefined`. */
+const lieFor = (response: Response, likelihood: number): Response | undefined => {
+  if (response._tag === "Answered") {
+    const exit = forged(response.id, response.exit, isExit, likelihood)
+    return exit && { ...response, exit }
+  }
+  if (response._tag !== "Changed") return undefined
+  const changes = forged(response.index, response.changes, areChanges, likelihood)
+  return changes && { ...response, changes }
+}
+
+/** Connects clients to the replica, with the wrong answers that `orders` asks for. `keys` are the node's, if it signs. */
+export const lyingConnect = (
+  replica: ReplicaService,
+  keys: Keys | undefined,
+  orders: () => Orders,
+  count: Count,
+): ReplicaService["connect"] => {
+  const said = (response: Response): Response => {
+    const likelihoods = orders().faults.map((fault) => fault._tag === "Misanswer" ? fault.likelihood : 0)
+    const lie = lieFor(response, Math.max(0, ...likelihoods))
+    if (lie !== undefined) count("answers")
+    return lie ?? response
+  }
+  if (keys === undefined) return (respond) => replica.connect((response) => respond(said(response)))
+  const change = (json: unknown) => {
+    const truths = decodeResponses(JSON.stringify(json))
+    if (typeof truths === "string") throw new Error(`a replica has signed something that is no response: ${truths}`)
+    const responses = truths.map(said)
+    return responses.every((response, index) => response === truths[index]) ? json : responses
+  }
+  return (respond) => {
+    const { answer, asked } = misanswering(keys, change)
+    const connection = replica.connect((response) => respond(answer(said(response))))
+    return {
+      close: () => connection.close(),
+      request: (request) => {
+        asked(request)
+        connection.request(request)
+      },
+    }
+  }
+}

@@ -1,0 +1,18 @@
+/** The runs that `synod chaos` refuses before it starts anything. */
+import { expect, it } from "vitest"
+import { command } from "./inProcess.ts"
+
+it.each([
+  ["--liars 3", "no correct node is left among 3"],
+  ["--protocol pbft --liars 7", "no correct node is left among 7"],
+  ["--protocol pbft --nodes 4 --liars 4", "no correct node is left among 4"],
+  ["--liars=-1", "a whole number, 0 or more"],
+  ["--service bank --protocol pbft", "needs transactions, which pbft does not offer"],
+  ["--service bank --liars 1", "transactions trust every node"],
+  ["--service bank --change-every 5", "past the proxies"],
+  ["--protocol pbft --change-every 5", "keeps its members and its protocol"],
+  ["--liars 1 --change-every 5", "a change trusts every node"],
+])("synod chaos refuses %s", async (flags, words) => {
+  const { code, err } = await command("chaos", ...flags.split(" "))
+  expect([code, err]).toEqual([1, expect.stringContaining(words)])
+})
