@@ -92,10 +92,17 @@ export class ClientConnection implements Connection {
   private stopAwaitingId: (() => void) | undefined
   private readonly with: Dependencies
   private readonly respond: (response: messages.Response) => void
+  private readonly onParked: (id: number) => void
   private readonly pass: Pass | undefined
 
-  constructor(dependencies: Dependencies, respond: (response: messages.Response) => void, pass?: Pass) {
+  constructor(
+    dependencies: Dependencies,
+    respond: (response: messages.Response) => void,
+    onParked: (id: number) => void,
+    pass?: Pass,
+  ) {
     this.with = dependencies
+    this.onParked = onParked
     this.pass = pass
     this.respond = (response) => {
       if (!this.isClosed) respond(response)
@@ -152,7 +159,7 @@ export class ClientConnection implements Connection {
   private propose(id: number, entry: Entry, length = 0): void {
     this.with.proposer.add(entry, length, (outcome) => {
       if (outcome._tag !== "Unknown" || entry._tag !== "Call") return this.respond(responseOf(outcome, id))
-      this.with.parking.call(entry, outcome, (late) => this.respond(responseOf(late, id)))
+      this.with.parking.call(entry, outcome, (late) => this.respond(responseOf(late, id)), () => this.onParked(id))
     })
   }
 
@@ -239,7 +246,14 @@ export class ClientConnection implements Connection {
     }
     if (consistency === "stale") return onAnswer(run(), reads.ageMs)
     reads.whenCurrent(present.onTime(service, {
-      onCurrent: () => parking.read({ service, run, onAnswer, onRefused: (why) => this.respond(responseOf(why, id)) }),
+      onCurrent: () =>
+        parking.read({
+          service,
+          run,
+          onAnswer,
+          onRefused: (why) => this.respond(responseOf(why, id)),
+          onParked: () => this.onParked(id),
+        }),
       onRefused: (why) => this.respond(messages.Unavailable({ id, why })),
     }))
   }

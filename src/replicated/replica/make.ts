@@ -287,7 +287,7 @@ export const make: (
     const nextClient = () => ++clients
     const gates = { self: id, parts: dependencies, guards, nextClient, after: timers.after, run: runFork, onDefect }
     return {
-      connect: (respond) => new Gate(gates, respond),
+      connect: (respond, onParked = () => {}) => new Gate(gates, respond, onParked),
       isOpen: guards.values().some(({ isOpen }) => isOpen),
       obstacle: () => rules.obstacleTo(Rules.withCallers),
       hasOlderMember: () => rules.areUnknown(Rules.withCallers),

@@ -32,6 +32,8 @@ export interface Flow {
   /** The small jobs that wait, and the number of those that run. */
   readonly small: Array<Job>
   smallRunning: number
+  /** The small jobs that have started, but wait for locks. They do not count as running. */
+  readonly parked: Set<Job>
   /** Whether small jobs are being started. */
   isStarting: boolean
   /** The large jobs that wait, and those that run. */

@@ -60,6 +60,7 @@ export class Scheduler {
       origin,
       small: [],
       smallRunning: 0,
+      parked: new Set(),
       isStarting: false,
       large: [],
       largeRunning: new Set(),
@@ -95,6 +96,15 @@ export class Scheduler {
       const wasLarge = job.length + responseLength >= largeLength
       return this.large.finish(job, wasLarge && this.hasOthers(flow))
     }
+    if (flow.parked.size > 0 && flow.parked.delete(job)) return
+    flow.smallRunning--
+    this.startSmall(flow)
+  }
+
+  /** Lets later jobs pass one that waits for locks, because only they may free those. A large job makes room by itself. */
+  park(flow: Flow, job: Job): void {
+    if (!flow.isOpen || flow.largeRunning.has(job) || flow.parked.has(job)) return
+    flow.parked.add(job)
     flow.smallRunning--
     this.startSmall(flow)
   }

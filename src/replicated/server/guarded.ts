@@ -31,8 +31,8 @@ const refusalOf = ({ id, service }: Query, problem: string): Response => {
 /** The replica as one client sees it. */
 export const guarded = (replica: ReplicaService, isOperator: Guard): ReplicaService => ({
   identity: replica.identity,
-  connect: (respond) => {
-    const connection = replica.connect(respond)
+  connect: (respond, onParked) => {
+    const connection = replica.connect(respond, onParked)
     return {
       request: (request) => {
         if (!isReserved(request) || isOperator((problem) => respond(refusalOf(request, problem)))) {

@@ -84,7 +84,7 @@ export const serve = (
       visit?.answered(response)
       outbox.push(JSON.stringify(response))
     }
-    const client = replica.connect((response) => {
+    const hear = (response: Response) => {
       const { id } = response
       const job = open.get(id)
       // The client has cancelled the request.
@@ -95,6 +95,10 @@ export const serve = (
       const text = JSON.stringify(response)
       outbox.push(text)
       if (job !== undefined) scheduler.finish(flow, job, text.length)
+    }
+    const client = replica.connect(hear, (id) => {
+      const job = open.get(id)
+      if (job !== undefined) scheduler.park(flow, job)
     })
     const start = (request: Call | Query) => {
       const { headers, id, payload, procedure } = request

@@ -19,9 +19,9 @@ export interface Connection {
 export interface ReplicaService {
   /**
    * Connects a client. The replica calls `respond` for each response, at once or later. `respond` must return at once, and
-   * must not throw.
+   * must not throw. The same holds for `onParked`, which gets the id of each request that has to wait for locks.
    */
-  readonly connect: (respond: (response: Response) => void) => Connection
+  readonly connect: (respond: (response: Response) => void, onParked?: (id: number) => void) => Connection
   /** The cluster that the replica belongs to. Only that of a deployed node knows it. */
   readonly identity?: (() => Identity) | undefined
   /** Whether one of its services is open to callers without the node's token. Default: no. */

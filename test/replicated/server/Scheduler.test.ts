@@ -140,6 +140,21 @@ it("a connection may run any number of small jobs while alone, and 64 while othe
   expect(node.news.length).toBe(1000 - 64 + 1)
 })
 
+it("a small job that waits for locks gives up its place, and only once", () => {
+  const node = new Node()
+  node.teach({ put: 100 })
+  const [busy, light] = [node.scheduler.connect("a"), node.scheduler.connect("a")]
+  node.submit(light, "put")
+  const first = node.submit(busy, "put 0")
+  for (let n = 1; n < 100; n++) node.submit(busy, `put ${n}`)
+  expect(node.news.at(-1)).toBe("put 63")
+  node.scheduler.park(busy, first)
+  expect(node.news).toEqual(["put 64"])
+  node.scheduler.park(busy, first)
+  node.scheduler.finish(busy, first, 100)
+  expect(node.news).toEqual([])
+})
+
 it("jobs of an unknown kind run a few at a time until one is finished", () => {
   const node = new Node()
   const flow = node.scheduler.connect("a")

@@ -47,11 +47,17 @@ export class Gate implements Connection {
   private client: Rpc.ServerClient | undefined
   private readonly with: Dependencies
   private readonly respond: (response: messages.Response) => void
+  private readonly onParked: (id: number) => void
 
-  constructor(dependencies: Dependencies, respond: (response: messages.Response) => void) {
+  constructor(
+    dependencies: Dependencies,
+    respond: (response: messages.Response) => void,
+    onParked: (id: number) => void,
+  ) {
     this.with = dependencies
     this.respond = respond
-    this.direct = new ClientConnection(dependencies.parts, respond)
+    this.onParked = onParked
+    this.direct = new ClientConnection(dependencies.parts, respond, onParked)
   }
 
   request(request: messages.Request): void {
@@ -108,7 +114,8 @@ export class Gate implements Connection {
       request,
       guard,
       client: this.client ??= new Rpc.ServerClient(nextClient()),
-      connect: ({ context }, respond) => new ClientConnection(parts, respond, passOf(read.service, context)),
+      connect: ({ context }, respond) =>
+        new ClientConnection(parts, respond, this.onParked, passOf(read.service, context)),
       respond: this.respond,
       onEnd: () => this.passages.delete(id),
     }, this.with)

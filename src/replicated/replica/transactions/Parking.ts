@@ -19,6 +19,8 @@ export interface Read {
   readonly onAnswer: (exit: Exit) => void
   /** The client must ask again, here or at another node. */
   readonly onRefused: Resolve
+  /** It has to wait, perhaps not for the first time. */
+  readonly onParked: () => void
 }
 
 const unknown: Outcome = { _tag: "Unknown" }
@@ -44,12 +46,13 @@ export class Parking {
   }
 
   /** Takes the outcome of a call. If the call waits, `resolve` gets its later answer; otherwise this one. */
-  call(call: Call, outcome: Outcome, resolve: Resolve): void {
+  call(call: Call, outcome: Outcome, resolve: Resolve, onParked: () => void): void {
     if (!isWaiting(outcome)) return resolve(outcome)
     const job = nameOfJob(call)
     // The client has sent it again, and no longer listens for the first answer.
     this.calls.get(job)?.(outcome)
     this.calls.set(job, resolve)
+    onParked()
   }
 
   /** Runs a read now, or when no transaction can have changed its rows unseen. */
@@ -66,6 +69,7 @@ export class Parking {
     this.proposer.add(AwaitLocks({ name, locks }), JSON.stringify(locks).length, (outcome) => {
       if (!isWaiting(outcome)) this.takeRead(job)?.onRefused(outcome)
     })
+    read.onParked()
   }
 
   /** Call it after the entries of a batch have been answered. */
