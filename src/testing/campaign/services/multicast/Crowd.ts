@@ -47,8 +47,9 @@ export class Crowd {
   private readonly lives: Array<Life> = []
   private readonly offices: Array<LockHistory.Held> = []
   private processes = 0
-  /** Clients take turns, which keeps a day short. Silent members of one round are still there in the next. */
-  private readonly rounds = Semaphore.makeUnsafe(1)
+  private rounds = 0
+  private lastGoodRound = 0
+  private readonly turns = Semaphore.makeUnsafe(1)
   private readonly stage: Stage
   private readonly tamper: (client: ReplicatedClientService) => ReplicatedClientService
 
@@ -57,15 +58,22 @@ export class Crowd {
     this.tamper = tamper
   }
 
-  /** Runs a round, and fails unless one of its processes in overlapping groups does all its work. */
-  readonly act = this.rounds.withPermit(Effect.gen({ self: this }, function* () {
+  /** Fails unless one of its processes in overlapping groups does all its work. */
+  private readonly round = Effect.gen({ self: this }, function* () {
+    const number = ++this.rounds
     const member = Effect.isSuccess(this.process((name, line) => this.takePart(name, line)))
     const candidate = Effect.as(Effect.ignore(this.process((name, line) => this.lead(name, line))), false)
     const processes = [...Effect.replicate(member, 4), ...Effect.replicate(candidate, yield* oneOf(0, 0, 3))]
     const ended = yield* Effect.all(processes, { concurrency: "unbounded" })
     if (!ended.includes(true)) return yield* Effect.fail("no process did all its work")
-    yield* upTo(2000)
-  }))
+    this.lastGoodRound = number
+  })
+
+  /** Returns once a new round has succeeded. Clients that wait share it, which keeps a day short. */
+  readonly act = Effect.suspend(() => {
+    const before = this.rounds
+    return this.turns.withPermit(Effect.suspend(() => this.lastGoodRound > before ? Effect.void : this.round))
+  })
 
   /** Fails while a group has a member. Those of processes that have ended must be expelled. */
   readonly look = Effect.forEach(
@@ -147,7 +155,8 @@ export class Crowd {
           yield* member.send({ sender: name, count })
           if (yield* Random.nextBoolean) yield* this.ask(member, { sender: name, count })
         }
-        yield* upTo(300)
+        // Some stay long enough to see a silent member expelled.
+        yield* upTo(yield* oneOf(300, 2 * timeToLiveMs, 2 * timeToLiveMs))
         if (line.isCut) return yield* Effect.never
       })
       yield* Effect.raceAllFirst([work, Fiber.join(reading), this.mayGoSilent(name, line, yield* pick(members))])
