@@ -17,16 +17,19 @@ import {
   Stream,
   SubscriptionRef,
 } from "effect"
+import * as JsonLength from "../../model/JsonLength.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { Deadlines } from "../../internal/time/Deadlines.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import { releaseAsyncResources } from "../../runtime/AsyncContext.ts"
 import type { ReplicaService } from "../wire/Connection.ts"
+import * as Transactions from "../wire/transactions.ts"
 import { ClusterGuard } from "./ClusterGuard.ts"
-import { Command } from "./Command.ts"
+import { Command, type Procedure } from "./Command.ts"
 import { Discovery, type TransportTo } from "./Discovery.ts"
 import { Unavailable } from "./errors.ts"
+import { Lanes } from "./Lanes.ts"
 import { Link } from "./Link.ts"
 import { live, type Reading } from "./LiveQuery.ts"
 import { measured } from "./metrics.ts"
@@ -99,10 +102,15 @@ export const make: (
     const deadlines = new Deadlines(Duration.toMillis(timeout), { after, nowMs: () => monotonicMs(clock) }, expireAll)
     // Separate limits: reads continue while no leader takes calls, and stale reads continue while no leader confirms a
     // read.
-    const [calls, queries, staleQueries] = [new Turns(deadlines), new Turns(deadlines), new Turns(deadlines)]
-    const sessions = new Sessions(leader, after)
+    const makeLane = () => ({ turns: new Turns(deadlines), sessions: new Sessions(leader, after) })
+    const [calls, queries, staleQueries] = [new Lanes(makeLane), new Lanes(makeLane), new Lanes(makeLane)]
     // A node passes on the requests of its guests. They must not hold up its other ones, or fill their session.
-    const [guestTurns, guestSessions] = [new Turns(deadlines), new Sessions(leader, after)]
+    const guests = makeLane()
+    const lanes = () => [guests, ...calls.all, ...queries.all, ...staleQueries.all]
+    const laneOf = ({ guest, payload, service }: Procedure, own: Lanes) => {
+      if (guest !== undefined) return guests
+      return service === Transactions.service ? own.forTransaction(JsonLength.of(payload)) : own.forPlain
+    }
     const outage = yield* SubscriptionRef.make<string | undefined>(undefined)
     const outages = new Outage(links, (problem) => fork(SubscriptionRef.set(outage, problem)))
     const discovery = transportTo && new Discovery(links, routes, transportTo, (transport) => {
@@ -117,11 +125,11 @@ export const make: (
     yield* Effect.addFinalizer(() => PubSub.shutdown(outage.pubsub))
     yield* Effect.addFinalizer(() =>
       Effect.andThen(
-        Effect.andThen(guestSessions.close, sessions.close),
+        Effect.forEach(lanes(), ({ sessions }) => sessions.close, { discard: true }),
         Effect.sync(() => {
           isClosed = true
           for (const watching of watches) watching.fail(isOver)
-          for (const turns of [calls, queries, staleQueries, guestTurns]) turns.close()
+          for (const { turns } of lanes()) turns.close()
           expireAll(deadlines.stopAll())
           for (const route of routes) route.close()
           for (const link of links) link.close()
@@ -138,9 +146,8 @@ export const make: (
       call: (procedure) =>
         Effect.callback((resume) => {
           if (isClosed) return resume(closed)
-          const isGuest = procedure.guest !== undefined
-          const turns = isGuest ? guestTurns : calls
-          const command = new Command(procedure, isGuest ? guestSessions : sessions, leader, turns, resume)
+          const { sessions, turns } = laneOf(procedure, calls)
+          const command = new Command(procedure, sessions, leader, turns, resume)
           turns.enter(command)
           return Effect.sync(() => command.end())
         }),
@@ -148,7 +155,7 @@ export const make: (
         Effect.callback((resume) => {
           if (isClosed) return resume(closed)
           const [route, own] = consistency === "stale" ? [any, staleQueries] : [leader, queries]
-          const turns = procedure.guest === undefined ? own : guestTurns
+          const { turns } = laneOf(procedure, own)
           const query = new Query(procedure, consistency, route, turns, resume)
           turns.enter(query)
           return Effect.sync(() => query.end())

@@ -57,10 +57,20 @@ export class Turns {
     this.deadlines = deadlines
   }
 
+  /** Whether a few old requests keep all later ones from starting. */
+  get isHeldUp(): boolean {
+    return this.running.size > 0 && this.running.size <= most / 2 && !this.isStalled && this.isWindowFull
+  }
+
+  /** Whether an errand of this length would start without waiting. */
+  startsAtOnce(length: number): boolean {
+    return this.waiting.size === 0 && this.hasRoomFor(length)
+  }
+
   /** Starts an errand now, or when its turn comes. Its time starts now. */
   enter(errand: Errand): void {
     this.deadlines.start(errand)
-    if (this.waiting.size === 0 && this.hasRoomFor(errand)) this.begin(errand)
+    if (this.startsAtOnce(errand.length)) this.begin(errand)
     else this.waiting.set(errand, this.answers)
   }
 
@@ -101,7 +111,7 @@ export class Turns {
     if (this.isAdvancing || this.isClosed) return
     this.isAdvancing = true
     for (const [errand, answers] of this.waiting) {
-      if (!this.hasRoomFor(errand)) break
+      if (!this.hasRoomFor(errand.length)) break
       this.waiting.delete(errand)
       if (answers !== this.answers) this.deadlines.start(errand)
       this.begin(errand)
@@ -115,11 +125,14 @@ export class Turns {
     errand.begin()
   }
 
-  private hasRoomFor({ length }: Errand): boolean {
+  private hasRoomFor(length: number): boolean {
     if (this.running.size === 0) return true
     // One request is enough to find out whether answers come again.
-    if (this.isStalled || this.runningLength + length > mostLength) return false
+    return !this.isStalled && this.runningLength + length <= mostLength && !this.isWindowFull
+  }
+
+  private get isWindowFull(): boolean {
     if (this.next - this.oldest >= most) { for (this.oldest of this.running.values()) break }
-    return this.next - this.oldest < most
+    return this.next - this.oldest >= most
   }
 }
