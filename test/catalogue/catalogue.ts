@@ -10,6 +10,7 @@ import { mutants as ofPrimaryBackup } from "../protocols/primary-backup/mutants.
 import { mutants as ofRaft } from "../protocols/raft/mutants.ts"
 import { mutants as ofViews } from "../protocols/reconfiguration/mutants.ts"
 import { mutants as ofViewstamped } from "../protocols/viewstamped/mutants.ts"
+import { mutants as ofTransactions } from "../replicated/transactions/mutants.ts"
 import { mutants as ofChain } from "../variants/chain/mutants.ts"
 import { mutants as ofCasPaxos } from "../variants/caspaxos/mutants.ts"
 import { mutants as ofFastPaxos } from "../variants/fast-paxos/mutants.ts"
@@ -22,6 +23,7 @@ export const catalogue: ReadonlyArray<Bug> = [
   ...campaigns,
   ...ofMulticast,
   ...ofCommit,
+  ...ofTransactions,
   ...ofPaxos,
   ...ofMultiPaxos,
   ...readMutants,

@@ -1,0 +1,192 @@
+/** Known ways to get transactions wrong, planted in the state machine of the nodes or below the client's transactions. */
+import { Effect, Schema } from "effect"
+import { Unavailable } from "../../../src/replicated/client/errors.ts"
+import type { ReplicatedClientService } from "../../../src/replicated/client/ReplicatedClientService.ts"
+import type { Batch, Call } from "../../../src/replicated/machine/Batch.ts"
+import { StateMachine } from "../../../src/replicated/machine/StateMachine.ts"
+import { Footprint } from "../../../src/replicated/machine/transactions/Footprint.ts"
+import type { OpenTransaction } from "../../../src/replicated/machine/transactions/OpenTransaction.ts"
+import { Transactions } from "../../../src/replicated/machine/transactions/Transactions.ts"
+import { Trial } from "../../../src/replicated/machine/transactions/Trial.ts"
+import * as Wire from "../../../src/replicated/wire/transactions.ts"
+import type { Bug as Planted } from "../../../src/testing/campaign/bank/subject.ts"
+import { bank, type Subject, withNodeCount } from "../../../src/testing/campaign/mod.ts"
+import type { Bug } from "../../catalogue/Bug.ts"
+import { campaigning, type Mistake } from "../../catalogue/campaigning.ts"
+
+const { carryOut, join } = Transactions.prototype
+
+/** A machine whose transactions have other methods. A snapshot brings new transactions, so each batch sets them. */
+const withMethods = (make: () => Partial<Transactions> & ThisType<Transactions>): Planted => ({
+  machine: class extends StateMachine {
+    readonly #methods = make()
+
+    override apply(batch: Batch) {
+      Object.assign(this.scheduler.transactions, this.#methods)
+      return super.apply(batch)
+    }
+  },
+})
+
+/** A client whose orders go through `alter`. */
+const withOrders = (
+  alter: (answer: ReturnType<ReplicatedClientService["call"]>, order: Wire.Order) => typeof answer,
+): Planted => ({
+  client: (own) => ({
+    ...own,
+    call: (call) =>
+      call.service === Wire.service && call.procedure === "Order"
+        ? Effect.flatMap(
+          Effect.orDie(Wire.addressed().decode(call.payload)),
+          ({ order }) => alter(own.call(call), order),
+        )
+        : own.call(call),
+  }),
+})
+
+/** It takes a commit without an answer for one that never happened. */
+const despairing = withOrders((answer) =>
+  Effect.catchTag(answer, "OutcomeUnknown", ({ problem }) => Effect.fail(new Unavailable({ problem })))
+)
+
+/** It takes every answer to a rollback to say that the attempt was still open. */
+const unconfirmed = withOrders((answer, order) =>
+  Effect.map(answer, (exit) => {
+    if (order._tag !== "Ask" || exit._tag !== "Success") return exit
+    const receipt = Effect.runSync(Wire.receipt().decode(exit.value))
+    return { ...exit, value: Wire.receipt().encode({ ...receipt, found: ["open"] }) }
+  })
+)
+
+/** A new attempt begins with the pending writes of the one before it. */
+const inheriting = withMethods(() => {
+  const latest = new Map<string, OpenTransaction>()
+  return {
+    join(ticket) {
+      const [earlier, open] = [latest.get(ticket.id), join.call(this, ticket)]
+      if (typeof open === "string" || open === earlier) return open
+      latest.set(ticket.id, open)
+      if (earlier !== undefined) {
+        this.grant(open, { footprint: new Footprint(), shadows: [...earlier.shadows.values()] })
+      }
+      return open
+    },
+  }
+})
+
+/** The home keeps a commit for as long as telling the others usually takes. */
+const hasty: Planted = {
+  machine: class extends StateMachine {
+    override apply(batch: Batch) {
+      const { committed } = this.scheduler.transactions.decisions
+      for (const [name, { sinceMs }] of committed) if (sinceMs + 200 < batch.nowMs) committed.delete(name)
+      return super.apply(batch)
+    }
+  },
+}
+
+/** The home says that it has aborted an attempt which it does not know yet, and notes nothing. */
+const overtaken = withMethods(() => ({
+  carryOut(order) {
+    const unknown = (order._tag === "Ask" ? order.attempts : []).map(({ attempt }) => Wire.nameOf(attempt))
+      .filter((name) => !this.open.has(name) && !this.decisions.aborted.has(name))
+    const found = carryOut.call(this, order)
+    for (const name of unknown) this.decisions.aborted.delete(name)
+    return found
+  },
+}))
+
+/** A call that comes after the abort of its attempt opens that again. */
+const reopening = withMethods(() => ({
+  join(ticket) {
+    this.decisions.aborted.delete(Wire.nameOf(ticket))
+    return join.call(this, ticket)
+  },
+}))
+
+const impatient: Planted = {
+  machine: class extends StateMachine {
+    constructor(...parts: ConstructorParameters<typeof StateMachine>) {
+      super(...parts)
+      this.scheduler.locksToAwait = () => undefined
+    }
+  },
+}
+
+const withoutRanges: Planted = {
+  machine: class extends StateMachine {
+    protected override run(call: Call, seed: number, trial?: Trial) {
+      if (trial !== undefined) {
+        trial.finish = () => {
+          const { footprint, shadows } = Trial.prototype.finish.call(trial)
+          return { footprint: new Footprint(footprint.locks.filter(({ _tag }) => _tag !== "Range")), shadows }
+        }
+      }
+      return super.run(call, seed, trial)
+    }
+  },
+}
+
+const isBusy = Schema.is(Schema.Struct({
+  clients: Schema.Literal(5),
+  thinkMs: Schema.Literal(300),
+  frailty: Schema.Literal(0.15),
+  troubleEveryMs: Schema.Literal(3000),
+}))
+
+/** Only the busy days of the campaign, with one node in each cluster. They are the cheapest that meet these bugs. */
+const busy = (bug?: Planted): Subject => {
+  const subject = Effect.runSync(withNodeCount(bank(bug), 1))
+  return {
+    ...subject,
+    draw: Effect.repeat(subject.draw, { until: ({ mix, nodes }) => nodes.length === 2 && isBusy(mix) }),
+  }
+}
+
+const ofBank = (name: string, bug: Planted, told: Pick<Mistake, "from" | "source" | "violation">): Bug =>
+  campaigning(name, { ...told, seeds: 60, right: busy(), wrong: busy(bug) })
+
+const partly = /committed, but the watches saw/
+
+export const mutants: ReadonlyArray<Bug> = [
+  ofBank("a commit whose answer is lost counts as failed", despairing, {
+    source: "cockroachdb/cockroach#103817",
+    from: 11,
+    violation: /failed, but the watches saw/,
+  }),
+  ofBank("a write of an earlier attempt counts for the retry", inheriting, {
+    source: "cockroachdb/cockroach#46596",
+    from: 1,
+    violation: /a watch saw .+ pay/,
+  }),
+  ofBank("the record of a commit is deleted too early", hasty, {
+    source: "cockroachdb/cockroach#37866",
+    from: 1,
+    violation: partly,
+  }),
+  ofBank("a rollback overtakes the first call, and leaves no record", overtaken, {
+    source: "vitessio/vitess#20647",
+    from: 12,
+    violation: partly,
+  }),
+  ofBank("a plain read does not wait for a lagging participant", impatient, {
+    source: "citusdata/citus#3780",
+    from: 1,
+    violation: /not strictly serializable/,
+  }),
+  ofBank("a delayed call opens a transaction that has ended", reopening, {
+    source: "pingcap/tidb#43540",
+    from: 1,
+    violation: partly,
+  }),
+  ofBank("a transaction takes no locks on ranges", withoutRanges, {
+    source: "Hermitage, PMP and G2",
+    from: 2,
+    violation: /total: .+ instead of/,
+  }),
+  ofBank("a typed failure is returned without the home's confirmation", unconfirmed, {
+    source: "Guerraoui and Kapalka, PPoPP 2008 (opacity)",
+    from: 2,
+    violation: /total: .+ instead of/,
+  }),
+]
