@@ -11,6 +11,7 @@ import * as Address from "../../model/Address.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import * as JsonText from "../../model/JsonText.ts"
 import * as Log from "../../model/Log.ts"
+import type { NodeId } from "../../model/NodeId.ts"
 import * as Slot from "../../model/Slot.ts"
 import { broadcastToPeers, send } from "../../role/Command.ts"
 import { sign } from "../../role/signing.ts"
@@ -43,6 +44,10 @@ export const withdrawn = (state: State, { upTo }: Withdraw): State => ({
 
 const requestOf = ({ chosen, view }: State, bundle: Bundle): Request => Request({ view, since: chosen, bundle })
 
+/** Whether the replica may submit another bundle of this node. */
+const hasRoom = ({ sent }: State, node: NodeId, context: Context): boolean =>
+  sent.filter((one) => one.node === node).length < pipelineOf(context)
+
 /** Gives a bundle to the primary, and remembers it until it is decided. */
 function* submit(state: State, sent: Sent, context: Context): Action {
   const [{ bundle }, primary] = [sent, primaryOf(state.view, context)]
@@ -57,9 +62,7 @@ export function* bundle(state: State, context: Context): Action {
   const { rules: { maxBatch, maxMessageLength }, self } = context
   const { read, waiting } = state
   if (!isActive(state) || (Log.isEmpty(waiting) && read === null)) return state
-  // A bundle that is overdue must not hold up the others.
-  const ahead = state.sent.filter(({ age, node }) => node === self && age < patienceOf(context))
-  if (ahead.length >= pipelineOf(context)) return state
+  if (!hasRoom(state, self, context)) return state
   const first = Log.firstIndex(waiting)
   const next = Log.slice(waiting, first, first + maxBatch)
   const count = JsonLength.fitting(next, ({ command }) => JsonText.lengthOf(command), maxMessageLength)
@@ -85,7 +88,8 @@ const isOpen = (state: State, { bundle, since, view }: Request, { rules }: Conte
 export function* onRequest(state: State, request: Request, context: Context): Action {
   const [{ bundle }, { from: node }] = [request, context]
   if (!leads(state, context)) {
-    const isTaken = state.sent.every((one) => one.node !== node) && isOpen(state, request, context)
+    const isTaken = hasRoom(state, node, context) && isOpen(state, request, context) &&
+      indexOf(state.sent.map((one) => one.bundle), bundle) < 0
     return isTaken ? yield* submit(state, { node, bundle, proposals: [], read: null, age: 0 }, context) : state
   }
   const isTaken = state.queue.filter((one) => one.node === node).length < 2 * pipelineOf(context) &&
@@ -121,18 +125,17 @@ export function* abandon(state: State, { rules }: Context): Action {
   return { ...state, waiting, sent: [], queue: [] }
 }
 
-/** At a heartbeat, a backup repeats the bundles that have no slot yet. Its oldest one goes to all once it is overdue. */
+/** At a heartbeat, a backup repeats the bundles that have no slot yet. Its own go to all once they are overdue. */
 export function* insist(state: State, context: Context): Action {
   if (leads(state, context)) return state
   const patience = patienceOf(context)
   const deadline = 2 * patience * growthOf(state)
   const sent = state.sent.map((one) => ({ ...one, age: one.age + 1 })).filter(({ age }) => age < 4 * deadline)
-  const oldest = sent.find(({ node }) => node === context.self)
   for (const one of sent) {
     const isDue = one.age === 2 || one.age % Math.ceil(patience / 2) === 0
     if (!isDue || holds(state, state.chosen, one.bundle)) continue
     const request = requestOf(state, one.bundle)
-    if (one === oldest && one.age >= patience) yield* broadcastToPeers(role, request)
+    if (one.node === context.self && one.age >= patience) yield* broadcastToPeers(role, request)
     else yield* send(Address.make(primaryOf(state.view, context), role), request)
   }
   const ignored = sent.find(({ age, node }) => node !== context.self && age >= deadline)

@@ -107,6 +107,13 @@ describe("the normal case", () => {
     expect([replicas.state("d").view, replicas.decided("d")]).toEqual([view, decided])
   })
 
+  it("a busy node that the primary ignores gets all its requests through in two timeouts", () => {
+    const replicas = new Replicas()
+    for (let command = 0; command < 20; command++) replicas.propose("d", command)
+    replicas.beat(20, ({ from, message, to }) => message._tag !== "Request" || to !== "a" || from !== "d")
+    expect(replicas.decided("d").flat()).toHaveLength(20)
+  })
+
   it("a peer cannot act as the node's own client or service", () => {
     const replicas = new Replicas("b")
     const before = replicas.state("b")
