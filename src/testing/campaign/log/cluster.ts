@@ -6,6 +6,7 @@
 import { Clock, Effect, Layer, type Scope } from "effect"
 import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
+import { bearsLies } from "../../../protocols/Claims.ts"
 import { heartbeat, phiAccrual } from "../../../protocols/failure-detector/mod.ts"
 import type { Options, Refused } from "../../../protocols/log/layer.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
@@ -66,7 +67,8 @@ export const startCluster = (
     pace,
     ...lease(mix),
     ...detectors[mix.detector],
-    timeout: electionTimeoutMs,
+    // A lying leader can hold up every request for a few timeouts, and still keep its office.
+    timeout: (bearsLies(protocol) ? 5 : 1) * electionTimeoutMs,
     restarts,
   }
   const layer = (id: NodeId, isReplaced: boolean) => {
