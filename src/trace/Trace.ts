@@ -6,6 +6,7 @@
 import { Effect, Schema } from "effect"
 import { counted } from "../internal/counted.ts"
 import { NodeId } from "../model/NodeId.ts"
+import { withoutTwin } from "../model/twin.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { messageOf } from "../internal/messageOf.ts"
 import { Event } from "./Event.ts"
@@ -84,7 +85,9 @@ const twiceIn = <A>(all: ReadonlyArray<A>): A | undefined => {
 
 type Checked = Pick<Trace, "events" | "nodes" | "operations">
 
-const endsOf = ({ from, to }: { readonly from: string; readonly to: string }): string => `from ${from} to ${to}`
+/** A message to a node may reach its twin. */
+const endsOf = ({ from, to }: { readonly from: string; readonly to: string }): string =>
+  `from ${withoutTwin(from)} to ${withoutTwin(to)}`
 
 const problemWith = ({ events, nodes, operations = [] }: Checked): string | undefined => {
   const ends = new Map<number, string>()

@@ -126,9 +126,9 @@ export const pictureOf = (trace: Trace): Picture => {
     tracks.set(place, track)
     return track
   }
-  const arrive = (id: number | undefined, step: number, why?: string) => {
+  const arrive = (id: number | undefined, step: number, how: Pick<Arrow, "to" | "why">) => {
     const arrow = id === undefined ? undefined : sent.get(id)
-    if (arrow !== undefined) arrows.push({ ...arrow, end: step, ...why === undefined ? {} : { why } })
+    if (arrow !== undefined) arrows.push({ ...arrow, end: step, ...how })
   }
   const become = (place: string, step: number, mode: string) => {
     const { modes } = trackOf(place)
@@ -153,9 +153,9 @@ export const pictureOf = (trace: Trace): Picture => {
         return
       case "Received":
         trackOf(event.to)
-        return arrive(event.id, step)
+        return arrive(event.id, step, { to: event.to })
       case "Lost":
-        return arrive(event.id, step, event.why)
+        return arrive(event.id, step, { to: event.to, why: event.why })
       case "Became":
         return become(event.self, step, event.mode)
       case "State": {

@@ -21,6 +21,7 @@ import {
 } from "../../../src/testing/campaign/mod.ts"
 import { Fault, type Schedule } from "../../../src/testing/faults/mod.ts"
 import { Trace } from "../../../src/trace/mod.ts"
+import { pictureOf } from "../../../src/trace/page/picture.ts"
 import { a, b, c } from "../faults/fixture.ts"
 
 const durationMs = 4000
@@ -100,6 +101,23 @@ describe("A day with a liar that the protocol does not tolerate", () => {
       expect((yield* Trace.decode(text)).events).toContainEqual(
         expect.objectContaining({ why: "its sender lied instead" }),
       )
+    }))
+})
+
+describe("The trace of a day with a twin", () => {
+  it.effect("gives the twin a lane, with arrows from and to it", () =>
+    Effect.gen(function* () {
+      const schedule: Schedule.Schedule = {
+        faulty: [a],
+        strikes: [{ atMs: 0, forMs: 1000, fault: { _tag: "Twin", node: a, seenBy: [b] } }],
+      }
+      const [, text] = yield* Finding.trace(yield* Plan.plan(yield* withNodeCount(paxos(), 3), 1, { schedule }))
+      const { arrows, lanes } = pictureOf(yield* Trace.decode(text))
+      expect(lanes).toEqual(["a", "b", "c", "a.twin"])
+      const ends = arrows.filter(({ end, why }) => end !== undefined && why === undefined)
+        .map(({ from, to }) => `${Trace.nodeOf(from)} to ${Trace.nodeOf(to)}`)
+      expect(ends).toEqual(expect.arrayContaining(["b to a.twin", "a.twin to b", "c to a"]))
+      expect(ends).not.toContain("c to a.twin")
     }))
 })
 
