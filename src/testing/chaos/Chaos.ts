@@ -4,14 +4,13 @@
  * @module
  */
 import { writeFileSync } from "node:fs"
-import { Clock, Context, Effect, Fiber, Layer, Random } from "effect"
+import { Clock, Effect, Fiber, Random } from "effect"
 import type { Schedule } from "../faults/mod.ts"
 import { isLie } from "../faults/Fault.ts"
 import { beginnings, liarsOf } from "../faults/Schedule.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { bearsLies, type Claims, mostLiars } from "../../protocols/Claims.ts"
 import * as WebSocketClient from "../../replicated/client/mod.ts"
-import { ReplicatedClient } from "../../replicated/mod.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { type Cluster, clustersOf } from "./Addresses.ts"
 import * as BankLoad from "./bank/BankLoad.ts"
@@ -19,12 +18,12 @@ import { branches } from "./bank/books.ts"
 import { drawAcross } from "./bank/draw.ts"
 import { draw, ofBuiltIn } from "./draw.ts"
 import type { PortTaken } from "./freePorts.ts"
-import { lacks, unanswered } from "./health.ts"
+import { monitor, unanswered } from "./health.ts"
 import * as KeyValueLoad from "./KeyValueLoad.ts"
 import { withLies } from "./lies/draw.ts"
 import * as Orders from "./lies/orders.ts"
 import * as LiveNemesis from "./LiveNemesis.ts"
-import { type Connect, type Counts, onlyCluster, type Start, timeout, type Urls } from "./Load.ts"
+import { type Connect, type Counts, onlyCluster, type Start } from "./Load.ts"
 import * as LockLoad from "./LockLoad.ts"
 import { check, type NotLive } from "./NotLive.ts"
 import * as Operator from "./operator.ts"
@@ -96,6 +95,9 @@ const recoveryMs = 30_000
 /** The same limit if the processor is overloaded all the time. */
 const mostRecoveryMs = 300_000
 
+/** A liar may lead when the other faults end, and by then the timeout that replaces it may have grown to this. */
+const perLiarMs = 32_000
+
 /** How long clients work without faults before all nodes are killed. */
 const workMs = 1000
 
@@ -137,9 +139,11 @@ const reporterOf = (print: Options["print"], nowMs: () => number) => {
 const drawFor = Effect.fnUntraced(function* (options: Options, clusters: ReadonlyArray<Cluster>) {
   const { changes, claims = ofBuiltIn, liars = 0, seconds } = options
   const [nodes, durationMs] = [clusters.flatMap(({ nodes }) => nodes), seconds * 1000]
+  // A lost disk would be a liar's, and would only keep it from lying.
+  const claimed = liars > 0 ? { ...claims, disksThatMayBeLost: () => 0 } : claims
   const schedule = yield* clusters.length > 1
-    ? drawAcross(clusters, durationMs, claims)
-    : draw(nodes, durationMs, changes && Operator.faultsApartMs, claims)
+    ? drawAcross(clusters, durationMs, claimed)
+    : draw(nodes, durationMs, changes && Operator.faultsApartMs, claimed)
   return yield* withLies(schedule, { nodes, liars, durationMs })
 })
 
@@ -155,112 +159,100 @@ const countFaults = ({ strikes }: Schedule.Schedule): Report["faults"] => {
   return counts
 }
 
+type NotStarted = NotLive | PortTaken | WebSocketClient.InvalidUrls
+
 /** Runs a schedule against new clusters and checks the result. Everything that it starts has ended when it returns. */
-export const run: (options: Options) => Effect.Effect<Report, NotLive | PortTaken | WebSocketClient.InvalidUrls> =
-  Effect
-    .fnUntraced(
-      function* (options) {
-        const { claims = ofBuiltIn, connect = byWebSocket(options), directory, nodes, print, seconds, seed, service } =
-          options
-        const clusters = clustersOf(services[service].clusters, nodes)
-        const clock = yield* Clock.Clock
-        const nowMs = () => monotonicMs(clock)
-        const { elections, reporter, violations } = reporterOf(print, nowMs)
-        const schedule = options.schedule ?? (yield* drawFor(options, clusters))
-        writeFileSync(`${directory}/schedule.json`, JSON.stringify(schedule, undefined, 2))
+export const run: (options: Options) => Effect.Effect<Report, NotStarted> = Effect.fnUntraced(
+  function* (options) {
+    const { claims = ofBuiltIn, connect = byWebSocket(options), directory, nodes, print, seconds, seed, service } =
+      options
+    const clusters = clustersOf(services[service].clusters, nodes)
+    const clock = yield* Clock.Clock
+    const nowMs = () => monotonicMs(clock)
+    const { elections, reporter, violations } = reporterOf(print, nowMs)
+    const schedule = options.schedule ?? (yield* drawFor(options, clusters))
+    writeFileSync(`${directory}/schedule.json`, JSON.stringify(schedule, undefined, 2))
 
-        yield* check(schedule)
-        const liars = liarsOf(schedule)
-        const live = yield* startNodes(options, clusters, liars, reporter)
-        const nemesis = yield* LiveNemesis.make(live)
-        const urlsOf = (cluster: string): Urls => {
-          const own = clusters.flatMap(({ name, nodes }) => name === cluster ? nodes : [])
-          const urls = (some: ReadonlyArray<NodeId>) => some.map((node) => live.addresses.urlOf(node))
-          const correct = own.filter((node) => !liars.includes(node))
-          return { all: urls(own), correct: urls(correct), alone: options.keys === undefined ? urls(own) : [] }
-        }
-        /** A check of the health of all nodes, or of the correct ones. */
-        const healthOf = Effect.fnUntraced(function* (which: "all" | "correct") {
-          const monitors = yield* Effect.forEach(
-            clusters,
-            ({ name }) => Layer.build(WebSocketClient.layer({ urls: urlsOf(name)[which], timeout })),
-          )
-          const each = Effect.forEach(monitors, (monitor) => lacks(Context.get(monitor, ReplicatedClient)))
-          return Effect.map(each, (all) => all.flat())
-        })
-        /** Waits until nothing is lacking. Reports a violation and returns false if that takes too long. */
-        const until = (lacking: Effect.Effect<ReadonlyArray<string>>, otherwise: string) =>
-          Effect.map(waitUntil(lacking, limits), (left) => {
-            if (left.length > 0) reporter.violated(`${otherwise}: ${left.join("; ")}`)
-            return left.length === 0
-          })
+    yield* check(schedule)
+    const liars = liarsOf(schedule)
+    const live = yield* startNodes(options, clusters, liars, reporter)
+    const nemesis = yield* LiveNemesis.make(live)
+    const { urlsOf } = live
+    const healthOf = (which: "all" | "correct") => monitor(clusters.map(({ name }) => urlsOf(name)[which]))
+    /** Waits until nothing is lacking. Reports a violation and returns false if that takes too long. */
+    const until = (lacking: Effect.Effect<ReadonlyArray<string>>, otherwise: string, withinMs = recoveryMs) =>
+      Effect.map(waitUntil(lacking, { ...limits, withinMs }), (left) => {
+        if (left.length > 0) reporter.violated(`${otherwise}: ${left.join("; ")}`)
+        return left.length === 0
+      })
 
-        const started = Effect.flatMap(
-          healthOf("all"),
-          (all) => until(all, `the cluster did not start within ${recoveryMs} ms`),
-        )
-        yield* Effect.scoped(started)
-        const health = yield* healthOf("correct")
-        reporter.happened(`${live.nodes.size} nodes are running; starting ${clients} clients and the faults`)
-        const load = yield* services[service].start({ clients, connect, urlsOf, limits, violated: reporter.violated })
-        const endMs = nowMs() + seconds * 1000
-        const operator = options.changes &&
-          (yield* Operator.start({ ...live, claims }, options.changes))
-        yield* nemesis.run(schedule)
-        yield* Effect.sleep(Math.max(0, endMs - nowMs()))
-
-        const tolerated = bearsLies(claims) ? mostLiars(nodes) : 0
-        if (liars.length > 0 && liars.length <= tolerated) {
-          yield* nemesis.heal((fault) => !isLie(fault))
-          reporter.happened("only the lies go on")
-          yield* until(unanswered(load.progress), `no progress for ${recoveryMs} ms, while only lies went on`)
-        }
-        yield* nemesis.heal(() => true)
-        reporter.happened("all faults have ended")
-        const healedMs = nowMs()
-        if (operator !== undefined) {
-          yield* operator.stop
-          yield* until(operator.addAll, "not every node became a member again")
-        }
-        const lacking = Effect.zipWith(health, unanswered(load.progress), (some, others) => [...some, ...others])
-        const hasRecovered = yield* until(lacking, `not recovered ${recoveryMs} ms after the last fault`)
-        const recoveredMs = hasRecovered ? Math.round(nowMs() - healedMs) : null
-        if (hasRecovered) reporter.happened(`recovered in ${recoveredMs} ms`)
-
-        yield* Effect.sleep(workMs)
-        // Clients are still working, so even the latest acknowledged writes must be on the disks.
-        reporter.happened("killing and restarting all nodes")
-        const stopping = yield* Effect.forkChild(load.stop, { startImmediately: true })
-        const ends = yield* Effect.forEach(live.nodes.values(), ({ down }) => down, { concurrency: "unbounded" })
-        yield* Effect.forEach(ends, (end) => end, { discard: true })
-        yield* until(health, `not recovered ${recoveryMs} ms after the restart of all nodes`)
-        yield* Fiber.join(stopping)
-        const verdict = yield* load.judge
-        for (const violation of verdict.violations.slice(0, mostViolations)) reporter.violated(violation)
-        const more = verdict.violations.length - mostViolations
-        if (more > 0) reporter.violated(`and ${more} more`)
-        writeFileSync(`${directory}/seen.json`, JSON.stringify(load.seen()))
-        const lies = live.liars.counts()
-        const wereHonest = liars.length > 0 && !Orders.isAny(lies)
-        return {
-          seed,
-          clusters: clusters.length,
-          nodes,
-          service,
-          seconds,
-          faults: countFaults(schedule),
-          ...operator && { changes: operator.changes },
-          ...liars.length > 0 && { lying: { liars, tolerated, lies } },
-          elections: elections(),
-          operations: load.counts(),
-          recoveredMs,
-          holds: verdict.holds,
-          undecided: [
-            ...verdict.undecided,
-            ...wereHonest ? ["whether the cluster bears lies, because none was told"] : [],
-          ],
-          violations,
-        }
-      },
-      (effect, { seed }) => Random.withSeed(Effect.scoped(effect), seed),
+    const started = Effect.flatMap(
+      healthOf("all"),
+      (all) => until(all, `the cluster did not start within ${recoveryMs} ms`),
     )
+    yield* Effect.scoped(started)
+    const health = yield* healthOf("correct")
+    reporter.happened(`${live.nodes.size} nodes are running; starting ${clients} clients and the faults`)
+    const load = yield* services[service].start({ clients, connect, urlsOf, limits, violated: reporter.violated })
+    const endMs = nowMs() + seconds * 1000
+    const operator = options.changes &&
+      (yield* Operator.start({ ...live, claims }, options.changes))
+    yield* nemesis.run(schedule)
+    yield* Effect.sleep(Math.max(0, endMs - nowMs()))
+
+    const tolerated = bearsLies(claims) ? mostLiars(nodes) : 0
+    if (liars.length > 0 && liars.length <= tolerated) {
+      yield* nemesis.heal((fault) => !isLie(fault))
+      reporter.happened("only the lies go on")
+      const withinMs = recoveryMs + liars.length * perLiarMs
+      yield* until(unanswered(load.progress), `no progress for ${withinMs} ms, while only lies went on`, withinMs)
+    }
+    yield* nemesis.heal(() => true)
+    reporter.happened("all faults have ended")
+    const healedMs = nowMs()
+    if (operator !== undefined) {
+      yield* operator.stop
+      yield* until(operator.addAll, "not every node became a member again")
+    }
+    const lacking = Effect.zipWith(health, unanswered(load.progress), (some, others) => [...some, ...others])
+    const hasRecovered = yield* until(lacking, `not recovered ${recoveryMs} ms after the last fault`)
+    const recoveredMs = hasRecovered ? Math.round(nowMs() - healedMs) : null
+    if (hasRecovered) reporter.happened(`recovered in ${recoveredMs} ms`)
+
+    yield* Effect.sleep(workMs)
+    // Clients are still working, so even the latest acknowledged writes must be on the disks.
+    reporter.happened("killing and restarting all nodes")
+    const stopping = yield* Effect.forkChild(load.stop, { startImmediately: true })
+    const ends = yield* Effect.forEach(live.nodes.values(), ({ down }) => down, { concurrency: "unbounded" })
+    yield* Effect.forEach(ends, (end) => end, { discard: true })
+    yield* until(health, `not recovered ${recoveryMs} ms after the restart of all nodes`)
+    yield* Fiber.join(stopping)
+    const verdict = yield* load.judge
+    for (const violation of verdict.violations.slice(0, mostViolations)) reporter.violated(violation)
+    const more = verdict.violations.length - mostViolations
+    if (more > 0) reporter.violated(`and ${more} more`)
+    writeFileSync(`${directory}/seen.json`, JSON.stringify(load.seen()))
+    const lies = live.liars.counts()
+    const wereHonest = liars.length > 0 && !Orders.isAny(lies)
+    return {
+      seed,
+      clusters: clusters.length,
+      nodes,
+      service,
+      seconds,
+      faults: countFaults(schedule),
+      ...operator && { changes: operator.changes },
+      ...liars.length > 0 && { lying: { liars, tolerated, lies } },
+      elections: elections(),
+      operations: load.counts(),
+      recoveredMs,
+      holds: verdict.holds,
+      undecided: [
+        ...verdict.undecided,
+        ...wereHonest ? ["whether the cluster bears lies, because none was told"] : [],
+      ],
+      violations,
+    }
+  },
+  (effect, { seed }) => Random.withSeed(Effect.scoped(effect), seed),
+)

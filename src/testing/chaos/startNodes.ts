@@ -15,6 +15,7 @@ import * as Liars from "./lies/Liars.ts"
 import * as Links from "./links/Links.ts"
 import type { Target } from "./LiveNemesis.ts"
 import * as LiveNode from "./LiveNode.ts"
+import type { Urls } from "./Load.ts"
 import type { RunReporter } from "./RunReporter.ts"
 
 /** What the nodes run, and where. */
@@ -36,6 +37,8 @@ export interface Options {
 /** Running nodes. */
 export interface Nodes extends Target {
   readonly addresses: Addresses
+  /** Where clients reach the cluster of this name. */
+  readonly urlsOf: (cluster: string) => Urls
 }
 
 /** Small, so that nodes take and send snapshots during the run. */
@@ -83,5 +86,11 @@ export const startNodes: (
     })
     nodes.set(node, started)
   }
-  return { nodes, links, liars, reporter, addresses }
+  const urlsOf = (cluster: string): Urls => {
+    const own = clusters.flatMap(({ name, nodes }) => name === cluster ? nodes : [])
+    const urls = (some: ReadonlyArray<NodeId>) => some.map((node) => addresses.urlOf(node))
+    const correct = own.filter((node) => !lying.includes(node))
+    return { all: urls(own), correct: urls(correct), alone: keys === undefined ? urls(own) : [] }
+  }
+  return { nodes, links, liars, reporter, addresses, urlsOf }
 })
