@@ -111,7 +111,7 @@ export const make: (
     const reads = new Reads(log, clock, timers, forkSoon)
     const parking = new Parking(machine, proposer, origin)
     const { clusters } = options
-    const courier = clusters && new Courier({ machine, clusters, after: timers.after, fork })
+    const courier = clusters && new Courier({ machine, clusters, clock: serviceClock, after: timers.after, fork })
     const liveQueries = new LiveQueries(reads, timers.after, () => monotonicMs(clock))
     const budget = new MemoryBudget(id, mostBytes, () => monotonicMs(clock))
     const tick = () => proposer.tick()

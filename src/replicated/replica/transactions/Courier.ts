@@ -11,12 +11,14 @@ import type { StateMachine } from "../../machine/StateMachine.ts"
 import type { OpenTransaction } from "../../machine/transactions/OpenTransaction.ts"
 import type { Transactions } from "../../machine/transactions/Transactions.ts"
 import type { Cluster } from "../../wire/transactions.ts"
+import type { ServiceClock } from "../ServiceClock.ts"
 import type { Clusters, Unreachable } from "./Clusters.ts"
 
 /** The parts that a courier works with. */
 export interface Dependencies {
   readonly machine: StateMachine
   readonly clusters: Clusters
+  readonly clock: ServiceClock
   readonly after: Timers["after"]
   readonly fork: (effect: Effect.Effect<void>) => void
 }
@@ -115,10 +117,17 @@ export class Courier {
     for (const [line, asked] of questions) this.run(line, "ask", this.resolve(line.cluster, asked))
   }
 
-  /** Asks the home of these transactions, and finishes those that have ended. */
+  /**
+   * Asks the home of these transactions, and finishes those that have ended. It has those aborted whose time is over, since
+   * a home that no call has reached knows only their deadline, which may be far ahead.
+   */
   private resolve(home: Cluster, asked: ReadonlyArray<OpenTransaction>): Effect.Effect<unknown, Unreachable> {
     const { send } = this.with.clusters
-    const attempts = asked.map(({ isWounded, ticket }) => ({ attempt: ticket, aborts: isWounded }))
+    const { nowMs } = this.with.clock
+    const attempts = asked.map(({ isWounded, sinceMs, ticket }) => ({
+      attempt: ticket,
+      aborts: isWounded || nowMs >= sinceMs + ticket.timeoutMs,
+    }))
     return Effect.flatMap(send(home, { _tag: "Ask", attempts }), ({ found }) => {
       const fates = found.map((fate, at) => fate === "open" && attempts[at]?.aborts === true ? "aborted" : fate)
       const namesOf = (fate: string) => asked.filter((_, at) => fates[at] === fate).map(({ name }) => name)
