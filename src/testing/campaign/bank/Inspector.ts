@@ -34,6 +34,8 @@ const questionsIn = (call: Call, answer: Answer | undefined): ReadonlyArray<Ques
 export class Inspector {
   /** What the cluster keeps of transactions after its latest batch; `undefined` if nothing. */
   leftovers: string | undefined
+  /** If those are only records of aborts: how long the service's time has to run until the last of them expires. */
+  expiresInMs = 0
   /** The records and the answers after each batch, as the first replica to apply it had them. */
   readonly #outcomes: Array<string> = []
   /** All attempts that have called this cluster, and those of them that it has wounded for another home. */
@@ -88,6 +90,8 @@ export class Inspector {
       this.leftovers = image === undefined
         ? locks.isEmpty ? undefined : "locks without an owner"
         : JSON.stringify(image)
+      const isOver = image?.open.length === 0 && image.waiters.length === 0 && image.decisions.committed.length === 0
+      this.expiresInMs = isOver ? Math.max(...image.decisions.aborted.map(([, untilMs]) => untilMs)) - machine.nowMs : 0
       this.#count(machine, before, batch, answers)
     } else if (outcome !== first) {
       this.#stage.violated(`two replicas of ${this.#cluster} differ after batch ${batches}:\n${first}\n${outcome}`)

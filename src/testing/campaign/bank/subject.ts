@@ -79,13 +79,24 @@ const deploy = Effect.fnUntraced(function* (mix: Mix, protocols: Both<LogProtoco
   return yield* Effect.all(both(start), { concurrency: "unbounded" })
 })
 
-/** Waits until no cluster keeps anything of any transaction. */
+/**
+ * Waits until no cluster keeps anything of any transaction. A home must remember an abort until the attempt's deadline. That
+ * lies further ahead if the service's time has stood still unknown to the client, but never by more than the day's length.
+ */
 const awaitTidy = (inspectors: Both<Inspector>, { violated }: Stage): Effect.Effect<void> =>
   Effect.gen(function* () {
     const untidy = () => cities.filter((city) => inspectors[city].leftovers !== undefined)
-    for (let waitedMs = 0; waitedMs < tidyMs && untidy().length > 0; waitedMs += 100) yield* Effect.sleep(100)
+    const wait = Effect.fnUntraced(function* (ms: number) {
+      for (let waitedMs = 0; waitedMs < ms && untidy().length > 0; waitedMs += 100) yield* Effect.sleep(100)
+    })
+    yield* wait(tidyMs)
+    const aheadMs = Math.min(
+      Math.max(...cities.map((city) => inspectors[city].expiresInMs)),
+      yield* Clock.currentTimeMillis,
+    )
+    if (aheadMs > 0) yield* wait(aheadMs + answerMs)
     for (const city of untidy()) {
-      violated(`${tidyMs} ms after the last transaction, ${city} still keeps ${inspectors[city].leftovers}`, "liveness")
+      violated(`long after the last transaction, ${city} still keeps ${inspectors[city].leftovers}`, "liveness")
     }
   })
 

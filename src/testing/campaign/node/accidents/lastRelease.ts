@@ -2,7 +2,7 @@
  * A cluster that the last release has founded, and its upgrade node by node.
  *
  * A node of that release is today's node without what the release lacks: it neither sends nor reads the newer parts of
- * an introduction, knows no id of its cluster, and compares no digests.
+ * an introduction, knows no id of its cluster and no transactions, and compares no digests.
  *
  * @module
  */
@@ -10,6 +10,10 @@ import { Context, Effect, Layer, Predicate, Random, type Schema } from "effect"
 import type { Introduction } from "../../../../model/Membership.ts"
 import type { NodeId } from "../../../../model/NodeId.ts"
 import { ReplicatedLog, type ReplicatedLogService } from "../../../../protocols/ReplicatedLog.ts"
+import { Replica } from "../../../../replicated/replica/Replica.ts"
+import type { ReplicaService } from "../../../../replicated/wire/Connection.ts"
+import { Invalid } from "../../../../replicated/wire/messages.ts"
+import { service } from "../../../../replicated/wire/transactions.ts"
 import { Parts } from "../../../../serve/Parts.ts"
 import type { Stage } from "../../Subject.ts"
 import type { Installation } from "../Deployment.ts"
@@ -50,12 +54,27 @@ const checked = (log: ReplicatedLogService, node: NodeId, { violated }: Stage): 
     }),
 })
 
+/** The release takes a request about transactions for one of an unknown service. */
+const withoutTransactions = (replica: ReplicaService): ReplicaService => ({
+  ...replica,
+  connect: (respond, onParked) => {
+    const connection = replica.connect(respond, onParked)
+    return {
+      close: () => connection.close(),
+      request: (request) =>
+        "service" in request && request.service === service
+          ? respond(Invalid({ id: request.id, problem: `there is no service "${service}"` }))
+          : connection.request(request),
+    }
+  },
+})
+
 /** Runs a node of the last release. */
 export const lastRelease = (stage: Stage): Installation => ({ node, references, settings }) => {
   const parts = Context.get(references, Parts)
   const replica: Parts["replica"] = ({ host: _, others: __, ...options }) =>
     Layer.provide(
-      parts.replica(options),
+      Layer.provide(Layer.effect(Replica, Effect.map(Replica, withoutTransactions)), parts.replica(options)),
       Layer.effect(ReplicatedLog, Effect.map(ReplicatedLog, (log) => checked(log, node, stage))),
     )
   return {
