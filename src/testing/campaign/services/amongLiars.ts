@@ -7,6 +7,7 @@ import { Context, Effect, Fiber } from "effect"
 import { Keyring } from "../../../model/Keys.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import { twinOf } from "../../../model/twin.ts"
+import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { Machine } from "../../../replicated/replica/Machine.ts"
 import { readyMade } from "../../../serve/services.ts"
 import * as SimulatedKeys from "../../cluster/keys.ts"
@@ -38,7 +39,7 @@ const unreachable: ReadonlySet<string> = new Set([...nodeSituations, "a call ret
 /** How the claims of a service change on a protocol that bears lies. */
 export const claimsAmongLiars = (
   { bears, situations }: Subject,
-  protocol: Base["protocol"],
+  protocol: LogProtocol,
 ): Pick<Subject, "bears" | "situations" | "takesLiars"> => ({
   takesLiars: true,
   bears: [...bears, "response", "arbitrary"],
@@ -53,10 +54,17 @@ const drawMix = Effect.fnUntraced(function* ({ protocol }: Base) {
   const { maxDown, minority, nodes, quorums, rhythm, syncMs, thinkMs } = yield* drawFor(protocol)
   const own = yield* Effect.all({
     clients: oneOf(1, 3, 5),
-    snapshotBytes: oneOf(10_000, 50_000, 1_000_000),
+    pace: oneOf("default", "tight", "tight"),
+    snapshotBytes: oneOf(10_000, 10_000, 50_000, 1_000_000),
     resignEveryMs: Resigning.drawEveryMs,
   })
   return { nodes, minority, syncMs, thinkMs, rhythm, maxDown, canLose: spareOf(protocol, { nodes, quorums }), ...own }
+})
+
+/** Its replicas keep no slots below a snapshot, so one that lags needs the snapshot. */
+const tightened = (protocol: LogProtocol): LogProtocol => ({
+  ...protocol,
+  layer: (options) => protocol.layer({ ...options, pace: { ...options.pace, keep: 0, maxParts: 3, maxTransfer: 10 } }),
 })
 
 /** What runs on a day, and who judges it. */
@@ -74,7 +82,7 @@ const startSite = ({ liars, mix, play, protocol, script, stage, tampering }: Day
   const settings = { members: Site.membersOf(nodes), protocol: protocol.name, snapshotBytes: mix.snapshotBytes }
   const program = {
     settings,
-    protocols: [protocol],
+    protocols: [mix.pace === "tight" ? tightened(protocol) : protocol],
     services: script.services.filter((one) => !readyMade.includes(one)),
   }
   const watcher = together(
