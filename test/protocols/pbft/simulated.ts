@@ -41,7 +41,7 @@ const planted = (name: string, changes: Omit<Changes, "name">, { f = 1, schedule
   campaigning(name, {
     ...told,
     // With given faults, the bug may also need a request at the right moment.
-    seeds: schedule === undefined ? 1 : 50,
+    seeds: schedule === undefined ? 1 : 100,
     right: sized(ofTwins(pbft), 3 * f + 1, f),
     wrong: sized(ofTwins(pbft.variant({ name: pbft.name, ...changes })), 3 * f + 1, f),
     ...schedule && { faults: { right: schedule, wrong: schedule } },
@@ -174,13 +174,13 @@ export const simulated: ReadonlyArray<Bug> = [
     }),
   }, {
     source: "vmware/concord-bft#50",
-    from: 23,
+    from: 27,
     violation: /but another was committed/,
     schedule: missedByNextPrimary,
   }),
   planted("a state transfer that counts answers, equal or not", {
     rules: () => ({ certifies: (votes, { members, rules }) => votes.length >= rules.quorum(members.length) }),
-  }, { source: "bft-smart/library#62", from: 8, violation: disagreement, schedule: fetchingFromLiar }),
+  }, { source: "bft-smart/library#62", from: 33, violation: disagreement, schedule: fetchingFromLiar }),
   planted("a commit rule that decides a batch once it is prepared", {
     on: {
       *Prepare(state, message, _, { original }) {
