@@ -144,7 +144,7 @@ const drawFor = Effect.fnUntraced(function* (options: Options, clusters: Readonl
   const schedule = yield* clusters.length > 1
     ? drawAcross(clusters, durationMs, claimed)
     : draw(nodes, durationMs, changes && Operator.faultsApartMs, claimed)
-  return yield* withLies(schedule, { nodes, liars, durationMs })
+  return yield* withLies(schedule, { nodes, liars, durationMs, bears: claims.bears })
 })
 
 /** A client of all nodes checks their signatures, if they have keys. One of fewer nodes asks only what each one holds. */

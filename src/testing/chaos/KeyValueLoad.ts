@@ -7,8 +7,9 @@ import { Clock, Effect, Exit, Fiber, Random, Stream } from "effect"
 import { type Models, Recorder } from "../checking/mod.ts"
 import { type Expectation, KeyValue, watchKeys } from "../../services/keyvalue/mod.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
+import { type Account, uncontradicted } from "./contradictions.ts"
 import { judge } from "./keyValueVerdict.ts"
-import { onlyCluster, type Start, timeout } from "./Load.ts"
+import { onlyCluster, type Start, timeout, together } from "./Load.ts"
 import { type Failure, outcomeOf } from "./outcome.ts"
 import { agree } from "./replicas.ts"
 import * as Workers from "./Workers.ts"
@@ -31,19 +32,26 @@ const lastKey = `${prefix}last`
 
 const expecting = (value: string | null): Expectation => value === null ? { exists: false } : { value }
 
-/** Runs an operation, and returns the output that the model expects. */
-const perform = (store: Store, input: Input): Effect.Effect<Output, Failure> => {
+/** Runs an operation, and returns the output that the model expects. Adds what the answer says of a write to `accounts`. */
+const perform = (store: Store, input: Input, accounts: Array<Account>): Effect.Effect<Output, Failure> => {
   const key = input.name
+  const written = <A>(value: string, output: A) => ({ revision }: { readonly revision: number }) => {
+    accounts.push({ key, value, modRevision: revision })
+    return output
+  }
   switch (input._tag) {
     case "Get":
-      return Effect.map(store.Get({ key }), (entry) => entry?.value ?? null)
+      return Effect.map(store.Get({ key }), (entry) => {
+        if (entry !== null) accounts.push(entry)
+        return entry?.value ?? null
+      })
     case "Put":
-      return Effect.as(store.Put({ key, value: input.value }), null)
+      return Effect.map(store.Put({ key, value: input.value }), written(input.value, null))
     case "Delete":
       return Effect.map(store.Delete({ key }), ({ deleted }) => deleted)
     case "CompareAndSwap":
       return store.CompareAndSwap({ key, value: input.value, expected: expecting(input.expected) }).pipe(
-        Effect.as(true),
+        Effect.map(written(input.value, true)),
         Effect.catchTag("CompareFailed", () => Effect.succeed(false)),
       )
     case "Append":
@@ -72,11 +80,12 @@ export const start: Start = Effect.fnUntraced(function* (options) {
   const nowMs = () => monotonicMs(clock)
   const recorder = new Recorder<Input, Output>()
   const lastSeen = new Map<string, string | null>()
+  const accounts: Array<Account> = []
   let drawn = 0
 
   const ask = Effect.fnUntraced(function* (process: string, store: Store, input: Input) {
     recorder.invoked(process, input, nowMs())
-    const exit = yield* Effect.exit(perform(store, input))
+    const exit = yield* Effect.exit(perform(store, input, accounts))
     if (Exit.isSuccess(exit)) {
       recorder.returned(process, exit.value, nowMs())
       if (input._tag === "Get" && typeof exit.value !== "boolean") lastSeen.set(input.name, exit.value)
@@ -93,7 +102,9 @@ export const start: Start = Effect.fnUntraced(function* (options) {
     Stream.takeUntil((change) => change._tag === "Put" && change.entry.key === lastKey),
     Stream.runForEach((change) =>
       Effect.sync(() => {
-        if (change._tag === "Put" && change.entry.key !== lastKey) changes.push(change.entry.value)
+        if (change._tag !== "Put" || change.entry.key === lastKey) return
+        changes.push(change.entry.value)
+        accounts.push(change.entry)
       })
     ),
     Effect.provide(connect(urls, timeout)),
@@ -130,7 +141,7 @@ export const start: Start = Effect.fnUntraced(function* (options) {
       yield* Effect.ignore(store.Put({ key: lastKey, value: "" }))
       const watched = yield* Effect.exit(Effect.timeout(Fiber.join(watching), watchTimeout))
       const unanswered = [...names].filter((name) => !found.has(name))
-      return judge({
+      const verdict = judge({
         history: recorder.history,
         found: new Map([...found].flatMap(([name, value]) => value === null ? [] : [[name, value] as const])),
         unanswered,
@@ -138,6 +149,7 @@ export const start: Start = Effect.fnUntraced(function* (options) {
         watched,
         isSame: yield* agree(connect, correct, prefix),
       })
+      return together([verdict, uncontradicted(accounts)])
     }).pipe(Effect.provide(connect(urls, timeout))),
   }
 })

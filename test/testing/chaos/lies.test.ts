@@ -7,10 +7,11 @@ import { NodeId } from "../../../src/model/NodeId.ts"
 import * as Signed from "../../../src/model/Signed.ts"
 import { twinOf } from "../../../src/model/twin.ts"
 import type { Envelope } from "../../../src/network/contract.ts"
-import { Answered, AskStatus, type Response } from "../../../src/replicated/wire/messages.ts"
+import { Answered, AskStatus, Query, type Request, type Response } from "../../../src/replicated/wire/messages.ts"
 import { Attested, statements, Submit } from "../../../src/replicated/wire/signed.ts"
 import { Addresses, clustersOf } from "../../../src/testing/chaos/Addresses.ts"
 import type { Report } from "../../../src/testing/chaos/Chaos.ts"
+import { uncontradicted } from "../../../src/testing/chaos/contradictions.ts"
 import { freePorts } from "../../../src/testing/chaos/freePorts.ts"
 import { lyingConnect } from "../../../src/testing/chaos/lies/answers.ts"
 import { withLies } from "../../../src/testing/chaos/lies/draw.ts"
@@ -101,6 +102,16 @@ describe("The replica of a lying process", () => {
     expect([answerOf(a, undefined, 0), answerOf(a, undefined, 1)]).toEqual([[truth, 0], [lie, 1]])
   })
 
+  it("answers reads itself while it lies, where a follower would name the leader", () => {
+    const asked: Array<Request> = []
+    const replica = { connect: () => ({ request: (request: Request) => void asked.push(request), close: () => {} }) }
+    const query = Query({ id: 1, service: "KeyValue", procedure: "Get", payload: null, consistency: "linearizable" })
+    for (const faults of [[], [{ _tag: "Misanswer", node: a, likelihood: 1 } as const]]) {
+      lyingConnect(replica, undefined, () => ({ isTwin: false, faults }), () => {})(() => {}).request(query)
+    }
+    expect(asked).toEqual([query, { ...query, consistency: "stale" }])
+  })
+
   it.each([a, b])("tells the same lie as every other liar, and signs it as %s", (node) => {
     const [keys, text] = [simulatedKeys(node), JSON.stringify([lie])]
     const signature = keys.sign(statements.answers(bundle, keys.digest(text)))
@@ -138,14 +149,22 @@ it.live("The proxies lead the peers that see a twin to it, and the others to the
 
 it.effect("Only the liars lie, in every way that a live cluster can", () =>
   Effect.gen(function* () {
-    const drawn = withLies({ faulty: [], strikes: [] }, { nodes, liars: 2, durationMs: 600_000 })
+    const drawn = withLies({ faulty: [], strikes: [] }, { nodes, liars: 2, durationMs: 600_000, bears: [] })
     const { liars = [], strikes } = yield* Random.withSeed(drawn, 1)
     expect(liars).toHaveLength(2)
+    expect(strikes.find(({ fault }) => fault._tag === "Twin")?.atMs).toBeGreaterThanOrEqual(300_000)
     expect(strikes.flatMap(({ fault }) => refusal(fault) ?? [])).toEqual([])
     expect(new Set(strikes.map(({ fault }) => "node" in fault && fault.node))).toEqual(new Set(liars))
     expect([...new Set(strikes.map(({ fault }) => fault._tag))].sort())
       .toEqual(["Equivocate", "Misanswer", "Misreport", "Resend", "Twin"])
   }))
+
+it("A wrong revision is found, although the value is right", () => {
+  const [put, got] = [{ value: "1.7", modRevision: 4 }, { value: "1.7", key: "soup", modRevision: 4 }]
+  expect(uncontradicted([put, got, { value: "2.8", modRevision: 5 }]).violations).toEqual([])
+  expect(uncontradicted([put, { ...got, modRevision: 6 }]).violations)
+    .toEqual(['the modRevision of the write of "1.7" was reported as 4 and as 6'])
+})
 
 describe("The report", () => {
   const line = Orders.lineOf({ changed: 2, resent: 1, ofTwins: 0, answers: 600 })

@@ -10,7 +10,7 @@ import { chain, ofText } from "../../../model/digest/hash.ts"
 import type { Keys } from "../../../model/Keys.ts"
 import type { ReplicaService } from "../../../replicated/wire/Connection.ts"
 import { decodeResponses } from "../../../replicated/wire/frames.ts"
-import { Exit, type Response } from "../../../replicated/wire/messages.ts"
+import { Exit, type Request, type Response } from "../../../replicated/wire/messages.ts"
 import { Dice } from "../../faults/Dice.ts"
 import { Forger } from "../../faults/Forger.ts"
 import { misanswering } from "../../faults/misanswer.ts"
@@ -51,13 +51,16 @@ export const lyingConnect = (
   orders: () => Orders,
   count: Count,
 ): ReplicaService["connect"] => {
+  const likelihood = () =>
+    Math.max(0, ...orders().faults.map((fault) => fault._tag === "Misanswer" ? fault.likelihood : 0))
   const said = (response: Response): Response => {
-    const likelihoods = orders().faults.map((fault) => fault._tag === "Misanswer" ? fault.likelihood : 0)
-    const lie = lieFor(response, Math.max(0, ...likelihoods))
+    const lie = lieFor(response, likelihood())
     if (lie !== undefined) count("answers")
     return lie ?? response
   }
-  if (keys === undefined) return (respond) => replica.connect((response) => respond(said(response)))
+  /** A node that does not lead would send its clients elsewhere, and never get to lie. So it answers reads itself. */
+  const usurped = (request: Request): Request =>
+    request._tag === "Query" && likelihood() > 0 ? { ...request, consistency: "stale" } : request
   const change = (json: unknown) => {
     const truths = decodeResponses(JSON.stringify(json))
     if (typeof truths === "string") throw new Error(`a replica has signed something that is no response: ${truths}`)
@@ -65,13 +68,15 @@ export const lyingConnect = (
     return responses.every((response, index) => response === truths[index]) ? json : responses
   }
   return (respond) => {
-    const { answer, asked } = misanswering(keys, change)
-    const connection = replica.connect((response) => respond(answer(said(response))))
+    const signer = keys && misanswering(keys, change)
+    const connection = replica.connect((response) =>
+      respond(signer === undefined ? said(response) : signer.answer(said(response)))
+    )
     return {
       close: () => connection.close(),
       request: (request) => {
-        asked(request)
-        connection.request(request)
+        signer?.asked(request)
+        connection.request(usurped(request))
       },
     }
   }

@@ -4,7 +4,6 @@
  * @module
  */
 import { Effect, Random } from "effect"
-import type { NodeId } from "../../../model/NodeId.ts"
 import { Dice } from "../../faults/Dice.ts"
 import * as Lying from "../../faults/Lying.ts"
 import type { Schedule } from "../../faults/mod.ts"
@@ -12,19 +11,27 @@ import { isNeverLive } from "../NotLive.ts"
 
 const lies = Lying.amongPeers.filter((tag) => !isNeverLive(tag))
 
-/** Low enough that a client which believes one node gets on, and sees the contradictions. */
-const misanswerLikelihood = 0.2
+/** A liar that is always wrong would never help to make up a quorum. */
+const misanswerLikelihood = 0.5
+
+/** What the lies depend on. */
+export interface Options extends Pick<Lying.Options, "nodes" | "durationMs" | "bears"> {
+  readonly liars: number
+}
 
 /** The schedule with this many liars. They give wrong answers all the time, and their last lies to peers never end. */
 export const withLies: (
   schedule: Schedule.Schedule,
-  options: { readonly nodes: ReadonlyArray<NodeId>; readonly liars: number; readonly durationMs: number },
+  options: Options,
 ) => Effect.Effect<Schedule.Schedule> = Effect.fnUntraced(function* (schedule, options) {
-  const drawn = Lying.add(new Dice(yield* Random.Random), schedule, { ...options, bears: [], lies })
+  const drawn = Lying.add(new Dice(yield* Random.Random), schedule, { ...options, lies })
   const { liars = [] } = drawn
   // No peer can talk to both copies of a node, so one that does not lie talks to the twin.
   const seenBy = options.nodes.filter((node) => !liars.includes(node)).slice(0, 1)
-  const strikes = drawn.strikes.map(({ fault, ...time }) => ({
+  // Nodes that trust each other stop for good when they hear that a twin has a newer disk. So their twins come late.
+  const twinsFromMs = options.bears.includes("arbitrary") ? 0 : options.durationMs / 2
+  const timely = drawn.strikes.filter(({ atMs, fault }) => fault._tag !== "Twin" || atMs >= twinsFromMs)
+  const strikes = timely.map(({ fault, ...time }) => ({
     ...time,
     fault: fault._tag === "Twin" && fault.seenBy === "all" ? { ...fault, seenBy } : fault,
   }))
