@@ -9,6 +9,7 @@ export * as ReplicatedService from "./replicated/ReplicatedService.ts"
 export * as Invariant from "./replicated/Invariant.ts"
 export * as Table from "./model/Table.ts"
 export type { TaggedErrorClass } from "./internal/TaggedError.ts"
+export { NonTransactional } from "./replicated/machine/NonTransactional.ts"
 export { ReadOnly } from "./replicated/machine/ReadOnly.ts"
 
 // Calling services

@@ -13,8 +13,9 @@ import * as delayed from "./delayed.ts"
 const networkOf = (delayMs: number) =>
   Layer.effect(
     ServerNetwork,
-    Effect.map(ServerNetwork, ({ portsOf }) =>
+    Effect.map(ServerNetwork, ({ portsOf, ...network }) =>
       ServerNetwork.of({
+        ...network,
         portsOf: (settings) =>
           Effect.map(
             portsOf(settings),

@@ -26,8 +26,8 @@ const rowOf = (one: Transaction.Listed): ReadonlyArray<string> => {
   ]
 }
 
-const cure = "They end by themselves once that cluster answers. Only if it is gone for good, see " +
-  "synod transactions end --help."
+const cure = "They end by themselves once that cluster answers for them. If it is gone for good, or was restored " +
+  "from a backup, see synod transactions end --help."
 
 const wordsOf = (all: ReadonlyArray<Transaction.Listed>): string => {
   if (all.length === 0) return "No transaction is open."

@@ -10,7 +10,8 @@ const from = Address.make(NodeId.make("a"), "Sender")
 const post = (mailbox: Mailbox, ...tags: ReadonlyArray<string>): ReadonlyArray<boolean> =>
   tags.map((_tag) => mailbox.offer({ _tag }, from, ""))
 
-const tagOf = (item: Item): string => item._tag === "Message" ? item.message._tag : item.name
+const tagOf = (item: Item): string =>
+  item._tag === "Message" ? item.message._tag : item._tag === "Timer" ? item.name : item._tag
 
 /** A reader that records each batch. Each of its turns lasts as long as `wait`. */
 const read = Effect.fnUntraced(function* (mailbox: Mailbox, wait: Effect.Effect<void, string> = Effect.void) {

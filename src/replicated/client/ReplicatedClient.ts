@@ -28,7 +28,7 @@ import * as Transactions from "../wire/transactions.ts"
 import { ClusterGuard } from "./ClusterGuard.ts"
 import { Command, type Procedure } from "./Command.ts"
 import { Discovery, type TransportTo } from "./Discovery.ts"
-import { Unavailable } from "./errors.ts"
+import { clientClosed } from "./errors.ts"
 import { Lanes } from "./Lanes.ts"
 import { Link } from "./Link.ts"
 import { live, type Reading } from "./LiveQuery.ts"
@@ -72,8 +72,7 @@ export interface Options {
   readonly cluster?: string
 }
 
-const isOver = new Unavailable({ problem: "the client is closed" })
-const closed = Effect.fail(isOver)
+const closed = Effect.fail(clientClosed)
 
 /** Makes a client for one or more nodes. When its scope closes, the client closes its session and disconnects. */
 export const make: (
@@ -128,7 +127,7 @@ export const make: (
         Effect.forEach(lanes(), ({ sessions }) => sessions.close, { discard: true }),
         Effect.sync(() => {
           isClosed = true
-          for (const watching of watches) watching.fail(isOver)
+          for (const watching of watches) watching.fail(clientClosed)
           for (const { turns } of lanes()) turns.close()
           expireAll(deadlines.stopAll())
           for (const route of routes) route.close()
@@ -160,11 +159,12 @@ export const make: (
           turns.enter(query)
           return Effect.sync(() => query.end())
         }),
-      live: (procedure) => Stream.suspend(() => isClosed ? Stream.fail(isOver) : live(procedure, any, after, watches)),
+      live: (procedure) =>
+        Stream.suspend(() => isClosed ? Stream.fail(clientClosed) : live(procedure, any, after, watches)),
       watch: (service, from, options) =>
         Stream.suspend(() =>
           isClosed
-            ? Stream.fail(isOver)
+            ? Stream.fail(clientClosed)
             : watch(options?.atLeader ? nearLeader() : any, { ...options, service, from }, watches)
         ),
       status: probeAll(links, { ask, askAnyway, isRefused: ({ address }) => guard.isRefused(address) }, discovery),

@@ -9,6 +9,7 @@ import { messageOf } from "../../internal/messageOf.ts"
 import * as Edge from "../../runtime/Edge.ts"
 import { defectSchemaOf, parseOptionsOf } from "../machine/annotations.ts"
 import { errorOf, propsOf } from "../machine/Middleware.ts"
+import { NonTransactional } from "../machine/NonTransactional.ts"
 import { ReadOnly } from "../machine/ReadOnly.ts"
 import type * as messages from "../wire/messages.ts"
 import * as Calling from "./Calling.ts"
@@ -49,6 +50,7 @@ export const make = (service: string, rpc: Rpc.Any): Stub => {
   const [payloads, successes, errors] = [edge(payloadSchema), edge(successSchema), edge(errorOf(rpc))]
   const defectSchema = defectSchemaOf(rpc)
   const defects = defectSchema && edge(defectSchema)
+  const isTransactional = !Context.get(annotations, NonTransactional)
   const callingIn = Calling.make(service, propsOf(rpc))
   const checked = <A>(use: (payload: unknown) => A) => (payload: unknown): A => {
     try {
@@ -81,7 +83,11 @@ export const make = (service: string, rpc: Rpc.Any): Stub => {
           calling(
             construct(payload),
             options,
-            (made, caller) => ask({ service, procedure, payload: encode(made), ...caller }, fiber.getRef(Current)),
+            (made, caller) =>
+              ask(
+                { service, procedure, payload: encode(made), ...caller },
+                isTransactional ? fiber.getRef(Current) : undefined,
+              ),
           )
         )
     },

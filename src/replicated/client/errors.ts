@@ -41,6 +41,9 @@ export class Unavailable extends UnavailableBase {
   }
 }
 
+/** The error of every request after the client's scope has closed. */
+export const clientClosed: Unavailable = new Unavailable({ problem: "the client is closed" })
+
 const OutcomeUnknownBase: TaggedErrorClass<OutcomeUnknown, "OutcomeUnknown", {
   readonly service: Schema.String
   readonly procedure: Schema.String

@@ -1,5 +1,5 @@
 /**
- * Reads the gauges that services compute from their states.
+ * Reads the gauges that services compute from their states, and those of transactions.
  *
  * @module
  */
@@ -22,7 +22,18 @@ const seriesOf = ({ read }: Gauge<unknown>, state: unknown, now: Now) => {
   return check(typeof reading === "number" ? [[{}, reading]] : Array.from(Iterable.take(reading, mostSeries + 1)))
 }
 
-/** Makes an effect that sets the gauges of all services. It leaves out a gauge that throws. */
+const observeTransactions = ({ scheduler: { transactions } }: StateMachine, { nowMs }: Now): Effect.Effect<void> => {
+  const all = [...transactions.open.values(), ...transactions.decisions.committed.values()]
+  const oldestMs = all.reduce((oldest, { sinceMs }) => Math.min(oldest, sinceMs), nowMs)
+  const set = (name: string, description: string, value: number) =>
+    Metric.update(Metric.gauge(name, { description }), value)
+  return Effect.andThen(
+    set("synod_transactions", "transactions that are open, or that other clusters have yet to finish", all.length),
+    set("synod_oldest_transaction_seconds", "the age of the oldest of those", (nowMs - oldestMs) / 1000),
+  )
+}
+
+/** Makes an effect that sets the gauges of transactions, and of all services. It leaves out a gauge that throws. */
 export const make = (machine: StateMachine, readClock: () => Now, onDefect: Report): Effect.Effect<void> => {
   const warned = new Set<string>()
   const observe = Effect.fnUntraced(function* (name: string, gauge: Gauge<unknown>, state: unknown, now: Now) {
@@ -38,6 +49,7 @@ export const make = (machine: StateMachine, readClock: () => Now, onDefect: Repo
     yield* Effect.logWarning(`the gauge "${name}" has more than ${mostSeries} series; the metrics leave out the rest`)
   })
   return Effect.gen(function* () {
+    yield* observeTransactions(machine, readClock())
     for (const instance of machine.services.values()) {
       for (const [name, gauge] of Object.entries(instance.service.gauges)) {
         yield* Effect.catchDefect(

@@ -58,7 +58,7 @@ const additionsTo = Effect.fnUntraced(function* (
   return yield* new InvalidSetting({ setting, problem })
 })
 
-const scheme = /^(https?):\/\//
+const scheme = /^(https?|wss?):\/\//
 
 const problemWithAddresses = (urls: ReadonlyArray<string>): string | undefined => {
   if (urls.some((url) => url.includes("@"))) return 'an address has a password: set "clusterTokens" instead'
@@ -88,7 +88,7 @@ export const otherClustersOf: (settings: Settings) => Effect.Effect<ReadonlyArra
       const ofToken = Option.isSome(token) ? Token.problemWith(token.value) : undefined
       if (ofToken !== undefined) return refuse("clusterTokens", ofToken)
       const authority = Option.fromUndefinedOr(authorities.get(key))
-      const isPlain = list.startsWith("http://")
+      const isPlain = /^(http|ws):/.test(list)
       if (isPlain && Option.isSome(authority)) {
         return refuse("clusterAuthorities", "its addresses begin with http://, so it has no TLS; write https://")
       }

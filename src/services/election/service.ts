@@ -6,6 +6,7 @@
 import { Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
+import { NonTransactional } from "../../replicated/machine/NonTransactional.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import * as Claims from "../claims/Claims.ts"
 import { deadlines, enter, giveUp, LeaseLost, onDue, renew } from "../claims/handlers.ts"
@@ -96,7 +97,7 @@ export const masterOf = (holder: Claims.Holder | null): Master | null =>
 /** The replicated service behind `Election`. */
 export const service: ReplicatedService.ReplicatedService<Procedures, Claims.Claims, Claims.Change> = ReplicatedService
   .make("Election", {
-    rpcs: RpcGroup.make(Campaign, KeepAlive, Resign, Observe),
+    rpcs: RpcGroup.make(Campaign, KeepAlive, Resign, Observe).annotateRpcs(NonTransactional, true),
     state: Claims.Claims,
     initial: Claims.none,
     changes: Claims.Change,

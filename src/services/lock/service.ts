@@ -7,6 +7,7 @@ import { Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
+import { NonTransactional } from "../../replicated/machine/NonTransactional.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import * as Claims from "../claims/Claims.ts"
 import { deadlines, enter, giveUp, LeaseLost, onDue, renew } from "../claims/handlers.ts"
@@ -91,7 +92,7 @@ export const Inspect: Of<"Inspect"> = Rpc.make("Inspect", {
 /** The replicated service behind `LockServer`. */
 export const service: ReplicatedService.ReplicatedService<Procedures, Claims.Claims, Claims.Change> = ReplicatedService
   .make("LockServer", {
-    rpcs: RpcGroup.make(Acquire, KeepAlive, Release, Inspect),
+    rpcs: RpcGroup.make(Acquire, KeepAlive, Release, Inspect).annotateRpcs(NonTransactional, true),
     state: Claims.Claims,
     initial: Claims.none,
     changes: Claims.Change,

@@ -1,6 +1,11 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Cause, Deferred, Effect, Exit, Fiber } from "effect"
-import { KeyValue, Transaction } from "../../../src/mod.ts"
+import { KeyValue, LockServer, ReplicatedClient, Transaction } from "../../../src/mod.ts"
+import type { Procedure } from "../../../src/replicated/client/Command.ts"
+import { clientClosed } from "../../../src/replicated/client/errors.ts"
+import type { Transport } from "../../../src/replicated/client/Transport.ts"
+import { Queues } from "../../../src/services/stores/queue/service.ts"
+import { RateLimits } from "../../../src/services/stores/rate-limiter/service.ts"
 import { TestCluster } from "../../../src/testing/mod.ts"
 import { Bank, Overdrawn, Till } from "./services.ts"
 
@@ -131,4 +136,48 @@ describe("Transaction.run", () => {
       const run = Transaction.run(Effect.void, options as Transaction.Options)
       expect(Cause.pretty(yield* Effect.flip(Effect.sandbox(run)))).toContain(problem)
     }))
+})
+
+describe("within a transaction", () => {
+  test("locks are taken at once: no token is given twice, and a holder keeps its lease", function* () {
+    const tokens: Array<number> = []
+    const hold = <E>(body: Effect.Effect<unknown, E>) =>
+      LockServer.withLock("q", { timeToLive: "1 second" })(({ token }) => (tokens.push(token), body))
+    const holder = yield* Effect.forkChild(hold(Effect.sleep("2 seconds")))
+    yield* Effect.sleep("100 millis")
+    expect(yield* Effect.flip(Transaction.run(hold(Effect.fail("no"))))).toBe("no")
+    yield* Fiber.join(holder)
+    yield* hold(Effect.void)
+    expect(new Set(tokens).size).toBe(3)
+  })
+
+  test("a job is offered only at the commit, but a rate limit counts at once", function* () {
+    const [queues, limits] = [yield* Queues.client, yield* RateLimits.client]
+    const job = { queue: "q", id: "1", isNamed: true, json: "1", delayMs: 0, replacesEnded: false }
+    const use = limits.FixedWindow({ key: "k", tokens: 1, refillMs: 60_000, limit: null })
+    yield* Effect.flip(Transaction.run(Effect.all([queues.Add(job), use, Effect.fail("no")])))
+    expect([yield* queues.Claim({ queue: "q", maxAttempts: 1, leaseMs: 1000 }), (yield* use)[0]]).toEqual([null, 2])
+  })
+})
+
+describe("a transaction with a mistake in its client", () => {
+  const lost: Transport = { address: "ws://far", connect: ({ lost }) => (lost("it is down"), () => {}) }
+  const put = Effect.flatMap(KeyValue.client, (store) => store.Put({ key: "k", value: "v" }))
+
+  test("names the address that does not answer", function* () {
+    const run = put.pipe(Transaction.run({ retryFor: 0 }), Effect.provide(ReplicatedClient.layer([lost])))
+    expect((yield* Effect.flip(run)).message).toMatch(/its only attempt .*ws:\/\/far: it is down/)
+  })
+
+  test("fails at once if the client closes before the commit", function* () {
+    const client = yield* ReplicatedClient
+    let attempts = 0
+    const closing = {
+      ...client,
+      call: (call: Procedure) =>
+        call.procedure === "Call" ? (attempts++, client.call(call)) : Effect.fail(clientClosed),
+    }
+    const error = yield* Effect.flip(Transaction.run(Effect.provideService(put, ReplicatedClient, closing)))
+    expect([attempts, error.message]).toEqual([1, expect.stringContaining("provide the client around Transaction.run")])
+  })
 })

@@ -3,11 +3,18 @@
  *
  * @module
  */
-import { Deferred, Effect } from "effect"
+import { Deferred, Effect, Option, Stream } from "effect"
 import type { Exit } from "../../wire/messages.ts"
 import * as Wire from "../../wire/transactions.ts"
 import type { Procedure } from "../Command.ts"
-import { type CallError, OutcomeUnknown, Rejected, type TokenRefused, type Unavailable } from "../errors.ts"
+import {
+  type CallError,
+  clientClosed,
+  OutcomeUnknown,
+  Rejected,
+  type TokenRefused,
+  type Unavailable,
+} from "../errors.ts"
 import type { ReplicatedClientService } from "../ReplicatedClientService.ts"
 import { Current, type Enclosing } from "./Current.ts"
 import { Party } from "./Party.ts"
@@ -37,12 +44,31 @@ const afterTheEnd = ({ procedure, service }: Procedure): Error =>
       "wrap it in Transaction.outside",
   )
 
+const closedTooSoon = new TransactionAborted({
+  reason: "Incomplete",
+  problem: "a client was closed before the commit; provide the client around Transaction.run, and not within it",
+})
+
+const unfinished = ({ procedure, service }: Procedure): string =>
+  `${service}.${procedure} had no answer yet, so it may or may not be part of it. A timeout, a race, a fork or the failure ` +
+  "of a concurrent call can cause that: let every call finish, or let the whole transaction fail"
+
+/** Why a call has waited for so long. */
+const causeOfWait = ({ procedure, service }: Procedure, client: ReplicatedClientService): Effect.Effect<string> =>
+  Effect.map(Stream.runHead(client.outage), (outage) =>
+    Option.match(Option.flatMap(outage, Option.fromUndefinedOr), {
+      onSome: (problem) => `${service}.${procedure} reached no node (${problem})`,
+      onNone: () =>
+        `${service}.${procedure} waited too long for a lock or a leader; see synod transactions and synod status`,
+    }))
+
 /** The transaction is rolled back anyway, so a lost answer to a call leaves no doubt. */
 const stopOf = (error: CallError): Stop => {
   switch (error._tag) {
     case "Rejected":
       return error.reason === "Aborted" ? new Again(error.problem) : error
     case "Unavailable":
+      if (error === clientClosed) return closedTooSoon
       return error.isRefused === true ? error : new Again(error.problem)
     case "OutcomeUnknown":
       return new Again(error.problem)
@@ -71,7 +97,7 @@ export class Attempt implements Enclosing {
   private firstClient: ReplicatedClientService | undefined
   private begun: Begun | undefined
   private readonly others: Array<Party> = []
-  private readonly unanswered = new Set<Procedure>()
+  private readonly unanswered = new Map<Procedure, ReplicatedClientService>()
   private spoiled: string | undefined
   private isOver = false
   /** The time that it has spent with no call under way, apart from the present stretch. */
@@ -87,10 +113,10 @@ export class Attempt implements Enclosing {
 
   /** Runs the code of the transaction, and interrupts it if the attempt stops. */
   run<A, E, R>(body: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
-    const expiry = Effect.flatMap(Effect.sleep(this.plan.timeoutMs), () => {
-      this.expire()
-      return Effect.interrupt
-    })
+    const expiry = Effect.sleep(this.plan.timeoutMs).pipe(
+      Effect.flatMap(() => this.lateness()),
+      Effect.flatMap((stop) => this.halt(stop)),
+    )
     return Effect.raceAllFirst([Effect.provideService(body, Current, this), Deferred.await(this.stopped), expiry])
   }
 
@@ -99,7 +125,7 @@ export class Attempt implements Enclosing {
       if (this.isOver) return Effect.die(afterTheEnd(procedure))
       if (this.stop !== undefined) return Effect.interrupt
       if (this.unanswered.size === 0) this.ownMs += this.nowMs() - this.idleSinceMs
-      this.unanswered.add(procedure)
+      this.unanswered.set(procedure, client)
       const firstClient = this.firstClient ??= client
       const sent = Effect.flatMap(
         partyOf(firstClient),
@@ -111,10 +137,7 @@ export class Attempt implements Enclosing {
           this.idleSinceMs = this.nowMs()
           return Effect.succeed(exit)
         },
-        onFailure: (stop) => {
-          this.halt(stop)
-          return Effect.interrupt
-        },
+        onFailure: (stop) => this.halt(stop),
       })
     })
   }
@@ -126,11 +149,9 @@ export class Attempt implements Enclosing {
   /** Commits. Fails with `Again` only if that has certainly not happened. */
   commit(): Effect.Effect<void, Stop> {
     this.isOver = true
-    const { begun, others, spoiled, unanswered: [waiting] } = this
-    const problem = waiting === undefined
-      ? spoiled
-      : `${waiting.service}.${waiting.procedure} was interrupted, and may ` +
-        "or may not be part of it; put timeouts and races around the whole transaction"
+    const { begun, others, spoiled } = this
+    const [waiting] = this.unanswered.keys()
+    const problem = waiting === undefined ? spoiled : unfinished(waiting)
     if (problem !== undefined) return this.giveUp(new TransactionAborted({ reason: "Incomplete", problem }))
     if (begun === undefined) return Effect.void
     const { home, ticket: attempt } = begun
@@ -167,21 +188,25 @@ export class Attempt implements Enclosing {
     return Effect.forEach(this.others, finish, { concurrency: "unbounded", discard: true })
   }
 
-  /** Stops the attempt because its time is over. If it has mostly waited for clusters, that was not its own fault. */
-  private expire(): void {
+  /** Why its time is over. If it has mostly waited for clusters, that was not its own fault. */
+  private lateness(): Effect.Effect<Stop> {
     const { timeoutMs } = this.plan
     const [waiting] = this.unanswered
     if (this.ownMs + (waiting === undefined ? this.nowMs() - this.idleSinceMs : 0) > timeoutMs / 2) {
-      const problem = `it took longer than ${timeoutMs} ms; do slow work before it, or raise the option "timeout"`
-      return this.halt(new TransactionAborted({ reason: "TooLong", problem }))
+      const problem =
+        `it took longer than ${timeoutMs} ms, mostly outside its own calls. It must not wait for anything ` +
+        `that needs its locks, such as a plain call of the same row. Do slow work before it, or raise the option "timeout"`
+      return Effect.succeed(new TransactionAborted({ reason: "TooLong", problem }))
     }
-    const name = waiting === undefined ? "its calls" : `${waiting.service}.${waiting.procedure}`
-    this.halt(new Again(`${name} waited too long for a lock or a cluster; synod transactions shows the locks`))
+    if (waiting === undefined) return Effect.succeed(new Again("its calls waited too long for locks or leaders"))
+    return Effect.map(causeOfWait(...waiting), (problem) => new Again(problem))
   }
 
-  private halt(stop: Stop): void {
+  /** Interrupts the whole attempt, and the caller. */
+  private halt(stop: Stop): Effect.Effect<never> {
     this.stop ??= stop
     Deferred.doneUnsafe(this.stopped, Effect.interrupt)
+    return Effect.interrupt
   }
 
   private send(first: Party, party: Party, procedure: Procedure): Effect.Effect<Exit, Stop> {

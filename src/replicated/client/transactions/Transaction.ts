@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Clock, Duration, Effect, Exit, Formatter, Option, Random } from "effect"
+import { Clock, Duration, Effect, Exit, Formatter, Function, Option, Random } from "effect"
 import { unknownOptionIn } from "../../../internal/options.ts"
 import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
 import { type Listed, mostTimeoutMs } from "../../wire/transactions.ts"
@@ -78,8 +78,8 @@ const attempts = Effect.fnUntraced(function* <A, E, R>(body: Effect.Effect<A, E,
     if (outcome._tag === "Success") return yield* outcome.success
     if (!(outcome.failure instanceof Again)) return yield* outcome.failure
     if (monotonicMs(clock) - startMs >= retryForMs) {
-      const problem =
-        `none of its ${number} attempts got through in ${retryForMs} ms; in the last, ${outcome.failure.problem}`
+      const which = number === 1 ? "in its only attempt" : `none of its ${number} attempts got through, and in the last`
+      const problem = `${which} ${outcome.failure.problem}`
       return yield* new TransactionAborted({ reason: "GaveUp", problem })
     }
     // The first retries follow at once: they wait in the queue of the lock.
@@ -99,7 +99,7 @@ const within = <A, E, R>(outer: Enclosing, body: Effect.Effect<A, E, R>): Effect
  * If it fails or is interrupted, none does.
  *
  * After a conflict the effect is interrupted and runs again, so it should do nothing else that must happen only once.
- * Within another transaction, it is a part of that one.
+ * Within another transaction, it is a part of that one, and that one's options hold.
  *
  * @example
  * ```ts
@@ -116,14 +116,17 @@ const within = <A, E, R>(outer: Enclosing, body: Effect.Effect<A, E, R>): Effect
  * })
  * ```
  */
-export const run = <A, E, R>(
-  body: Effect.Effect<A, E, R>,
-  options: Options = {},
-): Effect.Effect<A, E | TransactionError, R> =>
-  Effect.withFiber((fiber) => {
-    const outer = fiber.getRef(Current)
-    return outer === undefined ? attempts(body, options) : within(outer, body)
-  })
+export const run: {
+  (options?: Options): <A, E, R>(body: Effect.Effect<A, E, R>) => Effect.Effect<A, E | TransactionError, R>
+  <A, E, R>(body: Effect.Effect<A, E, R>, options?: Options): Effect.Effect<A, E | TransactionError, R>
+} = Function.dual(
+  (args) => Effect.isEffect(args[0]),
+  <A, E, R>(body: Effect.Effect<A, E, R>, options: Options = {}) =>
+    Effect.withFiber((fiber) => {
+      const outer = fiber.getRef(Current)
+      return outer === undefined ? attempts(body, options) : within(outer, body)
+    }),
+)
 
 /** Runs an effect outside the transaction around it. Its calls take effect at once, and wait for that transaction's locks. */
 export const outside = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>

@@ -19,7 +19,8 @@ const TransactionAbortedBase: TaggedErrorClass<TransactionAborted, "TransactionA
  *
  * - "TooLong": its own code took longer than `timeout`.
  * - "GaveUp": no attempt got through within `retryFor`. You may run it again.
- * - "Incomplete": it went on after one of its calls was interrupted, or after a nested transaction had failed.
+ * - "Incomplete": it went on after one of its calls was interrupted, a nested transaction had failed, or a client had
+ *   closed.
  */
 export class TransactionAborted extends TransactionAbortedBase {
   override get message(): string {

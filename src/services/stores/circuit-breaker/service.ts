@@ -8,6 +8,7 @@ import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { unchecked } from "../../../model/storable/Storable.ts"
 import * as Table from "../../../model/Table.ts"
+import { NonTransactional } from "../../../replicated/machine/NonTransactional.ts"
 import { ReplicatedService } from "../../../replicated/mod.ts"
 import { letIn } from "../letIn.ts"
 import { find, sweep, without } from "../rows.ts"
@@ -74,7 +75,7 @@ export const Circuits = ReplicatedService.make("EffectCircuits", {
     }),
     // For operators: a circuit may stay open for ever.
     Rpc.make("Sweep", { payload: { prefix: Schema.String }, success: Schema.Natural }),
-  ),
+  ).annotateRpcs(NonTransactional, true),
   state: Rows,
   initial: Table.empty(Rows),
   handlers: {

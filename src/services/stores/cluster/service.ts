@@ -6,6 +6,7 @@
  */
 import { Iterable, Record, Struct } from "effect"
 import * as Table from "../../../model/Table.ts"
+import { NonTransactional } from "../../../replicated/machine/NonTransactional.ts"
 import { ReplicatedService } from "../../../replicated/mod.ts"
 import { fromReserve, letIn, whileReserveIsAmple } from "../letIn.ts"
 import { without } from "../rows.ts"
@@ -23,7 +24,7 @@ const handlers = { ...ofRunners, ...ofMessages, ...Admin.handlers, ...Older.hand
 
 /** The service behind `RunnerStorage` and `MessageStorage`. */
 export const Shards = ReplicatedService.make("EffectShards", {
-  rpcs: OfRunners.merge(OfMessages, Admin.Procedures, Older.Procedures),
+  rpcs: OfRunners.merge(OfMessages, Admin.Procedures, Older.Procedures).annotateRpcs(NonTransactional, true),
   state: State,
   initial: { runners: Table.empty(Runners), lastMachineId: 0, locks: Table.empty(Locks), mail: noMail },
   handlers,

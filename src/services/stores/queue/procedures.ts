@@ -6,6 +6,7 @@
 import { Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
+import { NonTransactional } from "../../../replicated/machine/NonTransactional.ts"
 import { Embedded } from "../Embedded.ts"
 import { Millis } from "../time.ts"
 
@@ -50,8 +51,8 @@ const taking = <Json extends Schema.Top>(json: Json) => ({
 })
 
 export const Procedures = RpcGroup.make(
-  // Returns true if it added nothing because a completed job has this id.
-  Rpc.make("Add", { ...offering(Embedded), success: Schema.Boolean }),
+  // Returns true if it added nothing because a completed job has this id. Only an offer can be part of a transaction.
+  Rpc.make("Add", { ...offering(Embedded), success: Schema.Boolean }).annotate(NonTransactional, false),
   Rpc.make("Claim", taking(Embedded)),
   Rpc.make("Renew", { payload: { tickets: Schema.Array(ticket), leaseMs: Millis } }),
   Rpc.make("Settle", { payload: { ticket, outcome: Outcome } }),

@@ -7,6 +7,7 @@
  */
 import { Clock, Schema } from "effect"
 import * as Table from "../../../model/Table.ts"
+import { NonTransactional } from "../../../replicated/machine/NonTransactional.ts"
 import { ReplicatedService } from "../../../replicated/mod.ts"
 import { fromReserve, letIn } from "../letIn.ts"
 import { sweep } from "../rows.ts"
@@ -19,7 +20,7 @@ import { handlers } from "./working.ts"
 
 /** The service behind `PersistedQueueStore`. */
 export const Queues = ReplicatedService.make("EffectQueues", {
-  rpcs: Procedures.merge(Admin.Procedures),
+  rpcs: Procedures.merge(Admin.Procedures).annotateRpcs(NonTransactional, true),
   state: State,
   initial: { elements: Table.empty(Elements), offers: 0 },
   changes: Schema.String,

@@ -8,6 +8,7 @@ import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { unchecked } from "../../../model/storable/Storable.ts"
 import * as Table from "../../../model/Table.ts"
+import { NonTransactional } from "../../../replicated/machine/NonTransactional.ts"
 import { ReplicatedService } from "../../../replicated/mod.ts"
 import { letIn } from "../letIn.ts"
 import { find, sweep, without } from "../rows.ts"
@@ -60,7 +61,7 @@ export const RateLimits = ReplicatedService.make("EffectRateLimits", {
     Rpc.make("Learn", { payload: { ...asked, epoch: Schema.Finite, retryAfterMs: Millis } }),
     // For operators: a window may never end.
     Rpc.make("Sweep", { payload: { prefix: Schema.String }, success: Schema.Natural }),
-  ),
+  ).annotateRpcs(NonTransactional, true),
   state: Limits,
   initial: Table.empty(Limits),
   handlers: {

@@ -6,6 +6,7 @@
  */
 import { Clock, Effect, Option, Record, Schema } from "effect"
 import * as Table from "../../../model/Table.ts"
+import { NonTransactional } from "../../../replicated/machine/NonTransactional.ts"
 import { ReplicatedService } from "../../../replicated/mod.ts"
 import { freshId } from "../../Leases.ts"
 import { fromReserve, letIn, whileReserveIsAmple } from "../letIn.ts"
@@ -59,7 +60,7 @@ const ending = (asked: { readonly result: string }, full: ReplicatedService.Full
 
 /** The service behind `WorkflowEngine`. */
 export const Workflows = ReplicatedService.make("EffectWorkflows", {
-  rpcs: Procedures.merge(Admin.Procedures, Older.Procedures),
+  rpcs: Procedures.merge(Admin.Procedures, Older.Procedures).annotateRpcs(NonTransactional, true),
   state: State,
   initial,
   changes: Schema.String,
