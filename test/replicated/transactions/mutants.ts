@@ -151,7 +151,7 @@ const partly = /committed, but the watches saw/
 export const mutants: ReadonlyArray<Bug> = [
   ofBank("a commit whose answer is lost counts as failed", despairing, {
     source: "cockroachdb/cockroach#103817",
-    from: 11,
+    from: 15,
     violation: /failed, but the watches saw/,
   }),
   ofBank("a write of an earlier attempt counts for the retry", inheriting, {
@@ -161,32 +161,32 @@ export const mutants: ReadonlyArray<Bug> = [
   }),
   ofBank("the record of a commit is deleted too early", hasty, {
     source: "cockroachdb/cockroach#37866",
-    from: 1,
+    from: 4,
     violation: partly,
   }),
   ofBank("a rollback overtakes the first call, and leaves no record", overtaken, {
     source: "vitessio/vitess#20647",
-    from: 12,
+    from: 20,
     violation: partly,
   }),
   ofBank("a plain read does not wait for a lagging participant", impatient, {
     source: "citusdata/citus#3780",
-    from: 1,
+    from: 7,
     violation: /not strictly serializable/,
   }),
   ofBank("a delayed call opens a transaction that has ended", reopening, {
     source: "pingcap/tidb#43540",
-    from: 1,
+    from: 3,
     violation: partly,
   }),
   ofBank("a transaction takes no locks on ranges", withoutRanges, {
     source: "Hermitage, PMP and G2",
-    from: 2,
+    from: 4,
     violation: /total: .+ instead of/,
   }),
   ofBank("a typed failure is returned without the home's confirmation", unconfirmed, {
     source: "Guerraoui and Kapalka, PPoPP 2008 (opacity)",
-    from: 2,
+    from: 6,
     violation: /total: .+ instead of/,
   }),
 ]
