@@ -1,6 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
-import type { Schema } from "effect"
+import { Effect, Metric, type Schema } from "effect"
 import { KeyValue } from "../../../src/mod.ts"
+import * as Gauges from "../../../src/replicated/replica/gauges.ts"
 import { uncommitted } from "../../../src/services/keyvalue/model.ts"
 import { Desk, elsewhere } from "./Desk.ts"
 import { Bank, Till } from "./services.ts"
@@ -261,6 +262,19 @@ describe("a home", () => {
     desk.order({ _tag: "Forget", cluster: "f", names: ["t1.1"] })
     expect(desk.transactions.image).toBeUndefined()
   })
+
+  it.effect("shows how many transactions it has, and the age of the oldest", () =>
+    Effect.gen(function* () {
+      const desk = open()
+      desk.commit(desk.begin(), [elsewhere])
+      desk.pass(2000)
+      desk.call(desk.begin(), ...add("ada", 1))
+      yield* Gauges.make(desk.bench.machine, () => ({ nowMs: 3000, dateMs: 3000 }), () => {})
+      expect(yield* Metric.snapshot).toMatchObject([
+        { id: "synod_transactions", state: { value: 2 } },
+        { id: "synod_oldest_transaction_seconds", state: { value: 3 } },
+      ])
+    }).pipe(Effect.provideService(Metric.MetricRegistry, new Map())))
 
   it("is the only cluster that aborts by the clock", () => {
     const desk = open()

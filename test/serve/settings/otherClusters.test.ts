@@ -38,11 +38,11 @@ describe("the other clusters of a node", () => {
 
   it.effect("have TLS if the node has, unless their addresses say otherwise", () =>
     Effect.gen(function* () {
-      const clusters = "a=a:1;b=http://b:1;c=https://c:1"
+      const clusters = "a=a:1;b=http://b:1;c=https://c:1;d=ws://d:1;e=wss://e:1"
       const tlsOf = (more: object) => Effect.map(read({ clusters, ...more }), (all) => all.map(({ hasTls }) => hasTls))
       expect([yield* tlsOf({}), yield* tlsOf({ clientCertificate: "own.pem" })]).toEqual([
-        [false, false, true],
-        [true, false, true],
+        [false, false, true, false, true],
+        [true, false, true, false, true],
       ])
     }))
 

@@ -96,7 +96,7 @@ const within = <A, E, R>(outer: Enclosing, body: Effect.Effect<A, E, R>): Effect
 
 /**
  * Runs an effect as a transaction. All calls and reads of typed clients within it take effect together when it succeeds.
- * If it fails or is interrupted, none does.
+ * If it fails or is interrupted, none does. An interruption that comes later waits for the commit, and does not undo it.
  *
  * After a conflict the effect is interrupted and runs again, so it should do nothing else that must happen only once.
  * Within another transaction, it is a part of that one, and that one's options hold.
