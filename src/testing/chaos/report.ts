@@ -20,7 +20,8 @@ const ofLying = ({ liars, lies, tolerated }: Lying): ReadonlyArray<string> => [
   `${counted(liars.length, "liar")}, whom no check judges: ${liars.join(", ")}` +
   (liars.length > tolerated ? `. This is beyond the protocol's claim: it tolerates ${tolerated || "none"}` : ""),
   `lies told: ${counted(lies.changed, "changed message")}, ${counted(lies.resent, "replay")}, ` +
-  `${counted(lies.ofTwins, "message")} from twins, ${counted(lies.answers, "wrong answer")} to clients`,
+  `${counted(lies.ofTwins, "message")} from twins, ${counted(lies.answers, "wrong answer")} to clients, ` +
+  `${counted(lies.reads, "unconfirmed read")}`,
 ]
 
 /** Formats a report in a few lines. */

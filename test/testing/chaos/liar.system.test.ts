@@ -50,5 +50,8 @@ it.live("A live liar tells the truth at first, and then each kind of lie that st
     expect(live.liars.counts()).toMatchObject({ changed: 0, resent: 0 })
     yield* strike({ _tag: "Resend", node: a, likelihood: 1 })
     yield* strike({ _tag: "Equivocate", node: a, likelihood: 1 })
-    yield* until(() => Object.values(live.liars.counts()).every((count) => count > 0))
+    yield* until(() => {
+      const { answers, changed, resent } = live.liars.counts()
+      return Math.min(answers, changed, resent) > 0
+    })
   }))

@@ -167,7 +167,7 @@ it("A wrong revision is found, although the value is right", () => {
 })
 
 describe("The report", () => {
-  const line = Orders.lineOf({ changed: 2, resent: 1, ofTwins: 0, answers: 600 })
+  const line = Orders.lineOf({ changed: 2, resent: 1, ofTwins: 0, answers: 600, reads: 0 })
   const lies = [line, "a line of the log", line].reduce(Orders.add, Orders.none)
   const report: Report = {
     ...{ seed: 1, clusters: 1, nodes: 4, service: "key-value", seconds: 1, faults: {}, elections: 2, recoveredMs: 1 },

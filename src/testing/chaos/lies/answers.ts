@@ -10,7 +10,7 @@ import { chain, ofText } from "../../../model/digest/hash.ts"
 import type { Keys } from "../../../model/Keys.ts"
 import type { ReplicaService } from "../../../replicated/wire/Connection.ts"
 import { decodeResponses } from "../../../replicated/wire/frames.ts"
-import { Exit, type Request, type Response } from "../../../replicated/wire/messages.ts"
+import { Exit, type Request, type Response, Unavailable } from "../../../replicated/wire/messages.ts"
 import { Dice } from "../../faults/Dice.ts"
 import { Forger } from "../../faults/Forger.ts"
 import { misanswering } from "../../faults/misanswer.ts"
@@ -54,13 +54,18 @@ export const lyingConnect = (
   const likelihood = () =>
     Math.max(0, ...orders().faults.map((fault) => fault._tag === "Misanswer" ? fault.likelihood : 0))
   const said = (response: Response): Response => {
+    // A client that has learned of the leader would not ask this node again.
+    if (response._tag === "NotLeader" && likelihood() > 0) return Unavailable({ id: response.id, why: "it is busy" })
     const lie = lieFor(response, likelihood())
     if (lie !== undefined) count("answers")
     return lie ?? response
   }
   /** A node that does not lead would send its clients elsewhere, and never get to lie. So it answers reads itself. */
-  const usurped = (request: Request): Request =>
-    request._tag === "Query" && likelihood() > 0 ? { ...request, consistency: "stale" } : request
+  const usurped = (request: Request): Request => {
+    if (request._tag !== "Query" || request.consistency === "stale" || likelihood() === 0) return request
+    count("reads")
+    return { ...request, consistency: "stale" }
+  }
   const change = (json: unknown) => {
     const truths = decodeResponses(JSON.stringify(json))
     if (typeof truths === "string") throw new Error(`a replica has signed something that is no response: ${truths}`)

@@ -35,13 +35,15 @@ export const Counts = Schema.Struct({
   ofTwins: Schema.Natural,
   /** Answers to clients that differ from the true ones. */
   answers: Schema.Natural,
+  /** Reads that had to be current, and were answered from the liar's own state. */
+  reads: Schema.Natural,
 })
 export type Counts = typeof Counts.Type
 
 /** Notes one lie. */
 export type Count = (kind: keyof Counts) => void
 
-export const none: Counts = { changed: 0, resent: 0, ofTwins: 0, answers: 0 }
+export const none: Counts = { changed: 0, resent: 0, ofTwins: 0, answers: 0, reads: 0 }
 
 export const isAny = (counts: Counts): boolean => Object.values(counts).some((count) => count > 0)
 
