@@ -11,7 +11,7 @@ export interface SharedState<State, Message> {
   readonly schema: Schema.Codec<State, unknown>
   /** The state of a group whose members have all left. */
   readonly initial: NoInfer<State>
-  /** Returns the state after a message. It must be deterministic, and must not change the old state. */
+  /** Returns the state after a message. It must be deterministic, must not throw, and must not change the old state. */
   readonly apply: (state: NoInfer<State>, message: NoInfer<Message>, from: Peer) => NoInfer<State>
 }
 
@@ -29,7 +29,8 @@ export interface JoinOptions<State, Question, Answer, R = never> {
   readonly name?: string | undefined
   /**
    * Answers questions and does assigned work, one at a time and in order. A defect counts as a failure of this answer
-   * only. Default: the member is not asked.
+   * only. It is interrupted when its answer is no longer needed, and must not ask its own group. Default:
+   * the member is not asked.
    */
   readonly answer?: ((question: Question, asked: Asked<State>) => Effect.Effect<Answer, never, R>) | undefined
   /** How many events, and how many questions, may wait for the member before it fails with `TooSlow`. Default: 16,384. */

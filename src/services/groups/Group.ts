@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Context, Duration, Effect, Exit, Layer, Scope, type Stream } from "effect"
+import { Context, Duration, Effect, Exit, Layer, Scope, Stream } from "effect"
 import type { QueryError } from "../../replicated/client/errors.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type * as ReplicatedService from "../../replicated/ReplicatedService.ts"
@@ -116,12 +116,17 @@ export const make = <const Name extends string, Message = never, State = undefin
 }
 
 /**
- * The events of several members of this process as one stream, in the order that every process sees. Separate readers of
+ * The events of several members under one layer as one stream, in the order that every process sees. Separate readers of
  * their `events` would each go at their own pace. The stream fails as soon as one membership is lost.
  */
 export const merge = <const Events extends ReadonlyArray<unknown>>(
   ...members: { readonly [Index in keyof Events]: Listener<Events[Index]> }
-): Stream.Stream<Events[number], MembershipError> => read(members.map((member) => member["~feed"]))
+): Stream.Stream<Events[number], MembershipError> =>
+  Stream.suspend(() =>
+    members.every((member) => "~feed" in member)
+      ? read(members.map((member) => member["~feed"]))
+      : Stream.die(new TypeError(`"merge" got a member that has no events: use "join" instead of "enlist"`))
+  )
 
 /** The replicated service behind all groups. Every deployed node runs it. Only a `Replica.layer` of your own needs this. */
 export const service: ReplicatedService.Any = ProcessGroups

@@ -15,6 +15,8 @@ export interface Peer {
   readonly answers: boolean
   /** Whether it has offered to coordinate. */
   readonly coordinates: boolean
+  /** Whether its definition has a `state`. Only such members hand one to newcomers. */
+  readonly hasState: boolean
 }
 
 /** The members of a group from one change of them to the next. */
@@ -54,17 +56,17 @@ export type AskError = NoAnswer | TooLarge | MembershipError
 
 /**
  * A membership in a group. A question goes to the members that answer in the view in which it is delivered. It waits for a
- * member as long as that one stays, so set a limit with `Effect.timeout`.
+ * member as long as that one stays, so set a limit with `Effect.timeout`. Once the membership has ended, all its effects fail.
  */
 export interface Member<in Message, out State = undefined, in Question = never, out Answer = never> {
   readonly self: Peer
   /** The latest view. It may be ahead of the reader of `events`. */
-  readonly view: Effect.Effect<View>
+  readonly view: Effect.Effect<View, MembershipError>
   /** The state after the latest message. It may be ahead of the reader of `events`. */
-  readonly state: Effect.Effect<State>
+  readonly state: Effect.Effect<State, MembershipError>
   /** The state as of its first view, if an older member has handed it over. Otherwise it began with the initial state. */
   readonly inherited: Option.Option<State>
-  /** Sends a message to all members, and returns when this one has received it. */
+  /** Sends a message to all members, and returns when this one has received it. Sends arrive in the order in which they start. */
   readonly send: (message: Message) => Effect.Effect<void, TooLarge | MembershipError>
   /** Asks all members, and returns the first answer. */
   readonly askFirst: (question: Question) => Effect.Effect<Answer, AskError>
@@ -114,7 +116,7 @@ export interface Office<in Message, out State = undefined, in Question = never, 
   readonly token: number
   /**
    * Waits until another member that answers is free, and asks only that one. If it leaves before it has answered, the next
-   * one gets the question. So the work may be done twice.
+   * one gets the question. So the work may be done twice. Interrupting the call interrupts the work.
    */
   readonly assign: (question: Question) => Effect.Effect<Answer, AskError>
 }

@@ -11,12 +11,13 @@ import type { LimitExceeded } from "../LimitExceeded.ts"
 const ExpelledBase: TaggedErrorClass<Expelled, "Expelled", {
   readonly group: Schema.String
   readonly problem: Schema.String
-}> = Schema.TaggedError<Expelled>()("Expelled", { group: Schema.String, problem: Schema.String })
+  readonly cure: Schema.String
+}> = Schema.TaggedError<Expelled>()("Expelled", { group: Schema.String, problem: Schema.String, cure: Schema.String })
 
 /** The member is no longer in its group. A message that it was sending reaches all the others, or none of them. */
 export class Expelled extends ExpelledBase {
   override get message(): string {
-    return `this member is no longer in the group "${this.group}", because ${this.problem}: join again`
+    return `this member is no longer in the group "${this.group}", because ${this.problem}: ${this.cure}`
   }
 }
 
@@ -74,22 +75,28 @@ const NoAnswerBase: TaggedErrorClass<NoAnswer, "NoAnswer", {
   readonly group: Schema.String
   readonly asked: Schema.Natural
   readonly answered: Schema.Natural
+  readonly distinct: Schema.Natural
   readonly left: Schema.Natural
   readonly failures: Schema.$Array<Schema.String>
 }> = Schema.TaggedError<NoAnswer>()("NoAnswer", {
   group: Schema.String,
   asked: Schema.Natural,
   answered: Schema.Natural,
+  distinct: Schema.Natural,
   left: Schema.Natural,
   failures: Schema.Array(Schema.String),
 })
 
-/** A question can no longer get the answer that it needs: too many members have left, failed or disagreed. */
+/**
+ * A question can no longer get the answer that it needs: too many members have left, failed or disagreed. `distinct` is the
+ * number of different answers.
+ */
 export class NoAnswer extends NoAnswerBase {
   override get message(): string {
-    const { answered, asked, failures, group, left } = this
+    const { answered, asked, distinct, failures, group, left } = this
     if (asked === 0) return `no member of the group "${group}" answers questions: let one join with the option "answer"`
-    return `the group "${group}" gave no answer that counts. Asked: ${asked}, answered: ${answered}, left: ${left}, ` +
+    const problem = distinct > 1 ? `${distinct} different answers` : "no answer that counts"
+    return `the group "${group}" gave ${problem}. Asked: ${asked}, answered: ${answered}, left: ${left}, ` +
       `failed: ${failures.length}${failures.length === 0 ? "" : ` (${failures[0]})`}`
   }
 }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Array as Arr, Clock, Effect, Exit, Fiber, Layer, Schema, Stream } from "effect"
-import { ChangesCompacted, OutcomeUnknown, ProcessGroup } from "../../../src/mod.ts"
+import { ChangesCompacted, OutcomeUnknown, ProcessGroup, Transaction } from "../../../src/mod.ts"
 import { TestCluster } from "../../../src/testing/mod.ts"
 import * as LocalReplica from "../LocalReplica.ts"
 import { Chat, later, member, next, show, start, test } from "./fixture.ts"
@@ -51,6 +51,13 @@ describe("Members", () => {
         expect(replica.sent).toBeLessThan(50)
       }))))
 
+  test("get concurrent messages in the order in which their sends began", function* () {
+    const a = yield* member(Chat.join({ name: "a" }))
+    const sent = Arr.makeBy(1100, String)
+    for (const text of sent) yield* Effect.forkChild(a.send(text), { startImmediately: true })
+    expect((yield* next(a, 1101)).slice(1)).toEqual(sent.map((text) => `a: ${text}`))
+  })
+
   test("in overlapping groups get one order, by one lease and one watch per process", function* () {
     const Numbers = ProcessGroup.make("numbers", { message: Schema.Int })
     const counts = { Open: 0, watch: 0 }
@@ -72,6 +79,13 @@ describe("Members", () => {
     }
     expect(counts).toEqual({ Open: 1, watch: 1 })
     expect(String(yield* Effect.exit(Stream.runDrain(ProcessGroup.merge(a.chat, b.chat))))).toContain("one process")
+  })
+
+  test("take no part in a transaction, even if their layer is built in it", function* () {
+    const a = yield* member(Chat.join({ name: "a" }))
+    const visit = Effect.scoped(Effect.flatMap(member(Chat.enlist({ name: "b" })), ({ send }) => send("stays")))
+    expect(yield* Effect.flip(Transaction.run(Effect.andThen(visit, Effect.fail("undone"))))).toBe("undone")
+    expect(yield* next(a, 4)).toEqual(["[a]", "[a b]", "b: stays", "[a]"])
   })
 
   test("have one reader of their events at a time", function* () {
@@ -167,6 +181,14 @@ describe("Bad input", () => {
     expect((yield* Effect.flip(forEver)).message).toContain("must be 100 to 3600000")
     yield* a.send("fine")
     expect(yield* next(a, 2)).toEqual(["[a]", "a: fine"])
+  })
+
+  test("to `send` or `merge` is a defect that names the fault", function* () {
+    const a = yield* member(ProcessGroup.make("numbers", { message: Schema.Int }).enlist())
+    expect(String(yield* Effect.exit(a.send(0.5)))).toContain(`message for the group "numbers" does not match`)
+    // @ts-expect-error: plain JavaScript can do this.
+    const merged = ProcessGroup.merge(a)
+    expect(String(yield* Effect.exit(Stream.runDrain(merged)))).toContain(`use "join" instead of "enlist"`)
   })
 
   test("from a newer version makes an older member leave, after all earlier messages", function* () {

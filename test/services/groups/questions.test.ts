@@ -30,6 +30,7 @@ describe("A flat group", () => {
     const { asker } = yield* flat(says("a"), says("b"), bug, Effect.never)
     const error = yield* Effect.flip(asker.askMajority(""))
     expect(error).toMatchObject({ _tag: "NoAnswer", asked: 4, answered: 2, left: 0, failures: ["member m2: a bug"] })
+    expect(error.message).toContain("gave 2 different answers")
   })
 
   test("does not let a wrong member become the majority because the others leave", function* () {
@@ -86,8 +87,49 @@ describe("A flat group", () => {
   test("loses a member whose questions pile up", function* () {
     const stuck = yield* member(Text.enlist({ capacity: 2, answer: () => Effect.never }))
     const { asker } = yield* flat(says("a"))
-    yield* Effect.replicateEffect(asker.askFirst(""), 4)
+    yield* Effect.replicateEffect(asker.askFirst(""), 4, { concurrency: "unbounded" })
     expect((yield* Effect.flip(stuck.lost))._tag).toBe("TooSlow")
+  })
+})
+
+/** A member that hangs on the question "hang", and answers others with its name. */
+const touchy = (name: string) =>
+  member(Text.enlist({ name, answer: (question) => question === "hang" ? Effect.never : Effect.succeed(name) }))
+
+describe("A question", () => {
+  test("is cancelled when its asker stops waiting, or leaves", function* () {
+    const [a, b] = [yield* touchy("a"), yield* member(Text.enlist())]
+    yield* Effect.timeoutOption(b.askFirst("hang"), 100)
+    expect(yield* a.askFirst("")).toBe("a")
+    yield* Effect.andThen(later(Effect.exit(b.askFirst("hang"))), b.leave)
+    expect(yield* a.askFirst("")).toBe("a")
+  })
+
+  test("that has its result is cancelled by the next one, or after a second, and usually costs no call", function* () {
+    let sends = 0
+    const asker = yield* member(Text.enlist(), ({ call }) => ({
+      call: (procedure) => (procedure.procedure === "Send" && sends++, call(procedure)),
+    }))
+    yield* member(Text.enlist({ answer: () => says("fast") }))
+    const slow = yield* member(Text.enlist({ answer: (text) => text === "hang" ? Effect.never : says("slow", 100) }))
+    sends = 0
+    yield* Effect.replicateEffect(asker.askFirst(""), 15)
+    yield* asker.askAll("")
+    expect(yield* Clock.currentTimeMillis).toBeLessThan(200)
+    yield* Effect.andThen(asker.askFirst(""), Effect.sleep(3000))
+    expect(sends).toBe(17)
+    yield* asker.askFirst("hang")
+    expect(yield* slow.askAll("")).toHaveLength(2)
+  })
+
+  test("fails with the reason if `answer` asks its own group, or returns no Effect", function* () {
+    const { asker } = yield* flat()
+    const nested = yield* member(Text.enlist({ answer: () => Effect.orDie(asker.askFirst("")) }))
+    expect((yield* Effect.flip(asker.askFirst(""))).message).toContain(`asked its own group "text"`)
+    yield* nested.leave
+    // @ts-expect-error: plain JavaScript can do this.
+    yield* member(Text.enlist({ answer: () => Promise.resolve("") }))
+    expect((yield* Effect.flip(asker.askFirst(""))).message).toContain("must return an Effect")
   })
 })
 
@@ -111,8 +153,29 @@ describe("A coordinator", () => {
       }), { answer: () => bug }))
   })
 
+  test("gives few jobs to a worker that fails at once, unless it has no other", function* () {
+    const failures = Text.coordinate(({ assign }) =>
+      Effect.replicateEffect(Effect.isFailure(assign("")), 30, { concurrency: "unbounded" })
+    ).pipe(Effect.map((failed) => failed.filter(Boolean).length))
+    const boss = yield* member(Text.enlist({ answer: () => bug }))
+    expect([yield* boss.run(failures), yield* Clock.currentTimeMillis]).toEqual([30, 0])
+    yield* Effect.andThen(worker("a"), worker("b"))
+    expect(yield* boss.run(failures)).toBe(3)
+  })
+
+  test("frees a worker of a job that it has given up, and of its predecessor's", function* () {
+    const boss = yield* touchy("a")
+    const first = Text.coordinate(({ assign }) =>
+      Effect.timeoutOption(assign("hang"), 100).pipe(Effect.andThen(assign("")), Effect.tap(later(assign("hang"))))
+    )
+    expect(yield* boss.run(first)).toBe("a")
+    expect(yield* boss.run(Text.coordinate(({ assign }) => assign("")))).toBe("a")
+  })
+
   test("waits for a worker, and does not pass on a job that has failed", function* () {
     const boss = yield* start()
+    const tooLarge = Text.coordinate(({ assign }) => assign("x".repeat(2 ** 18)))
+    expect((yield* Effect.flip(boss.run(tooLarge)))._tag).toBe("TooLarge")
     const leading = yield* later(boss.run(Text.coordinate(({ assign }) => Effect.flip(assign("")))))
     yield* member(Text.enlist({ name: "a", answer: () => bug }))
     yield* worker("b")

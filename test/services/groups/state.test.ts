@@ -71,10 +71,21 @@ describe("A newcomer", () => {
   })
 
   test("dies alone if the state breaks its Schema", function* () {
-    const Odd = ProcessGroup.make("odd", { state: { schema: Schema.Int, initial: 0.5, apply: (half) => half } })
+    const Odd = ProcessGroup.make("odd", {
+      message: Schema.Int,
+      state: { schema: Schema.Int, initial: 0, apply: () => 0.5 },
+    })
     const a = yield* member(Odd.join({ name: "a" }))
+    yield* a.send(1)
     expect(String(yield* Effect.exit(member(Odd.enlist({ name: "b" }))))).toContain("cannot encode the group's state")
-    expect(yield* next(a, 3)).toEqual(["[a]", "[a b]", "[a]"])
+    expect(yield* next(a, 4)).toEqual(["[a]", "a: 1", "[a b]", "[a]"])
+  })
+
+  test("gets it only from members that have one", function* () {
+    const producer = yield* member(ProcessGroup.make("text", { message: Schema.String }).enlist())
+    const a = yield* member(Text.enlist())
+    yield* producer.send("hello")
+    expect([inheritedBy(a), inheritedBy(yield* member(Text.enlist()))]).toEqual([undefined, "hello"])
   })
 
   test("keeps a bounded amount while it waits", function* () {
@@ -83,5 +94,45 @@ describe("A newcomer", () => {
     const joining = yield* later(Effect.flip(member(Text.enlist({ capacity: 2 }))))
     yield* Effect.forEach(["1", "2"], b.send)
     expect((yield* Fiber.join(joining))._tag).toBe("TooSlow")
+  })
+})
+
+describe("A state", () => {
+  const Old = Schema.Struct({ key: Schema.String })
+  const New = Schema.Struct({ key: Schema.String, ttl: Schema.optionalKey(Schema.Int) })
+  const listOf = <A>(item: Schema.Codec<A, unknown>) =>
+    ProcessGroup.make("list", {
+      message: item,
+      state: { schema: Schema.Array(item), initial: [], apply: (all, one) => [...all, one] },
+    })
+
+  test("loses no fields through a member with an older Schema, while one without a state may stay", function* () {
+    const old = yield* member(listOf(Old).enlist())
+    const reader = yield* member(ProcessGroup.make("list", { message: Old }).enlist())
+    yield* (yield* member(listOf(New).enlist())).send({ key: "k", ttl: 5 })
+    expect(inheritedBy(yield* member(listOf(New).enlist()))).toEqual([{ key: "k", ttl: 5 }])
+    expect(yield* Effect.flip(old.lost)).toMatchObject({ _tag: "Undecodable", what: "message" })
+    expect(yield* Effect.flip(member(listOf(Old).enlist()))).toMatchObject({ _tag: "Undecodable", what: "state" })
+    yield* reader.send({ key: "still here" })
+  })
+
+  test("cannot be changed by `apply`, and the error names that function and the group", function* () {
+    const schema = Schema.Struct({
+      list: Schema.mutable(Schema.Array(Schema.Int)),
+      set: Schema.ReadonlySet(Schema.Int),
+    })
+    const initial = { list: [], set: new Set<number>() }
+    const apply = (state: typeof schema.Type, toList: boolean) => {
+      if (toList) state.list.push(1)
+      else if (state.set instanceof Set) state.set.add(1)
+      return state
+    }
+    const Mutating = ProcessGroup.make("mutating", { message: Schema.Boolean, state: { schema, initial, apply } })
+    for (const toList of [true, false]) {
+      const a = yield* member(Mutating.enlist({ name: "a" }))
+      expect(String(yield* Effect.exit(a.send(toList))))
+        .toContain(`"apply" of the group "mutating" threw on a message from member a`)
+    }
+    expect(initial).toEqual({ list: [], set: new Set() })
   })
 })

@@ -46,7 +46,7 @@ export class Arrival<State> {
     if (!this.keep(notice, place, self)) {
       return Result.fail(new TooSlow({ group: notice.group, problem: "too much was sent before it had the state" }))
     }
-    const state = notice._tag === "Joined" && notice.member === self && !notice.inherits
+    const state = notice._tag === "Joined" && notice.member === self && !self.hasState
       ? Result.succeed(Option.none())
       : heir.receive(notice)
     return state && Result.map(state, (inherited) => ({ self, elders, inherited, missed }))
@@ -54,7 +54,8 @@ export class Arrival<State> {
 
   private join(notice: Notice, elders: ReadonlyArray<Peer>) {
     if (notice._tag !== "Joined") throw new Error(`a newcomer got ${notice._tag} before its first view`)
-    return { self: notice.member, heir: new Heir(notice.member.id, elders.map(({ id }) => id), this.codec) }
+    const donors = elders.filter(({ hasState }) => hasState).map(({ id }) => id)
+    return { self: notice.member, heir: new Heir(notice.member.id, donors, this.codec) }
   }
 
   private keep(notice: Notice, place: number, self: Peer): boolean {

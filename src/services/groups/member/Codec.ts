@@ -3,27 +3,35 @@
  *
  * @module
  */
-import { Effect, type Equivalence, Result, Schema } from "effect"
+import { type Equivalence, Result, Schema } from "effect"
 import type { Definition, SharedState } from "../Definition.ts"
 import { TooLarge, Undecodable } from "../errors.ts"
 import { mostLength, mostStateLength } from "../limits.ts"
+import { nameOf } from "./nameOf.ts"
 
 export interface Codec<A> {
-  /** A value that does not match the Schema is a defect. */
-  readonly encode: (value: A) => Effect.Effect<string, TooLarge>
+  /** Throws if the value does not match the Schema. */
+  readonly encode: (value: A) => Result.Result<string, TooLarge>
   readonly decode: (text: string) => Result.Result<A, Undecodable>
 }
 
-const codecOf = <A>(group: string, what: string, schema: Schema.Codec<A, unknown>, most = mostLength): Codec<A> => {
+const codecOf = <A>(
+  group: string,
+  what: string,
+  schema: Schema.Codec<A, unknown>,
+  { isExact = false, most = mostLength } = {},
+): Codec<A> => {
   const json = Schema.fromJsonString(Schema.toCodecJson(schema))
-  const [encode, decode] = [Schema.encodeEffect(json), Schema.decodeResult(json)]
+  const encode = Schema.encodeResult(json)
+  const decode = Schema.decodeResult(json, isExact ? { onExcessProperty: "error" } : undefined)
+  const mismatch = (cause: Schema.SchemaError) =>
+    new TypeError(`this ${what} for the group "${group}" does not match its Schema: ${cause.message}`, { cause })
   return {
-    encode: (value) =>
-      Effect.filterOrFail(
-        Effect.orDie(encode(value)),
-        ({ length }) => length <= most,
-        ({ length }) => new TooLarge({ group, what, length, most }),
-      ),
+    encode: (value) => {
+      const text = Result.getOrThrowWith(encode(value), mismatch)
+      const { length } = text
+      return length <= most ? Result.succeed(text) : Result.fail(new TooLarge({ group, what, length, most }))
+    },
     decode: (text) =>
       Result.mapError(decode(text), ({ message }) => new Undecodable({ group, what, problem: message })),
   }
@@ -54,13 +62,22 @@ export const compile = <Name extends string, Message, State, Question, Answer>(
 ): Compiled<Name, Message, State, Question, Answer> => {
   // Without the option, `State` has its default, which is `undefined`.
   const { apply, initial, schema } = state ?? stateless as SharedState<State, Message>
+  const hasState = state !== undefined
   return {
     group,
-    hasState: state !== undefined,
+    hasState,
     initial,
-    apply,
-    message: codecOf<Message>(group, "message", message),
-    state: codecOf(group, "state", schema, mostStateLength),
+    apply: (old, next, from) => {
+      try {
+        return apply(old, next, from)
+      } catch (cause) {
+        const problem = `"apply" of the group "${group}" threw on a message from ${nameOf(from)} (${cause})`
+        throw new Error(`${problem}: it must return a state for every message, and not change the old one`, { cause })
+      }
+    },
+    // A member that dropped unknown fields would compute another state than the others, and hand that to newcomers.
+    message: codecOf<Message>(group, "message", message, { isExact: hasState }),
+    state: codecOf(group, "state", schema, { isExact: true, most: mostStateLength }),
     question: codecOf<Question>(group, "question", question),
     answer: codecOf<Answer>(group, "answer", answer),
     agree: Schema.toEquivalence<Answer>(answer),

@@ -2,16 +2,17 @@
  * How a newcomer inherits the state. Every member keeps the state as of the newcomer's view until it sees the handover. The
  * oldest one sends it, in pieces. If that one leaves, the next begins again.
  *
+ * Members whose definition has no `state` take no part in this.
+ *
  * The oldest member serves newcomers in the order in which they came. So if it has no state itself, nobody has one.
  *
  * @module
  */
-import { Cause, Effect, Option, Result, Schema } from "effect"
+import { Cause, Effect, Latch, Option, Result, Schema } from "effect"
 import { TooLarge, type Undecodable } from "../errors.ts"
 import { mostLength } from "../limits.ts"
 import type { Seat } from "../process/Connection.ts"
 import type { Notice } from "../service/messages.ts"
-import { Chores } from "./Chores.ts"
 import type { Codec } from "./Codec.ts"
 
 /** The text of a handover: `null` if the pieces are complete, or the reason why there are none. */
@@ -27,12 +28,20 @@ export class Bequests<State> {
   private readonly owed = new Map<number, { readonly state: State }>()
   /** The youngest newcomer that this member has begun to serve. */
   private served = 0
-  private readonly chores = new Chores(Infinity)
+  private readonly hasWork = Latch.makeUnsafe()
   private readonly codec: Codec<State>
   private readonly post: Seat["post"]
 
   /** Sends the states. */
-  readonly run: Effect.Effect<never> = this.chores.run
+  readonly run: Effect.Effect<never> = Effect.forever(Effect.gen({ self: this }, function* () {
+    yield* this.hasWork.await
+    this.hasWork.closeUnsafe()
+    for (const [newcomer, { state }] of this.owed) {
+      if (newcomer <= this.served) continue
+      this.served = newcomer
+      yield* this.give(newcomer, state)
+    }
+  }))
 
   constructor(codec: Codec<State>, post: Seat["post"]) {
     this.codec = codec
@@ -50,25 +59,19 @@ export class Bequests<State> {
 
   /** Call it at the oldest member. */
   serve(): void {
-    for (const newcomer of this.owed.keys()) {
-      if (newcomer <= this.served) continue
-      this.served = newcomer
-      this.chores.add(Effect.suspend(() => this.give(newcomer)), 0)
-    }
+    this.hasWork.openUnsafe()
   }
 
   /** A state that cannot be sent is the newcomer's problem. If it ended the giver, one join would end all members in turn. */
-  private give(number: number): Effect.Effect<void> {
-    const pieces = Effect.fnUntraced({ self: this }, function* (state: State) {
-      const whole = yield* this.codec.encode(state)
+  private give(number: number, state: State): Effect.Effect<void> {
+    const pieces = Effect.gen({ self: this }, function* () {
+      const whole = yield* Effect.fromResult(this.codec.encode(state))
       for (let at = 0; at < whole.length && this.owed.has(number); at += mostLength) {
         yield* this.post(number, { kind: "piece", number, text: whole.slice(at, at + mostLength) })
       }
       return null
     })
-    const owed = this.owed.get(number)
-    if (owed === undefined) return Effect.void
-    return pieces(owed.state).pipe(
+    return pieces.pipe(
       Effect.catch(Effect.succeed),
       Effect.catchDefect((defect) => Effect.succeed(summaryOf(Cause.die(defect)))),
       Effect.flatMap((outcome) =>

@@ -10,9 +10,10 @@ import type { Asked, Event, Peer, View } from "../Member.ts"
 import type { Seat } from "../process/Connection.ts"
 import type { Letter, Notice } from "../service/messages.ts"
 import type { Start } from "./Arrival.ts"
-import { Chores } from "./Chores.ts"
 import type { Compiled } from "./Codec.ts"
-import { Bequests, summaryOf } from "./Handover.ts"
+import { Desk } from "./Desk.ts"
+import { frozen } from "./frozen.ts"
+import { Bequests } from "./Handover.ts"
 import type { Inbox } from "./Inbox.ts"
 import type { Requests } from "./Requests.ts"
 
@@ -21,7 +22,7 @@ export interface Parts<Name extends string, Message, State, Question, Answer> {
   readonly definition: Compiled<Name, Message, State, Question, Answer>
   readonly post: Seat["post"]
   readonly capacity: number
-  readonly requests: Requests<Answer>
+  readonly requests: Requests<Message, Question, Answer>
   /** `undefined` if nobody reads the events. */
   readonly inbox: Inbox<Event<Message, Name>> | undefined
   readonly answer: ((question: Question, asked: Asked<State>) => Effect.Effect<Answer>) | undefined
@@ -35,7 +36,7 @@ export class Membership<Name extends string, Message, State, Question, Answer> {
   state: State
   private readonly peers: Map<number, Peer>
   private nextView = Deferred.makeUnsafe<void>()
-  private readonly questions: Chores
+  private readonly questions: Desk
   private readonly bequests: Bequests<State>
   private readonly with: Parts<Name, Message, State, Question, Answer>
 
@@ -46,12 +47,12 @@ export class Membership<Name extends string, Message, State, Question, Answer> {
     const { capacity, definition, post } = this.with = parts
     this.self = self
     this.inherited = inherited
-    this.state = Option.getOrElse(inherited, () => definition.initial)
+    this.state = frozen(Option.getOrElse(inherited, () => definition.initial))
     this.peers = new Map(elders.map((peer) => [peer.id, peer]))
     this.view = this.viewOf(self.id, [], [])
-    this.questions = new Chores(capacity)
+    this.questions = new Desk(capacity, post)
     this.bequests = new Bequests(definition.state, post)
-    this.run = Effect.raceFirst(this.questions.run, this.bequests.run)
+    this.run = Effect.raceAllFirst([this.questions.run, this.bequests.run, parts.requests.run])
   }
 
   /** Waits for a view that meets a condition. */
@@ -66,9 +67,11 @@ export class Membership<Name extends string, Message, State, Question, Answer> {
   receive(notice: Notice, place: number): MembershipError | undefined {
     switch (notice._tag) {
       case "Joined": {
-        const { inherits, member } = notice
+        const { member } = notice
         this.peers.set(member.id, member)
-        if (inherits && member.id !== this.self.id) this.bequests.owe(member.id, this.state)
+        if (member.hasState && this.self.hasState && member.id !== this.self.id) {
+          this.bequests.owe(member.id, this.state)
+        }
         return this.enter(this.viewOf(member.id, [member], []), place)
       }
       case "Left": {
@@ -77,6 +80,7 @@ export class Membership<Name extends string, Message, State, Question, Answer> {
           this.peers.delete(id)
           this.bequests.settle(id)
         }
+        this.questions.forget(notice.members)
         return this.enter(this.viewOf(notice.view, [], left), place)
       }
       case "Sent": {
@@ -113,7 +117,7 @@ export class Membership<Name extends string, Message, State, Question, Answer> {
     const error = this.tell(view, 8 * view.members.length, place)
     if (error !== undefined) return error
     this.with.requests.enter(view)
-    if (view.members[0]?.id === this.self.id) this.bequests.serve()
+    if (view.members.find(({ hasState }) => hasState)?.id === this.self.id) this.bequests.serve()
     Deferred.doneUnsafe(nextView, Effect.void)
     return undefined
   }
@@ -131,6 +135,8 @@ export class Membership<Name extends string, Message, State, Question, Answer> {
       case "answer":
       case "failure":
         return void requests.replied(from, letter)
+      case "cancel":
+        return void this.questions.cancel(from.id, letter.number)
       case "handover":
         return void this.bequests.settle(letter.number)
       case "piece":
@@ -154,20 +160,18 @@ export class Membership<Name extends string, Message, State, Question, Answer> {
     return this.tooSlow(`its events were not read in time. Read them faster, or use "enlist" if you need none`)
   }
 
-  /** Puts a question in line, with the state of this moment. Every question gets a reply, so that no asker waits in vain. */
-  private consider({ number, text }: Letter, from: Peer, token: number | undefined): TooSlow | undefined {
-    const { answer, definition, post } = this.with
+  /** Puts a question in line, with the state of this moment. */
+  private consider(letter: Letter, from: Peer, token: number | undefined): TooSlow | undefined {
+    const { answer, definition } = this.with
     if (answer === undefined) return undefined
     const asked = { from, state: this.state, token }
-    const reply = Effect.suspend(() => Effect.fromResult(definition.question.decode(text))).pipe(
+    const reply = Effect.suspend(() => Effect.fromResult(definition.question.decode(letter.text))).pipe(
       Effect.flatMap((question) => answer(question, asked)),
-      Effect.flatMap(definition.answer.encode),
-      Effect.matchCauseEffect({
-        onSuccess: (text) => post(from.id, { kind: "answer", number, text }),
-        onFailure: (cause) => post(from.id, { kind: "failure", number, text: summaryOf(cause) }),
-      }),
+      Effect.flatMap((value) => Effect.fromResult(definition.answer.encode(value))),
     )
-    return this.questions.add(reply, text.length) ? undefined : this.tooSlow("it did not answer its questions in time")
+    return this.questions.add(from.id, letter, reply)
+      ? undefined
+      : this.tooSlow("it did not answer its questions in time")
   }
 
   private tooSlow(problem: string): TooSlow {

@@ -1,9 +1,10 @@
 /**
- * How a coordinator hands out work. Each worker has one job at a time, so a slow one gets fewer.
+ * How a coordinator hands out work. Each worker has one job at a time, so a slow one gets fewer. One that fails a job
+ * rests for a while. Otherwise a broken worker would always be free, and take nearly all jobs.
  *
  * @module
  */
-import { Effect, Fiber, Option, type Scope, Semaphore } from "effect"
+import { Deferred, Effect, Fiber, Latch, Option, type Scope, Semaphore } from "effect"
 import type { AskError, Peer, View } from "../Member.ts"
 import type { Codec } from "./Codec.ts"
 import type { Rule } from "./Poll.ts"
@@ -24,39 +25,69 @@ const unlessLeft = <Answer>(): Rule<Answer, Option.Option<Answer>> => ({ failure
     : Option.some(Option.map(Option.fromUndefinedOr(reply), (one) => one.answer))
 }
 
+/** The rest after a failed job. It doubles with each further failure in a row. */
+const [shortestRestMs, longestRestMs] = [250, 30_000]
+
 /** Makes `Office.assign`. */
 export const makeAssign = Effect.fnUntraced(function* <Question, Answer>(
   coordinator: Coordinator,
-  requests: Requests<Answer>,
+  requests: Pick<Requests<never, Question, Answer>, "assign">,
   codec: Codec<Question>,
   lost: Effect.Effect<never, AskError>,
 ): Effect.fn.Return<(question: Question) => Effect.Effect<Answer, AskError>, never, Scope.Scope> {
   const scope = yield* Effect.scope
-  const workers = () => coordinator.view.members.filter(({ answers, id }) => answers && id !== coordinator.self.id)
   const busy = new Set<Peer>()
-  const turns = yield* Semaphore.make(0)
-  const count = Effect.suspend(() => turns.resize(workers().length))
+  const rests = new WeakMap<Peer, { readonly ms: number; isOver: boolean }>()
+  const [line, changed] = [yield* Semaphore.make(1), yield* Latch.make()]
   const follow = Effect.suspend(() => {
     const { view } = coordinator
-    return Effect.andThen(count, coordinator.awaitView((next) => next !== view))
+    return Effect.andThen(changed.open, coordinator.awaitView((next) => next !== view))
   })
   yield* Effect.forkScoped(Effect.forever(follow))
 
-  /** A worker stays busy until it answers, even if the caller has stopped waiting. */
-  const attempt = (text: string): Effect.Effect<Option.Option<Answer>, AskError> =>
+  /** If all workers rest, the jobs are probably at fault, so none has to. */
+  const freeWorker = (): Peer | undefined => {
+    const workers = coordinator.view.members.filter(({ answers, id }) => answers && id !== coordinator.self.id)
+    const fit = workers.filter((worker) => rests.get(worker)?.isOver !== false)
+    return (fit.length > 0 ? fit : workers).find((worker) => !busy.has(worker))
+  }
+  const untilFree: Effect.Effect<void> = Effect.suspend(() => {
+    if (freeWorker() !== undefined) return Effect.void
+    changed.closeUnsafe()
+    return Effect.andThen(changed.await, untilFree)
+  })
+  const startRest = (worker: Peer) => {
+    const last = rests.get(worker)
+    const rest = { ms: last === undefined ? shortestRestMs : Math.min(2 * last.ms, longestRestMs), isOver: false }
+    rests.set(worker, rest)
+    return Effect.sleep(rest.ms).pipe(
+      Effect.map(() => rest.isOver = true),
+      Effect.andThen(changed.open),
+      Effect.forkIn(scope),
+    )
+  }
+
+  /** If the caller stops waiting, the job is cancelled. The worker stays busy until it has stopped. */
+  const attempt = (job: string): Effect.Effect<Option.Option<Answer>, AskError> =>
     Effect.uninterruptibleMask((restore) =>
-      Effect.flatMap(restore(turns.take(1)), () => {
-        const worker = workers().find((worker) => !busy.has(worker))
-        if (worker === undefined) return Effect.as(Effect.andThen(count, turns.release(1)), Option.none())
+      Effect.flatMap(restore(line.withPermit(untilFree)), () => {
+        const worker = freeWorker()
+        if (worker === undefined) return Effect.succeedNone
         busy.add(worker)
-        return requests.assign(text, unlessLeft(), worker).pipe(
-          Effect.ensuring(Effect.andThen(Effect.sync(() => busy.delete(worker)), turns.release(1))),
+        const unwanted = Deferred.makeUnsafe<void>()
+        return requests.assign(job, unlessLeft(), worker, Deferred.await(unwanted)).pipe(
+          Effect.tap(() => Effect.sync(() => rests.delete(worker))),
+          Effect.tapErrorTag("NoAnswer", () => startRest(worker)),
+          Effect.ensuring(Effect.andThen(Effect.sync(() => busy.delete(worker)), changed.open)),
           Effect.forkIn(scope, { startImmediately: true }),
-          Effect.flatMap((fiber) => restore(Fiber.join(fiber))),
+          Effect.flatMap((fiber) =>
+            Effect.onInterrupt(restore(Fiber.join(fiber)), () => Deferred.succeed(unwanted, undefined))
+          ),
         )
       })
     )
-  const insist = (text: string): Effect.Effect<Answer, AskError> =>
-    Effect.flatMap(attempt(text), Option.match({ onSome: Effect.succeed, onNone: () => insist(text) }))
-  return (question) => Effect.raceFirst(lost, Effect.flatMap(codec.encode(question), insist))
+  const insist = (job: string): Effect.Effect<Answer, AskError> =>
+    Effect.flatMap(attempt(job), Option.match({ onSome: Effect.succeed, onNone: () => insist(job) }))
+  return (job) =>
+    Effect.raceFirst(lost, Effect.flatMap(Effect.suspend(() => Effect.fromResult(codec.encode(job))), insist))
 })

@@ -6,6 +6,7 @@
 import { Array as Arr, Deferred, type Equivalence, Exit, Option } from "effect"
 import { type MembershipError, NoAnswer } from "../errors.ts"
 import type { Peer, Reply } from "../Member.ts"
+import { nameOf } from "./nameOf.ts"
 
 /** How far a poll has come. */
 export interface Tally<Answer> {
@@ -49,15 +50,17 @@ export const all =
 export class Poll<Answer, Result> {
   readonly done = Deferred.makeUnsafe<Result, NoAnswer | MembershipError>()
   /** Those that may still answer; `undefined` until the question has its place in the order. */
-  private waiting: Set<number> | undefined
+  waiting: Set<number> | undefined
   private asked = 0
   private readonly replies: Array<Reply<Answer>> = []
   private readonly failures: Array<string> = []
   private readonly group: string
+  private readonly agree: Equivalence.Equivalence<Answer>
   private readonly rule: Rule<Answer, Result>
 
-  constructor(group: string, rule: Rule<Answer, Result>) {
+  constructor(group: string, agree: Equivalence.Equivalence<Answer>, rule: Rule<Answer, Result>) {
     this.group = group
+    this.agree = agree
     this.rule = rule
   }
 
@@ -73,9 +76,9 @@ export class Poll<Answer, Result> {
     this.judge(this.waiting)
   }
 
-  failed({ id, name }: Peer, problem: string): void {
-    if (this.waiting?.delete(id) !== true) return
-    this.failures.push(`member ${name === "" ? id : name}: ${problem}`)
+  failed(from: Peer, problem: string): void {
+    if (this.waiting?.delete(from.id) !== true) return
+    this.failures.push(`${nameOf(from)}: ${problem}`)
     this.judge(this.waiting)
   }
 
@@ -88,13 +91,16 @@ export class Poll<Answer, Result> {
   }
 
   private judge(open: Set<number>): void {
-    const { asked, failures, group, replies } = this
+    if (Deferred.isDoneUnsafe(this.done)) return
+    const { agree, asked, failures, group, replies } = this
     const [answered, waiting] = [replies.length, open.size]
     const result = this.rule({ asked, waiting, replies, failures })
     if (result === undefined) return
-    open.clear()
     const left = asked - waiting - answered - failures.length
-    const none = () => Exit.fail(new NoAnswer({ group, asked, answered, left, failures }))
+    const none = () => {
+      const distinct = Arr.dedupeWith(replies.map(({ answer }) => answer), agree).length
+      return Exit.fail(new NoAnswer({ group, asked, answered, distinct, left, failures: [...failures] }))
+    }
     Deferred.doneUnsafe(this.done, Option.match(result, { onSome: Exit.succeed, onNone: none }))
   }
 }

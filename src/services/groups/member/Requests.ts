@@ -4,57 +4,77 @@
  * @module
  */
 import { Deferred, Effect, type Exit, Result } from "effect"
-import type { MembershipError, NoAnswer } from "../errors.ts"
-import type { Peer, View } from "../Member.ts"
+import type { MembershipError, TooLarge } from "../errors.ts"
+import type { AskError, Peer, View } from "../Member.ts"
 import type { Seat } from "../process/Connection.ts"
 import type { Letter } from "../service/messages.ts"
-import type { Codec } from "./Codec.ts"
+import type { Compiled } from "./Codec.ts"
 import { Poll, type Rule } from "./Poll.ts"
+import { Stragglers } from "./Stragglers.ts"
 
-export class Requests<Answer> {
+type Codecs<Message, Question, Answer> = Pick<
+  Compiled<string, Message, unknown, Question, Answer>,
+  "group" | "message" | "question" | "answer" | "agree"
+>
+
+export class Requests<Message, Question, Answer> {
   private numbers = 0
   private members: ReadonlyArray<Peer> = []
   private readonly sends = new Map<number, Deferred.Deferred<void, MembershipError>>()
   private readonly polls = new Map<number, Omit<Poll<Answer, unknown>, "done">>()
-  private ending: Exit.Exit<never, MembershipError> | undefined
-  private readonly group: string
-  private readonly codec: Codec<Answer>
+  /** Why the membership has ended. */
+  ending: Exit.Exit<never, MembershipError> | undefined
+  private readonly stragglers = new Stragglers((number) => this.cancel(null, number))
+  private readonly codecs: Codecs<Message, Question, Answer>
   private readonly post: Seat["post"]
 
-  constructor(group: string, codec: Codec<Answer>, post: Seat["post"]) {
-    this.group = group
-    this.codec = codec
+  /** Cancels questions whose answers are no longer needed. */
+  readonly run: Effect.Effect<never> = this.stragglers.run
+
+  constructor(codecs: Codecs<Message, Question, Answer>, post: Seat["post"]) {
+    this.codecs = codecs
     this.post = post
   }
 
   /** Sends a message, and waits until it comes back. */
-  send(text: string): Effect.Effect<void, MembershipError> {
-    const done = Deferred.makeUnsafe<void, MembershipError>()
-    return this.during(
-      this.sends,
-      done,
-      (number) => Effect.andThen(this.post(null, { kind: "message", number, text }), Deferred.await(done)),
-    )
+  send(message: Message): Effect.Effect<void, TooLarge | MembershipError> {
+    return this.request(() => this.codecs.message.encode(message), (number, text) => {
+      const done = Deferred.makeUnsafe<void, MembershipError>()
+      this.sends.set(number, done)
+      return Effect.andThen(this.post(null, { kind: "message", number, text }), Deferred.await(done))
+    }, (number) => this.sends.delete(number))
   }
 
   /** Asks the whole group. */
-  ask<A>(text: string, rule: Rule<Answer, A>): Effect.Effect<A, NoAnswer | MembershipError> {
-    const poll = new Poll(this.group, rule)
-    return this.during(
-      this.polls,
-      poll,
-      (number) => Effect.andThen(this.post(null, { kind: "question", number, text }), Deferred.await(poll.done)),
-    )
+  ask<A>(question: Question, rule: Rule<Answer, A>): Effect.Effect<A, AskError> {
+    const poll = new Poll(this.codecs.group, this.codecs.agree, rule)
+    return this.request(() => this.codecs.question.encode(question), (number, text) => {
+      this.polls.set(number, poll)
+      this.stragglers.cancelAll()
+      return Effect.andThen(this.post(null, { kind: "question", number, text }), Deferred.await(poll.done))
+    }, (number) => {
+      this.polls.delete(number)
+      if (Deferred.isDoneUnsafe(poll.done) && poll.waiting !== undefined) this.stragglers.add(number, poll.waiting)
+      else this.cancel(null, number)
+    })
   }
 
-  /** Asks one member. */
-  assign<A>(text: string, rule: Rule<Answer, A>, worker: Peer): Effect.Effect<A, NoAnswer | MembershipError> {
-    const poll = new Poll(this.group, rule)
-    return this.during(this.polls, poll, (number) => {
+  /** Asks one member. Once the job is `unwanted`, this cancels it, and waits until the worker has stopped. */
+  assign<A>(
+    job: string,
+    rule: Rule<Answer, A>,
+    worker: Peer,
+    unwanted: Effect.Effect<void>,
+  ): Effect.Effect<A, AskError> {
+    const poll = new Poll(this.codecs.group, this.codecs.agree, rule)
+    return this.request(() => Result.succeed(job), (number, text) => {
+      this.polls.set(number, poll)
       poll.begin([worker])
       if (!this.members.includes(worker)) poll.left(worker)
-      return Effect.andThen(this.post(worker.id, { kind: "job", number, text }), Deferred.await(poll.done))
-    })
+      const cancel = unwanted.pipe(Effect.map(() => this.cancel(worker.id, number)), Effect.andThen(Effect.never))
+      const result = Effect.raceFirst(Deferred.await(poll.done), cancel)
+      return Effect.andThen(this.post(worker.id, { kind: "job", number, text }), result)
+    }, (number) => this.polls.delete(number))
   }
 
   /** The member has received its own message. */
@@ -71,9 +91,9 @@ export class Requests<Answer> {
   /** Takes an answer or a failure. */
   replied(from: Peer, { kind, number, text }: Letter): void {
     const poll = this.polls.get(number)
-    if (poll === undefined) return
+    if (poll === undefined) return this.stragglers.replied(number, from.id)
     if (kind === "failure") return poll.failed(from, text)
-    Result.match(this.codec.decode(text), {
+    Result.match(this.codecs.answer.decode(text), {
       onSuccess: (answer) => poll.answered(from, answer),
       onFailure: ({ message }) => poll.failed(from, message),
     })
@@ -90,17 +110,22 @@ export class Requests<Answer> {
     for (const poll of this.polls.values()) poll.abandon(ending)
   }
 
-  /** Keeps a request under a new number until `use` ends. */
-  private during<Request, A, E>(
-    open: Map<number, Request>,
-    request: Request,
-    use: (number: number) => Effect.Effect<A, E>,
-  ): Effect.Effect<A, E | MembershipError> {
-    return Effect.suspend((): Effect.Effect<A, E | MembershipError> => {
+  private cancel(to: number | null, number: number): void {
+    if (this.ending === undefined) this.post(to, { kind: "cancel", number, text: "" })
+  }
+
+  /** Encodes, numbers and begins a request in one step, so that no other fiber can overtake it. */
+  private request<A, E>(
+    encode: () => Result.Result<string, TooLarge>,
+    begin: (number: number, text: string) => Effect.Effect<A, E>,
+    finish: (number: number) => void,
+  ): Effect.Effect<A, E | TooLarge | MembershipError> {
+    return Effect.uninterruptibleMask((restore): Effect.Effect<A, E | TooLarge | MembershipError> => {
       if (this.ending !== undefined) return this.ending
+      const text = encode()
+      if (Result.isFailure(text)) return Effect.fail(text.failure)
       const number = ++this.numbers
-      open.set(number, request)
-      return Effect.ensuring(use(number), Effect.sync(() => open.delete(number)))
+      return Effect.ensuring(restore(begin(number, text.success)), Effect.sync(() => finish(number)))
     })
   }
 }

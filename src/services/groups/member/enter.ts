@@ -3,16 +3,19 @@
  *
  * @module
  */
-import { Cause, Deferred, Effect, Exit, Result, type Scope } from "effect"
+import { Cause, type Context, Deferred, Effect, Exit, Result, type Scope } from "effect"
+import * as Transaction from "../../../replicated/client/transactions/Transaction.ts"
 import type { JoinOptions } from "../Definition.ts"
 import { Expelled, type JoinError, type MembershipError, TooSlow } from "../errors.ts"
 import { checkCapacity, usualCapacity } from "../limits.ts"
-import type { Event, Listener, Member, Office } from "../Member.ts"
+import type { Asked, Event, Listener, Member, Office } from "../Member.ts"
 import type { Connection, Order } from "../process/Connection.ts"
+import { forkUntil } from "../process/forkUntil.ts"
 import type { Loss } from "../process/Loss.ts"
 import type { Notice } from "../service/messages.ts"
 import { Arrival } from "./Arrival.ts"
 import type { Compiled } from "./Codec.ts"
+import { answering, unlessAnswering } from "./Desk.ts"
 import { Inbox, read } from "./Inbox.ts"
 import { Membership } from "./Membership.ts"
 import { makeAssign } from "./Office.ts"
@@ -33,24 +36,43 @@ export interface Entered<Name extends string, Message, State, Question, Answer> 
   readonly office: Effect.Effect<Office<Message, State, Question, Answer>, never, Scope.Scope>
 }
 
-const errorOf = (group: string, { as, problem }: Loss): MembershipError =>
-  as === "TooSlow" ? new TooSlow({ group, problem }) : new Expelled({ group, problem })
+const errorOf = (group: string, { as, isFinal, problem }: Loss): MembershipError => {
+  const cure = isFinal ? "keep the layer and its client open as long as their members" : "join again"
+  return as === "TooSlow" ? new TooSlow({ group, problem }) : new Expelled({ group, problem, cure })
+}
+
+/** The option `answer`, in the context of the join, but outside its transaction. */
+const prepare = <State, Question, Answer, R>(
+  group: string,
+  answer: (question: Question, asked: Asked<State>) => Effect.Effect<Answer, never, R>,
+  context: Context.Context<R>,
+) =>
+(question: Question, asked: Asked<State>): Effect.Effect<Answer> => {
+  const effect = answer(question, asked)
+  if (!Effect.isEffect(effect)) {
+    throw new TypeError(
+      `"answer" must return an Effect: wrap a promise in Effect.promise, or a value in Effect.succeed`,
+    )
+  }
+  return Effect.provideContext(Transaction.outside(answering(group, effect)), context)
+}
 
 const offer = <Name extends string, Message, State, Question, Answer>(
   membership: Membership<Name, Message, State, Question, Answer>,
-  { agree, message, question: codec }: Compiled<Name, Message, State, Question, Answer>,
-  requests: Requests<Answer>,
+  { agree, group, question: codec }: Compiled<Name, Message, State, Question, Answer>,
+  requests: Requests<Message, Question, Answer>,
   lost: Effect.Effect<never, MembershipError>,
 ): Omit<Entered<Name, Message, State, Question, Answer>, "listener"> => {
   const { inherited, self } = membership
+  const current = <A>(get: () => A) => Effect.suspend(() => requests.ending ?? Effect.succeed(get()))
   const ask = <A>(rule: () => Poll.Rule<Answer, A>) => (question: Question) =>
-    Effect.flatMap(codec.encode(question), (text) => requests.ask(text, rule()))
+    unlessAnswering(group, () => requests.ask(question, rule()))
   const member: Member<Message, State, Question, Answer> = {
     self,
     inherited,
-    view: Effect.sync(() => membership.view),
-    state: Effect.sync(() => membership.state),
-    send: (value) => Effect.flatMap(message.encode(value), (text) => requests.send(text)),
+    view: current(() => membership.view),
+    state: current(() => membership.state),
+    send: (message) => requests.send(message),
     askFirst: ask(Poll.first<Answer>),
     askMajority: ask(() => Poll.majority(agree)),
     askAll: ask(Poll.all<Answer>),
@@ -67,15 +89,17 @@ const offer = <Name extends string, Message, State, Question, Answer>(
 export const enter = Effect.fnUntraced(function* <Name extends string, Message, State, Question, Answer, R>(
   connection: Connection,
   order: Order,
-  definition: Compiled<Name, Message, State, Question, Answer>,
+  compiled: Compiled<Name, Message, State, Question, Answer>,
   { answer: given, capacity = usualCapacity, coordinates, listens, name = "" }: Role<State, Question, Answer, R>,
 ): Effect.fn.Return<Entered<Name, Message, State, Question, Answer>, JoinError, R | Scope.Scope> {
   yield* checkCapacity(capacity)
-  const { group, hasState } = definition
-  const context = yield* Effect.context<R>()
-  const answer = given && ((...asked: Parameters<typeof given>) => Effect.provideContext(given(...asked), context))
+  const { group, hasState, state } = compiled
+  // Each member starts from its own copy.
+  const initial = yield* Effect.fromResult(Result.flatMap(state.encode(compiled.initial), state.decode))
+  const definition = { ...compiled, initial }
+  const answer = given && prepare(group, given, yield* Effect.context<R>())
   const seat = connection.seat({ group, receive: (notice, place) => receive(notice, place) })
-  const requests = new Requests(group, definition.answer, seat.post)
+  const requests = new Requests(definition, seat.post)
   const inbox = new Inbox<Event<Message, Name>>(order, capacity)
   const parts = { definition, post: seat.post, capacity, requests, inbox: listens ? inbox : undefined, answer }
   const ended = Deferred.makeUnsafe<never, MembershipError>()
@@ -87,8 +111,8 @@ export const enter = Effect.fnUntraced(function* <Name extends string, Message, 
     if (stage === undefined) return
     stage = undefined
     const exit = Exit.failCause(cause)
-    inbox.end(isVoluntary ? Effect.undefined : exit, order.place, Cause.squash(cause) instanceof TooSlow)
     requests.end(exit)
+    inbox.end(isVoluntary ? Effect.undefined : exit, order.place, Cause.squash(cause) instanceof TooSlow)
     Deferred.doneUnsafe(started, exit)
     Deferred.doneUnsafe(ended, exit)
   }
@@ -117,16 +141,21 @@ export const enter = Effect.fnUntraced(function* <Name extends string, Message, 
 
   const life = Effect.raceAllFirst([
     Deferred.await(ended),
-    Effect.catchCause(
-      connection.lost,
-      (cause) => Effect.sync(() => end(Cause.map(cause, (loss) => errorOf(group, loss)))),
-    ),
+    Effect.catchCause(connection.lost, (cause) => {
+      end(Cause.map(cause, (loss) => errorOf(group, loss)))
+      return Deferred.await(ended)
+    }),
     Effect.flatMap(Deferred.await(started), ({ run }) => run),
   ])
-  const left = Effect.sync(() => end(Cause.fail(new Expelled({ group, problem: "its scope is closed" })), true))
-  yield* Effect.forkScoped(Effect.ensuring(life, Effect.andThen(left, seat.leave)), { startImmediately: true })
+  yield* forkUntil(life, () => {
+    end(
+      Cause.fail(new Expelled({ group, problem: "its scope is closed", cure: "use it only within that scope" })),
+      true,
+    )
+    return seat.leave
+  })
 
-  const joined = seat.join({ name, answers: answer !== undefined, coordinates, inherits: hasState })
+  const joined = seat.join({ name, answers: answer !== undefined, coordinates, hasState })
   const membership = yield* Effect.raceFirst(Deferred.await(started), Effect.andThen(joined, Effect.never))
   const listener = { events: read([inbox]), "~feed": inbox }
   return { ...offer(membership, definition, requests, Deferred.await(ended)), listener }

@@ -4,13 +4,14 @@
  *
  * @module
  */
-import { Cause, Deferred, Effect, Exit, type Scope, Stream } from "effect"
+import { Cause, Deferred, Effect, type Scope, Stream } from "effect"
 import type { WatchError } from "../../../replicated/client/errors.ts"
 import type { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import type { Change, Notice } from "../service/messages.ts"
 import { type Client, ProcessGroups } from "../service/ProcessGroups.ts"
-import type { Lease } from "./Lease.ts"
-import { broken, expired, Loss } from "./Loss.ts"
+import { forkUntil } from "./forkUntil.ts"
+import { farewellMs, type Lease } from "./Lease.ts"
+import { broken, closed, expired, Loss } from "./Loss.ts"
 import * as Outbox from "./Outbox.ts"
 
 /** A member, as its connection sees it. */
@@ -28,8 +29,9 @@ export interface Order {
 /** The place of a member in its process. */
 export interface Seat {
   readonly join: (joining: Omit<Outbox.Joining, "seat" | "group">) => Effect.Effect<void, Outbox.Refusal>
+  /** Puts the letter in line at once. The result waits while the line is too long. */
   readonly post: (to: number | null, letter: Outbox.Post["letter"]) => Effect.Effect<void>
-  /** Also ends a join whose outcome is unknown. Returns when the member has left, or the connection is lost. */
+  /** Also ends a join whose outcome is unknown. In an outage it returns early, and the member leaves later. */
   readonly leave: Effect.Effect<void>
 }
 
@@ -43,10 +45,12 @@ export interface Connection {
 /** After so many letters, the watch lets the members run. Otherwise a burst would make a fast member look slow. */
 const lettersPerTurn = 64
 
-const lossOf = (error: WatchError): Loss =>
-  error._tag === "ChangesCompacted" && error.isVoid !== true
+const lossOf = (error: WatchError): Loss => {
+  if (error._tag === "Unavailable" && error.problem === "the client is closed") return closed("its client is closed")
+  return error._tag === "ChangesCompacted" && error.isVoid !== true
     ? new Loss({ as: "TooSlow", problem: "the nodes no longer keep what its process missed", isExpired: false })
     : broken(`its process cannot watch the cluster (${error.message})`)
+}
 
 /** The members of a process, by seat and by group. */
 class Recipients {
@@ -82,7 +86,7 @@ export const make: (client: Client, lease: Lease, order: Order) => Effect.Effect
   never,
   ReplicatedClient | Scope.Scope
 > = Effect.fnUntraced(function* (client, lease, order) {
-  const outbox = yield* Outbox.make(client, lease)
+  const outbox = Outbox.make(client, lease)
   const recipients = new Recipients()
   const lost = yield* Deferred.make<never, Loss>()
 
@@ -103,29 +107,24 @@ export const make: (client: Client, lease: Lease, order: Order) => Effect.Effect
   )
   const end = Effect.fnUntraced(function* (cause: Cause.Cause<Loss>) {
     const isClosed = Cause.hasInterruptsOnly(cause)
-    yield* Deferred.done(
-      lost,
-      isClosed ? Exit.fail(broken("the layer of its process is closed")) : Exit.failCause(cause),
-    )
+    yield* Deferred.failCause(lost, isClosed ? Cause.fail(closed("the layer of its process is closed")) : cause)
     if (!cause.reasons.some((reason) => Cause.isFailReason(reason) && reason.error.isExpired)) yield* lease.close
   })
-  const refused = yield* Deferred.make<never, Loss>()
-  yield* Effect.raceAllFirst([lease.keep, outbox.run, watch, Deferred.await(refused)]).pipe(
-    Effect.onError(end),
-    Effect.forkScoped({ startImmediately: true }),
-  )
+  yield* forkUntil(Effect.raceAllFirst([lease.keep, outbox.run, watch]), end)
 
   const seat = (recipient: Recipient): Seat => {
     const seat = recipients.add(recipient)
     return {
       join: (joining) => outbox.join({ ...joining, seat, group: recipient.group }),
       post: (to, letter) => outbox.post({ seat, to, letter }),
-      leave: Effect.sync(() => recipients.remove(seat, recipient)).pipe(
-        Effect.andThen(outbox.leave(seat)),
-        // The others would wait for this member as long as the lease is renewed.
-        Effect.catch(({ message }) => Deferred.fail(refused, broken(`a call was refused (${message})`))),
-        Effect.raceFirst(Effect.exit(Deferred.await(lost))),
-      ),
+      leave: Effect.suspend(() => {
+        recipients.remove(seat, recipient)
+        return Effect.raceAllFirst([
+          Effect.ignoreCause(Deferred.await(lost)),
+          outbox.leave(seat),
+          Effect.sleep(farewellMs),
+        ])
+      }),
     }
   }
   return { seat, lost: Deferred.await(lost), isLost: () => Deferred.isDoneUnsafe(lost) }

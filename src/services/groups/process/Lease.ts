@@ -15,6 +15,9 @@ const trusted = 0.9
 const renewal = 1 / 3
 const retrial = 1 / 30
 
+/** How long a closing scope waits for the cluster to confirm that a member or a process has left. */
+export const farewellMs = 1000
+
 const nowMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1_000_000)
 
 /** A lease that the service has granted. */
@@ -52,6 +55,6 @@ export const open: (client: Client, timeToLiveMs: number) => Effect.Effect<Lease
         orElse: () => Effect.fail(new Loss({ as: "Expelled", problem, isExpired: true })),
       })
     })
-    const close = Effect.ignore(Effect.timeout(client.Close({ lease }), timeToLiveMs * renewal))
+    const close = Effect.ignore(Effect.timeout(client.Close({ lease }), Math.min(farewellMs, timeToLiveMs * renewal)))
     return { id: lease, address, from, retries, keep: Effect.forever(keep), close }
   })

@@ -4,13 +4,14 @@
  *
  * @module
  */
-import { Deferred, Effect, Queue } from "effect"
+import { Deferred, Effect } from "effect"
 import type { CallError, Rejected, TokenRefused } from "../../../replicated/client/errors.ts"
 import type { LimitExceeded } from "../../LimitExceeded.ts"
-import { mostLength, mostLetters, mostParcels, mostUnsent } from "../limits.ts"
+import { mostLength, mostLetters, mostParcels } from "../limits.ts"
 import type { Letter, Parcel, ProcessExpired } from "../service/messages.ts"
 import type { Client } from "../service/ProcessGroups.ts"
 import type { Lease } from "./Lease.ts"
+import { Line } from "./Line.ts"
 import { broken, expired, type Loss } from "./Loss.ts"
 
 /** A letter from the member in a seat. */
@@ -30,7 +31,8 @@ type Call = (turn: Turn) => Effect.Effect<void, ProcessExpired | LimitExceeded |
 /** A join or a leave, and its caller. */
 interface Errand {
   readonly call: Call
-  readonly done: Deferred.Deferred<void, Refusal>
+  readonly onDone: Effect.Effect<unknown>
+  readonly onRefused: (refusal: Refusal) => Effect.Effect<unknown, Loss>
 }
 
 /** The letters for one call. */
@@ -69,51 +71,56 @@ const batched = (items: ReadonlyArray<Post | Errand>): ReadonlyArray<Batch | Err
 
 /** The calls of a process. Their callers must stop waiting when `run` ends. */
 export interface Outbox {
-  /** Returns when the letter is in line. */
+  /** Puts the letter in line at once. The result waits while the line is too long. */
   readonly post: (post: Post) => Effect.Effect<void>
   readonly join: (joining: Joining) => Effect.Effect<void, Refusal>
-  readonly leave: (seat: number) => Effect.Effect<void, Refusal>
+  /** The member leaves even if the caller stops waiting. */
+  readonly leave: (seat: number) => Effect.Effect<void>
   /** Makes the calls. */
   readonly run: Effect.Effect<never, Loss>
 }
 
-export const make: (client: Client, lease: Lease) => Effect.Effect<Outbox> = Effect.fnUntraced(
-  function* (client, { id, retries }) {
-    const queue = yield* Queue.bounded<Post | Errand>(mostUnsent)
-    let turns = 0
-    const insist = (call: Call): Effect.Effect<void, Loss | Refusal> =>
-      call({ lease: id, turn: ++turns }).pipe(
-        Effect.retry({
-          while: ({ _tag }) => _tag === "Unavailable" || _tag === "OutcomeUnknown" || _tag === "SessionExpired",
-          schedule: retries,
-        }),
-        Effect.catchTag(["Unavailable", "OutcomeUnknown", "SessionExpired"], Effect.die),
-        Effect.catchTag("ProcessExpired", () => Effect.fail(expired())),
-      )
-    const refusals = ["LimitExceeded", "Rejected", "TokenRefused"] as const
-    const perform = (next: Batch | Errand): Effect.Effect<unknown, Loss> =>
-      next instanceof Batch
-        ? insist((turn) => client.Send({ ...turn, parcels: next.parcels })).pipe(
-          Effect.catchTag(refusals, ({ message }) => Effect.fail(broken(`a call was refused (${message})`))),
-        )
-        : insist(next.call).pipe(
-          Effect.andThen(Deferred.succeed(next.done, undefined)),
-          Effect.catchTag(refusals, (refusal) => Deferred.fail(next.done, refusal)),
-        )
-    const errand = Effect.fnUntraced(function* (call: Call) {
+const giveUp = ({ message }: Refusal) => Effect.fail(broken(`a call was refused (${message})`))
+
+export const make = (client: Client, { id, retries }: Lease): Outbox => {
+  const line = new Line<Post | Errand>()
+  let turns = 0
+  const insist = (call: Call): Effect.Effect<void, Loss | Refusal> =>
+    call({ lease: id, turn: ++turns }).pipe(
+      Effect.retry({
+        while: ({ _tag }) => _tag === "Unavailable" || _tag === "OutcomeUnknown" || _tag === "SessionExpired",
+        schedule: retries,
+      }),
+      Effect.catchTag(["Unavailable", "OutcomeUnknown", "SessionExpired"], Effect.die),
+      Effect.catchTag("ProcessExpired", () => Effect.fail(expired())),
+    )
+  const refusals = ["LimitExceeded", "Rejected", "TokenRefused"] as const
+  const perform = (next: Batch | Errand): Effect.Effect<unknown, Loss> =>
+    next instanceof Batch
+      ? Effect.catchTag(insist((turn) => client.Send({ ...turn, parcels: next.parcels })), refusals, giveUp)
+      : insist(next.call).pipe(Effect.andThen(next.onDone), Effect.catchTag(refusals, next.onRefused))
+  return {
+    post: (post) => line.add(post),
+    join: Effect.fnUntraced(function* (joining) {
       const done = yield* Deferred.make<void, Refusal>()
-      yield* Queue.offer(queue, { call, done })
+      yield* line.add({
+        call: (turn) => client.Join({ ...turn, ...joining }),
+        onDone: Deferred.succeed(done, undefined),
+        onRefused: (refusal) => Deferred.fail(done, refusal),
+      })
       yield* Deferred.await(done)
-    })
-    return {
-      post: (post) => Queue.offer(queue, post),
-      join: (joining) => errand((turn) => client.Join({ ...turn, ...joining })),
-      leave: (seat) => errand((turn) => client.Leave({ ...turn, seat })),
-      run: Queue.takeAll(queue).pipe(
-        Effect.flatMap((items) => Effect.forEach(batched(items), perform, { discard: true })),
-        Effect.forever,
-        Effect.ensuring(Queue.shutdown(queue)),
-      ),
-    }
-  },
-)
+    }),
+    leave: (seat) => {
+      const done = Deferred.makeUnsafe<void>()
+      const onDone = Deferred.succeed(done, undefined)
+      // After a refusal, the others would wait for this member as long as the lease is renewed.
+      line.add({ call: (turn) => client.Leave({ ...turn, seat }), onDone, onRefused: giveUp })
+      return Deferred.await(done)
+    },
+    run: line.takeAll.pipe(
+      Effect.flatMap((items) => Effect.forEach(batched(items), perform, { discard: true })),
+      Effect.forever,
+      Effect.ensuring(line.close),
+    ),
+  }
+}

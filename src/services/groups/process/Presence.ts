@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect, type Scope, Semaphore } from "effect"
-import type { CallError } from "../../../replicated/client/errors.ts"
+import { type CallError, Unavailable } from "../../../replicated/client/errors.ts"
 import type { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import type { LimitExceeded } from "../../LimitExceeded.ts"
 import { checkTimeToLive } from "../limits.ts"
@@ -20,6 +20,7 @@ export interface Presence {
 export const make: (timeToLiveMs: number) => Effect.Effect<Presence, never, ReplicatedClient | Scope.Scope> = Effect
   .fnUntraced(function* (timeToLiveMs) {
     const context = yield* Effect.context<ReplicatedClient | Scope.Scope>()
+    const scope = yield* Effect.scope
     const client = yield* ProcessGroups.client
     const opening = yield* Semaphore.make(1)
     const order = { place: 0 }
@@ -31,6 +32,11 @@ export const make: (timeToLiveMs: number) => Effect.Effect<Presence, never, Repl
         Effect.setContext(context),
       )
     )
-    const connect = Effect.suspend(() => current?.isLost() === false ? Effect.succeed(current) : open)
+    const connect = Effect.suspend(() => {
+      if (scope.state._tag === "Closed") {
+        return Effect.fail(new Unavailable({ problem: "ProcessGroup.layer is closed", isRefused: true }))
+      }
+      return current?.isLost() === false ? Effect.succeed(current) : open
+    })
     return { connect: opening.withPermit(connect), order }
   })

@@ -8,6 +8,7 @@ import { Clock, Effect, Option, Random, Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Table from "../../../model/Table.ts"
+import { NonTransactional } from "../../../replicated/machine/NonTransactional.ts"
 import * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
 import { LimitExceeded } from "../../LimitExceeded.ts"
 import * as Limits from "../limits.ts"
@@ -35,7 +36,7 @@ const rpcs = RpcGroup.make(
       name: Schema.String,
       answers: Schema.Boolean,
       coordinates: Schema.Boolean,
-      inherits: Schema.Boolean,
+      hasState: Schema.Boolean,
     },
     error: Schema.Union([ProcessExpired, LimitExceeded]),
   }),
@@ -46,7 +47,7 @@ const rpcs = RpcGroup.make(
   Rpc.make("Leave", { payload: { ...inTurn, seat: Schema.Natural }, error: ProcessExpired }),
   Rpc.make("Members", { payload: { group: Schema.String }, success: Schema.Array(Peer) })
     .annotate(ReplicatedService.ReadOnly, true),
-)
+).annotateRpcs(NonTransactional, true)
 
 const processOf = ({ processes }: State, lease: string): Effect.Effect<Process, ProcessExpired> =>
   Effect.fromOption(Table.get(processes, lease), () => new ProcessExpired())
@@ -120,7 +121,7 @@ export const ProcessGroups = ReplicatedService.make("ProcessGroups", {
       const [next, changes] = expel(state, yield* processOf(state, lease))
       return [next, undefined, changes]
     },
-    Join: (state, { answers, coordinates, group, inherits, name, seat, ...call }) =>
+    Join: (state, { answers, coordinates, group, hasState, name, seat, ...call }) =>
       takeTurn(state, call, (state, process) =>
         Effect.gen(function* () {
           if (Option.isSome(seated(state, process, seat))) return [state, []]
@@ -130,11 +131,11 @@ export const ProcessGroups = ReplicatedService.make("ProcessGroups", {
           yield* Limits.checkGroupSize(elders.length + 1)
           yield* Limits.checkSeats(Table.count(state.members, { index: "seat", prefix: [address] }) + 1)
           yield* Limits.checkMembers(Table.size(state.members) + 1)
-          const peer = { id: state.views + 1, name, answers, coordinates }
+          const peer = { id: state.views + 1, name, answers, coordinates, hasState }
           const member = { group, address, seat, peer }
           return [{ ...state, members: Table.set(state.members, member), views: peer.id }, [
             { _tag: "Welcomed", audience: address, group, seat, elders: elders.map(({ peer }) => peer) },
-            { _tag: "Joined", audience: audienceOf([...elders, member]), group, member: peer, inherits },
+            { _tag: "Joined", audience: audienceOf([...elders, member]), group, member: peer },
           ]]
         })),
     Send: (state, { parcels, ...call }) =>

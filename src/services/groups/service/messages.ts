@@ -12,15 +12,16 @@ export const Peer = Schema.Struct({
   name: Schema.String,
   answers: Schema.Boolean,
   coordinates: Schema.Boolean,
+  hasState: Schema.Boolean,
 })
 
 /**
  * What one member tells others. The service does not look inside. The sender numbers its messages, questions and jobs. An
- * answer or a failure has the number of its question. A piece of a state, and the handover that follows the last
- * piece, have the id of the newcomer.
+ * answer, a failure or a cancellation has the number of its question. A piece of a state, and the handover that
+ * follows the last piece, have the id of the newcomer.
  */
 export const Letter = Schema.Struct({
-  kind: Schema.Literals(["message", "question", "job", "answer", "failure", "piece", "handover"]),
+  kind: Schema.Literals(["message", "question", "job", "answer", "failure", "cancel", "piece", "handover"]),
   number: Schema.Natural,
   text: Schema.String.check(Schema.isMaxLength(mostLength)),
 })
@@ -46,7 +47,7 @@ const inGroup = { audience, group: Schema.String }
 const Welcomed = Schema.TaggedStruct("Welcomed", { ...inGroup, seat: Schema.Natural, elders: Schema.Array(Peer) })
 
 /** A view is sent as a difference, so that its length does not grow with the group. */
-const Joined = Schema.TaggedStruct("Joined", { ...inGroup, member: Peer, inherits: Schema.Boolean })
+const Joined = Schema.TaggedStruct("Joined", { ...inGroup, member: Peer })
 const Left = Schema.TaggedStruct("Left", { ...inGroup, view: Schema.Natural, members: Schema.Array(Schema.Natural) })
 
 const Sent = Schema.TaggedStruct("Sent", { ...inGroup, from: Schema.Natural, to: To, letters: Schema.Array(Letter) })

@@ -9,7 +9,7 @@ const reading = (name: string, ...groups: ReadonlyArray<string>): Life => ({
   events: groups.map((group): ProcessGroup.Event<Message> => ({
     _tag: "Delivery",
     group,
-    from: { id: 1, name: group, answers: false, coordinates: false },
+    from: { id: 1, name: group, answers: false, coordinates: false, hasState: false },
     message: { sender: group, count: 1 },
   })),
 })
