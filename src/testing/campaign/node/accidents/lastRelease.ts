@@ -11,7 +11,7 @@ import type { Introduction } from "../../../../model/Membership.ts"
 import type { NodeId } from "../../../../model/NodeId.ts"
 import { ReplicatedLog, type ReplicatedLogService } from "../../../../protocols/ReplicatedLog.ts"
 import { Replica } from "../../../../replicated/replica/Replica.ts"
-import type { ReplicaService } from "../../../../replicated/wire/Connection.ts"
+import type { RunningReplica } from "../../../../replicated/replica/make.ts"
 import { Invalid } from "../../../../replicated/wire/messages.ts"
 import { service } from "../../../../replicated/wire/transactions.ts"
 import { Parts } from "../../../../serve/Parts.ts"
@@ -55,7 +55,7 @@ const checked = (log: ReplicatedLogService, node: NodeId, { violated }: Stage): 
 })
 
 /** The release takes a request about transactions for one of an unknown service. */
-const withoutTransactions = (replica: ReplicaService): ReplicaService => ({
+const withoutTransactions = (replica: RunningReplica): RunningReplica => ({
   ...replica,
   connect: (respond, onParked) => {
     const connection = replica.connect(respond, onParked)
