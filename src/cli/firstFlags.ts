@@ -7,6 +7,7 @@
 import { Effect, FileSystem, Option, Path, Schema } from "effect"
 import { write } from "../internal/files.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
+import { publicName } from "../serve/settings/keyFiles.ts"
 
 /** The flags that shape a cluster. */
 export interface Flags {
@@ -26,7 +27,9 @@ export const fileName = "flags.json"
 const OtherFlagsBase: TaggedErrorClass<OtherFlags, "OtherFlags", {
   readonly directory: Schema.String
   readonly first: typeof Flags
-}> = Schema.TaggedError<OtherFlags>()("OtherFlags", { directory: Schema.String, first: Flags })
+  /** Whether the cluster has keys, so that it can change neither its members nor its protocol. */
+  readonly isFixed: Schema.Boolean
+}> = Schema.TaggedError<OtherFlags>()("OtherFlags", { directory: Schema.String, first: Flags, isFixed: Schema.Boolean })
 
 /** The directory holds a cluster that was founded with other flags. */
 export class OtherFlags extends OtherFlagsBase {
@@ -34,17 +37,19 @@ export class OtherFlags extends OtherFlagsBase {
     const { nodes, protocol, viewService } = this.first
     return `"${this.directory}" holds a cluster that began with --protocol ${protocol} --nodes ${nodes}` +
       `${viewService === undefined ? "" : ` --view-service ${viewService}`}: start it with those flags. ` +
-      "Change it with synod protocol or synod members add while it serves. For a new cluster, name another --directory"
+      (this.isFixed ? "" : "Change it with synod protocol or synod members add while it serves. ") +
+      "For a new cluster, name another --directory"
   }
 }
 
 /**
  * Records the flags of a cluster that has no disks yet. Later, it refuses flags that leave out the view service, or that
- * differ and would replace a disk. Earlier versions have recorded nothing.
+ * differ and would replace a disk or change a cluster with keys. Earlier versions have recorded nothing.
  */
 export const keepOrCheck = Effect.fnUntraced(
   function* (directory: string, given: Flags, hasDisks: ReadonlyArray<boolean>) {
-    const file = (yield* Path.Path).join(directory, fileName)
+    const { join } = yield* Path.Path
+    const file = join(directory, fileName)
     if (!hasDisks.includes(true)) return yield* write(file, JSON.stringify(given))
     const { exists, readFileString } = yield* FileSystem.FileSystem
     if (!(yield* exists(file))) return
@@ -54,6 +59,9 @@ export const keepOrCheck = Effect.fnUntraced(
     const first = recorded.value
     const lacksService = first.viewService !== undefined && given.viewService === undefined
     const differs = first.protocol !== given.protocol || first.nodes !== given.nodes
-    if (lacksService || (differs && hasDisks.includes(false))) return yield* new OtherFlags({ directory, first })
+    const isFixed = yield* exists(join(directory, publicName))
+    if (lacksService || (differs && (isFixed || hasDisks.includes(false)))) {
+      return yield* new OtherFlags({ directory, first, isFixed })
+    }
   },
 )

@@ -10,6 +10,7 @@ import * as View from "../model/View.ts"
 import type { NodeStatus } from "../replicated/client/ReplicatedClientService.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import { makingRoom } from "../replicated/wire/makingRoom.ts"
+import { warningOfClocks } from "./clocks.ts"
 import { print } from "./output.ts"
 import { rowsOfVersions, warningsOfVersions } from "./serviceVersions.ts"
 import { adviceOnVotes } from "./votes.ts"
@@ -100,8 +101,9 @@ export const status = Effect.gen(function* () {
     for (const warning of warnings) yield* Console.error(`${node}: ${warning}`)
   }
   for (const warning of warningsOfVersions(versions)) yield* Console.error(warning)
-  const advice = adviceOnVotes(answers)
-  if (advice !== undefined) yield* Console.error(advice)
+  for (const advice of [warningOfClocks(nodes), adviceOnVotes(answers)]) {
+    if (advice !== undefined) yield* Console.error(advice)
+  }
   if (nodes.every(({ status }) => Result.isFailure(status))) {
     return yield* new NoNodeAnswers({ nodes: nodes.length, refused: nodes.filter(({ isRefused }) => isRefused).length })
   }

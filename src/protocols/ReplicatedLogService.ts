@@ -117,6 +117,14 @@ export interface TypedReplicatedLog<A, E = never> {
  */
 export type CommandCheck = (command: Schema.Json) => Effect.Effect<void, string>
 
+/** A quorum has signed another snapshot of the slots below `end` than this member has made. */
+export interface Dissent {
+  readonly end: Slot
+  readonly quorum: ReadonlyArray<NodeId>
+  /** The same in words, with the cure. */
+  readonly warning: string
+}
+
 /** What a service needs from a log whose members may lie. */
 export interface Byzantine {
   /** How many members may lie. Believe what one more than this say alike. */
@@ -134,6 +142,11 @@ export interface Byzantine {
    * The log drops slots only once a quorum has made the same snapshot, part for part.
    */
   readonly isSnapshotDue: (end: Slot, length: number) => boolean
+  /**
+   * How this member's snapshot differs from that of a quorum, until it has the same one again. It does not stop for that,
+   * because another version of a service may write the same state in other words.
+   */
+  readonly dissent: () => Dissent | undefined
 }
 
 /** The interface of every protocol for a replicated log. */

@@ -139,8 +139,11 @@ const make = Effect.fnUntraced(function* (options: Options) {
   const wary = ownProtocols.find((protocol) => protocol.name === settings.protocol && bearsLies(protocol))
   const ofKeys = (["privateKey", "publicKeys", "allowedClients"] as const).find((name) => Option.isSome(settings[name]))
   if (wary === undefined && ofKeys !== undefined) {
-    const problem = `keys are for a protocol that bears lies, and this node knows none named "${settings.protocol}": ` +
-      'set "protocol" to one such as pbft, or use "secret"'
+    const fault = options.settings.protocol === undefined
+      ? '"protocol" is not set: set it to one such as pbft'
+      : `this node knows none named "${settings.protocol}": set "protocol" to one such as pbft, which a program adds ` +
+        'by the option "protocols"'
+    const problem = `keys are for a protocol that bears lies, and ${fault}. Otherwise, use "secret" in their place`
     return yield* new InvalidSetting({ setting: ofKeys, problem })
   }
   return yield* start({ ...own, settings, protocols, services, spans }, wary, onFailure).pipe(withFormat(settings))

@@ -70,7 +70,7 @@ const runnable = (
   if (protocol !== undefined) return misfit(settings, protocols, protocol) ?? Effect.succeed(protocol)
   const problem = `there is no protocol "${wanted}": use ${
     protocols.map(({ name }) => name).join(", ")
-  }, or the program of the other nodes`
+  }, or the program of the other nodes. A program adds others, such as Pbft.pbft, by the option "protocols"`
   return new InvalidSetting({ setting: "protocol", problem })
 }
 

@@ -59,6 +59,8 @@ export type Event =
   | M.Suspected
   | M.Caught
   | M.Milestone
+  | M.Outvoted
+  | M.Reconciled
 
 /** A part of a step. */
 export type Action<Result = State> = Program<Result, Between | Answer, "Heartbeat" | "Election", Event>

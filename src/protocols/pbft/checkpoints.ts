@@ -10,13 +10,13 @@ import * as Log from "../../model/Log.ts"
 import type { Signed } from "../../model/Signed.ts"
 import { advance, type Slot } from "../../model/Slot.ts"
 import * as Text from "../../model/Text.ts"
-import { broadcastToPeers } from "../../role/Command.ts"
+import { broadcastToPeers, emit } from "../../role/Command.ts"
 import { invariant } from "../../role/invariant.ts"
 import { digest, sign, verify } from "../../role/signing.ts"
 import type { Compact } from "../log/messages.ts"
 import { type Action, type Context, role } from "./Action.ts"
 import { areSame, bySigner, certify, isProven } from "./certificates.ts"
-import { Checkpoint, type Stable } from "./messages.ts"
+import { Checkpoint, Outvoted, type Stable } from "./messages.ts"
 import { caught } from "./peers.ts"
 import { nextOf, promote, staged, tellOfSnapshot } from "./snapshots.ts"
 import { at, type State } from "./state.ts"
@@ -52,6 +52,10 @@ const firstKept = ({ proofs }: State, { end, weight }: Reached, { rules }: Conte
 const isTentative = ({ tentative }: State, statement: Reached): boolean =>
   tentative !== null && areSame(tentative.statement, statement)
 
+/** Whether a statement would settle the replica's tentative snapshot, for it or against it. */
+const judges = ({ outvotedAt, tentative }: State, { end, image }: Reached): boolean =>
+  image !== null && end === tentative?.statement.end && end !== outvotedAt
+
 /** Takes a proven checkpoint, unless the replica has not reached it yet. */
 export function* stabilize(state: State, certificate: Certificate<Reached>, context: Context): Action {
   const [{ statement }] = certificate
@@ -67,6 +71,9 @@ export function* stabilize(state: State, certificate: Certificate<Reached>, cont
   }
   if (isTentative(state, statement)) {
     next = yield* promote(next, certificate, state.tentative?.dropsAll ? end : firstKept(state, statement, context))
+  } else if (judges(state, statement)) {
+    yield* emit(Outvoted({ end, quorum: certificate.map(({ signer }) => signer) }))
+    next = { ...next, outvotedAt: end }
   }
   return { ...next, checkpoints: next.checkpoints.filter((vote) => isUnstable(next, vote.statement)) }
 }
@@ -121,7 +128,7 @@ export function* onCheckpoint(state: State, { vote }: Checkpoint, context: Conte
 /** Takes a stable checkpoint whose votes the replica has missed. */
 export function* onStable(state: State, { certificate }: Stable, context: Context): Action {
   const [{ statement }] = certificate
-  const helps = statement.end <= state.chosen && (statement.end > endOf(state.stable) || isTentative(state, statement))
+  const helps = statement.end <= state.chosen && (statement.end > endOf(state.stable) || judges(state, statement))
   if (!helps) return state
   return (yield* isProven(certificate, context))
     ? yield* stabilize(state, certificate, context)

@@ -18,11 +18,11 @@ import * as Command from "../log/client/Command.ts"
 import { Snapshotted } from "../log/events.ts"
 import { type Invalid, type Options, type Refused, run } from "../log/layer.ts"
 import { settle } from "../log/settings.ts"
-import type { CommandCheck, ReplicatedLogService } from "../ReplicatedLog.ts"
+import type { CommandCheck, Dissent, ReplicatedLogService } from "../ReplicatedLog.ts"
 import type { Settings } from "./Action.ts"
 import { isCanonical, maxDepth } from "./Batch.ts"
 import { gated } from "./gateLayer.ts"
-import { Caught, Checked, Distrust, Milestone, Suspected, Unchecked } from "./messages.ts"
+import { Caught, Checked, Distrust, Milestone, Outvoted, Reconciled, Suspected, Unchecked } from "./messages.ts"
 import { quorum } from "./rules.ts"
 
 /** PBFT, or a variant of it. */
@@ -81,6 +81,14 @@ const mostUnchecked = 128
 /** A liar must not fill the disk with warnings about it. */
 const warnAgainMs = 60_000
 
+const dissentOf = ({ end, quorum }: Outvoted): Dissent => ({
+  end,
+  quorum,
+  warning: `its snapshot up to slot ${end} differs from the one that ${quorum.join(", ")} have signed. Unless an ` +
+    "upgrade is under way, its data is wrong: move its directory away, and start it on an empty one with " +
+    "--disk replaced (docs/divergence.md)",
+})
+
 /** Starts a node of this protocol and returns its side of the log. The node stops with the scope. */
 export const make: (
   protocol: Protocol,
@@ -95,7 +103,13 @@ export const make: (
       throttled(kind, Effect.logWarning(`${protocol.name} at ${id}: ${text}`), warnAgainMs)
     const unchecked = yield* Queue.sliding<Unchecked>(mostUnchecked)
     const spacings = new Map<number, number>()
+    let dissent: Dissent | undefined
     const onEvent = (event: Message.Any) => {
+      if (Message.is(Outvoted, event)) {
+        dissent = dissentOf(event)
+        warn("outvoted", dissent.warning)
+      }
+      if (Message.is(Reconciled, event)) dissent = undefined
       if (Message.is(Unchecked, event)) Queue.offerUnsafe(unchecked, event)
       if (Message.is(Milestone, event)) spacings.set(event.end, event.spacing)
       if (Message.is(Snapshotted, event)) {
@@ -130,6 +144,7 @@ export const make: (
       byzantine: {
         faulty: mostLiars(members.length),
         suspect: (reason) => tell(Distrust({ reason })),
+        dissent: () => dissent,
         isSnapshotDue: (end, length) => {
           const spacing = spacings.get(end)
           return spacing !== undefined && spacing >= length

@@ -231,6 +231,20 @@ export interface Caught {
 }
 export const Caught: Message.Message<Caught> = Message.make("Caught", { node: NodeId, what: Schema.String })
 
+/** An event: a quorum has signed another snapshot of the slots below `end` than this replica has made. */
+export interface Outvoted {
+  readonly _tag: "Outvoted"
+  readonly end: Slot
+  readonly quorum: ReadonlyArray<NodeId>
+}
+export const Outvoted: Message.Message<Outvoted> = Message.make("Outvoted", { end: Slot, quorum: Schema.Array(NodeId) })
+
+/** An event: a replica that was outvoted has the snapshot of a quorum again. */
+export interface Reconciled {
+  readonly _tag: "Reconciled"
+}
+export const Reconciled: Message.Message<Reconciled> = Message.make("Reconciled", {})
+
 /** An event: with the slot before `end`, the weight of the log passes a multiple of `spacing`, a power of two. */
 export interface Milestone {
   readonly _tag: "Milestone"

@@ -37,7 +37,7 @@ const sends = [
 
 const emits = [
   ...[Events.Snapshotted, Events.Decided, Events.Leading, Events.Following, Events.Leaderless],
-  ...[M.Unchecked, M.Suspected, M.Caught, M.Milestone],
+  ...[M.Unchecked, M.Suspected, M.Caught, M.Milestone, M.Outvoted, M.Reconciled],
 ] as const
 
 type Handler<M> = (state: State, message: M, context: Context) => Action

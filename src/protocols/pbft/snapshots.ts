@@ -10,6 +10,7 @@ import { emit } from "../../role/Command.ts"
 import { violated } from "../../role/invariant.ts"
 import { Snapshotted } from "../log/events.ts"
 import type { Action } from "./Action.ts"
+import { Reconciled } from "./messages.ts"
 import { put, type State } from "./state.ts"
 import { type Certificate, endOf, type Reached } from "./statements.ts"
 
@@ -46,8 +47,10 @@ export function* promote(state: State, snapshot: Certificate<Reached>, first: nu
   const next = nextOf(state)
   const only = <A>(log: Log.Log<A>) =>
     Log.dropBefore(Log.truncateFrom(log, next + countOf(snapshot[0].statement)), next)
+  if (state.outvotedAt !== null) yield* emit(Reconciled({}))
   return yield* tellOfSnapshot({
     ...state,
+    outvotedAt: null,
     snapshot,
     tentative: null,
     incoming: null,

@@ -108,6 +108,8 @@ export interface State extends Durable {
   readonly incoming: { readonly manifest: Manifest; readonly arrived: number } | null
   /** In the order of the members. */
   readonly peers: ReadonlyArray<Peer>
+  /** The end of the latest snapshot of this replica that a quorum has contradicted, unless they have agreed since. */
+  readonly outvotedAt: Slot | null
   /** The heartbeats since the replica last made progress, and those among them at which a slot was open. */
   readonly idle: number
   readonly stalled: number
@@ -157,6 +159,7 @@ export const fields: { readonly [Field in keyof State]: Schema.Codec<State[Field
   source: Schema.NullOr(Schema.Struct({ node: NodeId, age: count })),
   incoming: Schema.NullOr(Schema.Struct({ manifest: Manifest.schema, arrived: count })),
   peers: Schema.Array(Schema.Struct({ wish: count, chosen: count, served: count, muted: count })),
+  outvotedAt: Schema.NullOr(Slot),
   idle: count,
   stalled: count,
   failures: count,
@@ -205,6 +208,7 @@ export const initial = ({ members }: Start): State => ({
   source: null,
   incoming: null,
   peers: members.map(() => ({ wish: 0, chosen: 0, served: 0, muted: 0 })),
+  outvotedAt: null,
   idle: 0,
   stalled: 0,
   failures: 0,

@@ -5,13 +5,20 @@
  */
 import type { Effect } from "effect"
 import type { Request, Response } from "../wire/messages.ts"
-import type { TokenRefused } from "./errors.ts"
+import type { Rejected, TokenRefused } from "./errors.ts"
 import type { Errand, Turns } from "./Turns.ts"
 
 /**
  * A response that settles an inquiry, or the refusal of the client's token by all nodes. Here `Unavailable` is final.
  */
 export type Answer = Exclude<Response, { readonly _tag: "NotLeader" | "Unknown" }> | TokenRefused
+
+/** The fields of `Rejected` for an answer that does not serve a request, which `what` names. */
+export const rejectionOf = (answer: Answer, what: string): Pick<Rejected, "problem" | "reason"> => {
+  if (answer._tag !== "Invalid") return { problem: `it answered ${answer._tag} to ${what}` }
+  const { problem, reason } = answer
+  return reason === undefined || reason === "Token" ? { problem } : { problem, reason }
+}
 
 /** A link that carries an inquiry. */
 export interface Carrier {

@@ -8,7 +8,7 @@ import type { Timers } from "../../internal/time/Timers.ts"
 import { type Answered, type Exit, type Request, Unwatch } from "../wire/messages.ts"
 import type { Procedure } from "./Command.ts"
 import { type QueryError, Rejected, Unavailable } from "./errors.ts"
-import { type Answer, Inquiry } from "./Inquiry.ts"
+import { type Answer, Inquiry, rejectionOf } from "./Inquiry.ts"
 import type { Route } from "./Route.ts"
 
 /** How often to ask a node that does not know live queries. */
@@ -62,8 +62,7 @@ class LiveQuery extends Inquiry implements Reading {
         return this.fail(new Unavailable({ problem: answer.why }))
       default: {
         const { procedure, service } = this.procedure
-        const problem = answer._tag === "Invalid" ? answer.problem : `it answered ${answer._tag} to a query`
-        return this.fail(new Rejected({ service, procedure, problem }))
+        return this.fail(new Rejected({ service, procedure, ...rejectionOf(answer, "a query") }))
       }
     }
   }

@@ -9,7 +9,7 @@ import * as Members from "../wire/members.ts"
 import type { Answered, Query as QueryMessage, Request } from "../wire/messages.ts"
 import type { Procedure } from "./Command.ts"
 import { type QueryError, Rejected, Unavailable } from "./errors.ts"
-import { type Answer, Waiting } from "./Inquiry.ts"
+import { type Answer, rejectionOf, Waiting } from "./Inquiry.ts"
 import type { Route } from "./Route.ts"
 import type { Turns } from "./Turns.ts"
 
@@ -53,8 +53,7 @@ export class Query extends Waiting<Answered, QueryError> {
     if (answer._tag === "TokenRefused") return this.finish(Effect.fail(answer))
     if (answer._tag === "Unavailable") return this.finish(Effect.fail(new Unavailable({ problem: answer.why })))
     const { procedure, service } = this.procedure
-    const problem = answer._tag === "Invalid" ? answer.problem : `it answered ${answer._tag} to a query`
-    this.finish(Effect.fail(new Rejected({ service, procedure, problem })))
+    this.finish(Effect.fail(new Rejected({ service, procedure, ...rejectionOf(answer, "a query") })))
   }
 
   protected giveUp(): void {

@@ -16,6 +16,8 @@ export interface NodeStatus {
   readonly status: Result.Result<Status, Unavailable>
   /** True if a node runs there, but is of another cluster or does not take the client's token. */
   readonly isRefused?: boolean
+  /** How far the node's clock is ahead of this client's, if the node reports its clock. */
+  readonly aheadMs?: { readonly least: number; readonly most: number }
 }
 
 /** Calls, queries and watches in JSON. */

@@ -6,7 +6,8 @@
 import { Effect } from "effect"
 import type { Timers } from "../../internal/time/Timers.ts"
 import { Close, KeepAlive, Open } from "../wire/messages.ts"
-import { type Answer, type Inquiry, Question } from "./Inquiry.ts"
+import type { Rejected } from "./errors.ts"
+import { type Answer, type Inquiry, Question, rejectionOf } from "./Inquiry.ts"
 import type { Route } from "./Route.ts"
 import { Session } from "./Session.ts"
 
@@ -15,7 +16,7 @@ export interface Member extends Inquiry {
   /** Puts the call into a session. */
   readonly join: (session: Session) => void
   /** Fails the call, because no session can be opened. */
-  readonly refuse: (problem: string) => void
+  readonly refuse: (problem: string, reason?: Rejected["reason"]) => void
 }
 
 /** How many times the client uses its session within the time after which an unused session expires. */
@@ -81,8 +82,8 @@ export class Sessions {
       return
     }
     if (answer._tag !== "Opened") {
-      const problem = answer._tag === "Invalid" ? answer.problem : `it answered ${answer._tag} to Open`
-      for (const member of waiting) member.refuse(problem)
+      const { problem, reason } = rejectionOf(answer, "Open")
+      for (const member of waiting) member.refuse(problem, reason)
       return
     }
     const session = new Session(answer.session)

@@ -8,7 +8,7 @@ import type { Caller } from "../wire/Caller.ts"
 import { Changed, type Request, Unwatch, Watch, type Watching as WatchingMessage } from "../wire/messages.ts"
 import type { Topics } from "../wire/Topics.ts"
 import { ChangesCompacted, Rejected, Unavailable, type WatchError } from "./errors.ts"
-import { type Answer, Inquiry } from "./Inquiry.ts"
+import { type Answer, Inquiry, rejectionOf } from "./Inquiry.ts"
 import type { Reading } from "./LiveQuery.ts"
 import type { Route } from "./Route.ts"
 
@@ -97,8 +97,7 @@ export class Watching extends Inquiry {
       case "Unavailable":
         return this.fail(new Unavailable({ problem: answer.why }))
       default: {
-        const problem = answer._tag === "Invalid" ? answer.problem : `it answered ${answer._tag} to a watch`
-        return this.fail(new Rejected({ service, procedure: "watch", problem }))
+        return this.fail(new Rejected({ service, procedure: "watch", ...rejectionOf(answer, "a watch") }))
       }
     }
   }

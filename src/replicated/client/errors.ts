@@ -85,13 +85,13 @@ const RejectedBase: TaggedErrorClass<Rejected, "Rejected", {
   readonly service: Schema.String
   readonly procedure: Schema.String
   readonly problem: Schema.String
-  readonly reason: Schema.optionalKey<Schema.Literals<readonly ["KeyReused", "Aborted"]>>
+  readonly reason: Schema.optionalKey<Schema.Literals<readonly ["KeyReused", "Aborted", "Refused"]>>
   readonly denial: Schema.optionalKey<typeof Schema.Json>
 }> = Schema.TaggedError<Rejected>()("Rejected", {
   service: Schema.String,
   procedure: Schema.String,
   problem: Schema.String,
-  reason: Schema.optionalKey(Schema.Literals(["KeyReused", "Aborted"])),
+  reason: Schema.optionalKey(Schema.Literals(["KeyReused", "Aborted", "Refused"])),
   denial: Schema.optionalKey(Schema.Json),
 })
 
@@ -100,8 +100,9 @@ const RejectedBase: TaggedErrorClass<Rejected, "Rejected", {
  * procedure or with another Schema for its payload, or the payload is too large.
  *
  * `reason` is "KeyReused" if the call's idempotency key belongs to another payload. "Aborted" stays within `Transaction.run`,
- * which tries again. If middleware denies a watch in JSON,
- * `denial` is the JSON of its error; a service's own `watch` fails with that error instead.
+ * which tries again. "Refused" means that a cluster whose nodes may lie does not allow the request, or its caller. If
+ * middleware denies a watch in JSON, `denial` is the JSON of its error; a service's own `watch` fails with that
+ * error instead.
  */
 export class Rejected extends RejectedBase {
   override get message(): string {

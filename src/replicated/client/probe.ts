@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Effect, Result } from "effect"
+import { Clock, Effect, Result } from "effect"
 import type { Deadlines } from "../../internal/time/Deadlines.ts"
 import { AskStatus, type Request, type Response, type Status } from "../wire/messages.ts"
 import type { Discovery } from "./Discovery.ts"
@@ -102,13 +102,16 @@ export const probeAll = (
     const found = new Map<Link, NodeStatus>()
     const missing = () => links.filter((link) => !found.has(link))
     const note = Effect.fnUntraced(function* (link: Link) {
+      const askedMs = yield* Clock.currentTimeMillis
       const status = yield* Effect.result(ask(link))
+      const [clockMs, answeredMs] = [Result.getOrUndefined(status)?.clockMs, yield* Clock.currentTimeMillis]
       const again = Result.isFailure(status) ? askAnyway(link) : undefined
       const shown = again === undefined ? status : yield* Effect.result(again)
       found.set(link, {
         address: link.address,
         status: shown,
         ...Result.isFailure(shown) && isRefused(link) && { isRefused: true },
+        ...clockMs !== undefined && { aheadMs: { least: clockMs - answeredMs, most: clockMs - askedMs } },
       })
       const view = Result.getOrUndefined(status)?.view
       if (view !== undefined) discovery?.hear(view)

@@ -31,12 +31,12 @@ export interface Options extends ClientOptions {
   /** The token of the nodes, if they require one. `Redacted` keeps it out of logs. */
   readonly token?: string | Redacted.Redacted<string>
   /**
-   * The public key of each node, for a cluster whose nodes may lie: the contents of its `keys.json`. The client then asks all
-   * nodes, and believes only what enough of them have signed. Get the keys from the operator, never from a node.
+   * The public key of each node, for a cluster whose nodes may lie: its `keys.json`, as text or parsed. The client then
+   * asks all nodes, and believes only what enough of them have signed. Get the keys from the operator, never from a node.
    */
-  readonly keys?: { readonly [node: string]: string }
+  readonly keys?: string | { readonly [node: string]: string } | undefined
   /** With `keys`: this client's private key as PEM text, if the nodes have `allowedClients`. Default: it draws one. */
-  readonly signingKey?: string | Redacted.Redacted<string>
+  readonly signingKey?: string | Redacted.Redacted<string> | undefined
   /** Not in a browser, which has its own settings for TLS. */
   readonly tls?: Tls
 }

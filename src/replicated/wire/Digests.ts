@@ -49,7 +49,7 @@ export const Digests: Schema.Codec<Digests, unknown> = Schema.Struct({
 /** Two replicas differ. The cause lies in the slots from `from` up to `end`, which is not one of them. */
 export interface Divergence {
   readonly nodes: readonly [NodeId, NodeId]
-  /** The service that differs; `null` if the logs do. */
+  /** The service that differs; `null` if the logs do, or the snapshots of nodes that may lie. */
   readonly service: string | null
   readonly from: number
   readonly end: number

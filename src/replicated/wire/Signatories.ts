@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Predicate, Redacted, Schema } from "effect"
+import { Option, Predicate, Redacted, Schema } from "effect"
 import { ofText } from "../../model/digest/hash.ts"
 import { NodeId } from "../../model/NodeId.ts"
 
@@ -54,6 +54,25 @@ export const problemWith = (keys: unknown, least: number = fewest): string | und
   return entries.length < least
     ? `there are ${entries.length}, and at least ${least} are needed: give all keys`
     : undefined
+}
+
+const decode = Schema.decodeOption(Schema.fromJsonString(Schema.Record(Schema.String, Schema.String)))
+
+const problemWithJson = (text: string): string => {
+  if (text.includes("PRIVATE KEY")) {
+    return "this is a private key: give keys.json instead, and keep this one secret"
+  }
+  if (/,\s*}/.test(text)) return "it has a comma after its last key: remove that comma"
+  return 'it must hold only JSON with a key for each name, as in { "a": "MCow…", "b": "MCow…" }, and no comments'
+}
+
+/** The public keys in the text of their file, however few, or what is wrong with it. */
+export const parse = (text: string): PublicKeys | string => {
+  const keys = Option.getOrUndefined(decode(text))
+  if (keys === undefined) return problemWithJson(text)
+  // JSON keeps only the last of two equal names, and no name or key contains a colon.
+  const isRepeated = text.split(":").length - 1 > Object.keys(keys).length
+  return problemWith(keys, 0) ?? (isRepeated ? "it has a name twice: give each key a name of its own" : keys)
 }
 
 /** The one private key in a PEM text, as PKCS #8 in base64; `undefined` if there is none, or several. */

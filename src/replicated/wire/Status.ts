@@ -43,6 +43,8 @@ export interface Status {
   readonly sessions: number
   /** The service's time, in milliseconds since 1970. */
   readonly timeMs: number
+  /** The node's wall clock, if its cluster needs the clocks to agree. */
+  readonly clockMs?: number | undefined
   /** The length of the latest snapshot, and the size of the disk's contents; 0 if unknown. */
   readonly snapshotLength: number
   readonly diskBytes: number
@@ -85,6 +87,7 @@ export const Status: Message.Message<Status> = Message.make("Status", {
   snapshotEnd: Count,
   sessions: Count,
   timeMs: Count,
+  clockMs: Schema.optional(Count),
   snapshotLength: Count,
   diskBytes: Count,
   keptBytes: zero,

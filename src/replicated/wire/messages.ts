@@ -324,18 +324,18 @@ export const NoSession: Message.Message<NoSession> = Message.make("NoSession", {
 /**
  * The replica cannot understand the request: it has no such service or procedure, or the payload does not match its
  * Schema. Or the request needs the node's token, or its key belongs to another payload, or its transaction is aborted:
- * then `reason` says so.
+ * then `reason` says so. It is "Refused" if nodes that may lie do not let the request into their log.
  */
 export interface Invalid {
   readonly _tag: "Invalid"
   readonly id: number
   readonly problem: string
-  readonly reason?: "Token" | "KeyReused" | "Aborted" | undefined
+  readonly reason?: "Token" | "KeyReused" | "Aborted" | "Refused" | undefined
 }
 export const Invalid: Message.Message<Invalid> = Message.make("Invalid", {
   id: Count,
   problem: Schema.String,
-  reason: Schema.optional(Schema.Literals(["Token", "KeyReused", "Aborted"])),
+  reason: Schema.optional(Schema.Literals(["Token", "KeyReused", "Aborted", "Refused"])),
 })
 
 /** Refuses a guest. It does not say whether there is such a service. */

@@ -101,3 +101,12 @@ export const statements = {
     return JSON.stringify(["changes", nonce, service, from, range, count, digest])
   },
 } as const
+
+/** How far a batch's time may be ahead of a backup's wall clock. */
+export const mostAheadMs = 500
+
+/** How far it may be behind. A faulty primary can shorten a lease by the sum of both. */
+export const mostBehindMs = 2000
+
+/** The text of no responses: the bundle is spent, and its requests may have taken effect. */
+export const noResponses = "[]"

@@ -56,7 +56,8 @@ export const route: (
     const { method, signal, url } = request
     if (new URL(url).pathname !== path) return await others(request, guest)
     if (log.byzantine !== undefined) {
-      return problem(403, "a backup would trust the node that makes it, and the nodes of this cluster may lie", {})
+      const why = "a backup would trust the node that makes it, and the nodes of this cluster may lie"
+      return problem(403, `${why}: stop all nodes, and copy their directories (docs/byzantine.md)`, {})
     }
     if (method !== "GET") return problem(405, `ask for a backup with GET ${path}`, { allow: "GET" })
     if (!sending.aborted) return unavailable("this node is sending another backup")

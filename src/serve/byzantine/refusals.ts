@@ -34,7 +34,8 @@ function* problemsWith(settings: Settings, protocol: LogProtocol): Generator<rea
   if (Redacted.value(settings.secret) !== "") {
     yield [
       "secret",
-      `under ${protocol.name}, each node has a key of its own in place of a shared secret: remove the setting`,
+      `under ${protocol.name}, each node has a key of its own in place of a shared secret: remove the setting, ` +
+      'and set "privateKey" and "publicKeys" to the files from synod keys',
     ]
   }
   const ofSize = problemWithFounders(protocol, settings.members.length)

@@ -39,18 +39,6 @@ const read = (file: string) =>
     onFailure: (error) => new InvalidKeyFile({ file, problem: `it cannot be read: ${problemOf(error)}` }),
   })
 
-const decode = Schema.decodeEffect(Schema.fromJsonString(Schema.Record(Schema.String, Schema.String)))
-
-const problemWithJson = (text: string): string => {
-  if (text.includes("PRIVATE KEY")) {
-    return `this is a private key: name the file ${publicName}, and keep this one secret`
-  }
-  const odd = oddCharacterIn(text.replace(/[\n\t]/g, ""))
-  if (odd !== undefined) return `it contains ${odd}: remove that character`
-  if (/,\s*}/.test(text)) return "it has a comma after its last key: remove that comma"
-  return 'it must hold only JSON with a key for each name, as in { "a": "MCow…", "b": "MCow…" }, and no comments'
-}
-
 /** Reads public keys: by default those of a cluster, and otherwise at least this many. */
 export const readPublic: (
   file: string,
@@ -58,14 +46,13 @@ export const readPublic: (
 ) => Effect.Effect<Signatories.PublicKeys, InvalidKeyFile, FileSystem.FileSystem> = Effect.fnUntraced(
   function* (file, least) {
     const text = yield* read(file)
-    const keys = yield* Effect.mapError(
-      decode(text),
-      () => new InvalidKeyFile({ file, problem: problemWithJson(text) }),
-    )
-    // JSON keeps only the last of two equal names, and no name or key contains a colon.
-    const isRepeated = text.split(":").length - 1 > Object.keys(keys).length
-    const ofNames = isRepeated ? "it has a name twice: give each key a name of its own" : undefined
-    const problem = Signatories.problemWith(keys, 0) ?? ofNames ?? Signatories.problemWith(keys, least)
+    const keys = Signatories.parse(text)
+    if (typeof keys === "string") {
+      const odd = oddCharacterIn(text.replace(/[\r\n\t]/g, ""))
+      const problem = odd === undefined ? keys : `it contains ${odd}: remove that character`
+      return yield* new InvalidKeyFile({ file, problem })
+    }
+    const problem = Signatories.problemWith(keys, least)
     return problem === undefined ? keys : yield* new InvalidKeyFile({ file, problem })
   },
 )

@@ -104,7 +104,10 @@ export const parse: (values: Given) => Effect.Effect<Settings, InvalidSetting> =
     const missing = names.find((name) => given[name] === undefined && isNeeded(name))
     if (missing !== undefined) {
       const { what } = settings[missing]
-      return yield* invalid(missing, `"${missing}" is not set: ${what.charAt(0).toLowerCase()}${what.slice(1)}`)
+      const hint = missing === "secret" && given.protocol !== undefined
+        ? '. A protocol such as pbft needs "privateKey" and "publicKeys" instead: make them with synod keys'
+        : ""
+      return yield* invalid(missing, `"${missing}" is not set: ${what.charAt(0).toLowerCase()}${what.slice(1)}${hint}`)
     }
     // Effect treats an empty value as missing, so a node with an empty token would serve everybody.
     const empty = names.find((name) => given[name] === "")

@@ -23,7 +23,7 @@ interface Described {
 /** A problem that describes an error and contains it. Clients may match its title, so a title never changes. */
 const problem = <E extends Described>(
   error: Schema.Codec<E, unknown>,
-  name: E["_tag"] | "KeyReused",
+  name: E["_tag"] | "KeyReused" | "Refused",
   status: number,
   title: string,
   identifier = `${name}Problem`,
@@ -60,8 +60,11 @@ export const compareFailed = problem(keyvalue.CompareFailed, "CompareFailed", 41
 /** The errors of writes. */
 export const ofWrites = [limitExceeded, keyWrittenTwice, leaseNotFound] as const
 
-/** The errors of all requests, from the connection between a node and the cluster. */
+const Refused = client.Rejected.check(Schema.makeFilter(({ reason }) => reason === "Refused"))
+
+/** The errors of all requests, from the connection between a node and the cluster. The first that matches counts. */
 export const ofCluster = [
+  problem(Refused, "Refused", 400, "The cluster refuses such a request"),
   problem(client.Rejected, "Rejected", 500, "Client and replicas do not fit"),
   problem(client.TokenRefused, "TokenRefused", 502, "The nodes have different tokens"),
   problem(client.Unavailable, "Unavailable", 503, "Nothing was done"),

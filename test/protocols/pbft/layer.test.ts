@@ -92,6 +92,16 @@ simulated("all nodes want snapshots at the same slots, and fewer for a greater l
   }
 })
 
+simulated("only the node whose snapshot differs from a quorum's says so, with the cure", function* (logged) {
+  const logs = yield* four()
+  yield* logs[0].propose("x")
+  yield* Effect.sleep(10)
+  yield* Effect.forEach(logs, (log, index) => log.compact({ end: Slot.make(1), parts: [index === 3 ? "odd" : "same"] }))
+  yield* Effect.sleep("1 second")
+  expect(logs.map(({ byzantine }) => byzantine?.dissent()?.quorum.join())).toEqual([...Array(3), "a,b,c"])
+  expect(logged).toEqual([expect.stringMatching(/^pbft at d: its snapshot .* --disk replaced/)])
+})
+
 simulated("-0 is decided as 0, and a command that nests too deep is not proposed", function* () {
   const [a, b] = yield* four()
   yield* b.propose([-0])

@@ -283,6 +283,35 @@ describe("checkpoints and state transfer", () => {
     expect(firsts(withoutD("abc"))).toEqual([20, 20])
   })
 
+  it("a replica reports once that a quorum has another snapshot, again after a restart, and when they agree", () => {
+    const replicas = withoutD("abc")
+    const reports = () => [replicas.said("d", P.Outvoted).length, replicas.said("d", P.Reconciled).length]
+    replicas.beat(3)
+    const compact = (end: number, own: ReadonlyArray<string>) => {
+      replicas.propose("a", end)
+      replicas.run()
+      replicas.tell("abc", "client", Compact({ end: Slot.make(end), parts }))
+      replicas.run()
+      replicas.tell("d", "client", Compact({ end: Slot.make(end), parts: own }))
+      replicas.beat(3)
+    }
+    compact(21, ["another"])
+    expect(replicas.said("d", P.Outvoted)).toEqual([{ _tag: "Outvoted", end: 21, quorum: ["a", "b", "c"] }])
+    replicas.restart("d")
+    replicas.beat(2)
+    expect(reports()).toEqual([2, 0])
+    compact(22, parts)
+    expect(reports()).toEqual([2, 1])
+  })
+
+  it("a liar cannot make a replica report that a quorum has another snapshot", () => {
+    const replicas = withoutD("b")
+    const other = P.Reached({ ...replicas.state("b").tentative!.statement, image: { parts: 1, digest: "lie" } })
+    replicas.tell("b", "a", P.Checkpoint({ vote: signed("a", other) }))
+    replicas.tell("b", "a", P.Stable({ certificate: [signed("a", other), forged("c", other), forged("d", other)] }))
+    expect([replicas.said("b", P.Outvoted), replicas.said("b", P.Caught).length]).toEqual([[], 1])
+  })
+
   const tampered = (change: (message: Between) => Between) => (replicas: Replicas) =>
     replicas.beat(2, ({ from, message, to }) => {
       if (to === "d" && from === "a") replicas.tell("d", "a", change(message))

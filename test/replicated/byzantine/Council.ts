@@ -4,7 +4,12 @@ import { Timers } from "../../../src/internal/time/Timers.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
 import { Slot } from "../../../src/model/Slot.ts"
 import { Feed } from "../../../src/protocols/log/client/Feed.ts"
-import { LeaderChanged, ReplicatedLog, type ReplicatedLogService } from "../../../src/protocols/ReplicatedLog.ts"
+import {
+  type Dissent,
+  LeaderChanged,
+  ReplicatedLog,
+  type ReplicatedLogService,
+} from "../../../src/protocols/ReplicatedLog.ts"
 import { ReplicatedClient, type ReplicatedService, type Transport } from "../../../src/replicated/mod.ts"
 import * as Replica from "../../../src/replicated/replica/byzantine/make.ts"
 import { edge, type Proposal } from "../../../src/replicated/replica/byzantine/Proposal.ts"
@@ -47,6 +52,7 @@ export class Council {
   /** The nodes whose replicas get no decided slots for now, and those that get no requests from clients. */
   readonly lagging = new Set<NodeId>()
   readonly deaf = new Set<NodeId>()
+  readonly dissents = new Map<NodeId, Dissent>()
   readonly feeds = new Map(nodes.map((node) => [node, new Feed<never>()]))
   readonly replicas = new Map<NodeId, Replica.ByzantineReplica>()
   private readonly suspects = new Set<NodeId>()
@@ -135,6 +141,7 @@ export class Council {
       byzantine: {
         faulty: 1,
         suspect: (reason) => Effect.sync(() => this.suspect(node, reason)),
+        dissent: () => this.dissents.get(node),
         isSnapshotDue: (end) => end % 4 === 0,
       },
     }

@@ -1,8 +1,10 @@
 import { expect, it } from "@effect/vitest"
-import { Clock, Effect, Fiber, Option, Random, Schema, Stream } from "effect"
+import { Clock, Effect, Fiber, Logger, Option, Random, Result, Schema, Stream } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
+import { warningOfClocks } from "../../../src/cli/clocks.ts"
 import { Transaction } from "../../../src/mod.ts"
 import type { NodeId } from "../../../src/model/NodeId.ts"
+import { Slot } from "../../../src/model/Slot.ts"
 import { make as makePlain } from "../../../src/replicated/client/ReplicatedClient.ts"
 import { Members, ReadOnly, ReplicatedClient, ReplicatedService } from "../../../src/replicated/mod.ts"
 import type { Response } from "../../../src/replicated/wire/messages.ts"
@@ -88,9 +90,46 @@ it.effect("the word of one node is not enough, and the call's outcome is then un
   inCouncil(function* (council) {
     yield* add(1)
     council.says = (node, honest) => node === a ? [honest] : []
-    expect(yield* Effect.flip(add(1))).toMatchObject({ _tag: "OutcomeUnknown" })
+    expect(yield* Effect.flip(add(1))).toMatchObject({
+      _tag: "OutcomeUnknown",
+      problem: expect.stringContaining("too few nodes answer alike (2 must; only a answered)"),
+    })
     council.says = (_, honest) => [honest]
     expect(yield* count).toBe(2)
+  }))
+
+it.effect.each<readonly [string, Lie, ReadonlyArray<unknown>]>([
+  ["warns once of a node that it has outvoted", wrong, [expect.stringContaining('node "a" has signed another answer')]],
+  ["does not warn of a node that has no answer, as when it catches up", () => [], []],
+])("a client %s", ([, lie, warnings]) =>
+  inCouncil(function* (council) {
+    const logged: Array<string> = []
+    const logger = Logger.layer([Logger.make(({ message }) => void logged.push(`${message}`))])
+    council.says = lying([a], lie)
+    const client = yield* Effect.provide(council.client, logger)
+    yield* Effect.provideService(Effect.forEach([1, 2, 3], add), ReplicatedClient, client)
+    expect(logged).toEqual(warnings)
+  }))
+
+it.effect("a client with a short timeout says that the answers differ", () =>
+  inCouncil(function* (council) {
+    let value = 0
+    council.says = lying(nodes, (all) => answering({ _tag: "Success", value: value++ })(all))
+    const client = yield* Keys.client(nodes, (node) => council.reach(node), { timeout: "1 second" })
+    const error = yield* Effect.flip(Effect.provideService(add(1), ReplicatedClient, client))
+    expect(`${error}`).toContain("the answers of a, b, c, d differ. Is the handler deterministic?")
+  }))
+
+it.effect("the status shows a node whose snapshot differs, and a clock that is ahead", () =>
+  inCouncil(function* (council) {
+    const { status } = yield* ReplicatedClient
+    expect(warningOfClocks(yield* status)).toBeUndefined()
+    council.dissents.set(d, { end: Slot.make(4), quorum: [a, b, c], warning: "it differs" })
+    council.says = (node, one) => [node === c && one._tag === "Status" ? { ...one, clockMs: one.clockMs! + 600 } : one]
+    const all = yield* status
+    expect(all.map(({ status }) => Result.getOrThrow(status)).map((one) => [one.divergences?.length, ...one.warnings]))
+      .toEqual([[0], [0], [0], [3, "it differs"]])
+    expect(warningOfClocks(all)).toMatch(/the clock of c is at least \d+ ms ahead/)
   }))
 
 const Oracle = ReplicatedService.make("Oracle", {
@@ -248,8 +287,37 @@ it.effect("a client with the keys of another cluster is told so, and sends nothi
       [...nodes, "e" as NodeId],
       (node) => council.reach(nodes.includes(node) ? node : a),
     )
-    const refusal = yield* Effect.flip(Effect.provideService(add(1), ReplicatedClient, client))
-    expect(refusal).toMatchObject({ _tag: "Unavailable", problem: expect.stringContaining("has other keys") })
+    const stale = Effect.flatMap(Counter.stale, ({ Get }) => Get())
+    const uses: Array<Effect.Effect<unknown, unknown, ReplicatedClient>> = [
+      ...[add(1), count, stale, Stream.runHead(Counter.watch())],
+      Effect.delay(add(1), "1500 millis"),
+    ]
+    for (const use of uses) {
+      expect(yield* Effect.flip(Effect.timeout(Effect.provideService(use, ReplicatedClient, client), "2 seconds")))
+        .toMatchObject({ _tag: "Rejected", problem: expect.stringMatching(/^this client's keys are not those/) })
+    }
+    expect(yield* count).toBe(0)
+  }))
+
+it.effect("one node with other keys makes no request fail, and the status names the keys", () =>
+  inCouncil(function* (council) {
+    const stranger: ReturnType<Council["reach"]> = {
+      address: a,
+      connect: (listener) =>
+        council.reach(a).connect({
+          ...listener,
+          opened: (node, send) => listener.opened(node, send, { name: "council", id: "00000000", ancestors: [] }),
+        }),
+    }
+    const client = yield* Keys.client(nodes, (node) => node === a ? stranger : council.reach(node), {
+      isFirstNearest: true,
+    })
+    const both = Effect.all([add(1), Effect.flatMap(Counter.stale, ({ Get }) => Get())])
+    expect(yield* Effect.provideService(both, ReplicatedClient, client)).toMatchObject([1, { value: 1 }])
+    expect((yield* client.status)[0]).toMatchObject({
+      isRefused: true,
+      status: { failure: { problem: expect.stringContaining("it has other keys than this client") } },
+    })
   }))
 
 it.effect("a transaction is refused, and does nothing", () =>

@@ -56,7 +56,9 @@ const withoutKeys = { privateKey: undefined, publicKeys: undefined, secret: "cor
 
 it.live.each<readonly [string, (site: Site) => Server.Settings, string]>([
   ["no private key", () => ({ privateKey: undefined }), '"privateKey" is not set, and pbft needs it'],
-  ["a secret in place of keys", () => withoutKeys, "each node has a key of its own"],
+  ["a secret in place of keys", () => withoutKeys, "the files from synod keys"],
+  ["neither keys nor a secret", () => ({ ...withoutKeys, secret: undefined }), "make them with synod keys"],
+  ["keys and no protocol", () => ({ protocol: undefined }), '"protocol" is not set'],
   ["a missing file", ({ at }) => ({ privateKey: at("none") }), "there is no such file"],
   ["the key of another node", ({ at }) => ({ privateKey: at("b.key") }), 'holds the key of "b", and this node is "a"'],
   ["the key of another cluster", ({ at }) => ({ privateKey: at("other/a.key") }), "does not belong to a public key"],
@@ -118,22 +120,34 @@ it.live("with allowedClients, the token alone lets nobody call, not even a node"
     const ask = (path: string, init?: RequestInit) =>
       Effect.promise(async () => {
         const headers = { authorization: `Bearer ${token}`, "content-type": "application/json" }
-        return (await fetch(`${urls[0]}${path}`, { ...init, headers })).text()
+        const response = await fetch(`${urls[0]}${path}`, { ...init, headers })
+        return `${response.status} ${await response.text()}`
       })
-    expect(yield* ask("/v1/kv/k", { method: "PUT", body: '{"value":"w"}' })).toContain("allowedClients")
+    expect(yield* ask("/v1/kv/k", { method: "PUT", body: '{"value":"w"}' })).toMatch(/^400 .*allowedClients/)
+    for (const path of ["/v1/kv/k", "/v1/members"]) expect(yield* ask(path)).toMatch(/^400 .*allowedClients/)
+    const get = { method: "POST", body: '{"key":"k"}' }
+    expect(yield* ask("/v1/services/KeyValue/Get", get)).toMatch(/^400 .*allowedClients/)
     expect(yield* ask("/v1/backup")).toContain("a backup would trust the node that makes it")
   }).pipe(Effect.scoped, quiet))
 
 it.live.each<readonly [string, (site: Site) => object, string]>([
-  ["keys that are undefined", () => ({ keys: undefined }), "there are 0"],
+  ["a signing key alone", ({ read }) => ({ keys: undefined, signingKey: read("a.key") }), "there are 0"],
   ["fewer URLs than keys", ({ urls }) => ({ urls: urls.slice(1) }), "give the address of every one"],
-  ["the name of a file as its keys", () => ({ keys: "keys.json" }), "give the key of each node by its name"],
+  ["the name of a file as its keys", () => ({ keys: "keys.json" }), "it must hold only JSON"],
   ["the name of a file as its signing key", () => ({ signingKey: "shop.key" }), "give the text of its file"],
 ])("a client with %s is refused", ([, optionsOf, problem]) =>
   Effect.gen(function* () {
     const here = yield* site
     const client = WebSocketClient.layer({ urls: here.urls, keys: here.keys, ...optionsOf(here) })
     expect((yield* Effect.flip(Effect.provide(Effect.void, client))).message).toContain(problem)
+  }))
+
+it.live("a client takes its keys as text, and undefined as none", () =>
+  Effect.gen(function* () {
+    const { read, urls } = yield* site
+    for (const keys of [read("keys.json"), undefined]) {
+      expect(yield* Effect.isSuccess(Effect.provide(Effect.void, WebSocketClient.layer({ urls, keys })))).toBe(true)
+    }
   }))
 
 const [a, b, c] = [NodeId.make("a"), NodeId.make("b"), NodeId.make("c")]

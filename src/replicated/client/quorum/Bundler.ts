@@ -9,7 +9,9 @@ import { decodeResponses } from "../../wire/frames.ts"
 import { Invalid, type Request, type Response, Unknown } from "../../wire/messages.ts"
 import { type Bundle, fits, maxBundleBytes, maxRequests, safeLength, statements, Submit } from "../../wire/signed.ts"
 import type { Link } from "../Link.ts"
-import type { Dependencies, Panel } from "./Panel.ts"
+import type { Dependencies } from "./Dependencies.ts"
+import type { Panel } from "./Panel.ts"
+import { Votes } from "./Votes.ts"
 
 /** After this time without an agreed answer, the client sends its requests again in a new bundle. */
 const patienceMs = 4000
@@ -25,8 +27,7 @@ interface Round {
   readonly requests: ReadonlyArray<Waiting>
   /** `undefined` until it is signed. */
   bundle: Bundle | undefined
-  /** The nodes that have signed each text. */
-  readonly votes: Map<string, Set<NodeId>>
+  readonly votes: Votes
   /** Functions that end its polls and its timer. */
   readonly ends: Array<() => void>
 }
@@ -93,15 +94,16 @@ export class Bundler {
   }
 
   private begin(): void {
-    const { after, fork, keys } = this.with
+    const { after, fork, keys, signatories } = this.with
     let length = 0
     const surplus = this.waiting.findIndex(({ text }, index) =>
       index === maxRequests || ((length += text.length + 1) > safeLength - 256 && index > 0)
     )
     const requests = this.waiting.splice(0, surplus === -1 ? Infinity : surplus)
-    const round: Round = { number: this.nextNumber(), requests, bundle: undefined, votes: new Map(), ends: [] }
+    const votes = new Votes(signatories.faulty)
+    const round: Round = { number: this.nextNumber(), requests, bundle: undefined, votes, ends: [] }
     this.round = round
-    round.ends.push(after(patienceMs, () => this.finish(round, [])))
+    round.ends.push(after(patienceMs, () => this.finish(round, [], votes.problem)))
     const text = this.textOf(round.number, requests)
     const sign = Effect.flatMap(keys.digest(text), (digest) => keys.sign(statements.bundle(digest)))
     fork(Effect.map(sign, (signature) => {
@@ -123,19 +125,21 @@ export class Bundler {
   }
 
   private count(round: Round, node: NodeId, text: string): void {
-    if (round.votes.values().some((nodes) => nodes.has(node))) return
-    const nodes = (round.votes.get(text) ?? new Set()).add(node)
-    round.votes.set(text, nodes)
-    if (nodes.size <= this.with.signatories.faulty) return
-    const responses = decodeResponses(text)
-    this.finish(round, typeof responses === "string" ? [] : responses)
+    const { votes } = round
+    if (votes.add(node, text)) {
+      for (const other of votes.against(text)) this.with.outvoted(other)
+      const responses = decodeResponses(text)
+      this.finish(round, typeof responses === "string" ? [] : responses, "the nodes have not kept the answer")
+    } else if (votes.differ && votes.size >= this.panel.connected.length) {
+      this.finish(round, [], votes.problem)
+    }
   }
 
-  /** A request without a response may have taken effect. */
-  private finish(round: Round, responses: ReadonlyArray<Response>): void {
+  /** A request without a response may have taken effect. `why` says why it has none. */
+  private finish(round: Round, responses: ReadonlyArray<Response>, why: string): void {
     if (round !== this.round) return
     this.end()
-    round.requests.forEach(({ id }, index) => this.respond(responses[index] ?? Unknown({ id })))
+    round.requests.forEach(({ id }, index) => this.respond(responses[index] ?? Unknown({ id, why })))
     this.schedule()
   }
 

@@ -4,28 +4,15 @@
  * @module
  */
 import { Effect } from "effect"
-import type { Timers } from "../../../internal/time/Timers.ts"
-import * as Identity from "../../../model/Identity.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import type { Request, Response } from "../../wire/messages.ts"
-import type { Signatories } from "../../wire/Signatories.ts"
 import type { TokenRefused } from "../errors.ts"
 import { Question } from "../Inquiry.ts"
 import { type Asker, Link } from "../Link.ts"
 import type { Transport } from "../Transport.ts"
 import { vetted } from "../vetted.ts"
-import type { ClientKeys } from "./ClientKeys.ts"
-
-/** What the parts of a quorum work with. */
-export interface Dependencies {
-  readonly signatories: Signatories
-  readonly keys: ClientKeys
-  /** The name or the id of the cluster, if the user gave one. */
-  readonly wanted: string | undefined
-  readonly after: Timers["after"]
-  /** Starts an effect at once. */
-  readonly fork: (effect: Effect.Effect<void>) => void
-}
+import type { Dependencies } from "./Dependencies.ts"
+import { problemWith } from "./strangers.ts"
 
 /** A request to one node. */
 export interface Poll {
@@ -49,17 +36,6 @@ export interface Observer {
 
 /** The first and the longest pause before a link opens again. */
 const [firstPauseMs, longestPauseMs] = [50, 1000]
-
-const cure = `(option "keys"; synod: SYNOD_KEYS or --keys)`
-
-const problemWith = ({ signatories, wanted }: Dependencies, cluster: Identity.Identity | undefined) => {
-  if (cluster?.id !== signatories.id) {
-    return `its cluster has other keys than this client, or none: give the public keys of that cluster, or none ${cure}`
-  }
-  return wanted === undefined || wanted === cluster.id || wanted === cluster.name
-    ? undefined
-    : `it belongs to ${Identity.describe(cluster)}, not to "${wanted}": correct the option "cluster" (synod: --cluster)`
-}
 
 /** A poll at one link. It checks the node's messages one after the other. */
 class Asked extends Question {

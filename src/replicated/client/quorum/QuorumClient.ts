@@ -6,13 +6,19 @@
 import { Effect, Layer, Redacted, type Scope, Struct } from "effect"
 import { redacted } from "../../../internal/redacted.ts"
 import { Timers } from "../../../internal/time/Timers.ts"
+import type { NodeId } from "../../../model/NodeId.ts"
 import * as Signatories from "../../wire/Signatories.ts"
 import * as ReplicatedClient from "../ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../ReplicatedClientService.ts"
 import type { Transport } from "../Transport.ts"
 import { InvalidUrls, type Options } from "../webSocketOptions.ts"
 import * as ClientKeys from "./ClientKeys.ts"
+import { Guard } from "./strangers.ts"
 import * as Quorum from "./transport.ts"
+
+const warningOf = (node: NodeId): string =>
+  `node "${node}" has signed another answer than the others, and was outvoted: it runs other code, its data is wrong, ` +
+  "or it lies (docs/divergence.md)"
 
 /** Makes a client, given a transport to every node. Only stale reads and the status are the word of single nodes. */
 export const make: (
@@ -24,13 +30,19 @@ export const make: (
   function* (transports, signatories, keys, options = {}) {
     const { after } = yield* Timers
     const fork = Effect.runForkWith(yield* Effect.context<never>())
-    const quorum = Quorum.make(transports, { signatories, keys, wanted: options.cluster, after, fork })
-    const all = yield* ReplicatedClient.make([quorum], Struct.omit(options, ["cluster"]))
-    const one = yield* ReplicatedClient.make(transports, { cluster: signatories.id, ...options })
+    const reported = new Set<NodeId>()
+    const outvoted = (node: NodeId) => {
+      if (!reported.has(node)) fork(Effect.logWarning(warningOf(node)))
+      reported.add(node)
+    }
+    const dependencies = { signatories, keys, wanted: options.cluster, after, fork, outvoted }
+    const [guard, others] = [new Guard(dependencies), Struct.omit(options, ["cluster"])]
+    const all = yield* ReplicatedClient.make([Quorum.make(transports, dependencies)], others)
+    const one = yield* ReplicatedClient.make(transports.map((transport) => guard.guarded(transport)), others)
     return {
       ...all,
       query: (procedure, consistency) => (consistency === "stale" ? one : all).query(procedure, consistency),
-      status: one.status,
+      status: guard.marked(one.status),
     }
   },
 )
@@ -40,16 +52,21 @@ const invalid = (problem: string) => new InvalidUrls({ problem: `their public ke
 /** A client of the nodes that have the option `keys`. */
 export const layer = (
   transports: ReadonlyArray<Transport>,
-  { keys: publicKeys = {}, signingKey, ...options }: Options,
+  { keys: given = {}, signingKey, ...options }: Options,
 ): Layer.Layer<ReplicatedClient.ReplicatedClient, InvalidUrls> =>
   Layer.effect(
     ReplicatedClient.ReplicatedClient,
     Effect.gen(function* () {
+      const publicKeys = typeof given === "string" ? Signatories.parse(given) : given
+      if (typeof publicKeys === "string") return yield* invalid(publicKeys)
       const problem = Signatories.problemWith(publicKeys)
       if (problem !== undefined) return yield* invalid(problem)
       const signatories = Signatories.of(publicKeys)
-      if (new Set(options.urls).size < signatories.nodes.length) {
-        return yield* invalid(`they are for ${signatories.nodes.length} nodes: give the address of every one`)
+      const [needed, { size }] = [signatories.nodes.length, new Set(options.urls)]
+      if (size < needed) {
+        const problem = `a client with keys asks all ${needed} nodes, but has the address of only ${size}: give the ` +
+          'address of every one (option "urls"; synod: SYNOD_NODES or --nodes)'
+        return yield* new InvalidUrls({ problem })
       }
       const own = signingKey === undefined ? undefined : Signatories.privateKeyIn(Redacted.value(redacted(signingKey)))
       if (signingKey !== undefined && own === undefined) {

@@ -9,7 +9,9 @@ import type { Request, Response, Watch } from "../../wire/messages.ts"
 import type { Link } from "../Link.ts"
 import type { Listener, Transport } from "../Transport.ts"
 import { Bundler } from "./Bundler.ts"
-import { type Dependencies, type Observer, Panel } from "./Panel.ts"
+import type { Dependencies } from "./Dependencies.ts"
+import { type Observer, Panel } from "./Panel.ts"
+import { otherKeys, refuse } from "./strangers.ts"
 import { Subscription } from "./Subscription.ts"
 
 const name = "the cluster"
@@ -20,6 +22,7 @@ class Quorum implements Observer {
   /** Watches that wait for their position. */
   private readonly beginning = new Map<number, Watch>()
   private readonly watches = new Map<number, Subscription>()
+  private endRefusal = () => {}
   private readonly panel: Panel
   private readonly bundler: Bundler
   private readonly with: Dependencies
@@ -48,6 +51,7 @@ class Quorum implements Observer {
     this.bundler.close()
     for (const watch of this.watches.values()) watch.close()
     this.panel.close()
+    this.endRefusal()
   }
 
   opened(link: Link): void {
@@ -64,10 +68,17 @@ class Quorum implements Observer {
     const { faulty } = this.with.signatories
     if (this.state === "closed") return this.panel.close()
     if (links.length - problems.size > faulty) return
+    const wasOpen = this.state === "open"
     this.close()
+    if (!wasOpen && [...problems.values()].filter((problem) => problem === otherKeys).length > faulty) {
+      this.endRefusal = refuse(this.listener, this.with)
+      return
+    }
     const refusals = [...problems.values()].filter((problem) => typeof problem !== "string")
+    // The same outage must read the same, whichever link failed first.
+    const inOrder = [...problems].sort(([one], [other]) => links.indexOf(one) - links.indexOf(other))
     const reasons = Array.from(
-      Map.groupBy(problems, ([, problem]) => typeof problem === "string" ? problem : "it does not take the token"),
+      Map.groupBy(inOrder, ([, problem]) => typeof problem === "string" ? problem : "it does not take the token"),
       ([problem, all]) => `${all.map(([{ address }]) => address).join(", ")}: ${problem}`,
     )
     this.listener.lost(refusals[faulty] ?? `fewer than ${faulty + 1} nodes can be used; ${reasons.join("; ")}`)

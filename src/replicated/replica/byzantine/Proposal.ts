@@ -14,7 +14,7 @@ import type { Fullness } from "../../machine/Service.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
 import { Name } from "../../wire/Caller.ts"
 import { isWithin, maxDepth } from "../../wire/Depth.ts"
-import { Bundle, maxBundleBytes, maxRequests } from "../../wire/signed.ts"
+import { Bundle, maxBundleBytes, maxRequests, mostAheadMs, mostBehindMs } from "../../wire/signed.ts"
 import { checkPayload, Growth, refusalOfGrowth } from "../payloads.ts"
 import { type Bundles, isSame, type Verified } from "./Bundles.ts"
 
@@ -46,9 +46,6 @@ const Proposal = Schema.Struct({
 export type Proposal = typeof Proposal.Type
 
 export const edge: Edge.JsonEdge<Proposal> = Edge.make(Proposal, { onExcessProperty: "error" })
-
-/** How far a proposal's time may be from a backup's wall clock. A faulty primary can shorten a lease by their sum. */
-export const [mostAheadMs, mostBehindMs] = [500, 2000]
 
 /** A backup agrees that memory is full, or is not, within this fraction of its own. */
 const leeway = 0.1

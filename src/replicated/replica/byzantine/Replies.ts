@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Attested, statements } from "../../wire/signed.ts"
+import { Attested, noResponses, statements } from "../../wire/signed.ts"
 import type { Opened } from "./Bundles.ts"
 import type { NodeKeys } from "./NodeKeys.ts"
 import { Recent } from "./Recent.ts"
@@ -17,9 +17,6 @@ export interface Waiter extends Pick<Opened, "key" | "number" | "signer"> {
 
 /** How much of the latest responses to keep, in UTF-16 units. */
 const recentLength = 2 ** 22
-
-/** No responses: the bundle is spent, and its requests may have taken effect. */
-const unknown = "[]"
 
 /** The responses of one replica. */
 export class Replies {
@@ -46,7 +43,7 @@ export class Replies {
   }
 
   /** Takes the responses to a bundle that has been applied. */
-  applied({ number, signer }: Opened, text: string = unknown): void {
+  applied({ number, signer }: Opened, text: string = noResponses): void {
     this.recent.set(signer, { number, text }, text.length)
     this.wake(signer)
   }
@@ -72,6 +69,6 @@ export class Replies {
 
   private answer(waiter: Waiter): void {
     const latest = this.recent.get(waiter.signer)
-    this.send(waiter, latest?.number === waiter.number ? latest.text : unknown)
+    this.send(waiter, latest?.number === waiter.number ? latest.text : noResponses)
   }
 }

@@ -6,12 +6,12 @@
 import type { StateMachine } from "../../machine/StateMachine.ts"
 import type { Connection } from "../../wire/Connection.ts"
 import * as messages from "../../wire/messages.ts"
-import { type Relay, safeLength, statements, type Submit } from "../../wire/signed.ts"
+import { mostAheadMs, type Relay, safeLength, statements, type Submit } from "../../wire/signed.ts"
 import { maxWatches } from "../ClientConnection.ts"
 import type { Bundles, Verified } from "./Bundles.ts"
 import type { Executor } from "./Executor.ts"
 import type { Pool } from "./Pool.ts"
-import { fitting, mostAheadMs } from "./Proposal.ts"
+import { fitting } from "./Proposal.ts"
 import { refusedServices } from "./refused.ts"
 import type { Replies, Waiter } from "./Replies.ts"
 import { type Dependencies as OfWatches, SignedWatch } from "./SignedWatch.ts"
@@ -45,7 +45,7 @@ const refusalOf = ({ problems, requests }: Verified): ReadonlyArray<messages.Res
     const problem = problems.get(index)
     return problem === undefined
       ? messages.Unavailable({ id, why: "another request in its bundle was invalid" })
-      : messages.Invalid({ id, problem })
+      : messages.Invalid({ id, problem, reason: "Refused" })
   })
 
 /** The requests of one connection. */

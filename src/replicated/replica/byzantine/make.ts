@@ -8,11 +8,12 @@ import { Cause, Clock, Deferred, Effect, Option, type Scope, Stream } from "effe
 import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
 import { Timers } from "../../../internal/time/Timers.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
-import { type CommandCheck, ReplicatedLog } from "../../../protocols/ReplicatedLog.ts"
+import { type CommandCheck, type Dissent, ReplicatedLog } from "../../../protocols/ReplicatedLog.ts"
 import type { Batch } from "../../machine/Batch.ts"
 import type { InvalidImage } from "../../machine/snapshot/Image.ts"
 import type { Answer } from "../../machine/StateMachine.ts"
 import { type Relay, statements } from "../../wire/signed.ts"
+import type { Status as NodeStatus } from "../../wire/Status.ts"
 import { Applier, type Failure } from "../Applier.ts"
 import { Backlogs } from "../Backlogs.ts"
 import { Compactor } from "../Compactor.ts"
@@ -57,6 +58,17 @@ const oldMs = 10_000
 
 /** The reason for a refusal goes into the node's log, and may quote what the primary has sent. */
 const reasonLength = 300
+
+/** A status that says whether the node's snapshot differs from that of a quorum. */
+const withDissent = (status: NodeStatus, dissent: Dissent | undefined): NodeStatus => {
+  if (dissent === undefined) return { ...status, divergences: [] }
+  const { end, quorum, warning } = dissent
+  return {
+    ...status,
+    divergences: quorum.map((other) => ({ nodes: [status.node, other], service: null, from: 0, end })),
+    warnings: [warning, ...status.warnings],
+  }
+}
 
 /** Starts the replica. */
 export const make: (
@@ -159,7 +171,10 @@ export const make: (
       ...{ ...core, ...time, keys, bundles, pool, replies, executor, early, onWaiting },
       soon: (task) => forkSoon(Effect.sync(task)),
       askStatus: (request, respond) =>
-        fork(Effect.map(statusFor(request), (status) => respond({ ...status, cluster }))),
+        fork(Effect.map(
+          statusFor(request),
+          (status) => respond({ ...withDissent(status, byzantine.dissent()), cluster, clockMs: time.wallMs() }),
+        )),
       stopped: () => stopped,
     }
     return {

@@ -13,7 +13,10 @@ export const trustsOneNode = (what: string): string =>
 
 /** The services that other replicas answer outside their state machine, each with its refusal. */
 export const refusedServices: ReadonlyMap<string, string> = new Map([
-  [Members.service, trustsOneNode("listing or changing the members or the protocol")],
+  [
+    Members.service,
+    `${trustsOneNode("listing or changing the members or the protocol")}: synod status shows the nodes`,
+  ],
   [Transactions.service, trustsOneNode("a transaction")],
 ])
 
