@@ -1,10 +1,13 @@
-/** The process of a liar, among two correct nodes. */
+/** The process of a liar, among three correct nodes. Under a protocol that bears no lies, it might stop or be shut out. */
 import { fileURLToPath } from "node:url"
+import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { expect, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Path } from "effect"
 import { vi } from "vitest"
+import * as Keys from "../../../src/cli/keys.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
 import * as WebSocketClient from "../../../src/replicated/client/mod.ts"
+import { publicName, readPublic } from "../../../src/serve/settings/keyFiles.ts"
 import { KeyValue } from "../../../src/services/keyvalue/mod.ts"
 import { clustersOf } from "../../../src/testing/chaos/Addresses.ts"
 import * as LiveNemesis from "../../../src/testing/chaos/LiveNemesis.ts"
@@ -24,17 +27,20 @@ it.live("A live liar tells the truth at first, and then each kind of lie that st
   Effect.gen(function* () {
     const program = fileURLToPath(new URL("../../../src/cli/main.ts", import.meta.url))
     const reporter = { happened: () => {}, violated: () => {}, elected: () => {} }
+    const [directory, clusters] = [yield* temporaryDirectory, clustersOf(["x"], 4)]
+    yield* Keys.write(`${directory}/keys`, clusters.flatMap(({ nodes }) => nodes))
+    const publicKeys = yield* readPublic(`${directory}/keys/${publicName}`)
     const live = yield* startNodes(
-      { program, directory: yield* temporaryDirectory },
-      clustersOf(["x"], 3),
+      { program, directory, protocol: "pbft", keys: { directory: `${directory}/keys`, publicKeys } },
+      clusters,
       [a],
       reporter,
     )
     const { strike } = yield* LiveNemesis.make(live)
-    const clientOf = (nodes: ReadonlyArray<NodeId>) =>
-      WebSocketClient.layer({ urls: nodes.map((node) => live.addresses.urlOf(node)), timeout: "4 minutes" })
+    const clientOf = (nodes: ReadonlyArray<NodeId>, keys?: typeof publicKeys) =>
+      WebSocketClient.layer({ urls: nodes.map((node) => live.addresses.urlOf(node)), timeout: "4 minutes", keys })
     yield* Effect.flatMap(KeyValue.client, ({ Put }) => Put({ key: "soup", value: "leek" })).pipe(
-      Effect.provide(clientOf(live.addresses.nodes)),
+      Effect.provide(clientOf(live.addresses.nodes, publicKeys)),
     )
     const readUntil = Effect.fnUntraced(function* (isIt: (value: string | undefined) => boolean) {
       const { Get } = yield* KeyValue.stale
@@ -54,4 +60,4 @@ it.live("A live liar tells the truth at first, and then each kind of lie that st
       const { answers, changed, resent } = live.liars.counts()
       return Math.min(answers, changed, resent) > 0
     })
-  }))
+  }).pipe(Effect.provide([NodeFileSystem.layer, Path.layer])))
