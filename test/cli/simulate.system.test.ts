@@ -132,7 +132,7 @@ describe("synod simulate", () => {
       return [code, err.replace(/\s+/g, " ")]
     }))
     const one =
-      "--trace writes a single file, but there are 23 protocols and services: choose one with --protocol or --service"
+      "--trace writes a single file, but there are 28 protocols and services: choose one with --protocol or --service"
     expect(told).toEqual([
       [1, expect.stringContaining(one)],
       [1, expect.stringContaining(one)],

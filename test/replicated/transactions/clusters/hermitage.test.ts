@@ -112,7 +112,7 @@ layer(clusters, { excludeTestServices: true })("over two clusters", (it) => {
       Effect.gen(function* () {
         const allowed = yield* Effect.forEach(ordersOf(transactionsOf(steps)), (order) => serial(steps, order))
         expect(allowed).not.toContain(yield* interleaved(steps, (body) => body))
-        expect(allowed).toContain(yield* interleaved(steps, Transaction.run))
+        expect(allowed).toContain(yield* interleaved(steps, Transaction.run()))
       }),
   )
 })

@@ -150,7 +150,7 @@ const cycles = (lives: ReadonlyArray<Life>): ReadonlyArray<string> => {
     })
   }
   const path: Array<string> = []
-  for (let [key] = earlier.keys(); key !== undefined; key = earlier.get(key)?.values().next().value) {
+  for (let key = earlier.keys().next().value; key !== undefined; key = earlier.get(key)?.values().next().value) {
     const isClosed = path.includes(key)
     path.unshift(key)
     if (isClosed) return [`cycle: ${path.slice(0, path.lastIndexOf(key) + 1).join(" before ")}`]
