@@ -93,6 +93,7 @@ export const campaigns: ReadonlyArray<Bug> = [
   ofMultiPaxos("a new leader that never hears what was accepted", saying("Promise", "entries", []), {
     source: "PMS 2.2, P2c",
     seeds: 60,
+    from: 8,
     violation: /agreement|decides/,
   }),
   ofMultiPaxos("a read served by a deposed leader", unconfirmed, {
@@ -104,6 +105,7 @@ export const campaigns: ReadonlyArray<Bug> = [
   campaigning("a read under a lease whose clock drifts more than assumed", {
     source: "Ongaro 2014, 6.4.1; tikv/tikv#964",
     seeds: 40,
+    from: 14,
     violation: /a read at . returned slot/,
     right: multiPaxos(),
     wrong: multiPaxos(),

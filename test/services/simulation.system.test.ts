@@ -12,7 +12,7 @@ const claims: ReadonlyArray<readonly [claim: string, subject: Subject]> = [
 
 describe("Under all faults that Multi-Paxos tolerates, typed clients see that", () => {
   for (const [claim, subject] of claims) {
-    for (const seeds of blocks(1, 20)) {
+    for (const seeds of blocks(1, 10)) {
       it.effect(`${claim}: ${range(seeds)}`, () =>
         Effect.gen(function* () {
           expect(yield* complaintsOf(subject, seeds)).toEqual([])

@@ -151,7 +151,7 @@ const partly = /committed, but the watches saw/
 export const mutants: ReadonlyArray<Bug> = [
   ofBank("a commit whose answer is lost counts as failed", despairing, {
     source: "cockroachdb/cockroach#103817",
-    from: 15,
+    from: 44,
     violation: /failed, but the watches saw/,
   }),
   ofBank("a write of an earlier attempt counts for the retry", inheriting, {
@@ -161,12 +161,12 @@ export const mutants: ReadonlyArray<Bug> = [
   }),
   ofBank("the record of a commit is deleted too early", hasty, {
     source: "cockroachdb/cockroach#37866",
-    from: 4,
+    from: 5,
     violation: partly,
   }),
   ofBank("a rollback overtakes the first call, and leaves no record", overtaken, {
     source: "vitessio/vitess#20647",
-    from: 20,
+    from: 29,
     violation: partly,
   }),
   ofBank("a plain read does not wait for a lagging participant", impatient, {
@@ -181,12 +181,12 @@ export const mutants: ReadonlyArray<Bug> = [
   }),
   ofBank("a transaction takes no locks on ranges", withoutRanges, {
     source: "Hermitage, PMP and G2",
-    from: 4,
+    from: 5,
     violation: /total: .+ instead of/,
   }),
   ofBank("a typed failure is returned without the home's confirmation", unconfirmed, {
     source: "Guerraoui and Kapalka, PPoPP 2008 (opacity)",
-    from: 6,
+    from: 12,
     violation: /total: .+ instead of/,
   }),
 ]
