@@ -275,7 +275,7 @@ describe("a copy that synod restore reads", () => {
     const root = copyOf("new", known)
     const target = { cluster: "next", node: NodeId.make("b"), directory: `${root}/b` }
     // The disk cannot store this value.
-    const writes = [set("Replica.chosen/", 1n)]
+    const writes = [set("Replica.chosen/", Symbol("no JSON"))]
     const brokenOff = Restore.prepare({ ...target, from: `${root}/copy`, protocol: Option.none() }).pipe(
       Effect.flatMap(({ backup, initial }) => Restore.create(target, { backup, initial: { ...initial, writes } })),
       Effect.provide([NodeFileSystem.layer, Stdio.layerTest({})]),
