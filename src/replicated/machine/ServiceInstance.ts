@@ -245,6 +245,11 @@ export class ServiceInstance {
     const encoded = changes.map((change) => this.service.change.encode(change))
     const nextIndex = this.indexIn(frame) + (encoded.length > 0 ? 1 : 0)
     const step = { service: this, state, changes, encoded, nextIndex, isSampled }
+    if (calls === undefined && isolation === undefined) {
+      this.become(state)
+      this.publish(step, isSampled, limits)
+      return true
+    }
     calls?.pending.add(step)
     if (inherits !== undefined) return true
     const steps = calls === undefined ? [step] : calls.pending.steps

@@ -22,7 +22,8 @@ export interface Options<R, E> {
   readonly nodes: ReadonlyArray<NodeId>
   /**
    * Builds a node each time it starts, on the cluster's network and the node's own disk. `isReplaced` means that the
-   * node lost an earlier disk: this one started empty, and holds only what was synced since. `isTwin` marks a second copy.
+   * node lost an earlier disk: this one started empty, and holds only what was synced since. `isTwin` is true for the
+   * second copy of a node that has a twin.
    */
   readonly layer: (node: NodeId, isReplaced: boolean, isTwin?: boolean) => Layer.Layer<R, E, Network | Storage>
   /** The links of the network. Default: perfect. */

@@ -79,8 +79,10 @@ export class Tally {
   private advance(next: number): void {
     this.next = next
     for (const account of this.accounts.values()) {
-      while ((account.changes[0]?.changed.index ?? next) < next) {
-        account.length -= account.changes.shift()?.text.length ?? 0
+      const { changes } = account
+      for (let [first] = changes; first !== undefined && first.changed.index < next; [first] = changes) {
+        account.length -= first.text.length
+        changes.shift()
       }
     }
   }

@@ -46,7 +46,7 @@ const waiting: Answer = { _tag: "Unknown", why: "it waits for the locks of a tra
 /** Whether this is the first answer to a job that waits. */
 export const isWaiting = (answer: unknown): boolean => answer === waiting
 
-/** Whole services in place of more locks than a waiter may keep. */
+/** If a waiter needs too many locks, it waits for the whole services instead. */
 const bounded = (footprint: Footprint): Footprint =>
   footprint.size <= ofOne.locks ? footprint : new Footprint(
     footprint.locks.flatMap(({ _tag, service }): ReadonlyArray<Lock> =>

@@ -23,7 +23,7 @@ export interface Dependencies {
   readonly fork: (effect: Effect.Effect<void>) => void
 }
 
-/** How often it asks about transactions that it has seen before, and has told commits forgotten. */
+/** How often the leader asks about lingering transactions, and deletes the records of commits that others have finished. */
 const roundMs = 250
 
 /** The most attempts in one order. */

@@ -1,5 +1,5 @@
 /**
- * Ends a transaction for an operator. The operator's word counts only if the cluster that should speak does not answer.
+ * Ends a transaction for an operator. The operator's outcome counts only if the other cluster does not answer.
  *
  * @module
  */
@@ -9,7 +9,7 @@ import type { Attempt, Cluster, End, Order, Receipt } from "../../wire/transacti
 import type { Clusters, Unreachable } from "./Clusters.ts"
 
 /** How long another cluster has to answer. Twice that fits into a client's default timeout. */
-const patience = "4 seconds"
+const answerTimeout = "4 seconds"
 
 const finish = ({ name, outcome }: End): Order => ({
   _tag: "Finish",
@@ -19,7 +19,7 @@ const finish = ({ name, outcome }: End): Order => ({
 
 /** The answer of another cluster; `undefined` if it gives none. */
 const answerOf = (clusters: Clusters, to: Cluster, order: Order): Effect.Effect<Receipt | undefined> =>
-  Effect.map(Effect.result(Effect.timeout(clusters.send(to, order), patience)), Result.getOrUndefined)
+  Effect.map(Effect.result(Effect.timeout(clusters.send(to, order), answerTimeout)), Result.getOrUndefined)
 
 const endOpen = Effect.fnUntraced(function* (clusters: Clusters, attempt: Attempt, home: Cluster | null, end: End) {
   const ask: Order = { _tag: "Ask", attempts: [{ attempt, aborts: end.outcome === "aborted" }] }
