@@ -270,7 +270,7 @@ export const make: (
       viewRequests,
       parking,
       transactions: new TransactionRequests({
-        ...{ self: id, machine, proposer, reads, leaders, rules, clock: serviceClock },
+        ...{ self: id, origin, machine, proposer, reads, leaders, rules, clock: serviceClock },
         ...{ host, clusters, courier, maxPayloadLength, fork },
       }),
       identification,

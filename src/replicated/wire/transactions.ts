@@ -125,6 +125,8 @@ export interface Receipt {
 export interface Identified {
   readonly cluster: Cluster
   readonly nowMs: number
+  /** Begins the ids of the asker's transactions. No other answer has it. */
+  readonly prefix: string
 }
 
 /** A transaction of which a cluster keeps a record. */
@@ -175,7 +177,7 @@ export const receipt: () => Edge.JsonEdge<Receipt> = edge(() =>
   Schema.Struct({ found: Schema.Array(Schema.Literals(["open", "committed", "aborted"])), nowMs: Schema.Natural })
 )
 export const identified: () => Edge.JsonEdge<Identified> = edge(() =>
-  Schema.Struct({ cluster: Cluster, nowMs: Schema.Natural })
+  Schema.Struct({ cluster: Cluster, nowMs: Schema.Natural, prefix: Name })
 )
 export const list: () => Edge.JsonEdge<ReadonlyArray<Listed>> = edge(() => Schema.Array(Listed))
 export const end: () => Edge.JsonEdge<End> = edge(() =>

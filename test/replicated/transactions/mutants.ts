@@ -161,12 +161,12 @@ export const mutants: ReadonlyArray<Bug> = [
   }),
   ofBank("the record of a commit is deleted too early", hasty, {
     source: "cockroachdb/cockroach#37866",
-    from: 5,
+    from: 7,
     violation: partly,
   }),
   ofBank("a rollback overtakes the first call, and leaves no record", overtaken, {
     source: "vitessio/vitess#20647",
-    from: 29,
+    from: 34,
     violation: partly,
   }),
   ofBank("a plain read does not wait for a lagging participant", impatient, {
@@ -176,7 +176,7 @@ export const mutants: ReadonlyArray<Bug> = [
   }),
   ofBank("a delayed call opens a transaction that has ended", reopening, {
     source: "pingcap/tidb#43540",
-    from: 3,
+    from: 4,
     violation: partly,
   }),
   ofBank("a transaction takes no locks on ranges", withoutRanges, {

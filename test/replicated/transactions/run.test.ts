@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import { Cause, Deferred, Effect, Exit, Fiber } from "effect"
+import { Cause, Deferred, Effect, Exit, Fiber, Random } from "effect"
 import { KeyValue, LockServer, ReplicatedClient, Transaction } from "../../../src/mod.ts"
 import type { Procedure } from "../../../src/replicated/client/Command.ts"
 import { clientClosed } from "../../../src/replicated/client/errors.ts"
@@ -34,6 +34,15 @@ describe("Transaction.run", () => {
     expect(yield* Effect.exit(after(Effect.die("bug")))).toEqual(Exit.die("bug"))
     expect((yield* Effect.flip(Effect.timeout(after(Effect.never), "1 second")))._tag).toBe("TimeoutError")
     expect([yield* bank.Size(), yield* Transaction.list]).toEqual([0, []])
+  })
+
+  test("keeps two transactions apart whose callers draw the same random numbers", function* () {
+    const bank = yield* Bank.client
+    const seeded = <E>(name: string, end: Effect.Effect<unknown, E>) =>
+      Effect.exit(Random.withSeed(Transaction.run(Effect.andThen(bank.Add({ name, amount: 1 }), end)), 1))
+    const both = [seeded("commits", Effect.sleep(50)), seeded("fails", Effect.delay(Effect.fail("no"), 200))]
+    expect(yield* Effect.all(both, { concurrency: 2 })).toEqual([Exit.void, Exit.fail("no")])
+    expect(yield* bank.Above({ amount: 0 })).toEqual(["commits"])
   })
 
   test("gets every one of many transactions through that lock two rows in opposite orders", function* () {

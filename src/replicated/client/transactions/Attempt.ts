@@ -36,7 +36,7 @@ export class Again {
 export type Stop = Again | TransactionError
 
 /** How long a rollback waits for a cluster. One that does not hear of it asks the home, or waits for the deadline. */
-const rollbackPatience = "1 second"
+const rollbackTimeout = "1 second"
 
 const afterTheEnd = ({ procedure, service }: Procedure): Error =>
   new Error(
@@ -82,6 +82,12 @@ const stopOf = (error: CallError): Stop => {
 const partyOf = (client: ReplicatedClientService): Effect.Effect<Party, Stop> =>
   Effect.mapError(Party.of(client), stopOf)
 
+/** What is known of an attempt before its first call. */
+interface Plan extends Pick<Wire.Ticket, "number" | "beganMs" | "timeoutMs"> {
+  /** The transaction's id. The first attempt that makes a call takes it from its home. */
+  readonly idAt: (home: Party) => string
+}
+
 /** The home, and the ticket as the home gets it. */
 interface Begun {
   readonly home: Party
@@ -93,7 +99,7 @@ export class Attempt implements Enclosing {
   /** Why the attempt cannot go on, as soon as that is known. */
   stop: Stop | undefined
   private readonly stopped = Deferred.makeUnsafe<never>()
-  private readonly plan: Omit<Wire.Ticket, "deadlineMs" | "home">
+  private readonly plan: Plan
   private firstClient: ReplicatedClientService | undefined
   private begun: Begun | undefined
   private readonly others: Array<Party> = []
@@ -105,7 +111,7 @@ export class Attempt implements Enclosing {
   private idleSinceMs: number
   private readonly nowMs: () => number
 
-  constructor(plan: Omit<Wire.Ticket, "deadlineMs" | "home">, nowMs: () => number) {
+  constructor(plan: Plan, nowMs: () => number) {
     this.plan = plan
     this.nowMs = nowMs
     this.idleSinceMs = nowMs()
@@ -165,13 +171,13 @@ export class Attempt implements Enclosing {
     })
   }
 
-  /** Rolls back. Returns whether the attempt was still open, so that all it has read was true at one time. */
+  /** Rolls back. Returns whether the attempt was still open, which means that its reads were consistent. */
   rollBack(): Effect.Effect<boolean> {
     this.isOver = true
     if (this.begun === undefined) return Effect.succeed(true)
     const { home, ticket: attempt } = this.begun
     const abort = home.send({ _tag: "Ask", attempts: [{ attempt, aborts: true }] }).pipe(
-      Effect.timeout(rollbackPatience),
+      Effect.timeout(rollbackTimeout),
       Effect.match({ onSuccess: ({ found: [found] }) => found === "open", onFailure: () => false }),
     )
     return this.others.length === 0 ? abort : Effect.zipWith(abort, this.release(), (was) => was, { concurrent: true })
@@ -184,11 +190,11 @@ export class Attempt implements Enclosing {
   private release(): Effect.Effect<void> {
     const aborted = this.begun === undefined ? [] : [Wire.nameOf(this.begun.ticket)]
     const finish = (party: Party) =>
-      Effect.ignore(Effect.timeout(party.send({ _tag: "Finish", committed: [], aborted }), rollbackPatience))
+      Effect.ignore(Effect.timeout(party.send({ _tag: "Finish", committed: [], aborted }), rollbackTimeout))
     return Effect.forEach(this.others, finish, { concurrency: "unbounded", discard: true })
   }
 
-  /** Why its time is over. If it has mostly waited for clusters, that was not its own fault. */
+  /** Why the attempt has timed out. It may be retried if it spent most of its time waiting for clusters. */
   private lateness(): Effect.Effect<Stop> {
     const { timeoutMs } = this.plan
     const [waiting] = this.unanswered
@@ -210,9 +216,10 @@ export class Attempt implements Enclosing {
   }
 
   private send(first: Party, party: Party, procedure: Procedure): Effect.Effect<Exit, Stop> {
+    const { idAt, ...plan } = this.plan
     const { home, ticket } = this.begun ??= {
       home: first,
-      ticket: { ...this.plan, deadlineMs: first.nowMs + this.plan.timeoutMs, home: null },
+      ticket: { ...plan, id: idAt(first), deadlineMs: first.nowMs + plan.timeoutMs, home: null },
     }
     const isHome = party.isSameAs(home)
     const known = isHome ? home : this.others.find((other) => other.isSameAs(party))

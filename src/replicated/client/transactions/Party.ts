@@ -17,12 +17,15 @@ export class Party {
   readonly client: ReplicatedClientService
   readonly cluster: Cluster
   private readonly clock: Clock.Clock
+  private readonly prefix: string
   private offsetMs: number
+  private ids = 0
 
-  private constructor(client: ReplicatedClientService, { cluster, nowMs }: Identified, clock: Clock.Clock) {
+  private constructor(client: ReplicatedClientService, { cluster, nowMs, prefix }: Identified, clock: Clock.Clock) {
     this.client = client
     this.cluster = cluster
     this.clock = clock
+    this.prefix = prefix
     this.offsetMs = nowMs - monotonicMs(clock)
   }
 
@@ -43,6 +46,11 @@ export class Party {
   /** An estimate of the service's time. If it is wrong, an attempt ends early, and the next one knows better. */
   get nowMs(): number {
     return Math.floor(this.offsetMs + monotonicMs(this.clock))
+  }
+
+  /** An id that no other transaction has. It does not come from `Random`, because callers may seed that alike. */
+  nextId(): string {
+    return `${this.prefix}_${(this.ids++).toString(36)}`
   }
 
   /** Clusters without an id differ if their clients do. */

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Clock, Duration, Effect, Exit, Formatter, Function, Option, Random } from "effect"
+import { Clock, Duration, Effect, Exit, Formatter, Function, Option } from "effect"
 import { unknownOptionIn } from "../../../internal/options.ts"
 import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
 import { type Listed, mostTimeoutMs } from "../../wire/transactions.ts"
@@ -12,6 +12,7 @@ import type { QueryError } from "../errors.ts"
 import { ReplicatedClient } from "../ReplicatedClient.ts"
 import { Again, Attempt, type Stop, type TransactionError } from "./Attempt.ts"
 import { Current, type Enclosing } from "./Current.ts"
+import type { Party } from "./Party.ts"
 import * as Requests from "./requests.ts"
 import { TransactionAborted } from "./TransactionAborted.ts"
 
@@ -49,12 +50,7 @@ const settle = (options: Options): { readonly timeoutMs: number; readonly retryF
   }
 }
 
-const freshId = Effect.map(
-  Effect.all([Random.nextInt, Random.nextInt]),
-  (numbers) => numbers.map((number) => Math.abs(number).toString(36)).join(""),
-)
-
-/** Ends an attempt whose code has ended. A failure of that code counts only if it has read nothing untrue. */
+/** Ends an attempt whose code has ended. Its failure is returned only if its reads were consistent. */
 const conclude = <A, E>(attempt: Attempt, exit: Exit.Exit<A, E>): Effect.Effect<Exit.Exit<A, E>, Stop> => {
   const { stop } = attempt
   if (stop === undefined && Exit.isSuccess(exit)) return Effect.as(attempt.commit(), exit)
@@ -66,10 +62,12 @@ const conclude = <A, E>(attempt: Attempt, exit: Exit.Exit<A, E>): Effect.Effect<
 
 const attempts = Effect.fnUntraced(function* <A, E, R>(body: Effect.Effect<A, E, R>, options: Options) {
   const { retryForMs, timeoutMs } = settle(options)
-  const [clock, id] = [yield* Clock.Clock, yield* freshId]
+  const clock = yield* Clock.Clock
+  let id: string | undefined
+  const idAt = (home: Party) => id ??= home.nextId()
   const [beganMs, startMs] = [Math.floor(clock.currentTimeMillisUnsafe()), monotonicMs(clock)]
   for (let number = 1;; number++) {
-    const attempt = new Attempt({ id, number, beganMs, timeoutMs }, () => monotonicMs(clock))
+    const attempt = new Attempt({ idAt, number, beganMs, timeoutMs }, () => monotonicMs(clock))
     const outcome = yield* Effect.result(
       Effect.uninterruptibleMask((restore) =>
         Effect.flatMap(Effect.exit(restore(attempt.run(body))), (exit) => conclude(attempt, exit))
@@ -87,7 +85,7 @@ const attempts = Effect.fnUntraced(function* <A, E, R>(body: Effect.Effect<A, E,
   }
 })
 
-/** A part cannot be rolled back by itself. */
+/** A nested transaction cannot be rolled back by itself, so its failure keeps the outer one from committing. */
 const within = <A, E, R>(outer: Enclosing, body: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.onError(
     body,
@@ -95,11 +93,14 @@ const within = <A, E, R>(outer: Enclosing, body: Effect.Effect<A, E, R>): Effect
   )
 
 /**
- * Runs an effect as a transaction. All calls and reads of typed clients within it take effect together when it succeeds.
- * If it fails or is interrupted, none does. An interruption that comes later waits for the commit, and does not undo it.
+ * Runs an effect as a transaction. The calls of typed clients within it take effect together when it succeeds. If it fails
+ * or is interrupted, none does. Procedures that are `NonTransactional` take no part.
+ *
+ * Once the commit has been sent, an interruption waits for it and does not undo it. So a timeout around `run` can fail
+ * although the transaction has committed.
  *
  * After a conflict the effect is interrupted and runs again, so it should do nothing else that must happen only once.
- * Within another transaction, it is a part of that one, and that one's options hold.
+ * A nested transaction joins the outer one, and uses the outer one's options.
  *
  * @example
  * ```ts
@@ -138,8 +139,9 @@ export const list: Effect.Effect<ReadonlyArray<Listed>, QueryError, ReplicatedCl
 )
 
 /**
- * Ends a transaction in one cluster, by its name in `list`. If its home answers, that decides, and another outcome is
- * `Rejected`. Otherwise this one counts, so use it only if the home is gone for good, and give all clusters the same.
+ * Ends a transaction in one cluster, by its name in `list`. If the home answers, the home decides, and a different outcome
+ * is `Rejected`. Otherwise your outcome counts. So use this only if the home is gone for good, and give every cluster the
+ * same outcome.
  */
 export const end = (
   name: string,

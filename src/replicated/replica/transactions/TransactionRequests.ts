@@ -25,6 +25,8 @@ import { list } from "./listing.ts"
 /** The parts of the replica that it works with. */
 export interface Dependencies {
   readonly self: NodeId
+  /** Identifies this run of the replica. */
+  readonly origin: string
   readonly machine: StateMachine
   readonly proposer: Proposer
   readonly reads: Reads
@@ -57,6 +59,7 @@ const alone = "this replica is no deployed node, so it has no transactions with 
 
 /** Takes the requests of `Wire.service`. Only the leader does. */
 export class TransactionRequests {
+  private prefixes = 0
   private readonly with: Dependencies
 
   constructor(dependencies: Dependencies) {
@@ -86,7 +89,9 @@ export class TransactionRequests {
     }
     switch (request._tag === "Query" && request.procedure) {
       case "Identify":
-        return resolve(answered(Wire.identified().encode({ cluster: { name, id }, nowMs: this.nowMs })))
+        return resolve(
+          answered(Wire.identified().encode({ cluster: { name, id }, nowMs: this.nowMs, prefix: this.nextPrefix() })),
+        )
       case "List":
         return this.whenCurrent(resolve, () => resolve(answered(Wire.list().encode(this.listed))))
       case "End":
@@ -94,6 +99,10 @@ export class TransactionRequests {
       default:
         return resolve(invalid(`${Wire.service} has no such ${request._tag.toLowerCase()}: "${request.procedure}"`))
     }
+  }
+
+  private nextPrefix(): string {
+    return `${this.with.origin}_${(this.prefixes++).toString(36)}`
   }
 
   private get nowMs(): number {
