@@ -48,7 +48,8 @@ export const lockCommand = Command.make(
     [
       "Runs a command while holding a lock, and returns its exit code.",
       "The command finds the lock's fencing token in SYNOD_FENCING_TOKEN. It does not get the secrets SYNOD_TOKEN, " +
-      "SYNOD_OPERATOR_TOKEN and SYNOD_SECRET. If it uses the cluster itself, pass it the token with --pass-token.",
+      "SYNOD_OPERATOR_TOKEN, SYNOD_CLUSTER_TOKENS and SYNOD_SECRET. If it uses the cluster itself, pass it the token with " +
+      "--pass-token.",
       "When the command ends, when the lock is lost, and when synod lock is stopped or killed, everything in the command's " +
       "process group is ended: by SIGTERM, and one second later by SIGKILL.",
       "Some processes cannot be ended: one that has left the group (a daemon, a job of an interactive shell), and one of another " +
