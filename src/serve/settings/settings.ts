@@ -112,7 +112,7 @@ export const settings: { readonly [Name in keyof Settings]: Setting<Settings[Nam
   ),
   privateKey: optional(
     "none",
-    "This node's own key from synod keys, for a protocol that bears lies, such as pbft. It replaces the secret",
+    "This node's own key from synod keys, for a protocol that tolerates lies, such as pbft. It replaces the secret",
     "FILE",
     Config.NonEmptyString("privateKey"),
   ),
