@@ -79,7 +79,7 @@ export interface Rules extends Required<Settings> {
   readonly span: number
   /** How many members make a certificate. */
   readonly quorum: (members: number) => number
-  /** How many members must wish for a later view before a replica wishes for it too. */
+  /** How many members must suspect a primary before a replica wishes for the next view. */
   readonly joinAt: (members: number) => number
   /** How many members must wish for a later view before a replica leaves its own. */
   readonly leaveAt: (members: number) => number

@@ -20,7 +20,7 @@ import { insist } from "./requests.ts"
 import { tellOfSnapshot } from "./snapshots.ts"
 import { at, begunOf, hasOpenSlot, isActive, type State } from "./state.ts"
 import { Accepted, endOf, Prepared } from "./statements.ts"
-import { suspect, tellStatus, wait } from "./suspecting.ts"
+import { bide, suspect, tellStatus, wait } from "./suspecting.ts"
 import { fetchBatches, report, tellOfLeader } from "./viewChange.ts"
 
 /** Signs the votes on the disk again. They are the same statements, so the replica does not contradict itself. */
@@ -73,7 +73,8 @@ function* repeatVotes(state: State, context: Context): Action {
 /** The work of every heartbeat. */
 export function* onHeartbeat(state: State, context: Context): Action {
   yield* setTimer("Heartbeat", context.rules.heartbeatMs)
-  const next = yield* catchUp(yield* insist(yield* tellStatus(refreshed(state)), context), context)
+  const told = yield* tellStatus(yield* bide(refreshed(state), context))
+  const next = yield* catchUp(yield* insist(told, context), context)
   const counted = { ...next, idle: next.idle + 1, stalled: hasOpenSlot(next) ? next.stalled + 1 : 0 }
   if (isActive(counted)) return counted.stalled < 2 ? counted : yield* repeatVotes(counted, context)
   for (const change of counted.changes) yield* fetchBatches(counted, change)
@@ -111,7 +112,7 @@ function* hearPrimary(state: State, { begun, wish }: Status, context: Context): 
 export function* onStatus(state: State, status: Status, context: Context): Action {
   const { from } = context
   const wish = Math.max(status.wish, peerOf(state, from, context).wish)
-  const known = noted(state, context, { wish, chosen: status.chosen })
+  const known = noted(state, context, { wish, isHeard: true, suspects: status.suspects, chosen: status.chosen })
   const next = mayServe(known, context) ? yield* fillIn(known, status, context) : known
   return from === primaryOf(next.view, context) ? yield* hearPrimary(next, status, context) : next
 }

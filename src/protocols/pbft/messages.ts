@@ -107,8 +107,10 @@ export interface Status {
   readonly _tag: "Status"
   /** The latest view that has begun at the sender. */
   readonly begun: number
-  /** The view that it wants. */
+  /** The view that it wants. It never takes that back. */
   readonly wish: number
+  /** For now, it suspects the primaries of all views before this one. */
+  readonly suspects: number
   readonly chosen: Slot
   /** The ends of its stable checkpoint and of its stable snapshot. */
   readonly stable: Slot
@@ -117,6 +119,7 @@ export interface Status {
 export const Status: Message.Message<Status> = Message.make("Status", {
   begun: Schema.Natural,
   wish: Schema.Natural,
+  suspects: Schema.Natural,
   chosen: Slot,
   stable: Slot,
   snapshot: Slot,

@@ -47,7 +47,10 @@ export interface Sent {
 export interface Peer {
   /** The highest view that it has wished for. */
   readonly wish: number
+  /** Whether a status of it has come since the replica started. */
+  readonly isHeard: boolean
   /** From its latest status. */
+  readonly suspects: number
   readonly chosen: number
   /** The length of the answers that it has got since the last heartbeat. */
   readonly served: number
@@ -59,7 +62,7 @@ export interface Peer {
 export interface Durable {
   /** The replica votes in no view before this one. */
   readonly view: number
-  /** The view that it wants. Higher than `view` once it suspects that view's primary. */
+  /** The view that it wants. Higher than `view` once f + 1 members have suspected that view's primary. */
   readonly wish: number
   /** How the latest view began. `null` for view 0. */
   readonly newView: NewView | null
@@ -113,6 +116,8 @@ export interface State extends Durable {
   /** The heartbeats since the replica last made progress, and those among them at which a slot was open. */
   readonly idle: number
   readonly stalled: number
+  /** While it suspects its primary: the heartbeats before it may forgive. */
+  readonly suspicion: number | null
   /** How many views it has left since it last decided a slot. */
   readonly failures: number
 }
@@ -158,10 +163,20 @@ export const fields: { readonly [Field in keyof State]: Schema.Codec<State[Field
   fetched: Schema.Array(Schema.Struct({ digest: Schema.String, batch: Batch })),
   source: Schema.NullOr(Schema.Struct({ node: NodeId, age: count })),
   incoming: Schema.NullOr(Schema.Struct({ manifest: Manifest.schema, arrived: count })),
-  peers: Schema.Array(Schema.Struct({ wish: count, chosen: count, served: count, muted: count })),
+  peers: Schema.Array(
+    Schema.Struct({
+      wish: count,
+      isHeard: Schema.Boolean,
+      suspects: count,
+      chosen: count,
+      served: count,
+      muted: count,
+    }),
+  ),
   outvotedAt: Schema.NullOr(Slot),
   idle: count,
   stalled: count,
+  suspicion: Schema.NullOr(count),
   failures: count,
 }
 
@@ -207,10 +222,11 @@ export const initial = ({ members }: Start): State => ({
   fetched: [],
   source: null,
   incoming: null,
-  peers: members.map(() => ({ wish: 0, chosen: 0, served: 0, muted: 0 })),
+  peers: members.map(() => ({ wish: 0, isHeard: false, suspects: 0, chosen: 0, served: 0, muted: 0 })),
   outvotedAt: null,
   idle: 0,
   stalled: 0,
+  suspicion: null,
   failures: 0,
 })
 

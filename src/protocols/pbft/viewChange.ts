@@ -58,6 +58,7 @@ function* leave(state: State, view: number, context: Context): Action {
     prepares: state.prepares.filter(({ statement }) => statement.view >= view),
     changes: state.changes.filter(({ statement }) => statement.view >= view),
     fetched: [],
+    suspicion: null,
     failures: state.failures + 1,
   }
 }

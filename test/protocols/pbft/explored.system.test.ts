@@ -31,7 +31,7 @@ it.effect(
 
 it.effect(
   "a lying primary and a view change break nothing",
-  () => Effect.map(explore(pbft, "takeover"), ({ broken, states }) => expect([broken, states]).toEqual([[], 4307])),
+  () => Effect.map(explore(pbft, "takeover"), ({ broken, states }) => expect([broken, states]).toEqual([[], 4984])),
   120_000,
 )
 

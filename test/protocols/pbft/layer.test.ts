@@ -81,6 +81,39 @@ for (const [orders, leader] of [[true, "a"], [false, "b"]] as const) {
   )
 }
 
+/** Four nodes on a network that loses all messages from and to the nodes in `cutOff`. */
+const fourWith = Effect.fnUntraced(function* (cutOff: Set<string>) {
+  const network = yield* Network
+  const send = (envelope: Envelope) => {
+    if (!cutOff.has(envelope.from.node) && !cutOff.has(envelope.to.node)) network.send(envelope)
+  }
+  return yield* Effect.provideService(four(), Network, { ...network, send })
+})
+
+for (const [order, leader] of [["bcad", "a"], ["bcd", "b"]] as const) {
+  simulated(`if the links of ${order} open late and one by one, ${leader} leads`, function* () {
+    const cutOff = new Set("abcd")
+    const [, b] = yield* fourWith(cutOff)
+    for (const name of order) {
+      yield* Effect.sleep("2 seconds")
+      cutOff.delete(name)
+    }
+    expect(yield* leaderAfter("2 seconds", b)).toBe(leader)
+  })
+}
+
+simulated("an outage of one backup after the other does not replace the primary", function* () {
+  const cutOff = new Set<string>()
+  const [a] = yield* fourWith(cutOff)
+  for (const name of "bc") {
+    yield* Effect.sleep("4 seconds")
+    cutOff.add(name)
+    yield* Effect.sleep("1200 millis")
+    cutOff.delete(name)
+  }
+  expect(yield* leaderAfter("1 seconds", a)).toBe("a")
+})
+
 simulated("all nodes want snapshots at the same slots, and fewer for a greater length", function* () {
   const logs = yield* four()
   for (let slot = 0; slot < 16; slot++) yield* logs[0].propose("x".repeat(3000))

@@ -13,7 +13,8 @@ import { among, batchOf, client, digestOf, id, type Letter, placed, prePrepare, 
 
 const [x, y] = [batchOf("x"), batchOf("y")]
 const zero = Slot.make(0)
-const wishing = (wish: number) => P.Status({ begun: 0, wish, chosen: zero, stable: zero, snapshot: zero })
+const wishing = (wish: number) =>
+  P.Status({ begun: 0, wish, suspects: wish, chosen: zero, stable: zero, snapshot: zero })
 const butCommits = ({ message }: Letter) => message._tag !== "Commit"
 const nest = (levels: number): Schema.Json => levels === 0 ? 0 : [nest(levels - 1)]
 
@@ -234,7 +235,18 @@ describe("view changes", () => {
     replicas.fire("c", "Election")
     replicas.propose("c", "x")
     replicas.run()
-    expect([replicas.state("c").wish, replicas.decided("c")]).toEqual([1, [["x"]]])
+    expect([replicas.said("c", P.Suspected).length, replicas.decided("c")]).toEqual([1, [["x"]]])
+  })
+
+  it("a wish outlasts a restart, so the others follow a replica that a liar has lured out of the view", () => {
+    const replicas = new Replicas("abc")
+    replicas.fire("c", "Election")
+    replicas.tell("bc", "d", wishing(1))
+    replicas.run(({ to }) => to === "b")
+    expect(replicas.state("b").view).toBe(1)
+    replicas.restart("c")
+    replicas.beat(2)
+    expect(Array.from("abc", (name) => replicas.said(name, P.Status).at(-1)?.begun)).toEqual([1, 1, 1])
   })
 
   it("of seven, a replica joins three wishes, and leaves its view at five", () => {

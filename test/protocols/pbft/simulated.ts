@@ -174,13 +174,13 @@ export const simulated: ReadonlyArray<Bug> = [
     }),
   }, {
     source: "vmware/concord-bft#50",
-    from: 27,
+    from: 52,
     violation: /but another was committed/,
     schedule: missedByNextPrimary,
   }),
   planted("a state transfer that counts answers, equal or not", {
     rules: () => ({ certifies: (votes, { members, rules }) => votes.length >= rules.quorum(members.length) }),
-  }, { source: "bft-smart/library#62", from: 33, violation: disagreement, schedule: fetchingFromLiar }),
+  }, { source: "bft-smart/library#62", from: 45, violation: disagreement, schedule: fetchingFromLiar }),
   planted("a commit rule that decides a batch once it is prepared", {
     on: {
       *Prepare(state, message, _, { original }) {
@@ -190,7 +190,7 @@ export const simulated: ReadonlyArray<Bug> = [
         return yield* decide(next, { batch: at(next.log, next.chosen), commits: [own] })
       },
     },
-  }, { source: "relab/hotstuff#249", from: 3, violation: disagreement, schedule: preparedByOne }),
+  }, { source: "relab/hotstuff#249", from: 4, violation: disagreement, schedule: preparedByOne }),
   planted("a read that does not go through the log", {
     on: {
       *ReadIndex(state, { client, request }) {
@@ -203,21 +203,19 @@ export const simulated: ReadonlyArray<Bug> = [
     on: { Slots: Role.ignore, Manifest: Role.ignore },
   }, {
     source: "Berger, Reiser and Bessani, arXiv 2107.11144",
-
     violation: noProgress,
     schedule: { faulty: [a], liars: [a], strikes: during(0, 1000, { _tag: "Twin", node: a, seenBy: [d] }) },
   }),
   planted("a replica that suspects alone, leaves its view, and takes no more decisions", {
-    rules: () => ({ leaveAt: () => 1 }),
+    rules: () => ({ joinAt: () => 1, leaveAt: () => 1 }),
     on: {
       // The others never hear of its suspicion.
-      Status: (state, status, _, { original }) => original(state, { ...status, wish: 0 }),
+      Status: (state, status, _, { original }) => original(state, { ...status, wish: 0, suspects: 0 }),
       Slots: (state, slots, _, { original }) => isActive(state) ? original(state, slots) : Role.ignore(state),
     },
   }, { source: "hyperledger-labs/SmartBFT#622", violation: noProgress, schedule: deafBackup }),
   planted("a view change that waits for a node that is cut off", { rules: () => ({ leaveAt: (members) => members }) }, {
     source: "bft-smart/library#19",
-
     violation: noProgress,
     schedule: mutePrimary,
   }),
