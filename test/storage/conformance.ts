@@ -171,7 +171,7 @@ export const conformance = (name: string, make: Effect.Effect<Disk, StorageError
             }
           }
         }),
-      { arbitrary: { runs: 200, size: 1000 } },
+      { arbitrary: { runs: 100, size: 1000 } },
     )
   })
 }

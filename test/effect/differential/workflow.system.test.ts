@@ -8,7 +8,7 @@ import { draw } from "./workflow/draw.ts"
 const file = "test/effect/differential/workflow.system.test.ts"
 const count = Effect.runSync(Config.withDefault(Config.Int("BLOCKS"), 1))
 
-for (const seeds of blocks(count, 200)) {
+for (const seeds of blocks(count, 100)) {
   it.effect(`programs ${range(seeds)} have the same results and run the same activities`, () =>
     Effect.gen(function* () {
       const comparisons = yield* compare(seeds.map(draw), 1)

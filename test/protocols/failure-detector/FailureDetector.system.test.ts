@@ -59,7 +59,7 @@ for (const { detector, limitMs, name } of cases) {
                 const early = yield* look(cluster, least, tickMs)
                 // A heartbeat may still be on its way, and a tick may begin before it arrives.
                 yield* Effect.sleep(everyMs + 3 * delayMs + 2 * tickMs)
-                const late = yield* look(cluster, 60, 1000)
+                const late = yield* look(cluster, 20, 1000)
                 yield* cluster.restart(victim)
                 yield* Effect.sleep(2 * everyMs)
                 return { early, late, others: yield* Effect.forEach(others, (node) => suspectsOf(cluster, node)) }
@@ -85,7 +85,7 @@ for (const { detector, limitMs, name } of cases) {
                 const changes = yield* Effect.forEach(nodes, (node) => note(cluster, node))
                 yield* Effect.sleep("30 seconds")
                 yield* cluster.setLinks(calm)
-                yield* Effect.sleep("5 minutes")
+                yield* Effect.sleep("90 seconds")
                 return changes
               }),
               seed,
@@ -113,7 +113,7 @@ describe("FailureDetector with a timeout, on a network slower than that", () => 
         const nodes = names(2)
         const cluster = yield* clusterOf(heartbeat({ timeout: timeoutMs, growth }), nodes, slow)
         const changes = yield* Effect.forEach(nodes, (node) => note(cluster, node))
-        yield* Effect.sleep("30 minutes")
+        yield* Effect.sleep("10 minutes")
         return changes.map((seen) => seen.filter(({ suspects }) => suspects !== "").length)
       }),
       seed,

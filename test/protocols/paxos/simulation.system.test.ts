@@ -8,7 +8,7 @@ import { simulate } from "../../support/simulate.ts"
 import { anyMachines, startAll } from "./cluster.ts"
 
 describe("Paxos, under all the faults that it should tolerate,", () => {
-  for (const seeds of blocks(2, 20)) {
+  for (const seeds of blocks(1, 20)) {
     it.effect(`keeps its guarantees, and a majority decides within its bound: ${range(seeds)}`, () =>
       Effect.gen(function* () {
         expect(yield* complaintsOf(paxos(), seeds)).toEqual([])

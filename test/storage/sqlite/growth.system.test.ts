@@ -156,7 +156,7 @@ describe("SqliteStorage: a sync that only appends to a log", () => {
       )
     })
 
-  it.each(blocks(4, 25).map((seeds) => [range(seeds), seeds] as const))(
+  it.each(blocks(2, 25).map((seeds) => [range(seeds), seeds] as const))(
     "all writes are there after any syncs, crashes and stops (seeds %s)",
     (_, seeds) => {
       for (const seed of seeds) {

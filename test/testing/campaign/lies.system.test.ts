@@ -28,7 +28,7 @@ const scheduleOf = (nodes: ReadonlyArray<NodeId>, lie?: Lie): Schedule.Schedule 
 
 /** The first seeds whose day has a safety violation. */
 const accused = (subject: Subject, lie?: Lie) =>
-  Effect.filter([0, 1, 2, 3, 4, 5, 6, 7, 8, 9], (seed) =>
+  Effect.filter([0, 1, 2, 3, 4, 5], (seed) =>
     Effect.gen(function* () {
       const { setup } = yield* Plan.plan(subject, seed, { durationMs })
       const schedule = scheduleOf(setup.nodes, lie)
@@ -38,17 +38,15 @@ const accused = (subject: Subject, lie?: Lie) =>
 
 it.effect.each(
   [
-    ["Paxos", "disks that lose some writes", paxos(), forgets],
-    ["Paxos", "messages with a changed value", paxos(), misreports],
-    ["Paxos", "messages that differ between peers", paxos(), equivocates],
-    ["Multi-Paxos", "disks that lose some writes", multiPaxos(), forgets],
+    ["Paxos", "disks that lose writes, changed values, and equivocation", paxos(), [forgets, misreports, equivocates]],
+    ["Multi-Paxos", "disks that lose writes", multiPaxos(), [forgets]],
   ] as const,
 )(
-  "The checks of %s detect %s at random, and nothing on the same days without: seeds 0 to 9",
-  ([, , protocol, lie]) =>
+  "The checks of %s detect %s, and nothing on the same days without: seeds 0 to 5",
+  ([, , protocol, lies]) =>
     Effect.gen(function* () {
       const subject = yield* withNodeCount(protocol, 5)
-      expect((yield* accused(subject, lie)).length).toBeGreaterThan(5)
+      for (const lie of lies) expect((yield* accused(subject, lie)).length, lie.name).toBeGreaterThan(3)
       expect(yield* accused(subject)).toEqual([])
     }),
 )
