@@ -111,8 +111,9 @@ export class Footprint {
     const { _tag, service } = lock
     if (lock._tag === "Read" || lock._tag === "Write") return this.addRow(lock)
     if (lock._tag === "Range") return this.addRange(lock)
-    if (!this.isNew(`${_tag} ${service}`, lock)) return
-    this.marks.add(`${_tag} ${service}`)
+    const name = `${_tag} ${service}`
+    if (!this.isNew(name, lock)) return
+    this.marks.add(name)
     this.opposed.add(`${_tag === "Shared" ? "Exclusive" : "Shared"} ${service}`)
   }
 

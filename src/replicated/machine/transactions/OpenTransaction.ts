@@ -36,8 +36,11 @@ const rankOf = ({ beganMs, id, number }: Ticket): Rank => ({
   name: `${id} ${String(Number.MAX_SAFE_INTEGER - number).padStart(16, "0")}`,
 })
 
-const lengthOf = (footprint: Footprint, shadows: Iterable<Shadow>): number =>
-  Iterator.from(shadows).reduce((sum, { length }) => sum + length, footprint.length)
+const lengthOf = (footprint: Footprint, shadows: Iterable<Shadow>): number => {
+  let sum = footprint.length
+  for (const { length } of shadows) sum += length
+  return sum
+}
 
 /** An attempt that has called this cluster. It is prepared at all times: whatever it has been answered, it can commit. */
 export class OpenTransaction implements Claim {
@@ -46,7 +49,7 @@ export class OpenTransaction implements Claim {
   readonly rank: Rank
   /** The service's time of its first call. */
   readonly sinceMs: number
-  readonly footprint: Footprint = new Footprint()
+  footprint: Footprint = new Footprint()
   readonly shadows: Map<ServiceInstance, Shadow> = new Map()
   /** Whether an older transaction waits for it, so that its home is asked to abort it. */
   isWounded = false
@@ -101,10 +104,11 @@ export class OpenTransaction implements Claim {
     return undefined
   }
 
-  /** Keeps the locks and the changes of a call. */
+  /** Takes over the locks and the changes of a call. */
   add({ footprint, shadows }: Result): void {
     this.calls++
-    this.footprint.merge(footprint)
+    if (this.footprint.size === 0) this.footprint = footprint
+    else this.footprint.merge(footprint)
     for (const shadow of shadows) {
       const earlier = this.shadows.get(shadow.instance)
       if (earlier === undefined) this.shadows.set(shadow.instance, shadow)
