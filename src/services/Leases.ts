@@ -4,6 +4,7 @@
  * @module
  */
 import { Effect, Random, Schema } from "effect"
+import { Entropy } from "../model/Entropy.ts"
 import * as Table from "../model/Table.ts"
 
 /** A lease and what depends on it. It ends at `expiresAtMs` unless it is kept alive before then. */
@@ -14,10 +15,15 @@ export interface Lease<out A> {
   readonly holds: A
 }
 
-/** Draws a random id that nobody else has or can guess. */
-export const freshId: Effect.Effect<string> = Effect.map(
-  Effect.all([Random.nextInt, Random.nextInt]),
-  (numbers) => numbers.map((number) => Math.abs(number).toString(36)).join(""),
+const idFrom = (draw: Effect.Effect<number>): Effect.Effect<string> =>
+  Effect.map(Effect.all([draw, draw]), (numbers) => numbers.map((number) => Math.abs(number).toString(36)).join(""))
+
+/** In a handler, draws a random id that nobody else has or can guess. */
+export const freshId: Effect.Effect<string> = idFrom(Random.nextInt)
+
+/** The same for a client, whatever seed its program has given to `Random`. */
+export const freshClientId: Effect.Effect<string> = idFrom(
+  Effect.withFiber((fiber) => Effect.succeed(fiber.getRef(Entropy).nextIntUnsafe())),
 )
 
 /** Leases by id. Each is due when it expires. */

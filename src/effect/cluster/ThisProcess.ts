@@ -4,9 +4,9 @@
  * @module
  */
 import { Context, Layer } from "effect"
-import { freshId } from "../../services/Leases.ts"
+import { freshClientId } from "../../services/Leases.ts"
 
 /** A random name. Both storages get the same one, because Effect builds a Layer once. */
 export class ThisProcess extends Context.Service<ThisProcess, string>()("@synod/synod/effect/ThisProcess") {
-  static readonly layer = Layer.effect(ThisProcess, freshId)
+  static readonly layer = Layer.effect(ThisProcess, freshClientId)
 }

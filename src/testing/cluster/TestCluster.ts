@@ -5,6 +5,7 @@
  */
 import { Clock, Context, Effect, Layer, Random, References, Schedule, Scheduler } from "effect"
 import { unknownOptionIn } from "../../internal/options.ts"
+import { Entropy } from "../../model/Entropy.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { bearsLies } from "../../protocols/Claims.ts"
 import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
@@ -190,7 +191,7 @@ const make = Effect.fnUntraced(function* (given: TestClusterOptions) {
   }
   const world = FreeRun.start(seed ?? 1)
   const cluster = yield* Effect.provideContext(all, world)
-  return Context.merge(cluster, Context.pick(Clock.Clock, Scheduler.Scheduler, Random.Random)(world))
+  return Context.merge(cluster, Context.pick(Clock.Clock, Scheduler.Scheduler, Random.Random, Entropy)(world))
 })
 
 const TestClusterBase: Context.ServiceClass<TestCluster, "@synod/synod/testing/TestCluster", TestClusterService> =

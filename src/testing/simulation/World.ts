@@ -5,6 +5,7 @@
  */
 import { Clock, Context, Effect, Metric, Random, Scheduler } from "effect"
 import { ChangesInPlace } from "../../model/ChangesInPlace.ts"
+import { Entropy } from "../../model/Entropy.ts"
 import { Keyring } from "../../model/Keys.ts"
 import { Recorder, type TraceEvent } from "../../model/Trace.ts"
 import { EventHeap } from "../../internal/time/EventHeap.ts"
@@ -89,6 +90,7 @@ export class World {
     return Context.make(Scheduler.Scheduler, this.#scheduler).pipe(
       Context.add(Clock.Clock, clock),
       Context.add(Random.Random, this.#random),
+      Context.add(Entropy, this.#random),
       Context.add(Timers, timers),
       Context.add(Metric.MetricRegistry, new Map()),
       Context.add(Recorder, (event) => this.#happened(event)),

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import { Clock, Deferred, Duration, Effect, Exit, Fiber } from "effect"
+import { Clock, Deferred, Duration, Effect, Exit, Fiber, Random } from "effect"
 import { TestClock } from "effect/testing"
 import { LockServer } from "../../../src/services/lock/mod.ts"
 import { simulate } from "../../support/simulate.ts"
@@ -53,6 +53,17 @@ describe("LockServer.withLock", () => {
         yield* Effect.forEach(fibers, Fiber.join)
         expect(seen.map(([name]) => name)).toEqual(["a", "b", "c", "d"])
         expect(seen.every(([, token], at) => token > (seen[at - 1]?.[1] ?? 0))).toBe(true)
+      })))
+
+  it.effect("keeps two callers apart although they seed Random alike", () =>
+    run([LockServer], () =>
+      Effect.gen(function* () {
+        let inside = 0
+        const user = LockServer.withLock("printer")(Effect.andThen(Effect.sync(() => inside++), Effect.never))
+        yield* Effect.replicateEffect(Effect.forkChild(Random.withSeed(user, "the same")), 2)
+        yield* TestClock.adjust("1 second")
+        expect(inside).toBe(1)
+        expect(yield* holder).toMatchObject({ waiting: 1 })
       })))
 
   it.effect("keeps the lock far longer than a lease while the cluster can be reached", () =>
