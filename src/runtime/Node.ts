@@ -156,6 +156,7 @@ export const make: (
         flush: () => network.flush?.(),
         spans: options.spans ?? false,
         isRetired: retirement?.isRetired,
+        deletesCells: storage.deletesCells === true,
         ...router.open(role, mailbox),
       }
       const life = supervise(role, mailbox, load, options.restarts ?? RestartPolicy.standard, host)

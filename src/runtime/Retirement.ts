@@ -6,8 +6,8 @@
 import type { Stream } from "effect"
 
 /**
- * Says which instances are over. The node deletes their state, in memory and on disk, and drops their messages. Their
- * roles must not keep logs.
+ * Says which instances are over. The node drops their messages, and deletes their state: in memory, and on a disk that has
+ * `deletesCells`. Their roles must not keep logs.
  */
 export interface Retirement {
   /** Once this is true of an instance, it must stay true, even after a crash. */

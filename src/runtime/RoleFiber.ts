@@ -49,6 +49,8 @@ export interface Host {
   readonly spans: boolean
   /** Whether an instance is over for good; `undefined` if none ever is. */
   readonly isRetired?: ((instance: string) => boolean) | undefined
+  /** Whether the disk can delete the state of a retired instance. */
+  readonly deletesCells: boolean
 }
 
 type Turn = (batch: ReadonlyArray<Item>) => Effect.Effect<void, StorageError>
@@ -177,7 +179,8 @@ export const run: (
       if (!host.isRetired?.(id)) continue
       instance.timers.cancelAll()
       instances.delete(id)
-      writes.push(...durable.erase(id))
+      const deletions = durable.erase(id)
+      if (host.deletesCells) writes.push(...deletions)
     }
   }
   /** Ends the batch: runs `onDrained`, syncs the changes, and then releases the outputs. */

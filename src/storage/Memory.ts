@@ -105,6 +105,7 @@ export const diskThat = ({ settle, wait }: Behaviour): BehavingDisk => {
           return told
         })
       }),
+      deletesCells: true,
     },
     crash: () => {
       crashes++

@@ -9,7 +9,7 @@ import type { LongText } from "../model/Text.ts"
 
 /** A change to what is stored. Values are in their Schemas' JSON encoding. */
 export type Write =
-  /** Replaces the value of a cell. The value `undefined` deletes the cell. */
+  /** Replaces the value of a cell. The value `undefined` deletes it, and comes only to a disk that has `deletesCells`. */
   | { readonly _tag: "SetCell"; readonly cell: string; readonly value: unknown }
   /**
    * Sets the bounds of a log (`endIndex` is exclusive), drops the entries outside them, and writes the given ones,
@@ -63,6 +63,8 @@ export interface StorageService {
    * there.
    */
   readonly sync: Effect.Effect<void, StorageError>
+  /** Whether a cell that is set to `undefined` is deleted. Without it, the records of ended transactions stay on the disk. */
+  readonly deletesCells?: boolean
   /** Without it, all texts stay in memory. */
   readonly texts?: TextStorage
 }

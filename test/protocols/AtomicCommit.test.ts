@@ -20,7 +20,7 @@ import { makeDisk, Storage, type StorageService } from "../../src/storage/mod.ts
 import { meet, node, run } from "../network/websocket/nodes.ts"
 import { complaintsOf } from "../support/days.ts"
 import { losing } from "../support/tampering.ts"
-import { a, b, c, everywhere, members, participants, settle, start, x, y, z } from "./commit/cluster.ts"
+import { a, b, c, everywhere, members, notebook, participants, settle, start, x, y, z } from "./commit/cluster.ts"
 import { conformance, simulated } from "./commit/conformance.ts"
 import { forgetting } from "./commit/forgetting.ts"
 
@@ -67,6 +67,19 @@ simulated("a replicated coordinator deletes its record of an abort from its log"
   expect(log().match(/(?<=Coordinator.decision\/x#0\/t",)[^\]]+/g)).toEqual(['"abort"'])
   yield* Effect.andThen(cluster.restart(z), settle)
   expect(log().match(/(?<=Coordinator.decision\/x#0\/t",)[^\]]+/g)).toEqual(['"abort"', "null"])
+})
+
+simulated("a name is not free while a crash can bring its old outcome back", function* () {
+  const { calls, resource } = notebook()
+  const { cluster, commit } = yield* start(twoPhase, () => resource, { keepOutcomes: "3 seconds" })
+  yield* Effect.andThen(commit("t", { y: "first" }, y), settle)
+  const repair = cluster.hardware(y).disk.slow(60_000)
+  yield* settle
+  yield* Effect.forkScoped(Effect.exit(commit("t", { y: "second", z: "no" }, y)))
+  yield* Effect.delay(cluster.crash(y), 50)
+  repair()
+  yield* Effect.andThen(cluster.restart(y), settle)
+  expect(calls).toEqual(["prepare y/t", "commit y/t"])
 })
 
 it.effect("a commit among five costs what figure 4 of Gray and Lamport says", () =>

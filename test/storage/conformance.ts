@@ -109,6 +109,23 @@ export const conformance = (name: string, make: Effect.Effect<Disk, StorageError
         expect((yield* storage.load).cells).toEqual(new Map([["a", 2], ["b", 3]]))
       }))
 
+    it.effect("says that it deletes cells, and deletes one that is set to `undefined`, whether or not it exists", () =>
+      Effect.gen(function* () {
+        const disk = yield* make
+        const storage = yield* disk.open
+        expect(storage.deletesCells).toBe(true)
+        for (
+          const writes of [
+            [set("gone", 1), set("back", 1), change("log", 0, 1, { 0: "a" })],
+            [set("beside a log", 1), change("log", 0, 2, { 1: "b" })],
+            [set("beside a log", undefined), change("log", 0, 3, { 2: "c" })],
+            [set("gone", undefined), set("back", undefined), set("back", null), set("never there", undefined)],
+          ]
+        ) yield* Effect.andThen(Effect.sync(() => storage.write(writes)), storage.sync)
+        yield* disk.crash
+        expect([...(yield* Effect.flatMap(disk.open, ({ load }) => load)).cells]).toEqual([["back", null]])
+      }))
+
     it.effect("does not load unsynced writes, on which a restarted role could rely", () =>
       Effect.gen(function* () {
         const storage = yield* Effect.flatMap(make, ({ open }) => open)

@@ -44,8 +44,7 @@ export const collect: (
       const transactions = yield* Effect.filter(asked, (one) => finish(from, one), { concurrency: "unbounded" })
       // The participant's record now keeps an orphan from being prepared again.
       const orphans = transactions.map(({ name }) => `${from}/${name}`).filter((id) => ledger.orphans.all.has(id))
-      for (const id of orphans) ledger.orphans.delete(id)
-      if (orphans.length > 0) yield* ledger.sync
+      yield* ledger.orphans.delete(orphans)
       post(from, Finished({ transactions, ended }))
     })
 

@@ -73,7 +73,6 @@ export class Initiator {
 
   /** Drops the outcomes that have expired, and returns the request for each member that needs one. */
   round(members: ReadonlyArray<NodeId>): Effect.Effect<ReadonlyArray<readonly [NodeId, Finish]>, StorageError> {
-    this.#expire()
     const open = [...this.#open.values()]
     const ended = endedOf(this.#ledger.next(), [...this.#open.keys()].sort((a, b) => a - b))
     const requests = members.flatMap((member) => {
@@ -85,18 +84,19 @@ export class Initiator {
     // The members delete their records on this word, so the outcomes must be on this disk first.
     const sync = this.#isDirty ? this.#ledger.sync : Effect.void
     this.#isDirty = false
-    return Effect.as(sync, requests)
+    return sync.pipe(Effect.andThen(this.#ledger.begun.delete(this.#takeExpired())), Effect.as(requests))
   }
 
   /** A name is free again only when no participant has a record under it, which it could take for the next one's. */
-  #expire(): void {
+  #takeExpired(): ReadonlyArray<string> {
+    const names: Array<string> = []
     for (const [name, { atMs, begun: { number, participants } }] of this.#expiring) {
-      if (atMs > this.#nowMs) return
+      if (atMs > this.#nowMs) break
       if (!participants.every((member) => hasEnded(this.#confirmedBy(member), number))) continue
       this.#expiring.delete(name)
-      this.#ledger.begun.delete(name)
-      this.#isDirty = true
+      names.push(name)
     }
+    return names
   }
 
   #expireLater(name: string, begun: Begun): void {

@@ -10,7 +10,7 @@ import { type Contents, Storage, StorageError, type StorageService } from "../..
 import type { Outcome } from "../AtomicCommit.ts"
 import { Ended, hasEnded, isNewer, noneEnded, numberOf, transactionOf } from "./numbers.ts"
 
-/** A map whose changes reach the disk with the next sync, one cell per entry. */
+/** A map on the disk, one cell per entry. */
 export class Cells<A extends Schema.Json | object> {
   readonly #storage: StorageService
   readonly #prefix: string
@@ -26,13 +26,21 @@ export class Cells<A extends Schema.Json | object> {
     return this.#values
   }
 
+  /** The entry reaches the disk with the next sync. */
   set(key: string, value: A): void {
     this.#values.set(key, value)
     this.#storage.write([{ _tag: "SetCell", cell: this.#prefix + key, value }])
   }
 
-  delete(key: string): void {
-    if (this.#values.delete(key)) this.#storage.write([{ _tag: "SetCell", cell: this.#prefix + key, value: undefined }])
+  /** The entries stay in `all` until a sync has deleted them. So none is replaced while a crash can bring it back. */
+  delete(keys: ReadonlyArray<string>): Effect.Effect<void, StorageError> {
+    return Effect.gen({ self: this }, function* () {
+      if (keys.length > 0 && this.#storage.deletesCells === true) {
+        this.#storage.write(keys.map((key) => ({ _tag: "SetCell", cell: this.#prefix + key, value: undefined })))
+        yield* this.#storage.sync
+      }
+      for (const key of keys) this.#values.delete(key)
+    })
   }
 }
 

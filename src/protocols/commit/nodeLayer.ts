@@ -6,7 +6,6 @@
 import { Clock, Effect, Equal, FiberSet, Schema, type Scope } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
 import type { Network, NodeIdTaken } from "../../network/Network.ts"
-import * as GroupCommit from "../../runtime/GroupCommit.ts"
 import * as Node from "../../runtime/Node.ts"
 import { Storage, type StorageError } from "../../storage/Storage.ts"
 import {
@@ -24,8 +23,9 @@ import { fingerprintOf } from "./fingerprint.ts"
 import { Initiator } from "./initiatorLayer.ts"
 import * as Ledger from "./ledgerLayer.ts"
 import { BeginCommit, type Decided, type Part } from "./messages.ts"
-import { instanceOf } from "./numbers.ts"
+import { instanceOf, transactionOf } from "./numbers.ts"
 import { type Recovered, serve } from "./resourceLayer.ts"
+import { sharedDisk } from "./sharedDiskLayer.ts"
 
 /** The options of a node, checked. */
 export interface Settings {
@@ -61,21 +61,23 @@ const partsOf = Effect.fnUntraced(function* (id: NodeId, members: ReadonlyArray<
 /** Finds out how to end each transaction that the resource has prepared. */
 const recover = Effect.fnUntraced(
   function* (id: NodeId, ledger: Ledger.Ledger): Effect.fn.Return<Recovered, StorageError, Resource> {
-    const instances: Array<string> = []
+    const instances = new Map<string, string>()
     const outcomes = new Map<string, Outcome>()
-    for (const transaction of new Set(yield* (yield* Resource).prepared)) {
+    for (const prepared of new Set(yield* (yield* Resource).prepared)) {
+      // Before its upgrade, this node passed the number of a newer node's transaction on to the resource.
+      const transaction = transactionOf(prepared)
       const found = ledger.found.get(transaction)
-      if (found !== undefined) instances.push(found)
+      if (found !== undefined) instances.set(prepared, found)
       else if (transaction.startsWith(`${id}/`)) {
         // A repeated call must learn the outcome, even if the crash came before the first sync.
         const name = transaction.slice(id.length + 1)
         const { number, outcome } = ledger.begun.all.get(name) ?? ledger.begin(name, { participants: [id], work: null })
-        if (outcome === undefined) instances.push(instanceOf(id, { name, number }))
-        else outcomes.set(transaction, outcome)
+        if (outcome === undefined) instances.set(prepared, instanceOf(id, { name, number }))
+        else outcomes.set(prepared, outcome)
       } else {
         // Its yes never left.
         ledger.orphans.set(transaction, true)
-        outcomes.set(transaction, "aborted")
+        outcomes.set(prepared, "aborted")
       }
     }
     if (outcomes.size > 0) yield* ledger.sync
@@ -96,9 +98,12 @@ export const startNode: (options: Node.Options, settings: Settings) => Effect.Ef
   Network | Storage | Resource | Scope.Scope
 > = Effect.fnUntraced(function* (options, { callMs, keepMs = Infinity, participants: members, stepMs }) {
   const { id } = options
-  // The roles and the ledger share the disk. A sync that fails for one may have lost the writes of the other.
-  const storage = yield* Storage
-  const onDisk = Effect.provideService(Storage, { ...storage, sync: (yield* GroupCommit.make(storage))([]) })
+  const disk = yield* sharedDisk
+  if (keepMs < Infinity && disk.deletesCells !== true) {
+    const problem = "keepOutcomes needs a Storage that deletes cells; leave it out, or give yours `deletesCells`"
+    return yield* new Node.InvalidNode({ node: id, problem })
+  }
+  const onDisk = Effect.provideService(Storage, disk)
   const ledger = yield* onDisk(Ledger.open)
   const { retirement } = ledger
   const recovered = yield* recover(id, ledger)

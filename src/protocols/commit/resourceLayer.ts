@@ -18,10 +18,10 @@ export interface Served {
   readonly finish: (instance: string) => Effect.Effect<Decided>
 }
 
-/** The work that the resource had prepared before the node started. */
+/** The work that the resource had prepared before the node started, by the names under which it holds that. */
 export interface Recovered {
   /** The instances whose participant knows the outcome, or must find it out. */
-  readonly instances: ReadonlyArray<string>
+  readonly instances: ReadonlyMap<string, string>
   /** The outcomes of the other transactions. */
   readonly outcomes: ReadonlyMap<string, Outcome>
 }
@@ -71,11 +71,11 @@ export const serve: (
       )
     }
 
-    const takePart = Effect.fnUntraced(function* (instance: string, voting: Effect.Effect<Vote["vote"]>) {
+    const takePart = Effect.fnUntraced(function* (instance: string, name: string, voting: Effect.Effect<Vote["vote"]>) {
       // The resource must not run within the participant's step.
       yield* Effect.yieldNow
       const { outcome } = yield* ask(instance, Vote({ vote: yield* voting }))
-      yield* apply(transactionOf(instance), outcome)
+      yield* apply(name, outcome)
     })
 
     const endpoint = yield* node.endpoint({
@@ -88,12 +88,18 @@ export const serve: (
           waiting.delete(instance)
           for (const resume of askers) resume(Effect.succeed(message))
         } else if (ledger.orphans.all.has(transaction)) endpoint.send("Participant", instance, Vote({ vote: "no" }))
-        else fork(transaction, takePart(instance, prepare(transaction, message.work)), { onlyIfMissing: true })
+        else {
+          fork(transaction, takePart(instance, transaction, prepare(transaction, message.work)), {
+            onlyIfMissing: true,
+          })
+        }
       },
     })
     // The participant ignores this vote if its yes reached the disk before the crash.
-    for (const instance of recovered.instances) fork(transactionOf(instance), takePart(instance, Effect.succeed("no")))
-    for (const [transaction, outcome] of recovered.outcomes) fork(transaction, apply(transaction, outcome))
+    for (const [name, instance] of recovered.instances) {
+      fork(transactionOf(name), takePart(instance, name, Effect.succeed("no")))
+    }
+    for (const [name, outcome] of recovered.outcomes) fork(transactionOf(name), apply(name, outcome))
 
     const applied = Effect.fnUntraced(function* (instance: string, message: BeginCommit | Vote) {
       const decided = yield* ask(instance, message)

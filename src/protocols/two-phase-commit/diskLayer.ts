@@ -74,6 +74,7 @@ export class ReplicatedDisk {
         if (Equal.equals(this.#last, command)) return
         return yield* new StorageError({ operation: "sync", problem: "another coordinator has taken over" })
       }),
+      deletesCells: true,
     }
   }
 

@@ -6,12 +6,12 @@
  */
 import { Effect, Fiber, Layer, Option, Stream } from "effect"
 import { Network } from "../../network/Network.ts"
-import * as GroupCommit from "../../runtime/GroupCommit.ts"
 import * as Node from "../../runtime/Node.ts"
 import { Storage } from "../../storage/Storage.ts"
 import { AtomicCommit } from "../AtomicCommit.ts"
 import * as Commit from "../commit/layer.ts"
 import { startNode } from "../commit/nodeLayer.ts"
+import { sharedDisk } from "../commit/sharedDiskLayer.ts"
 import type { Refused } from "../log/layer.ts"
 import type { LogProtocol } from "../log/LogProtocol.ts"
 import type { Pace } from "../log/settings.ts"
@@ -75,9 +75,7 @@ export const layerReplicated = (
     const settings = yield* Commit.check(options, replicas)
     yield* Commit.claimDisk(id, `two-phase commit on ${protocol.name}`, replicas)
     const networkOf = yield* shareNetwork(id, replicas)
-    // The participant and the log share the disk. A sync that fails for one may have lost the writes of the other.
-    const storage = yield* Storage
-    const onDisk = Effect.provideService(Storage, { ...storage, sync: (yield* GroupCommit.make(storage))([]) })
+    const onDisk = Effect.provideService(Storage, yield* sharedDisk)
 
     const withCoordinator = { ...options, members: [...members, coordinator] }
     const roles = [makeParticipant(coordinator, settings.stepMs)]

@@ -63,6 +63,7 @@ export const serve = ({ checkpoints, db, files, marker, records }: Directory): O
       sync: orFail("sync", () => {
         if (waiting.length > 0) sync()
       }),
+      deletesCells: true,
       texts: {
         load: (holdsTexts) => orFail("load", () => records.load((log) => holdsTexts(log) ? guard : undefined)),
         hold: (log, index, text) => records.hold(log, index, text, guard),

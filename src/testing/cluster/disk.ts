@@ -75,7 +75,7 @@ export class ProcessDisk {
       logs,
     }))
     return Layer.merge(
-      Layer.succeed(Storage, { load: unlabelled, sync, write }),
+      Layer.succeed(Storage, { load: unlabelled, sync, write, deletesCells: true }),
       Layer.succeed(SqliteDisk, {
         isReplaced: Effect.sync(() => label.isReplaced),
         markWhole: keep({ isReplaced: false }),

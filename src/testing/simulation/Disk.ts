@@ -76,6 +76,7 @@ export class Disk {
     }),
     write: (writes) => this.#platter.storage.write(writes),
     sync: Effect.suspend(() => this.#platter.storage.sync),
+    deletesCells: true,
   }
 
   /** Loses all unsynced writes, as in a crash of the node. */

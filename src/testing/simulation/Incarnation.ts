@@ -120,6 +120,7 @@ export class Incarnation<R> {
         if (this.#alive) storage.write(writes)
       },
       sync: ifAlive(Effect.provideService(storage.sync, Clock.Clock, clock)),
+      deletesCells: storage.deletesCells === true,
     }
   }
 }

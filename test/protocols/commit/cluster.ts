@@ -24,6 +24,19 @@ export const settle = Effect.sleep("2 seconds")
 /** All participants in one state. */
 export const everywhere = (state: string) => ({ x: state, y: state, z: state })
 
+/** A resource that votes yes, also for a name that it has seen before, and notes its calls. */
+export const notebook = () => {
+  const [calls, held]: [Array<string>, Set<string>] = [[], new Set()]
+  const note = (call: string, transaction: string) => calls.push(`${call} ${transaction}`)
+  const resource: ResourceService = {
+    prepare: (transaction) => Effect.sync(() => (note("prepare", transaction), held.add(transaction), "yes")),
+    commit: (transaction) => Effect.sync(() => (note("commit", transaction), held.delete(transaction))),
+    abort: (transaction) => Effect.sync(() => (note("abort", transaction), held.delete(transaction))),
+    prepared: Effect.sync(() => [...held]),
+  }
+  return { calls, resource }
+}
+
 /** Starts the nodes. `atY` changes the resource of `y`. The test fails if a resource sees a violation. */
 export const start = Effect.fnUntraced(function* (
   protocol: CommitProtocol,
