@@ -12,10 +12,13 @@ const UnavailableBase: TaggedErrorClass<Unavailable, "Unavailable", {
   readonly mayTakeEffect: Schema.optionalKey<Schema.Boolean>
   /** The cluster has refused the call for now, and other nodes would too. */
   readonly isRefused: Schema.optionalKey<Schema.Boolean>
+  /** The client's scope has closed, so only another client can try again. */
+  readonly isClosed: Schema.optionalKey<Schema.Boolean>
 }> = Schema.TaggedError<Unavailable>()("Unavailable", {
   problem: Schema.String,
   mayTakeEffect: Schema.optionalKey(Schema.Boolean),
   isRefused: Schema.optionalKey(Schema.Boolean),
+  isClosed: Schema.optionalKey(Schema.Boolean),
 })
 
 /** A problem begins with the address of its node. That is no URL if the node runs in this process, as in a test. */
@@ -42,7 +45,7 @@ export class Unavailable extends UnavailableBase {
 }
 
 /** The error of every request after the client's scope has closed. */
-export const clientClosed: Unavailable = new Unavailable({ problem: "the client is closed" })
+export const clientClosed: Unavailable = new Unavailable({ problem: "the client is closed", isClosed: true })
 
 const OutcomeUnknownBase: TaggedErrorClass<OutcomeUnknown, "OutcomeUnknown", {
   readonly service: Schema.String

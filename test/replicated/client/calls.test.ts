@@ -377,7 +377,9 @@ it.effect("Client: closing its scope closes its session and fails pending calls"
       expect(cluster.openSessions).toEqual([])
       expect(yield* Fiber.join(waiting)).toBeInstanceOf(OutcomeUnknown)
       const before = yield* Clock.currentTimeMillis
-      expect(yield* Effect.flip(used(increment))).toEqual(new Unavailable({ problem: "the client is closed" }))
+      expect(yield* Effect.flip(used(increment))).toEqual(
+        new Unavailable({ problem: "the client is closed", isClosed: true }),
+      )
       expect(yield* Clock.currentTimeMillis).toBe(before)
     })
   ))
@@ -396,7 +398,7 @@ it.effect("Client: closing it fails its watches, and later uses open no connecti
       const life = yield* Scope.make()
       const client = yield* Scope.provide(ReplicatedClient.make(counted), life)
       const watched = Stream.runDrain(client.watch("Counter", null))
-      const closed = new Unavailable({ problem: "the client is closed" })
+      const closed = new Unavailable({ problem: "the client is closed", isClosed: true })
       const watching = yield* Effect.forkChild(Effect.flip(watched))
       yield* Effect.sleep(10)
       yield* Scope.close(life, Exit.void)

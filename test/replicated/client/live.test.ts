@@ -189,5 +189,9 @@ it.effect("it polls a node that does not know live queries, and fails when its c
         yield* Fiber.join(reader)
         return seen
       }), { nodes: ["a"] })
-    expect(yield* Queue.clear(seen)).toEqual([0, 7, new Unavailable({ problem: "the client is closed" })])
+    expect(yield* Queue.clear(seen)).toEqual([
+      0,
+      7,
+      new Unavailable({ problem: "the client is closed", isClosed: true }),
+    ])
   }))

@@ -7,6 +7,7 @@ import { Effect, type Schema } from "effect"
 import type { Edge } from "../../../runtime/Edge.ts"
 import type { Exit } from "../../wire/messages.ts"
 import * as Wire from "../../wire/transactions.ts"
+import { saysNoService } from "../../wire/wording.ts"
 import { type CallError, type QueryError, Rejected } from "../errors.ts"
 import type { ReplicatedClientService } from "../ReplicatedClientService.ts"
 
@@ -19,7 +20,7 @@ const read = <A>({ decode }: Edge<A>, exit: Exit): Effect.Effect<A> =>
 
 /** Older nodes take these requests for those of an unknown service. */
 const explain = (error: QueryError): QueryError =>
-  error._tag === "Rejected" && error.problem.includes(`no service "${service}"`)
+  error._tag === "Rejected" && saysNoService(error.problem)
     ? new Rejected({ ...error, problem: "a node runs a version without transactions: upgrade all nodes" })
     : error
 

@@ -46,7 +46,7 @@ export interface Connection {
 const lettersPerTurn = 64
 
 const lossOf = (error: WatchError): Loss => {
-  if (error._tag === "Unavailable" && error.problem === "the client is closed") return closed("its client is closed")
+  if (error._tag === "Unavailable" && error.isClosed === true) return closed("its client is closed")
   return error._tag === "ChangesCompacted" && error.isVoid !== true
     ? new Loss({ as: "TooSlow", problem: "the nodes no longer keep what its process missed", isExpired: false })
     : broken(`its process cannot watch the cluster (${error.message})`)
