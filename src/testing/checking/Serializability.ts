@@ -5,7 +5,7 @@
  *
  * @module
  */
-import { Schema } from "effect"
+import { Array, Schema } from "effect"
 import { type Budget, Meter, type Spent } from "./Budget.ts"
 import { explain } from "./explain.ts"
 import type { Model } from "./Model.ts"
@@ -52,7 +52,11 @@ const decide = <S, I, O>(
   const found = search(whole, spans, new Likeliest(spans, whole.isRead), meter)
   switch (found._tag) {
     case "Order":
-      return { _tag: "Serializable", criterion, order: found.order.flatMap((at) => spans[at]?.operation.id ?? []) }
+      return {
+        _tag: "Serializable",
+        criterion,
+        order: found.order.map((at) => Array.getUnsafe(spans, at).operation.id),
+      }
     case "NoOrder":
       return { _tag: "NotSerializable", criterion, ...explain(model, spans, found) }
     case "Spent":

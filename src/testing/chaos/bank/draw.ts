@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Effect, Random } from "effect"
+import { Array, Effect, Random } from "effect"
 import type { NodeId } from "../../../model/NodeId.ts"
 import { Dice } from "../../faults/Dice.ts"
 import type { Kind } from "../../faults/Kinds.ts"
@@ -36,7 +36,7 @@ const kindsBetween = (sidesOf: (node: NodeId) => Sides): ReadonlyArray<Kind> => 
     draw: (dice, node) => draw(dice, node, sidesOf(node)),
   })
   const oneWay = (tag: "Clog" | "Cut") =>
-    kind(tag, (dice, from, { others }) => ({ _tag: tag, from, to: others[dice.below(others.length)] ?? from }))
+    kind(tag, (dice, from, { others }) => ({ _tag: tag, from, to: Array.getUnsafe(others, dice.below(others.length)) }))
   return [
     kind("Partition", (_, __, { others, own }) => ({ _tag: "Partition", groups: [own, others] })),
     // Only this node is cut off from the other clusters. If it leads, nobody tells them what was decided.
