@@ -3,7 +3,7 @@ import { Effect, Schema } from "effect"
 import { Unavailable } from "../../../src/replicated/client/errors.ts"
 import type { ReplicatedClientService } from "../../../src/replicated/client/ReplicatedClientService.ts"
 import type { Batch, Call } from "../../../src/replicated/machine/Batch.ts"
-import { StateMachine } from "../../../src/replicated/machine/StateMachine.ts"
+import { StateMachine, type StateMachineImage } from "../../../src/replicated/machine/StateMachine.ts"
 import { Footprint } from "../../../src/replicated/machine/transactions/Footprint.ts"
 import type { OpenTransaction } from "../../../src/replicated/machine/transactions/OpenTransaction.ts"
 import { Transactions } from "../../../src/replicated/machine/transactions/Transactions.ts"
@@ -127,6 +127,17 @@ const withoutRanges: Planted = {
   },
 }
 
+/** A node that starts from a snapshot has the open transactions, but does not enter their locks. */
+const unlocked: Planted = {
+  machine: class extends StateMachine {
+    override *restoring(image: StateMachineImage) {
+      yield* super.restoring(image)
+      const { locks, open } = this.scheduler.transactions
+      for (const transaction of open.values()) locks.delete(transaction)
+    }
+  },
+}
+
 const isBusy = Schema.is(Schema.Struct({
   clients: Schema.Literal(5),
   thinkMs: Schema.Literal(300),
@@ -178,6 +189,11 @@ export const mutants: ReadonlyArray<Bug> = [
     source: "pingcap/tidb#43540",
     from: 4,
     violation: partly,
+  }),
+  ofBank("locks are lost when a node takes over a snapshot", unlocked, {
+    source: "ydb-platform/ydb#29108",
+    from: 10,
+    violation: /two replicas of \w+ differ|not strictly serializable/,
   }),
   ofBank("a transaction takes no locks on ranges", withoutRanges, {
     source: "Hermitage, PMP and G2",

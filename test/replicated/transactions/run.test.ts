@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Cause, Deferred, Effect, Exit, Fiber, Random } from "effect"
-import { KeyValue, LockServer, ReplicatedClient, Transaction } from "../../../src/mod.ts"
+import { KeyValue, LockServer, Rejected, ReplicatedClient, Transaction } from "../../../src/mod.ts"
 import type { Procedure } from "../../../src/replicated/client/Command.ts"
 import { clientClosed } from "../../../src/replicated/client/errors.ts"
 import type { Transport } from "../../../src/replicated/client/Transport.ts"
@@ -55,6 +55,31 @@ describe("Transaction.run", () => {
     const orders = Array.from({ length: 12 }, (_, at) => at % 2 === 0 ? ["ada", "bob"] : ["bob", "ada"])
     yield* Effect.forEach(orders, both, { concurrency: "unbounded" })
     expect([yield* bank.Balance({ name: "ada" }), yield* bank.Balance({ name: "bob" })]).toEqual([12, 12])
+  })
+
+  test("makes one request per call, and one more for the commit", function* () {
+    const client = yield* ReplicatedClient
+    const sent: Array<string> = []
+    const counted = { ...client, call: (call: Procedure) => (sent.push(call.procedure), client.call(call)) }
+    const bank = yield* Effect.provideService(Bank.client, ReplicatedClient, counted)
+    yield* Transaction.run(Effect.andThen(bank.Balance({ name: "ada" }), bank.Add({ name: "ada", amount: 1 })))
+    expect(sent).toEqual(["Call", "Call", "Order"])
+  })
+
+  test("keeps its age in a retry, so it takes a lock from one that began between its attempts", function* () {
+    const bank = yield* Bank.client
+    const add = (name: string) => bank.Add({ name, amount: 1 })
+    const hold = (name: string) =>
+      Effect.tap(
+        Effect.forkChild(Transaction.run(Effect.andThen(add(name), Effect.never), { timeout: "1 minute" })),
+        Effect.sleep("100 millis"),
+      )
+    let attempts = 0
+    yield* hold("ada")
+    const body = Effect.suspend(() => add(++attempts === 1 ? "ada" : "bob"))
+    const retried = yield* Effect.forkChild(Transaction.run(body, { timeout: "1 second" }))
+    yield* Effect.andThen(Effect.sleep("100 millis"), hold("bob"))
+    expect([yield* Fiber.join(retried), attempts]).toEqual([1, 2])
   })
 
   test("does not report a failure that comes from what it read after it was wounded", function* () {
@@ -176,6 +201,14 @@ describe("a transaction with a mistake in its client", () => {
   test("names the address that does not answer", function* () {
     const run = put.pipe(Transaction.run({ retryFor: 0 }), Effect.provide(ReplicatedClient.layer([lost])))
     expect((yield* Effect.flip(run)).message).toMatch(/its only attempt .*ws:\/\/far: it is down/)
+  })
+
+  test("names the cure if a node of a release takes its request for one of an unknown service", function* () {
+    const client = yield* ReplicatedClient
+    const query = ({ procedure, service }: Procedure) =>
+      Effect.fail(new Rejected({ service, procedure, problem: `there is no service "${service}"` }))
+    const run = Transaction.run(Effect.provideService(put, ReplicatedClient, { ...client, query }))
+    expect((yield* Effect.flip(run)).message).toContain("a version without transactions: upgrade all nodes")
   })
 
   test("fails at once if the client closes before the commit", function* () {

@@ -27,6 +27,18 @@ describe("A newcomer", () => {
     expect(yield* next(b, 2)).toEqual(["[a b]", "a:  and after"])
   })
 
+  test("gets it while many others join, send and leave at once", function* () {
+    const first = yield* member(Text.enlist())
+    const visit = (letter: string, at: number) =>
+      member(Text.enlist({ answer: (_, { state }) => Effect.succeed(state) })).pipe(
+        Effect.flatMap(({ leave, send }) => Effect.andThen(send(letter), at % 2 === 0 ? leave : Effect.void)),
+      )
+    yield* Effect.forEach("abcdefghijklmnop", visit, { concurrency: "unbounded" })
+    const [replies, state] = [yield* first.askAll(""), yield* first.state]
+    expect(replies.map(({ answer }) => answer)).toEqual(Array(8).fill(state))
+    expect([...state].sort().join("")).toBe("abcdefghijklmnop")
+  })
+
   test("gets it from the next member if the oldest dies between two pieces", function* () {
     const a = yield* member(Text.enlist(), dyingAt("piece", 2))
     const b = yield* member(Text.enlist())
