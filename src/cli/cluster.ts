@@ -3,6 +3,7 @@
  *
  * @module
  */
+import process from "node:process"
 import { Config, type Duration, Effect, type FileSystem, Layer, Option, type Redacted, Schema } from "effect"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import type { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
@@ -81,6 +82,10 @@ export const layer = (
   { authority, cluster, keys: file, nodes: given, signingKey, timeout, token }: Reach,
 ): Layer.Layer<ReplicatedClient, WebSocketClient.InvalidUrls | NoAuthority | InvalidKeyFile, FileSystem.FileSystem> =>
   Layer.unwrap(Effect.gen(function* () {
+    // A `Config` takes an empty variable for a missing one, and the client would then believe a single node.
+    if (Option.isNone(file) && process.env.SYNOD_KEYS === "") {
+      return yield* new WebSocketClient.InvalidUrls({ problem: "SYNOD_KEYS is empty: name keys.json, or unset it" })
+    }
     const certificates = yield* readAuthority(authority)
     const keys = Option.isSome(file) ? yield* readPublic(file.value) : undefined
     const nodes = keys !== undefined && given === localNodes(3) ? localNodes(Object.keys(keys).length) : given

@@ -59,7 +59,7 @@ export const layer = (options: Options): Layer.Layer<ReplicatedClient, InvalidUr
   Layer.unwrap(Effect.gen(function* () {
     const { urls } = options
     const given = yield* transports(options)
-    if (options.keys !== undefined || options.signingKey !== undefined) return (yield* Quorum).layer(given, options)
+    if ("keys" in options || options.signingKey !== undefined) return (yield* Quorum).layer(given, options)
     const transportOf = yield* connector(options)
     const { protocol } = new URL(urls.find(isSecure) ?? urls[0] ?? "")
     const transportTo = atClientPort((address) => transportOf(`${protocol}//${address}`))

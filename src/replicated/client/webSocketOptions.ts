@@ -33,8 +33,9 @@ export interface Options extends ClientOptions {
   /**
    * The public key of each node, for a cluster whose nodes may lie: its `keys.json`, as text or parsed. The client then
    * asks all nodes, and believes only what enough of them have signed. Get the keys from the operator, never from a node.
+   * `undefined` is refused.
    */
-  readonly keys?: string | { readonly [node: string]: string } | undefined
+  readonly keys?: string | { readonly [node: string]: string }
   /** With `keys`: this client's private key as PEM text, if the nodes have `allowedClients`. Default: it draws one. */
   readonly signingKey?: string | Redacted.Redacted<string> | undefined
   /** Not in a browser, which has its own settings for TLS. */

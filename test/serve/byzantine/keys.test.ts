@@ -3,6 +3,7 @@ import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { expect, it } from "@effect/vitest"
 import { Effect, Layer, Path, Queue, Redacted, References } from "effect"
 import { existsSync, readFileSync, writeFileSync } from "node:fs"
+import { vi } from "vitest"
 import * as KeyFiles from "../../../src/cli/keys.ts"
 import { KeyValue, WebSocketClient } from "../../../src/mod.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
@@ -11,6 +12,7 @@ import { pbft } from "../../../src/protocols/pbft/mod.ts"
 import * as ClientKeys from "../../../src/replicated/client/quorum/ClientKeys.ts"
 import * as Ed25519 from "../../../src/runtime/Ed25519.ts"
 import type { Server } from "../../../src/serve/mod.ts"
+import { command } from "../../cli/inProcess.ts"
 import { freePorts, temporaryDirectory } from "../../cli/program.ts"
 import { deployed } from "../fixture.ts"
 
@@ -80,6 +82,9 @@ it.live.each<readonly [string, (site: Site) => Server.Settings, string]>([
   ["three members", ({ members }) => ({ members: members.slice(0, 3).join() }), "4 or more members"],
   ["join", () => ({ join: "127.0.0.1:1" }), "joining would trust a single node"],
   ["a lease", () => ({ lease: "100 millis" }), "would trust a single node"],
+  ["a view service", () => ({ viewService: "127.0.0.1:1" }), "uses no view service"],
+  ["views to serve", () => ({ serves: "views" }), "would trust a single node"],
+  ["other clusters", () => ({ clusters: "west=http://127.0.0.1:1" }), "has no transactions"],
   ["an operator's token", () => ({ operatorToken: "x".repeat(20) }), "every node could use it"],
 ])("a node with %s says what is wrong, and makes no disk", ([, settingsOf, problem]) =>
   Effect.gen(function* () {
@@ -131,24 +136,35 @@ it.live("with allowedClients, the token alone lets nobody call, not even a node"
   }).pipe(Effect.scoped, quiet))
 
 it.live.each<readonly [string, (site: Site) => object, string]>([
-  ["a signing key alone", ({ read }) => ({ keys: undefined, signingKey: read("a.key") }), "there are 0"],
-  ["fewer URLs than keys", ({ urls }) => ({ urls: urls.slice(1) }), "give the address of every one"],
+  ["a signing key alone", ({ read }) => ({ signingKey: read("a.key") }), '"keys" is undefined'],
+  ["undefined as its keys", () => ({ keys: undefined }), '"keys" is undefined'],
+  ["fewer URLs than keys", ({ keys, urls }) => ({ keys, urls: urls.slice(1) }), "give the address of every one"],
   ["the name of a file as its keys", () => ({ keys: "keys.json" }), "it must hold only JSON"],
-  ["the name of a file as its signing key", () => ({ signingKey: "shop.key" }), "give the text of its file"],
+  [
+    "the name of a file as its signing key",
+    ({ keys }) => ({ keys, signingKey: "shop.key" }),
+    "give the text of its file",
+  ],
 ])("a client with %s is refused", ([, optionsOf, problem]) =>
   Effect.gen(function* () {
     const here = yield* site
-    const client = WebSocketClient.layer({ urls: here.urls, keys: here.keys, ...optionsOf(here) })
+    const client = WebSocketClient.layer({ urls: here.urls, ...optionsOf(here) })
     expect((yield* Effect.flip(Effect.provide(Effect.void, client))).message).toContain(problem)
   }))
 
-it.live("a client takes its keys as text, and undefined as none", () =>
+it.live("a client takes its keys as text", () =>
   Effect.gen(function* () {
     const { read, urls } = yield* site
-    for (const keys of [read("keys.json"), undefined]) {
-      expect(yield* Effect.isSuccess(Effect.provide(Effect.void, WebSocketClient.layer({ urls, keys })))).toBe(true)
-    }
+    const client = WebSocketClient.layer({ urls, keys: read("keys.json") })
+    expect(yield* Effect.isSuccess(Effect.provide(Effect.void, client))).toBe(true)
   }))
+
+it("the command line refuses an empty SYNOD_KEYS, which a mistyped variable gives", async ({ onTestFinished }) => {
+  vi.stubEnv("SYNOD_KEYS", "")
+  onTestFinished(() => void vi.unstubAllEnvs())
+  expect(await command("kv", "get", "k", "--nodes", `127.0.0.1:${freePorts()}`, "--timeout", "1 milli"))
+    .toMatchObject({ code: 1, err: expect.stringContaining("SYNOD_KEYS is empty") })
+})
 
 const [a, b, c] = [NodeId.make("a"), NodeId.make("b"), NodeId.make("c")]
 

@@ -38,7 +38,11 @@ it.live("A live liar tells the truth at first, and then each kind of lie that st
     )
     const { strike } = yield* LiveNemesis.make(live)
     const clientOf = (nodes: ReadonlyArray<NodeId>, keys?: typeof publicKeys) =>
-      WebSocketClient.layer({ urls: nodes.map((node) => live.addresses.urlOf(node)), timeout: "4 minutes", keys })
+      WebSocketClient.layer({
+        urls: nodes.map((node) => live.addresses.urlOf(node)),
+        timeout: "4 minutes",
+        ...keys && { keys },
+      })
     yield* Effect.flatMap(KeyValue.client, ({ Put }) => Put({ key: "soup", value: "leek" })).pipe(
       Effect.provide(clientOf(live.addresses.nodes, publicKeys)),
     )

@@ -49,14 +49,19 @@ export const make: (
 
 const invalid = (problem: string) => new InvalidUrls({ problem: `their public keys: ${problem}` })
 
+/** A mistyped variable must not make a client that believes one node. */
+const noKeys = '"keys" is undefined: give the text of the cluster\'s keys.json. If its nodes have no keys, leave out ' +
+  '"keys" and "signingKey"'
+
 /** A client of the nodes that have the option `keys`. */
 export const layer = (
   transports: ReadonlyArray<Transport>,
-  { keys: given = {}, signingKey, ...options }: Options,
+  { keys: given, signingKey, ...options }: Options,
 ): Layer.Layer<ReplicatedClient.ReplicatedClient, InvalidUrls> =>
   Layer.effect(
     ReplicatedClient.ReplicatedClient,
     Effect.gen(function* () {
+      if (given === undefined) return yield* new InvalidUrls({ problem: noKeys })
       const publicKeys = typeof given === "string" ? Signatories.parse(given) : given
       if (typeof publicKeys === "string") return yield* invalid(publicKeys)
       const problem = Signatories.problemWith(publicKeys)
