@@ -5,9 +5,10 @@ import { warningOfClocks } from "../../../src/cli/clocks.ts"
 import { Transaction } from "../../../src/mod.ts"
 import type { NodeId } from "../../../src/model/NodeId.ts"
 import { Slot } from "../../../src/model/Slot.ts"
+import { Tally } from "../../../src/replicated/client/quorum/Tally.ts"
 import { make as makePlain } from "../../../src/replicated/client/ReplicatedClient.ts"
 import { Members, ReadOnly, ReplicatedClient, ReplicatedService } from "../../../src/replicated/mod.ts"
-import type { Response } from "../../../src/replicated/wire/messages.ts"
+import { Changed, type Response } from "../../../src/replicated/wire/messages.ts"
 import { statements } from "../../../src/replicated/wire/signed.ts"
 import { Election } from "../../../src/services/election/mod.ts"
 import { KeyValue } from "../../../src/services/keyvalue/mod.ts"
@@ -199,6 +200,28 @@ it.effect("a liar cannot hide a change by confirming only the later ones of the 
     const release = Effect.delay(Effect.sync(() => held.forEach((send) => send())), "1 second")
     const changes = Effect.provideService(watched(release), ReplicatedClient, yield* Keys.client(nodes, slowly))
     expect(yield* changes).toEqual([[1, 1], [2, 2], [3, 3]])
+  }))
+
+it("a client keeps no more unconfirmed changes of a node that has sent too many, even if it connects again", () => {
+  const tally = new Tally(1, 1, 1)
+  const changed = (index: number, changes: Changed["changes"]) => Changed({ id: 1, index, epoch: 0, changes })
+  const all = [changed(1, ["x".repeat(2 ** 25)]), changed(2, [])]
+  expect(all.map((one) => tally.note(a, one))).toEqual([false, false])
+  for (const one of all) tally.note(b, one)
+  expect(Array.from(tally.take()).flatMap((one) => one._tag === "Changed" ? [one.index] : [])).toEqual([1])
+})
+
+it.effect("long watches of one connection cannot fill a node's memory", () =>
+  inCouncil(function* (council) {
+    const refused: Array<number> = []
+    const connection = council.replicas.get(b)!.connect(({ _tag, id }) => _tag === "Invalid" && refused.push(id))
+    const nonce = "x".repeat(1_000_000)
+    const watch = (id: number) => connection.request({ _tag: "Watch", id, service: "Counter", from: 1000, nonce })
+    for (let id = 1; id <= 17; id++) watch(id)
+    connection.request({ _tag: "Unwatch", id: 1 })
+    watch(18)
+    expect(refused).toEqual([17])
+    yield* Effect.void
   }))
 
 it.effect("a watch goes on at a node that lagged when it began", () =>

@@ -45,6 +45,7 @@ export class Tally {
   note(node: NodeId, response: Changed | Watching): boolean {
     const account = this.accounts.get(node) ?? { changes: [], length: 0, next: this.next }
     this.accounts.set(node, account)
+    if (account.length > mostLength) return false
     if (response._tag === "Watching") {
       account.next = Math.max(account.next, response.next)
     } else if (response.index >= Math.max(account.next, this.next)) {

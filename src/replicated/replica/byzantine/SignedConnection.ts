@@ -48,12 +48,16 @@ const refusalOf = ({ problems, requests }: Verified): ReadonlyArray<messages.Res
       : messages.Invalid({ id, problem, reason: "Refused" })
   })
 
+/** How long the open watches of a connection may be together, in UTF-16 units. A faulty node can connect too. */
+const mostWatchesLength = 2 ** 24
+
 /** The requests of one connection. */
 export class SignedConnection implements Connection {
   private isClosed = false
   /** By signer. A client waits only for its latest bundle. */
   private readonly waiters = new Map<string, Waiter>()
   private readonly watches = new Map<number, SignedWatch>()
+  private watchesLength = 0
   private readonly with: Dependencies
   private readonly respond: (response: messages.Response) => void
 
@@ -143,9 +147,13 @@ export class SignedConnection implements Connection {
       return this.refuse(id, `a connection may have ${maxWatches} watches, each with a number of its own`)
     }
     const watch = new SignedWatch(request, (response) => {
-      if (response.isLive !== true) this.watches.delete(id)
+      if (response.isLive !== true) this.unwatch(id)
       this.respond(response)
     }, this.with)
+    if (this.watchesLength + watch.requestLength > mostWatchesLength) {
+      return this.refuse(id, "the topics of this connection's watches are too long: end some, or use another client")
+    }
+    this.watchesLength += watch.requestLength
     this.watches.set(id, watch)
     const begin = () => watch.begin(instance.history)
     if (!begin()) this.with.early.set(watch, begin)
@@ -155,6 +163,7 @@ export class SignedConnection implements Connection {
     const watch = this.watches.get(id)
     if (watch === undefined) return
     this.watches.delete(id)
+    this.watchesLength -= watch.requestLength
     this.with.early.delete(watch)
     watch.end()
   }

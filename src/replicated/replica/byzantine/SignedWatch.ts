@@ -21,6 +21,8 @@ export interface Dependencies {
 
 /** A watch from a position on which the nodes have agreed. */
 export class SignedWatch {
+  /** The length of the request, which it keeps. */
+  readonly requestLength: number
   private texts: Array<string> = []
   private length = 0
   private count = 0
@@ -33,6 +35,7 @@ export class SignedWatch {
   constructor(request: messages.Watch, respond: (response: Attested) => void, dependencies: Dependencies) {
     const { id, service, topics } = request
     this.request = request
+    this.requestLength = JSON.stringify(request).length
     this.respond = respond
     this.with = dependencies
     this.watch = { id, service, topics, respond: (response) => this.add(response), onEnd: () => {} }
