@@ -15,7 +15,8 @@ export const chaosCommand = Command.make(
   {
     options: {
       seconds: countOr(60, "seconds", "SECONDS", "How long faults strike", 86_400),
-      nodes: count("nodes", "COUNT", withOtherwise("How many nodes a cluster has", 3), 7).pipe(Flag.optional),
+      nodes: count("nodes", "COUNT", withOtherwise("How many nodes a cluster has", "3, or the fewest that work"), 7)
+        .pipe(Flag.optional),
       seed: Flag.Int("seed").pipe(
         Flag.withMetavar("SEED"),
         Flag.withDescription("Draw the same faults again. Their effects still depend on timing"),

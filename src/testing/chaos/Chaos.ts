@@ -21,7 +21,8 @@ import type { PortTaken } from "./freePorts.ts"
 import { monitor, unanswered } from "./health.ts"
 import * as KeyValueLoad from "./KeyValueLoad.ts"
 import { withLies } from "./lies/draw.ts"
-import * as Orders from "./lies/orders.ts"
+import type * as Orders from "./lies/orders.ts"
+import { untold } from "./lies/untold.ts"
 import * as LiveNemesis from "./LiveNemesis.ts"
 import { type Connect, type Counts, onlyCluster, type Start } from "./Load.ts"
 import * as LockLoad from "./LockLoad.ts"
@@ -233,24 +234,21 @@ export const run: (options: Options) => Effect.Effect<Report, NotStarted> = Effe
     if (more > 0) reporter.violated(`and ${more} more`)
     writeFileSync(`${directory}/seen.json`, JSON.stringify(load.seen()))
     const lies = live.liars.counts()
-    const wereHonest = liars.length > 0 && !Orders.isAny(lies)
+    const faults = countFaults(schedule)
     return {
       seed,
       clusters: clusters.length,
       nodes,
       service,
       seconds,
-      faults: countFaults(schedule),
+      faults,
       ...operator && { changes: operator.changes },
       ...liars.length > 0 && { lying: { liars, tolerated, lies } },
       elections: elections(),
       operations: load.counts(),
       recoveredMs,
       holds: verdict.holds,
-      undecided: [
-        ...verdict.undecided,
-        ...wereHonest ? ["whether the cluster bears lies, because none was told"] : [],
-      ],
+      undecided: [...verdict.undecided, ...liars.length > 0 ? untold(lies, faults) : []],
       violations,
     }
   },

@@ -17,6 +17,7 @@ import { lyingConnect } from "../../../src/testing/chaos/lies/answers.ts"
 import { withLies } from "../../../src/testing/chaos/lies/draw.ts"
 import { lyingNetwork } from "../../../src/testing/chaos/lies/messages.ts"
 import * as Orders from "../../../src/testing/chaos/lies/orders.ts"
+import { untold } from "../../../src/testing/chaos/lies/untold.ts"
 import * as Links from "../../../src/testing/chaos/links/Links.ts"
 import { hostname } from "../../../src/testing/chaos/links/Proxy.ts"
 import { refusal } from "../../../src/testing/chaos/NotLive.ts"
@@ -158,6 +159,23 @@ it.effect("Only the liars lie, in every way that a live cluster can", () =>
     expect([...new Set(strikes.map(({ fault }) => fault._tag))].sort())
       .toEqual(["Equivocate", "Misanswer", "Misreport", "Resend", "Twin"])
   }))
+
+it.effect("A live twin gets ten seconds to start and to speak, and the next one does not cut them short", () =>
+  Effect.gen(function* () {
+    const drawn = withLies({ faulty: [], strikes: [] }, { nodes, liars: 1, durationMs: 600_000, bears: ["arbitrary"] })
+    const twins = (yield* Random.withSeed(drawn, 1)).strikes.filter(({ fault }) => fault._tag === "Twin")
+    expect(twins.length).toBeGreaterThan(10)
+    for (const [index, { atMs, forMs = Infinity }] of twins.entries()) {
+      expect(Math.min(forMs, (twins[index + 1]?.atMs ?? Infinity) - atMs)).toBeGreaterThanOrEqual(10_000)
+      expect(forMs === Infinity || atMs + forMs <= 600_000).toBe(true)
+    }
+  }))
+
+it("A run is undecided about lies if none was told, and about twins if none of them spoke", () => {
+  const [some, twins] = [{ ...Orders.none, answers: 1 }, { Twin: 2 }]
+  expect([untold(Orders.none, twins), untold(some, twins), untold(some, {}), untold({ ...some, ofTwins: 1 }, twins)])
+    .toEqual([[expect.stringContaining("none was told")], [expect.stringContaining("twins")], [], []])
+})
 
 it("A wrong revision is found, although the value is right", () => {
   const [put, got] = [{ value: "1.7", modRevision: 4 }, { value: "1.7", key: "soup", modRevision: 4 }]

@@ -4,6 +4,7 @@
  * @module
  */
 import { Effect, Random } from "effect"
+import type { NodeId } from "../../../model/NodeId.ts"
 import { Dice } from "../../faults/Dice.ts"
 import * as Lying from "../../faults/Lying.ts"
 import type { Schedule } from "../../faults/mod.ts"
@@ -13,6 +14,23 @@ const lies = Lying.amongPeers.filter((tag) => !isNeverLive(tag))
 
 /** A liar that is always wrong would never help to make up a quorum. */
 const misanswerLikelihood = 0.5
+
+/** A twin is a process. It must start and connect before it can lie. */
+const shortestTwinMs = 10_000
+
+/** The strikes with twins that last long enough, and without those that would replace another too soon. */
+function* unhurried(strikes: ReadonlyArray<Schedule.Strike>, durationMs: number): Generator<Schedule.Strike> {
+  const freeMs = new Map<NodeId, number>()
+  for (const strike of strikes) {
+    const { atMs, fault, forMs = Infinity } = strike
+    if (fault._tag !== "Twin") yield strike
+    else if (atMs >= (freeMs.get(fault.node) ?? 0)) {
+      freeMs.set(fault.node, atMs + shortestTwinMs)
+      const longer = Math.max(forMs, shortestTwinMs)
+      yield atMs + longer < durationMs ? { atMs, fault, forMs: longer } : { atMs, fault }
+    }
+  }
+}
 
 /** What the lies depend on. */
 export interface Options extends Pick<Lying.Options, "nodes" | "durationMs" | "bears"> {
@@ -31,7 +49,7 @@ export const withLies: (
   // Nodes that trust each other stop for good when they hear that a twin has a newer disk. So their twins come late.
   const twinsFromMs = options.bears.includes("arbitrary") ? 0 : options.durationMs / 2
   const timely = drawn.strikes.filter(({ atMs, fault }) => fault._tag !== "Twin" || atMs >= twinsFromMs)
-  const strikes = timely.map(({ fault, ...time }) => ({
+  const strikes = Array.from(unhurried(timely, options.durationMs), ({ fault, ...time }) => ({
     ...time,
     fault: fault._tag === "Twin" && fault.seenBy === "all" ? { ...fault, seenBy } : fault,
   }))
