@@ -3,10 +3,13 @@ import { expect, it } from "@effect/vitest"
 import { Effect, Logger, Option, type Scope, Stream } from "effect"
 import { Keyring } from "../../../src/model/Keys.ts"
 import { Address } from "../../../src/model/mod.ts"
+import { majority } from "../../../src/model/Quorum.ts"
 import { Slot } from "../../../src/model/Slot.ts"
 import { type Envelope, Network } from "../../../src/network/mod.ts"
 import type { Options } from "../../../src/protocols/log/layer.ts"
+import { settle } from "../../../src/protocols/log/settings.ts"
 import { multiPaxos } from "../../../src/protocols/multipaxos/mod.ts"
+import { gated } from "../../../src/protocols/pbft/gateLayer.ts"
 import { pbft } from "../../../src/protocols/pbft/mod.ts"
 import type { ReplicatedLogService } from "../../../src/protocols/ReplicatedLog.ts"
 import { makeDisk, Storage } from "../../../src/storage/mod.ts"
@@ -158,6 +161,21 @@ simulated("a peer reaches only the replica, and cannot overflow its stack or its
   expect(Array.from((yield* disk.storage.load).logs.keys())).toEqual([])
   expect(logged).toEqual([expect.stringMatching(/^dropped a message from Pbft@a to Pbft@b: [^]{0,1000}$/)])
 })
+
+for (const [kind, text, admitted] of [["short", "", 2048], ["full", "x".repeat(2 ** 20), 8]] as const) {
+  simulated(`${admitted} ${kind} messages of one member wait for a replica, and leave room for others`, function* () {
+    const open = yield* Network
+    const settings = yield* settle(majority(4))
+    const { network } = gated(pbft.makeReplica(settings), open, 2 ** 20)
+    const senders: Array<string> = []
+    yield* network.attach(id("b"), ({ from }) => void senders.push(from.node))
+    for (const name of "a".repeat(admitted + 1) + "c") {
+      open.send({ from: Address.make(id(name), "Pbft"), to: Address.make(id("b"), "Pbft"), message: text })
+    }
+    yield* Effect.sleep(10)
+    expect(senders.join("")).toBe("a".repeat(admitted) + "c")
+  })
+}
 
 simulated("a node without keys is refused", function* () {
   const refusal = yield* Effect.flip(Effect.provideService(node("a"), Keyring, () => undefined))

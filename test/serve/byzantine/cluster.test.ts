@@ -58,3 +58,19 @@ it.effect.each<readonly [string, TestClusterOptions]>([
       expect(message).toContain("would trust a single node")
     }),
 )
+
+const Traced = ReplicatedService.make("Traced", {
+  rpcs: RpcGroup.make(Rpc.make("Enter").annotate(Rpc.TracingEnabled, "both")),
+  state: Schema.Null,
+  initial: null,
+  handlers: {
+    *Enter() {
+      return [null, undefined]
+    },
+  },
+})
+
+it.effect("a node refuses to record spans for calls, since no single node serves one", () =>
+  Effect.map(Effect.flip(Effect.void.pipe(inCluster({ services: [Traced] }))), ({ message }) => {
+    expect(message).toContain("trace it at the client only")
+  }))
