@@ -32,8 +32,11 @@ export interface Call {
    * under rules 1 or older have none; use `Clock` there, as the option `dueDate` of a table does.
    */
   readonly dateMs?: number | undefined
-  /** Whether the call belongs to a transaction, and so takes effect only when that commits. */
-  readonly isInTransaction?: boolean | undefined
+  /**
+   * Present only in a transaction, where the call takes effect at the commit. It counts the transaction's earlier calls of
+   * this service that have emitted changes.
+   */
+  readonly pendingCalls?: number | undefined
 }
 
 /** The result of a procedure: the new state, the answer for the caller, and the changes for watches. */

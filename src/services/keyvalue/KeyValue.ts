@@ -28,8 +28,8 @@ import { range } from "./range.ts"
 import { dropLease, empty, entryOf, grant, holds, leaseOf, put, remove, Store, write } from "./store.ts"
 
 /** The revision of a call's writes. */
-const revisionFor = ({ index, isInTransaction }: ReplicatedService.Call): number =>
-  isInTransaction ? uncommitted : index
+const revisionFor = ({ index, pendingCalls }: ReplicatedService.Call): number =>
+  pendingCalls === undefined ? index : uncommitted + pendingCalls
 
 /** The store's revision after a call with these changes. */
 const revisionOf = (changes: ReadonlyArray<Change>, call: ReplicatedService.Call): number =>

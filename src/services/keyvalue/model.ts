@@ -29,13 +29,13 @@ export const Entry: Schema.Codec<Entry, unknown> = Schema.Struct({
   lease: Schema.NullOr(Schema.String),
 }).annotate({ identifier: "Entry" })
 
-/** Stands for the revision of a write within `Transaction.run`. The write gets its real one when that commits. */
-export const uncommitted: number = Number.MAX_SAFE_INTEGER
+/** The writes within `Transaction.run` count their revisions from here. They get the real one when that commits. */
+export const uncommitted: number = 2 ** 52
 
 /** An entry once its transaction has committed at this revision. */
 export const committedAt = (entry: Entry, revision: number): Entry => ({
   ...entry,
-  createRevision: entry.createRevision === uncommitted ? revision : entry.createRevision,
+  createRevision: entry.createRevision >= uncommitted ? revision : entry.createRevision,
   modRevision: revision,
 })
 

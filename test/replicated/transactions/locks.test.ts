@@ -66,9 +66,10 @@ describe("a transaction", () => {
     const put = (key: string): Step => ["KeyValue.Put", { key, value: "v" }]
     desk.call(undefined, ...put("old"))
     const one = desk.begin()
-    expect([desk.call(one, ...put("old")), desk.call(one, ...put("new"))]).toEqual(
-      Array(2).fill({ revision: uncommitted }),
-    )
+    expect([desk.call(one, ...put("old")), desk.call(one, ...put("new"))]).toEqual([
+      { revision: uncommitted },
+      { revision: uncommitted + 1 },
+    ])
     expect(desk.call(undefined, ...put("other"))).toEqual({ revision: 2 })
     desk.restart()
     desk.commit(one)

@@ -36,6 +36,23 @@ describe("Transaction.run", () => {
     expect([yield* bank.Size(), yield* Transaction.list]).toEqual([0, []])
   })
 
+  test("lets a swap see which of the transaction's own writes was the last", function* () {
+    const store = yield* KeyValue.client
+    const swap = (modRevision: number) => store.CompareAndSwap({ key: "k", value: "new", expected: { modRevision } })
+    yield* Transaction.run(Effect.gen(function* () {
+      const first = yield* store.Put({ key: "k", value: "1" })
+      yield* store.Delete({ key: "k" })
+      const second = yield* store.Put({ key: "k", value: "2" })
+      expect(yield* Effect.flip(swap(first.revision))).toMatchObject({ _tag: "CompareFailed" })
+      yield* swap(second.revision)
+    }))
+    expect(yield* store.Get({ key: "k" })).toMatchObject({ value: "new", createRevision: 1, modRevision: 1 })
+  })
+
+  test("says so if it gets a generator in place of an effect", function* () {
+    expect(() => Transaction.run(function* () {} as never)).toThrow("wrap a generator in Effect.gen")
+  })
+
   test("keeps two transactions apart whose callers draw the same random numbers", function* () {
     const bank = yield* Bank.client
     const seeded = <E>(name: string, end: Effect.Effect<unknown, E>) =>

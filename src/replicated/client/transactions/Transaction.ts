@@ -121,12 +121,14 @@ export const run: {
   (options?: Options): <A, E, R>(body: Effect.Effect<A, E, R>) => Effect.Effect<A, E | TransactionError, R>
   <A, E, R>(body: Effect.Effect<A, E, R>, options?: Options): Effect.Effect<A, E | TransactionError, R>
 } = Function.dual(
-  (args) => Effect.isEffect(args[0]),
-  <A, E, R>(body: Effect.Effect<A, E, R>, options: Options = {}) =>
-    Effect.withFiber((fiber) => {
+  (args) => Effect.isEffect(args[0]) || typeof args[0] === "function",
+  <A, E, R>(body: Effect.Effect<A, E, R>, options: Options = {}) => {
+    if (!Effect.isEffect(body)) throw new TypeError("Transaction.run takes an effect: wrap a generator in Effect.gen")
+    return Effect.withFiber((fiber) => {
       const outer = fiber.getRef(Current)
       return outer === undefined ? attempts(body, options) : within(outer, body)
-    }),
+    })
+  },
 )
 
 /** Runs an effect outside the transaction around it. Its calls take effect at once, and wait for that transaction's locks. */

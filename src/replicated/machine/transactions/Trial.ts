@@ -86,12 +86,12 @@ export class Trial implements Isolation<ServiceInstance> {
   /** In a transaction, an index is true only while nobody else changes the service, unless that is stamped later. */
   callOf(instance: ServiceInstance, call: Call): Call {
     if (this.pending === undefined) return call
-    if (instance.service.stamp !== undefined) return { ...call, index: instance.history.next, isInTransaction: true }
-    const { shadow } = this.visit(instance)
     const index = call.index + (this.pending.get(instance)?.indexes ?? 0)
+    const within = { ...call, pendingCalls: index - instance.history.next }
+    if (instance.service.stamp !== undefined) return { ...within, index: instance.history.next }
+    const { shadow } = this.visit(instance)
     return {
-      ...call,
-      isInTransaction: true,
+      ...within,
       get index() {
         shadow.hasSeenIndex = true
         return index
