@@ -3,7 +3,8 @@
  *
  * @module
  */
-import { Context, Duration, Effect, Exit, Layer, Scope, Stream } from "effect"
+import { Context, Duration, Effect, Exit, Layer, Scope, Stream, Struct } from "effect"
+import { unknownOptionIn } from "../../internal/options.ts"
 import type { QueryError } from "../../replicated/client/errors.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type * as ReplicatedService from "../../replicated/ReplicatedService.ts"
@@ -21,7 +22,13 @@ export interface Process {
   readonly "~synod/ProcessGroup": "Process"
 }
 
-const ThisProcess = Context.Service<Process, Presence.Presence>("@synod/synod/ProcessGroup/Process")
+/** Whoever forgets the layer reads this key in Effect's error. */
+const ThisProcess = Context.Service<Process, Presence.Presence>("@synod/synod/ProcessGroup.layer()")
+
+const checkOptions = (of: string, options: object, known: ReadonlyArray<string>): void => {
+  const unknown = unknownOptionIn(options, known)
+  if (unknown !== undefined) throw new TypeError(`${of}: ${unknown}`)
+}
 
 /** The options of a process. */
 export interface ProcessOptions {
@@ -33,10 +40,11 @@ export interface ProcessOptions {
 }
 
 /** Provide it once per process. All members under it share one lease, one watch and one order of events. */
-export const layer = (
-  { timeToLive = "10 seconds" }: ProcessOptions = {},
-): Layer.Layer<Process, never, ReplicatedClient> =>
-  Layer.effect(ThisProcess, Presence.make(Math.round(Duration.toMillis(timeToLive))))
+export const layer = (options: ProcessOptions = {}): Layer.Layer<Process, never, ReplicatedClient> => {
+  checkOptions("ProcessGroup.layer", options, ["timeToLive"])
+  const { timeToLive = "10 seconds" } = options
+  return Layer.effect(ThisProcess, Presence.make(Math.round(Duration.toMillis(timeToLive))))
+}
 
 /** A group of processes. It exists while it has members. */
 export interface Group<Name extends string, Message, State = undefined, Question = never, Answer = never> {
@@ -91,11 +99,14 @@ export const make = <const Name extends string, Message = never, State = undefin
   name: Name,
   definition: Definition<Message, State, Question, Answer>,
 ): Group<Name, Message, State, Question, Answer> => {
+  checkOptions(`the group "${name}"`, definition, ["message", "state", "question", "answer"])
   const compiled = compile(name, definition)
   const as = <R>(role: Role<State, Question, Answer, R>) =>
-    ThisProcess.use(({ connect, order }) =>
-      Effect.flatMap(connect, (connection) => inOwnScope(enter(connection, order, compiled, role)))
-    )
+    ThisProcess.use(({ connect, order }) => {
+      const options = Struct.omit(role, ["listens", "coordinates"])
+      checkOptions(`a member of "${name}"`, options, ["name", "answer", "capacity"])
+      return Effect.flatMap(connect, (connection) => inOwnScope(enter(connection, order, compiled, role)))
+    })
   return {
     name,
     join: (options) =>
@@ -115,6 +126,9 @@ export const make = <const Name extends string, Message = never, State = undefin
   }
 }
 
+const gotList = `"merge" got a list: pass each member as an argument of its own`
+const gotNoEvents = `"merge" got a member that has no events: use "join" instead of "enlist"`
+
 /**
  * The events of several members under one layer as one stream, in the order that every process sees. Separate readers of
  * their `events` would each go at their own pace. The stream fails as soon as one membership is lost.
@@ -125,7 +139,7 @@ export const merge = <const Events extends ReadonlyArray<unknown>>(
   Stream.suspend(() =>
     members.every((member) => "~feed" in member)
       ? read(members.map((member) => member["~feed"]))
-      : Stream.die(new TypeError(`"merge" got a member that has no events: use "join" instead of "enlist"`))
+      : Stream.die(new TypeError(members.some(Array.isArray) ? gotList : gotNoEvents))
   )
 
 /** The replicated service behind all groups. Every deployed node runs it. Only a `Replica.layer` of your own needs this. */

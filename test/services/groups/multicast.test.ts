@@ -189,6 +189,21 @@ describe("Bad input", () => {
     // @ts-expect-error: plain JavaScript can do this.
     const merged = ProcessGroup.merge(a)
     expect(String(yield* Effect.exit(Stream.runDrain(merged)))).toContain(`use "join" instead of "enlist"`)
+    const listed = ProcessGroup.merge([a] as never)
+    expect(String(yield* Effect.exit(Stream.runDrain(listed)))).toContain("as an argument of its own")
+  })
+
+  test("in the name of an option is a defect that lists the right names", function* () {
+    expect(() => ProcessGroup.layer({ ttl: 1000 } as never)).toThrow('no option "ttl": use timeToLive')
+    expect(() => ProcessGroup.make("chat", { messages: Schema.String } as never)).toThrow('no option "messages"')
+    const joined = member(Chat.join({ anwser: Effect.succeed } as never))
+    expect(String(yield* Effect.exit(joined))).toContain('no option "anwser": use name, answer, capacity')
+  })
+
+  test("from an `apply` that returns nothing ends the member at once", function* () {
+    const state = { schema: Schema.Int, initial: 0, apply: () => undefined as never }
+    const a = yield* member(ProcessGroup.make("sum", { message: Schema.Int, state }).enlist())
+    expect(String(yield* Effect.exit(a.send(1)))).toContain(`"apply" of the group "sum" returned undefined`)
   })
 
   test("from a newer version makes an older member leave, after all earlier messages", function* () {

@@ -63,17 +63,21 @@ export const compile = <Name extends string, Message, State, Question, Answer>(
   // Without the option, `State` has its default, which is `undefined`.
   const { apply, initial, schema } = state ?? stateless as SharedState<State, Message>
   const hasState = state !== undefined
+  const mayBeUndefined = Schema.is(schema)(undefined)
   return {
     group,
     hasState,
     initial,
     apply: (old, next, from) => {
-      try {
-        return apply(old, next, from)
-      } catch (cause) {
-        const problem = `"apply" of the group "${group}" threw on a message from ${nameOf(from)} (${cause})`
-        throw new Error(`${problem}: it must return a state for every message, and not change the old one`, { cause })
-      }
+      const result = Result.try(() => apply(old, next, from))
+      // To check every state against the Schema would cost as much as the state is large.
+      if (Result.isSuccess(result) && (result.success !== undefined || mayBeUndefined)) return result.success
+      const cause = Result.isFailure(result) ? result.failure : undefined
+      const fault = Result.isFailure(result)
+        ? `threw on a message from ${nameOf(from)} (${cause})`
+        : `returned undefined for a message from ${nameOf(from)}`
+      const cure = "it must return a state for every message, and not change the old one"
+      throw new Error(`"apply" of the group "${group}" ${fault}: ${cure}`, { cause })
     },
     // A member that dropped unknown fields would compute another state than the others, and hand that to newcomers.
     message: codecOf<Message>(group, "message", message, { isExact: hasState }),
