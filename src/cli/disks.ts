@@ -6,6 +6,7 @@
 import { Result, Schema } from "effect"
 import { NodeId } from "../model/NodeId.ts"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
+import { bearsLies, mostLiars } from "../protocols/Claims.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import type { Settings } from "../serve/settings/settings.ts"
 
@@ -13,18 +14,21 @@ const DisksLostBase: TaggedErrorClass<DisksLost, "DisksLost", {
   readonly directory: Schema.String
   readonly nodes: Schema.$Array<typeof NodeId>
   readonly most: Schema.Int
+  readonly hasBackups: Schema.Boolean
 }> = Schema.TaggedError<DisksLost>()("DisksLost", {
   directory: Schema.String,
   nodes: Schema.Array(NodeId),
   most: Schema.Int,
+  hasBackups: Schema.Boolean,
 })
 
 /** More disks are missing than the cluster can recover. */
 export class DisksLost extends DisksLostBase {
   override get message(): string {
     const limit = this.most === 0 ? "the protocol can replace none" : `only ${this.most} at a time can be replaced`
+    const restore = this.hasBackups ? " restore a backup (docs/backup.md)," : ""
     return `the disks of ${this.nodes.join(", ")} are not in "${this.directory}", and ${limit}` +
-      ": put them back, restore a backup (docs/backup.md), or remove the directory to start with an empty cluster"
+      `: put them back,${restore} or remove the directory to start with an empty cluster`
   }
 }
 
@@ -39,12 +43,16 @@ export const disksOf = (
   directory: string,
   isThere: ReadonlyMap<NodeId, boolean>,
   isBegun: boolean,
-  { disksThatMayBeLost }: Pick<LogProtocol, "disksThatMayBeLost">,
+  protocol: Pick<LogProtocol, "disksThatMayBeLost"> & Partial<Pick<LogProtocol, "bears">>,
 ): Result.Result<ReadonlyMap<NodeId, Settings["disk"]>, DisksLost> => {
   const gone = [...isThere.keys()].filter((node) => isThere.get(node) === false)
   const areNew = !isBegun || gone.length === isThere.size
-  const most = disksThatMayBeLost(isThere.size)
-  if (!areNew && gone.length > most) return Result.fail(new DisksLost({ directory, nodes: gone, most }))
+  const mayLie = bearsLies(protocol)
+  // A node that has forgotten its votes does no worse than a liar.
+  const most = Math.max(protocol.disksThatMayBeLost(isThere.size), mayLie ? mostLiars(isThere.size) : 0)
+  if (!areNew && gone.length > most) {
+    return Result.fail(new DisksLost({ directory, nodes: gone, most, hasBackups: !mayLie }))
+  }
   const absent = areNew ? "new" : "replaced"
   return Result.succeed(new Map(Array.from(isThere, ([node, isThere]) => [node, isThere ? "existing" : absent])))
 }

@@ -2,6 +2,7 @@ import { describe, expect, it } from "vitest"
 import { Result } from "effect"
 import { disksOf } from "../../src/cli/disks.ts"
 import { NodeId } from "../../src/model/NodeId.ts"
+import { pbft } from "../../src/protocols/pbft/pbftProtocol.ts"
 
 const kindsOf = (...there: ReadonlyArray<boolean>) => kindsIn(true, there)
 
@@ -29,6 +30,13 @@ describe("The disks of a cluster of synod start", () => {
   it("if more than one disk is missing, no node starts, and the error says what to do", () => {
     const problem = /^the disks of b, c are not in "\.synod".+put them back, restore a backup/
     expect(kindsOf(true, false, false)).toMatch(problem)
+  })
+
+  it("if nodes may lie, one of four may have lost its disk, and no error advises a restore", () => {
+    const lost = (...gone: ReadonlyArray<string>) =>
+      disksOf(".synod", new Map([..."abcd"].map((node) => [NodeId.make(node), !gone.includes(node)])), true, pbft)
+    expect([...Result.getOrThrow(lost("b")).values()]).toEqual(["existing", "replaced", "existing", "existing"])
+    expect(Result.getOrThrow(Result.flip(lost("b", "c"))).message).toMatch(/put them back, or remove/)
   })
 
   it("three nodes do not become five, because two new nodes and one old could outvote the other two", () => {
