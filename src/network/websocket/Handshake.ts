@@ -124,9 +124,10 @@ const check = ({ secret }: Party, who: Side, transcript: Transcript, proof: stri
       ? Effect.void
       : refuse("WrongProof", "the secrets differ: give all nodes of the cluster the same one")
   }
-  return secret.verify(peer, covered(who, transcript), proof)
-    ? Effect.void
-    : refuse("WrongProof", `"${peer}" has not signed with its key: give all nodes the same public keys`)
+  return secret.verify(peer, covered(who, transcript), proof) ? Effect.void : refuse(
+    "WrongProof",
+    `"${peer}" has not signed with its key, or has other keys of the nodes: give all nodes the same public keys`,
+  )
 }
 
 const describe = ({ newest, oldest }: Versions) =>

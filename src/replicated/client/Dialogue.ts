@@ -48,7 +48,8 @@ export const start = (timers: Timers, { opened, responded, silent }: Listener, s
   })
   const hurry = timers.after(
     welcomeMs,
-    () => socket.close(new Closed({ end: "TooSlow", problem: "it did not say who it is" })),
+    () =>
+      socket.close(new Closed({ end: "TooSlow", problem: "it did not say who it is: is this a port for clients?" })),
   )
   const malformed = (problem: string) => socket.close(new Closed({ end: "Malformed", problem }))
   const hear = (frame: string) => {

@@ -45,6 +45,8 @@ export class Link {
   node: NodeId | undefined
   /** Whether the link is opening, and takes long. */
   isSlow = false
+  /** Why the latest attempt to connect has failed after it was slow. */
+  lastProblem: string | undefined
   private readonly transport: Transport
   private readonly after: Timers["after"]
   private readonly askers = new Set<Asker>()
@@ -177,6 +179,7 @@ export class Link {
     const { asked } = this
     this.asked = new InFlight()
     this.send = undefined
+    this.lastProblem = this.isSlow && typeof problem === "string" ? problem : undefined
     this.settle()
     this.disconnect = undefined
     for (const asker of this.askers) asker.lost(this, problem)

@@ -14,7 +14,7 @@ import { LeaderWatch } from "./LeaderWatch.ts"
 import { Pauses } from "./Pauses.ts"
 
 /** The reason given at a timeout when the client noticed no other problem. */
-const unexplained = "no answer came in time"
+const unexplained = "no answer came in time; the node may be busy, or wait for the locks of a transaction"
 
 /** Starts an effect that may take time. */
 export type Fork = (effect: Effect.Effect<void>) => Fiber.Fiber<void>
@@ -183,7 +183,8 @@ export class Route implements Asker {
   }
 
   slow(link: Link): void {
-    this.leave(link, `${link.address}: it is slow to connect`)
+    const before = link.lastProblem === undefined ? "" : `, and the last time ${link.lastProblem}`
+    this.leave(link, `${link.address}: it is slow to connect${before}`)
   }
 
   silent(link: Link): void {

@@ -218,5 +218,7 @@ it.effect("Client: a timeout does not name a problem that an earlier call had ov
       cluster.leader = c
       yield* increment
       cluster.script.push("silence")
-      expect(yield* Effect.flip(increment)).toMatchObject({ problem: "no answer came in time" })
+      expect(yield* Effect.flip(increment)).toMatchObject({
+        problem: expect.stringMatching(/^no answer came .* locks/),
+      })
     }), { timeout: 500 }))

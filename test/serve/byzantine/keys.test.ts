@@ -139,7 +139,8 @@ it.live.each<readonly [string, (site: Site) => object, string]>([
   ["a signing key alone", ({ read }) => ({ signingKey: read("a.key") }), '"keys" is undefined'],
   ["undefined as its keys", () => ({ keys: undefined }), '"keys" is undefined'],
   ["fewer URLs than keys", ({ keys, urls }) => ({ keys, urls: urls.slice(1) }), "give the address of every one"],
-  ["the name of a file as its keys", () => ({ keys: "keys.json" }), "it must hold only JSON"],
+  ["the name of a file as its keys", () => ({ keys: "keys.json" }), "give the text of keys.json"],
+  ["the bytes of a file as its keys", () => ({ keys: new Uint8Array(9) }), "give the text of keys.json"],
   [
     "the name of a file as its signing key",
     ({ keys }) => ({ keys, signingKey: "shop.key" }),

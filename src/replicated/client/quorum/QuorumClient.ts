@@ -62,6 +62,9 @@ export const layer = (
     ReplicatedClient.ReplicatedClient,
     Effect.gen(function* () {
       if (given === undefined) return yield* new InvalidUrls({ problem: noKeys })
+      if (ArrayBuffer.isView(given) || (typeof given === "string" && given.endsWith(".json"))) {
+        return yield* invalid("give the text of keys.json, and not its path or its bytes")
+      }
       const publicKeys = typeof given === "string" ? Signatories.parse(given) : given
       if (typeof publicKeys === "string") return yield* invalid(publicKeys)
       const problem = Signatories.problemWith(publicKeys)
