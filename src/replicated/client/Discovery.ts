@@ -23,11 +23,15 @@ export const atClientPort = (reach: (address: string) => Transport): TransportTo
 
 /**
  * Asks each connected node to report its next view. A client uses only the nodes that it was given until the cluster
- * changes for the first time.
+ * changes for the first time. It returns to them when it has lost all others, because the cluster may have moved back.
  */
 export class Discovery implements Asker {
   private view = 1
   private readonly discovered = new Set<Link>()
+  /** The given links to addresses that the cluster has left. */
+  private readonly retired = new Set<Link>()
+  /** The links that have failed since one was last opened. */
+  private readonly failed = new Set<Link>()
   private readonly links: Array<Link>
   private readonly routes: ReadonlyArray<Route>
   private readonly transportTo: TransportTo
@@ -58,7 +62,7 @@ export class Discovery implements Asker {
     )
     for (const link of gone) {
       this.links.splice(this.links.indexOf(link), 1)
-      this.discovered.delete(link)
+      if (!this.discovered.delete(link)) this.retired.add(link)
     }
     for (const route of this.routes) route.enter(view)
     for (const link of gone) link.drop("it has left the cluster")
@@ -77,6 +81,7 @@ export class Discovery implements Asker {
   }
 
   opened(link: Link): void {
+    this.failed.clear()
     link.ask(new Question((id) => AskStatus({ id, afterView: this.view }), () => {}), this)
   }
 
@@ -86,7 +91,18 @@ export class Discovery implements Asker {
     if (link.isOpen) this.opened(link)
   }
 
-  lost(): void {}
+  lost(link: Link): void {
+    const { failed, links, retired } = this
+    if (retired.size === 0 || !links.includes(link)) return
+    failed.add(link)
+    if (!links.every((one) => failed.has(one))) return
+    const back = [...retired].filter((old) => links.every(({ address }) => address !== old.address))
+    if (back.length === 0) return
+    for (const old of back) retired.delete(old)
+    links.push(...back)
+    // If the cluster has not moved, the same view retires them again.
+    this.view = Math.max(1, this.view - 1)
+  }
 
   slow(): void {}
 

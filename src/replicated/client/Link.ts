@@ -82,7 +82,7 @@ export class Link {
     if (this.disconnect !== undefined) return
     // A connection may end before `connect` has returned. Later events of that connection do not count.
     let isCurrent = true
-    this.disconnect = () => {}
+    this.disconnect = () => void (isCurrent = false)
     const disconnect = this.transport.connect({
       opened: (node, send) => {
         if (!isCurrent) return

@@ -39,3 +39,38 @@ it.effect("A client follows the views of a restored cluster, whose numbers begin
     for (const stop of breaks.splice(0)) stop()
     expect(yield* addresses).toEqual(["a", "c"])
   }))
+
+it.effect("A client tries its own addresses again once the nodes that it has followed are gone", () =>
+  Effect.gen(function* () {
+    const vacating = (left: string, view: View.View) => ({ ...view, vacated: viewOf(left, 1).members })
+    let [running, view] = ["ab", vacating("a", viewOf("b", 2))]
+    const breaks: Array<() => void> = []
+    const transportTo = ({ address }: { readonly address: string }): Transport => ({
+      address,
+      connect: ({ lost, opened, responded }) => {
+        if (!running.includes(address)) return (lost("it is down"), () => {})
+        if (address === "b") breaks.push(() => lost("it has stopped"))
+        opened(NodeId.make(address), (request) => {
+          if (request._tag !== "AskStatus" || (request.afterView ?? 0) >= view.number) return
+          responded({ _tag: "Status", id: request.id, view } as Status)
+        }, { name: "own", id: "own", ancestors: [] })
+        return () => {}
+      },
+    })
+    const { status } = yield* ReplicatedClient.make([transportTo({ address: "a" })], { transportTo })
+    const addresses = Effect.map(Effect.andThen(status, status), (nodes) => nodes.map(({ address }) => address))
+    const become = (nodes: string) => {
+      running = nodes
+      for (const stop of breaks.splice(0)) stop()
+      return addresses
+    }
+    expect(yield* addresses).toEqual(["b"])
+
+    // The cluster only restarts.
+    expect(yield* become("")).toEqual(["b", "a"])
+    expect(yield* become("b")).toEqual(["b"])
+
+    // It moves back, unseen by the client.
+    view = vacating("b", viewOf("a", 3))
+    expect(yield* become("a")).toEqual(["a"])
+  }))
