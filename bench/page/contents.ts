@@ -21,9 +21,6 @@ export interface Contents {
   readonly [suite: string]: ReadonlyArray<Excerpt>
 }
 
-/** New suites. Each is only listed until its first results are recorded. */
-export const awaited: ReadonlyArray<string> = ["transactions"]
-
 const fewAndMany = { clients: [1, 256] }
 
 const gaps = ["shortest (ms)", "p99 (ms)"]
@@ -115,7 +112,7 @@ export const contents: Contents = {
     without: ["both, per command (µs)"],
   }],
   "clients": [{ title: "The overhead of a call", rows: { "in flight": [1, 256] }, without: ["p50 (µs)", "p99 (µs)"] }],
-  "groups": [],
+  "groups": [{ title: "Multicast in one group", hasNotes: true }, { title: "Idle groups" }],
   "stores": [{ title: "Operations per second" }],
   "stores-chaos": [
     { title: "Workflows while their runners are killed" },

@@ -6,7 +6,7 @@
 import { Array as Arr, Effect, FileSystem, type PlatformError, Schema } from "effect"
 import { BenchReport, BenchReportJson } from "../../src/testing/compare/report/Report.ts"
 import type { Suites } from "../harness/Suite.ts"
-import { awaited, type Contents, contents } from "./contents.ts"
+import { type Contents, contents } from "./contents.ts"
 import type { Listed } from "./introduction.ts"
 import { markdown } from "./markdown.ts"
 import { noPlaceFor, PageRefused } from "./PageRefused.ts"
@@ -20,8 +20,6 @@ export interface Page {
   /** The suites, in the order of the page. */
   readonly suites: Arr.NonEmptyReadonlyArray<Listed>
   readonly contents: Contents
-  /** The suites that may lack results. Default: none. */
-  readonly awaited?: ReadonlyArray<string>
 }
 
 /** The project's page of these suites. Its paths start at the root of the clone. */
@@ -30,7 +28,6 @@ export const pageOf = (suites: Suites): Page => ({
   recorded: "bench/recorded",
   suites,
   contents,
-  awaited,
 })
 
 const read = Effect.fnUntraced(function* (file: string) {
@@ -71,9 +68,7 @@ export const compose: (page: Page, given: ReadonlyArray<string>) => Effect.Effec
   const others = names.filter((suite) => !fresh.some(({ result }) => result.name === suite))
   const kept = yield* recordingsIn(yield* Effect.filter(others.map((suite) => recordedFile(page, suite)), files.exists))
   const recordings = [...kept, ...fresh]
-  const isAwaited = (name: string) =>
-    page.awaited?.includes(name) && !recordings.some(({ result }) => result.name === name)
-  const shown = names.filter((name) => page.contents[name]?.length !== 0 && !isAwaited(name))
+  const shown = names.filter((name) => page.contents[name]?.length !== 0)
   const { all, machine } = yield* lastOf(shown, recordings)
   return {
     text: yield* markdown(page.contents, page.suites, machine, all.map(({ result }) => result)),

@@ -23,7 +23,7 @@ const both = runOf(resultOf("a"), resultOf("b"))
 
 /** A page of the suites `a` and `b` in a new folder. */
 const newPage = Effect.fnUntraced(
-  function* (ofA: ReadonlyArray<Excerpt> = [{ title }], awaited: ReadonlyArray<string> = []) {
+  function* (ofA: ReadonlyArray<Excerpt> = [{ title }]) {
     const files = yield* FileSystem.FileSystem
     const folder = yield* files.makeTempDirectoryScoped()
     const page: Page = {
@@ -31,7 +31,6 @@ const newPage = Effect.fnUntraced(
       recorded: `${folder}/recorded`,
       suites: [{ name: "a", description: "About a" }, { name: "b", description: "About b" }],
       contents: { a: ofA, b: [{ title }] },
-      awaited,
     }
     /** Records runs, and returns the page. */
     const record = Effect.fnUntraced(function* (...runs: ReadonlyArray<BenchReport>) {
@@ -98,14 +97,6 @@ describe("the page of benchmarks", () => {
         expect(text).toMatch(/^\| `a` +\| About a +\|$/m)
         expect(text.match(/^## .*/gm)).toEqual(["## Suite b"])
         expect((yield* Effect.flip(record(both))).message).toContain('no place for "a": choose its sections')
-      }))
-
-    it.effect("only lists an awaited suite until it has results, and shows it from then on", () =>
-      Effect.gen(function* () {
-        const { record } = yield* newPage([{ title }], ["a"])
-        expect((yield* record(runOf(resultOf("b")))).match(/^## .*/gm)).toEqual(["## Suite b"])
-        yield* record(runOf(resultOf("a")))
-        expect((yield* record()).match(/^## .*/gm)).toEqual(["## Suite a", "## Suite b"])
       }))
 
     it.effect("renews one suite, and keeps the others", () =>
