@@ -25,7 +25,7 @@ const alone = [
   "test/protocols/*/common.test.ts",
 ]
 
-/** The other quick tests share their workers, which halves their time: Effect is loaded and warmed up once. */
+/** All other tests share their workers, which halves the time of the quick ones: Effect is loaded and warmed up once. */
 const quick = [
   {
     extends: true,
@@ -36,7 +36,7 @@ const quick = [
 
 export default defineConfig(({ mode }) => ({
   test: {
-    ...mode === "system" ? { include: [system] } : { projects: quick },
+    ...mode === "system" ? { include: [system], isolate: false } : { projects: quick },
     // Otherwise a Deno that a test starts may report downloads and locks among the output of its program.
     env: { DENO_LOG: "error" },
     // `threads` is flaky under Deno; `forks` is not.
