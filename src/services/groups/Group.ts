@@ -4,7 +4,6 @@
  * @module
  */
 import { Context, Duration, Effect, Exit, Layer, Scope, Stream, Struct } from "effect"
-import { unknownOptionIn } from "../../internal/options.ts"
 import type { QueryError } from "../../replicated/client/errors.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type * as ReplicatedService from "../../replicated/ReplicatedService.ts"
@@ -25,9 +24,10 @@ export interface Process {
 /** Whoever forgets the layer reads this key in Effect's error. */
 const ThisProcess = Context.Service<Process, Presence.Presence>("@synod/synod/ProcessGroup.layer()")
 
+/** Node and Deno run TypeScript without a type check, so types alone do not catch a misspelled option. */
 const checkOptions = (of: string, options: object, known: ReadonlyArray<string>): void => {
-  const unknown = unknownOptionIn(options, known)
-  if (unknown !== undefined) throw new TypeError(`${of}: ${unknown}`)
+  const unknown = Object.keys(options).find((name) => !known.includes(name))
+  if (unknown !== undefined) throw new TypeError(`${of}: there is no option "${unknown}": use ${known.join(", ")}`)
 }
 
 /** The options of a process. */

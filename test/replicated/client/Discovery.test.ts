@@ -42,7 +42,7 @@ it.effect("A client follows the views of a restored cluster, whose numbers begin
 
 it.effect("A client tries its own addresses again once the nodes that it has followed are gone", () =>
   Effect.gen(function* () {
-    const vacating = (left: string, view: View.View) => ({ ...view, vacated: viewOf(left, 1).members })
+    const vacating = (left: string, view: View.View): View.View => ({ ...view, vacated: viewOf(left, 1).members })
     let [running, view] = ["ab", vacating("a", viewOf("b", 2))]
     const breaks: Array<() => void> = []
     const transportTo = ({ address }: { readonly address: string }): Transport => ({
