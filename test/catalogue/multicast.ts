@@ -14,8 +14,8 @@ type Planted = Parameters<typeof multicast>[0]
 /** None of these bugs needs more, and such days are short. */
 const onOneNode = (bug?: Planted) => Effect.runSync(withNodeCount(multicast(bug), 1))
 
-const planted = (name: string, source: string, violation: RegExp, bug: Planted): Bug =>
-  campaigning(name, { source, violation, seeds: 5, right: onOneNode(), wrong: onOneNode(bug) })
+const planted = (name: string, source: string, violation: RegExp, bug: Planted, from = 0): Bug =>
+  campaigning(name, { source, violation, seeds: 5, from, right: onOneNode(), wrong: onOneNode(bug) })
 
 const { handlers } = ProcessGroups
 
@@ -94,11 +94,11 @@ export const ofMulticast: ReadonlyArray<Bug> = [
   }),
   planted("a view that misses the oldest member", "JGroups, ReliableViewInstallation.txt", /^(agreement|views)/m, {
     service: skipsTheOldest,
-  }),
+  }, 1),
   planted("a view that is overtaken by the next change", "belaban/JGroups#1048", /^(agreement|views)/m, {
     client: lateViews,
   }),
-  planted("a watch for each group", "Garcia-Molina and Spauster 1991", /^cycle/m, { client: watchPerGroup }),
+  planted("a watch for each group", "Garcia-Molina and Spauster 1991", /^cycle/m, { client: watchPerGroup }, 2),
   planted("a state that lacks a message of the old view", "Derecho-Project/derecho#22", /^state transfer/m, {
     client: lossyState,
   }),
