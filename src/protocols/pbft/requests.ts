@@ -125,17 +125,21 @@ export function* abandon(state: State, { rules }: Context): Action {
   return { ...state, waiting, sent: [], queue: [] }
 }
 
-/** At a heartbeat, a backup repeats the bundles that have no slot yet. Its own go to all once they are overdue. */
+/**
+ * At a heartbeat, a backup repeats the bundles that have no slot yet. Its own go to all once they are overdue, or if it
+ * lags. The primary may be leaving it out, and then a snapshot may end a bundle before it is overdue.
+ */
 export function* insist(state: State, context: Context): Action {
   if (leads(state, context)) return state
   const patience = patienceOf(context)
   const deadline = 2 * patience * growthOf(state)
+  const lags = state.peers.some(({ chosen }) => chosen > state.chosen)
   const sent = state.sent.map((one) => ({ ...one, age: one.age + 1 })).filter(({ age }) => age < 4 * deadline)
   for (const one of sent) {
     const isDue = one.age === 2 || one.age % Math.ceil(patience / 2) === 0
     if (!isDue || holds(state, state.chosen, one.bundle)) continue
     const request = requestOf(state, one.bundle)
-    if (one.node === context.self && one.age >= patience) yield* broadcastToPeers(role, request)
+    if (one.node === context.self && (lags || one.age >= patience)) yield* broadcastToPeers(role, request)
     else yield* send(Address.make(primaryOf(state.view, context), role), request)
   }
   const ignored = sent.find(({ age, node }) => node !== context.self && age >= deadline)
