@@ -5,8 +5,9 @@
  */
 import * as Address from "../../model/Address.ts"
 import * as Log from "../../model/Log.ts"
+import type { NodeId } from "../../model/NodeId.ts"
 import * as Slot from "../../model/Slot.ts"
-import { broadcastToPeers, send, setTimer } from "../../role/Command.ts"
+import { send, setTimer } from "../../role/Command.ts"
 import { sign } from "../../role/signing.ts"
 import { type Action, type Context, leads, primaryOf, role } from "./Action.ts"
 import { catchUp } from "./catchUp.ts"
@@ -15,7 +16,7 @@ import { checkpoint, isBeyond, vouch } from "./checkpoints.ts"
 import { tellOfSlot } from "./deciding.ts"
 import { Checkpoint, Commit, Prepare, PrePrepare, Stable, type Status } from "./messages.ts"
 import { isPrepared, restOf } from "./ordering.ts"
-import { mayServe, noted, peerOf, refreshed, serve } from "./peers.ts"
+import { mayServe, noted, peerOf, reachableOf, refreshed, serve } from "./peers.ts"
 import { insist } from "./requests.ts"
 import { tellOfSnapshot } from "./snapshots.ts"
 import { at, begunOf, hasOpenSlot, isActive, type State } from "./state.ts"
@@ -51,34 +52,33 @@ export function* onStart(state: State, context: Context): Action {
 /** Whether to send batches again. They may be long and still on their way, so the pauses grow. */
 const isTimeForBatches = ({ stalled }: State): boolean => stalled % 8 === 0 || stalled === 2 || stalled === 4
 
-/** Sends the replica's votes for the open slots again, and the primary its batches to the backups that have not voted. */
-function* repeatVotes(state: State, context: Context): Action {
-  const { members, self } = context
+/** Sends a member the replica's votes for the open slots again. The primary adds the batches for which it has not voted. */
+function* repeatVotes(state: State, node: NodeId, context: Context): Action<void> {
+  const [to, { self }] = [Address.make(node, role), context]
   for (const vote of state.prepares.filter(({ signer }) => signer === self)) {
-    yield* broadcastToPeers(role, Prepare({ vote }))
+    yield* send(to, Prepare({ vote }))
     if (!leads(state, context) || !isTimeForBatches(state)) continue
-    const voters = state.prepares.filter(({ statement }) => isAlike(statement, vote.statement))
-    for (const node of members.filter((node) => voters.every(({ signer }) => signer !== node))) {
-      yield* send(Address.make(node, role), PrePrepare({ vote, batch: at(state.log, vote.statement.slot) }))
-    }
+    const hasVoted = state.prepares.some((other) => other.signer === node && isAlike(other.statement, vote.statement))
+    if (!hasVoted) yield* send(to, PrePrepare({ vote, batch: at(state.log, vote.statement.slot) }))
   }
-  for (
-    const vote of state.commits.filter(({ signer, statement }) => signer === self && statement.view === state.view)
-  ) {
-    yield* broadcastToPeers(role, Commit({ vote }))
+  for (const vote of state.commits) {
+    if (vote.signer === self && vote.statement.view === state.view) yield* send(to, Commit({ vote }))
   }
-  return state
 }
 
 /** The work of every heartbeat. */
 export function* onHeartbeat(state: State, context: Context): Action {
   yield* setTimer("Heartbeat", context.rules.heartbeatMs)
-  const told = yield* tellStatus(yield* bide(refreshed(state), context))
+  const told = yield* tellStatus(yield* bide(refreshed(state, context), context))
   const next = yield* catchUp(yield* insist(told, context), context)
   const counted = { ...next, idle: next.idle + 1, stalled: hasOpenSlot(next) ? next.stalled + 1 : 0 }
-  if (isActive(counted)) return counted.stalled < 2 ? counted : yield* repeatVotes(counted, context)
-  for (const change of counted.changes) yield* fetchBatches(counted, change)
-  return yield* report(counted, context)
+  const [reachable, primary] = [reachableOf(counted, context), primaryOf(counted.view, context)]
+  if (isActive(counted)) {
+    for (const node of counted.stalled < 2 ? [] : reachable) yield* repeatVotes(counted, node, context)
+    return counted
+  }
+  for (const change of counted.changes) if (reachable.includes(change.signer)) yield* fetchBatches(counted, change)
+  return primary === context.self || reachable.includes(primary) ? yield* report(counted, context) : counted
 }
 
 /** Sends a member the view and the checkpoints that its status lacks. */
@@ -111,8 +111,9 @@ function* hearPrimary(state: State, { begun, wish }: Status, context: Context): 
 /** Notes where another member stands. */
 export function* onStatus(state: State, status: Status, context: Context): Action {
   const { from } = context
+  const { chosen, suspects } = status
   const wish = Math.max(status.wish, peerOf(state, from, context).wish)
-  const known = noted(state, context, { wish, isHeard: true, suspects: status.suspects, chosen: status.chosen })
+  const known = noted(state, context, { wish, isHeard: true, silence: 0, suspects, chosen })
   const next = mayServe(known, context) ? yield* fillIn(known, status, context) : known
   return from === primaryOf(next.view, context) ? yield* hearPrimary(next, status, context) : next
 }

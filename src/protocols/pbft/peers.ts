@@ -43,7 +43,16 @@ export function* serve(state: State, context: Context, answer: Between, length =
 }
 
 /** The state after a heartbeat: every member has its allowance again. */
-export const refreshed = (state: State): State => ({
+export const refreshed = (state: State, context: Context): State => ({
   ...state,
-  peers: state.peers.map((peer) => ({ ...peer, served: 0, muted: Math.max(0, peer.muted - 1) })),
+  peers: state.peers.map((peer) => ({
+    ...peer,
+    silence: Math.min(peer.silence + 1, patienceOf(context)),
+    served: 0,
+    muted: Math.max(0, peer.muted - 1),
+  })),
 })
+
+/** The other members whose status has come within an election timeout. It is not worth repeating anything to the rest. */
+export const reachableOf = (state: State, context: Context): ReadonlyArray<NodeId> =>
+  context.members.filter((node) => node !== context.self && peerOf(state, node, context).silence < patienceOf(context))

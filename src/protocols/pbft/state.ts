@@ -49,6 +49,8 @@ export interface Peer {
   readonly wish: number
   /** Whether a status of it has come since the replica started. */
   readonly isHeard: boolean
+  /** The heartbeats since its latest status, up to an election timeout. */
+  readonly silence: number
   /** From its latest status. */
   readonly suspects: number
   readonly chosen: number
@@ -167,6 +169,7 @@ export const fields: { readonly [Field in keyof State]: Schema.Codec<State[Field
     Schema.Struct({
       wish: count,
       isHeard: Schema.Boolean,
+      silence: count,
       suspects: count,
       chosen: count,
       served: count,
@@ -222,7 +225,7 @@ export const initial = ({ members }: Start): State => ({
   fetched: [],
   source: null,
   incoming: null,
-  peers: members.map(() => ({ wish: 0, isHeard: false, suspects: 0, chosen: 0, served: 0, muted: 0 })),
+  peers: members.map(() => ({ wish: 0, isHeard: false, silence: 0, suspects: 0, chosen: 0, served: 0, muted: 0 })),
   outvotedAt: null,
   idle: 0,
   stalled: 0,

@@ -16,6 +16,7 @@ const zero = Slot.make(0)
 const wishing = (wish: number) =>
   P.Status({ begun: 0, wish, suspects: wish, chosen: zero, stable: zero, snapshot: zero })
 const butCommits = ({ message }: Letter) => message._tag !== "Commit"
+const isTransfer = ({ _tag }: Between) => _tag === "Status" || _tag === "Slots"
 const nest = (levels: number): Schema.Json => levels === 0 ? 0 : [nest(levels - 1)]
 
 /** A vote that `a` has signed in the name of another. */
@@ -54,7 +55,8 @@ describe("the normal case", () => {
     replicas.restart("b")
     replicas.tell("b", "a", prePrepare("a", y))
     replicas.beat(2)
-    expect(replicas.said("b", P.Prepare).map(({ vote }) => vote.statement.digest)).toEqual([digestOf(x), digestOf(x)])
+    // One broadcast, and then one repeat for each peer.
+    expect(replicas.said("b", P.Prepare).map(({ vote }) => vote.statement.digest)).toEqual(Array(4).fill(digestOf(x)))
   })
 
   it("a restarted primary fills the next slot, and sends the open one again", () => {
@@ -65,6 +67,18 @@ describe("the normal case", () => {
     replicas.propose("a", "y")
     replicas.beat(2)
     expect(replicas.decided("d")).toEqual([["x"], ["y"]])
+  })
+
+  it("a replica that is cut off stops repeating its votes and batches, until it hears the others again", () => {
+    const replicas = new Replicas()
+    const repeats = () => [replicas.said("a", P.Prepare).length, replicas.said("a", P.PrePrepare).length]
+    replicas.propose("a", "x")
+    replicas.beat(10, among("bcd"))
+    const before = repeats()
+    replicas.beat(12, among("bcd"))
+    expect(repeats()).toEqual(before)
+    replicas.beat(2)
+    expect(replicas.decided("d")).toEqual([["x"]])
   })
 
   it("repeated and forged votes make no quorum", () => {
@@ -113,6 +127,19 @@ describe("the normal case", () => {
     for (let command = 0; command < 20; command++) replicas.propose("d", command)
     replicas.beat(20, ({ from, message, to }) => message._tag !== "Request" || to !== "a" || from !== "d")
     expect(replicas.decided("d").flat()).toHaveLength(20)
+  })
+
+  it("a node that the primary ignores and leaves behind asks the backups at its first repeat", () => {
+    const replicas = new Replicas()
+    const ignored = ({ from, message, to }: Letter) =>
+      (from !== "d" || to !== "a") && (to !== "d" || isTransfer(message))
+    replicas.propose("d", "x")
+    for (const command of [1, 2, 3]) {
+      replicas.propose("a", command)
+      replicas.run(ignored)
+      replicas.beat(1, ignored)
+    }
+    expect(replicas.decided("b").flat()).toContain("x")
   })
 
   it("a peer cannot act as the node's own client or service", () => {
@@ -190,6 +217,16 @@ describe("view changes", () => {
       P.ViewChange({ change: left("a", [signed("a", vote), signed("c", vote), signed("d", vote)]) }),
     )
     replicas.beat(1)
+    expect(replicas.decided("d")).toEqual([["x"]])
+  })
+
+  it("a replica that is cut off stops repeating its view change, until it hears the new primary again", () => {
+    const replicas = changing()
+    replicas.beat(10, among("bc"))
+    const before = replicas.said("d", P.ViewChange).length
+    replicas.beat(5, among("bc"))
+    expect(replicas.said("d", P.ViewChange)).toHaveLength(before)
+    replicas.beat(2)
     expect(replicas.decided("d")).toEqual([["x"]])
   })
 
