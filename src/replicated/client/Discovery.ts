@@ -98,7 +98,11 @@ export class Discovery implements Asker {
     if (!links.every((one) => failed.has(one))) return
     const back = [...retired].filter((old) => links.every(({ address }) => address !== old.address))
     if (back.length === 0) return
-    for (const old of back) retired.delete(old)
+    for (const old of back) {
+      retired.delete(old)
+      // A route may be younger than the link's retirement.
+      for (const route of this.routes) route.listen(old)
+    }
     links.push(...back)
     // If the cluster has not moved, the same view retires them again.
     this.view = Math.max(1, this.view - 1)
