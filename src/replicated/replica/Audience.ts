@@ -32,6 +32,10 @@ export class Audience {
   private readonly ofAll = new Set<Watch>()
   private readonly ofTopics = new TopicIndex<TopicWatch>()
 
+  get isEmpty(): boolean {
+    return this.watches.size === 0
+  }
+
   add(watch: Watch): void {
     this.watches.add(watch)
     if (isOfTopics(watch)) this.ofTopics.add(watch)

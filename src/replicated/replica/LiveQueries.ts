@@ -7,7 +7,6 @@ import { Sha256 } from "../../internal/sha256.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
 import { Outdated } from "../wire/live.ts"
 import { type Exit, type Response, Unavailable } from "../wire/messages.ts"
-import type { Reads } from "./Reads.ts"
 
 /** The shortest time between two rounds. */
 const pauseMs = 50
@@ -17,9 +16,6 @@ const sliceMs = 2
 
 /** After a slice the node rests this many times as long, so rounds take at most a fifth of its time. */
 const restFactor = 4
-
-/** How often a replica with live queries confirms that it has not been cut off from its cluster. */
-const confirmMs = 2000
 
 /** A query whose client waits for another answer. */
 export interface LiveQuery {
@@ -48,21 +44,21 @@ export class LiveQueries {
   private isBehind = false
   /** Set during a round, and during the pause after it. */
   private cancelRound: (() => void) | undefined
-  private cancelConfirmation: (() => void) | undefined
-  private readonly reads: Pick<Reads, "whenCurrent">
   private readonly after: Timers["after"]
   private readonly nowMs: () => number
 
-  constructor(reads: Pick<Reads, "whenCurrent">, after: Timers["after"], nowMs: () => number) {
-    this.reads = reads
+  constructor(after: Timers["after"], nowMs: () => number) {
     this.after = after
     this.nowMs = nowMs
+  }
+
+  get isEmpty(): boolean {
+    return this.digests.size === 0
   }
 
   /** Adds a query that has just given this answer. */
   add(query: LiveQuery, answer: Exit): void {
     this.digests.set(query, digestOf(answer))
-    this.cancelConfirmation ??= this.after(confirmMs, () => this.confirm())
   }
 
   delete(query: LiveQuery): void {
@@ -84,7 +80,6 @@ export class LiveQueries {
   stop(why: string): void {
     this.dismiss(why)
     this.cancelRound?.()
-    this.cancelConfirmation?.()
   }
 
   private begin(): void {
@@ -114,21 +109,5 @@ export class LiveQueries {
 
   private end(query: LiveQuery, response: Response): void {
     if (this.digests.delete(query)) query.end(response)
-  }
-
-  private confirm(): void {
-    this.cancelConfirmation = undefined
-    if (this.digests.size === 0) return
-    let isConfirmed = false
-    this.cancelConfirmation = this.after(confirmMs, () => {
-      if (!isConfirmed) this.dismiss("it cannot confirm that it is up to date")
-      this.confirm()
-    })
-    const onCurrent = () => {
-      isConfirmed = true
-      // An answer may also depend on the time.
-      this.advanced()
-    }
-    this.reads.whenCurrent({ onCurrent, onRefused: () => {} })
   }
 }

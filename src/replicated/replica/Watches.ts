@@ -33,6 +33,10 @@ export class Watches {
     this.progress = new Rounds(after, progressMs, (watch) => this.informIfBehind(watch))
   }
 
+  get isEmpty(): boolean {
+    return Array.from(this.services.values()).every(({ audience }) => audience.isEmpty)
+  }
+
   /**
    * Begins a watch and sends it the changes after a position. Ends it at once if some of them are no longer kept, or if the
    * position is of another history.

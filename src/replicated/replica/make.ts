@@ -19,6 +19,7 @@ import type { Diverged } from "./Diverged.ts"
 import { Gate } from "./gate/Gate.ts"
 import * as Guards from "./gate/Guards.ts"
 import * as Gauges from "./gauges.ts"
+import { dismissWhenCutOff, type Subscribers } from "./dismissWhenCutOff.ts"
 import { Identification } from "./Identification.ts"
 import * as Core from "./core.ts"
 import { Applier, type Failure } from "./Applier.ts"
@@ -45,7 +46,6 @@ import { Courier } from "./transactions/Courier.ts"
 import { Parking } from "./transactions/Parking.ts"
 import { TransactionRequests } from "./transactions/TransactionRequests.ts"
 import { ViewRequests } from "./ViewRequests.ts"
-import type { Watches } from "./Watches.ts"
 
 /** A running replica. */
 export interface RunningReplica extends ReplicaService {
@@ -54,7 +54,7 @@ export interface RunningReplica extends ReplicaService {
 }
 
 /** Follows the views of the log, if it has any. A node that is no longer a member sends its watches elsewhere. */
-const followViews = Effect.fnUntraced(function* (id: NodeId, ...watches: ReadonlyArray<Watches | LiveQueries>) {
+const followViews = Effect.fnUntraced(function* (id: NodeId, ...watches: ReadonlyArray<Subscribers>) {
   const views = Option.getOrUndefined(yield* Effect.serviceOption(Views))
   const viewRequests = new ViewRequests(id, views)
   if (views === undefined) return viewRequests
@@ -112,7 +112,7 @@ export const make: (
     const parking = new Parking(machine, proposer, origin)
     const { clusters } = options
     const courier = clusters && new Courier({ machine, clusters, clock: serviceClock, after: timers.after, fork })
-    const liveQueries = new LiveQueries(reads, timers.after, () => monotonicMs(clock))
+    const liveQueries = new LiveQueries(timers.after, () => monotonicMs(clock))
     const budget = new MemoryBudget(id, mostBytes, () => monotonicMs(clock))
     const tick = () => proposer.tick()
     const ticker = new Ticker(machine, serviceClock, timers, tick, yield* makeAlarm(clock, serviceClock, tick))
@@ -157,6 +157,8 @@ export const make: (
     let stopped: string | undefined
     /** Why the replica serves nobody, although it still reports its status. */
     let retired: string | undefined
+    // The answer to a live query may also depend on the time, so each confirmation begins a round.
+    const stopConfirming = dismissWhenCutOff([watches, liveQueries], reads, timers.after, () => liveQueries.advanced())
     const stopServing = (why: string) => {
       ticker.stop()
       proposer.stop(why)
@@ -166,6 +168,7 @@ export const make: (
       present.stop(why)
       watches.stop(why)
       liveQueries.stop(why)
+      stopConfirming()
     }
     const stop = (why: string) => {
       stopped ??= why

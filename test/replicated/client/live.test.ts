@@ -173,6 +173,23 @@ it.effect("it leaves a node that is cut off from its cluster", () =>
     })
   ))
 
+it.effect("a watch leaves such a node too", () =>
+  run((cluster) =>
+    Effect.gen(function* () {
+      yield* increment
+      const leader = yield* cluster.leader
+      const order = cluster.transports.toSorted((a, b) => Number(a.address === leader) - Number(b.address === leader))
+      const seen = yield* collect(through(order, Stream.map(Counter.watch({ from: 1 }), ({ index }) => index)))
+      yield* Effect.sleep(100)
+      yield* Effect.forEach(cluster.names.filter((node) => node !== leader).slice(0, 1), cluster.isolate)
+      yield* increment
+      yield* Effect.sleep(1000)
+      expect(seen).toEqual([1])
+      yield* Effect.sleep("5 seconds")
+      expect(seen).toEqual([1, 2])
+    })
+  ))
+
 it.effect("it polls a node that does not know live queries, and fails when its client closes", () =>
   Effect.gen(function* () {
     const seen = yield* withCluster((cluster) =>
