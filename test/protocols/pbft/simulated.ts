@@ -158,7 +158,7 @@ export const simulated: ReadonlyArray<Bug> = [
   }, { source: "hyperledger-archives/fabric#1111", violation: noProgress, schedule: mutePrimary }),
   planted("a view change that drops its prepared certificates, among twins", { rules: () => ({ brings: () => [] }) }, {
     source: "johnhenry/raijin#8",
-    from: 132,
+    from: 134,
     violation: /but another was committed/,
   }),
   planted("an invalid certificate that hides the valid ones", {
