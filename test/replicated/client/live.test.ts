@@ -156,30 +156,16 @@ it.effect.each([1, 2, 3])(
       }), seed),
 )
 
-it.effect("it leaves a node that is cut off from its cluster", () =>
+it.effect.each<{ name: string; counts: Stream.Stream<number, unknown, ReplicatedClient.ReplicatedClient> }>([
+  { name: "a live query", counts: Counter.live.Get() },
+  { name: "a watch", counts: Stream.map(Counter.watch({ from: 1 }), ({ index }) => index) },
+])("$name leaves a node that is cut off from its cluster", ({ counts }) =>
   run((cluster) =>
     Effect.gen(function* () {
       yield* increment
       const leader = yield* cluster.leader
       const order = cluster.transports.toSorted((a, b) => Number(a.address === leader) - Number(b.address === leader))
-      const seen = yield* collect(through(order, Counter.live.Get()))
-      yield* Effect.sleep(100)
-      yield* Effect.forEach(cluster.names.filter((node) => node !== leader).slice(0, 1), cluster.isolate)
-      yield* increment
-      yield* Effect.sleep(1000)
-      expect(seen).toEqual([1])
-      yield* Effect.sleep("5 seconds")
-      expect(seen).toEqual([1, 2])
-    })
-  ))
-
-it.effect("a watch leaves such a node too", () =>
-  run((cluster) =>
-    Effect.gen(function* () {
-      yield* increment
-      const leader = yield* cluster.leader
-      const order = cluster.transports.toSorted((a, b) => Number(a.address === leader) - Number(b.address === leader))
-      const seen = yield* collect(through(order, Stream.map(Counter.watch({ from: 1 }), ({ index }) => index)))
+      const seen = yield* collect(through(order, counts))
       yield* Effect.sleep(100)
       yield* Effect.forEach(cluster.names.filter((node) => node !== leader).slice(0, 1), cluster.isolate)
       yield* increment
