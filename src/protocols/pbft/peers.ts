@@ -53,6 +53,6 @@ export const refreshed = (state: State, context: Context): State => ({
   })),
 })
 
-/** The other members whose status has come within an election timeout. It is not worth repeating anything to the rest. */
+/** The other members whose status has come within an election timeout. Only they get repeated messages. */
 export const reachableOf = (state: State, context: Context): ReadonlyArray<NodeId> =>
   context.members.filter((node) => node !== context.self && peerOf(state, node, context).silence < patienceOf(context))

@@ -127,7 +127,7 @@ export function* abandon(state: State, { rules }: Context): Action {
 
 /**
  * At a heartbeat, a backup repeats the bundles that have no slot yet. Its own go to all once they are overdue, or if it
- * lags. The primary may be leaving it out, and then a snapshot may end a bundle before it is overdue.
+ * lags. A backup that lags may install snapshots often, and each one ends its bundles before they become overdue.
  */
 export function* insist(state: State, context: Context): Action {
   if (leads(state, context)) return state

@@ -27,7 +27,7 @@ export interface Vote {
 /** What the replica knows of a decided slot besides its batch. */
 export interface Proof extends Pick<Reached, "history" | "weight"> {
   readonly commits: Certificate<Prepared>
-  /** The greatest power of two of which the log's weight passes a multiple in this slot. */
+  /** The greatest power of two that has a multiple between the log's weights before and after this slot. */
   readonly spacing: number
 }
 

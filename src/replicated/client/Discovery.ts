@@ -100,7 +100,7 @@ export class Discovery implements Asker {
     if (back.length === 0) return
     for (const old of back) {
       retired.delete(old)
-      // A route may be younger than the link's retirement.
+      // A route that was made after the link was retired does not listen to it yet.
       for (const route of this.routes) route.listen(old)
     }
     links.push(...back)

@@ -17,7 +17,10 @@ export interface Subscribers {
   dismiss(why: string): void
 }
 
-/** While there are subscribers, confirms by a read that the replica is up to date, or dismisses them. Returns what stops it. */
+/**
+ * While there are subscribers, confirms by a read that the replica is up to date. If it cannot, it dismisses them. Returns a
+ * function that stops the checks.
+ */
 export const dismissWhenCutOff = (
   all: ReadonlyArray<Subscribers>,
   reads: Pick<Reads, "whenCurrent">,

@@ -21,7 +21,7 @@ export interface Process {
   readonly "~synod/ProcessGroup": "Process"
 }
 
-/** Whoever forgets the layer reads this key in Effect's error. */
+/** If the layer is missing, Effect's error shows this key. */
 const ThisProcess = Context.Service<Process, Presence.Presence>("@synod/synod/ProcessGroup.layer()")
 
 /** Node and Deno run TypeScript without a type check, so types alone do not catch a misspelled option. */
