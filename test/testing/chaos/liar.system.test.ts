@@ -12,6 +12,7 @@ import { KeyValue } from "../../../src/services/keyvalue/mod.ts"
 import { clustersOf } from "../../../src/testing/chaos/Addresses.ts"
 import * as LiveNemesis from "../../../src/testing/chaos/LiveNemesis.ts"
 import { startNodes } from "../../../src/testing/chaos/startNodes.ts"
+import { synod } from "../../cli/program.ts"
 import { temporaryDirectory } from "../../storage/sqlite/fixture.ts"
 import { needs } from "../../support/programs.ts"
 import { until } from "./echo.ts"
@@ -23,7 +24,7 @@ vi.setConfig({ testTimeout: 300_000 })
 
 const [a, b] = [NodeId.make("a"), NodeId.make("b")]
 
-it.live("A live liar tells the truth at first, and then each kind of lie that strikes it", () =>
+it.live("A live liar tells the truth at first, and then each kind of lie. The command line outvotes it", () =>
   Effect.gen(function* () {
     const program = fileURLToPath(new URL("../../../src/cli/main.ts", import.meta.url))
     const reporter = { happened: () => {}, violated: () => {}, elected: () => {} }
@@ -55,6 +56,10 @@ it.live("A live liar tells the truth at first, and then each kind of lie that st
 
     yield* strike({ _tag: "Misanswer", node: a, likelihood: 1 })
     expect(yield* readUntil((value) => value !== "leek")).toBe("leek'")
+    const nodes = live.addresses.nodes.map((node) => live.addresses.urlOf(node)).join()
+    const flags = ["--nodes", nodes, "--keys", `${directory}/keys/${publicName}`, "--timeout", "4 minutes"]
+    expect(yield* Effect.promise(() => synod("kv", "get", "soup", ...flags))).toMatchObject({ code: 0, out: "leek" })
+
     yield* strike({ _tag: "Twin", node: a, seenBy: [b] })
     yield* until(() => live.liars.counts().ofTwins > 0)
     expect(live.liars.counts()).toMatchObject({ changed: 0, resent: 0 })
