@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Context, Duration, Effect, Exit, Layer, Scope, Stream, Struct } from "effect"
+import { Context, Duration, Effect, Exit, Layer, Scope, Stream } from "effect"
 import type { QueryError } from "../../replicated/client/errors.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type * as ReplicatedService from "../../replicated/ReplicatedService.ts"
@@ -13,6 +13,7 @@ import type { Event, Listener, Member, Office, Peer } from "./Member.ts"
 import { compile } from "./member/Codec.ts"
 import { enter, type Role } from "./member/enter.ts"
 import { read } from "./member/Inbox.ts"
+import { checkedWork, checkJoinOptions, checkOptions } from "./mistakes.ts"
 import * as Presence from "./process/Presence.ts"
 import { ProcessGroups } from "./service/ProcessGroups.ts"
 
@@ -23,12 +24,6 @@ export interface Process {
 
 /** If the layer is missing, Effect's error shows this key. */
 const ThisProcess = Context.Service<Process, Presence.Presence>("@synod/synod/ProcessGroup.layer()")
-
-/** Node and Deno run TypeScript without a type check, so types alone do not catch a misspelled option. */
-const checkOptions = (of: string, options: object, known: ReadonlyArray<string>): void => {
-  const unknown = Object.keys(options).find((name) => !known.includes(name))
-  if (unknown !== undefined) throw new TypeError(`${of}: there is no option "${unknown}": use ${known.join(", ")}`)
-}
 
 /** The options of a process. */
 export interface ProcessOptions {
@@ -100,25 +95,34 @@ export const make = <const Name extends string, Message = never, State = undefin
   definition: Definition<Message, State, Question, Answer>,
 ): Group<Name, Message, State, Question, Answer> => {
   checkOptions(`the group "${name}"`, definition, ["message", "state", "question", "answer"])
+  if (definition.state !== undefined) {
+    checkOptions(`the state of the group "${name}"`, definition.state, ["schema", "initial", "apply"])
+  }
   const compiled = compile(name, definition)
-  const as = <R>(role: Role<State, Question, Answer, R>) =>
+  const as = <R>(
+    role: Pick<Role<State, Question, Answer, R>, "listens" | "coordinates">,
+    options: JoinOptions<State, Question, Answer, R> = {},
+  ) =>
     ThisProcess.use(({ connect, order }) => {
-      const options = Struct.omit(role, ["listens", "coordinates"])
-      checkOptions(`a member of "${name}"`, options, ["name", "answer", "capacity"])
-      return Effect.flatMap(connect, (connection) => inOwnScope(enter(connection, order, compiled, role)))
+      checkJoinOptions(name, options)
+      return Effect.flatMap(
+        connect,
+        (connection) => inOwnScope(enter(connection, order, compiled, { ...options, ...role })),
+      )
     })
   return {
     name,
     join: (options) =>
       Effect.map(
-        as({ ...options, listens: true, coordinates: false }),
+        as({ listens: true, coordinates: false }, options),
         ({ listener, member }) => ({ ...member, ...listener }),
       ),
-    enlist: (options) => Effect.map(as({ ...options, listens: false, coordinates: false }), ({ member }) => member),
+    enlist: (options) => Effect.map(as({ listens: false, coordinates: false }, options), ({ member }) => member),
     coordinate: (lead, options) =>
       Effect.scoped(Effect.flatMap(
-        as({ ...options, listens: false, coordinates: true }),
-        ({ member, office }) => Effect.raceFirst(member.lost, Effect.flatMap(office, lead)),
+        as({ listens: false, coordinates: true }, options),
+        ({ member, office }) =>
+          Effect.raceFirst(member.lost, Effect.flatMap(office, (held) => checkedWork(lead(held)))),
       )),
     members: Effect.flatMap(ProcessGroups.client, ({ Members }) => Members({ group: name })).pipe(
       Effect.catchTag(["OutcomeUnknown", "SessionExpired"], Effect.die),

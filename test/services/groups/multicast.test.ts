@@ -198,12 +198,26 @@ describe("Bad input", () => {
     expect(() => ProcessGroup.make("chat", { messages: Schema.String } as never)).toThrow('no option "messages"')
     const joined = member(Chat.join({ anwser: Effect.succeed } as never))
     expect(String(yield* Effect.exit(joined))).toContain('no option "anwser": use name, answer, capacity')
+    const state = { schema: Schema.Int, inital: 0, apply: () => 0 } as never
+    expect(() => ProcessGroup.make("sum", { state })).toThrow('no option "inital": use schema, initial, apply')
   })
 
-  test("from an `apply` that returns nothing ends the member at once", function* () {
-    const state = { schema: Schema.Int, initial: 0, apply: () => undefined as never }
-    const a = yield* member(ProcessGroup.make("sum", { message: Schema.Int, state }).enlist())
-    expect(String(yield* Effect.exit(a.send(1)))).toContain(`"apply" of the group "sum" returned undefined`)
+  test("in place of the options is a defect that shows how to give a name", function* () {
+    expect(String(yield* Effect.exit(member(Chat.join("Ada" as never))))).toContain('such as { name: "Ada" }')
+  })
+
+  test("in place of a coordinator's effect is a defect that names Effect.gen", function* () {
+    const generator = function* () {} as never
+    expect(String(yield* Effect.exit(member(Chat.coordinate(generator))))).toContain("Effect.gen")
+  })
+
+  test("from an `apply` that returns no state ends the member at once", function* () {
+    const results = { "undefined": undefined, "an effect": Effect.succeed(1), "a promise": Promise.resolve(1) }
+    for (const [kind, result] of Object.entries(results)) {
+      const state = { schema: Schema.Int, initial: 0, apply: () => result as never }
+      const a = yield* member(ProcessGroup.make("sum", { message: Schema.Int, state }).enlist())
+      expect(String(yield* Effect.exit(a.send(1)))).toContain(`"apply" of the group "sum" returned ${kind}`)
+    }
   })
 
   test("from a newer version makes an older member leave, after all earlier messages", function* () {

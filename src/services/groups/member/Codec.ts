@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { type Equivalence, Result, Schema } from "effect"
+import { Effect, type Equivalence, Predicate, Result, Schema } from "effect"
 import type { Definition, SharedState } from "../Definition.ts"
 import { TooLarge, Undecodable } from "../errors.ts"
 import { mostLength, mostStateLength } from "../limits.ts"
@@ -51,6 +51,13 @@ export interface Compiled<Name extends string, Message, State, Question, Answer>
 
 const stateless: unknown = { schema: Schema.Undefined, initial: undefined, apply: () => undefined }
 
+/** Names a result of `apply` that is hardly ever a state. */
+const likelyMistake = (result: unknown): string | undefined => {
+  if (result === undefined) return "undefined"
+  if (Effect.isEffect(result)) return "an effect"
+  return Predicate.isPromise(result) ? "a promise" : undefined
+}
+
 export const compile = <Name extends string, Message, State, Question, Answer>(
   group: Name,
   { answer = Schema.Never, message = Schema.Never, question = Schema.Never, state }: Definition<
@@ -63,21 +70,25 @@ export const compile = <Name extends string, Message, State, Question, Answer>(
   // Without the option, `State` has its default, which is `undefined`.
   const { apply, initial, schema } = state ?? stateless as SharedState<State, Message>
   const hasState = state !== undefined
-  const mayBeUndefined = Schema.is(schema)(undefined)
+  const isState = Schema.is(schema)
   return {
     group,
     hasState,
     initial,
     apply: (old, next, from) => {
-      const result = Result.try(() => apply(old, next, from))
+      const broken = (fault: string, cause?: unknown) =>
+        new Error(
+          `"apply" of the group "${group}" ${fault}: it must return a state for every message, and not change the old one`,
+          { cause },
+        )
+      const result = Result.getOrThrowWith(
+        Result.try(() => apply(old, next, from)),
+        (cause) => broken(`threw on a message from ${nameOf(from)} (${cause})`, cause),
+      )
       // To check every state against the Schema would cost as much as the state is large.
-      if (Result.isSuccess(result) && (result.success !== undefined || mayBeUndefined)) return result.success
-      const cause = Result.isFailure(result) ? result.failure : undefined
-      const fault = Result.isFailure(result)
-        ? `threw on a message from ${nameOf(from)} (${cause})`
-        : `returned undefined for a message from ${nameOf(from)}`
-      const cure = "it must return a state for every message, and not change the old one"
-      throw new Error(`"apply" of the group "${group}" ${fault}: ${cure}`, { cause })
+      const mistake = likelyMistake(result)
+      if (mistake === undefined || isState(result)) return result
+      throw broken(`returned ${mistake} for a message from ${nameOf(from)}`)
     },
     // A member that dropped unknown fields would compute another state than the others, and hand that to newcomers.
     message: codecOf<Message>(group, "message", message, { isExact: hasState }),
