@@ -59,6 +59,12 @@ const problemOf = (error: CallError): string => {
   return `${error.address} ${fault}; give that cluster's token in the setting "clusterTokens"`
 }
 
+/** If a cluster has never answered, its addresses may be wrong. */
+const atFirstContact = ({ isFinal, problem }: Unreachable): Unreachable => ({
+  isFinal,
+  problem: isFinal ? problem : `${problem}; check that it runs, and that these are its ports for clients`,
+})
+
 /** An entry of the settings, and the id of the cluster that it is to lead to. */
 interface Destination {
   readonly key: string
@@ -104,6 +110,7 @@ export const make: (options: Options) => Effect.Effect<Clusters, never, Scope.Sc
       check: Effect.fnUntraced(function* (cluster) {
         const to = yield* destinationOf(cluster)
         yield* ask(to, Requests.identify).pipe(
+          Effect.mapError(atFirstContact),
           Effect.filterOrFail(
             (found) => found.cluster.id === to.id,
             (found) => failed(to.key, `those nodes have the id ${found.cluster.id}, and not ${to.id}`, true),

@@ -109,6 +109,14 @@ describe("a transaction is refused with the cure, and leaves nothing behind,", (
     expect(yield* messageOf(putBoth("pt", "k"))).toMatch(/by its setting "clusters".* it belongs to cluster "rome"/)
     expect(yield* has("p", "k")).toBe(false)
   })
+
+  test("if no node answers at the listed address", function* () {
+    const { has, putBoth } = yield* start({ ...known(), t: alone("t", "tokyo", "paris=r:2") })
+    expect(yield* messageOf(putBoth("pt", "k"))).toContain(
+      "check that it runs, and that these are its ports for clients",
+    )
+    expect(yield* has("p", "k")).toBe(false)
+  })
 })
 
 describe("a node", () => {
