@@ -24,14 +24,17 @@ export class DiskRetired extends DiskRetiredBase {
 /** The record. Peers are told only what is on the disk. */
 export interface MembershipRecord {
   readonly current: () => Membership
-  /** Changes the record and syncs it, unless `change` returns the same. One change runs at a time. */
+  /**
+   * Changes the record and syncs it, unless `change` returns the same. One change runs at a time. If the disk fails, so
+   * does `failure`.
+   */
   readonly update: <A>(
     change: (current: Membership) => Effect.Effect<readonly [Membership, A], StorageError>,
   ) => Effect.Effect<A, StorageError>
-  /** The same for a plain function. If the disk fails, so does `failure`. */
+  /** The same for a plain function. */
   readonly modify: (change: (current: Membership) => Membership) => Effect.Effect<void>
   /** Stops the node. */
-  readonly fail: (error: DiskRetired) => Effect.Effect<void>
+  readonly fail: (error: DiskRetired | StorageError) => Effect.Effect<void>
   readonly failure: Effect.Effect<never, DiskRetired | StorageError>
 }
 
@@ -55,11 +58,11 @@ export const begin: (
       if (next !== current) yield* disk.keepMembership(next)
       current = next
       return result
-    }))
+    })).pipe(Effect.tapError(fail))
   return {
     current: () => current,
     update,
-    modify: (change) => Effect.catch(update((current) => Effect.succeed([change(current), undefined])), fail),
+    modify: (change) => Effect.ignore(update((current) => Effect.succeed([change(current), undefined]))),
     fail,
     failure: Deferred.await(failure),
   }

@@ -71,17 +71,18 @@ export const make = (
 ): Admission => {
   const selfOf = (membership: Membership.Membership) =>
     Effect.map(pastOf(membership), (past): Membership.Self => ({ node: own.id, membership, past }))
+  // A node whose disk fails must stop. It may do nothing else with that disk for a long time.
+  const currentSelf = Effect.suspend(() => selfOf(record.current())).pipe(Effect.tapError(record.fail), Effect.orDie)
   return {
-    // A node whose disk fails stops by itself.
     introduce: (peer) =>
-      Effect.orDie(Effect.map(Effect.suspend(() => selfOf(record.current())), (self) => ({
+      Effect.map(currentSelf, (self) => ({
         ...Membership.introduce(self, peer),
         protocol: book.view.protocol,
         view: book.view.number,
         rules: Rules.latest,
         catalog,
         address: Location.format(book.find(own.id) ?? own),
-      }))),
+      })),
     meet: Effect.fnUntraced(function* (peer, told) {
       const verdict = yield* Effect.mapError(
         record.update((current) =>

@@ -1,12 +1,12 @@
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { describe, expect, it } from "@effect/vitest"
-import { Effect, FileSystem, Result } from "effect"
+import { Effect, Exit, FileSystem, Result } from "effect"
 import * as Disk from "../../../src/serve/disk/sqlite.ts"
 import { load } from "../../../src/serve/settings/load.ts"
 import { Members } from "../../../src/serve/membership/Members.ts"
 import * as Membership from "../../../src/model/Membership.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
-import { Storage } from "../../../src/storage/mod.ts"
+import { Storage, StorageError } from "../../../src/storage/mod.ts"
 import { SqliteDisk } from "../../../src/storage/sqlite/mod.ts"
 import { set } from "../../storage/model.ts"
 import { membersOf } from "../fixture.ts"
@@ -131,3 +131,37 @@ it.effect("a single founder that starts again as new stops when it meets the clu
       expect(Membership.conflictWith(self, id("b"), told)).toBeUndefined()
     }
   }))
+
+// A node without a majority may not touch its disk again for a long time.
+it.effect.each(
+  [["keepMembership", "meet"], ["cell", "introduce"]] as const,
+)(
+  "A node stops if its disk fails in a handshake: %s",
+  ([operation, step]) =>
+    inDirectory(Effect.fnUntraced(function* (directory) {
+      const members = "a=127.0.0.1:0:100,b=127.0.0.1:1:101"
+      const flags = { node: "a", members, secret: "x".repeat(32), directory, disk: "new" }
+      const settings = yield* load({ flags, environment: {} })
+      const error = new StorageError({ operation: "sync", problem: "the disk is full" })
+      let isBroken = false
+      const breakable = Effect.map(SqliteDisk, (disk) => ({
+        ...disk,
+        [operation]: (argument: never) => isBroken ? Effect.fail(error) : disk[operation](argument),
+      }))
+      const life = Effect.gen(function* () {
+        const { admission, conflict } = yield* Members
+        const stopping = yield* Effect.forkChild(Effect.flip(conflict), { startImmediately: true })
+        const membership = Membership.make([id("a"), id("b")], "disk of b")
+        const told = Membership.introduce({ node: id("b"), membership, past: "new" }, id("a"))
+        isBroken = true
+        yield* Effect.exit(step === "meet" ? admission.meet(id("b"), told) : admission.introduce(id("b")))
+        yield* Effect.yieldNow
+        expect(stopping.pollUnsafe()).toEqual(Exit.succeed(error))
+      })
+      yield* life.pipe(
+        Effect.provide(membersOf(settings)),
+        Effect.provideServiceEffect(SqliteDisk, breakable),
+        Effect.provide(Disk.layer(settings)),
+      )
+    })),
+)
