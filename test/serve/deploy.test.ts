@@ -2,7 +2,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Context, Effect, Layer, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { ReplicatedService } from "@synod/synod"
+import { ReadOnly, ReplicatedService, Transaction } from "@synod/synod"
 import { rowsOfVersions, warningsOfVersions } from "../../src/cli/serviceVersions.ts"
 import * as View from "../../src/model/View.ts"
 import { Call } from "../../src/replicated/machine/Batch.ts"
@@ -153,6 +153,43 @@ describe("During a deploy", () => {
       yield* restart("c")
       expect(yield* add).toBe(1)
     })))
+
+  describe("a read within a transaction goes into the log, so the leader", () => {
+    function* Sum(sum: number) {
+      return [sum, sum] as const
+    }
+    const read = <const Name extends string>(name: Name, times: ReadonlyArray<number>) =>
+      Rpc.make(name, { payload: { times: Schema.Literals(times) }, success }).annotate(ReadOnly, true)
+    const reading = (times: ReadonlyArray<number>) =>
+      ReplicatedService.make("Tally", { ...counter, rpcs: RpcGroup.make(read("Sum", times)), handlers: { Sum } })
+    const [Narrow, Wide] = [reading([1]), reading([1, 2])]
+    /** Only c has the other version, and it does not lead. */
+    const tallyBeside = Effect.fnUntraced(function* (other: ReplicatedService.Any) {
+      const wide = (node: string) => founder(node, "abc", { services: [Wide] })
+      const cluster = yield* machines({ a: wide("a"), b: wide("b"), c: founder("c", "abc", { services: [other] }) })
+      while ((yield* cluster.status("a")).leader === "c") yield* cluster.restart("c")
+      return { ...cluster, tally: yield* cluster.on("a")(Wide.client) }
+    })
+
+    it.effect("takes one that all nodes can apply", () =>
+      simulate(Effect.gen(function* () {
+        const { tally } = yield* tallyBeside({ ...Wide, version: "1" })
+        expect(yield* Transaction.run(tally.Sum({ times: 2 }))).toBe(0)
+      })))
+
+    it.effect.each(
+      [
+        ["whose payload a member would refuse", Narrow, `refuses the payload of "Sum"`],
+        ["that a member lacks", Old, `has no procedure "Sum" that only reads`],
+      ] as const,
+    )("refuses one %s", ([, other, why]) =>
+      simulate(Effect.gen(function* () {
+        const { failures, tally } = yield* tallyBeside(other)
+        expect(String(yield* Effect.exit(Transaction.run(tally.Sum({ times: 2 }))))).toContain(why)
+        expect(yield* tally.Sum({ times: 2 })).toBe(0)
+        expect(failures).toEqual(new Map())
+      })))
+  })
 
   it("calls wait for the catalog of a member with other services, but only for five seconds", () => {
     let nowMs = 0

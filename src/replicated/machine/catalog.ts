@@ -49,21 +49,22 @@ const describe = (service: Service.Any): ServiceVersion => {
   // The types of `ReplicatedService.make` ensure these properties.
   const procedures = Array.from(rpcs.requests.values() as Iterable<Rpc.AnyWithProps>)
     .sort((a, b) => a._tag < b._tag ? -1 : 1)
-  const payloads = Object.fromEntries(
-    procedures.flatMap(({ _tag, annotations, payloadSchema }) =>
-      Context.get(annotations, ReadOnly) ? [] : [[_tag, textOf(payloadSchema)] as const]
-    ),
-  )
+  const payloadsOf = (isReadOnly: boolean) =>
+    Object.fromEntries(
+      procedures.filter(({ annotations }) => Context.get(annotations, ReadOnly) === isReadOnly)
+        .map(({ _tag, payloadSchema }) => [_tag, textOf(payloadSchema)] as const),
+    )
+  const [payloads, reads] = [payloadsOf(false), payloadsOf(true)]
   const answers = procedures.map(({ _tag, successSchema }) => [_tag, textOf(successSchema)])
   const provided = Object.fromEntries(
     Object.entries(service.provided ?? {}).sort(([a], [b]) => a < b ? -1 : 1)
       .flatMap(([key, schema]) => Schema.isSchema(schema) ? [[key, textOf(schema)] as const] : []),
   )
   const unique = uniqueIndexesIn(state).map(({ name }) => name).sort()
-  const digest = ofText(JSON.stringify([textOf(state), textOf(changes), payloads, answers, provided, ...unique]))
+  const digest = ofText(JSON.stringify([textOf(state), textOf(changes), payloads, reads, answers, provided, ...unique]))
   const hex = (digest >>> 0).toString(16).padStart(8, "0")
   const version = label === undefined ? hex : `${label} (${hex})`
-  const found = { name, version, payloads, provided, ...unique.length > 0 && { unique } }
+  const found = { name, version, payloads, reads, provided, ...unique.length > 0 && { unique } }
   described.set(service, found)
   return found
 }

@@ -98,11 +98,14 @@ export class CommonServices {
   private lackOf(catalog: Catalog, { payload, procedure, service }: Call): string | undefined {
     const [theirs, own] = [catalog, this.with.own].map((services) => services.find(({ name }) => name === service))
     if (theirs === undefined) return `it has no service "${service}"`
-    const { payloads, provided, version } = theirs
+    const kind = own?.reads !== undefined && Object.hasOwn(own.reads, procedure) ? "reads" : "payloads"
+    const { [kind]: payloads, provided, version } = theirs
     if (payloads === undefined) return undefined
     const what = `its "${service}" (version ${version})`
     const text = Object.hasOwn(payloads, procedure) ? payloads[procedure] : undefined
-    if (text === undefined) return `${what} has no procedure "${procedure}" that writes`
+    if (text === undefined) {
+      return `${what} has no procedure "${procedure}" that ${kind === "reads" ? "only reads" : "writes"}`
+    }
     // Its handler may need a value that this node's middleware does not provide, or read it in another way.
     if (provided !== undefined && JSON.stringify(provided) !== JSON.stringify(own?.provided)) {
       return `the middleware of ${what} provides other values`
@@ -110,7 +113,7 @@ export class CommonServices {
     if (JSON.stringify(theirs.unique) !== JSON.stringify(own?.unique)) {
       return `${what} has other unique indexes`
     }
-    if (text === null || text === own?.payloads?.[procedure]) return undefined
+    if (text === null || text === own?.[kind]?.[procedure]) return undefined
     const check = this.checks.get(text) ?? Catalogs.checkOf(text)
     this.checks.set(text, check)
     const problem = check(payload)
