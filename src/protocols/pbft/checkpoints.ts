@@ -17,7 +17,7 @@ import type { Compact } from "../log/messages.ts"
 import { type Action, type Context, role } from "./Action.ts"
 import { areSame, bySigner, certify, isProven } from "./certificates.ts"
 import { Checkpoint, Outvoted, type Stable } from "./messages.ts"
-import { caught } from "./peers.ts"
+import { caught, peerOf, reachableOf } from "./peers.ts"
 import { nextOf, promote, staged, tellOfSnapshot } from "./snapshots.ts"
 import { at, type State } from "./state.ts"
 import { type Certificate, endOf, type Image, Reached } from "./statements.ts"
@@ -42,11 +42,24 @@ export const isBeyond = ({ end, image }: Reached, ends: { readonly stable: Slot;
 const isUnstable = ({ snapshot, stable }: State, statement: Reached): boolean =>
   isBeyond(statement, { stable: endOf(stable), snapshot: endOf(snapshot) })
 
-/** The first slot to keep below a stable snapshot: `keep` slots before its end, or fewer if they outweigh a message. */
-const firstKept = ({ proofs }: State, { end, weight }: Reached, { rules }: Context): number => {
+/**
+ * The first slot that a reachable member lacks, at most a window before `end`. A member that the primary leaves out must
+ * fetch every slot, and a snapshot in their place would not tell it whether its requests were decided.
+ */
+const firstWanted = (state: State, end: Slot, context: Context): number => {
+  const heard = reachableOf(state, context).map((node) => peerOf(state, node, context)).filter(({ isHeard }) => isHeard)
+  return Math.max(end - context.rules.span, Math.min(end, ...heard.map(({ chosen }) => chosen)))
+}
+
+/**
+ * The first slot to keep below a stable snapshot: `keep` slots before its end, or fewer if they outweigh a message. Those
+ * that a member wants stay in any case.
+ */
+const firstKept = (state: State, { end, weight }: Reached, context: Context): number => {
+  const [{ proofs }, { rules }] = [state, context]
   let first = Math.max(Log.firstIndex(proofs), end - rules.keep)
   while (first < end && weight - at(proofs, first).weight > rules.maxMessageLength) first++
-  return first
+  return Math.min(first, firstWanted(state, end, context))
 }
 
 const isTentative = ({ tentative }: State, statement: Reached): boolean =>
