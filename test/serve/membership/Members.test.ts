@@ -154,7 +154,7 @@ it.effect.each(
         const membership = Membership.make([id("a"), id("b")], "disk of b")
         const told = Membership.introduce({ node: id("b"), membership, past: "new" }, id("a"))
         isBroken = true
-        yield* Effect.exit(step === "meet" ? admission.meet(id("b"), told) : admission.introduce(id("b")))
+        yield* step === "meet" ? Effect.exit(admission.meet(id("b"), told)) : Effect.exit(admission.introduce(id("b")))
         yield* Effect.yieldNow
         expect(stopping.pollUnsafe()).toEqual(Exit.succeed(error))
       })
