@@ -21,8 +21,8 @@ const subjects: ReadonlyArray<Subject & { readonly name: string }> = [
 
 for (const subject of subjects) {
   describe(subject.name, () => {
-    // Over WebSockets the tests mostly wait for timeouts.
-    for (const { name, run } of LogConformance.tests(subject)) it.concurrent(name, run)
+    // Over WebSockets the tests mostly wait for timeouts. But clusters that sign would starve each other on a busy machine.
+    for (const { name, run } of LogConformance.tests(subject)) it(name, { concurrent: subject !== pbft }, run)
   })
 }
 
