@@ -22,7 +22,7 @@ type Connect = Effect.Effect<ReplicatedClientService, never, Scope.Scope>
 /** The other clusters, by the name or the id under which the settings list each. */
 export type Listed = ReadonlyMap<string, Connect>
 
-/** What a node knows of itself and of other clusters. */
+/** A node's own identity and client, and the clusters that its settings list. */
 export interface Options {
   readonly identity: () => Identity
   readonly own: ReplicatedClientService

@@ -52,8 +52,8 @@ const firstWanted = (state: State, end: Slot, context: Context): number => {
 }
 
 /**
- * The first slot to keep below a stable snapshot: `keep` slots before its end, or fewer if they outweigh a message. Those
- * that a member wants stay in any case.
+ * The first slot to keep below a stable snapshot: `keep` slots before its end, or fewer if they outweigh a message. The
+ * slots that a member still needs are kept either way.
  */
 const firstKept = (state: State, { end, weight }: Reached, context: Context): number => {
   const [{ proofs }, { rules }] = [state, context]

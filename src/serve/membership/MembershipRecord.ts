@@ -62,6 +62,7 @@ export const begin: (
   return {
     current: () => current,
     update,
+    // `update` has already passed the error to `failure`, which stops the node.
     modify: (change) => Effect.ignore(update((current) => Effect.succeed([change(current), undefined]))),
     fail,
     failure: Deferred.await(failure),

@@ -17,7 +17,7 @@ import type { AddressBook } from "./AddressBook.ts"
 import { DiskRetired, type MembershipRecord } from "./MembershipRecord.ts"
 import type { Refusals } from "./Refusals.ts"
 
-/** What the judgement rests on, and where it is noted. */
+/** The parts of the node that admission reads and updates. */
 export interface Dependencies {
   readonly own: Member
   readonly protocols: Protocols
@@ -71,7 +71,7 @@ export const make = (
 ): Admission => {
   const selfOf = (membership: Membership.Membership) =>
     Effect.map(pastOf(membership), (past): Membership.Self => ({ node: own.id, membership, past }))
-  // A node whose disk fails must stop. It may do nothing else with that disk for a long time.
+  // A node whose disk fails must stop now, because it may not touch the disk again for a long time.
   const currentSelf = Effect.suspend(() => selfOf(record.current())).pipe(Effect.tapError(record.fail), Effect.orDie)
   return {
     introduce: (peer) =>

@@ -1,5 +1,5 @@
 /**
- * Refuses the arguments that types would have refused. Node and Deno run TypeScript without a type check.
+ * Catches at run time the mistakes that a type check would catch. Node and Deno run TypeScript without a type check.
  *
  * @module
  */
@@ -11,14 +11,14 @@ export const checkOptions = (of: string, options: object, known: ReadonlyArray<s
   if (unknown !== undefined) throw new TypeError(`${of}: there is no option "${unknown}": use ${known.join(", ")}`)
 }
 
-/** The same for the options of a member. It also throws if a name stands in their place. */
+/** The same for the options of a member. It also throws if it gets a name instead of options. */
 export const checkJoinOptions = (group: string, options: object | string): void => {
   const of = `a member of "${group}"`
   if (typeof options === "string") throw new TypeError(`${of}: pass an object of options, such as { name: "Ada" }`)
   checkOptions(of, options, ["name", "answer", "capacity"])
 }
 
-/** The work of a coordinator, or a defect if it is no effect. */
+/** The work of a coordinator, or a defect if it is not an effect. */
 export const checkedWork = <A, E, R>(work: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.isEffect(work)
     ? work

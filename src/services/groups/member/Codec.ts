@@ -51,7 +51,7 @@ export interface Compiled<Name extends string, Message, State, Question, Answer>
 
 const stateless: unknown = { schema: Schema.Undefined, initial: undefined, apply: () => undefined }
 
-/** Names a result of `apply` that is hardly ever a state. */
+/** Describes a result of `apply` that is probably a mistake. */
 const likelyMistake = (result: unknown): string | undefined => {
   if (result === undefined) return "undefined"
   if (Effect.isEffect(result)) return "an effect"
