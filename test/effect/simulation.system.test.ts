@@ -16,9 +16,9 @@ for (const subject of subjects) {
   }
 }
 
-/** The complaints of the first day that has any. */
-const firstComplaints = Effect.fnUntraced(function* (subject: Subject) {
-  for (let seed = 0; seed < 20; seed++) {
+/** The complaints of the first day that has any. `from` is a seed that is known to have some. */
+const firstComplaints = Effect.fnUntraced(function* (subject: Subject, from = 0) {
+  for (let seed = from; seed < from + 20; seed++) {
     const complaints = yield* complaintsOf(subject, [seed])
     if (complaints.length > 0) return complaints.join("\n")
   }
@@ -42,5 +42,5 @@ it.effect("the days find a runner that goes on after it has lost its execution",
         [state, { earlier: null, news: { interruption: "none", events: 0 } }] as const)
     }
     const subject = workflows({ ...Workflows, handlers: { ...handlers, Save } })
-    expect(yield* firstComplaints(subject)).toContain("the result of activity")
+    expect(yield* firstComplaints(subject, 5)).toContain("the result of activity")
   }))

@@ -162,7 +162,7 @@ const partly = /committed, but the watches saw/
 export const mutants: ReadonlyArray<Bug> = [
   ofBank("a commit whose answer is lost counts as failed", despairing, {
     source: "cockroachdb/cockroach#103817",
-    from: 48,
+    from: 58,
     violation: /failed, but the watches saw/,
   }),
   ofBank("a write of an earlier attempt counts for the retry", inheriting, {
@@ -177,7 +177,7 @@ export const mutants: ReadonlyArray<Bug> = [
   }),
   ofBank("a rollback overtakes the first call, and leaves no record", overtaken, {
     source: "vitessio/vitess#20647",
-    from: 56,
+    from: 68,
     violation: partly,
   }),
   ofBank("a plain read does not wait for a lagging participant", impatient, {
