@@ -10,6 +10,8 @@ import * as WebSocketClient from "../../../src/replicated/client/mod.ts"
 import { publicName, readPublic } from "../../../src/serve/settings/keyFiles.ts"
 import { KeyValue } from "../../../src/services/keyvalue/mod.ts"
 import { clustersOf } from "../../../src/testing/chaos/Addresses.ts"
+import { Direction } from "../../../src/testing/chaos/links/Direction.ts"
+import { hostname, listen } from "../../../src/testing/chaos/links/Proxy.ts"
 import * as LiveNemesis from "../../../src/testing/chaos/LiveNemesis.ts"
 import { startNodes } from "../../../src/testing/chaos/startNodes.ts"
 import { synod } from "../../cli/program.ts"
@@ -56,9 +58,24 @@ it.live("A live liar tells the truth at first, and then each kind of lie. The co
 
     yield* strike({ _tag: "Misanswer", node: a, likelihood: 1 })
     expect(yield* readUntil((value) => value !== "leek")).toBe("leek'")
-    const nodes = live.addresses.nodes.map((node) => live.addresses.urlOf(node)).join()
-    const flags = ["--nodes", nodes, "--keys", `${directory}/keys/${publicName}`, "--timeout", "4 minutes"]
-    expect(yield* Effect.promise(() => synod("kv", "get", "soup", ...flags))).toMatchObject({ code: 0, out: "leek" })
+
+    // The links from the correct nodes are slow, so the command line hears the liar first.
+    const [there, back] = [new Direction(() => 0), new Direction(() => 0)]
+    back.begin({ _tag: "Delay", minMs: 200, maxMs: 200 })
+    const urls = yield* Effect.forEach(
+      live.addresses.nodes,
+      (node) =>
+        node === a ? Effect.succeed(live.addresses.urlOf(a)) : Effect.map(
+          listen({ port: 0, target: () => live.addresses.of(node, "clients"), there, back }),
+          ({ port }) => `ws://${hostname}:${port}`,
+        ),
+    )
+    const flags = ["--nodes", urls.join(), "--keys", `${directory}/keys/${publicName}`, "--timeout", "4 minutes"]
+    // The lie may be in any field.
+    expect(yield* Effect.promise(() => synod("kv", "get", "soup", "--json", ...flags))).toMatchObject({
+      code: 0,
+      out: '{"key":"soup","value":"leek","createRevision":1,"modRevision":1,"version":1,"lease":null}',
+    })
 
     yield* strike({ _tag: "Twin", node: a, seenBy: [b] })
     yield* until(() => live.liars.counts().ofTwins > 0)

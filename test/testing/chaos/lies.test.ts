@@ -103,6 +103,22 @@ describe("The replica of a lying process", () => {
     expect([answerOf(a, undefined, 0), answerOf(a, undefined, 1)]).toEqual([[truth, 0], [lie, 1]])
   })
 
+  it("changes a result even if it has a null, which cannot be forged", () => {
+    const orders = { isTwin: false, faults: [{ _tag: "Misanswer", node: a, likelihood: 1 } as const] }
+    const exit = { _tag: "Success", value: { value: "soup", lease: null } } as const
+    for (let id = 0; id < 20; id++) {
+      const heard: Array<Response> = []
+      const connect = lyingConnect(
+        { connect: (respond) => ({ request: () => respond({ ...truth, id, exit }), close: () => {} }) },
+        undefined,
+        () => orders,
+        () => {},
+      )
+      connect((response) => heard.push(response)).request(AskStatus({ id }))
+      expect(heard).toMatchObject([{ exit: { value: { value: "soup'", lease: null } } }])
+    }
+  })
+
   it("answers reads itself while it lies, where a follower would name the leader", () => {
     const asked: Array<Request> = []
     const replica = { connect: () => ({ request: (request: Request) => void asked.push(request), close: () => {} }) }

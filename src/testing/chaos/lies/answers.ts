@@ -22,13 +22,20 @@ const diceOf = (text: string): Dice => {
   return new Dice({ nextIntUnsafe, nextDoubleUnsafe: () => (nextIntUnsafe() >>> 0) / 2 ** 32 })
 }
 
+/** How often to try for a lie. The forger may pick a part that it cannot change, such as a null. */
+const attempts = 8
+
 /** Another value of the same form, with this likelihood. `number` tells equal values apart. */
 const forged = <A>(number: number, value: A, is: (value: unknown) => value is A, likelihood: number): A | undefined => {
   const text = JSON.stringify(value)
   const dice = diceOf(number + text)
   if (!dice.isDrawn(likelihood)) return undefined
-  const other = new Forger({ nodes: [], keys: undefined, dice }).forge(value)
-  return is(other) && JSON.stringify(other) !== text ? other : undefined
+  const forger = new Forger({ nodes: [], keys: undefined, dice })
+  for (let attempt = 0; attempt < attempts; attempt++) {
+    const other = forger.forge(value)
+    if (is(other) && JSON.stringify(other) !== text) return other
+  }
+  return undefined
 }
 
 const [isExit, areChanges] = [Schema.is(Exit), Schema.is(Schema.Array(Schema.Json))]
