@@ -34,7 +34,7 @@ export const contents: Contents = {
     {
       title: "Between regions",
       rows: { regions: ["3 regions"] },
-      without: ["Raft (ms)", "Viewstamped Replication (ms)"],
+      without: ["Raft (ms)", "Viewstamped Replication (ms)", "PBFT (ms)"],
     },
     {
       title: "Latency by rate of conflicts",
@@ -64,7 +64,7 @@ export const contents: Contents = {
   "disk": [{ title: "Syncs", rows: { entries: [1, 100] }, without: ["p99.9 (µs)"] }],
   "live": [
     { title: "Puts", rows: fewAndMany },
-    { title: "The cost of these puts", rows: { ...fewAndMany, system: ["Multi-Paxos"] } },
+    { title: "The cost of these puts", rows: { ...fewAndMany, system: ["Multi-Paxos", "PBFT"] } },
     { title: "Puts with delays between nodes", rows: fewAndMany, without: ["p50 (ms)", "p99 (ms)"] },
   ],
   "etcd": [
