@@ -1,5 +1,5 @@
 /**
- * What a running node's disk records about its cluster.
+ * The record of its cluster that a running node keeps on disk.
  *
  * @module
  */
@@ -21,7 +21,7 @@ export class DiskRetired extends DiskRetiredBase {
   }
 }
 
-/** The record. Peers are told only what is on the disk. */
+/** The record. Peers learn of a change only once it is on the disk. */
 export interface MembershipRecord {
   readonly current: () => Membership
   /**

@@ -22,7 +22,7 @@ const diceOf = (text: string): Dice => {
   return new Dice({ nextIntUnsafe, nextDoubleUnsafe: () => (nextIntUnsafe() >>> 0) / 2 ** 32 })
 }
 
-/** How often to try for a lie. The forger may pick a part that it cannot change, such as a null. */
+/** How many times to try forging. The forger may pick a part that it cannot change, such as a null. */
 const attempts = 8
 
 /** Another value of the same form, with this likelihood. `number` tells equal values apart. */
