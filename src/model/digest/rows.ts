@@ -6,8 +6,7 @@
 import type { Schema, SchemaAST } from "effect"
 
 /**
- * Calls `visit` for each key whose row differs between two versions of a collection, or for each edit between them. A
- * version or a row may be missing.
+ * Calls `visit` for each key whose row differs between two versions of a collection. A version or a row may be missing.
  */
 export type ChangedRows = (
   now: unknown,

@@ -4,48 +4,36 @@
  * @module
  */
 import { compare } from "../table/Key.ts"
-import { TableValue, type Visit } from "../table/value.ts"
+import { TableValue } from "../table/value.ts"
 import { isObject, isPlain, type Keep } from "./containers.ts"
 import { isData } from "./freeze.ts"
 import { NotStorable } from "./NotStorable.ts"
-
-type Change = Parameters<Visit>
-
-/**
- * Whether the keys, indexes and weight of a table still match its new rows. A handler that runs on a copy of the state
- * can change a row in place. The table would then differ from the one that a snapshot gives.
- */
-const isInOrder = (now: TableValue, before: TableValue, changes: ReadonlyArray<Change>): boolean => {
-  const { keyOf, weightOf } = now.definition
-  const growth = (measure: (row: unknown) => number) =>
-    changes.reduce((sum, [, row, last]) => sum + measure(row) - measure(last), 0)
-  return changes.every(([key, row]) => row === undefined || compare(keyOf(row), key) === 0) &&
-    growth(weightOf) === now.weight - before.weight &&
-    now.indexes.every((index, at) =>
-      changes.every((change) => index.follows(...change)) &&
-      index.size - growth((row) => Number(index.keyOf(row) !== undefined)) === before.indexes[at]?.size
-    )
-}
 
 const kept = new WeakSet<TableValue>()
 
 /** Notes that all rows of a table have passed their check. */
 export const noteKept = (table: TableValue): void => void kept.add(table)
 
-/** Checks the rows that differ from those of the previous version. */
+/**
+ * Checks the new rows that differ from those of the previous version. Rows from a replica's store are checked when they are
+ * read. A handler that runs on a copy of the state can change a row in place, and then its keys may no longer match.
+ */
 export const keepRows = (now: TableValue, before: unknown, keep: Keep): void => {
-  const known = before instanceof TableValue && before.definition === now.definition ? before : undefined
-  if (known === undefined && kept.has(now)) return
-  const changes: Array<Change> = []
-  now.visitDifferences(known, (key, row, last) => {
-    if (known !== undefined) changes.push([key, row, last])
+  const { definition, rows } = now
+  const known = before instanceof TableValue && before.definition === definition ? before : undefined
+  if (rows.isStored || (known === undefined && kept.has(now))) return
+  let isInOrder = known === undefined || !now.wasChangedInPlace
+  rows.visitDifferences(known?.rows, (key, row, last) => {
+    if (row === undefined || row.data !== undefined || row.value === last?.value) return
     try {
-      if (row !== undefined) void keep(row, last)
+      keep(row.value, last?.value)
     } catch (error) {
       throw error instanceof NotStorable ? error.within(key) : error
     }
+    isInOrder &&= known === undefined ||
+      (compare(definition.keyOf(row.value), key) === 0 && definition.mismatchesOf(row, row.value).length === 0)
   })
-  if (known === undefined || isInOrder(now, known, changes)) return
+  if (isInOrder) return
   throw new NotStorable("has a row that was changed in place, which its indexes cannot follow; set a new row instead")
 }
 

@@ -4,8 +4,25 @@
  * @module
  */
 import { Formatter, type SchemaAST } from "effect"
-import type { IndexDefinition } from "./Index.ts"
-import { checked, type Key } from "./Key.ts"
+import { ofText } from "../digest/hash.ts"
+import type { DuplicateKey } from "./DuplicateKey.ts"
+import { checked, isSame, type Key } from "./Key.ts"
+import { type Header, type IndexKeys, noKeys, Row } from "./Rows.ts"
+
+/** What an index is made from. */
+export interface IndexDefinition {
+  readonly name: string
+  readonly isUnique: boolean
+  /** The key of a row in the index, or `undefined` if the index leaves it out. */
+  readonly keyOf: (row: unknown) => Key | undefined
+  /** Differs after an edit of the function itself, but not of one that it calls. */
+  readonly fingerprint: number
+  /** Its latest refusal, in any table of this process. Where every replica runs a handler, each looks at it before and after. */
+  refusal: DuplicateKey | undefined
+}
+
+/** The name of the rows' weights in `Header.built`. */
+export const weights = "~weight"
 
 /** Returns the key of a row in an index. Without one, the index leaves the row out. */
 export type KeyOf<Row> = (row: Row) => Key | null | undefined
@@ -24,11 +41,15 @@ export interface Options {
 export const dueIndexes = ["due", "dueDate"] as const
 export type DueIndex = typeof dueIndexes[number]
 
+/** It leaves out what compilers of TypeScript print differently. */
+const fingerprintOf = (keyOf: KeyOf<unknown>): number => ofText(String(keyOf).replace(/[\s;()]/g, ""))
+
 const indexOf = (name: string, keyOf: KeyOf<unknown>, isUnique: boolean): IndexDefinition => {
   const what = `the key of a row in the index "${name}"`
   return {
     name,
     isUnique,
+    fingerprint: fingerprintOf(keyOf),
     refusal: undefined,
     keyOf: (row) => {
       const key = keyOf(row)
@@ -37,14 +58,16 @@ const indexOf = (name: string, keyOf: KeyOf<unknown>, isUnique: boolean): IndexD
   }
 }
 
-const dueIndexOf = (name: DueIndex, due: KeyOf<unknown>): IndexDefinition =>
-  indexOf(name, (row) => {
+const dueIndexOf = (name: DueIndex, due: KeyOf<unknown>): IndexDefinition => ({
+  ...indexOf(name, (row) => {
     const time = due(row)
     if (time === undefined || time === null || Number.isFinite(time)) return time
     throw new TypeError(
       `a row is due at ${Formatter.format(time)}; use milliseconds since 1970, or undefined for never`,
     )
-  }, false)
+  }, false),
+  fingerprint: fingerprintOf(due),
+})
 
 /** A sum of fractions would depend on the order of the changes, and differ after a snapshot. */
 const whole = (weight: number): number => {
@@ -59,8 +82,9 @@ export class Definition {
   readonly indexes: ReadonlyArray<IndexDefinition>
   /** Those of the indexes that say when rows are due. */
   readonly dueIndexes: ReadonlyArray<DueIndex>
-  /** 0 for a missing row. */
   readonly weightOf: (row: unknown) => number
+  /** The header of a table whose rows all come from `rowOf`. */
+  readonly header: Header
 
   constructor(row: SchemaAST.AST, options: Options) {
     const { indexes = {}, key, unique = {}, weight = () => 1 } = options
@@ -81,7 +105,40 @@ export class Definition {
     this.keyOf = (row) => checked(key(row), "the key of a row")
     this.indexes = [...named, ...dueIndexes.flatMap((name) => options[name] ? [dueIndexOf(name, options[name])] : [])]
     this.dueIndexes = dueIndexes.filter((name) => options[name] !== undefined)
-    this.weightOf = (row) => row === undefined ? 0 : whole(weight(row))
+    this.weightOf = (row) => whole(weight(row))
+    const built = Object.fromEntries(this.indexes.map(({ fingerprint, name }) => [name, fingerprint]))
+    this.header = { kind: "Table", built: { ...built, [weights]: 0 }, migrations: [] }
+  }
+
+  /** Throws if there is no index of that name. */
+  index(name: string): IndexDefinition {
+    for (const index of this.indexes) if (index.name === name) return index
+    const names = this.indexes.map(({ name }) => `"${name}"`).join(", ") || "none"
+    throw new TypeError(`the table has no index "${name}"; it has ${names}`)
+  }
+
+  keysOf(value: unknown): IndexKeys {
+    let keys: Record<string, Key> | undefined
+    for (const { keyOf, name } of this.indexes) {
+      const key = keyOf(value)
+      if (key !== undefined) (keys ??= {})[name] = key
+    }
+    return keys ?? noKeys
+  }
+
+  /** A new row for a table with this header. */
+  rowOf(value: unknown, { migrations }: Header): Row {
+    const row = new Row(undefined, this.keysOf(value), this.weightOf(value), migrations.length)
+    row.value = value
+    row.decodedFor = this
+    return row
+  }
+
+  /** The indexes in which a row has other keys than its value gives now, and `weights` if it has another weight. */
+  mismatchesOf(row: Row, value: unknown): ReadonlyArray<string> {
+    const names = this.weightOf(value) === row.weight ? [] : [weights]
+    for (const { keyOf, name } of this.indexes) if (!isSame(keyOf(value), row.keyIn(name))) names.push(name)
+    return names
   }
 }
 

@@ -12,6 +12,11 @@ const DuplicateKeyBase: TaggedErrorClass<DuplicateKey, "DuplicateKey", {
   readonly key: typeof Key
 }> = Schema.TaggedError<DuplicateKey>()("DuplicateKey", { index: Schema.NullOr(Schema.String), key: Key })
 
+/** Describes rows that have one key in a unique index, because they were stored before it. */
+export const collision = (index: string, indexKey: Key, keys: ReadonlyArray<Key | undefined>): string =>
+  `the rows ${keys.map((key) => JSON.stringify(key)).join(" and ")} both have the key ${JSON.stringify(indexKey)} ` +
+  `in the unique index "${index}"`
+
 /** Another row has the same key in a unique index, or in the table itself if `index` is `null`. */
 export class DuplicateKey extends DuplicateKeyBase {
   /** The fault, without a cure. */

@@ -49,6 +49,10 @@ export const compare = (a: Key, b: Key): number => {
   return compareLeading(a, b) || (typeof a === "object" && typeof b === "object" ? a.length - b.length : 0)
 }
 
+/** Whether two keys are equal, or both are missing. */
+export const isSame = (a: Key | undefined, b: Key | undefined): boolean =>
+  a === undefined || b === undefined ? a === b : compare(a, b) === 0
+
 /** Whether a string starts with a string, or a key of several parts with these parts. */
 export const startsWith = (key: Key, prefix: Key): boolean =>
   typeof key === "string" && typeof prefix === "string" ? key.startsWith(prefix) : compareLeading(key, prefix) === 0

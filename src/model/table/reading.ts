@@ -46,8 +46,8 @@ export const unlocked = <Row, K extends Key, I extends Indexes>(self: Table<Row,
 /** When the first row is due, or `undefined` if none ever is, as `deadlines.next` of a service returns it. */
 export const nextDueMs = (self: Table<unknown, Key, { readonly due: number }>): number | undefined => {
   const table = open(self)
-  const due = table.index("due")
-  const time = table.observer === undefined ? due.lowest : due.keyOf(table.first({ index: "due" }))
+  if (table.observer !== undefined) table.first({ index: "due" })
+  const time = table.index("due").first?.indexKey
   return time === undefined ? undefined : Number(time)
 }
 
@@ -69,7 +69,7 @@ export const get: {
 export const has: {
   <K extends Key>(key: NoInfer<K>): (self: Table<unknown, K>) => boolean
   <K extends Key>(self: Table<unknown, K>, key: NoInfer<K>): boolean
-} = Function.dual(2, (self: Table<unknown>, key: Key) => find(self, key) !== undefined)
+} = Function.dual(2, (self: Table<unknown>, key: Key) => open(self).has(checked(key, "the key")))
 
 /** The row with a key in an index. If several rows have it, this is the one with the lowest key of its own. */
 export const getBy: {
@@ -85,7 +85,7 @@ export const getBy: {
 } = Function.dual(
   3,
   (self: Table<unknown>, index: string, key: Key) =>
-    Option.fromUndefinedOr(open(self).first({ index, equals: checked(key, "the key") })),
+    Option.fromUndefinedOr(open(self).getBy(index, checked(key, "the key"))),
 )
 
 const rowsOf = (self: Table<unknown>, query: AnyRange = {}): Iterable<unknown> =>
@@ -120,7 +120,7 @@ export const keys: {
   <K extends Key, I extends Indexes>(self: Table<unknown, K, I>, query?: NoInfer<Query<K, I>>): Iterable<K>
 } = Function.dual(
   isDataFirst,
-  (self: Table<unknown>, query: AnyRange = {}) => Iterable.map(open(self).within(query), ([[, key]]) => key),
+  (self: Table<unknown>, query: AnyRange = {}) => open(self).keysWithin(query),
 )
 
 /** The number of rows in a range. O(log n), however many there are. */

@@ -55,7 +55,7 @@ export interface TableSchema<Row extends Schema.Constraint, K extends Key, I ext
 
 const changedRows: ChangedRows = (now, before, visit) => {
   const last = before instanceof TableValue ? before : undefined
-  if (now instanceof TableValue) now.visitEdits(last, visit)
+  if (now instanceof TableValue) now.visitDifferences(last, (key, row, old) => visit(textOf(key), row, old))
   else last?.visitDifferences(undefined, (key, row) => visit(textOf(key), undefined, row))
 }
 

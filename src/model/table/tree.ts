@@ -47,9 +47,10 @@ export const firstKey = <K, V>(tree: Tree<K, V>, side: (key: K) => number, rever
 }
 
 /** A node of `sorted-btree`, which has no public way to count a range. An inner node holds the highest key of each child. */
-interface Node<K> {
+interface Node<K, V = unknown> {
   readonly keys: ReadonlyArray<K>
-  readonly children?: ReadonlyArray<Node<K>>
+  readonly values: ReadonlyArray<V>
+  readonly children?: ReadonlyArray<Node<K, V>>
   readonly size: () => number
 }
 
@@ -62,6 +63,80 @@ const rank = <K>(node: Node<K>, passes: (key: K) => boolean): number => {
     (sum, child, at) => sum + (at < first ? child.size() : rank(child, passes)),
     0,
   )
+}
+
+/** Receives a value that differs between two versions of a tree. It is `undefined` in the one that lacks it. */
+export type Visit<K, V> = (key: K, now: V | undefined, before: V | undefined) => void
+
+type Level<K, V> = ReadonlyArray<Node<K, V>>
+
+const heightOf = <K>(node: Node<K> | undefined): number => node === undefined ? 0 : 1 + heightOf(node.children?.[0])
+
+const joined = <K, V, A>(level: Level<K, V>, partsOf: (node: Node<K, V>) => ReadonlyArray<A>): ReadonlyArray<A> => {
+  if (level.length === 1 && level[0] !== undefined) return partsOf(level[0])
+  const all: Array<A> = []
+  for (const node of level) for (const part of partsOf(node)) all.push(part)
+  return all
+}
+
+const childrenOf = <K, V>(node: Node<K, V>): Level<K, V> => node.children ?? [node]
+const keysOf = <K, V>({ keys }: Node<K, V>): ReadonlyArray<K> => keys
+const valuesOf = <K, V>({ values }: Node<K, V>): ReadonlyArray<V> => values
+
+/** Which of two sorted lists has the lower key at its head. One that has ended comes last. */
+const sideOf = <K>(a: K | undefined, b: K | undefined, order: (a: K, b: K) => number): number =>
+  a === b ? 0 : a === undefined ? 1 : b === undefined ? -1 : order(a, b)
+
+/** Compares nodes of one height. Each stretch ends at a key with which a node ends on both sides. */
+const compareLevels = <K, V>(
+  now: Level<K, V>,
+  before: Level<K, V>,
+  order: (a: K, b: K) => number,
+  visit: Visit<K, V>,
+): void => {
+  if ((now[0] ?? before[0])?.children === undefined) return compareLeaves(now, before, order, visit)
+  const ours = joined(now, childrenOf)
+  const theirs = joined(before, childrenOf)
+  for (let i = 0, j = 0; i < ours.length || j < theirs.length; i++, j++) {
+    if (ours[i] === theirs[j]) continue
+    const ourFirst = i
+    const theirFirst = j
+    for (let side; (side = sideOf(ours[i]?.keys.at(-1), theirs[j]?.keys.at(-1), order)) !== 0;) side < 0 ? i++ : j++
+    compareLevels(ours.slice(ourFirst, i + 1), theirs.slice(theirFirst, j + 1), order, visit)
+  }
+}
+
+const compareLeaves: typeof compareLevels = (now, before, order, visit) => {
+  const keys = joined(now, keysOf)
+  const values = joined(now, valuesOf)
+  const oldKeys = joined(before, keysOf)
+  const oldValues = joined(before, valuesOf)
+  for (let i = 0, j = 0; i < keys.length || j < oldKeys.length;) {
+    const side = sideOf(keys[i], oldKeys[j], order)
+    const key = side > 0 ? oldKeys[j] : keys[i]
+    const value = side > 0 ? undefined : values[i++]
+    const old = side < 0 ? undefined : oldValues[j++]
+    if (value !== old && key !== undefined) visit(key, value, old)
+  }
+}
+
+/**
+ * Visits the values that differ between two versions of a tree, in order, and skips the nodes that both share. Every call
+ * of a service needs this, and the library's `diffAgainst` takes several times as long.
+ */
+export const visitDifferences = <K, V>(
+  now: Tree<K, V>,
+  before: Tree<K, V>,
+  order: (a: K, b: K) => number,
+  visit: Visit<K, V>,
+): void => {
+  let ours: Level<K, V> = [now["_root"]]
+  let theirs: Level<K, V> = [before["_root"]]
+  if (ours[0] === theirs[0]) return
+  let taller = heightOf(ours[0]) - heightOf(theirs[0])
+  for (; taller > 0; taller--) ours = joined(ours, childrenOf)
+  for (; taller < 0; taller++) theirs = joined(theirs, childrenOf)
+  compareLevels(ours, theirs, order, visit)
 }
 
 /** The number of pairs that `within` would yield. O(log n). */

@@ -1,16 +1,17 @@
 /**
- * The class behind Table: a tree of rows, and its indexes. Every read of rows goes through `get` or `within`, and every
+ * The class behind Table: `Rows`, as one Schema sees them. Every read of rows goes through `get` or `within`, and every
  * change through `changed`.
  *
  * @module
  */
 import { Equal, Formatter, Hash, Inspectable, Iterable, Pipeable } from "effect"
-import type { Definition } from "./Definition.ts"
-import { DuplicateKey } from "./DuplicateKey.ts"
-import { Index } from "./Index.ts"
-import { compare, type Key, textOf } from "./Key.ts"
+import { type Definition, type IndexDefinition, weights } from "./Definition.ts"
+import { collision, DuplicateKey } from "./DuplicateKey.ts"
+import type { Index } from "./Index.ts"
+import { compare, isSame, type Key } from "./Key.ts"
 import { type Observer, scanning } from "./Observer.ts"
 import { type AnyRange, type Cursor, type Side, sideOf } from "./Range.ts"
+import { type Row, Rows } from "./Rows.ts"
 import * as Tree from "./tree.ts"
 
 /** Receives a row that differs between two versions of a table. It is `undefined` in the one that lacks it. */
@@ -19,18 +20,21 @@ export type Visit = (key: Key, now: unknown, before: unknown) => void
 /** A row, and its position in a range. */
 export type Placed = readonly [position: Cursor, row: unknown]
 
-/** The edits that led to a version of a table, newest first, back to one that `visitEdits` has seen. */
-type Edits =
-  | { readonly count: 0; readonly last?: never }
-  | { readonly count: number; readonly last: Edits; readonly key: Key; readonly now: unknown; readonly before: unknown }
-
-/** Edits keep old rows alive. A table forgets them if nobody asks for so long. */
-const mostEdits = 1024
+/** Serves a table whose rows come from a replica's store, where another program may have written them. */
+export interface Source {
+  /** The value of a row. Throws if the Schema refuses it. */
+  readonly read: (key: Key, row: Row) => unknown
+  /** Throws, because somebody needs an index that is not complete. */
+  readonly lacks: (index: string) => never
+}
 
 /** How many rows `toString` shows. */
 const shownRows = 3
 
-const load = Tree.loader(compare)
+const refuse = (index: IndexDefinition, key: Key): never => {
+  index.refusal = new DuplicateKey({ index: index.name, key })
+  throw index.refusal
+}
 
 const isAscending = (keys: ReadonlyArray<Key>): boolean =>
   keys.every((key, at) => {
@@ -59,31 +63,20 @@ const sorted = (
 /** The only implementation of Table. Its fields are private, so that a deep comparison of properties does not see them. */
 export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equal.Equal, Inspectable.Inspectable {
   readonly #definition: Definition
-  readonly #rows: Tree.Tree<Key, unknown>
-  readonly #indexes: ReadonlyArray<Index>
-  readonly #weight: number
+  readonly #rows: Rows
+  readonly #source: Source | undefined
   /** Only a table that a handler gets while there are locks has one. */
   readonly #observer: Observer | undefined
-  /** Only tables whose digest is taken record their edits, and only from one digest to the next. */
-  #edits: Edits | undefined
+  #wasChangedInPlace = false
   /** The last look-up. A change needs the old row, which its handler has usually just read. */
   #foundKey: Key | undefined
-  #found: unknown
+  #found: Row | undefined
 
-  private constructor(
-    definition: Definition,
-    rows: Tree.Tree<Key, unknown>,
-    indexes: ReadonlyArray<Index>,
-    weight: number,
-    edits?: Edits,
-    observer?: Observer,
-  ) {
+  constructor(definition: Definition, rows: Rows, source?: Source, observer?: Observer) {
     super()
     this.#definition = definition
     this.#rows = rows
-    this.#indexes = indexes
-    this.#weight = weight
-    this.#edits = edits
+    this.#source = source
     this.#observer = observer
   }
 
@@ -92,20 +85,24 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
    * the rows break a unique index, or if two share a key and `twins` is "refused".
    */
   static of(definition: Definition, given: Iterable<unknown>, twins: "replaced" | "refused"): TableValue {
-    const [keys, rows] = sorted(definition, Array.from(given), (key) => {
+    const { header, indexes } = definition
+    const [keys, values] = sorted(definition, Array.from(given), (key) => {
       if (twins === "refused") throw new DuplicateKey({ index: null, key })
     })
-    const indexes = definition.indexes.map((index) => Index.of(index, keys, rows))
-    const weight = rows.reduce((sum: number, row) => sum + definition.weightOf(row), 0)
-    return new TableValue(definition, load(keys, rows), indexes, weight)
+    const rows = Rows.of(header, keys, values.map((value) => definition.rowOf(value, header)))
+    for (const index of indexes) {
+      const duplicate = index.isUnique ? rows.index(index.name).firstDuplicate : undefined
+      if (duplicate !== undefined) refuse(index, duplicate)
+    }
+    return new TableValue(definition, rows)
   }
 
   get definition(): Definition {
     return this.#definition
   }
 
-  get indexes(): ReadonlyArray<Index> {
-    return this.#indexes
+  get rows(): Rows {
+    return this.#rows
   }
 
   get size(): number {
@@ -113,7 +110,13 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
   }
 
   get weight(): number {
-    return this.#weight
+    this.#require(weights)
+    return this.#rows.weight
+  }
+
+  /** Whether a row was given other index keys or another weight in place, before it was replaced. */
+  get wasChangedInPlace(): boolean {
+    return this.#wasChangedInPlace
   }
 
   get observer(): Observer | undefined {
@@ -123,7 +126,7 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
   /** The same rows with another observer, or with none. */
   observedBy(observer: Observer | undefined): TableValue {
     if (observer === this.#observer) return this
-    return new TableValue(this.#definition, this.#rows, this.#indexes, this.#weight, this.#edits, observer)
+    return new TableValue(this.#definition, this.#rows, this.#source, observer)
   }
 
   /** Tells the observer that a result depends on all rows of a range. Returns this table. */
@@ -132,26 +135,54 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
     return this
   }
 
-  /** Throws if there is no index of that name. */
+  /** Whether an index is complete. After a deploy, it may be rebuilt. */
+  isBuilt(name: string): boolean {
+    return Object.hasOwn(this.#rows.header.built, name)
+  }
+
+  /** Throws if there is no index of that name, or it is not complete. */
   index(name: string): Index {
-    for (const index of this.#indexes) if (index.definition.name === name) return index
-    const names = this.#indexes.map(({ definition }) => `"${definition.name}"`).join(", ") || "none"
-    throw new TypeError(`the table has no index "${name}"; it has ${names}`)
+    this.#require(this.#definition.index(name).name)
+    return this.#rows.index(name)
+  }
+
+  /** Whether a row has this key. It need not match the Schema. */
+  has(key: Key): boolean {
+    return this.#find(key) !== undefined
   }
 
   /** The row with a key, or `undefined`. */
   get(key: Key): unknown {
-    this.#observer?.read(key)
-    if (typeof key === "object") return this.#rows.get(key)
-    if (key !== this.#foundKey) {
-      this.#found = this.#rows.get(key)
-      this.#foundKey = key
+    return this.read(key, this.#find(key))
+  }
+
+  /** The first row with a key in an index. Throws if the index is unique, and has several: rows may be older than it. */
+  getBy(name: string, indexKey: Key): unknown {
+    if (this.#source !== undefined && this.#definition.index(name).isUnique) {
+      const keys = [this.index(name).rowWith(indexKey), this.index(name).rowWith(indexKey, true)] as const
+      if (!isSame(...keys)) throw new Error(`${collision(name, indexKey, keys)}; change or remove one of them`)
     }
-    return this.#found
+    return this.first({ index: name, equals: indexKey })
+  }
+
+  /** The value of one of its rows. The observer does not hear of it. */
+  read(key: Key, row: Row | undefined): unknown {
+    if (row === undefined || row.decodedFor === this.#definition) return row?.value
+    if (this.#source === undefined) throw new Error("a table was kept beyond its call; use the one in the state")
+    return this.#source.read(key, row)
+  }
+
+  /** The keys of a range. Its rows need not match the Schema. */
+  keysWithin(range: AnyRange): Iterable<Key> {
+    return Iterable.map(this.#scan(range), ([[, key]]) => key)
   }
 
   /** The rows of a range with their positions. Each is read when the iteration reaches it. */
   within(range: AnyRange): Iterable<Placed> {
+    return Iterable.map(this.#scan(range), ([position, row]) => [position, this.read(position[1], row)])
+  }
+
+  #scan(range: AnyRange): Iterable<readonly [Cursor, Row | undefined]> {
     const [side, reverse] = [sideOf(range), range.reverse === true]
     const index = range.index === undefined ? undefined : this.index(range.index)
     const rows = () => index === undefined ? this.#byKey(side, reverse) : this.#byIndex(index, side, reverse)
@@ -164,7 +195,7 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
     if (this.#observer !== undefined) return Iterator.from(this.within(range)).next().value?.[1]
     const [side, reverse] = [sideOf(range), range.reverse === true]
     const key = range.index === undefined
-      ? Tree.firstKey(this.#rows, (key) => side(key, key), reverse)
+      ? Tree.firstKey(this.#rows.tree, (key) => side(key, key), reverse)
       : this.index(range.index).firstWithin(side, reverse)?.key
     return key === undefined ? undefined : this.get(key)
   }
@@ -173,7 +204,7 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
   count(range: AnyRange): number {
     const side = sideOf(range)
     const count = range.index === undefined
-      ? Tree.count(this.#rows, (key) => side(key, key))
+      ? Tree.count(this.#rows.tree, (key) => side(key, key))
       : this.index(range.index).count(side)
     this.consulted(range)
     return count
@@ -181,63 +212,52 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
 
   /** Sets the row of a key, or removes it if `now` is `undefined`. Throws a `DuplicateKey` if that breaks a unique index. */
   changed(key: Key, now: unknown): TableValue {
-    const before = this.get(key)
-    if (now === before) return this
-    if (this.#observer !== undefined) this.#consultUnique(now, before)
-    const { weightOf } = this.#definition
-    const last = this.#edits
-    return new TableValue(
-      this.#definition,
-      now === undefined ? this.#rows.without(key) : this.#rows.with(key, now, true),
-      this.#indexes.length === 0 ? this.#indexes : this.#indexes.map((index) => index.changed(key, now, before)),
-      this.#weight - weightOf(before) + weightOf(now),
-      last === undefined || last.count === mostEdits ? undefined : { count: last.count + 1, last, key, now, before },
-      this.#observer,
-    )
+    const before = this.#find(key)
+    if (before === undefined ? now === undefined : now !== undefined && now === before.value) return this
+    const rows = this.#rows.draft()
+    const row = now === undefined ? undefined : this.#definition.rowOf(now, rows.header)
+    if (row !== undefined) this.#checkUnique(key, row, before, rows)
+    rows.put(key, row, before)
+    const next = new TableValue(this.#definition, rows, this.#source, this.#observer)
+    next.#wasChangedInPlace = this.#wasChangedInPlace ||
+      (before !== undefined && before.data === undefined && !Object.isFrozen(before.value) &&
+        this.#definition.mismatchesOf(before, before.value).length > 0)
+    return next
+  }
+
+  /** Sets and removes rows that are known to respect the unique indexes, once all of them are in place. */
+  withAll(changes: Iterable<readonly [Key, unknown]>): TableValue {
+    const rows = this.#rows.draft()
+    for (const [key, value] of changes) {
+      rows.put(key, value === undefined ? undefined : this.#definition.rowOf(value, rows.header), rows.get(key))
+    }
+    return new TableValue(this.#definition, rows, this.#source, this.#observer)
   }
 
   /** Adds rows faster than one by one. Throws a `DuplicateKey` if a key is taken, or if they break a unique index. */
-  withNew(rows: ReadonlyArray<unknown>): TableValue {
-    const { keyOf, weightOf } = this.#definition
-    const [tree, keys] = [this.#rows.clone(), rows.map(keyOf)]
-    keys.forEach((key, at) => {
-      if (!tree.set(key, rows[at], false)) throw new DuplicateKey({ index: null, key })
-    })
-    const indexes = this.#indexes.map((index) => index.withNew(keys, rows))
-    const weight = rows.reduce((sum: number, row) => sum + weightOf(row), this.#weight)
-    return new TableValue(this.#definition, tree, indexes, weight)
+  withNew(values: ReadonlyArray<unknown>): TableValue {
+    const rows = this.#rows.draft()
+    for (const value of values) {
+      const [key, row, size] = [this.#definition.keyOf(value), this.#definition.rowOf(value, rows.header), rows.size]
+      this.#checkUnique(key, row, undefined, rows)
+      rows.put(key, row, undefined)
+      if (rows.size === size) throw new DuplicateKey({ index: null, key })
+    }
+    return new TableValue(this.#definition, rows, this.#source)
   }
 
   /** Visits each row that differs from another version, or all rows if there is none. It skips the nodes that both share. */
   visitDifferences(before: TableValue | undefined, visit: Visit): void {
-    if (before === undefined) return void this.#rows.forEachPair((key, row) => visit(key, row, undefined))
-    const edit = this.#edits
-    if (edit?.last !== undefined && edit.last === before.#edits) return visit(edit.key, edit.now, edit.before)
-    this.#rows.diffAgainst(
-      before.#rows,
-      (key, row) => visit(key, row, undefined),
-      (key, row) => visit(key, undefined, row),
-      visit,
-    )
-  }
-
-  /**
-   * Visits the edits since an earlier version, which is several times as fast as comparing the trees. Keys come as text,
-   * and may come several times. If the edits are not known, it visits the differences.
-   */
-  visitEdits(before: TableValue | undefined, visit: (key: string, now: unknown, before: unknown) => void): void {
-    const known = before === undefined ? undefined : before.#edits
-    let first = this.#edits
-    while (first !== undefined && first !== known) first = first.last
-    if (first === undefined) this.visitDifferences(before, (key, now, last) => visit(textOf(key), now, last))
-    for (let at = first && this.#edits; at !== first && at?.last !== undefined; at = at.last) {
-      visit(textOf(at.key), at.now, at.before)
-    }
-    this.#edits = { count: 0 }
+    this.#rows.visitDifferences(before?.rows, (key, row, old) => {
+      const now = this.read(key, row)
+      const last = before?.read(key, old)
+      if (now !== last) visit(key, now, last)
+    })
   }
 
   [Symbol.iterator](): Iterator<unknown> {
-    return this.consulted().#rows.values()
+    const pairs = this.consulted().#rows.tree.entries()
+    return Iterator.from(pairs).map((pair) => this.read(pair[0], pair[1]))
   }
 
   [Equal.symbol](that: unknown): boolean {
@@ -265,20 +285,40 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
     return this.toJSON()
   }
 
-  /** A new key in a unique index is looked up there. */
-  #consultUnique(now: unknown, before: unknown): void {
-    for (const index of this.#indexes) {
-      const [to, from] = index.definition.isUnique ? [index.keyOf(now), index.keyOf(before)] : []
-      if (to === undefined || (from !== undefined && compare(to, from) === 0)) continue
-      this.consulted({ index: index.definition.name, equals: to })
+  #find(key: Key): Row | undefined {
+    this.#observer?.read(key)
+    if (typeof key === "object") return this.#rows.get(key)
+    if (key !== this.#foundKey) {
+      this.#found = this.#rows.get(key)
+      this.#foundKey = key
     }
+    return this.#found
   }
 
-  *#byKey(side: Side, reverse: boolean): Generator<Placed> {
-    for (const [key, row] of Tree.within(this.#rows, (key) => side(key, key), reverse)) yield [[key, key], row]
+  #require(index: string): void {
+    if (this.#source !== undefined && !this.isBuilt(index)) this.#source.lacks(index)
   }
 
-  *#byIndex(index: Index, side: Side, reverse: boolean): Generator<Placed> {
+  /** Looks up each key that a row newly has in a unique index. */
+  #checkUnique(key: Key, row: Row, before: Row | undefined, rows: Rows): void {
+    let taken: readonly [IndexDefinition, Key] | undefined
+    for (const index of this.#definition.indexes) {
+      const { isUnique, keyOf, name } = index
+      const to = isUnique ? row.keyIn(name) : undefined
+      if (to === undefined) continue
+      if (isSame(to, before && (this.isBuilt(name) ? before.keyIn(name) : keyOf(this.read(key, before))))) continue
+      this.#require(name)
+      this.consulted({ index: name, equals: to })
+      if (rows.index(name).rowWith(to) !== undefined) taken ??= [index, to]
+    }
+    if (taken !== undefined) refuse(...taken)
+  }
+
+  *#byKey(side: Side, reverse: boolean): Generator<readonly [Cursor, Row | undefined]> {
+    for (const [key, row] of Tree.within(this.#rows.tree, (key) => side(key, key), reverse)) yield [[key, key], row]
+  }
+
+  *#byIndex(index: Index, side: Side, reverse: boolean): Generator<readonly [Cursor, Row | undefined]> {
     for (const { indexKey, key } of index.within(side, reverse)) yield [[indexKey, key], this.#rows.get(key)]
   }
 }

@@ -62,7 +62,7 @@ export const insert: {
 } = Function.dual(2, (self: Table<unknown>, row: unknown) => {
   const table = open(self)
   const key = table.definition.keyOf(row)
-  if (table.get(key) !== undefined) return Result.fail(new DuplicateKey({ index: null, key }))
+  if (table.has(key)) return Result.fail(new DuplicateKey({ index: null, key }))
   try {
     return Result.succeed(table.changed(key, row))
   } catch (error) {

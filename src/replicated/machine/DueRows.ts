@@ -3,12 +3,12 @@
  *
  * @module
  */
-import { Iterable, Option, Predicate, Schema } from "effect"
+import { Predicate, Schema } from "effect"
 import { isObject } from "../../model/storable/containers.ts"
 import { partAt, tablesIn } from "../../model/storable/tables.ts"
 import type { DueIndex } from "../../model/table/Definition.ts"
 import type { Key } from "../../model/table/Key.ts"
-import { Cursor } from "../../model/table/Range.ts"
+import { Cursor, sideOf } from "../../model/table/Range.ts"
 import { TableValue } from "../../model/table/value.ts"
 import { type Moment, timeOf } from "./Moment.ts"
 import type { Any, Body, Call, DueHandler, DueOutcome } from "./Service.ts"
@@ -69,8 +69,9 @@ const skippedName = ({ name }: DueTable, index: DueIndex): string => index === "
 
 /** It runs after every change of a table, and a range would take several times as long. */
 const firstIn = (rows: TableValue, index: DueIndex, after: Cursor | undefined): Cursor | undefined => {
-  if (after !== undefined) return Option.getOrUndefined(Iterable.head(rows.within({ index, after })))?.[0]
-  const { first } = rows.index(index)
+  if (!rows.isBuilt(index)) return undefined
+  const entries = rows.index(index)
+  const first = after === undefined ? entries.first : entries.firstWithin(sideOf({ index, after }), false)
   return first && [first.indexKey, first.key]
 }
 
@@ -101,9 +102,10 @@ export class DueRow {
     const [rows, oldRows] = [partAt(state, this.table.path), partAt(before, this.table.path)]
     if (!hasDueRows(rows) || !hasDueRows(oldRows)) return false
     return oldRows.definition.dueIndexes.every((name) => {
-      const index = oldRows.index(name)
-      const atMs = index.keyOf(oldRows.get(this.key))
-      return atMs === undefined || timeIn(name, atMs, moment) > moment.nowMs || index.keyOf(rows.get(this.key)) === atMs
+      const [atMs, nextMs] = [oldRows, rows].map((table) =>
+        table.has(this.key) ? table.definition.index(name).keyOf(table.get(this.key)) : undefined
+      )
+      return atMs === undefined || timeIn(name, atMs, moment) > moment.nowMs || nextMs === atMs
     })
   }
 }

@@ -8,9 +8,8 @@
  * @module
  */
 import { Array as Arr, type Schema, type SchemaAST } from "effect"
-import { definitionOf } from "../../model/table/Definition.ts"
+import { definitionOf, type IndexDefinition } from "../../model/table/Definition.ts"
 import type { DuplicateKey } from "../../model/table/DuplicateKey.ts"
-import type { IndexDefinition } from "../../model/table/Index.ts"
 import type { Batch, IndexName } from "./Batch.ts"
 import { reachableFrom } from "./parts.ts"
 import * as Rules from "./Rules.ts"

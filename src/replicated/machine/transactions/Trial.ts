@@ -57,11 +57,11 @@ interface Visit {
 const copyOf = (key: Key): Key => typeof key === "object" ? [...key] : key
 
 /** The keys of both versions of a row in the indexes. */
-const indexedOf = ({ indexes }: TableValue, now: unknown, before: unknown): WriteLock["indexed"] =>
-  indexes.flatMap((index) => {
-    const [to, from] = [index.keyOf(now), index.keyOf(before)]
+const indexedOf = ({ definition }: TableValue, now: unknown, before: unknown): WriteLock["indexed"] =>
+  definition.indexes.flatMap((index) => {
+    const [to, from] = [now, before].map((row) => row === undefined ? undefined : index.keyOf(row))
     const keys = to !== undefined && from !== undefined && compare(to, from) === 0 ? [to] : [to, from]
-    return keys.flatMap((key) => key === undefined ? [] : [[index.definition.name, key] as const])
+    return keys.flatMap((key) => key === undefined ? [] : [[index.name, key] as const])
   })
 
 /** The surroundings of one run. */
