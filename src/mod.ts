@@ -10,6 +10,8 @@ export * as Invariant from "./replicated/Invariant.ts"
 export * as Table from "./model/Table.ts"
 export type { TaggedErrorClass } from "./internal/TaggedError.ts"
 export { NonTransactional } from "./replicated/machine/NonTransactional.ts"
+export * as Migration from "./replicated/machine/deploy/Migration.ts"
+export { TimeLimit } from "./replicated/machine/TimeLimit.ts"
 export { ReadOnly } from "./replicated/machine/ReadOnly.ts"
 
 // Calling services

@@ -59,7 +59,7 @@ const isRemoved = ({ node, view }: Status): boolean => view !== undefined && !Vi
  * The nodes that answer, best first. Their status also shows that it is safe to send them the token: the client never
  * sends it in clear to a node that talks TLS.
  */
-const sourcesOf = Effect.fnUntraced(function* ({ nodes }: Reach) {
+export const sourcesOf = Effect.fnUntraced(function* ({ nodes }: Reach) {
   const client = yield* ReplicatedClient
   const answering = Effect.map(
     client.status,
@@ -78,7 +78,7 @@ const sourcesOf = Effect.fnUntraced(function* ({ nodes }: Reach) {
 })
 
 /** The URL as it was given, perhaps with the user and the password for a proxy. */
-const withSecrets = (address: string, nodes: string): string =>
+export const withSecrets = (address: string, nodes: string): string =>
   nodes.split(",").map((url) => url.trim()).find((url) => withoutSecrets(url) === address) ?? address
 
 /** Copies the backup of one node, and checks it on the way. */

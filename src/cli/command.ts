@@ -5,7 +5,7 @@
  */
 import { Console, Effect } from "effect"
 import { CliError, CliOutput, Command } from "effect/cli"
-import { backupCommand, restoreCommand } from "./command/backups.ts"
+import { backupCommand, preflightCommand, restoreCommand, snapshotCommand } from "./command/backups.ts"
 import { callCommand } from "./command/call.ts"
 import { chaosCommand, liarCommand } from "./command/chaos.ts"
 import { benchCommand, lockCommand, statusCommand } from "./command/clients.ts"
@@ -40,6 +40,8 @@ export const synod = Command.make("synod").pipe(
         protocolCommand,
         backupCommand,
         restoreCommand,
+        snapshotCommand,
+        preflightCommand,
       ],
     },
     {

@@ -28,11 +28,20 @@ export const rowsOfVersions = (
   return rows.length === 0 ? [] : [["service", "version", "nodes"], ...rows, ...unknown]
 }
 
+/** The rows of a table of migrations and index builds, with its head. Each is shown as far as any node has seen it come. */
+export const rowsOfProgress = (
+  nodes: ReadonlyArray<Pick<Status, "progress">>,
+): ReadonlyArray<ReadonlyArray<string>> => {
+  const all = nodes.flatMap(({ progress = [] }) => progress).toSorted((a, b) => b.done - a.done)
+  const rows = Array.dedupeWith(all, (a, b) => a.service === b.service && a.table === b.table && a.work === b.work)
+    .map(({ done, rows, service, table, work }) => [service, table, work, `${done} of ${rows}`])
+  return rows.length === 0 ? [] : [["service", "table", "under way", "rows done"], ...rows]
+}
+
 /** A warning for each service that the nodes run in different versions, given the rows of their table. */
 export const warningsOfVersions = ([_head, ...rows]: ReadonlyArray<ReadonlyArray<string>>): ReadonlyArray<string> => {
   const names = rows.map(([service]) => service)
   return Array.dedupe(names.filter((name, at) => names.indexOf(name) < at)).map((name) =>
-    `The nodes run different versions of service "${name}". Until you finish the deploy, writes that one of them could ` +
-    "not apply are refused. If their unique indexes differ, that means all writes to the service."
+    `The nodes run different versions of service "${name}". Calls get the leader's version until you finish the deploy.`
   )
 }

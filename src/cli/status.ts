@@ -12,7 +12,7 @@ import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import { makingRoom } from "../replicated/wire/makingRoom.ts"
 import { warningOfClocks } from "./clocks.ts"
 import { print } from "./output.ts"
-import { rowsOfVersions, warningsOfVersions } from "./serviceVersions.ts"
+import { rowsOfProgress, rowsOfVersions, warningsOfVersions } from "./serviceVersions.ts"
 import { adviceOnVotes } from "./votes.ts"
 
 const NoNodeAnswersBase: TaggedErrorClass<NoNodeAnswers, "NoNodeAnswers", {
@@ -90,7 +90,7 @@ export const status = Effect.gen(function* () {
   )
   const answers = nodes.flatMap(({ status }) => Result.isSuccess(status) ? [status.success] : [])
   const versions = rowsOfVersions(answers)
-  const tables = [[head, ...nodes.map((node) => rowOf(node, decided))], versions]
+  const tables = [[head, ...nodes.map((node) => rowOf(node, decided))], versions, rowsOfProgress(answers)]
   yield* print(
     data,
     ({ part }) =>

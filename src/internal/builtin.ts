@@ -12,6 +12,7 @@ interface Modules {
   readonly "node:timers": typeof import("node:timers")
   readonly "node:tls": typeof import("node:tls")
   readonly "node:v8": typeof import("node:v8")
+  readonly "node:vm": typeof import("node:vm")
   readonly "node:zlib": typeof import("node:zlib")
 }
 

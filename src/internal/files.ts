@@ -29,7 +29,8 @@ export class NotWritten extends NotWrittenBase {
 }
 
 /** The modes of files that may contain the clients' data: only the owner can use them. */
-const [directoryMode, fileMode] = [0o700, 0o600]
+export const fileMode = 0o600
+const directoryMode = 0o700
 
 /** Writes a file. Only its owner can read it, unless it existed before. */
 export const write = Effect.fnUntraced(function* (file: string, text: string) {

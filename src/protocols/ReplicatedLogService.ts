@@ -157,6 +157,8 @@ export interface ReplicatedLogService extends TypedReplicatedLog<Schema.Json> {
    * which would cost more than applying most of them.
    */
   readonly follow: (from: Slot, take: Take) => Effect.Effect<never, NodeFailed | Compacted>
+  /** Like `resign`, with the member that should lead next. A protocol that cannot choose its leader takes any. */
+  readonly handOver?: (to: NodeId) => Effect.Effect<void>
   /** Set if `propose` returns before the command is safe, so that a fail-over may lose it. Replicated services refuse such a log. */
   readonly acksEarly?: boolean
   /** Set if the log bears members that lie. */

@@ -38,7 +38,7 @@ export interface ReplicatedService<
   Required<Pick<Definition<Rpcs, State, Change>, "changes" | "initial" | "rpcs" | "state">>,
   Pick<
     Definition<Rpcs, State, Change, Used>,
-    "onDue" | "stamp" | "gauges" | "version" | "provided" | "watchMiddleware" | "open"
+    "migrations" | "onDue" | "stamp" | "gauges" | "version" | "provided" | "watchMiddleware" | "open"
   >,
   TypedClient.Clients<Rpcs, Change> {
   /** The name, unique among the services of a log. */

@@ -5,6 +5,8 @@
  */
 export * as ReplicatedService from "./ReplicatedService.ts"
 export { ReadOnly } from "./machine/ReadOnly.ts"
+export { TimeLimit } from "./machine/TimeLimit.ts"
+export * as Migration from "./machine/deploy/Migration.ts"
 export type { Connection, ReplicaService } from "./wire/Connection.ts"
 export { Replica } from "./replica/Replica.ts"
 export type { RunningReplica } from "./replica/make.ts"
@@ -40,7 +42,7 @@ export type { Listener, Transport } from "./client/Transport.ts"
 export type { Catalog, ServiceVersion } from "./wire/Catalog.ts"
 export type { Checkpoint, Digests, Divergence, ServiceDigest } from "./wire/Digests.ts"
 export type { Exit } from "./wire/Exit.ts"
-export type { Status, TableSize } from "./wire/Status.ts"
+export type { Progress, Status, TableSize } from "./wire/Status.ts"
 export type { Position } from "./wire/Position.ts"
 export type { TopicRange, Topics } from "./wire/Topics.ts"
 export type {

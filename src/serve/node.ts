@@ -89,6 +89,7 @@ const replicaOf = (
       clusters: yield* Clusters.make({ identity: members.identity, own: later.client, listed }),
       diskBytes: Effect.orElseSucceed(sizeBytes, () => 0),
       diskFormat: (yield* ServerDisk).format,
+      results: yield* (yield* ServerDisk).results(settings),
       version: yield* Version,
       warnings: Effect.zipWith(members.warnings, warnings, (some, others) => [...some, ...others]),
     })

@@ -2,7 +2,7 @@
 import { Clock, Effect, type Scope } from "effect"
 import { services } from "../../src/effect/mod.ts"
 import * as memory from "../../src/protocols/log/client/memory.ts"
-import { toCommand } from "../../src/replicated/machine/packing.ts"
+import { toCommand } from "../../src/replicated/machine/commands/packing.ts"
 import * as Rules from "../../src/replicated/machine/Rules.ts"
 import { ReplicatedClient } from "../../src/replicated/mod.ts"
 import type { Options } from "../../src/replicated/replica/options.ts"

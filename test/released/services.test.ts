@@ -43,7 +43,7 @@ describe.each(runs)("$service", ({ service, snapshot, snapshotAfter, state, step
       if (first > 0) machine.restore(Image.decode(snapshot))
       const applied = steps.slice(first).map(({ batch }) => ({
         batch,
-        answers: machine.apply(batch),
+        answers: machine.apply(batch)?.answers,
         changes: changes.splice(0).map(([, ...change]) => change),
       }))
       expect(applied).toEqual(steps.slice(first))

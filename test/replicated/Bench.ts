@@ -1,6 +1,10 @@
 /** A state machine for tests. They apply batches by hand, and it records changes and defects. */
 import { Effect, type Schema } from "effect"
 import { type Batch, Call, Close, type Entry, KeepAlive, Open } from "../../src/replicated/machine/Batch.ts"
+import { toCommands, toPart, toWriteSet } from "../../src/replicated/machine/chain/format.ts"
+import type { Evaluation } from "../../src/replicated/machine/Evaluator.ts"
+import type { LeaderEvaluator } from "../../src/replicated/machine/LeaderEvaluator.ts"
+import { finish } from "../../src/replicated/machine/snapshot/Work.ts"
 import type { Changes } from "../../src/replicated/machine/Changes.ts"
 import * as Image from "../../src/replicated/machine/snapshot/Image.ts"
 import { type Answer, StateMachine } from "../../src/replicated/machine/StateMachine.ts"
@@ -15,7 +19,7 @@ export const batch = (nowMs: number, entries: ReadonlyArray<Entry>, seed = nowMs
   seen: 0,
   nowMs,
   seed,
-  rules: Rules.latest,
+  rules: Rules.withCommands,
   length: 0,
   entries,
 })
@@ -30,7 +34,45 @@ export const success = (value: Schema.Json): Answer => ({
   ageMs: 0,
 })
 
+/** Puts a batch through a machine as the log would. Under rules with write sets, the machine installs it as a follower. */
+export class Driver {
+  /** The commands of the latest write set. */
+  commands: ReadonlyArray<string> = []
+  evaluator: LeaderEvaluator | undefined
+  private chain: unknown
+  private readonly machine: StateMachine
+
+  constructor(machine: StateMachine) {
+    this.machine = machine
+  }
+
+  apply(batch: Batch): Evaluation | undefined {
+    const { machine } = this
+    if (batch.rules !== Rules.withWriteSets) return machine.apply(batch)
+    if (machine.commands !== undefined) finish(machine.converting())
+    if (machine.chain !== this.chain) this.evaluator = undefined
+    this.evaluator ??= machine.fork({ overrunOf: () => undefined, isDeploying: () => false })
+    this.evaluator.upkeep.next(() => true)?.run()
+    const evaluation = this.evaluator.evaluate(batch)
+    this.commands = toCommands(evaluation.writeSet, machine.chain.last, 65_536)
+    follow(machine, this.commands)
+    this.chain = machine.chain
+    return evaluation
+  }
+}
+
+/** Installs the write sets in these commands. */
+export const follow = (machine: StateMachine, commands: ReadonlyArray<string>): void => {
+  for (const command of commands) {
+    const link = machine.link(toPart(command)!)
+    if (link._tag === "Complete") machine.install(toWriteSet(link.text))
+  }
+}
+
 export class Bench {
+  /** The late answers of the latest batch. */
+  late: Evaluation["late"] = []
+  readonly driver: Driver
   nowMs = 0
   /** How far the date of its batches is ahead of their time. */
   dateOffsetMs = 0
@@ -50,13 +92,20 @@ export class Bench {
       undefined,
       (service, advice) => this.advice.push(`${service}: ${advice}`),
     )
+    this.driver = new Driver(this.machine)
+  }
+
+  /** One whose log holds commands, as under PBFT. */
+  static ofCommands(...services: ReadonlyArray<ReplicatedService.Any>): Bench {
+    return Object.assign(new Bench(...services), { rules: Rules.withCommands })
   }
 
   apply(...entries: ReadonlyArray<Entry>): ReadonlyArray<Answer> {
     const { rules: _, ...rest } = { ...batch(this.nowMs, entries), dateOffsetMs: this.dateOffsetMs }
-    const answers = this.machine.apply(this.rules === undefined ? rest : { ...rest, rules: this.rules })
-    if (answers === undefined) throw new Error("the batch is void, although nobody else proposes")
-    return answers
+    const evaluation = this.driver.apply(this.rules === undefined ? rest : { ...rest, rules: this.rules })
+    if (evaluation === undefined) throw new Error("the batch is void, although nobody else proposes")
+    this.late = evaluation.late
+    return evaluation.answers
   }
 
   /** Opens a session and returns its name. */

@@ -1,6 +1,7 @@
 /** Replicas on a log in memory, in a simulated world. */
 import { it } from "@effect/vitest"
-import { Deferred, Effect, type Scope } from "effect"
+import { Deferred, Effect, type Scope, Stream } from "effect"
+import { toPart, toWriteSet } from "../../src/replicated/machine/chain/format.ts"
 import { NodeId } from "../../src/model/NodeId.ts"
 import * as memory from "../../src/protocols/log/client/memory.ts"
 import { ReplicatedLog, type ReplicatedLogService } from "../../src/protocols/ReplicatedLog.ts"
@@ -27,6 +28,15 @@ export const gated = (log: ReplicatedLogService, gate: Deferred.Deferred<void>):
   ...log,
   follow: (from, take) => Effect.andThen(Deferred.await(gate), log.follow(from, take)),
 })
+
+/** The write sets in a log, if each has one part. */
+export const writeSetsIn = (log: ReplicatedLogService) =>
+  Effect.flatMap(log.status, ({ decided, first }) =>
+    log.decided(first).pipe(
+      Stream.take(decided - first),
+      Stream.map(({ command }) => toWriteSet(toPart(String(command))!.text)),
+      Stream.runCollect,
+    ))
 
 /** A test with a log of its own. */
 export const world = <A, E>(name: string, program: (log: ReplicatedLogService) => Effect.Effect<A, E, Scope.Scope>) =>

@@ -11,6 +11,7 @@ import { load } from "../../src/serve/settings/load.ts"
 import { Tally } from "../cli/tally.ts"
 import { definition } from "../replicated/gate/till.ts"
 import { deployed } from "./fixture.ts"
+import { withCommands } from "./simulated.ts"
 
 /** The settings of a node on this machine, on any free ports. */
 const right = { node: "a", members: "a=127.0.0.1:0:0", secret: "x".repeat(32), disk: "new" }
@@ -124,7 +125,7 @@ it.live("A node serves its program, reports its formats, and traces its work if 
       return yield* (yield* ReplicatedClient).status
     })
     expect(yield* Effect.provide(use, deployed(settings))).toMatchObject([
-      { status: { success: { formats: { disk: 6, image: 5 }, rules: 2 } } },
+      { status: { success: { formats: { disk: 6, image: 6 }, rules: 3 } } },
     ])
     expect(readFileSync(`${traceDirectory}/a.jsonl`, "utf8")).toContain("green")
   }).pipe(Effect.provideService(References.MinimumLogLevel, "None")))
@@ -133,7 +134,7 @@ it.live("A node that cannot go on releases its disk, and then tells its program 
   Effect.gen(function* () {
     const settings = { ...right, directory: yield* newDirectory }
     const increment = Effect.flatMap(Tally.client, ({ Increment }) => Increment())
-    yield* Effect.provide(increment, deployed(settings, { services: [Tally] }))
+    yield* Effect.provide(increment, deployed(settings, { services: [Tally] })).pipe(Effect.provide(withCommands))
     const failure = yield* Deferred.make<Server.ServerFailed>()
     const existing = { ...settings, disk: "existing" }
     yield* Layer.build(deployed(existing, { onFailure: (error) => Effect.asVoid(Deferred.succeed(failure, error)) }))

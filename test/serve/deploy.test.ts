@@ -1,4 +1,4 @@
-/** A cluster whose nodes run different versions of a service. */
+/** A cluster whose nodes run different versions of a service, while its log still holds commands. */
 import { describe, expect, it } from "@effect/vitest"
 import { Context, Effect, Layer, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
@@ -11,7 +11,7 @@ import * as Catalogs from "../../src/replicated/machine/catalog.ts"
 import { Replica } from "../../src/replicated/mod.ts"
 import { Parts } from "../../src/serve/Parts.ts"
 import type { Program } from "../../src/testing/cluster/Process.ts"
-import { founder, id, ids, machines, simulate } from "./simulated.ts"
+import { founderOfCommands as founder, id, ids, machines, simulate } from "./simulated.ts"
 
 const success = Schema.Int
 const counter = { state: Schema.Int, initial: 0 }
@@ -53,7 +53,7 @@ const reticent = (node: string): Program => {
       replica.connect((said) => respond(said._tag === "Status" ? { ...said, services: undefined } : said)),
   })
   const replica: Parts["replica"] = (options) =>
-    Layer.provide(Layer.effect(Replica, Effect.map(Replica, withoutServices)), Replica.layer(options))
+    Layer.provide(Layer.effect(Replica, Effect.map(Replica, withoutServices)), Replica.layer({ ...options, rules: 2 }))
   return {
     ...old(node),
     references: Context.make(Parts, { protocols: (known) => known, replica }),
@@ -196,7 +196,7 @@ describe("During a deploy", () => {
     const own = Catalogs.of([New])
     const digests = new Map([[id("b"), Catalogs.digestOf(own)]])
     const view = View.first(ids("abc").map((node) => ({ node, address: "" })), "raft")
-    const common = new CommonServices({ own, digests, view: () => view, nowMs: () => nowMs })
+    const common = new CommonServices({ self: id("a"), own, digests, view: () => view, nowMs: () => nowMs })
     const call = Call({ session: "s", request: 0, settled: 0, service: "Tally", procedure: "Reset", payload: null })
     expect(common.refusalOf(call)).toBeUndefined()
     digests.set(id("c"), Catalogs.digestOf(Catalogs.of([Old])))

@@ -7,7 +7,7 @@ import { ReplicatedService } from "@synod/synod"
 import * as Command from "../../src/cli/status.ts"
 import { Replica } from "../../src/replicated/mod.ts"
 import { observe } from "../../src/serve/observability/gauges.ts"
-import { founder, id, ids, machines, simulate } from "./simulated.ts"
+import { founderOfCommands as founder, id, ids, machines, simulate } from "./simulated.ts"
 
 const rpcs = RpcGroup.make(Rpc.make("Stamp"), Rpc.make("Tell", { success: Schema.Int }))
 

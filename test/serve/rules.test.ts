@@ -24,7 +24,7 @@ const older = (program: Program): Program => ({
 
 const refusal = (node: string) =>
   expect.stringContaining(
-    `${node} runs a version that does not know rules 2, which this cluster follows: upgrade ${node}`,
+    `${node} runs a version that does not know rules 3, which this cluster follows: upgrade ${node}`,
   )
 
 /** A value that needs rules 2. */

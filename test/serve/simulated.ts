@@ -1,4 +1,6 @@
 /** Deployed nodes on simulated machines, and what an operator sees of them. */
+import { Replica } from "../../src/replicated/mod.ts"
+import { Parts } from "../../src/serve/Parts.ts"
 import { Context, Effect, Option, References, Result, type Scope } from "effect"
 import { KeyValue, ReplicatedClient } from "@synod/synod"
 import { Simulation } from "@synod/synod/testing"
@@ -65,3 +67,15 @@ export const clustersSeen = Effect.map(
   Effect.flatMap(ReplicatedClient, ({ status }) => status),
   (nodes) => nodes.map(({ status }) => Result.isSuccess(status) ? status.success.cluster?.id : status.failure.problem),
 )
+
+/** Keeps a node to the rules under which the log holds commands, as a member of an older version would. */
+export const withCommands = Context.make(Parts, {
+  ...Parts.defaultValue(),
+  replica: (options) => Replica.layer({ ...options, rules: 2 }),
+})
+
+/** A founder of such a cluster. */
+export const founderOfCommands: typeof founder = (...given) => {
+  const program = founder(...given)
+  return { ...program, references: Context.merge(program.references, withCommands) }
+}

@@ -1,9 +1,9 @@
-/** A cluster whose service gains or loses a unique index. */
+/** A cluster whose service gains or loses a unique index, while its log still holds commands. */
 import { expect, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { ReadOnly, ReplicatedService, Table } from "@synod/synod"
-import { founder, id, machines, simulate } from "./simulated.ts"
+import { founderOfCommands as founder, id, machines, simulate } from "./simulated.ts"
 
 const User = Schema.Struct({ name: Schema.String, email: Schema.String })
 type User = typeof User.Type

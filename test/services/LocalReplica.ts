@@ -91,7 +91,7 @@ export class LocalReplica implements ReplicaService {
       length: 0,
       entries,
     }
-    const answers = this.machine.apply(batch)
+    const answers = this.machine.apply(batch)?.answers
     if (answers === undefined) throw new Error("a proposal was void although there is only one proposer")
     return answers
   }
@@ -115,7 +115,7 @@ export class LocalReplica implements ReplicaService {
       }
       case "Watch": {
         const { epoch, from, service, topics } = request
-        const { history } = this.machine.services.get(service) ?? {}
+        const { history } = this.machine.records.get(service) ?? {}
         if (history === undefined) return respond(messages.Invalid({ id, problem: "no such service" }))
         const watch: Watch = { id, service, topics, respond, onEnd: () => this.own.delete(id) }
         this.own.set(id, watch)

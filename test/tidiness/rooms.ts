@@ -29,7 +29,7 @@ export const rooms: ReadonlyArray<Room> = [
     pure: true,
   }),
   room("modules of Node", [], { files: /^src\/internal\/builtin\.ts$/ }),
-  room("internal/time", []),
+  room("internal/time", ["modules of Node"]),
   room("encodings", ["modules of Node"], { files: /^src\/internal\/(crc32|sha256|structuredText)\.ts$/ }),
   room("internal", []),
   room("model", [], { pure: true }),

@@ -1,13 +1,13 @@
 /**
- * `synod backup` and `restore`.
+ * `synod backup`, `restore`, `snapshot` and `preflight`.
  *
  * @module
  */
-import { Effect, Schema } from "effect"
+import { Effect, Option, Schema } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { NodeId } from "../../model/NodeId.ts"
 import { asClient, client, reachOf } from "./asClient.ts"
-import { runCommand } from "./ending.ts"
+import { exitWith, runCommand } from "./ending.ts"
 import { text } from "./flags.ts"
 import { json, withJson } from "./json.ts"
 import * as Modules from "./modules.ts"
@@ -32,6 +32,41 @@ export const backupCommand = Command.make(
 ).pipe(
   withJson,
   Command.withDescription("Writes a backup of the running cluster, with every write that it has acknowledged so far"),
+)
+
+export const snapshotCommand = Command.make("snapshot", client, (at) =>
+  asClient(
+    at,
+    Effect.gen(function* () {
+      const { snapshot } = yield* Modules.snapshot
+      exitWith(yield* snapshot(yield* reachOf(at)))
+    }),
+  )).pipe(
+    withJson,
+    Command.withDescription("Has each node replace its log with a snapshot now. Exits with 1 if a node did not"),
+  )
+
+export const preflightCommand = Command.make(
+  "preflight",
+  {
+    ...client,
+    from: text("from", "FILE", "A file of synod backup to check against (default: the running cluster)").pipe(
+      Flag.optional,
+    ),
+  },
+  Effect.fnUntraced(function* ({ from, ...at }) {
+    const { ofCluster, ofFile } = yield* runCommand(Modules.preflight)
+    exitWith(
+      yield* Option.isSome(from)
+        ? runCommand(ofFile(from.value))
+        : asClient(at, Effect.flatMap(reachOf(at), ofCluster)),
+    )
+  }),
+).pipe(
+  withJson,
+  Command.withDescription(
+    "Says what a deploy of this program would meet in the stored data, and changes nothing. Exits with 1 if something would fail",
+  ),
 )
 
 export const restoreCommand = Command.make(

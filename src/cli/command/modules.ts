@@ -9,6 +9,8 @@ import { lazy } from "../../internal/lazy.ts"
 import { refuseInBundle } from "../bundled.ts"
 import "./packages.ts"
 
+export const preflight = lazy<typeof import("../preflight.ts")>(() => import("../preflight.ts" satisfies string))
+export const snapshot = lazy<typeof import("../snapshot.ts")>(() => import("../snapshot.ts" satisfies string))
 export const backup = lazy<typeof import("../backup.ts")>(() => import("../backup.ts" satisfies string))
 export const call = lazy<typeof import("../call.ts")>(() => import("../call.ts" satisfies string))
 export const chaos = lazy<typeof import("../chaos.ts")>(() => import("../chaos.ts" satisfies string))

@@ -4,7 +4,8 @@
  *
  * @module
  */
-import { Context } from "effect"
+import { Context, type Option } from "effect"
+import { within } from "./within.ts"
 import { EventHeap } from "./EventHeap.ts"
 
 /** Starts one-shot timers; all delays are in milliseconds. */
@@ -13,6 +14,8 @@ export interface Timers {
    * Calls `callback` once, `delayMs` (0 or more) from now, unless cancelled first. Returns a function that cancels it.
    */
   readonly after: (delayMs: number, callback: () => void) => () => void
+  /** Stops a function that runs for too long; see `within.ts`. Virtual timers lack it, since their time stands still meanwhile. */
+  readonly within?: <A>(limitMs: number, run: () => A) => Option.Option<A>
 }
 
 /** `setTimeout` treats a longer delay as 0. */
@@ -56,6 +59,7 @@ const make = (): Timers => {
     }
   }
   return {
+    within,
     after: (delayMs, callback) => {
       // NaN has no place in the order of the heap, and would block all other timers.
       if (Number.isNaN(delayMs)) throw new RangeError("a timer's delay is NaN ms; pass a number from 0 up")

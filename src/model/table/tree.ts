@@ -139,6 +139,18 @@ export const visitDifferences = <K, V>(
   compareLevels(ours, theirs, order, visit)
 }
 
+/** Visits at most `most` pairs, spread evenly over the tree. */
+export const sample = <K, V>(tree: Tree<K, V>, most: number, visit: (key: K, value: V | undefined) => void): void => {
+  const stride = Math.ceil(tree.size / most)
+  let skipped = 0
+  const walk = (node: Node<K, V>): void => {
+    if (skipped + node.size() < stride) skipped += node.size()
+    else if (node.children !== undefined) node.children.forEach(walk)
+    else node.keys.forEach((key, at) => (skipped = (skipped + 1) % stride) === 0 && visit(key, node.values[at]))
+  }
+  walk(tree["_root"])
+}
+
 /** The number of pairs that `within` would yield. O(log n). */
 export const count = <K, V>(tree: Tree<K, V>, side: (key: K) => number): number => {
   const root: Node<K> = tree["_root"]

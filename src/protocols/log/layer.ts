@@ -345,12 +345,13 @@ export const run: (
           proposals.drop(request)
         })
       })
-    const resign = Effect.suspend(() => {
-      if (isAlone()) return Effect.void
-      client.send(replica.name, "", Resign({}))
-      const next = Stream.runHead(Stream.filter(feed.leaderChanges, isOther))
-      return Effect.asVoid(Effect.timeoutOption(Effect.ignore(next), resignTimeout))
-    })
+    const resign = (request: Resign) =>
+      Effect.suspend(() => {
+        if (isAlone()) return Effect.void
+        client.send(replica.name, "", request)
+        const next = Stream.runHead(Stream.filter(feed.leaderChanges, isOther))
+        return Effect.asVoid(Effect.timeoutOption(Effect.ignore(next), resignTimeout))
+      })
     const log: ReplicatedLogService = {
       propose,
       decided: (from) => feed.decided(from),
@@ -363,7 +364,8 @@ export const run: (
       status: Effect.map(Effect.ignore(feed.snapshot), () => feed.status),
       leader: Effect.sync(() => feed.leader),
       leaderChanges: feed.leaderChanges,
-      resign,
+      resign: resign(Resign({})),
+      handOver: (to) => resign(Resign({ to })),
     }
     return { log, node, role: replica.name, settings }
   },

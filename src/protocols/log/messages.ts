@@ -50,11 +50,13 @@ export interface Suspect {
 }
 export const Suspect: Message.Message<Suspect> = Message.make("Suspect", { nodes: Schema.Array(NodeId) })
 
-/** The node is about to stop. If its replica leads, it hands over to another. */
+/** The node is about to stop, or cannot serve. If its replica leads, it hands over to another. */
 export interface Resign {
   readonly _tag: "Resign"
+  /** The successor that the node would prefer. */
+  readonly to?: NodeId
 }
-export const Resign: Message.Message<Resign> = Message.make("Resign", {})
+export const Resign: Message.Message<Resign> = Message.make("Resign", { to: Schema.optionalKey(NodeId) })
 
 /** The leader of `ballot` has stopped leading. `to` stands for election at once. */
 export interface Handover {

@@ -109,7 +109,7 @@ export const replicaOf = (rules: Rules): Role.Role<ReplicaState, Internal> => {
           Nack: (state, message) => Election.refused(state, message, rules),
           CatchUp: (state, message, situation) => Upkeep.answerCatchUp(state, message, situation, rules),
           // The successor should know what was decided last.
-          Resign: (state, _, situation) => resign(state, state.mode.quorum, situation, rules),
+          Resign: (state, { to }, situation) => resign(state, to ? [to] : state.mode.quorum, situation, rules),
         },
         onTimer: {
           Heartbeat: (state, situation) => Upkeep.beat(state, situation, rules),

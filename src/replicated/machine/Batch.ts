@@ -1,5 +1,5 @@
 /**
- * The entries that replicas put into the log. A batch holds the requests of many clients.
+ * What a state machine evaluates. A batch holds the requests of many clients.
  *
  * @module
  */
@@ -98,9 +98,8 @@ export type IndexName = readonly [service: string, index: string]
 export const IndexName: Schema.Codec<IndexName> = Schema.Tuple([Schema.String, Schema.String])
 
 /**
- * One command of the log. A batch without entries is a tick: it advances the service's time, and runs what is due. A
- * batch is ignored if its proposer had not applied all earlier batches of other replicas. An ignored batch has no effect at
- * all.
+ * Entries that are evaluated together. A batch without any is a tick: it advances the service's time, and runs what is due.
+ * Up to `Rules.withCommands`, the log holds the batch itself.
  */
 export interface Batch {
   /** The run of the replica that proposed the batch, and the batch's number within that run. */
@@ -130,6 +129,9 @@ export interface Batch {
   readonly bytes?: number
   readonly entries: ReadonlyArray<Entry>
 }
+
+/** A batch apart from its entries. */
+export type Head = Omit<Batch, "entries">
 
 /** The fields of a batch besides its entries. */
 export const headFields = {

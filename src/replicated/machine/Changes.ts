@@ -9,8 +9,8 @@ import { Epochs, Image as EpochsImage } from "./Epochs.ts"
 import { Latest } from "./Latest.ts"
 import type { Limits } from "./Limits.ts"
 import type { Position } from "../wire/Position.ts"
-import type { Subjects } from "./Subjects.ts"
-import { type About, include, type Topics } from "../wire/Topics.ts"
+import type { Subjects, TopicsOfChanges } from "./Subjects.ts"
+import { include, type Topics } from "../wire/Topics.ts"
 
 /** The changes of one call. */
 export type Changes = ReadonlyArray<Schema.Json>
@@ -62,16 +62,14 @@ export class ChangeHistory {
   private kept: Array<Kept> = []
   private head = 0
   private length = 0
-  private readonly subjects: Subjects
   private readonly latest: Latest
   private readonly epochs: Epochs
 
   constructor(subjects: Subjects, { epochs, first, kept }: Image = { first: 1, kept: [] }) {
-    this.subjects = subjects
     this.first = first
     this.latest = new Latest(first)
     this.epochs = new Epochs(epochs)
-    for (const changes of kept) this.keep(changes, changes, subjects.ofJson, Infinity)
+    for (const changes of kept) this.keep(changes, subjects.ofJson(changes), Infinity)
   }
 
   /** The index of the next changes. */
@@ -99,9 +97,9 @@ export class ChangeHistory {
     this.epochs.enter(origin, this.next)
   }
 
-  /** Adds the changes of a call, given both as JSON and as the service's own values. */
-  append(changes: Changes, { historyCalls, historyLength }: Limits, values: ReadonlyArray<unknown>): void {
-    this.keep(changes, values, this.subjects.of, historyLength)
+  /** Adds the changes of a call. */
+  append(changes: Changes, { historyCalls, historyLength }: Limits, topics: TopicsOfChanges): void {
+    this.keep(changes, topics, historyLength)
     while (this.next - this.first > historyCalls || this.length > historyLength) this.dropFirst()
   }
 
@@ -128,33 +126,21 @@ export class ChangeHistory {
     return { first: this.first, kept, ...epochs.length === 0 ? {} : { epochs } }
   }
 
-  private keep<A>(
-    changes: Changes,
-    values: ReadonlyArray<A>,
-    aboutOf: (value: A) => About,
-    topicsLength: number,
-  ): void {
+  private keep(changes: Changes, topics: TopicsOfChanges, topicsLength: number): void {
     const length = JsonLength.of(changes)
-    this.kept.push({ changes, links: this.link(values, aboutOf, topicsLength), length })
+    const areKnown = topics.length === changes.length
+    if (!areKnown) this.latest.forget(this.next)
+    this.kept.push({ changes, links: areKnown ? this.link(topics, topicsLength) : undefined, length })
     this.length += length
   }
 
   /** Links each topic of the next changes to its previous change. */
-  private link<A>(
-    values: ReadonlyArray<A>,
-    aboutOf: (value: A) => About,
-    topicsLength: number,
-  ): ReadonlyArray<Link> | undefined {
+  private link(topics: TopicsOfChanges, topicsLength: number): ReadonlyArray<Link> {
     const { latest, next } = this
     // An array that grows makes room for 17 elements. Most calls have one link, and thousands of them are kept.
     let links: Array<Link> | undefined
     let place = 0
-    for (const value of values) {
-      const about = aboutOf(value)
-      if (about === undefined) {
-        latest.forget(next)
-        return undefined
-      }
+    for (const about of topics) {
       for (const topic of about) {
         const link = { topic, place, before: latest.replace(topic, next, topicsLength) }
         if (links === undefined) links = [link]

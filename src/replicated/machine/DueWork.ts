@@ -3,9 +3,10 @@
  *
  * @module
  */
-import { Cause, Exit } from "effect"
+import { Cause, Exit, Schema } from "effect"
+import type { Key } from "../../model/table/Key.ts"
 import { described } from "./described.ts"
-import { type DueRow, DueRows, type Skipped } from "./DueRows.ts"
+import { type DueRow, DueRows, Skipped } from "./DueRows.ts"
 import { type Moment, timeOf } from "./Moment.ts"
 import type { Compiled, OnDefect } from "./Procedure.ts"
 import * as Rules from "./Rules.ts"
@@ -34,6 +35,25 @@ export interface DueImage {
   readonly skipped?: Skipped
 }
 
+const time = Schema.NullOr(Schema.Finite)
+
+/** When a service next runs without a call: by its time, and by the date. The rest is for the next leader. */
+export interface Due {
+  readonly atMs: number | null
+  readonly dateMs: number | null
+  readonly deadlineMs: number | null
+  readonly skipped?: Skipped
+}
+export const Due: Schema.Codec<Due, unknown> = Schema.Struct({
+  atMs: time,
+  dateMs: time,
+  deadlineMs: time,
+  skipped: Schema.optionalKey(Skipped),
+})
+
+/** Nothing is due. */
+export const never: Due = { atMs: null, dateMs: null, deadlineMs: null }
+
 /** The most due rows that a service handles in one batch. Old entries depend on it, so only new rules can change it. */
 export const rowsPerBatch = 256
 
@@ -46,6 +66,12 @@ const endlessProblem =
   `it ran ${maxRuns} times, and is still due at the same time; return a state that is next due later`
 const unchangedProblem = "it changed nothing, and is still due; return a state that is next due later"
 const stillDueProblem = "it left its row due at the same time; remove the row, or change when it is due"
+
+/** JSON has no infinities. */
+const inLog = (ms: number): number | null => ms < Infinity ? Math.max(ms, -Number.MAX_VALUE) : null
+
+/** Prepares a run of the handler in this place, for this row. */
+export type Next<Frame> = (where: string, key: Key) => Frame
 
 const attempt = <A>(use: () => A): Exit.Exit<A> => {
   try {
@@ -75,7 +101,6 @@ export class DueWork<Frame> {
     this.isReplaced = service.deadlines?.ofState?.isReplaced === true && service.deadlines.ofRows.length > 0
     this.runsDeadlines = !this.isReplaced
     this.rows = new DueRows(service.deadlines?.ofRows)
-    this.schedule()
   }
 
   /** When something is next due by the service's time; `Infinity` if nothing is. */
@@ -100,12 +125,20 @@ export class DueWork<Frame> {
     return { due: this.deadline ?? null, ...skipped && { skipped } }
   }
 
-  /** Starts again from the worker's state: that of this snapshot, or the initial one. */
-  restore(image: DueImage | undefined): void {
-    this.rows = new DueRows(this.service.deadlines?.ofRows, image?.skipped)
-    if (image === undefined) return this.schedule()
-    this.knownDeadline = image.due ?? undefined
-    this.rows.follow(this.worker.state().value)
+  /** What a write set says of it; `known` itself if that still holds. */
+  summary(known: Due): Due {
+    const [atMs, dateMs, { skipped }] = [inLog(this.due), inLog(this.dueDate), this.rows]
+    const deadlineMs = inLog((this.runsDeadlines ? this.deadline : undefined) ?? Infinity)
+    const holds = atMs === known.atMs && dateMs === known.dateMs && deadlineMs === known.deadlineMs
+    return holds && skipped === known.skipped ? known : { atMs, dateMs, deadlineMs, ...skipped && { skipped } }
+  }
+
+  /** Starts from the worker's state. Without a deadline in the image, it asks the service. */
+  restore(
+    { due, skipped }: { readonly due?: number | null | undefined; readonly skipped?: Skipped | undefined },
+  ): void {
+    this.rows = new DueRows(this.service.deadlines?.ofRows, skipped)
+    this.schedule(due)
   }
 
   /** Follows these rules from now on. */
@@ -115,9 +148,13 @@ export class DueWork<Frame> {
   }
 
   /** Notes a change of the worker's state. */
-  schedule(): void {
-    this.rows.follow(this.worker.state().value)
-    this.knownDeadline = this.runsDeadlines ? this.nextDeadline() : "outdated"
+  schedule(deadline?: number | null): void {
+    if (this.service.deadlines === undefined) return
+    const state = this.worker.state()
+    const canRun = state.obstacle === undefined
+    this.rows.follow(canRun ? state.value : undefined)
+    if (deadline !== undefined || !canRun) this.knownDeadline = deadline ?? undefined
+    else this.knownDeadline = this.runsDeadlines ? this.nextDeadline() : "outdated"
   }
 
   /** Makes the work due again that has waited for locks. */
@@ -127,13 +164,13 @@ export class DueWork<Frame> {
   }
 
   /** Runs all overdue deadlines, and handles as many due rows as the batch may. */
-  run(moment: Moment, next: () => Frame): void {
+  run(moment: Moment, next: Next<Frame>): void {
     this.runDeadlines(moment.nowMs, next)
     while (this.runsRows && this.handledRows < rowsPerBatch) {
       const row = this.rows.firstAt(moment)
       if (row === undefined) return
       this.handledRows++
-      this.runRow(row, moment, next())
+      this.runRow(row, moment, next(`${this.service.name}.${row.table.name}`, row.key))
       this.runDeadlines(moment.nowMs, next)
     }
   }
@@ -162,7 +199,7 @@ export class DueWork<Frame> {
   }
 
   /** After a defect no deadline is due until the state changes; otherwise the defect would repeat. */
-  private runDeadlines(nowMs: number, next: () => Frame): void {
+  private runDeadlines(nowMs: number, next: Next<Frame>): void {
     const deadlines = this.service.deadlines?.ofState
     if (deadlines === undefined || !this.runsDeadlines) return
     const [state, where] = [this.worker.state(), `${this.service.name}, what is due`]
@@ -172,7 +209,7 @@ export class DueWork<Frame> {
         runs = this.deadline > latest ? 0 : runs + 1
         latest = Math.max(latest, this.deadline)
         if (runs > maxRuns) throw new Error(endlessProblem)
-        const frame = next()
+        const frame = next(where, "")
         const [returned, changes = []] = this.handle(where, frame, (value, call) => deadlines.onDue(value, call))
         const last = this.worker.stateIn(frame)
         if (returned === last) throw new Error(unchangedProblem)

@@ -24,7 +24,7 @@ export interface Isolation<Service> {
   /** The state for the first handler of a service. */
   readonly stateOf: (service: Service) => unknown
   readonly callOf: (service: Service, call: Call) => Call
-  /** Takes what the handlers have done. Returns false if it is already clear that they must run again later. */
+  /** Takes what the handlers have done. Throws if that cannot be stored. Returns false if it is already clear that they must run again later. */
   readonly commit: (steps: ReadonlyArray<Step<Service>>) => boolean
 }
 
@@ -37,4 +37,6 @@ export interface Frame<Service> {
   /** The Effect services of the handler that has called this one, if any. */
   readonly inherits: Context.Context<never> | undefined
   readonly isolation: Isolation<Service> | undefined
+  /** The defect with which the handler dies at once, because an earlier run did not end. */
+  readonly overrun?: Error
 }

@@ -5,7 +5,7 @@
  */
 import { Schema } from "effect"
 import { chain, ofNumber } from "../../model/digest/hash.ts"
-import type { Batch } from "./Batch.ts"
+import type { Head } from "./Batch.ts"
 
 /** The history of a cluster that has an id. */
 export interface History {
@@ -34,12 +34,13 @@ const mostAncestors = 4
  */
 export const after = (
   history: History | undefined,
-  { entries, founding, length, seed }: Batch,
+  { founding, length, seed }: Head,
+  entries: number,
   batches: number,
 ): History | undefined => {
   if (founding !== undefined && founding.source !== history?.source) {
     const ancestors = history === undefined ? [] : [...history.ancestors, history.id].slice(-mostAncestors)
     return { id: founding.id, source: founding.source, ancestors, since: batches, digest: ofNumber(seed) }
   }
-  return history && { ...history, digest: chain(chain(chain(history.digest, ofNumber(seed)), length), entries.length) }
+  return history && { ...history, digest: chain(chain(chain(history.digest, ofNumber(seed)), length), entries) }
 }

@@ -5,7 +5,7 @@
  */
 import type { Changes } from "./Changes.ts"
 
-/** The outcome of a handler that has succeeded. It has passed all checks, so committing it cannot fail. */
+/** The outcome of a handler that has succeeded. */
 export interface Step<Service> {
   readonly service: Service
   /** The service's next state, already kept. */

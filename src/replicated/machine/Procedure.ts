@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Context, Result, Schema, type SchemaAST } from "effect"
+import { Context, Duration, Option, Result, Schema, type SchemaAST } from "effect"
 import { memoize } from "effect/Function"
 import type * as Rpc from "effect/rpc/Rpc"
 import { isStreamSchema } from "effect/rpc/RpcSchema"
@@ -17,8 +17,11 @@ import * as Edge from "../../runtime/Edge.ts"
 import { defectSchemaOf, parseOptionsOf } from "./annotations.ts"
 import { isAmbiguous } from "./Ambiguous.ts"
 import type { Difference } from "./digest/differences.ts"
-import { differenceOf } from "./digest/Digest.ts"
-import { shapeOf } from "./digest/shape.ts"
+import { differenceOf } from "./commands/Digest.ts"
+import { shapeOf } from "./commands/shape.ts"
+import { Codecs } from "./codec/Codecs.ts"
+import { Migrations } from "./deploy/Migrations.ts"
+import { TimeLimit } from "./TimeLimit.ts"
 import { type DueTable, dueTablesOf } from "./DueRows.ts"
 import * as Exact from "./Exact.ts"
 import { errorOf, watchOf } from "./Middleware.ts"
@@ -26,11 +29,11 @@ import { partsOf } from "./parts.ts"
 import { Provided } from "./Provided.ts"
 import { ReadOnly } from "./ReadOnly.ts"
 import type { Any, Call, Deadlines, Fullness, Gauges, Outcome, Program } from "./Service.ts"
-import { StateReader } from "./snapshot/StateReader.ts"
-import { StateWriter } from "./snapshot/StateWriter.ts"
+import { StateReader } from "./commands/StateReader.ts"
+import { StateWriter } from "./commands/StateWriter.ts"
 import { Layout } from "./transactions/Layout.ts"
 import { isUnchecked } from "./Unchecked.ts"
-import { uniqueIndexesIn } from "./UniqueIndexes.ts"
+import { uniqueIndexesIn } from "./commands/UniqueIndexes.ts"
 
 type Handle = (
   state: unknown,
@@ -45,6 +48,7 @@ export interface Procedure {
   /** As in "Theatre.Book". */
   readonly fullName: string
   readonly isReadOnly: boolean
+  readonly timeLimitMs: number
   readonly payload: Edge.JsonEdge<unknown>
   readonly success: Edge.JsonEdge<unknown>
   /** Includes the errors of its middleware. */
@@ -67,7 +71,10 @@ export interface Compiled {
   /** The errors of the middleware that guards its watches. */
   readonly watchError: Edge.JsonEdge<unknown>
   readonly state: Edge.JsonEdge<unknown>
-  /** Encode and decode the state for snapshots. */
+  /** Convert the state to its stored form, and back. */
+  readonly codecs: () => Codecs
+  readonly migrations: Migrations
+  /** Encode and decode the state for snapshots, where every replica runs the handlers. */
   readonly writer: StateWriter
   readonly reader: StateReader
   /** Accepts a new state in place of the last one. Throws a `NotStorable` if the Schema would not store it completely. */
@@ -145,11 +152,14 @@ const procedureOf = (service: Any, rpc: Rpc.Any): Procedure => {
   }
   const handle = handlers[rpc._tag]
   if (handle === undefined) throw refuse("it has no handler; give it one")
+  const timeLimit = Option.filter(Duration.fromInput(Context.get(annotations, TimeLimit)), Duration.isPositive)
+  if (Option.isNone(timeLimit)) throw refuse('its TimeLimit is not a positive duration; write it like "30 seconds"')
   const edge = (schema: Schema.Top, what: string, make?: MakeEdge) =>
     edgeOf(schema as Schema.Codec<unknown, unknown>, what, refuse, make)
   return {
     fullName: `${service.name}.${rpc._tag}`,
     isReadOnly: Context.get(annotations, ReadOnly),
+    timeLimitMs: Duration.toMillis(timeLimit.value),
     payload: edge(payloadSchema, "its payload", (schema) => unshared(schema, parseOptionsOf(rpc))),
     success: edge(successSchema, "its success"),
     error: edge(errorOf(rpc), "its error"),
@@ -177,7 +187,8 @@ const usesOf = ({ uses = [] }: Any, refuse: Refuse): Compiled["uses"] => {
 }
 
 const compiled = (service: Any): Compiled => {
-  const { changes, gauges = {}, initial, name, rpcs } = service
+  const { changes, gauges = {}, initial, migrations = [], name, rpcs } = service
+  const codecs = once(() => new Codecs(service.state))
   const refuse = (problem: string) => new Error(`service "${name}": ${problem}`)
   // The state is checked when a handler returns it. Snapshots must still accept states that an older version let
   // through.
@@ -203,6 +214,8 @@ const compiled = (service: Any): Compiled => {
     provided: new Provided(service.provided ?? {}, (schema, what) => edgeOf(schema, what, refuse, unshared), refuse),
     watchError: Edge.make(errorOf(watchOf(service))),
     state,
+    codecs,
+    migrations: new Migrations(name, migrations, () => codecs().tables.map(({ codec }) => codec.name), refuse),
     writer: new StateWriter(service.state),
     reader: new StateReader(service.state, state.decode),
     keep: Storable.make(service.state, { bareRecords: true }),

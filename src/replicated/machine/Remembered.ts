@@ -6,6 +6,9 @@
  */
 import { Cause, Exit as Outcome, Schema } from "effect"
 import { Sha256 } from "../../internal/sha256.ts"
+import * as Log from "../../model/Log.ts"
+import { compare } from "../../model/table/Key.ts"
+import * as Tree from "../../model/table/tree.ts"
 import * as Edge from "../../runtime/Edge.ts"
 import { Exit } from "../wire/Exit.ts"
 import type { Limits } from "./Limits.ts"
@@ -65,13 +68,23 @@ export type Known = Exit | "new" | "reused" | "no room"
  * room of their own, and one address may take as much of it as all leave free.
  */
 export class Remembered {
-  private readonly byName = new Map<string, Row>()
-  /** The oldest first, from the index `first` on. */
-  private queue: Array<Row> = []
-  private first = 0
+  private byName = Tree.loader<string>(compare)<Row>([], [])
+  /** The oldest first. */
+  private queue = Log.empty<Row>()
   private length = 0
   private guestsLength = 0
-  private readonly byGuest = new Map<string, number>()
+  private byGuest = new Map<string, number>()
+
+  /** A copy that can change by itself. It shares the rows, however many they are. */
+  copy(): Remembered {
+    const copy = new Remembered()
+    copy.byName = this.byName.clone()
+    copy.queue = this.queue
+    copy.length = this.length
+    copy.guestsLength = this.guestsLength
+    copy.byGuest = new Map(this.byGuest)
+    return copy
+  }
 
   /** Reads the part of a snapshot. */
   static *restoring(image: ReadonlyArray<unknown> = []): Work<Remembered> {
@@ -86,16 +99,16 @@ export class Remembered {
   }
 
   get isEmpty(): boolean {
-    return this.queue.length === this.first
+    return Log.isEmpty(this.queue)
   }
 
   /** When to drop old answers, if no batch comes before. Whole minutes spare the log an entry for each of them. */
   get nextExpiryMs(): number {
-    return Math.ceil((this.queue[this.first]?.untilMs ?? Infinity) / minuteMs) * minuteMs
+    return Math.ceil((this.oldest?.untilMs ?? Infinity) / minuteMs) * minuteMs
   }
 
   get image(): ReadonlyArray<unknown> {
-    return this.queue.slice(this.first)
+    return Log.slice(this.queue, this.queue.firstIndex, this.queue.endIndex)
   }
 
   knows({ name }: Key, nowMs: number): boolean {
@@ -128,20 +141,21 @@ export class Remembered {
   /** Drops some of the answers whose time is over. */
   expire(nowMs: number): void {
     for (let dropped = 0; dropped < droppedAtOnce; dropped++) {
-      const row = this.queue[this.first]
+      const row = this.oldest
       if (row === undefined || row.untilMs > nowMs) break
-      this.first++
+      this.queue = Log.dropBefore(this.queue, this.queue.firstIndex + 1)
       this.count(row, -row.length)
       if (this.byName.get(row.name) === row) this.byName.delete(row.name)
     }
-    if (2 * this.first <= this.queue.length) return
-    this.queue = this.queue.slice(this.first)
-    this.first = 0
+  }
+
+  private get oldest(): Row | undefined {
+    return Log.get(this.queue, this.queue.firstIndex)
   }
 
   private add(row: Row): void {
     this.byName.set(row.name, row)
-    this.queue.push(row)
+    this.queue = Log.append(this.queue, row)
     this.count(row, row.length)
   }
 

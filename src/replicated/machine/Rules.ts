@@ -38,6 +38,12 @@ export const withDates = 2
 /** From these rules on, entries may belong to transactions. */
 export const withTransactions = 2
 
+/** The last rules under which the log holds commands, and every replica runs them. A log whose members may lie keeps to these. */
+export const withCommands = 2
+
+/** From these rules on, the log holds write sets. A batch of commands that names them is the last of its kind. */
+export const withWriteSets = 3
+
 /**
  * The latest rules.
  *
@@ -47,5 +53,7 @@ export const withTransactions = 2
  * 2: The ready-made services handle what is due in portions. The limits have a quota. Handlers cannot read
  * `Config` or metrics, and can retry. Entries name their callers. Batches have a date, and may be packed. There are
  * transactions.
+ *
+ * 3: Only the leader runs handlers, and the log holds their results.
  */
-export const latest = 2
+export const latest = 3

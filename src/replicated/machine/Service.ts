@@ -10,6 +10,7 @@ import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
 import type { NodeId } from "../../model/NodeId.ts"
 import type { Key, Table } from "../../model/Table.ts"
 import type * as Middleware from "./Middleware.ts"
+import type { Migration } from "./deploy/Migration.ts"
 import type { Schemas as ProvidedSchemas } from "./Provided.ts"
 
 /** Information for a handler besides the state and the payload. */
@@ -62,8 +63,8 @@ export type Using<Name extends string> = Name extends string ? Uses<Name> : neve
 export type Provided<R extends Rpc.Any> = Rpc.ExtractProvides<R, R["_tag"]>
 
 /**
- * Handles a procedure. Every replica runs the handler, with the same state, clock and random numbers, and it must do
- * the same everywhere. A handler that suspends is a defect. If a handler fails or dies, the state does not change.
+ * Handles a procedure. The leader runs the handler, and the log holds what it changed. Under PBFT every replica runs it, and
+ * it must do the same everywhere. A handler that suspends is a defect. If a handler fails or dies, the state does not change.
  */
 export type Handler<State, R extends Rpc.Any, Change, Used extends string = never> = (
   state: State,
@@ -192,7 +193,10 @@ export interface Definition<Rpcs extends Rpc.Any, State, Change, Used extends st
    * both `null` and `undefined` in one place is refused.
    */
   readonly state: Schema.Codec<State, unknown>
+  /** It enters the log at the service's first use. A later change to it has no effect on that cluster. */
   readonly initial: NoInfer<State>
+  /** The steps that bring data of earlier versions into the present form, the oldest first. Default: none. */
+  readonly migrations?: ReadonlyArray<Migration>
   /** The changes that watches receive. Default: none. */
   readonly changes?: Schema.Codec<Change, unknown>
   /**
@@ -245,6 +249,7 @@ export interface Any {
   readonly rpcs: { readonly requests: ReadonlyMap<string, Rpc.Any>; readonly annotations?: Context.Context<never> }
   readonly state: Schema.Codec<unknown, unknown>
   readonly initial: unknown
+  readonly migrations?: ReadonlyArray<Migration>
   readonly changes: Schema.Codec<unknown, unknown>
   readonly uses?: ReadonlyArray<Any>
   // Typed loosely, because replicas pass these functions only states, payloads and changes of their own service.

@@ -1,23 +1,22 @@
 /**
- * A running service: its state, and its history of changes.
+ * The code of a service, with one version of its state.
  *
  * @module
  */
-import { Cause, Exit, Option, Schema } from "effect"
-import { Bulk } from "./Bulk.ts"
-import { ChangeHistory, type Changes, Image as ChangesImage } from "./Changes.ts"
-import { described } from "./described.ts"
-import { Skipped } from "./DueRows.ts"
-import { type DueImage, DueWork } from "./DueWork.ts"
-import type { Limits } from "./Limits.ts"
-import type { ServiceDigest } from "../wire/Digests.ts"
+import { Cause, Exit, Option } from "effect"
 import type * as messages from "../wire/messages.ts"
+import { Bulk } from "./Bulk.ts"
+import type { Changes } from "./Changes.ts"
+import type { ServiceDigests } from "./commands/ServiceDigests.ts"
+import { described } from "./described.ts"
+import { DueWork } from "./DueWork.ts"
 import type { Frame } from "./Frame.ts"
+import type { Obstacles } from "./Obstacle.ts"
+import type { Outlet } from "./Outlet.ts"
+import type { Step } from "./Pending.ts"
 import type { Compiled, OnDefect, Procedure } from "./Procedure.ts"
-import { ServiceDigests } from "./digest/ServiceDigests.ts"
 import type { Body, Call } from "./Service.ts"
-import type { Work } from "./snapshot/Work.ts"
-import { type Handled, imageFields, type OnCopy, State, type StateImage } from "./State.ts"
+import type { Handled, OnCopy, State } from "./State.ts"
 import * as Subjects from "./Subjects.ts"
 
 /** Reports, once per service, that its state makes its calls slow. */
@@ -30,116 +29,67 @@ export type OnChanges = (service: string, index: number, changes: Changes) => vo
 export interface Published {
   readonly changes: ReadonlyArray<unknown>
   readonly encoded: Changes
+  /** Whether they count for the digest. Default: as those of due work do. */
+  readonly isSampled?: boolean
 }
 
-/** The part of a snapshot for a service. */
-export interface ServiceInstanceImage extends StateImage, DueImage {
-  readonly name: string
-  readonly changes: typeof ChangesImage.Type
+/** What a call, due work or a transaction has made of one service. Committing it cannot fail. */
+export interface Result {
+  readonly service: ServiceInstance
+  readonly state: State
+  readonly published: ReadonlyArray<Published>
 }
-export const ServiceInstanceImage: Schema.Codec<ServiceInstanceImage, unknown> = Schema.Struct({
-  name: Schema.String,
-  ...imageFields,
-  due: Schema.NullOr(Schema.Number),
-  skipped: Schema.optionalKey(Skipped),
-  changes: ChangesImage,
-})
+
+/** The ways from the services of a state machine to its node. */
+export interface Surroundings {
+  readonly onDefect: OnDefect
+  readonly onCopy: OnCopy
+  readonly onSlowState: OnSlowState
+  readonly outlet: Outlet | undefined
+  readonly obstacles: Obstacles
+}
 
 const isReading = "it is read-only, and returned another state or changes; return the state that it was given"
 
 /** A service with its state. If a handler fails or dies, nothing changes. */
 export class ServiceInstance {
-  history: ChangeHistory
-  digests: ServiceDigests
+  state: State
+  /** The index of its next changes. */
+  nextIndex = 1
+  /** Only where every replica runs the handlers. */
+  digests: ServiceDigests | undefined
+  /** Whether one of its handlers has run for an entry, since an evaluator last reset this. */
+  hasRun = false
   readonly service: Compiled
+  readonly subjects: Subjects.Subjects
+  /** Only an evaluator starts it. */
   readonly dueWork: DueWork<Frame<ServiceInstance>>
-  /** Whether an entry of the log has run one of its handlers. Until then, a node that lacks the service loses nothing. */
-  isUsed = false
-  private state: State
-  private readonly onDefect: OnDefect
-  private readonly onChanges: OnChanges
-  private readonly onCopy: OnCopy
-  private readonly onSlowState: OnSlowState
+  private readonly with: Surroundings
+  private readonly onResults: (results: ReadonlyArray<Result>) => void
   private readonly bulk = new Bulk()
-  private readonly subjects: Subjects.Subjects
 
-  constructor(service: Compiled, onDefect: OnDefect, onChanges: OnChanges, onCopy: OnCopy, onSlowState: OnSlowState) {
+  constructor(service: Compiled, state: State, surroundings: Surroundings, onResults: ServiceInstance["onResults"]) {
     this.service = service
-    this.onDefect = onDefect
-    this.onChanges = onChanges
-    this.onCopy = onCopy
-    this.onSlowState = onSlowState
-    this.subjects = Subjects.make(service, onDefect)
-    this.history = new ChangeHistory(this.subjects)
-    this.state = new State(service)
-    this.digests = new ServiceDigests(service)
+    this.state = state
+    this.with = surroundings
+    this.onResults = onResults
+    this.subjects = Subjects.make(service, surroundings.onDefect)
     this.dueWork = new DueWork(service, {
       state: () => this.state,
       stateIn: (frame) => this.stateIn(frame),
       run: (where, frame, handle) => {
-        this.isUsed = true
+        this.use()
         return this.run(where, frame, (state, call) => handle(state, call))
       },
-      commit: (state, changes, frame) => this.commit(state, changes, frame, this.digests.samples(undefined)),
-      onDefect,
-      onCopy,
+      commit: (state, changes, frame) => this.commit(state, changes, frame, this.digests?.samples(undefined) === true),
+      onDefect: (where, defect) => this.onDefect(where, defect),
+      onCopy: surroundings.onCopy,
     })
-  }
-
-  get image(): ServiceInstanceImage {
-    return {
-      name: this.service.name,
-      ...this.state.image,
-      ...this.dueWork.image,
-      changes: this.history.image,
-    }
   }
 
   /** The state, as handlers receive it. */
   get value(): unknown {
     return this.state.value
-  }
-
-  /** Whether no handler can change the state in place. */
-  get isFrozen(): boolean {
-    return this.state.kept !== undefined
-  }
-
-  /**
-   * Reads the state of a snapshot, or takes the initial one. Returns a function that installs it. Throws if the state does
-   * not match the service's Schema.
-   */
-  *prepare(image: ServiceInstanceImage | undefined): Work<() => void> {
-    const state = new State(this.service)
-    if (image !== undefined) yield* state.restore(image)
-    const history = new ChangeHistory(this.subjects, image?.changes)
-    return () => this.install(state, history, image)
-  }
-
-  private install(state: State, history: ChangeHistory, image: ServiceInstanceImage | undefined): void {
-    this.isUsed = image !== undefined
-    this.history = history
-    this.state = state
-    this.digests = new ServiceDigests(this.service)
-    this.dueWork.restore(image)
-  }
-
-  /** The present digests. That of a state which cannot be read to its end is unknown. */
-  digest(): ServiceDigest {
-    this.state.settle()
-    try {
-      return this.digests.of(this.state.kept)
-    } catch (defect) {
-      this.onDefect(`${this.service.name}, the digest of its state`, defect)
-      return this.digests.of(undefined)
-    }
-  }
-
-  /** Begins a batch, and follows its rules from now on. */
-  follow(rules: number): void {
-    this.dueWork.follow(rules)
-    const fault = this.state.follow(rules)
-    if (fault !== undefined) this.onDefect(this.service.name, fault)
   }
 
   /**
@@ -158,14 +108,13 @@ export class ServiceInstance {
     sealExit: (exit: messages.Exit) => Sealed,
   ): Sealed {
     const { error: errors, fullName, handle, isReadOnly, success } = procedure
-    const isSampled = !isReadOnly && this.digests.samples(name)
+    const isSampled = !isReadOnly && this.digests?.samples(name) === true
     const seal = !isSampled ? sealExit : (exit: messages.Exit) => {
-      this.digests.answered(exit)
+      this.digests?.answered(exit)
       return sealExit(exit)
     }
     try {
-      if (isReadOnly) this.state.settle()
-      else this.isUsed = true
+      if (!isReadOnly) this.use()
       const { exit, given } = this.run(
         fullName,
         frame,
@@ -201,23 +150,38 @@ export class ServiceInstance {
     }
   }
 
+  /** At its first use, the initial state is stored. */
+  use(): void {
+    if (!this.hasRun) this.state = this.state.inUse
+    this.hasRun = true
+  }
+
+  /** A handler that has met an obstacle is not at fault. */
+  private onDefect(where: string, defect: unknown): void {
+    if (this.with.obstacles.met === undefined) this.with.onDefect(where, defect)
+  }
+
   /** Runs a handler. A second run begins without the calls of the first. */
   private run<A, E>(
     where: string,
     frame: Frame<ServiceInstance>,
     handle: (state: unknown, call: Call, isAgain: boolean) => Body<A, E>,
   ): Handled<A, E> {
-    const { calls, context, inherits, isolation, limits } = frame
+    const { calls, context, inherits, isolation, limits, overrun } = frame
+    if (overrun !== undefined) throw overrun
     const plain = { index: this.indexIn(frame), quota: limits.quota, dateMs: context.dateMs }
     const call = isolation === undefined ? plain : isolation.callOf(this, plain)
-    return this.state.run(
+    const handled = this.state.run(
       this.stateIn(frame),
       (state, isAgain) => context.run(() => handle(state, call, isAgain), calls?.dispatch, inherits),
       (why) => {
         calls?.undo()
-        this.onCopy(where, why)
+        this.with.onCopy(where, why)
       },
     )
+    const { met } = this.with.obstacles
+    if (met !== undefined) throw new Error(met.why)
+    return handled
   }
 
   private stateIn({ calls, isolation }: Frame<ServiceInstance>): unknown {
@@ -227,12 +191,12 @@ export class ServiceInstance {
   }
 
   private indexIn({ calls }: Frame<ServiceInstance>): number {
-    return calls?.pending.latest(this)?.nextIndex ?? this.history.next
+    return calls?.pending.latest(this)?.nextIndex ?? this.nextIndex
   }
 
   /**
    * Replaces the state with one that is already kept, and commits the handler's calls too. If another handler has called
-   * this one, all that stays pending. Throws, and changes nothing, if a change does not match its Schema.
+   * this one, all that stays pending. Throws, and changes nothing, if a change or a state cannot be stored.
    * Returns false if a lock is in the way.
    */
   private commit(
@@ -241,41 +205,36 @@ export class ServiceInstance {
     frame: Frame<ServiceInstance>,
     isSampled: boolean,
   ): boolean {
-    const { calls, inherits, isolation, limits } = frame
+    const { calls, inherits, isolation } = frame
     const encoded = changes.map((change) => this.service.change.encode(change))
     const nextIndex = this.indexIn(frame) + (encoded.length > 0 ? 1 : 0)
     const step = { service: this, state, changes, encoded, nextIndex, isSampled }
-    if (calls === undefined && isolation === undefined) {
-      this.become(state)
-      this.publish(step, isSampled, limits)
-      return true
-    }
     calls?.pending.add(step)
     if (inherits !== undefined) return true
     const steps = calls === undefined ? [step] : calls.pending.steps
     if (isolation !== undefined) return isolation.commit(steps)
-    // No watch hears of a change before all states are in place.
-    for (const { service, state } of steps) service.become(state)
-    for (const step of steps) step.service.publish(step, step.isSampled, limits)
+    this.onResults(resultsOf(steps))
     return true
   }
 
-  /** Replaces the state with one that is already kept. */
-  become(state: unknown): void {
-    if (state === this.state.value) return
-    const advice = this.bulk.adviceOn(state, this.state.value)
-    if (advice !== undefined) this.onSlowState(this.service.name, advice)
-    this.state.become(state)
-    if (this.digests.isDueAfterChange()) this.digest()
+  /** Takes the next version of the state. */
+  become(state: State): void {
+    const last = this.state
+    if (state === last) return
+    this.state = state
+    const advice = (state.obstacle ?? last.obstacle) ? undefined : this.bulk.adviceOn(state.value, last.value)
+    if (advice !== undefined) this.with.onSlowState(this.service.name, advice)
     this.dueWork.schedule()
   }
+}
 
-  /** Gives changes the next index, and tells the watches. */
-  publish({ changes, encoded }: Published, isSampled: boolean, limits: Limits): void {
-    if (encoded.length === 0) return
-    if (isSampled) this.digests.changed(encoded)
-    const index = this.history.next
-    this.history.append(encoded, limits, changes)
-    this.onChanges(this.service.name, index, encoded)
-  }
+/** Stores the states of these steps, each on top of the last one of its service. Throws if one cannot be stored. */
+export const resultsOf = (steps: ReadonlyArray<Step<ServiceInstance>>): ReadonlyArray<Result> => {
+  const latest = steps.length > 1 ? new Map<ServiceInstance, State>() : undefined
+  return steps.map((step) => {
+    const { service } = step
+    const state = (latest?.get(service) ?? service.state).with(step.state)
+    latest?.set(service, state)
+    return { service, state, published: [step] }
+  })
 }

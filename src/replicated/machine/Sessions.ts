@@ -16,7 +16,7 @@ export interface Kept {
   readonly request: number
   readonly exit: Exit
   /** Names the procedure and the caller, if middleware has let the call in. Nobody else gets the answer. */
-  readonly owner: string | undefined
+  readonly owner?: string | undefined
   /** Its length in a snapshot, in UTF-16 units. */
   readonly length: number
 }
@@ -97,6 +97,16 @@ export class Sessions {
     }
   }
 
+  /** A copy that can change by itself. It shares the answers. */
+  copy(): Sessions {
+    const copy = new Sessions()
+    for (const [id, { answers, guest, settled, usedMs }] of this.open) {
+      copy.begin(id, usedMs, guest, settled)
+      for (const kept of answers.values()) copy.keep(id, kept)
+    }
+    return copy
+  }
+
   get size(): number {
     return this.open.size
   }
@@ -126,23 +136,32 @@ export class Sessions {
     return this.open.delete(id)
   }
 
-  /** Notes that a session is used. Returns whether it is open. */
-  use(id: string, nowMs: number): boolean {
-    return this.used(id, nowMs) !== undefined
+  has(id: string): boolean {
+    return this.open.has(id)
+  }
+
+  /** Whether `use` would change a session. */
+  isBehind(id: string, nowMs: number, settled: number): boolean {
+    const session = this.open.get(id)
+    return session !== undefined && (session.usedMs !== nowMs || settled > session.settled)
+  }
+
+  /** Notes that a session is used, and no longer needs the answers below `settled`. */
+  use(id: string, nowMs: number, settled: number): void {
+    const session = this.used(id, nowMs)
+    if (session !== undefined && settled > session.settled) this.settle(session, settled)
   }
 
   /**
-   * Looks up a request, and marks its session as used. The session no longer needs answers below `settled`.
+   * Looks up a request.
    *
    * A session may keep as much as all sessions together leave free (Choudhury and Hahne, "Dynamic Queue Length
    * Thresholds for Shared-Memory Packet Switches", 1998). So a single session that never settles its calls gets half of
    * the room, and two get a third each; the rest stays free for others.
    */
-  find(id: string, request: number, settled: number, nowMs: number, limits: Limits, owner?: string): Known {
-    const session = this.used(id, nowMs)
-    if (session === undefined) return "no session"
-    if (settled > session.settled) this.settle(session, settled)
-    if (request < session.settled) return "no session"
+  find(id: string, request: number, limits: Limits, owner?: string): Known {
+    const session = this.open.get(id)
+    if (session === undefined || request < session.settled) return "no session"
     const known = session.answers.get(request)
     if (known !== undefined) return known.owner === undefined || known.owner === owner ? known.exit : "another's"
     const isFull = session.answers.size >= limits.answersPerSession ||

@@ -6,14 +6,13 @@
  *
  * @module
  */
-import { Cause, Equal, Exit, Schema } from "effect"
+import { Cause, Exit, type Schema } from "effect"
 import { isChangeInPlace } from "../../model/storable/inPlace.ts"
 import { NotStorable } from "../../model/storable/NotStorable.ts"
-import * as StructuredText from "../../internal/structuredText.ts"
+import type { Obstacle } from "./Obstacle.ts"
 import type { Compiled } from "./Procedure.ts"
-import * as Rules from "./Rules.ts"
-import type { Work } from "./snapshot/Work.ts"
-import { cureOfOldRow } from "./UniqueIndexes.ts"
+import type { Patch } from "./stored/Patch.ts"
+import { tableAt } from "./transactions/Layout.ts"
 
 const ofPrototype =
   /\b(hasOwnProperty|isPrototypeOf|propertyIsEnumerable|toString|toLocaleString|valueOf) is not a function$|^Cannot convert object to primitive value$/
@@ -62,117 +61,66 @@ export const keep = (service: Compiled, returned: unknown, last: unknown): unkno
   }
 }
 
-/** A state within a snapshot. */
-export interface StateImage {
-  /** JSON, or a `LazyJson`. */
-  readonly state: unknown
-  /**
-   * Replaces `state` if the Schema refuses the state, which can only come from an older version. It is V8's
-   * serialization in base64.
-   */
-  readonly raw?: string
+/** What a transaction has made of the part of a state outside its tables: all of that as JSON, or a patch for it. */
+export interface Rest {
+  readonly rest?: Schema.Json
+  readonly patch?: Patch
 }
-/** The fields of `StateImage`. */
-export const imageFields: {
-  readonly state: typeof Schema.Any
-  readonly raw: Schema.optionalKey<typeof Schema.String>
-} = { state: Schema.Any, raw: Schema.optionalKey(Schema.String) }
 
-/** The state of a running service. It follows the rules of each batch. */
-export class State {
+/** One version of the state of a service. It never changes, so a leader can hold several. */
+export abstract class State {
+  protected readonly service: Compiled
+
+  constructor(service: Compiled) {
+    this.service = service
+  }
+
   /** In the form that handlers receive. */
-  value: unknown
+  abstract get value(): unknown
+
   /**
    * Whether the value has passed the check that its Schema stores all of it. Rules 0 have no such check, and a value
    * that they left behind may fail it.
    */
-  private isKept = false
-  private rules: number | undefined
-  private readonly service: Compiled
+  abstract get isKept(): boolean
 
-  constructor(service: Compiled) {
-    this.service = service
-    this.value = service.release(service.initial)
+  /** The next version, for a result of `keep`. Throws if that cannot be stored. */
+  abstract with(kept: unknown): State
+
+  /** Describes a kept value apart from its tables. */
+  abstract restOf(kept: unknown): Rest
+
+  /** Why this program cannot work with the state, if so. Then `value` throws. */
+  get obstacle(): Obstacle | undefined {
+    return undefined
   }
 
-  /** Throws if the state cannot be stored in any form. Only a bug in its Schema can cause that. */
-  get image(): StateImage {
-    const { name, state: { admits, encode }, writer } = this.service
-    if (this.isKept) return { state: writer.encode(this.value) }
-    if (admits(this.value)) return { state: encode(this.value) }
-    const raw = StructuredText.toText(this.value)
-    if (Equal.equals(StructuredText.fromText(raw), this.value)) return { state: null, raw }
-    throw new Error(`the state of service "${name}" neither matches its Schema nor is plain data`)
+  /** The state for a handler that may change it. */
+  get inUse(): State {
+    return this
   }
 
-  /** The value, if it is frozen and its Schema stores all of it. */
-  get kept(): { readonly frozen: unknown } | undefined {
-    return this.isKept ? { frozen: this.value } : undefined
+  /** The same tables with another rest. Throws if that does not match the Schema. */
+  withRest({ rest }: Rest): State {
+    if (rest === undefined) return this
+    const { service: { keep, layout, state }, value } = this
+    const decoded = state.decode(rest)
+    if (Exit.isFailure(decoded)) throw Cause.squash(decoded.cause)
+    return this.with(keep(layout().withTables(decoded.value, (place) => tableAt(value, place)), value))
   }
 
-  /** Takes the state of a snapshot. Throws if it does not match the service's Schema. */
-  *restore({ raw, state }: StateImage): Work<void> {
-    if (raw !== undefined) {
-      this.value = StructuredText.fromText(raw)
-      return
-    }
-    const decoded = yield* this.service.reader.decode(state)
-    if (Exit.isFailure(decoded)) {
-      const fault = Cause.prettyErrors(decoded.cause)[0]?.message
-      if (this.service.unique.some(({ refusal }) => refusal !== undefined && fault?.includes(refusal.problem))) {
-        throw new Error(`a unique index of service "${this.service.name}" refuses a row: ${fault}; ${cureOfOldRow}`)
-      }
-      const cure =
-        "start this node with the version of the service that wrote it, or let the Schema decode the old form too (docs/changing-a-service.md)"
-      throw new Error(`the state of service "${this.service.name}" does not match its Schema: ${fault}; ${cure}`)
-    }
-    this.value = decoded.value
-  }
-
-  /** Follows these rules from now on. If the state cannot be kept, returns the reason. */
-  follow(rules: number): Error | undefined {
-    const isFirst = rules === Rules.first
-    const isSame = this.rules !== undefined && isFirst === (this.rules === Rules.first)
-    this.rules = rules
-    if (isSame) return
-    if (isFirst) {
-      if (this.isKept) this.value = this.service.release(this.value)
-      this.isKept = false
-      return
-    }
-    try {
-      this.value = this.service.keep(this.value)
-      this.isKept = true
-    } catch (error) {
-      if (!(error instanceof NotStorable)) throw error
-      return new Error(`an older version left a state that cannot be stored: ${error.message}`)
-    }
-  }
-
-  /** Keeps the state for a read-only handler, unless a batch has already set the rules. */
-  settle(): void {
-    if (this.rules === undefined) this.follow(Rules.latest)
-  }
-
-  /** Runs a handler on the present value, or on a pending result of `keep`; see the function `run`. */
+  /** Runs a handler on the value, or on a pending result of `keep`; see the function `run`. */
   run<A, E>(
     last: unknown,
     handle: (state: unknown, isAgain: boolean) => Exit.Exit<A, E>,
     onCopy: (why: Error) => void,
   ): Handled<A, E> {
-    if (this.rules === Rules.first) return { exit: handle(last, false), given: last }
     return run(this.service, last, handle, onCopy)
   }
 
   /** Prepares the state that a handler returned in place of `last`; see the function `keep`. */
   keep(returned: unknown, last: unknown): unknown {
-    if (returned === last || this.rules === Rules.first) return returned
+    if (returned === last) return returned
     return keep(this.service, returned, this.isKept || last !== this.value ? last : undefined)
-  }
-
-  /** Replaces the state with a result of `keep`. */
-  become(next: unknown): void {
-    this.value = next
-    this.isKept = this.rules !== Rules.first
   }
 }

@@ -1,74 +1,73 @@
 /**
- * The state machine that replicas run: services, client sessions, and a clock. Machines that have applied the same
- * batches are equal, and so are their snapshots.
+ * The state machine that replicas run. It has two halves: an `Evaluator` runs the code of services and changes nothing here,
+ * and `install` takes its result and runs none of that code. Reads, watches and snapshots see only what is installed.
  *
  * @module
  */
-import { Cause, type Context, Exit } from "effect"
-import { ActiveServices } from "./ActiveServices.ts"
-import { type Answer, done, refusals, tooManySessions } from "./answers.ts"
-import type { Batch, Call, Entry } from "./Batch.ts"
-import * as History from "./History.ts"
-import { type OnChanges, type OnSlowState, ServiceInstance } from "./ServiceInstance.ts"
-import { type Limits, standard } from "./Limits.ts"
+import type { ServiceDigest } from "../wire/Digests.ts"
 import type * as messages from "../wire/messages.ts"
-import { EntryContext } from "./EntryContext.ts"
-import * as TransactionWire from "../wire/transactions.ts"
-import type { Frame } from "./Frame.ts"
-import { InnerCalls } from "./InnerCalls.ts"
-import type { Moment } from "./Moment.ts"
+import type { Answer } from "./answers.ts"
+import type { Batch, Head, IndexName } from "./Batch.ts"
+import * as Chain from "./chain/Chain.ts"
+import { idOf } from "./chain/format.ts"
+import { ChangeHistory } from "./Changes.ts"
+import { CommandEvaluator } from "./commands/CommandEvaluator.ts"
+import { converting } from "./commands/conversion.ts"
+import { DecodedState } from "./commands/DecodedState.ts"
+import * as CommandSnapshots from "./commands/snapshots.ts"
+import type { Evaluation } from "./Evaluator.ts"
+import * as History from "./History.ts"
+import { LeaderEvaluator, type Policy } from "./LeaderEvaluator.ts"
+import { type Located, MachineState } from "./MachineState.ts"
+import { type Moment, timeOf } from "./Moment.ts"
 import type { Outlet } from "./Outlet.ts"
-import type { Compiled, OnDefect, Procedure } from "./Procedure.ts"
+import type { Compiled, OnDefect } from "./Procedure.ts"
 import { Remembered } from "./Remembered.ts"
 import * as Rules from "./Rules.ts"
-import { type Kept, measure, measured, ownerOf, Sessions } from "./Sessions.ts"
-import type { OnCopy } from "./State.ts"
+import type { OnChanges, OnSlowState, ServiceInstance } from "./ServiceInstance.ts"
+import { ServiceRecord } from "./ServiceRecord.ts"
+import { Sessions } from "./Sessions.ts"
 import type { StateMachineImage } from "./snapshot/StateMachineImage.ts"
 import { finish, type Work } from "./snapshot/Work.ts"
-import { Scheduler } from "./transactions/Scheduler.ts"
-import type { Trial } from "./transactions/Trial.ts"
-import { type Stop, UniqueIndexes } from "./UniqueIndexes.ts"
+import type { OnCopy, State } from "./State.ts"
+import { type Data, readerOf, StoredState } from "./StoredState.ts"
+import * as Subjects from "./Subjects.ts"
+import { TransactionRecords } from "./transactions/TransactionRecords.ts"
 import { UnsupportedEntry } from "./UnsupportedEntry.ts"
+import { never } from "./DueWork.ts"
+import type { ServiceWrite, WriteSet } from "./WriteSet.ts"
 
-export type { Answer, StateMachineImage }
+export type { Answer, Located, StateMachineImage }
 export { StrangeEntry, UnsupportedEntry } from "./UnsupportedEntry.ts"
 
-/** A procedure, and the running service that it belongs to. */
-export interface Located {
-  readonly service: ServiceInstance
-  readonly procedure: Procedure
+const refuseLater = (rules: number, what: string): void => {
+  if (rules <= Rules.latest) return
+  throw new UnsupportedEntry({ problem: `${what} follows rules ${rules}, which this version does not know` })
 }
 
-/** A state machine. Only `apply` and `restore` change it. */
-export class StateMachine implements Moment {
-  /** The service's time. It never goes back. */
-  nowMs = 0
-  /** The date of the latest valid batch. It follows each leader's wall clock, also backwards. */
-  dateMs: number | undefined
-  /** How many valid batches have been applied. */
-  batches = 0
-  /** The run that proposed the latest valid batch. */
+/** The installed state. Machines that have installed the same write sets are equal, and so are their snapshots. */
+export class StateMachine extends MachineState {
+  /** The run that proposed the latest batch. */
   origin = ""
-  /** The value of `batches` when another run had last proposed one. */
-  private since = 0
   /** `undefined` until the cluster has an id. */
   history: History.History | undefined
   /** The latest rules that any batch has named, if they are later than `Rules.assumed`. */
   adoptedRules: number | undefined
-  limits: Limits = standard
-  sessions: Sessions = new Sessions()
-  remembered: Remembered = new Remembered()
-  /** By name, and sorted by name. */
-  readonly services: ReadonlyMap<string, ServiceInstance>
-  readonly active: ActiveServices
-  readonly unique: UniqueIndexes
-  readonly scheduler: Scheduler
-  /** Counts runs of handlers and new sessions. It makes their random numbers and names differ. */
-  protected ordinal = 0
-  /** The seed of the batch that is being applied. */
-  private seed = 0
-  private readonly context: EntryContext
-  private readonly inner: InnerCalls
+  /** When one of this node's services is next due, for example because a lease expires; `Infinity` if none is. */
+  serviceDue: number = Infinity
+  /** The same by the date. */
+  dateDue: number = Infinity
+  chain: Chain.Chain = Chain.empty
+  transactions: TransactionRecords = new TransactionRecords()
+  /** Those of its own services, and of all others that the log has named. */
+  readonly records: Map<string, ServiceRecord> = new Map()
+  /** Evaluates each batch for as long as the log holds commands. */
+  commands: CommandEvaluator | undefined
+  /** The value of `batches` when another run had last proposed one. */
+  private since = 0
+  /** The run whose epoch the histories of changes are in. */
+  private epoch: string | undefined
+  private readonly onChanges: OnChanges
 
   constructor(
     services: ReadonlyArray<Compiled>,
@@ -78,143 +77,142 @@ export class StateMachine implements Moment {
     onSlowState: OnSlowState = () => {},
     outlet?: Outlet,
   ) {
-    this.context = new EntryContext(outlet)
-    const sorted = [...services].sort((a, b) => a.name < b.name ? -1 : 1)
-    this.unique = new UniqueIndexes(sorted)
-    // After a conflict the machine differs from the others, and stops at the end of the batch.
-    const publish: OnChanges = (service, index, changes) => {
-      if (this.unique.conflict === undefined) onChanges(service, index, changes)
-    }
-    this.services = new Map(
-      sorted.map((service) => [service.name, new ServiceInstance(service, onDefect, publish, onCopy, onSlowState)]),
-    )
-    this.inner = new InnerCalls(this.services)
-    this.active = new ActiveServices([...this.services.values()], this.inner)
-    this.scheduler = new Scheduler({
-      moment: this,
-      limits: () => this.limits,
-      reachOf: (service) => this.inner.reachOf(service),
-      activate: (service) => this.active.add(service),
-      instanceOf: (name) => this.inner.named(name),
-      call: (call) => this.call(call, this.seed),
-      runDue: (service) => this.runDue(service, this.seed),
-    })
+    const states = services.map((service) => [service, finish(DecodedState.restoring(service, undefined))] as const)
+    super(states, { onDefect, onCopy, onSlowState, outlet, obstacles: { met: undefined } })
+    this.onChanges = onChanges
+    this.follow(this.commands = new CommandEvaluator(this))
   }
 
   /** When something is next due by the service's time, or a session, a key or a transaction expires. */
   get due(): number | undefined {
-    const { limits, remembered, scheduler: { transactions }, serviceDue, sessions } = this
+    const { limits, remembered, serviceDue, sessions, transactions } = this
     const sessionDue = sessions.nextExpiryMs(limits) ?? Infinity
     const due = Math.min(serviceDue, sessionDue, remembered.nextExpiryMs, transactions.nextExpiryMs)
     return due === Infinity ? undefined : due
   }
 
-  /** When a service is next due, for example because a lease expires; `Infinity` if none is. */
-  get serviceDue(): number {
-    let next = Infinity
-    for (const { dueWork } of this.active.services) next = Math.min(next, dueWork.due)
-    return next
-  }
-
-  /** The same by the date. */
-  get dateDue(): number {
-    let next = Infinity
-    for (const { dueWork } of this.active.services) next = Math.min(next, dueWork.dueDate)
-    return next
-  }
-
-  /** When a service, or one that it can reach, next runs without a call; see `DueWork.nextMs`. */
+  /** The service's time at which a service, or one that it can reach, next runs without a call, as seen from this moment. */
   dueOf(service: ServiceInstance, from: Moment): number {
-    let next = service.dueWork.nextMs(from)
-    for (const { dueWork } of this.inner.reachOf(service)) next = Math.min(next, dueWork.nextMs(from))
+    let next = this.nextMsOf(service, from)
+    for (const used of this.inner.reachOf(service)) next = Math.min(next, this.nextMsOf(used, from))
     return next
   }
 
-  /** Whether the latest read has asked for the time. */
-  get hasToldTime(): boolean {
-    return this.context.hasToldTime
+  /** The unique indexes that a batch of commands must name. */
+  get uniqueIndexes(): ReadonlyArray<IndexName> {
+    if (this.commands === undefined) throw new Error("the log no longer holds commands")
+    return this.commands.unique.names
   }
 
-  /** How many due rows the latest valid batch has handled. */
-  get handledRows(): number {
-    let rows = 0
-    for (const { dueWork } of this.active.services) rows += dueWork.handledRows
-    return rows
+  /** A record begins empty. */
+  recordOf(name: string): ServiceRecord {
+    const known = this.records.get(name)
+    if (known !== undefined) return known
+    const record = new ServiceRecord(name, new ChangeHistory(Subjects.none))
+    if (this.epoch !== undefined) record.history.enter(this.epoch)
+    this.records.set(name, record)
+    return record
   }
 
-  /** Finds a procedure. If there is none, returns an error message. */
-  find(service: string, procedure: string): Located | string {
-    const found = this.services.get(service)
-    if (found === undefined) return `there is no service "${service}"; there are ${list(this.services.keys())}`
-    const own = found.service.procedures
-    const named = own.get(procedure)
-    if (named === undefined) return `service "${service}" has no procedure "${procedure}"; it has ${list(own.keys())}`
-    return { service: found, procedure: named }
+  /** Whether the next batch may be a write set. */
+  get takesWriteSets(): boolean {
+    return this.commands === undefined || this.batches === 0
+  }
+
+  /** Makes an evaluator that goes on from the present state. */
+  fork(policy: Policy): LeaderEvaluator {
+    if (!this.takesWriteSets) throw new Error("the log still holds commands")
+    // An empty log has no records yet, and its first batch may still turn out to be a command.
+    return new LeaderEvaluator(this, this.commands === undefined ? this.records : new Map(), policy)
+  }
+
+  /** Takes a part of a write set from the log. If it completes one that counts, install that next. */
+  link(part: Chain.Part): Chain.Link {
+    if (!this.takesWriteSets) return { _tag: "Skipped", chain: this.chain }
+    const link = Chain.link(this.chain, part)
+    if (link._tag !== "Skipped" && this.commands !== undefined) finish(this.converting())
+    this.chain = link.chain
+    return link
+  }
+
+  /** Installs a write set. `own` is its evaluation, if that was made here. No watch hears of it before all is in place. */
+  install({ clients, entries, head, ordinal, published, services, transactions }: WriteSet, own?: Evaluation): void {
+    this.history = History.after(this.history, head, entries, this.batches)
+    this.enter(head)
+    this.ordinal = ordinal
+    for (const write of clients) this.write(write)
+    for (const write of transactions) this.transactions.write(write, this.nowMs)
+    services.forEach((write, at) => this.installService(write, own?.states[at]))
+    for (const { changes, service, topics } of published) {
+      const [{ history }, instance] = [this.recordOf(service), this.services.get(service)]
+      history.append(changes, this.limits, topics)
+      if (instance !== undefined) instance.nextIndex = history.next
+      this.onChanges(service, history.next - 1, changes)
+    }
   }
 
   /**
-   * Applies a batch, and returns the answers to its entries; `undefined` if the batch is ignored. Throws an `UnsupportedEntry`
-   * if it cannot be applied; after that the machine must not be used.
+   * Evaluates a batch of commands, and installs it unless `check` throws. Returns `undefined` if the batch is ignored. Throws an
+   * `UnsupportedEntry` if it cannot be applied; after that the machine must not be used.
    *
    * The log may place a batch of a deposed leader behind batches of its successor. The batch's time may then be ahead
    * by everything that the old leader missed, and the successor's leases would end early. So a batch is ignored if its
    * proposer had not seen all batches that others had placed before it, just as a transaction fails validation if it
    * has read outdated data (Kung and Robinson, "On Optimistic Methods for Concurrency Control", 1981).
    */
-  apply(batch: Batch): ReadonlyArray<Answer> | undefined {
-    const { dateOffsetMs = 0, entries, nowMs, origin, rules = Rules.first, seed, seen } = batch
-    const since = origin === this.origin ? this.since : this.batches
-    if (seen < since) return undefined
-    if (rules > Rules.latest) {
-      throw new UnsupportedEntry({ problem: `a batch follows rules ${rules}, which this version does not know` })
-    }
-    if (rules > (this.adoptedRules ?? Rules.assumed)) this.adoptedRules = rules
-    this.origin = origin
-    this.since = since
-    this.history = History.after(this.history, batch, this.batches++)
-    this.nowMs = Math.max(this.nowMs, nowMs)
-    this.dateMs = rules < Rules.withDates ? undefined : nowMs + dateOffsetMs
-    this.context.enter(origin, rules, batch.isSealed === true)
-    this.unique.enter(batch)
-    this.sessions.expire(this.nowMs, this.limits)
-    this.remembered.expire(this.nowMs)
-    this.active.enter(origin, rules)
-    this.seed = seed
-    this.scheduler.enter()
-    for (const service of this.active.services) this.runDue(service, seed)
-    this.scheduler.wake()
-    const answers = entries.map((entry) => {
-      const answer = this.answer(entry, seed)
-      this.scheduler.wake()
-      return answer
-    })
-    stopAt(this.unique.conflict)
-    return answers
+  apply(batch: Batch, check?: (evaluation: Evaluation, by: CommandEvaluator) => void): Evaluation | undefined {
+    const { commands } = this
+    if (commands === undefined || this.mustConvert) return undefined
+    if (batch.seen < (batch.origin === this.origin ? this.since : this.batches)) return undefined
+    refuseLater(batch.rules ?? Rules.first, "a batch")
+    const evaluation = commands.evaluate(batch)
+    for (const { hasRun, service } of commands.active.services) if (hasRun) CommandSnapshots.refuseMigrations(service)
+    check?.(evaluation, commands)
+    this.chain = { last: idOf(batch) }
+    this.install(evaluation.writeSet, evaluation)
+    return evaluation
   }
 
-  /** Runs a read-only procedure on a decoded payload. Its random numbers come from `seed`. */
-  query(
-    { procedure, service }: Located,
-    name: string,
-    payload: unknown,
-    seed: number,
-    provided?: Context.Context<never>,
-    moment: Moment = this,
-    trial?: Trial,
-  ): messages.Exit {
-    this.context.setForRead(moment, seed, this.ordinal, provided)
-    const frame = this.inner.frameOf(service, true, this.context, this.limits, trial)
-    return service.call(name, procedure, payload, () => payload, frame, (exit) => exit)
+  /** Whether the last batch of commands has been applied. Then `converting` comes before the next slot. */
+  get mustConvert(): boolean {
+    return this.commands !== undefined && this.adoptedRules !== undefined && this.adoptedRules >= Rules.withWriteSets
+  }
+
+  /** Goes over to stored states. Nothing changes before the last step. */
+  *converting(): Work<void> {
+    if (this.commands === undefined) throw new Error("the states are already stored")
+    const converted: Array<readonly [ServiceInstance, Data]> = []
+    for (const service of this.commands.services.values()) converted.push([service, yield* converting(service)])
+    for (const [{ hasRun, service }, data] of converted) {
+      const record = this.recordOf(service.name)
+      record.data = data
+      record.isUsed = hasRun
+      if (!hasRun) record.due = never
+    }
+    this.readRecords()
+  }
+
+  override query(...asked: Parameters<MachineState["query"]>): messages.Exit {
+    if (this.commands?.settle() === true) this.follow(this.commands)
+    return super.query(...asked)
+  }
+
+  /** The present digests of its services. */
+  digests(): ReadonlyArray<ServiceDigest> {
+    const { commands, records } = this
+    if (commands === undefined) return Array.from(records.values(), (record) => record.digest())
+    return Array.from(commands.services.values(), (service) => commands.digestOf(service))
   }
 
   /** Whether no handler can change a state in place. Only then does an image stay as it is while the machine goes on. */
   get isFrozen(): boolean {
-    return Array.from(this.services.values()).every(({ isFrozen }) => isFrozen)
+    return this.commands === undefined || this.commands.services.values().every(({ state }) => state.isKept)
   }
 
-  /** The rows of large tables are encoded only when the image is written. */
+  /** The rows of large tables are visited only when the image is written. */
   get image(): StateMachineImage {
-    const transactions = this.scheduler.transactions.image
+    const { chain, commands, records, transactions: { image: transactions } } = this
+    const stored = () => Array.from(records.values()).filter(({ isEmpty }) => !isEmpty).map(({ image }) => image)
     return {
       nowMs: this.nowMs,
       ...this.dateMs !== undefined && { dateMs: this.dateMs },
@@ -224,164 +222,108 @@ export class StateMachine implements Moment {
       since: this.since,
       ...this.history && { history: this.history },
       ...this.adoptedRules !== undefined && { adoptedRules: this.adoptedRules },
-      ...this.unique.latest.length > 0 && { unique: this.unique.latest },
+      ...commands !== undefined && commands.unique.latest.length > 0 && { unique: commands.unique.latest },
       limits: this.limits,
       sessions: this.sessions.image,
       ...!this.remembered.isEmpty && { remembered: this.remembered.image },
       ...transactions && { transactions },
-      services: Array.from(this.services.values(), ({ image }) => image),
+      ...commands === undefined
+        ? { services: [], stored: { chain, records: stored().sort((a, b) => a.name < b.name ? -1 : 1) } }
+        : {
+          services: Array.from(commands.services, ([name, one]) => CommandSnapshots.imageOf(one, this.recordOf(name))),
+        },
     }
   }
 
-  /**
-   * Takes the contents of a snapshot. Services that the snapshot lacks start with their initial state. Throws if the
-   * snapshot has other services, or states that do not match.
-   */
+  /** Takes the contents of a snapshot. Services that it lacks start with their initial state. Throws if it cannot be used. */
   restore(image: StateMachineImage): void {
     finish(this.restoring(image))
   }
 
   /** The same in steps. Nothing changes before the last one. */
   *restoring(image: StateMachineImage): Work<void> {
-    const { adoptedRules, batches, history, limits, nowMs, ordinal, origin, services, sessions, since, unique = [] } =
-      image
-    const images = new Map(services.map((image) => [image.name, image]))
-    const strange = services.find(({ name }) => !this.services.has(name))
-    if (strange !== undefined) {
-      throw new UnsupportedEntry({
-        problem: `the snapshot has a state of service "${strange.name}", which this node lacks`,
-      })
-    }
-    if (adoptedRules !== undefined && adoptedRules > Rules.latest) {
-      throw new UnsupportedEntry({
-        problem: `the snapshot follows rules ${adoptedRules}, which this version does not know`,
-      })
-    }
+    const { adoptedRules, stored, unique = [] } = image
+    refuseLater(adoptedRules ?? Rules.first, "the snapshot")
     const remembered = yield* Remembered.restoring(image.remembered)
-    const installs = [this.scheduler.prepare(image.transactions)]
-    for (const [name, service] of this.services) installs.push(yield* service.prepare(images.get(name)))
+    const decoded = stored === undefined ? yield* CommandSnapshots.restoring(image, this.services) : []
+    const records = decoded.map(([record]) => record)
+    for (const one of stored === undefined ? [] : stored.records) {
+      records.push(yield* ServiceRecord.restoring(one, this.services.get(one.name)?.subjects ?? Subjects.none))
+    }
     this.adoptedRules = adoptedRules
-    this.unique.latest = unique
-    this.nowMs = nowMs
+    this.nowMs = image.nowMs
     this.dateMs = image.dateMs
-    this.ordinal = ordinal
-    this.batches = batches
-    this.origin = origin
-    this.since = since
-    this.history = history
-    this.limits = limits
-    this.sessions = new Sessions(sessions)
+    this.ordinal = image.ordinal
+    this.batches = image.batches
+    this.origin = image.origin
+    this.since = image.since
+    this.history = image.history
+    this.limits = image.limits
+    this.sessions = new Sessions(image.sessions)
     this.remembered = remembered
-    for (const install of installs) install()
-    this.active.reset()
+    this.transactions = new TransactionRecords(image.transactions)
+    this.chain = stored === undefined ? Chain.empty : stored.chain
+    this.epoch = undefined
+    this.records.clear()
+    for (const record of records) this.records.set(record.name, record)
+    for (const [name, service] of this.services) service.nextIndex = this.recordOf(name).history.next
+    if (stored !== undefined) return this.readRecords()
+    for (const [{ name }, state] of decoded) this.inner.named(name).state = state
+    this.commands = new CommandEvaluator(this, image.services)
+    this.commands.unique.latest = unique
+    this.follow(this.commands)
   }
 
-  private answer(entry: Entry, seed: number): Answer {
-    switch (entry._tag) {
-      case "Open": {
-        if (entry.guest === undefined && !this.sessions.hasRoom(this.limits)) return tooManySessions
-        const session = `${(this.ordinal++).toString(36)}-${entry.nonce}`
-        this.sessions.begin(session, this.nowMs, entry.guest)
-        this.sessions.makeRoom(this.limits)
-        return { _tag: "Opened", session, timeToLiveMs: this.limits.sessionTimeToLiveMs }
-      }
-      case "Call":
-        return this.call(entry, seed)
-      case "AwaitLocks":
-        return this.scheduler.awaitLocks(entry.name, entry.locks)
-      case "KeepAlive":
-        return this.sessions.use(entry.session, this.nowMs) ? done : refusals["no session"]
-      case "Close":
-        return this.sessions.end(entry.session) ? done : refusals["no session"]
-      case "Configure":
-        this.limits = entry.limits
-        return done
+  protected commit(): never {
+    throw new Error("only a write set can change the installed state")
+  }
+
+  protected override enter(head: Head): void {
+    const { origin, rules = Rules.first } = head
+    if (rules > (this.adoptedRules ?? Rules.assumed)) this.adoptedRules = rules
+    if (origin !== this.origin) this.since = this.batches
+    if (origin !== this.epoch) this.records.forEach(({ history }) => history.enter(origin))
+    this.origin = this.epoch = origin
+    super.enter(head)
+  }
+
+  private installService(write: ServiceWrite, known: State | undefined): void {
+    const [record, service] = [this.recordOf(write.service), this.services.get(write.service)]
+    record.install(write, known instanceof StoredState ? known : undefined)
+    if (service === undefined) return
+    if (write.due !== undefined) this.findDue()
+    const { state } = service
+    if (state instanceof StoredState) {
+      service.state = known instanceof StoredState ? known.readBy(state.reader, state) : state.withData(record.data)
+    } else if (known !== undefined) service.state = known
+    else throw new Error(`a write set has come for service "${write.service}" before its state was stored`)
+  }
+
+  /** Takes the states and due times that the evaluator of commands has without a batch. */
+  private follow(commands: CommandEvaluator): void {
+    for (const write of commands.takeWrites()) this.installService(write, commands.services.get(write.service)?.state)
+  }
+
+  private readRecords(): void {
+    this.commands = undefined
+    for (const [name, instance] of this.services) {
+      const reader = readerOf(instance.service, this.surroundings.obstacles)
+      instance.state = new StoredState(instance.service, this.recordOf(name).data, reader)
+    }
+    this.findDue()
+  }
+
+  private nextMsOf({ service }: ServiceInstance, from: Moment): number {
+    const { atMs, dateMs } = this.recordOf(service.name).due
+    return Math.min(atMs ?? Infinity, timeOf(dateMs ?? Infinity, from))
+  }
+
+  private findDue(): void {
+    this.serviceDue = this.dateDue = Infinity
+    for (const name of this.services.keys()) {
+      const { atMs, dateMs } = this.recordOf(name).due
+      this.serviceDue = Math.min(this.serviceDue, atMs ?? Infinity)
+      this.dateDue = Math.min(this.dateDue, dateMs ?? Infinity)
     }
   }
-
-  private call(entry: Call, seed: number): Answer {
-    const { keys, request, session, settled } = entry
-    const owner = ownerOf(entry)
-    const known = this.sessions.find(session, request, settled, this.nowMs, this.limits, owner)
-    if (typeof known !== "string") return { _tag: "Answered", exit: known, ageMs: 0 }
-    if (known !== "new") return refusals[known]
-    if (keys === undefined) return this.keep(session, this.schedule(entry, seed))
-    const [remembered, fresh] = this.remembered.find(keys, this.nowMs, this.limits)
-    if (remembered === "reused" || remembered === "no room") return refusals[remembered]
-    const kept = remembered === "new" ? this.schedule(entry, seed) : measure(request, remembered, owner)
-    if ("_tag" in kept) return kept
-    for (const key of fresh) this.remembered.keep(key, kept.exit, kept.length, this.nowMs)
-    return this.keep(session, kept)
-  }
-
-  private keep(session: string, kept: Kept | Answer): Answer {
-    if ("_tag" in kept) return kept
-    this.sessions.keep(session, kept)
-    this.sessions.makeRoom(this.limits)
-    return { _tag: "Answered", exit: kept.exit, ageMs: 0 }
-  }
-
-  /** Runs a call, unless a lock is in its way. An answer in place of an exit is not kept. */
-  protected schedule(entry: Call, seed: number): Kept | Answer {
-    const { scheduler } = this
-    if (entry.service === TransactionWire.service) return this.carryOut(entry)
-    const service = scheduler.transactions.locks.isEmpty ? undefined : this.services.get(entry.service)
-    const isFree = entry.transaction === undefined && (service === undefined || !scheduler.concerns(service))
-    return isFree ? this.run(entry, seed) : scheduler.call(entry, (trial) => this.run(entry, seed, trial))
-  }
-
-  private carryOut({ payload, request }: Call): Kept {
-    const order = TransactionWire.order().decode(payload)
-    if (Exit.isFailure(order)) throw new UnsupportedEntry({ problem: "an order about transactions is unknown here" })
-    const found = this.scheduler.transactions.carryOut(order.value)
-    return measure(request, { _tag: "Success", value: TransactionWire.receipt().encode({ found, nowMs: this.nowMs }) })
-  }
-
-  protected run(entry: Call, seed: number, trial?: Trial): Kept {
-    const { payload, procedure: name, request, service: serviceName } = entry
-    const found = this.find(serviceName, name)
-    if (typeof found === "string") throw new UnsupportedEntry({ problem: found })
-    stopAt(this.unique.lackOf(serviceName))
-    const { procedure, service } = found
-    const decode = () => {
-      const decoded = procedure.payload.decode(payload)
-      if (Exit.isSuccess(decoded)) return decoded.value
-      throw new UnsupportedEntry({
-        problem: `a payload does not match the Schema of ${serviceName}.${name}: ${Cause.squash(decoded.cause)}`,
-      })
-    }
-    const decoded = decode()
-    const provided = entry.provided && service.service.provided.decode(entry.provided)
-    if (typeof provided === "string") throw new UnsupportedEntry({ problem: `in ${serviceName}.${name}, ${provided}` })
-    // An earlier call of the batch may have made something due.
-    this.runDue(service, seed)
-    const seal = (exit: messages.Exit) => measured(request, exit, this.limits, ownerOf(entry))
-    return service.call(name, procedure, decoded, decode, this.next(service, seed, provided, trial), seal)
-  }
-
-  private runDue(service: ServiceInstance, seed: number): void {
-    if (service.dueWork.nextMs(this) > this.nowMs) return
-    service.dueWork.run(this, () => this.next(service, seed, undefined, this.scheduler.trialOfDueWork(service)))
-  }
-
-  /** Prepares the next run of a handler. The services that it may call do their due work first, each for itself. */
-  private next(
-    service: ServiceInstance,
-    seed: number,
-    provided?: Context.Context<never>,
-    trial?: Trial,
-  ): Frame<ServiceInstance> {
-    this.active.add(service)
-    const reach = this.inner.reachOf(service)
-    for (const used of reach) this.runDue(used, seed)
-    this.unique.watch(service.service.name, reach)
-    this.context.set(this, seed, this.ordinal++, provided)
-    return this.inner.frameOf(service, false, this.context, this.limits, trial)
-  }
 }
-
-const stopAt = (stop: Stop | undefined): void => {
-  if (stop !== undefined) throw new UnsupportedEntry(stop)
-}
-
-const list = (names: Iterable<string>): string => Array.from(names).join(", ") || "none"

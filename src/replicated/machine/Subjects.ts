@@ -5,33 +5,39 @@
  */
 import { Exit, type Schema } from "effect"
 import type { Compiled, OnDefect } from "./Procedure.ts"
-import type { About } from "../wire/Topics.ts"
 
-/** Finds the topics of a change, given as the service's own value or as JSON. */
+/** The topics of each change of a call. The list is empty if they are unknown. */
+export type TopicsOfChanges = ReadonlyArray<ReadonlyArray<string>>
+
+/** Finds the topics of changes, given as the service's own values or as JSON. */
 export interface Subjects {
-  readonly of: (change: unknown) => About
-  readonly ofJson: (change: Schema.Json) => About
+  readonly of: (changes: ReadonlyArray<unknown>) => TopicsOfChanges
+  readonly ofJson: (changes: ReadonlyArray<Schema.Json>) => TopicsOfChanges
 }
+
+/** For a service without topics, or one that this node lacks. */
+export const none: Subjects = { of: () => [], ofJson: () => [] }
 
 /**
  * Finds topics with the service's own function. If that function throws, the change concerns every watch. Replicas need
  * not agree on topics, so the bug does no further harm.
  */
 export const make = ({ change: edge, name, topics }: Compiled, onDefect: OnDefect): Subjects => {
-  if (topics === undefined) return { of: () => undefined, ofJson: () => undefined }
-  const of = (change: unknown): About => {
+  if (topics === undefined) return none
+  const of: Subjects["of"] = (changes) => {
     try {
-      return topics(change)
+      // Untyped code can return anything, and every follower would refuse the write set.
+      return changes.map((change) => [...topics(change)].map(String))
     } catch (defect) {
       onDefect(`${name}, the topics of a change`, defect)
-      return undefined
+      return []
     }
   }
   return {
     of,
-    ofJson: (json) => {
-      const change = edge.decode(json)
-      return Exit.isSuccess(change) ? of(change.value) : undefined
+    ofJson: (changes) => {
+      const decoded = changes.map((change) => edge.decode(change))
+      return decoded.every(Exit.isSuccess) ? of(decoded.map(({ value }) => value)) : []
     },
   }
 }

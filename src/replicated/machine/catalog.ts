@@ -21,7 +21,7 @@ import { ofText } from "../../model/digest/hash.ts"
 import type { Catalog, ServiceVersion } from "../wire/Catalog.ts"
 import { ReadOnly } from "./ReadOnly.ts"
 import type * as Service from "./Service.ts"
-import { uniqueIndexesIn } from "./UniqueIndexes.ts"
+import { uniqueIndexesIn } from "./commands/UniqueIndexes.ts"
 
 /** Replicas refuse properties that their Schemas do not name; see `Exact.ts`. */
 const exact = { onExcessProperty: "error" } as const
@@ -61,10 +61,20 @@ const describe = (service: Service.Any): ServiceVersion => {
       .flatMap(([key, schema]) => Schema.isSchema(schema) ? [[key, textOf(schema)] as const] : []),
   )
   const unique = uniqueIndexesIn(state).map(({ name }) => name).sort()
-  const digest = ofText(JSON.stringify([textOf(state), textOf(changes), payloads, reads, answers, provided, ...unique]))
+  const migrations = service.migrations === undefined ? [] : service.migrations.map(({ name }) => name)
+  const parts = [textOf(state), textOf(changes), payloads, reads, answers, provided, ...unique, ...migrations]
+  const digest = ofText(JSON.stringify(parts))
   const hex = (digest >>> 0).toString(16).padStart(8, "0")
   const version = label === undefined ? hex : `${label} (${hex})`
-  const found = { name, version, payloads, reads, provided, ...unique.length > 0 && { unique } }
+  const found = {
+    name,
+    version,
+    payloads,
+    reads,
+    provided,
+    ...unique.length > 0 && { unique },
+    ...migrations.length > 0 && { migrations },
+  }
   described.set(service, found)
   return found
 }

@@ -1,9 +1,15 @@
 /**
- * Applies decided batches to the state machine, and restores it from snapshots.
+ * Installs what the log has decided in the state machine, and restores it from snapshots.
  *
  * @module
  */
 import { Cause, Effect, Exit, Option } from "effect"
+import { messageOf } from "../../internal/messageOf.ts"
+import type { Link, Part } from "../machine/chain/Chain.ts"
+import { toPart, toWriteSet } from "../machine/chain/format.ts"
+import * as Results from "../machine/commands/results.ts"
+import type { Evaluation } from "../machine/Evaluator.ts"
+import type { WriteSet } from "../machine/WriteSet.ts"
 import { rest } from "../../internal/time/rest.ts"
 import * as Slot from "../../model/Slot.ts"
 import {
@@ -15,16 +21,16 @@ import {
   type Snapshot,
 } from "../../protocols/ReplicatedLog.ts"
 import type { Batch } from "../machine/Batch.ts"
-import { toBatch } from "../machine/packing.ts"
+import { toBatch } from "../machine/commands/packing.ts"
 import * as Image from "../machine/snapshot/Image.ts"
-import type { Work } from "../machine/snapshot/Work.ts"
-import { type Answer, type StateMachine, UnsupportedEntry } from "../machine/StateMachine.ts"
+import { costOfRow, type Work } from "../machine/snapshot/Work.ts"
+import { type StateMachine, UnsupportedEntry } from "../machine/StateMachine.ts"
 import type { Checkpoints } from "./Checkpoints.ts"
 import type { Compactor } from "./Compactor.ts"
 import type { Diverged } from "./Diverged.ts"
 import { inSlices } from "./inSlices.ts"
 import type { MemoryBudget } from "./MemoryBudget.ts"
-import { bytesIn, TextSize } from "./TextSize.ts"
+import { bytesIn, bytesOf, TextSize } from "./TextSize.ts"
 
 /** The reason why a replica cannot continue. */
 export type Failure = NodeFailed | ForeignCommand | UnsupportedEntry | Image.InvalidImage | Diverged
@@ -39,8 +45,15 @@ export interface Dependencies {
   readonly compactor: Compactor
   /** Finds the batch in a command, right before it is applied. Default: `toBatch`. */
   readonly read?: typeof toBatch
-  /** Called for each applied batch. There are no answers if the batch was ignored. */
-  readonly onApplied: (batch: Batch, answers: ReadonlyArray<Answer> | undefined) => void
+  readonly results: Results.ResultLog | undefined
+  /** Called for each batch of commands. There is no evaluation if it was ignored. */
+  readonly onApplied: (batch: Batch, evaluation: Evaluation | undefined) => void
+  /** Absent if the members may lie, so that nobody can take a write set on trust. */
+  readonly writeSets?: {
+    readonly evaluationOf: (id: string) => Evaluation | undefined
+    readonly onInstalled: (writeSet: WriteSet, own: Evaluation | undefined) => void
+    readonly onPassed: (part: Part, link: Link) => void
+  }
   /** Called when a slot has been applied. */
   readonly onProgress: () => void
   /** Called when a snapshot has replaced the state. */
@@ -56,6 +69,12 @@ const entriesAtOnce = 512
  */
 const replayedAtOnce = 32
 
+/** The length of an entry without its payload, roughly. */
+const entryLength = 150
+
+/** Ends the following of the log, so that the states can be converted before the next slot. */
+const lastCommand = Symbol("the last command")
+
 const mebibytes = (bytes: number): string => `${Math.round(bytes / 2 ** 20)} MiB`
 
 /** The node tries anyway, since the budget leaves a margin. But a process that runs out of memory cannot say why. */
@@ -70,6 +89,14 @@ const warnIfTooLong = ({ parts }: Snapshot, { own: { mostBytes } }: MemoryBudget
   )
 }
 
+const writeSetAt = (text: string, slot: Slot.Slot, index: number): WriteSet => {
+  try {
+    return toWriteSet(text)
+  } catch (error) {
+    throw new ForeignCommand({ slot, index, problem: `it is not a write set: ${messageOf(error)}` })
+  }
+}
+
 /** Applies the log to the state machine. */
 export class Applier {
   /** All slots below are applied. */
@@ -78,7 +105,7 @@ export class Applier {
   /** It stays true after an entry that could not be applied. The machine may then hold half of a slot. */
   private isWithinSlot = false
   /** The slots below were decided before the start. */
-  private replayEnd = 0
+  private replayEnd = Infinity
   private readonly with: Dependencies
 
   constructor(dependencies: Dependencies) {
@@ -100,7 +127,9 @@ export class Applier {
       Effect.catchTag("Compacted", ({ first }) => this.skipTo(first)),
       // Any other defect is a bug in the state machine.
       Effect.catchDefect((defect) =>
-        defect instanceof ForeignCommand || defect instanceof UnsupportedEntry
+        defect === lastCommand
+          ? this.convert
+          : defect instanceof ForeignCommand || defect instanceof UnsupportedEntry
           ? Effect.fail(defect)
           : Effect.die(defect)
       ),
@@ -108,6 +137,20 @@ export class Applier {
     return Effect.flatMap(this.with.log.status, ({ decided }) => {
       this.replayEnd = decided
       return Effect.forever(follow)
+    })
+  }
+
+  /** Whether it has applied what was decided before the start. */
+  get hasReplayed(): boolean {
+    return this.end >= this.replayEnd
+  }
+
+  /** Replaces the log with a snapshot. Returns its end, once it is on the disk. */
+  get snapshot(): Effect.Effect<number, string> {
+    return Effect.suspend(() => {
+      const stored = this.with.compactor.request(this.end)
+      this.compactIfDue()
+      return stored
     })
   }
 
@@ -139,9 +182,29 @@ export class Applier {
     onProgress()
   }
 
+  /** A snapshot follows, so that no node ever runs the commands again. */
+  private get convert(): Effect.Effect<void> {
+    return Effect.map(Effect.orDie(inSlices(this.with.machine.converting(), rest)), () => {
+      this.with.compactor.dropAll()
+      this.finish(this.end)
+    })
+  }
+
   private apply({ commands, slot }: DecidedSlot<unknown>): boolean {
+    if (slot !== this.end) throw new Error(`the log has delivered slot ${slot} in place of ${this.end}`)
     this.isWithinSlot = true
-    for (const [index, command] of commands.entries()) this.applyBatch(command, slot, index)
+    const { machine, writeSets } = this.with
+    for (const [index, command] of commands.entries()) {
+      const part = writeSets !== undefined && typeof command === "string" ? toPart(command) : undefined
+      if (part === undefined) this.applyBatch(command, slot, index)
+      else this.installPart(part, slot, index)
+    }
+    if (machine.mustConvert) throw lastCommand
+    return this.finish(slot)
+  }
+
+  /** Returns whether the next slot may follow in the same turn. */
+  private finish(slot: Slot.Slot): boolean {
     this.isWithinSlot = false
     this.end = Slot.advance(slot)
     this.with.checkpoints?.applied(this.end)
@@ -153,19 +216,37 @@ export class Applier {
     return false
   }
 
+  private installPart(part: Part, slot: Slot.Slot, index: number): void {
+    const { budget, checkpoints, compactor, machine, writeSets } = this.with
+    const link = machine.link(part)
+    compactor.applied(part.text.length)
+    budget.applied(bytesOf(part.text), 0)
+    if (link._tag !== "Complete") return writeSets?.onPassed(part, link)
+    const own = writeSets?.evaluationOf(part.id)
+    const writeSet = own?.writeSet ?? writeSetAt(link.text, slot, index)
+    machine.install(writeSet, own)
+    writeSets?.onInstalled(writeSet, own)
+    checkpoints?.installed(link.text.length)
+    budget.applied(0, writeSet.services.length)
+    this.sincePause += Math.max(writeSet.entries + writeSet.dueRows, link.text.length / costOfRow)
+  }
+
   private applyBatch(command: unknown, slot: Slot.Slot, index: number): void {
-    const { budget, compactor, machine, onApplied, read = toBatch } = this.with
+    const { budget, compactor, machine, onApplied, read = toBatch, results } = this.with
     const batch = read(command)
     if (Exit.isFailure(batch)) {
       const problem = `it is not a batch of client requests: ${Cause.prettyErrors(batch.cause)[0]?.message}`
       throw new ForeignCommand({ slot, index, problem })
     }
-    const answers = machine.apply(batch.value)
-    onApplied(batch.value, answers)
-    const { bytes = bytesIn(command), entries } = batch.value
-    compactor.applied(batch.value)
-    if (answers !== undefined && machine.unique.hasChanged && machine.batches > 1) compactor.dropAll()
-    this.sincePause += entries.length + (answers === undefined ? 0 : machine.handledRows)
+    const evaluation = machine.apply(
+      batch.value,
+      results && ((...made) => Results.check(results, slot, batch.value, ...made)),
+    )
+    onApplied(batch.value, evaluation)
+    const { bytes = bytesIn(command), entries, length } = batch.value
+    compactor.applied(length + entryLength * (1 + entries.length))
+    if (evaluation !== undefined && machine.commands?.unique.hasChanged && machine.batches > 1) compactor.dropAll()
+    this.sincePause += entries.length + (evaluation === undefined ? 0 : evaluation.writeSet.dueRows)
     let calls = 0
     for (const { _tag } of entries) if (_tag === "Call") calls++
     budget.applied(bytes, calls)

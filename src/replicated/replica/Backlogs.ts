@@ -4,7 +4,7 @@
  * @module
  */
 import { rowsPerBatch } from "../machine/DueWork.ts"
-import type { StateMachine } from "../machine/StateMachine.ts"
+import type { Evaluator } from "../machine/Evaluator.ts"
 
 /** A backlog may last so long, by the service's clock. */
 const patienceMs = 60_000
@@ -19,8 +19,8 @@ export class Backlogs {
     this.warn = warn
   }
 
-  /** Call it after each valid batch. Warns once per backlog. */
-  observe({ active, nowMs }: StateMachine): void {
+  /** Call it after each batch that this node has evaluated. Warns once per backlog. */
+  observe({ active, nowMs }: Evaluator): void {
     for (const { dueWork: { handledRows }, service: { name } } of active.services) {
       if (handledRows < rowsPerBatch) this.warnAtMs.delete(name)
       else this.continues(name, nowMs)

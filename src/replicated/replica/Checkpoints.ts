@@ -10,6 +10,9 @@ import type { Checkpoint } from "../wire/Digests.ts"
 /** Peers ask every few seconds, so they see each checkpoint several times. */
 const kept = 12
 
+/** Digests are brought up to date after write sets of this length, while the processor's cache still has their rows. */
+const lengthAtOnce = 65_536
+
 const secondOf = ({ nowMs }: StateMachine): number => Math.floor(nowMs / 1000)
 
 /** The latest checkpoints of a replica. */
@@ -18,6 +21,7 @@ export class Checkpoints {
   private from = 0
   private end = 0
   private second = 0
+  private undigested = 0
   private readonly machine: StateMachine
 
   constructor(machine: StateMachine) {
@@ -27,6 +31,13 @@ export class Checkpoints {
   /** The latest checkpoints, and the present digests. Replicas that are at rest can compare those. */
   get latest(): ReadonlyArray<Checkpoint> {
     return this.end === this.taken.at(-1)?.end ? this.taken : [...this.taken, this.present]
+  }
+
+  /** Notes that a write set of this length is installed. */
+  installed(length: number): void {
+    if ((this.undigested += length) < lengthAtOnce) return
+    this.undigested = 0
+    this.machine.digests()
   }
 
   /** Notes that the slots below `end` are applied. */
@@ -45,18 +56,18 @@ export class Checkpoints {
   }
 
   private get present(): Checkpoint {
-    const { history, services } = this.machine
+    const { history } = this.machine
     return {
       from: this.from,
       end: this.end,
       log: history === undefined ? null : { since: history.since, digest: history.digest },
-      services: Array.from(services.values(), (service) => service.digest()),
+      services: this.machine.digests(),
     }
   }
 
   private begin(): void {
     this.from = this.end
     this.second = secondOf(this.machine)
-    for (const { digests } of this.machine.services.values()) digests.checkpointed()
+    this.machine.commands?.services.forEach(({ digests }) => digests?.checkpointed())
   }
 }

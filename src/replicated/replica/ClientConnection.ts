@@ -18,11 +18,11 @@ import type { Identification } from "./Identification.ts"
 import type { Leaders, Waiter } from "./Leaders.ts"
 import type { LiveQueries, LiveQuery } from "./LiveQueries.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
-import type { Trial } from "../machine/transactions/Trial.ts"
 import * as messages from "../wire/messages.ts"
 import { type Accepted, checkPayload, refusalOfGrowth, responseTo } from "./payloads.ts"
 import type { Present } from "./Present.ts"
 import type { Outcome, Proposer } from "./Proposer.ts"
+import type { Queries, Reading } from "./Queries.ts"
 import type { Reads } from "./Reads.ts"
 import type { Fullness } from "../machine/Service.ts"
 import type { Connection } from "../wire/Connection.ts"
@@ -37,6 +37,7 @@ export interface Dependencies {
   readonly machine: StateMachine
   readonly proposer: Proposer
   readonly reads: Reads
+  readonly queries: Queries
   readonly present: Present
   readonly watches: Watches
   readonly liveQueries: LiveQueries
@@ -53,6 +54,7 @@ export interface Dependencies {
   readonly refusalOf: (call: Call) => Refusal | undefined
   /** A node without memory for more data, if this node leads and knows of one. */
   readonly full: () => Fullness | undefined
+  readonly isDeploying: () => boolean
   readonly seed: () => number
   readonly askStatus: (request: messages.AskStatus, respond: (response: messages.Response) => void) => void
   /** Why the replica has stopped; `undefined` while it runs. */
@@ -231,25 +233,27 @@ export class ClientConnection implements Connection {
     return refusal && responseTo(call, refusal)
   }
 
-  private query(query: messages.Query): void {
-    const { consistency, id, isLive = false, procedure } = query
-    const checked = checkPayload(this.with.machine, query)
-    if (checked.problem !== undefined) return this.refuse(id, checked.problem)
-    const { machine, parking, present, reads, seed } = this.with
-    const { located, located: { service }, payload } = checked
-    const run = (trial?: Trial) =>
-      machine.query(located, procedure, payload, seed(), this.pass?.services, present.momentOf(service), trial)
-    const onAnswer = (exit: messages.Exit, ageMs = 0) => {
-      const referral = consistency === "stale" ? undefined : present.referral()
+  private query(request: messages.Query): void {
+    const { consistency, id, isLive = false } = request
+    const accepted = checkPayload(this.with.machine, request)
+    if (accepted.problem !== undefined) return this.refuse(id, accepted.problem)
+    const { parking, present, queries, reads } = this.with
+    const query = { request, accepted, provided: this.pass?.services }
+    const onAnswer = ({ exit, hasToldTime, obstacle }: Reading, ageMs = 0) => {
+      if (obstacle !== undefined) {
+        const isFinal = obstacle.isLasting && !this.with.isDeploying()
+        return this.respond(messages.Unavailable({ id, why: obstacle.why, ...isFinal && { isFinal } }))
+      }
+      const referral = hasToldTime && consistency !== "stale" ? present.referral() : undefined
       if (referral !== undefined) return this.respond({ ...referral, id })
-      return isLive ? this.answerLive(id, run, exit, ageMs) : this.respond(messages.Answered({ id, exit, ageMs }))
+      if (isLive) return this.answerLive(id, () => queries.now(query).exit, exit, ageMs)
+      this.respond(messages.Answered({ id, exit, ageMs }))
     }
-    if (consistency === "stale") return onAnswer(run(), reads.ageMs)
-    reads.whenCurrent(present.onTime(service, {
+    if (consistency === "stale") return queries.soon(query, undefined, (reading) => onAnswer(reading, reads.ageMs))
+    reads.whenCurrent(present.onTime(accepted.located.service, {
       onCurrent: () =>
         parking.read({
-          service,
-          run,
+          query,
           onAnswer,
           onRefused: (why) => this.respond(responseOf(why, id)),
           onParked: () => this.onParked(id),
@@ -279,17 +283,17 @@ export class ClientConnection implements Connection {
   }
 
   private watch({ epoch, from, id, service, topics }: messages.Watch): void {
-    const found = this.with.machine.services.get(service)
-    if (found === undefined) return this.refuse(id, `there is no service "${service}"`)
+    const { machine } = this.with
+    if (!machine.services.has(service)) return this.refuse(id, `there is no service "${service}"`)
     if (this.own.has(id)) return this.refuse(id, `watch ${id} has not ended; give each request a number of its own`)
     if (this.own.size >= maxWatches) return this.respond(tooMany(id, "watches"))
     const watch: Watch = { id, service, topics, respond: this.respond, onEnd: () => this.own.delete(id) }
     this.own.set(id, watch)
     const after = from === null ? null : { index: Math.max(from, 1) - 1, epoch }
     const begin = () => {
-      if (this.own.get(id) === watch) this.with.watches.begin(watch, after, found.history)
+      if (this.own.get(id) === watch) this.with.watches.begin(watch, after, machine.recordOf(service).history)
     }
-    if (after === null || after.index < found.history.next) return begin()
+    if (after === null || after.index < machine.recordOf(service).history.next) return begin()
     // Either this replica lags behind, or the cluster never had these changes.
     this.with.reads.whenCurrent({
       onCurrent: begin,

@@ -24,11 +24,22 @@ export class CommonRules {
   private adopted: number | undefined
   /** The latest rules that an entry of this replica has needed. */
   private needed = Rules.first
+  private readonly given: number | undefined
+  private awaitsOthers: boolean
   private readonly host: Host | undefined
   private readonly machine: StateMachine
 
-  /** Without a host, nobody keeps older replicas out. So the replica adopts rules only if an entry needs them. */
-  constructor(host: Host | undefined, machine: StateMachine) {
+  /**
+   * Without a host, nobody keeps older replicas out. So the replica adopts rules only if an entry needs them, or if its log
+   * is new, or if its options name them.
+   */
+  constructor(
+    host: Host | undefined,
+    machine: StateMachine,
+    { others, rules }: { readonly others?: unknown; readonly rules?: number },
+  ) {
+    this.given = rules
+    this.awaitsOthers = others !== undefined
     this.host = host
     this.machine = machine
   }
@@ -36,8 +47,9 @@ export class CommonRules {
   /** The rules for new batches. */
   get latest(): number {
     const { adoptedRules = Rules.first } = this.machine
-    if (adoptedRules === Rules.latest) return adoptedRules
-    const common = Math.min(Rules.latest, this.host?.commonRules() ?? Rules.assumed, ...this.known.values())
+    if (adoptedRules === Rules.latest || this.machine.commands === undefined) return Rules.latest
+    const alone = this.given ?? (this.machine.batches === 0 && !this.awaitsOthers ? Rules.latest : Rules.assumed)
+    const common = Math.min(this.given ?? Rules.latest, this.host?.commonRules() ?? alone, ...this.known.values())
     return Math.max(common, adoptedRules, this.needed)
   }
 
@@ -66,6 +78,7 @@ export class CommonRules {
 
   /** Notes which rules other replicas know. Those that do not answer keep their last ones, while they are listed. */
   hear(others: ReadonlyArray<Known>, isListed: (node: NodeId) => boolean): void {
+    this.awaitsOthers = false
     for (const { node, rules } of others) this.known.set(node, rules)
     for (const node of this.known.keys()) if (!isListed(node)) this.known.delete(node)
   }

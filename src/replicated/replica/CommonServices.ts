@@ -1,6 +1,6 @@
 /**
- * Keeps calls out of the log that some node could not apply, while a new version of the services is deployed node by
- * node. Such a call would stop that node.
+ * Knows which versions of the services the other nodes run. A migration waits for all of them. While the log holds commands,
+ * so does a call that would stop one of them.
  *
  * @module
  */
@@ -16,6 +16,7 @@ export type Refusal = Pick<Unavailable, "why" | "isFinal">
 
 /** The parts that the check works with. */
 export interface Dependencies {
+  readonly self: NodeId
   readonly own: Catalog
   /** The digest of each peer's catalog, from the moment that it connects. A peer of an older version gives none. */
   readonly digests: ReadonlyMap<NodeId, number>
@@ -57,6 +58,25 @@ export class CommonServices {
       this.awaitedSince.delete(node)
     }
     for (const node of this.heard.keys()) if (!isListed(node)) this.heard.delete(node)
+  }
+
+  /** Whether some member may run other versions than this node. */
+  get isDeploying(): boolean {
+    return this.others.some((node) => this.with.digests.get(node) !== this.digest)
+  }
+
+  /** The members that are not known to have a migration of this node's. */
+  lacking(service: string, migration: string): ReadonlyArray<NodeId> {
+    return this.others.filter((node) => {
+      const [digest, heard] = [this.with.digests.get(node), this.heard.get(node)]
+      const theirs = heard?.digest === digest ? heard?.catalog.find(({ name }) => name === service) : undefined
+      return digest !== this.digest && theirs?.migrations?.includes(migration) !== true
+    })
+  }
+
+  private get others(): ReadonlyArray<NodeId> {
+    const view = this.with.view()
+    return view === undefined ? [] : View.namesOf(view.members).filter((node) => node !== this.with.self)
   }
 
   /** Refuses a call that a member or a learner could not apply. */

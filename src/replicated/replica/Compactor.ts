@@ -3,11 +3,12 @@
  *
  * @module
  */
-import { Cause, Effect } from "effect"
+import { Cause, Deferred, Effect } from "effect"
+import { messageOf } from "../../internal/messageOf.ts"
+import type { ResultLog } from "../machine/commands/results.ts"
 import { restAfterSync } from "../../internal/time/rest.ts"
 import * as Slot from "../../model/Slot.ts"
 import type { ReplicatedLogService, Snapshot, SnapshotDraft } from "../../protocols/ReplicatedLog.ts"
-import type { Batch } from "../machine/Batch.ts"
 import type { OnDefect } from "../machine/Procedure.ts"
 import * as Image from "../machine/snapshot/Image.ts"
 import { finish, type Work } from "../machine/snapshot/Work.ts"
@@ -30,10 +31,8 @@ export interface Dependencies {
   readonly draw: () => number
   readonly fork: (effect: Effect.Effect<void>) => void
   readonly onDefect: OnDefect
+  readonly results: ResultLog | undefined
 }
-
-/** The length of an entry without its payload, roughly. */
-const entryLength = 150
 
 /** The log between two agreed slots, if a snapshot is wanted soon. */
 const soonLength = 4096
@@ -45,9 +44,9 @@ const inMemory = (end: Slot.Slot): SnapshotDraft => {
 }
 
 /** Leaves out the services that nothing has used, so that a node which lacks them can read the snapshot during a deploy. */
-const imageOf = ({ image, services }: StateMachine): StateMachineImage => ({
+const imageOf = ({ commands, image }: StateMachine): StateMachineImage => ({
   ...image,
-  services: image.services.filter(({ name }) => services.get(name)?.isUsed),
+  services: image.services.filter(({ name }) => commands?.services.get(name)?.hasRun),
 })
 
 /** Decides when a snapshot is due, and writes it while the machine goes on. */
@@ -59,6 +58,8 @@ export class Compactor {
   private isCompacting = false
   /** Whether the next snapshot must leave no slot below it in the log. */
   private dropsAll = false
+  /** The snapshots that operators wait for, each with its least end. */
+  private readonly requests = new Map<Deferred.Deferred<number, string>, number>()
   private eagerness: number
   private readonly with: Dependencies
 
@@ -67,9 +68,18 @@ export class Compactor {
     this.eagerness = dependencies.draw()
   }
 
-  /** Notes a batch that has been applied. */
-  applied({ entries, length }: Batch): void {
-    this.sinceSnapshot += length + entryLength * (1 + entries.length)
+  /** Notes that a command of this length has been applied. */
+  applied(length: number): void {
+    this.sinceSnapshot += length
+  }
+
+  /** Makes a snapshot due, unless the latest one ends here. The effect waits for it, and fails if it cannot be written. */
+  request(end: Slot.Slot): Effect.Effect<number, string> {
+    if (end <= this.snapshotEnd) return Effect.succeed(this.snapshotEnd)
+    const stored = Deferred.makeUnsafe<number, string>()
+    this.requests.set(stored, end)
+    this.dropAll()
+    return Deferred.await(stored)
   }
 
   /** Makes a snapshot due, after which no node is sent the slots so far. */
@@ -107,6 +117,7 @@ export class Compactor {
         Effect.sync(() => {
           this.isCompacting = false
           this.dropsAll ||= dropsAll
+          this.answer(Infinity, Effect.fail(messageOf(defect)))
           onDefect("the snapshot", defect)
         }),
     }))
@@ -153,5 +164,13 @@ export class Compactor {
     this.snapshotEnd = end
     this.snapshotLength = length
     this.with.budget.compacted(bytes, mark)
+    this.with.results?.dropBefore(end)
+    this.answer(end, Effect.succeed(end))
+  }
+
+  private answer(end: number, outcome: Effect.Effect<number, string>): void {
+    for (const [stored, least] of this.requests) {
+      if (least <= end && this.requests.delete(stored)) Deferred.doneUnsafe(stored, outcome)
+    }
   }
 }

@@ -26,6 +26,9 @@ export interface Peer extends Fullness {
   readonly rules: number
   readonly services?: Catalog | undefined
   readonly digests?: Digests | undefined
+  readonly unserved?: ReadonlyArray<string> | undefined
+  readonly votes?: boolean
+  readonly applied?: number
 }
 
 /** The parts that the monitor keeps up to date, and their sources. */

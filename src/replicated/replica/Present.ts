@@ -58,12 +58,11 @@ export class Present {
   }
 
   /**
-   * Call it right after a linearizable read. If that has asked for the time, only the leader may answer it: a follower
+   * Call it after a linearizable read that has asked for the time. Only the leader may answer it: a follower
    * that has restarted in a quiet cluster does not know how long ago the last entry was.
    */
   referral(): Omit<NotLeader, "id"> | undefined {
     const { clock, machine, self, tick } = this.with
-    if (!machine.hasToldTime) return undefined
     if (this.leader !== self) return { _tag: "NotLeader", leader: this.leader }
     if (clock.nowMs - machine.nowMs > mostAheadMs) tick()
     return undefined

@@ -1,111 +1,70 @@
 /**
- * Puts the requests of clients into the log, and reports their outcome.
+ * Gathers the requests of clients into batches for the log.
  *
  * @module
  */
-import { Cause, Effect, Option } from "effect"
-import { InFlight } from "../../internal/InFlight.ts"
+import { Effect, Option, Scheduler } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
-import type { ProposeError, ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
-import { type Batch, Configure, type Entry } from "../machine/Batch.ts"
+import { Configure, type Entry } from "../machine/Batch.ts"
 import * as Limits from "../machine/Limits.ts"
-import { toCommand } from "../machine/packing.ts"
 import * as Rules from "../machine/Rules.ts"
-import type { Answer, StateMachine } from "../machine/StateMachine.ts"
-import type { NotLeader, Unknown } from "../wire/messages.ts"
 import type { CommonRules } from "./CommonRules.ts"
 import type { Identification } from "./Identification.ts"
+import { Commands } from "./proposing/Commands.ts"
+import { type Dependencies as OfPipeline, Pipeline } from "./proposing/Pipeline.ts"
+import { type Draft, type Outcome, type Queue, type Request, type Resolve, unavailable } from "./proposing/requests.ts"
 import type { ServiceClock } from "./ServiceClock.ts"
-import { bytesIn } from "./TextSize.ts"
 
-/** The outcome of a request. */
-export type Outcome = Answer | Omit<NotLeader, "id"> | Omit<Unknown, "id">
-
-/** Receives the outcome. Called once, unless the replica stops first. */
-export type Resolve = (outcome: Outcome) => void
+export type { Outcome, Resolve }
 
 /** The parts that a proposer works with. */
-export interface Dependencies {
+export interface Dependencies extends OfPipeline {
   readonly self: NodeId
-  readonly log: ReplicatedLogService
-  readonly machine: StateMachine
   readonly clock: ServiceClock
   /** The limits for batches under these rules. */
   readonly limits: (rules: number) => Limits.Limits
   readonly rules: CommonRules
   readonly identification: Identification
-  /** Identifies this run of the replica. */
-  readonly origin: string
   /** Draws any safe integer. */
   readonly seed: () => number
-  /** Runs an effect on its own fiber. It ends with the replica at the latest. */
-  readonly fork: (effect: Effect.Effect<void>) => void
   /** Like `fork`, but starts at the end of this turn of the event loop. */
   readonly forkSoon: (effect: Effect.Effect<void>) => void
-}
-
-interface Request {
-  readonly entry: Entry
-  /** The length of its JSON in UTF-16 units, roughly. */
-  readonly length: number
-  readonly resolve: Resolve
 }
 
 /** A batch is full when it has this many entries, or this length in UTF-16 units. */
 const maxEntries = 256
 const enoughLength = 131_072
 
-/** The memory of a batch without entries, roughly. */
-const batchBytes = 150
-
-/** The same for a call without its payload. */
-const callBytes = 130
-
-const bytesOfEntry = (entry: Entry): number =>
-  entry._tag === "Call" && entry.provided === undefined && entry.keys === undefined && entry.transaction === undefined
-    ? callBytes + bytesIn(entry.payload)
-    : bytesIn(entry)
-
 /** The most requests that may wait for their outcome. */
 const maxWaiting = 65_536
 
-const unknown: Outcome = { _tag: "Unknown" }
-const unavailable = (why: string): Outcome => ({ _tag: "Unavailable", why })
 const overloaded = unavailable("too many requests wait at this replica; try again later")
 const ignore: Resolve = () => {}
 
-const outcomeOf = (error: ProposeError): Outcome => {
-  switch (error._tag) {
-    case "ProposalTimeout":
-    case "LeaderChanged":
-      return unknown
-    case "NoLeader":
-    case "Overloaded":
-    case "CommandTooLong":
-      return unavailable(error.message)
-  }
-}
-
-/**
- * Proposes batches. All requests of one turn of the event loop go into the log together, and batches do not wait for
- * each other. If a batch is ignored because another replica has proposed one meanwhile, its requests are proposed again;
- * or they are refused if this node no longer leads.
- */
-export class Proposer {
+/** All requests of one turn of the event loop go into the log together, and batches do not wait for each other. */
+export class Proposer implements Queue {
+  readonly pipeline: Pipeline
+  /** For as long as some member does not know write sets. */
+  readonly commands: Commands
   private waiting: Array<Request> = []
-  /** The requests of ignored batches, in order. They come before the waiting ones. */
+  /** The requests of batches that did not count, in order. They come before the waiting ones. */
   private again: Array<Request> = []
   private isFlushing = false
+  private isStopped = false
   private lastNumber = 0
-  private readonly proposed = new InFlight<number, ReadonlyArray<Request>>()
   private open = 0
-  private isTicking = false
+  private ticking: "wanted" | "under way" | undefined
   private readonly with: Dependencies
   private readonly flush: Effect.Effect<void>
 
   constructor(dependencies: Dependencies) {
     this.with = dependencies
-    this.flush = Effect.flatMap(dependencies.log.leader, (leader) => this.flushTo(Option.getOrNull(leader)))
+    this.pipeline = new Pipeline(dependencies, this)
+    this.commands = new Commands(dependencies, this)
+    // A fiber that yields would be overtaken by that of the next batch, which the log would then skip.
+    this.flush = Effect.flatMap(dependencies.log.leader, (leader) => this.flushTo(Option.getOrNull(leader))).pipe(
+      Effect.provideService(Scheduler.PreventSchedulerYield, true),
+    )
   }
 
   /** Proposes an entry, or reports why it cannot. */
@@ -113,130 +72,91 @@ export class Proposer {
     if (this.open >= maxWaiting) return resolve(overloaded)
     this.open++
     this.waiting.push({ entry, length, resolve })
-    this.flushSoon()
+    this.wake()
   }
 
   /** Advances the service's time, unless a tick is already under way. */
   tick(): void {
-    if (this.isTicking) return
-    this.isTicking = true
-    this.flushSoon()
-  }
-
-  /** Answers the requests of a batch that has been applied. An ignored batch has no answers. */
-  applied({ number, origin }: Batch, answers: ReadonlyArray<Answer> | undefined): void {
-    if (origin !== this.with.origin) return
-    if (answers === undefined) this.proposeAgain(number)
-    else this.resolve(number, (index) => answers[index] ?? unknown)
+    if (this.ticking === "under way") return
+    this.ticking = "wanted"
+    this.wake()
   }
 
   /** Ends all proposed requests as unknown. A snapshot may contain them, and then their answers never come. */
   forget(): void {
-    for (const number of this.proposed.keys()) this.resolve(number, () => unknown)
+    this.commands.forget()
+    this.pipeline.forget()
   }
 
   /** Ends all requests, because the replica stops. */
   stop(why: string): void {
-    this.isTicking = false
+    this.isStopped = true
     this.forget()
     this.refuse(unavailable(why))
   }
 
-  private flushSoon(): void {
+  get isEmpty(): boolean {
+    return this.waiting.length + this.again.length === 0 && this.ticking !== "wanted"
+  }
+
+  wake(): void {
     if (this.isFlushing) return
     this.isFlushing = true
     this.with.forkSoon(this.flush)
   }
 
-  private flushTo(leader: NodeId | null): Effect.Effect<void> {
-    this.isFlushing = false
-    if (leader !== this.with.self) {
-      this.isTicking = false
-      this.refuse({ _tag: "NotLeader", leader })
-      return Effect.void
-    }
-    const requests = this.takeAll()
-    if (requests.length === 0 && !this.isTicking) return Effect.void
-    let batch: Array<Request> = []
-    let length = 0
-    for (const request of requests) {
-      if (batch.length === maxEntries || length >= enoughLength) {
-        this.with.fork(this.propose(batch))
-        batch = []
-        length = 0
-      }
-      batch.push(request)
+  take(rules: number, { batches: seen, limits: present }: Parameters<Queue["take"]>[1], most = maxEntries): Draft {
+    const { clock, identification: { founding }, origin, seed } = this.with
+    if (this.again.length > 0) this.waiting = [...this.again.splice(0), ...this.waiting]
+    let [count, length] = [0, 0]
+    for (const request of this.waiting) {
+      if (count === most || length >= enoughLength) break
+      count++
       length += request.length
     }
-    return this.propose(batch)
-  }
-
-  private propose(asked: ReadonlyArray<Request>): Effect.Effect<void> {
-    const { clock, identification: { founding }, log, machine, origin, seed } = this.with
-    const rules = this.with.rules.latest
-    const limits = this.with.limits(rules)
-    const isConfigured = Limits.equals(machine.limits, limits)
-    const configure: Request = { entry: Configure({ limits }), length: 0, resolve: ignore }
-    const requests = isConfigured ? asked : [configure, ...asked]
-    const number = this.lastNumber++
-    this.proposed.set(number, requests)
-    const entries = requests.map(({ entry }) => entry)
+    const [requests, limits] = [this.waiting.splice(0, count), this.with.limits(rules)]
+    if (most > 0 && !Limits.equals(present, limits)) {
+      requests.unshift({ entry: Configure({ limits }), length: 0, resolve: ignore })
+    }
+    if (this.ticking === "wanted") this.ticking = "under way"
     const { dateMs, nowMs } = clock.read()
-    const command = toCommand({
-      origin,
-      number,
-      seen: machine.batches,
-      nowMs,
-      ...rules >= Rules.withDates && dateMs !== nowMs && { dateOffsetMs: dateMs - nowMs },
-      seed: seed(),
-      rules,
-      ...!this.with.rules.canAdopt && { isSealed: true },
-      ...founding && { founding },
-      unique: machine.unique.names,
-      length: requests.reduce((sum, { length }) => sum + length, 0),
-      bytes: entries.reduce((sum, entry) => sum + bytesOfEntry(entry), batchBytes),
-      entries,
-    })
-    return Effect.matchCause(log.propose(command), {
-      onSuccess: () => {},
-      onFailure: (cause) => {
-        const error = Cause.findErrorOption(cause)
-        const outcome = Option.isSome(error) ? outcomeOf(error.value) : unknown
-        this.resolve(number, () => outcome)
-      },
-    })
+    const entries = requests.map(({ entry }) => entry)
+    const plain = { origin, number: this.lastNumber++, seen, nowMs, seed: seed(), rules, length, entries }
+    const dated = rules >= Rules.withDates && dateMs !== nowMs ? { ...plain, dateOffsetMs: dateMs - nowMs } : plain
+    return { requests, batch: founding === undefined ? dated : { ...dated, founding } }
   }
 
-  private proposeAgain(number: number): void {
-    const requests = this.proposed.get(number)
-    if (requests === undefined) return
-    this.proposed.delete(number)
+  retry(requests: ReadonlyArray<Request>): void {
     // If the limits still need to be set, the next batch does that.
     for (const request of requests) if (request.entry._tag !== "Configure") this.again.push(request)
-    this.flushSoon()
+    if (this.ticking === "under way") this.ticking = "wanted"
+    this.wake()
   }
 
-  private resolve(number: number, outcome: (index: number) => Outcome): void {
-    const requests = this.proposed.get(number)
-    if (requests === undefined) return
-    this.proposed.delete(number)
-    this.isTicking = false
+  resolve(requests: ReadonlyArray<Request>, outcomeAt: (index: number) => Outcome): void {
+    if (this.ticking === "under way") this.ticking = undefined
     requests.forEach(({ entry, resolve }, index) => {
       if (entry._tag !== "Configure") this.open--
-      resolve(outcome(index))
+      resolve(outcomeAt(index))
     })
   }
 
-  private takeAll(): Array<Request> {
-    const all = this.again.length === 0 ? this.waiting : [...this.again, ...this.waiting]
-    this.waiting = []
-    this.again = []
-    return all
+  private flushTo(leader: NodeId | null): Effect.Effect<void> {
+    const { machine, rules, self } = this.with
+    this.isFlushing = false
+    if (this.isStopped || (leader !== self && !this.pipeline.holdsLog)) {
+      this.pipeline.rest()
+      this.refuse({ _tag: "NotLeader", leader: leader === self ? null : leader })
+      return Effect.void
+    }
+    const { latest } = rules
+    if (latest >= Rules.withWriteSets && machine.takesWriteSets) return this.pipeline.advance()
+    this.commands.advance(latest, !rules.canAdopt)
+    return Effect.void
   }
 
   private refuse(outcome: Outcome): void {
-    const requests = this.takeAll()
-    this.open -= requests.length
-    for (const { resolve } of requests) resolve(outcome)
+    this.ticking = undefined
+    this.resolve([...this.again.splice(0), ...this.waiting.splice(0)], () => outcome)
   }
 }

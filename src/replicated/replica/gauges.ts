@@ -22,7 +22,7 @@ const seriesOf = ({ read }: Gauge<unknown>, state: unknown, now: Now) => {
   return check(typeof reading === "number" ? [[{}, reading]] : Array.from(Iterable.take(reading, mostSeries + 1)))
 }
 
-const observeTransactions = ({ scheduler: { transactions } }: StateMachine, { nowMs }: Now): Effect.Effect<void> => {
+const observeTransactions = ({ transactions }: StateMachine, { nowMs }: Now): Effect.Effect<void> => {
   const all = [...transactions.open.values(), ...transactions.decisions.committed.values()]
   const oldestMs = all.reduce((oldest, { sinceMs }) => Math.min(oldest, sinceMs), nowMs)
   const set = (name: string, description: string, value: number) =>
@@ -51,6 +51,7 @@ export const make = (machine: StateMachine, readClock: () => Now, onDefect: Repo
   return Effect.gen(function* () {
     yield* observeTransactions(machine, readClock())
     for (const instance of machine.services.values()) {
+      if (instance.state.obstacle !== undefined) continue
       for (const [name, gauge] of Object.entries(instance.service.gauges)) {
         yield* Effect.catchDefect(
           observe(name, gauge, instance.value, readClock()),

@@ -16,6 +16,10 @@ import { Compactor } from "./Compactor.ts"
 import { CommonServices } from "./CommonServices.ts"
 import { Comparison } from "./Comparison.ts"
 import type { Diverged } from "./Diverged.ts"
+import { Fitness } from "./Fitness.ts"
+import { Queries } from "./Queries.ts"
+import type { Evaluation } from "../machine/Evaluator.ts"
+import type { WriteSet } from "../machine/WriteSet.ts"
 import { Gate } from "./gate/Gate.ts"
 import * as Guards from "./gate/Guards.ts"
 import * as Gauges from "./gauges.ts"
@@ -51,7 +55,16 @@ import { ViewRequests } from "./ViewRequests.ts"
 export interface RunningReplica extends ReplicaService {
   /** Fails when the replica cannot continue. Until it is started again, it answers every request with `Unavailable`. */
   readonly failure: Effect.Effect<never, Failure>
+  /** Replaces the applied log with a snapshot, and returns the slot at which that ends. Fails with the reason if it cannot. */
+  readonly snapshot?: Effect.Effect<number, string>
 }
+
+/** The fit of the program is checked after so many slots, besides each round among peers. */
+const slotsPerCheck = 256
+
+const needsWriteSets = (service: string) => ({
+  why: `service "${service}" has migrations, which need this version of Synod on every member (docs/upgrading.md)`,
+})
 
 /** Follows the views of the log, if it has any. A node that is no longer a member sends its watches elsewhere. */
 const followViews = Effect.fnUntraced(function* (id: NodeId, ...watches: ReadonlyArray<Subscribers>) {
@@ -90,12 +103,27 @@ export const make: (
     const { broken, draw, fork, forkSoon, machine, onDefect, origin, runFork, seed, watches } = core
     const leaders = new Leaders()
     const serviceClock = new ServiceClock(clock)
-    const rules = new CommonRules(host, machine)
+    const rules = new CommonRules(host, machine, options)
     const identification = new Identification(host, machine)
     const checkpoints = options.others && new Checkpoints(machine)
     const digests = () => checkpoints && { run: origin, checkpoints: checkpoints.latest }
     const comparison = new Comparison(id)
+    const nowMs = () => monotonicMs(clock)
+    const liveQueries = new LiveQueries(timers.after, nowMs)
+    const viewRequests = yield* followViews(id, watches, liveQueries)
+    const common = new CommonServices({
+      self: id,
+      own: Catalogs.of(options.services),
+      digests: host === undefined ? new Map() : host.catalogs,
+      view: () => host && viewRequests.view,
+      nowMs,
+    })
+    const { others = Effect.succeed([]), results } = options
+    const [installedEnd, isDeploying] = [(): number => applier.end, () => common.isDeploying]
+    let isLeader = false
     const proposer = new Proposer({
+      ...{ timers, nowMs, installedEnd, isDeploying },
+      isCommon: (service, migration) => common.lacking(service, migration).length === 0,
       self: id,
       log,
       machine,
@@ -109,34 +137,70 @@ export const make: (
       forkSoon,
     })
     const reads = new Reads(log, clock, timers, forkSoon)
-    const parking = new Parking(machine, proposer, origin)
+    const { pipeline } = proposer
+    const fitness = new Fitness({
+      log,
+      machine,
+      proposer,
+      common,
+      others,
+      isLeader: () => isLeader,
+      installedEnd,
+      nowMs,
+      fork,
+    })
+    const queries = new Queries({ machine, timers, momentOf: (service) => present.momentOf(service), seed, nowMs })
+    const parking = new Parking(queries, proposer, origin)
     const { clusters } = options
     const courier = clusters && new Courier({ machine, clusters, clock: serviceClock, after: timers.after, fork })
-    const liveQueries = new LiveQueries(timers.after, () => monotonicMs(clock))
-    const budget = new MemoryBudget(id, mostBytes, () => monotonicMs(clock))
+    const budget = new MemoryBudget(id, mostBytes, nowMs)
     const tick = () => proposer.tick()
     const ticker = new Ticker(machine, serviceClock, timers, tick, yield* makeAlarm(clock, serviceClock, tick))
     const present = new Present({ self: id, machine, clock: serviceClock, timers, tick })
     const observeTime = () => serviceClock.observe(machine.nowMs, machine.origin === origin ? "itself" : "another")
-    const compactor = new Compactor({ log, machine, budget, compactAfterLength, draw, fork, onDefect })
+    const compactor = new Compactor({ log, machine, budget, compactAfterLength, draw, fork, onDefect, results })
     const backlogs = new Backlogs((message) => fork(Effect.logWarning(message)))
+    let checkAt = 0
+    const checkFit = () => {
+      if (!applier.hasReplayed) return
+      checkAt = applier.end + slotsPerCheck
+      fitness.check()
+    }
+    const onInstalled = (writeSet: WriteSet, own: Evaluation | undefined) => {
+      observeTime()
+      const evaluator = machine.commands ?? pipeline.evaluator
+      if (evaluator !== undefined) backlogs.observe(evaluator)
+      if (writeSet.head.founding !== undefined) identification.observe()
+      rules.observe()
+      if (writeSet.services.some(({ migrations }) => migrations !== undefined) || (isLeader && own === undefined)) {
+        fitness.doubt()
+        checkAt = 0
+      }
+      pipeline.installed(writeSet, own)
+    }
     const applier = new Applier({
       log,
       machine,
       budget,
       checkpoints,
       compactor,
-      onApplied: (batch, answers) => {
-        if (answers !== undefined) {
-          observeTime()
-          backlogs.observe(machine)
-        }
-        if (batch.founding !== undefined) identification.observe()
-        rules.observe()
-        proposer.applied(batch, answers)
-        if (answers !== undefined) parking.applied()
+      results,
+      onApplied: (batch, evaluation) => {
+        if (evaluation !== undefined) onInstalled(evaluation.writeSet, evaluation)
+        proposer.commands.applied(batch, evaluation?.answers)
+        if (evaluation !== undefined) parking.applied(evaluation.late)
+      },
+      writeSets: {
+        evaluationOf: (id) => pipeline.evaluationOf(id),
+        onPassed: (part, link) => pipeline.passed(part, link),
+        onInstalled: (writeSet, own) => {
+          onInstalled(writeSet, own)
+          parking.applied(own?.late)
+        },
       },
       onProgress: () => {
+        if (!proposer.isEmpty || (isLeader && pipeline.hasWork) || pipeline.holdsLog) proposer.wake()
+        if (applier.end >= checkAt) checkFit()
         present.applied()
         reads.applied(applier.end)
         liveQueries.advanced()
@@ -149,7 +213,8 @@ export const make: (
         rules.observe()
         proposer.forget()
         parking.dismiss()
-        for (const [name, { history }] of machine.services) watches.replaced(name, history)
+        fitness.doubt()
+        for (const [name, { history }] of machine.records) watches.replaced(name, history)
       },
     })
     yield* applier.restore
@@ -185,7 +250,6 @@ export const make: (
           Deferred.failCause(failure, cause),
         )
       })
-    let isLeader = false
     let idle: string | undefined
     /** A node without a vote and a leader turns clients away. They would wait in vain, although others may serve them. */
     const checkIdle = Effect.map(log.status, ({ leader, votes }) => {
@@ -193,16 +257,20 @@ export const make: (
         ? undefined
         : "it has no vote yet and knows no leader: synod status says why"
     })
-    /** A leader does not wait for a call to give the log an id, or to name other unique indexes. */
+    /** A leader does not wait for a call to give the log an id, to adopt write sets, or to fit the data to its program. */
     const announce = () => {
-      const hasNews = identification.founding !== undefined || (machine.batches > 0 && !machine.unique.areInLog)
-      if (isLeader && retired === undefined && hasNews) proposer.tick()
+      if (retired !== undefined || stopped !== undefined) return
+      const hasOtherIndexes = machine.batches > 0 && machine.commands?.unique.areInLog === false
+      if (isLeader && (identification.founding !== undefined || hasOtherIndexes)) proposer.tick()
+      proposer.wake()
+      checkFit()
     }
     const lead = Effect.fnUntraced(function* (known: Option.Option<NodeId>) {
       const leader = Option.getOrNull(known)
       isLeader = leader === id
       ticker.lead(isLeader)
-      if (!isLeader) parking.dismiss()
+      if (isLeader) fitness.doubt()
+      else parking.dismiss()
       courier?.lead(isLeader && stopped === undefined && retired === undefined)
       present.follow(leader)
       leaders.changed(leader)
@@ -216,14 +284,6 @@ export const make: (
     yield* Effect.forkScoped(
       Effect.catchCause(work, (cause) => Cause.hasInterruptsOnly(cause) ? Effect.interrupt : fail(cause)),
     )
-
-    const viewRequests = yield* followViews(id, watches, liveQueries)
-    const common = new CommonServices({
-      own: Catalogs.of(options.services),
-      digests: host === undefined ? new Map() : host.catalogs,
-      view: () => viewRequests.view,
-      nowMs: () => monotonicMs(clock),
-    })
 
     if (mostBytes < Infinity || options.others !== undefined) {
       /** Stops serving at once, and fails after the peers have had time to see why. */
@@ -250,14 +310,14 @@ export const make: (
           if (idle !== undefined) fork(checkIdle)
           announce()
         },
-        others: options.others ?? Effect.succeed([]),
+        others,
         view: () => viewRequests.view,
         digests,
       })
       fork(Effect.catch(monitor, retire))
     }
 
-    const parts = { log, machine, applier, compactor, budget, viewRequests, digests, retired: () => retired }
+    const parts = { log, machine, applier, compactor, budget, viewRequests, fitness, digests, retired: () => retired }
     const statusFor = Status.make(options, { ...parts, comparison: checkpoints && comparison })
     const askStatus = (request: messages.AskStatus, respond: (response: messages.Response) => void) =>
       fork(Effect.map(statusFor(request), respond))
@@ -265,6 +325,8 @@ export const make: (
       machine,
       proposer,
       reads,
+      queries,
+      isDeploying,
       present,
       watches,
       liveQueries,
@@ -279,7 +341,11 @@ export const make: (
       identification,
       fork,
       maxPayloadLength,
-      refusalOf: (call: Call) => isLeader ? common.refusalOf(call) : undefined,
+      refusalOf: (call: Call) => {
+        if (!isLeader || rules.latest >= Rules.withWriteSets) return undefined
+        const migrated = machine.reachOf(call.service).find(({ service }) => service.migrations.names.length > 0)
+        return migrated === undefined ? common.refusalOf(call) : needsWriteSets(migrated.service.name)
+      },
       full: () => isLeader ? budget.full : undefined,
       seed,
       askStatus,
@@ -297,6 +363,7 @@ export const make: (
       identity: host?.identity,
       gauges: Gauges.make(machine, () => serviceClock.read(), onDefect),
       failure: Deferred.await(failure),
+      snapshot: applier.snapshot,
     }
   },
 )

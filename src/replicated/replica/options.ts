@@ -7,6 +7,8 @@ import { Effect, Result, Schema } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { NodeId } from "../../model/NodeId.ts"
+import type { ResultLog } from "../machine/commands/results.ts"
+import * as Rules from "../machine/Rules.ts"
 import * as Limits from "../machine/Limits.ts"
 import { compile, type Compiled } from "../machine/Procedure.ts"
 import type * as Service from "../machine/Service.ts"
@@ -20,7 +22,7 @@ import type { Clusters } from "./transactions/Clusters.ts"
 export interface Options {
   /** The node whose `ReplicatedLog` this is. */
   readonly id: NodeId
-  /** The services, in any order. All replicas of a log must have the same ones. */
+  /** The services, in any order. */
   readonly services: ReadonlyArray<Service.Any>
   /** The limits that this node sets when it leads. */
   readonly limits?: Partial<Omit<Limits.Limits, "quota">>
@@ -41,8 +43,15 @@ export interface Options {
    * smallest node has no room, and proposes by rules that all nodes know. A replica that differs from a majority stops.
    */
   readonly others?: Effect.Effect<ReadonlyArray<Peer>>
-  /** The deployed node that runs the replica. Without it, the cluster gets no id, and keeps to rules 1. */
+  /** The deployed node that runs the replica. Without it, the cluster gets no id. */
   readonly host?: Host
+  /**
+   * The latest rules that all replicas of the log know (docs/upgrading.md). Default: a new log gets the latest rules, and one
+   * from an older version keeps its own. A deployed node finds out by itself.
+   */
+  readonly rules?: number
+  /** Where a deployed node keeps the results of the commands that it has run. */
+  readonly results?: ResultLog | undefined
   /** The clusters that a deployed node reaches. Without them, the replica has only transactions of its own cluster. */
   readonly clusters?: Clusters
   /** The size of the disk's contents in bytes, for `Status`. Default: 0, which means unknown. */
@@ -68,8 +77,13 @@ export class InvalidReplica extends InvalidReplicaBase {
 }
 
 /** Prepares the services for running. */
-export const compileAll = ({ id, services }: Options): Result.Result<ReadonlyArray<Compiled>, InvalidReplica> => {
+export const compileAll = (
+  { id, rules = Rules.latest, services }: Options,
+): Result.Result<ReadonlyArray<Compiled>, InvalidReplica> => {
   const refuse = (problem: string) => Result.fail(new InvalidReplica({ node: id, problem }))
+  if (!Number.isInteger(rules) || rules < Rules.assumed || rules > Rules.latest) {
+    return refuse(`its option "rules" is ${rules}; use a whole number from ${Rules.assumed} to ${Rules.latest}`)
+  }
   const names = services.map(({ name }) => name)
   const twice = names.find((name, index) => names.indexOf(name) !== index)
   if (twice !== undefined) return refuse(`two services are named "${twice}"; give each a name of its own`)

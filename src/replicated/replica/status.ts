@@ -15,6 +15,7 @@ import type { Applier } from "./Applier.ts"
 import type { Compactor } from "./Compactor.ts"
 import type { Comparison } from "./Comparison.ts"
 import { warningOf } from "./Diverged.ts"
+import type { Fitness } from "./Fitness.ts"
 import type { MemoryBudget } from "./MemoryBudget.ts"
 import type { Options } from "./options.ts"
 import { tableSizesOf } from "./tableSizes.ts"
@@ -30,6 +31,8 @@ export interface Parts {
   readonly viewRequests: ViewRequests
   /** `undefined` if the replica has no peers to compare itself with. */
   readonly comparison: Comparison | undefined
+  /** Absent if the log never holds write sets. */
+  readonly fitness?: Fitness
   readonly digests: () => Digests | undefined
   /** Why the replica has stopped serving, if it has. */
   readonly retired: () => string | undefined
@@ -52,7 +55,7 @@ export const make = (
     version = "",
     warnings = Effect.succeed([]),
   }: Options,
-  { applier, budget, compactor, comparison, digests, log, machine, retired, viewRequests }: Parts,
+  { applier, budget, compactor, comparison, digests, fitness, log, machine, retired, viewRequests }: Parts,
 ) =>
 ({ catalog, id, isPeer = false, withTables = false }: AskStatus): Effect.Effect<Status> =>
   Effect.map(
@@ -64,6 +67,7 @@ export const make = (
       const { quota } = machine.limits
       const ofQuota = Option.contains(leader, node) ? [] : otherQuota(host?.quota, quota)
       const own = Catalogs.of(services)
+      const { progress, unserved, warnings: ofData = [] } = applier.hasReplayed && fitness || {}
       return Status({
         id,
         node,
@@ -83,7 +87,13 @@ export const make = (
         version,
         rules: Rules.latest,
         formats: { disk: diskFormat, image: imageFormat },
-        warnings: [...why === undefined ? divergences?.map(warningOf) ?? [] : [why], ...warnings, ...ofQuota],
+        warnings: [
+          ...why === undefined ? divergences?.map(warningOf) ?? [] : [why],
+          ...warnings,
+          ...ofQuota,
+          ...ofData,
+        ],
+        ...unserved && { unserved, progress },
         services: catalog === undefined || catalog === Catalogs.digestOf(own) ? Catalogs.versionsOf(own) : own,
         ...host && { cluster: host.identity() },
         ...divergences && { divergences },

@@ -21,6 +21,8 @@ export interface ServiceVersion {
   readonly provided?: { readonly [key: string]: string | null }
   /** The names of the unique indexes in its state, sorted. Absent if there are none. */
   readonly unique?: ReadonlyArray<string>
+  /** The names of its migrations. Absent if there are none. */
+  readonly migrations?: ReadonlyArray<string>
 }
 
 /** The services of a node, sorted by name. */
@@ -31,5 +33,6 @@ export const Catalog: Schema.Codec<Catalog, unknown> = Schema.Array(Schema.Struc
   payloads: Schema.optionalKey(Schema.Record(Schema.String, Schema.NullOr(Schema.String))),
   reads: Schema.optionalKey(Schema.Record(Schema.String, Schema.NullOr(Schema.String))),
   provided: Schema.optionalKey(Schema.Record(Schema.String, Schema.NullOr(Schema.String))),
+  migrations: Schema.optionalKey(Schema.Array(Schema.String)),
   unique: Schema.optionalKey(Schema.Array(Schema.String)),
 }))

@@ -23,6 +23,16 @@ export interface TableSize {
   readonly weight: number
 }
 
+/** Work on the rows of a table after a deploy. */
+export interface Progress {
+  readonly service: string
+  readonly table: string
+  /** As in `the migration "split names"`, or `the index "email"`. */
+  readonly work: string
+  readonly done: number
+  readonly rows: number
+}
+
 /** The status of a node. */
 export interface Status {
   readonly _tag: "Status"
@@ -67,6 +77,10 @@ export interface Status {
   readonly divergences?: ReadonlyArray<Divergence> | undefined
   /** The versions of its services. Older nodes do not send them. */
   readonly services?: Catalog | undefined
+  /** The services whose stored data its program cannot serve. Absent until the log holds write sets. */
+  readonly unserved?: ReadonlyArray<string> | undefined
+  /** The migrations that are under way and, at the leader, the indexes that are being built. */
+  readonly progress?: ReadonlyArray<Progress> | undefined
   /** On request: the quota that the log has set, if any, and the sizes of tables. */
   readonly quota?: number | undefined
   readonly tables?: ReadonlyArray<TableSize> | undefined
@@ -100,6 +114,12 @@ export const Status: Message.Message<Status> = Message.make("Status", {
   cluster: Schema.optional(Identity),
   divergences: Schema.optional(Schema.Array(Divergence)),
   services: Schema.optional(Catalog),
+  unserved: Schema.optional(Schema.Array(Schema.String)),
+  progress: Schema.optional(
+    Schema.Array(
+      Schema.Struct({ service: Schema.String, table: Schema.String, work: Schema.String, done: Count, rows: Count }),
+    ),
+  ),
   quota: Schema.optional(Count),
   tables: Schema.optional(
     Schema.Array(Schema.Struct({ service: Schema.String, table: Schema.String, rows: Count, weight: Schema.Number })),

@@ -40,7 +40,7 @@ const attemptFields = {
   number: Schema.Natural,
   deadlineMs: Schema.Natural,
 }
-const Attempt: Schema.Codec<Attempt, unknown> = Schema.Struct(attemptFields)
+export const Attempt: Schema.Codec<Attempt, unknown> = Schema.Struct(attemptFields)
 
 /** Names an attempt among all others. */
 export const nameOf = ({ id, number }: Attempt): string => `${id}.${number}`

@@ -20,6 +20,9 @@ import type { Decided } from "../../protocols/log/restore.ts"
 /** Where a node serves its backups. */
 export const path = "/v1/backup"
 
+/** Where a node takes a snapshot. */
+export const snapshotPath = "/v1/snapshot"
+
 /** The version of the format. A change that older versions cannot restore needs a new one. */
 export const version = 1
 

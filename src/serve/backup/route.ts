@@ -1,5 +1,5 @@
 /**
- * Serves backups on a node's port for clients.
+ * Serves backups on a node's port for clients, and takes snapshots on request.
  *
  * @module
  */
@@ -8,7 +8,7 @@ import { DateTime, Effect, Stream } from "effect"
 import { rest } from "../../internal/time/rest.ts"
 import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
 import { capture } from "./capture.ts"
-import { encode, type Origin, path } from "./format.ts"
+import { encode, type Origin, path, snapshotPath } from "./format.ts"
 
 type Handler = (request: Request, guest?: string) => Promise<Response>
 
@@ -39,7 +39,15 @@ const respond = Effect.fnUntraced(
   ),
 )
 
+const takeSnapshot = (snapshot: Effect.Effect<number, string>): Effect.Effect<Response> =>
+  Effect.match(snapshot, {
+    onSuccess: (snapshotEnd) => Response.json({ snapshotEnd }),
+    onFailure: (why) => problem(500, `the snapshot cannot be written: ${why}`, {}),
+  })
+
 /**
+ * Answers `POST /v1/snapshot` once a snapshot of all that the node has applied is on its disk.
+ *
  * Answers `GET /v1/backup` with a backup, no faster than the client reads it. All other requests go to `others`.
  *
  * A node sends one backup at a time, because each can keep a snapshot in memory that the log has dropped.
@@ -48,13 +56,19 @@ export const route: (
   log: ReplicatedLogService,
   origin: Effect.Effect<Omit<Origin, "time">>,
   others: Handler,
-) => Effect.Effect<Handler> = Effect.fnUntraced(function* (log, origin, others) {
+  snapshot?: Effect.Effect<number, string>,
+) => Effect.Effect<Handler> = Effect.fnUntraced(function* (log, origin, others, snapshot) {
   const run = Effect.runPromiseWith(yield* Effect.context<never>())
   /** The signal of the latest request. It aborts when the response is sent, or its client has left. */
   let sending = AbortSignal.abort()
   return async (request, guest) => {
     const { method, signal, url } = request
-    if (new URL(url).pathname !== path) return await others(request, guest)
+    const { pathname } = new URL(url)
+    if (pathname === snapshotPath && snapshot !== undefined) {
+      if (method === "POST") return await run(takeSnapshot(snapshot), { signal })
+      return problem(405, `ask for a snapshot with POST ${snapshotPath}`, { allow: "POST" })
+    }
+    if (pathname !== path) return await others(request, guest)
     if (log.byzantine !== undefined) {
       const why = "a backup would trust the node that makes it, and the nodes of this cluster may lie"
       return problem(403, `${why}: stop all nodes, and copy their directories (docs/byzantine.md)`, {})

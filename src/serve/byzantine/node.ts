@@ -87,6 +87,7 @@ const replicaOf = (
         mostBytes: yield* MostBytes,
         diskBytes: Effect.orElseSucceed(sizeBytes, () => 0),
         diskFormat: (yield* ServerDisk).format,
+        results: yield* (yield* ServerDisk).results(settings),
         version: yield* Version,
         warnings,
       })

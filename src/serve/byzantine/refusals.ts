@@ -44,6 +44,9 @@ function* problemsWith(settings: Settings, protocol: LogProtocol): Generator<rea
 
 const problemWithService = (service: Service.Any): string | undefined => {
   const rpcs = [...Array.from(service.rpcs.requests.values(), propsOf), watchOf(service)]
+  if (service.migrations?.[0] !== undefined) {
+    return `${trustsOneNode("a migration runs at the leader. Its result")}: let the Schema decode the old form too`
+  }
   if (service.open === true || rpcs.some(({ middlewares }) => middlewares.size > 0)) {
     return `${trustsOneNode("middleware runs at one node, before the log. Its verdict")}: check callers in the handlers`
   }

@@ -3,7 +3,8 @@
  *
  * @module
  */
-import type { Effect, Layer } from "effect"
+import type { Effect, Layer, Scope } from "effect"
+import type { ResultLog } from "../../replicated/machine/commands/results.ts"
 import type { Storage } from "../../storage/mod.ts"
 import type { SqliteDisk } from "../../storage/sqlite/SqliteDisk.ts"
 import type { Settings } from "../settings/settings.ts"
@@ -21,4 +22,6 @@ export interface ServerDiskService {
   readonly newId: Effect.Effect<string>
   /** Opens the disk, or creates it if the setting `disk` says so. */
   readonly open: (settings: Settings) => Layer.Layer<Storage | SqliteDisk, Error>
+  /** Opens the record of results on a disk that is open. A simulated one has none. */
+  readonly results: (settings: Settings) => Effect.Effect<ResultLog | undefined, never, Scope.Scope>
 }

@@ -9,6 +9,7 @@ import { SqliteStorage } from "../../storage/sqlite/mod.ts"
 import { filesOf } from "../../storage/sqlite/files.ts"
 import { migrations } from "../../storage/sqlite/migrations.ts"
 import * as Tracing from "../observability/tracing.ts"
+import * as Results from "./results.ts"
 import { checkLocal } from "./local.ts"
 import type { ServerDiskService } from "./contract.ts"
 import type { Settings } from "../settings/settings.ts"
@@ -41,6 +42,7 @@ export const make: Effect.Effect<ServerDiskService, never, FileSystem.FileSystem
     format: migrations.length,
     exists: ({ directory }) => Effect.orElseSucceed(files.exists(filesOf(directory).database), () => false),
     newId: Effect.sync(() => crypto.randomUUID()),
+    results: ({ directory }) => Results.open(directory),
     open: (settings) =>
       layer(settings).pipe(
         Layer.provideMerge(Tracing.layer(settings)),

@@ -8,7 +8,7 @@ import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import { Replica } from "../../replicated/mod.ts"
 import * as Server from "../../replicated/server/mod.ts"
 import * as Http from "../../services/http/mod.ts"
-import { path as backupPath } from "../backup/format.ts"
+import { path as backupPath, snapshotPath } from "../backup/format.ts"
 import * as Backup from "../backup/route.ts"
 import { Seat } from "../membership/Seat.ts"
 import { builtIn, NodeServices } from "../services.ts"
@@ -31,7 +31,7 @@ const optionsOf = Effect.fnUntraced(function* (settings: Settings) {
     limits: { connections: yield* roomForClients(Server.mostConnections) },
     ...Option.isSome(token) ? { token: token.value } : {},
     ...Option.isSome(operatorToken) ? { operatorToken: operatorToken.value } : {},
-    operatorPaths: [backupPath, "/v1/members/"],
+    operatorPaths: [backupPath, snapshotPath, "/v1/members/"],
     ...tls === undefined ? {} : { tls: { ...tls, optional: settings.tls === "optional" } },
   }
   yield* Server.check(options)
@@ -68,7 +68,7 @@ const makeRoutes = Effect.fnUntraced(function* ({ node, token }: Settings) {
     protocol: members.book.view.protocol,
     program,
   }))
-  return routes(log, replica, context, yield* Backup.route(log, origin, services))
+  return routes(log, replica, context, yield* Backup.route(log, origin, services, replica.snapshot))
 })
 
 /** The port of the node that these settings describe. Checks them at once, before anything is created. */

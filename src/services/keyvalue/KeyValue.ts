@@ -6,6 +6,7 @@
 import { Clock, Option } from "effect"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Table from "../../model/Table.ts"
+import { TimeLimit } from "../../replicated/machine/TimeLimit.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import { freshId, keepAlive } from "../Leases.ts"
 import { check, noRoom, timeToLive } from "../LimitExceeded.ts"
@@ -54,7 +55,9 @@ const revisionOf = (changes: ReadonlyArray<Change>, call: ReplicatedService.Call
 export const KeyValue: ReplicatedService.ReplicatedService<Procedures, Store, Change> = ReplicatedService.make(
   "KeyValue",
   {
-    rpcs: RpcGroup.make(Get, Range, Put, Delete, CompareAndSwap, Transact, Grant, KeepAlive, Revoke),
+    rpcs: RpcGroup.make(Get, Range, Put, Delete, CompareAndSwap, Transact, Grant, KeepAlive)
+      // Only a lease can hold any number of keys.
+      .annotateRpcs(TimeLimit, "Infinity").add(Revoke),
     state: Store,
     initial: empty,
     changes: Change,

@@ -10,14 +10,12 @@ import { NodeId } from "../../model/NodeId.ts"
 import { bearsLies } from "../../protocols/Claims.ts"
 import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import { make as makeClient, ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
-import { Machine } from "../../replicated/replica/Machine.ts"
 import { Server } from "../../serve/mod.ts"
 import { OwnRoutes } from "../../serve/network/routes.ts"
 import { defaultName } from "../../serve/protocols.ts"
 import { Events } from "../simulation/Events.ts"
 import * as FreeRun from "../simulation/FreeRun.ts"
 import type { Cluster } from "../simulation/mod.ts"
-import { Agreement } from "./Agreement.ts"
 import * as SimulatedKeys from "./keys.ts"
 import { Neighbours } from "./Neighbours.ts"
 import * as Site from "./Site.ts"
@@ -120,12 +118,8 @@ const start = Effect.fnUntraced(function* (
   const names: Names = isWary(given) ? ["a", "b", "c", "d"] : ["a", "b", "c"]
   const nodes = names.map((name) => NodeId.make(name))
   let failure: Server.ServerFailed | undefined
-  const agreement = new Agreement()
-  const references = Context.add(quiet, Machine, agreement.machine)
-  yield* Effect.addFinalizer(() => {
-    const problem = agreement.difference ?? failure
-    return problem === undefined ? Effect.void : Effect.die(problem)
-  })
+  const references = quiet
+  yield* Effect.addFinalizer(() => failure === undefined ? Effect.void : Effect.die(failure))
   const settings = { members: Site.membersOf(nodes), protocol, ...neighbours.settingsOf(cluster) }
   const site = yield* Site.make({
     nodes,

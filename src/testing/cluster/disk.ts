@@ -48,7 +48,7 @@ export class ProcessDisk {
       const label = cell === undefined ? undefined : decode(cell)
       const exists = () => Effect.succeed(label !== undefined)
       const open = ({ disk }: Settings) => Layer.unwrap(this.#open(label, disk))
-      return { isEmpty: label === undefined, disk: { format: 0, exists, newId, open } }
+      return { isEmpty: label === undefined, disk: { format: 0, exists, newId, open, results: () => Effect.undefined } }
     })
   }
 

@@ -1,7 +1,7 @@
 /** Tables in a state: its check and its digest. */
 import { describe, expect, it } from "@effect/vitest"
 import { Option, Schema, SchemaTransformation } from "effect"
-import { differenceOf } from "../../../src/replicated/machine/digest/Digest.ts"
+import { differenceOf } from "../../../src/replicated/machine/commands/Digest.ts"
 import * as Storable from "../../../src/model/storable/Storable.ts"
 import * as Table from "../../../src/model/Table.ts"
 

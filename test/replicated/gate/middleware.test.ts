@@ -38,7 +38,7 @@ describe("middleware", () => {
     }))
 
   world(
-    "puts the caller into the log, but no header, and does not run again on replay",
+    "puts the result into the log, but no header, and does not run again on replay",
     (log) =>
       Effect.gen(function* () {
         const proposed: Array<unknown> = []
@@ -47,7 +47,7 @@ describe("middleware", () => {
           propose: (command) => Effect.andThen(Effect.sync(() => proposed.push(command)), log.propose(command)),
         }
         yield* Effect.scoped(Effect.flatMap(tillOn(noted), ({ Pay }) => Pay({ amount: 2 }, as("ann"))))
-        expect(JSON.stringify(proposed)).toContain('"provided":{"Caller":"ann"}')
+        expect(JSON.stringify(proposed)).toContain("ann paid 2")
         expect(JSON.stringify(proposed)).not.toContain("password")
         const later = yield* clientOn(log, Till)
         const changes = yield* Effect.provide(Stream.runHead(Till.watch({ from: 1, ...as("bob") })), later)

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Chunk, DateTime, HashMap, HashSet, Option, Schema } from "effect"
 import * as Table from "../../../src/model/Table.ts"
-import { differenceOf } from "../../../src/replicated/machine/digest/Digest.ts"
+import { differenceOf } from "../../../src/replicated/machine/commands/Digest.ts"
 import { ofPrimitives } from "../../../src/replicated/machine/digest/differences.ts"
 import { compiled, interpreted } from "../../../src/replicated/machine/digest/fields.ts"
 import * as Store from "../../../src/services/keyvalue/store.ts"

@@ -86,10 +86,10 @@ describe("StateMachine: calls", () => {
     }
   })
 
-  it("an unknown service, procedure or payload stops the replica, because other replicas may know it", () => {
+  it("a command with an unknown service, procedure or payload stops the replica, because other replicas may know it", () => {
     const call = { session: "", request: 9, settled: 0, service: "Counter", procedure: "Add", payload: { by: 1 } }
     for (const strange of [{ service: "Clock" }, { procedure: "Sub" }, { payload: { by: "x" } }]) {
-      const bench = new Bench(Counter)
+      const bench = Bench.ofCommands(Counter)
       const session = bench.open()
       expect(() => bench.apply(Call({ ...call, session, ...strange }))).toThrow(UnsupportedEntry)
     }
@@ -292,7 +292,7 @@ describe("StateMachine: changes", () => {
   it("the history keeps changes up to a count and a size", () => {
     const bench = new Bench(Counter)
     const session = bench.open()
-    const history = () => bench.machine.services.get("Counter")?.history.image
+    const history = () => bench.machine.records.get("Counter")?.history.image
     bench.apply(Configure({ limits: { ...standard, historyCalls: 3 } }))
     for (const by of [1, 2, 3, 4, 5]) bench.call(session, "Counter.Add", { by })
     expect(history()).toMatchObject({ first: 3, kept: [[3], [4], [5]] })
@@ -379,7 +379,7 @@ describe("StateMachine: deadlines", () => {
         },
       },
     }
-    const bench = new Bench(stuck)
+    const bench = Bench.ofCommands(stuck)
     const session = bench.open()
     bench.nowMs = 6
     bench.apply()
@@ -388,7 +388,7 @@ describe("StateMachine: deadlines", () => {
       "Leases, what is due",
       expect.objectContaining({ message: expect.stringMatching(/still due/) }),
     ]])
-    const other = new Bench(stuck)
+    const other = Bench.ofCommands(stuck)
     other.machine.restore(Image.decode(bench.image))
     other.nowMs = bench.nowMs
     for (const one of [bench, other]) {
@@ -406,11 +406,18 @@ const script = (bench: Bench, from: number, to: number): void => {
     const session = bench.machine.sessions.image.at(step % 3)?.id ?? "none"
     bench.apply(
       ...(step % 10 === 0 ? [Open({ nonce: `${step}` })] : []),
-      Call({ session, request: step, settled: step - 5, service: "Misfit", procedure: "Look", payload: null }),
+      Call({
+        session,
+        request: step,
+        settled: Math.max(step - 5, 0),
+        service: "Misfit",
+        procedure: "Look",
+        payload: null,
+      }),
       Call({
         session,
         request: step + 1000,
-        settled: step - 5,
+        settled: Math.max(step - 5, 0),
         service: "Leases",
         procedure: "Put",
         payload: { key: `${step % 7}k`, value: "🙂".repeat(step % 5), forMs: (step % 4) * 1000 },
@@ -469,8 +476,8 @@ describe("StateMachine: images", () => {
     expect(other.query("Counter.Get")).toEqual({ _tag: "Success", value: 3 })
   })
 
-  it("an image with a service that this replica lacks is refused", () => {
-    const [one, other] = [new Bench(Counter, Misfit), new Bench(Misfit)]
+  it("an image of commands with a service that this replica lacks is refused", () => {
+    const [one, other] = [Bench.ofCommands(Counter, Misfit), Bench.ofCommands(Misfit)]
     one.call(one.open(), "Counter.Add", { by: 3 })
     expect(() => other.machine.restore(Image.decode(one.image))).toThrow(/service "Counter"/)
   })
@@ -527,16 +534,16 @@ describe("StateMachine: images", () => {
       [[header], /it has 0 of \d+ characters/],
       [[header, ...body, ...body], /it has \d+ of \d+ characters/],
       [
-        [header.replace(`"version":3`, `"version":6`), ...body],
-        /format 6, and this version reads 5.+run a newer version/,
+        [header.replace(`"version":6`, `"version":7`), ...body],
+        /format 7, and this version reads 6.+run a newer version/,
       ],
       [
-        [header.replace(`"version":3`, `"version":2`), ...body],
-        /format 2, and this version reads 5.+run the older version/,
+        [header.replace(`"version":6`, `"version":2`), ...body],
+        /format 2, and this version reads 6.+run the older version/,
       ],
       [
         Image.encode({ ...bench.machine.image, nowMs: -1 }),
-        /claims format 3, but does not match it: .+; run the program/s,
+        /claims format 6, but does not match it: .+; run the program/s,
       ],
       [["{}", ...body], /no valid header/],
       [["{", ...body], /header is damaged/],
@@ -584,7 +591,7 @@ describe("StateMachine: void batches", () => {
     for (const late of [tick("a", 0, 100), tick("b", 1, 101)]) one.machine.apply(late)
     other.machine.restore(one.machine.image)
     expect(other.machine.apply(tick("a", 1, 900))).toBeUndefined()
-    expect(other.machine.apply(tick("b", 1, 102))).toEqual([])
+    expect(other.machine.apply(tick("b", 1, 102))?.answers).toEqual([])
   })
 })
 

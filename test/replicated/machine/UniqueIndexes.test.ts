@@ -4,7 +4,7 @@ import { Result, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import * as Table from "../../../src/model/Table.ts"
 import { type Batch, Call } from "../../../src/replicated/machine/Batch.ts"
-import { uniqueIndexesIn } from "../../../src/replicated/machine/UniqueIndexes.ts"
+import { uniqueIndexesIn } from "../../../src/replicated/machine/commands/UniqueIndexes.ts"
 import * as ReplicatedService from "../../../src/replicated/ReplicatedService.ts"
 import { batch, Bench } from "../Bench.ts"
 
@@ -52,7 +52,7 @@ const bob = { ...ann, name: "bob" }
 
 /** Applies one batch in which guests ask a service for rooms. */
 const admit = (proposer: Partial<Batch>, service: string, ...guests: ReadonlyArray<typeof Guest.Type>) => {
-  const bench = new Bench(Hotel, Hostel, Agency)
+  const bench = Bench.ofCommands(Hotel, Hostel, Agency)
   const session = bench.open()
   const calls = guests.map((payload, request) =>
     Call({ session, request, settled: 0, service, procedure: "Admit", payload })
@@ -65,8 +65,8 @@ const conflict = expect.stringContaining(`the unique index "room" of service "Ho
 const cy = { ...ann, name: "cy", room: 3 }
 
 describe("A unique index that the proposer lacked", () => {
-  it("stops the machine even if the handler copes with the refusal, and watches hear nothing from there on", () => {
-    expect(admit({ unique: [] }, "Hotel", ann, bob, cy)).toEqual({ stop: conflict, changes: ["ann"] })
+  it("stops the machine even if the handler copes with the refusal, and watches hear nothing of that batch", () => {
+    expect(admit({ unique: [] }, "Hotel", ann, bob, cy)).toEqual({ stop: conflict, changes: [] })
   })
 
   it("stops it in a batch of a version without tables", () => {

@@ -138,7 +138,7 @@ world(
 )
 
 it("deadlines that rows have replaced are still in the snapshot, and run again under older rules", () => {
-  const bench = new Bench(KeyValue)
+  const bench = Bench.ofCommands(KeyValue)
   const session = bench.open()
   for (const timeToLiveMs of [900, 500]) bench.call(session, "KeyValue.Grant", { timeToLiveMs })
   expect(bench.machine.image.services).toMatchObject([{ due: 500 }])

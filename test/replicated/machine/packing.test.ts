@@ -1,7 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Exit, Schema } from "effect"
 import { Batch, Call, type Entry, KeepAlive } from "../../../src/replicated/machine/Batch.ts"
-import { toBatch, toCommand } from "../../../src/replicated/machine/packing.ts"
+import { toBatch, toCommand } from "../../../src/replicated/machine/commands/packing.ts"
 
 const head = { origin: "run", number: 3, seen: 2, nowMs: 1000, seed: -7, length: 20, rules: 2, unique: [] }
 const batchOf = (...entries: ReadonlyArray<Entry>): Batch => ({ ...head, entries })

@@ -68,7 +68,7 @@ describe("Machine: undefined", () => {
     expect(after.image).toEqual(before.image)
     expect(calls(after)).toEqual([swapped, cleared, touched, failed])
     expect(after.query("Box.Look")).toEqual(before.query("Box.Look"))
-    expect(after.machine.services.get("Box")?.history.image.kept).toEqual([[null], [null]])
+    expect(after.machine.records.get("Box")?.history.image.kept).toEqual([[null], [null]])
     expect(after.call(session, "Box.Swap", { value: 8 }, { request: 4 })).toEqual(success(null))
     expect([...before.defects, ...after.defects]).toEqual([])
   })

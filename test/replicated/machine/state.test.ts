@@ -255,11 +255,11 @@ describe("an entry from the first release has the effect that it had then:", () 
   })
 
   it("this also holds when a node of the first release leads again", () => {
-    const bench = new Bench(library("Library", (shelf) => shelf))
+    const bench = Bench.ofCommands(library("Library", (shelf) => shelf))
     const session = bench.open()
     const change = (n: number) =>
       bench.call(session, "Library.Change", { way: "a nested push", ending: "a failure", n })
-    for (const [n, rules] of [undefined, Rules.latest, undefined].entries()) {
+    for (const [n, rules] of [undefined, Rules.withCommands, undefined].entries()) {
       bench.rules = rules
       change(n)
     }
@@ -301,7 +301,7 @@ describe("a state from an older version that its Schema refuses", () => {
       const after = new Bench(Loose, Account)
       after.machine.restore(Image.decode(before.image))
       for (const bench of [before, after]) {
-        bench.rules = Rules.latest
+        bench.rules = Rules.withCommands
         const session = bench.open()
         expect(bench.query("Loose.Look")).toEqual({ _tag: "Success", value: text })
         expect(bench.query("Account.Look")).toEqual({ _tag: "Success", value: 101 })

@@ -41,7 +41,7 @@ const newer = [
 describe("StateMachine: an older version of a service", () => {
   for (const [procedure, payload, what] of newer) {
     it(`stops at a payload of ${procedure} with the unknown field "${what}", rather than differ from other replicas`, () => {
-      const bench = new Bench(Old)
+      const bench = Bench.ofCommands(Old)
       const session = bench.open()
       const apply = () => bench.apply(Call({ ...call, session, procedure, payload }))
       expect(apply).toThrow(UnsupportedEntry)

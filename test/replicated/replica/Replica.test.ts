@@ -11,10 +11,10 @@ import {
   type ReplicatedLogService,
 } from "../../../src/protocols/ReplicatedLog.ts"
 import { Batch } from "../../../src/replicated/machine/Batch.ts"
-import { toBatch } from "../../../src/replicated/machine/packing.ts"
+import { toBatch } from "../../../src/replicated/machine/commands/packing.ts"
 import { standard } from "../../../src/replicated/machine/Limits.ts"
 import * as messages from "../../../src/replicated/wire/messages.ts"
-import { gated, other, patronOn, replicaOn, self, world } from "../fixture.ts"
+import { gated, other, patronOn, replicaOn, self, world, writeSetsIn } from "../fixture.ts"
 import { Patron, valueOf } from "../Patron.ts"
 import { Forest } from "../services.ts"
 
@@ -143,7 +143,7 @@ describe("Replica: calls", () => {
         { concurrency: "unbounded" },
       )
       expect(new Set(answers.map(valueOf)).size).toBe(1000)
-      const sizes = (yield* batches(log)).map(({ entries }) => entries.length)
+      const sizes = (yield* writeSetsIn(log)).map(({ entries }) => entries)
       expect(Math.max(...sizes)).toBe(256)
       expect(sizes.length).toBeLessThan(20)
     }))
@@ -297,7 +297,7 @@ describe("Replica: time", () => {
         const nowMs = 1000
         yield* Effect.ignore(log.propose(batchOf({ nowMs })))
         const gate = yield* Deferred.make<void>()
-        const patron = yield* patronOn(gated(log, gate))
+        const patron = yield* patronOn(gated(log, gate), { rules: 2 })
         const session = yield* Effect.forkChild(patron.open)
         yield* Effect.sleep(1)
         expect((yield* batches(log)).map((batch) => batch.nowMs)).toEqual([nowMs, 3_600_000])
@@ -313,7 +313,7 @@ describe("Replica: time", () => {
       Effect.gen(function* () {
         yield* Effect.ignore(log.propose(batchOf({})))
         const gate = yield* Deferred.make<void>()
-        const patron = yield* patronOn(gated(log, gate))
+        const patron = yield* patronOn(gated(log, gate), { rules: 2 })
         const requests = [0, 1, 2]
         const calls = yield* Effect.forEach(requests, (request) =>
           Effect.tap(

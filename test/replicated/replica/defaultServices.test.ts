@@ -174,7 +174,7 @@ describe("Config", () => {
   )
 
   it("shows the environment to entries of older versions, and only to those", () => {
-    const bench = new Bench(doing(path))
+    const bench = Bench.ofCommands(doing(path))
     const session = bench.open()
     bench.rules = 1
     expect(exitOf(bench.call(session, "S.Do"))).toEqual({ _tag: "Success", value: process.env.PATH })

@@ -6,7 +6,7 @@ import * as Table from "../../../src/model/Table.ts"
 import { Slot } from "../../../src/model/Slot.ts"
 import { Compacted, ForeignCommand, type ReplicatedLogService } from "../../../src/protocols/ReplicatedLog.ts"
 import { Call, Open } from "../../../src/replicated/machine/Batch.ts"
-import { toCommand } from "../../../src/replicated/machine/packing.ts"
+import { toCommand } from "../../../src/replicated/machine/commands/packing.ts"
 import { InvalidImage } from "../../../src/replicated/machine/snapshot/Image.ts"
 import { UnsupportedEntry } from "../../../src/replicated/machine/StateMachine.ts"
 import { InvalidReplica } from "../../../src/replicated/replica/options.ts"
@@ -91,13 +91,16 @@ describe("Replica: snapshots", () => {
             onDue: (rows) => Effect.succeed([Table.set(rows, "")]),
           },
         })
-        const options = { services: [Counter, Large], compactAfterLength: 1 }
-        const patron = yield* patronOn(log, options)
+        const options = { services: [Counter, Large], compactAfterLength: Infinity }
+        const replica = yield* replicaOn(log, options)
+        const patron = new Patron(replica)
         const session = yield* patron.open
+        const { decided } = yield* log.status
+        const written = yield* Effect.forkChild(replica.snapshot!, { startImmediately: true })
         yield* add(patron, session, 0, 3)
         expect((yield* log.status).snapshotEnd).toBe(0)
-        yield* Effect.sleep("1 second")
-        expect((yield* log.status).snapshotEnd).toBe(1)
+        expect(yield* Fiber.join(written)).toBe(decided)
+        expect((yield* log.status).snapshotEnd).toBe(decided)
         const restarted = yield* patronOn(log, options)
         expect(valueOf(yield* restarted.call(session, 3, "Counter.Add", { by: 1 }))).toBe(4)
       }),
@@ -224,7 +227,8 @@ describe("Replica: snapshots", () => {
         const laggard = yield* patronOn(fallingBehind(log, falls, gate))
         const session = yield* laggard.open
         // The other replica starts only now, because its first snapshot could take the answer to `open` away.
-        yield* replicaOn(log, { id: other, compactAfterLength: 1 })
+        const scope = yield* Scope.fork(yield* Effect.scope)
+        yield* Scope.provide(replicaOn(log, { id: other, compactAfterLength: 1 }), scope)
         yield* Deferred.succeed(falls, undefined)
         for (let request = 0; request < 20; request++) {
           yield* Effect.forkChild(laggard.call(session, request, "Counter.Add", { by: 1 }))
@@ -232,6 +236,7 @@ describe("Replica: snapshots", () => {
         }
         const { decided, first } = yield* log.status
         expect([decided, first > 1]).toEqual([21, true])
+        yield* Scope.close(scope, Exit.void)
         yield* Effect.sleep(30_000)
         yield* Deferred.succeed(gate, undefined)
         // A call made before the replica has taken the snapshot may be part of it.
@@ -266,7 +271,7 @@ describe("Replica: snapshots", () => {
           },
         },
       })
-      const patron = yield* patronOn(log, { services: [Odd], compactAfterLength: 500 })
+      const patron = yield* patronOn(log, { services: [Odd], compactAfterLength: 500, rules: 2 })
       const session = yield* patron.open
       const put = (request: number, value: Schema.Json) => patron.call(session, request, "Odd.Put", { value })
       expect(valueOf(yield* put(0, "many"))).toBe(null)
@@ -281,20 +286,23 @@ describe("Replica: snapshots", () => {
 })
 
 describe("A replica does not start", () => {
-  world("from a damaged snapshot, or from one with a service that it lacks", (log) =>
-    Effect.gen(function* () {
-      const patron = yield* patronOn(log, { compactAfterLength: 500 })
-      yield* add(patron, yield* patron.open, 0, 20)
-      const { parts } = Option.getOrThrow(yield* log.snapshot)
-      const damaged = parts.map((part, index) => index === 0 ? part : part.replace("Counter", "Coumter"))
-      const snapshot = Effect.succeedSome({ end: Slot.make(1), parts: damaged })
-      const error = yield* Effect.flip(replicaOn({ ...log, snapshot }))
-      expect(error).toBeInstanceOf(InvalidImage)
-      expect(error.message).toMatch(/checksum does not match/)
-      const less = yield* Effect.flip(replicaOn(log, { services: [Misfit] }))
-      expect(less).toBeInstanceOf(InvalidImage)
-      expect(less.message).toMatch(/service "Counter"/)
-    }))
+  world(
+    "from a damaged snapshot, or from one of commands with a service that it lacks",
+    (log) =>
+      Effect.gen(function* () {
+        const patron = yield* patronOn(log, { compactAfterLength: 500, rules: 2 })
+        yield* add(patron, yield* patron.open, 0, 20)
+        const { parts } = Option.getOrThrow(yield* log.snapshot)
+        const damaged = parts.map((part, index) => index === 0 ? part : part.replace("Counter", "Coumter"))
+        const snapshot = Effect.succeedSome({ end: Slot.make(1), parts: damaged })
+        const error = yield* Effect.flip(replicaOn({ ...log, snapshot }))
+        expect(error).toBeInstanceOf(InvalidImage)
+        expect(error.message).toMatch(/checksum does not match/)
+        const less = yield* Effect.flip(replicaOn(log, { services: [Misfit] }))
+        expect(less).toBeInstanceOf(InvalidImage)
+        expect(less.message).toMatch(/service "Counter"/)
+      }),
+  )
 
   world("with invalid options", (log) =>
     Effect.gen(function* () {
@@ -332,7 +340,7 @@ describe("A replica stops and gives its clients the reason", () => {
   world("if the log calls a service that it lacks, because other replicas have it", (log) =>
     Effect.gen(function* () {
       const poor = yield* replicaOn(log, { id: other, services: [Misfit] })
-      const patron = yield* patronOn(log)
+      const patron = yield* patronOn(log, { rules: 2 })
       yield* add(patron, yield* patron.open, 0, 1)
       const error = yield* Effect.flip(poor.failure)
       expect(error).toBeInstanceOf(UnsupportedEntry)

@@ -43,7 +43,7 @@ export class Desk {
   }
 
   get transactions() {
-    return this.bench.machine.scheduler.transactions
+    return this.bench.machine.transactions
   }
 
   /** A ticket that is younger than all earlier ones. */
@@ -108,7 +108,7 @@ export class Desk {
   }
 
   private hear(): void {
-    for (const [job, answer] of this.bench.machine.scheduler.late) {
+    for (const [job, answer] of this.bench.late) {
       const asked = this.waiting.get(job)
       if (asked !== undefined) asked.result = isWaiting(answer) ? "must ask again" : gist(answer)
       this.waiting.delete(job)

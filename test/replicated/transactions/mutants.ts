@@ -2,8 +2,8 @@
 import { Effect, Schema } from "effect"
 import { Unavailable } from "../../../src/replicated/client/errors.ts"
 import type { ReplicatedClientService } from "../../../src/replicated/client/ReplicatedClientService.ts"
-import type { Batch, Call } from "../../../src/replicated/machine/Batch.ts"
-import { StateMachine, type StateMachineImage } from "../../../src/replicated/machine/StateMachine.ts"
+import type { LeaderEvaluator, Policy } from "../../../src/replicated/machine/LeaderEvaluator.ts"
+import { StateMachine } from "../../../src/replicated/machine/StateMachine.ts"
 import { Footprint } from "../../../src/replicated/machine/transactions/Footprint.ts"
 import type { OpenTransaction } from "../../../src/replicated/machine/transactions/OpenTransaction.ts"
 import { Transactions } from "../../../src/replicated/machine/transactions/Transactions.ts"
@@ -14,19 +14,22 @@ import { bank, type Subject, withNodeCount } from "../../../src/testing/campaign
 import type { Bug } from "../../catalogue/Bug.ts"
 import { campaigning, type Mistake } from "../../catalogue/campaigning.ts"
 
-const { carryOut, join } = Transactions.prototype
+const { carryOut, expire, join } = Transactions.prototype
 
-/** A machine whose transactions have other methods. A snapshot brings new transactions, so each batch sets them. */
-const withMethods = (make: () => Partial<Transactions> & ThisType<Transactions>): Planted => ({
+/** A machine whose evaluators are altered. */
+const withEvaluator = (alter: (evaluator: LeaderEvaluator) => void): Planted => ({
   machine: class extends StateMachine {
-    readonly #methods = make()
-
-    override apply(batch: Batch) {
-      Object.assign(this.scheduler.transactions, this.#methods)
-      return super.apply(batch)
+    override fork(policy: Policy) {
+      const evaluator = super.fork(policy)
+      alter(evaluator)
+      return evaluator
     }
   },
 })
+
+/** A machine whose transactions have other methods. */
+const withMethods = (make: () => Partial<Transactions> & ThisType<Transactions>): Planted =>
+  withEvaluator(({ transactions }) => Object.assign(transactions, make()))
 
 /** A client whose orders go through `alter`. */
 const withOrders = (
@@ -75,15 +78,14 @@ const inheriting = withMethods(() => {
 })
 
 /** The home keeps a commit for as long as telling the others usually takes. */
-const hasty: Planted = {
-  machine: class extends StateMachine {
-    override apply(batch: Batch) {
-      const { committed } = this.scheduler.transactions.decisions
-      for (const [name, { sinceMs }] of committed) if (sinceMs + 200 < batch.nowMs) committed.delete(name)
-      return super.apply(batch)
+const hasty = withMethods(() => ({
+  expire(nowMs) {
+    for (const [name, { clusters, sinceMs }] of this.decisions.committed) {
+      if (sinceMs + 200 < nowMs) clusters.forEach(({ id }) => this.write({ _tag: "Told", name, cluster: id }))
     }
+    expire.call(this, nowMs)
   },
-}
+}))
 
 /** The home says that it has aborted an attempt which it does not know yet, and notes nothing. */
 const overtaken = withMethods(() => ({
@@ -106,37 +108,26 @@ const reopening = withMethods(() => ({
 
 const impatient: Planted = {
   machine: class extends StateMachine {
-    constructor(...parts: ConstructorParameters<typeof StateMachine>) {
-      super(...parts)
-      this.scheduler.locksToAwait = () => undefined
+    override mayMeetLocks() {
+      return false
     }
   },
 }
 
-const withoutRanges: Planted = {
-  machine: class extends StateMachine {
-    protected override run(call: Call, seed: number, trial?: Trial) {
-      if (trial !== undefined) {
-        trial.finish = () => {
-          const { footprint, shadows } = Trial.prototype.finish.call(trial)
-          return { footprint: new Footprint(footprint.locks.filter(({ _tag }) => _tag !== "Range")), shadows }
-        }
+const withoutRanges = withEvaluator(({ scheduler }) => {
+  const call = scheduler.call.bind(scheduler)
+  scheduler.call = (entry, run) =>
+    call(entry, (trial) => {
+      trial.finish = () => {
+        const { footprint, shadows } = Trial.prototype.finish.call(trial)
+        return { footprint: new Footprint(footprint.locks.filter(({ _tag }) => _tag !== "Range")), shadows }
       }
-      return super.run(call, seed, trial)
-    }
-  },
-}
+      return run(trial)
+    })
+})
 
-/** A node that starts from a snapshot has the open transactions, but does not enter their locks. */
-const unlocked: Planted = {
-  machine: class extends StateMachine {
-    override *restoring(image: StateMachineImage) {
-      yield* super.restoring(image)
-      const { locks, open } = this.scheduler.transactions
-      for (const transaction of open.values()) locks.delete(transaction)
-    }
-  },
-}
+/** A new leader has the open transactions, but does not enter their locks. */
+const unlocked = withEvaluator(({ transactions: { locks, open } }) => open.forEach((one) => locks.delete(one)))
 
 const isBusy = Schema.is(Schema.Struct({
   clients: Schema.Literal(5),

@@ -7,7 +7,7 @@ import { ReplicatedLog } from "../../../src/protocols/ReplicatedLog.ts"
 import { Parts } from "../../../src/serve/Parts.ts"
 import type { Program } from "../../../src/testing/cluster/Process.ts"
 import * as Site from "../../../src/testing/cluster/Site.ts"
-import { founder, id, joiner, machines, simulate } from "../simulated.ts"
+import { founderOfCommands, id, joiner, machines, simulate } from "../simulated.ts"
 
 const Counter = ReplicatedService.make("Counter", {
   rpcs: RpcGroup.make(Rpc.make("Count")),
@@ -36,7 +36,7 @@ it.effect("a learner that cannot apply the log stays one, so the cluster keeps i
   simulate(Effect.gen(function* () {
     const d = { ...joiner("d", Site.clientPortOf("b")), references: slowly }
     const programs: Record<string, Program> = { d }
-    for (const node of "abc") programs[node] = founder(node, "abc", { services: [Counter] })
+    for (const node of "abc") programs[node] = founderOfCommands(node, "abc", { services: [Counter] })
     const { client, failures, on, put, restart, site, status } = yield* machines(programs)
     yield* on("b")(Effect.flatMap(Counter.client, ({ Count }) => Count()))
     yield* site.crash(id("a"))

@@ -426,7 +426,7 @@ it.effect("KeyValue: after 2,000 random calls, the store, its watch and its snap
         new Map(entries.map(({ key, value }) => [key, value]))
       expect(stored((yield* kv.Range({})).entries)).toEqual(model)
       const { image } = replica.machine
-      const { history } = replica.machine.services.get("KeyValue") ?? {}
+      const { history } = replica.machine.records.get("KeyValue") ?? {}
       const changes = history?.image.kept.map((changes) => changes as unknown as ReadonlyArray<Change>) ?? []
       expect(changes.reduce(follow, new Map())).toEqual(model)
       replica.machine.restore(image)

@@ -123,22 +123,25 @@ it.effect("the nodes run singletons and routes, which may await promises", () =>
     }).pipe(Effect.provide(TestCluster.layer({ singletons: { late: () => Effect.delay(work, "30 seconds") }, routes })))
   }))
 
-it.effect("a test fails if the replicas differ, even if it ends right after the call", () =>
-  Effect.gen(function* () {
-    const Dice = ReplicatedService.make("Dice", {
-      rpcs: RpcGroup.make(Rpc.make("Roll")),
-      state: Schema.Finite,
-      initial: 0,
-      handlers: {
-        *Roll() {
-          return [Math.random(), undefined]
-        },
+it.effect("what a handler takes from outside is the same after every node has restarted", () => {
+  const Dice = ReplicatedService.make("Dice", {
+    rpcs: RpcGroup.make(Rpc.make("Roll", { success: Schema.Array(Schema.Finite) })),
+    state: Schema.Array(Schema.Finite),
+    initial: [],
+    handlers: {
+      *Roll(before) {
+        const rolls = [...before, Math.random()]
+        return [rolls, rolls]
       },
-    })
-    const roll = Effect.flatMap(Dice.client, ({ Roll }) => Roll())
-    const test = Effect.orDie(Effect.provide(roll, TestCluster.layer({ services: [Dice] })))
-    expect(yield* defectOf(test)).toContain("differ in the state of Dice, after Dice.Roll")
-  }))
+    },
+  })
+  return Effect.gen(function* () {
+    const [{ Roll }, { nodes, restart }] = [yield* Dice.client, yield* TestCluster]
+    const [first] = yield* Roll()
+    yield* Effect.forEach(nodes, restart)
+    expect(yield* Roll()).toEqual([first, expect.any(Number)])
+  }).pipe(Effect.provide(TestCluster.layer({ services: [Dice] })))
+})
 
 it.effect("inside a simulation, a seed of its own is refused", () =>
   Effect.map(

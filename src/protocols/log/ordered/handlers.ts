@@ -54,7 +54,8 @@ export const handlersOf = <State extends OrderedState, Own>(
   onOfLeader: {
     Appended: (state, message, situation) => Replicating.appended(state, message, situation, rules),
     CatchUp: (state, message, situation) => Replicating.answerCatchUp(state, message, situation, rules),
-    Resign: (state, _, situation) => resign(state, Replicating.successors(state, situation), situation, rules),
+    Resign: (state, { to }, situation) =>
+      resign(state, to ? [to] : Replicating.successors(state, situation), situation, rules),
   },
   beat: (state, situation) => Replicating.beat(state, situation, rules),
   *replicate(state, situation) {

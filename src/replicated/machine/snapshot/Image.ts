@@ -31,11 +31,11 @@ export const toInvalid = (error: unknown): InvalidImage =>
   error instanceof InvalidImage ? error : new InvalidImage({ problem: messageOf(error) })
 
 /** The version of the format. A change that older versions cannot read needs a new one. */
-export const version = 5
+export const version = 6
 
-/** The version of the format that an image needs: 5 for transactions, and 4 for states that their Schemas refuse. */
-const versionOf = ({ services, transactions }: StateMachineImage): number =>
-  transactions !== undefined ? 5 : services.some(({ raw }) => raw !== undefined) ? 4 : 3
+/** The version of the format that an image needs: 6 for stored states, 5 for transactions, and 4 for states that their Schemas refuse. */
+const versionOf = ({ services, stored, transactions }: StateMachineImage): number =>
+  stored !== undefined ? 6 : transactions !== undefined ? 5 : services.some(({ raw }) => raw !== undefined) ? 4 : 3
 
 const Header = Schema.Struct({
   format: Schema.Literal("synod services"),
@@ -59,10 +59,13 @@ export function* writing(
   add: (part: string) => void,
   partLength: number = usualLength,
 ): Work<string> {
-  const services = new LazyJson(() => listed("[", value.services.map((one) => piecesOf(one, levelsOfService)), "]"))
+  const lazy = (all: ReadonlyArray<unknown>, levels: number) =>
+    new LazyJson(() => listed("[", all.map((one) => piecesOf(one, levels)), "]"))
+  const stored = value.stored && { ...value.stored, records: lazy(value.stored.records, levelsOfService + 1) }
+  const services = lazy(value.services, levelsOfService)
   const hash = new Sha256()
   let length = 0
-  for (const part of cut(piecesOf({ ...value, services }), partLength)) {
+  for (const part of cut(piecesOf({ ...value, services, stored }), partLength)) {
     add(part)
     hash.add(part)
     length += part.length

@@ -7,9 +7,11 @@ import { Schema } from "effect"
 import { IndexName } from "../Batch.ts"
 import * as History from "../History.ts"
 import { Limits } from "../Limits.ts"
-import { ServiceInstanceImage } from "../ServiceInstance.ts"
+import { Chain } from "../chain/Chain.ts"
+import { ServiceImage } from "../commands/CommandEvaluator.ts"
+import { RecordImage } from "../ServiceRecord.ts"
 import { SessionImage } from "../Sessions.ts"
-import { TransactionsImage } from "../transactions/Transactions.ts"
+import { TransactionsImage } from "../transactions/TransactionRecords.ts"
 
 /** The contents of a snapshot: the whole state machine. */
 export interface StateMachineImage {
@@ -30,7 +32,9 @@ export interface StateMachineImage {
   /** Only where nodes may lie; see `replica/byzantine/Signers.ts`. */
   readonly signers?: ReadonlyArray<readonly [signer: string, number: number, usedMs: number]>
   readonly transactions?: TransactionsImage
-  readonly services: ReadonlyArray<ServiceInstanceImage>
+  /** The services while the log holds commands, and once it holds write sets. */
+  readonly services: ReadonlyArray<ServiceImage>
+  readonly stored?: { readonly chain: Chain; readonly records: ReadonlyArray<RecordImage> }
 }
 export const StateMachineImage: Schema.Codec<StateMachineImage, unknown> = Schema.Struct({
   nowMs: Schema.Natural,
@@ -47,5 +51,6 @@ export const StateMachineImage: Schema.Codec<StateMachineImage, unknown> = Schem
   remembered: Schema.optionalKey(Schema.Array(Schema.Any)),
   signers: Schema.optionalKey(Schema.Array(Schema.Tuple([Schema.String, Schema.Natural, Schema.Natural]))),
   transactions: Schema.optionalKey(TransactionsImage),
-  services: Schema.Array(ServiceInstanceImage),
+  services: Schema.Array(ServiceImage),
+  stored: Schema.optionalKey(Schema.Struct({ chain: Chain, records: Schema.Array(RecordImage) })),
 })

@@ -6,6 +6,7 @@
 import { Schema } from "effect"
 import { compare, Key } from "../../../model/table/Key.ts"
 import { type AnyRange, Cursor, type Side, sideOf } from "../../../model/table/Range.ts"
+import { ofOne } from "./limits.ts"
 
 /** Every call has one on each service that it runs: shared, or exclusive if it changes more than rows. */
 export interface ServiceLock {
@@ -122,6 +123,16 @@ export class Footprint {
     for (const [name, lock] of other.byName) if (!this.byName.has(name)) this.add(lock)
   }
 
+  /** Its locks, apart from those that these cover. */
+  without(locks: ReadonlyArray<Lock>): Footprint {
+    if (locks.length === 0) return this
+    const { byName: covered } = new Footprint(locks)
+    const others = this.byName.entries().filter(([name, { service }]) =>
+      !covered.has(name) && !covered.has(`Exclusive ${service}`)
+    )
+    return new Footprint(others.map(([, lock]) => lock))
+  }
+
   /** Whether one of the two writes within a range of the other. */
   overlaps(other: Footprint): boolean {
     const hits = (reader: Footprint, writer: Footprint) =>
@@ -157,3 +168,11 @@ export class Footprint {
     return true
   }
 }
+
+/** If a waiter needs too many locks, it waits for the whole services instead. */
+export const bounded = (footprint: Footprint): Footprint =>
+  footprint.size <= ofOne.locks ? footprint : new Footprint(
+    footprint.locks.flatMap(({ _tag, service }): ReadonlyArray<Lock> =>
+      _tag === "Shared" ? [{ _tag, service }, { _tag: "Exclusive", service }] : []
+    ),
+  )

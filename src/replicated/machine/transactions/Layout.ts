@@ -5,6 +5,8 @@
  */
 import { Equal, Schema, SchemaAST } from "effect"
 import { isObject, isPlain, type Properties } from "../../../model/storable/containers.ts"
+import { once } from "../../../internal/once.ts"
+import * as Storable from "../../../model/storable/Storable.ts"
 import { partAt } from "../../../model/storable/tables.ts"
 import { type Definition, definitionOf } from "../../../model/table/Definition.ts"
 import { TableValue } from "../../../model/table/value.ts"
@@ -18,6 +20,8 @@ export interface Place {
   readonly path: ReadonlyArray<string>
   readonly definition: Definition
   readonly row: Edge.JsonEdge<unknown>
+  /** Checks and freezes a row. */
+  readonly keep: (row: unknown) => unknown
 }
 
 /** A table, or the fields that lead to tables. */
@@ -34,8 +38,10 @@ const fieldsOf = (ast: SchemaAST.AST): ReadonlyArray<SchemaAST.PropertySignature
 const nodeOf = (ast: SchemaAST.AST, path: ReadonlyArray<string>): Node | undefined => {
   const definition = definitionOf(ast)
   if (definition !== undefined) {
-    const row = Exact.make(Schema.make<Schema.Codec<unknown, unknown>>(definition.row), { disableChecks: true })
-    return { name: JSON.stringify(path), path, definition, row }
+    const schema = Schema.make<Schema.Codec<unknown, unknown>>(definition.row)
+    const keep = once(() => Storable.make(schema, { bareRecords: true }))
+    const row = Exact.make(schema, { disableChecks: true })
+    return { name: JSON.stringify(path), path, definition, row, keep: (decoded) => keep()(decoded) }
   }
   const fields: Fields = new Map()
   for (const { name, type } of fieldsOf(ast)) {

@@ -5,12 +5,10 @@
  */
 import { Schema } from "effect"
 import { nameOf, Ticket } from "../../wire/transactions.ts"
-import type { ServiceInstance } from "../ServiceInstance.ts"
 import { Footprint, Lock } from "./Footprint.ts"
 import { ofOne, onGrid } from "./limits.ts"
 import type { Claim, Rank } from "./LockTable.ts"
 import { Shadow, ShadowImage } from "./Shadow.ts"
-import type { Result } from "./Trial.ts"
 
 /** The part of a snapshot for an open transaction. */
 export interface OpenImage {
@@ -29,6 +27,12 @@ export const OpenImage: Schema.Codec<OpenImage, unknown> = Schema.Struct({
   locks: Schema.Array(Lock),
   shadows: Schema.Array(ShadowImage),
 })
+
+/** The locks that a call needs, and its changes. */
+export interface Grant {
+  readonly footprint: Footprint
+  readonly shadows: ReadonlyArray<Shadow>
+}
 
 /** A later attempt counts as older than an earlier one, and so never waits for what that has left behind. */
 const rankOf = ({ beganMs, id, number }: Ticket): Rank => ({
@@ -50,7 +54,7 @@ export class OpenTransaction implements Claim {
   /** The service's time of its first call. */
   readonly sinceMs: number
   footprint: Footprint = new Footprint()
-  readonly shadows: Map<ServiceInstance, Shadow> = new Map()
+  readonly shadows: Map<string, Shadow> = new Map()
   /** Whether an older transaction waits for it, so that its home is asked to abort it. */
   isWounded = false
   private calls = 0
@@ -62,15 +66,12 @@ export class OpenTransaction implements Claim {
     this.sinceMs = sinceMs
   }
 
-  static restore(image: OpenImage, instanceOf: (service: string) => ServiceInstance): OpenTransaction {
+  static restore(image: OpenImage): OpenTransaction {
     const open = new OpenTransaction(image.ticket, image.sinceMs)
     open.calls = image.calls
     open.isWounded = image.isWounded
     for (const lock of image.locks) open.footprint.add(lock)
-    for (const shadow of image.shadows) {
-      const instance = instanceOf(shadow.service)
-      open.shadows.set(instance, Shadow.restore(instance, shadow))
-    }
+    for (const shadow of image.shadows) open.shadows.set(shadow.service, Shadow.restore(shadow))
     return open
   }
 
@@ -95,7 +96,7 @@ export class OpenTransaction implements Claim {
   }
 
   /** The limit that one more call with this result would break, if any. */
-  excessOf({ footprint, shadows }: Result): string | undefined {
+  excessOf({ footprint, shadows }: Grant): string | undefined {
     if (this.calls >= ofOne.calls) return `makes more than ${ofOne.calls} calls`
     if (this.footprint.size + footprint.size > ofOne.locks) return `needs more than ${ofOne.locks} locks`
     if (this.length + lengthOf(footprint, shadows) > ofOne.length) {
@@ -105,13 +106,13 @@ export class OpenTransaction implements Claim {
   }
 
   /** Takes over the locks and the changes of a call. */
-  add({ footprint, shadows }: Result): void {
+  add({ footprint, shadows }: Grant): void {
     this.calls++
     if (this.footprint.size === 0) this.footprint = footprint
     else this.footprint.merge(footprint)
     for (const shadow of shadows) {
-      const earlier = this.shadows.get(shadow.instance)
-      if (earlier === undefined) this.shadows.set(shadow.instance, shadow)
+      const earlier = this.shadows.get(shadow.service)
+      if (earlier === undefined) this.shadows.set(shadow.service, shadow)
       else earlier.merge(shadow)
     }
   }

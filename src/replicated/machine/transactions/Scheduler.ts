@@ -5,35 +5,34 @@
  * @module
  */
 import type { Ticket } from "../../wire/transactions.ts"
-import type { Answer } from "../answers.ts"
+import { type Answer, done } from "../answers.ts"
 import type { Call } from "../Batch.ts"
-import type { Limits } from "../Limits.ts"
 import type { Moment } from "../Moment.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
 import type { Kept } from "../Sessions.ts"
-import { Footprint, type Lock } from "./Footprint.ts"
-import { ofOne, onGrid, waitMs } from "./limits.ts"
+import type { TransactionRecords } from "./TransactionRecords.ts"
+import { bounded, Footprint, type Lock } from "./Footprint.ts"
+import { onGrid, waitMs } from "./limits.ts"
 import type { Claim, Rank } from "./LockTable.ts"
 import { OpenTransaction } from "./OpenTransaction.ts"
-import { install, type Shadow } from "./Shadow.ts"
-import { type Effects, Transactions, type TransactionsImage } from "./Transactions.ts"
+import type { Shadow } from "./Shadow.ts"
+import { type Effects, Transactions } from "./Transactions.ts"
 import { Trial } from "./Trial.ts"
 import { type Job, nameOfJob, Waiter } from "./Waiters.ts"
 
 /** The state machine, as the scheduler sees it. */
 export interface Runner {
   readonly moment: Moment
-  readonly limits: () => Limits
-  readonly reachOf: (service: ServiceInstance) => ReadonlyArray<ServiceInstance>
-  /** Call it before the state of a service changes. */
-  readonly activate: (service: ServiceInstance) => void
-  readonly instanceOf: (service: string) => ServiceInstance
+  /** `undefined` if this node lacks the service. */
+  readonly instanceOf: (service: string) => ServiceInstance | undefined
+  /** Lets the changes of a single call take effect, or those of a transaction. */
+  readonly commit: (shadow: Shadow, as: "asItIs" | "committed") => void
   /** Applies a call again, within its session. */
   readonly call: (call: Call) => Answer
   readonly runDue: (service: ServiceInstance) => void
 }
 
-/** The later answer to a job that had to wait. */
+/** The later answer to a job that had to wait. For a read, `done` says that it has had its turn. */
 export type Late = readonly [job: string, answer: Answer]
 
 const aborted = (problem: string): Answer => ({ _tag: "Invalid", problem, reason: "Aborted" })
@@ -46,87 +45,49 @@ const waiting: Answer = { _tag: "Unknown", why: "it waits for the locks of a tra
 /** Whether this is the first answer to a job that waits. */
 export const isWaiting = (answer: unknown): boolean => answer === waiting
 
-/** If a waiter needs too many locks, it waits for the whole services instead. */
-const bounded = (footprint: Footprint): Footprint =>
-  footprint.size <= ofOne.locks ? footprint : new Footprint(
-    footprint.locks.flatMap(({ _tag, service }): ReadonlyArray<Lock> =>
-      _tag === "Shared" ? [{ _tag, service }, { _tag: "Exclusive", service }] : []
-    ),
-  )
-
-/** The scheduler of one state machine. */
+/** The scheduler of one evaluator. */
 export class Scheduler {
-  transactions: Transactions
+  readonly transactions: Transactions
   /** The late answers of the latest batch. */
   late: Array<Late> = []
-  /** Called within a batch, at the moment when a read may run. */
-  onTurn: (job: string) => void = () => {}
   /** The waiter that is running. If it must wait again, it keeps its age. */
   private woken: Waiter | undefined
   private readonly runner: Runner
-  private readonly effects: Effects
 
-  constructor(runner: Runner) {
+  constructor(runner: Runner, installed: TransactionRecords) {
     this.runner = runner
-    this.effects = {
+    const effects: Effects = {
       nowMs: () => runner.moment.nowMs,
-      commit: (shadows) => this.install(shadows, "committed"),
+      commit: (shadows) => Iterator.from(shadows).forEach((shadow) => runner.commit(shadow, "committed")),
       dismiss: ({ job, name }) => {
         const isOfTransaction = job._tag === "Call" && job.transaction !== undefined
         this.late.push([name, isOfTransaction ? aborted("it was aborted while it waited for a lock") : waiting])
       },
     }
-    this.transactions = new Transactions(this.effects)
-  }
-
-  /** Reads the transactions of a snapshot. Returns a function that installs them. */
-  prepare(image: TransactionsImage | undefined): () => void {
-    const transactions = image === undefined
-      ? new Transactions(this.effects)
-      : Transactions.restore(this.effects, image, this.runner.instanceOf)
-    return () => void (this.transactions = transactions)
+    this.transactions = new Transactions(effects, installed)
   }
 
   /** Begins a batch. */
   enter(): void {
-    if (this.late.length > 0) this.late = []
+    this.late = []
     this.transactions.expire(this.runner.moment.nowMs)
   }
 
-  /** Whether a handler of this service could meet a lock. If not, it needs no trial. */
-  concerns(service: ServiceInstance): boolean {
-    const { locks } = this.transactions
-    if (locks.isEmpty) return false
-    const isLocked = ({ service: { name } }: ServiceInstance) => locks.concerns(name)
-    return isLocked(service) || this.runner.reachOf(service).some(isLocked)
-  }
-
   /** Runs a call, within its transaction or by itself. Returns its exit, or an answer that must not be kept. */
-  call(call: Call, run: (trial: Trial) => Kept): Kept | Answer {
+  call(call: Call, run: (trial: Trial) => Kept | Answer): Kept | Answer {
     if (this.transactions.waiters.find(call) !== undefined) return waiting
     if (call.transaction !== undefined) return this.callWithin(call.transaction, call, run)
     const trial = new Trial()
     const kept = run(trial)
-    return this.settle(call, trial) ?? kept
+    return "_tag" in kept ? kept : this.settle(call, trial) ?? kept
   }
 
-  /** The trial for due work, if it needs one. All that a service must put off runs in the turn of the first. */
-  trialOfDueWork(service: ServiceInstance): Trial | undefined {
-    if (!this.concerns(service)) return undefined
+  /** The trial for due work. All that a service must put off runs in the turn of the first. */
+  trialOfDueWork(service: ServiceInstance): Trial {
     return new Trial(
       undefined,
       (trial) => this.settle({ _tag: "Due", name: service.service.name }, trial) === undefined,
     )
-  }
-
-  /**
-   * The locks for which a read must wait, given its trial; `undefined` if its answer is good. Another cluster may have
-   * committed a transaction that is still open here. One that is decided here hides nothing.
-   */
-  locksToAwait(trial: Trial): ReadonlyArray<Lock> | undefined {
-    const { footprint } = trial.finish()
-    const mayBeCommitted = (rival: Claim) => rival instanceof OpenTransaction && !rival.isAtHome
-    return this.transactions.locks.rivalsOf(footprint).some(mayBeCommitted) ? bounded(footprint).locks : undefined
   }
 
   /** Gives a read a place in the queue, or its turn at once. */
@@ -134,7 +95,7 @@ export class Scheduler {
     const job: Job = { _tag: "Read", name }
     if (this.transactions.waiters.find(job) !== undefined) return waiting
     const answer = this.waitIfLocked(job, new Footprint(locks))
-    if (answer === undefined) this.onTurn(nameOfJob(job))
+    if (answer === undefined) this.late.push([nameOfJob(job), done])
     return answer ?? waiting
   }
 
@@ -145,25 +106,32 @@ export class Scheduler {
 
   private readonly resume = (waiter: Waiter): void => {
     const { job, name } = waiter
-    if (job._tag === "Read") return this.onTurn(name)
+    if (job._tag === "Read") return void this.late.push([name, done])
     this.woken = waiter
     if (job._tag === "Call") {
       const answer = this.runner.call(job)
       if (answer !== waiting) this.late.push([name, answer])
     } else {
       const service = this.runner.instanceOf(job.name)
-      service.dueWork.resume()
-      this.runner.runDue(service)
+      service?.dueWork.resume()
+      if (service !== undefined) this.runner.runDue(service)
     }
     this.woken = undefined
   }
 
-  private callWithin(ticket: Ticket, call: Call, run: (trial: Trial) => Kept): Kept | Answer {
+  private callWithin(ticket: Ticket, call: Call, run: (trial: Trial) => Kept | Answer): Kept | Answer {
     const { transactions } = this
     const open = transactions.join(ticket)
     if (typeof open === "string") return aborted(open)
+    for (const [name, shadow] of open.shadows) {
+      if (!shadow.fits(this.runner.instanceOf(name)?.service)) {
+        return aborted(`it began under another version of "${name}"`)
+      }
+    }
     const trial = new Trial(open.shadows)
     const kept = run(trial)
+    // It must not hold its locks while it waits for a deploy: a migration may wait for them.
+    if ("_tag" in kept) return kept._tag === "Unavailable" && kept.isFinal !== true ? aborted(kept.why) : kept
     const result = trial.finish()
     const excess = open.excessOf(result)
     if (excess !== undefined) {
@@ -182,7 +150,7 @@ export class Scheduler {
   private settle(job: Job, trial: Trial): Answer | undefined {
     const { footprint, shadows } = trial.finish()
     const answer = this.waitIfLocked(job, footprint)
-    if (answer === undefined) this.install(shadows, "asItIs")
+    if (answer === undefined) shadows.forEach((shadow) => this.runner.commit(shadow, "asItIs"))
     return answer
   }
 
@@ -211,12 +179,5 @@ export class Scheduler {
     if (this.transactions.waiters.isFull && job._tag !== "Due") return crowded
     this.transactions.enqueue(new Waiter(job, rank, footprint, expiryMs))
     return waiting
-  }
-
-  private install(shadows: Iterable<Shadow>, as: "asItIs" | "committed"): void {
-    install(shadows, (shadow) => {
-      this.runner.activate(shadow.instance)
-      return shadow[as]
-    }, this.runner.limits())
   }
 }

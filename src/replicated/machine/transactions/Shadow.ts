@@ -1,32 +1,36 @@
 /**
- * What a transaction has changed in one service. Nobody else sees it before it is installed.
+ * What a transaction has changed in one service. Nobody else sees it before it commits. It is JSON, and only an evaluator
+ * decodes it.
  *
  * @module
  */
-import { Cause, Exit, Predicate, Schema } from "effect"
+import { Cause, Exit, Predicate, Result as Attempted, Schema } from "effect"
 import { CheckedJson } from "../../../model/CheckedJson.ts"
 import * as JsonLength from "../../../model/JsonLength.ts"
 import { partAt } from "../../../model/storable/tables.ts"
 import { Key } from "../../../model/table/Key.ts"
-import type { TableValue } from "../../../model/table/value.ts"
+import { noKeys, Row } from "../../../model/table/Rows.ts"
 import type * as Edge from "../../../runtime/Edge.ts"
 import type { Changes } from "../Changes.ts"
-import type { Limits } from "../Limits.ts"
-import type { Published, ServiceInstance } from "../ServiceInstance.ts"
+import type { Compiled } from "../Procedure.ts"
+import type { Published, Result, ServiceInstance } from "../ServiceInstance.ts"
+import type { Rest, State } from "../State.ts"
+import { apply, Patch } from "../stored/Patch.ts"
+import { isFields, isRows, pathTo, type Stored, withPart } from "../stored/Stored.ts"
+import type { Data } from "../StoredState.ts"
 import { type Place, tableAt } from "./Layout.ts"
 
 /** A row that was set, with its JSON, or removed: then both are `undefined`. */
 export interface Written {
   readonly key: Key
-  readonly row: unknown
+  row: unknown
   readonly json: Schema.Json | undefined
 }
 
 /** The part of a snapshot for a shadow. */
-export interface ShadowImage {
+export interface ShadowImage extends Rest {
   readonly service: string
   readonly rows: ReadonlyArray<readonly [table: string, key: Key, row?: Schema.Json]>
-  readonly rest?: Schema.Json
   readonly changes: ReadonlyArray<Changes>
   readonly hasSeenIndex: boolean
 }
@@ -34,15 +38,10 @@ export const ShadowImage: Schema.Codec<ShadowImage, unknown> = Schema.Struct({
   service: Schema.String,
   rows: Schema.Array(Schema.Tuple([Schema.String, Key, Schema.optionalKey(CheckedJson)])),
   rest: Schema.optionalKey(CheckedJson),
+  patch: Schema.optionalKey(Patch),
   changes: Schema.Array(Schema.Array(CheckedJson)),
   hasSeenIndex: Schema.Boolean,
 })
-
-/** What a shadow will be once it is installed. */
-export interface Outcome {
-  readonly state: unknown
-  readonly published: ReadonlyArray<Published>
-}
 
 type Restamp = (row: unknown, place: Place) => unknown
 
@@ -53,71 +52,79 @@ const together = (all: ReadonlyArray<Published>): ReadonlyArray<Published> =>
     ? all
     : [{ changes: all.flatMap(({ changes }) => changes), encoded: all.flatMap(({ encoded }) => encoded) }]
 
-/** Rows that trade their keys in a unique index must not meet on the way. */
-const withRows = (table: TableValue, rows: ReadonlyMap<string, Written>, rowOf: (row: unknown) => unknown) => {
-  let next = table
-  if (table.definition.indexes.some(({ isUnique }) => isUnique)) {
-    for (const { key } of rows.values()) next = next.changed(key, undefined)
-  }
-  for (const { key, row } of rows.values()) next = next.changed(key, row === undefined ? undefined : rowOf(row))
-  return next
+const decoded = ({ decode }: Edge.JsonEdge<unknown>, json: Schema.Json): unknown => {
+  const exit = decode(json)
+  if (Exit.isFailure(exit)) throw new Error(Cause.prettyErrors(exit.cause)[0]?.message)
+  return exit.value
+}
+
+/** The JSON of a rest, with the stored tables in place of its empty ones. */
+const withTablesOf = (rest: Stored, stored: unknown): Stored => {
+  if (!isFields(rest)) return isRows(stored, "Table") && JSON.stringify(rest) === "[]" ? stored : rest
+  return Object.fromEntries(
+    Object.entries(rest).map(([name, part]) => [name, withTablesOf(part, partAt(stored, [name]))]),
+  )
 }
 
 /** Pending rows, changes for watches, and perhaps another rest of the state. */
 export class Shadow {
-  /** A state whose rest replaces that of the service. */
-  rest: { readonly state: unknown } | undefined
+  rest: Rest | undefined
   /** Whether a handler has read `call.index`. Then each call keeps its own index. Otherwise they share one. */
   hasSeenIndex = false
   /** The length of the JSON of its rows and changes, roughly. */
   length = 0
-  readonly instance: ServiceInstance
-  private readonly tables = new Map<Place, Map<string, Written>>()
-  private readonly published: Array<Published> = []
-  /** What comes from a snapshot is not frozen yet. */
-  private isKept = true
+  readonly service: string
+  /** By the names of their places. */
+  private readonly tables = new Map<string, Map<string, Written>>()
+  private published: Array<Published> = []
+  /** Whether its rows and changes have their values. */
+  private isDecoded = true
 
-  constructor(instance: ServiceInstance) {
-    this.instance = instance
+  constructor(service: string) {
+    this.service = service
   }
 
-  /** Throws if the image does not match the Schemas of the service. */
-  static restore(instance: ServiceInstance, image: ShadowImage): Shadow {
-    const { change, layout, name, state } = instance.service
-    const refuse = (problem: string) =>
-      new Error(
-        `an open transaction does not match the Schema of service "${name}": ${problem}; ` +
-          "start this node with the version of the service that wrote it",
-      )
-    const decode = ({ decode }: Edge.JsonEdge<unknown>, json: Schema.Json): unknown => {
-      const exit = decode(json)
-      if (Exit.isFailure(exit)) throw refuse(String(Cause.prettyErrors(exit.cause)[0]?.message))
-      return exit.value
-    }
-    const shadow = new Shadow(instance)
-    for (const [table, key, json] of image.rows) {
-      const place = layout().places.find((place) => place.name === table)
-      if (place === undefined) throw refuse(`it has no table at ${table}`)
-      shadow.write(place, { key, row: json === undefined ? undefined : decode(place.row, json), json })
-    }
-    if (image.rest !== undefined) shadow.rest = { state: decode(state, image.rest) }
-    for (const encoded of image.changes) shadow.publish({ encoded, changes: encoded.map((one) => decode(change, one)) })
-    shadow.hasSeenIndex = image.hasSeenIndex
-    shadow.isKept = false
+  static restore({ changes, hasSeenIndex, patch, rest, rows, service }: ShadowImage): Shadow {
+    const shadow = new Shadow(service)
+    for (const [table, key, json] of rows) shadow.write(table, { key, row: undefined, json })
+    shadow.rest = rest !== undefined ? { rest } : patch !== undefined ? { patch } : undefined
+    for (const encoded of changes) shadow.publish({ encoded, changes: [] })
+    shadow.hasSeenIndex = hasSeenIndex
+    shadow.isDecoded = false
     return shadow
   }
 
+  /** Throws if it does not match the Schemas of this version. */
+  decode({ change, layout, state }: Compiled): void {
+    if (this.isDecoded) return
+    for (const [table, rows] of this.tables) {
+      const place = layout().places.find(({ name }) => name === table)
+      if (place === undefined) throw new Error(`it has no table at ${table}`)
+      for (const one of rows.values()) if (one.json !== undefined) one.row = place.keep(decoded(place.row, one.json))
+    }
+    if (this.rest?.rest !== undefined) decoded(state, this.rest.rest)
+    this.published = this.published.map(({ encoded }) => ({
+      encoded,
+      changes: encoded.map((one) => decoded(change, one)),
+    }))
+    this.isDecoded = true
+  }
+
+  /** Whether this version can go on with it. */
+  fits(service: Compiled | undefined): boolean {
+    return this.isDecoded || (service !== undefined && Attempted.isSuccess(Attempted.try(() => this.decode(service))))
+  }
+
   get image(): ShadowImage {
-    const { layout, name } = this.instance.service
     return {
-      service: name,
-      rows: [...this.tables].flatMap(([{ name }, rows]) =>
+      service: this.service,
+      rows: [...this.tables].flatMap(([name, rows]) =>
         Array.from(
           rows.values(),
           ({ json, key }) => json === undefined ? [name, key] as const : [name, key, json] as const,
         )
       ),
-      ...this.rest && { rest: layout().encodeRest(this.rest.state) },
+      ...this.rest,
       changes: this.published.map(({ encoded }) => encoded),
       hasSeenIndex: this.hasSeenIndex,
     }
@@ -133,16 +140,11 @@ export class Shadow {
   }
 
   /** The service's state as the transaction sees it. */
-  get state(): unknown {
-    const state = this.overlay((row) => row)
-    if (this.isKept) return state
-    this.isKept = true
-    const kept = this.instance.checked(() => this.instance.service.keep(state, this.instance.value), state)
-    if (this.rest !== undefined) this.rest = { state: kept }
-    return kept
+  valueOn({ service, state }: ServiceInstance): unknown {
+    return this.overlay(service, this.baseOn(state), (row) => row)
   }
 
-  write(place: Place, written: Written): void {
+  write(place: string, written: Written): void {
     const rows = this.tables.get(place) ?? new Map<string, Written>()
     const key = JSON.stringify(written.key)
     this.length += lengthOf(written) - lengthOf(rows.get(key))
@@ -164,45 +166,77 @@ export class Shadow {
   }
 
   /** The outcome of a single call, whose handlers knew their indexes. */
-  get asItIs(): Outcome {
-    return { state: this.state, published: this.published }
+  asItIs(instance: ServiceInstance): Result {
+    const base = this.baseOn(instance.state)
+    const state = base.with(this.overlay(instance.service, base, (row) => row))
+    return { service: instance, state, published: this.published }
   }
 
-  /** The outcome of a transaction. It cannot fail: if the service's `stamp` throws, rows and changes stay as they are. */
-  get committed(): Outcome {
-    const { instance, state } = this
-    const { change, keep, stamp } = instance.service
-    const published = this.hasSeenIndex ? this.published : together(this.published)
-    if (stamp === undefined) return { state, published }
-    const index = instance.history.next
-    const restamp: Restamp = (row, { path }) => {
-      const stampRow = partAt(stamp.rows, path)
-      return Predicate.isFunction(stampRow) ? stampRow(row, index) : row
+  /** The outcome of a transaction. If the service's `stamp` throws, rows and changes stay as they are. */
+  committed(instance: ServiceInstance): Result {
+    const { nextIndex: index, service, service: { change, keep, stamp } } = instance
+    this.decode(service)
+    const published = this.atCommit
+    const stamped = stamp && instance.checked((): Result | undefined => {
+      const base = this.baseOn(instance.state)
+      const value = this.overlay(service, base, (row, { path }) => {
+        const stampRow = partAt(stamp.rows, path)
+        return Predicate.isFunction(stampRow) ? stampRow(row, index) : row
+      })
+      return {
+        service: instance,
+        state: base.with(keep(value, base.value)),
+        published: published.map(({ changes: unstamped }) => {
+          const changes = unstamped.map((one) => stamp.change(one, index))
+          return { changes, encoded: changes.map((one) => change.encode(one)) }
+        }),
+      }
+    }, undefined)
+    return stamped ?? { ...this.asItIs(instance), published }
+  }
+
+  /** The JSON of the changes that its commit publishes, for each index. */
+  get changes(): ReadonlyArray<Changes> {
+    return this.atCommit.map(({ encoded }) => encoded)
+  }
+
+  /** Commits it without any code of its service. The rows get no index keys, so their tables must be rebuilt. */
+  storedOn({ migrations, stored: before }: Data): Data {
+    const { patch, rest } = this.rest ?? {}
+    let stored = patch !== undefined ? apply(patch, before) : rest !== undefined ? withTablesOf(rest, before) : before
+    for (const [place, written] of this.tables) {
+      const path = pathTo(stored, JSON.parse(place))
+      const found = partAt(stored, path)
+      if (!isRows(found, "Table")) throw new Error(`a transaction has rows for ${place}, which is no stored table`)
+      const rows = found.draft({ ...found.header, built: {} })
+      for (const { json, key } of written.values()) {
+        rows.put(
+          key,
+          json === undefined ? undefined : new Row(json, noKeys, 0, rows.header.migrations.length),
+          rows.get(key),
+        )
+      }
+      stored = withPart(stored, path, rows)
     }
-    return instance.checked(() => ({
-      state: keep(this.overlay(restamp), instance.value),
-      published: published.map(({ changes: unstamped }) => {
-        const changes = unstamped.map((one) => stamp.change(one, index))
-        return { changes, encoded: changes.map((one) => change.encode(one)) }
-      }),
-    }), { state, published })
+    return { stored, migrations }
   }
 
-  private overlay(restamp: Restamp): unknown {
-    const { service, value } = this.instance
-    if (this.tables.size === 0 && this.rest === undefined) return value
-    return service.layout().withTables(this.rest === undefined ? value : this.rest.state, (place) => {
-      const [table, rows] = [tableAt(value, place), this.tables.get(place)]
-      return rows === undefined ? table : withRows(table, rows, (row) => restamp(row, place))
+  private get atCommit(): ReadonlyArray<Published> {
+    return this.hasSeenIndex ? this.published : together(this.published)
+  }
+
+  private baseOn(state: State): State {
+    return this.rest === undefined ? state : state.withRest(this.rest)
+  }
+
+  /** Its locks have kept others from the keys that its rows have in unique indexes. */
+  private overlay(service: Compiled, { value }: State, restamp: Restamp): unknown {
+    this.decode(service)
+    if (this.tables.size === 0) return value
+    return service.layout().withTables(value, (place) => {
+      const [table, rows] = [tableAt(value, place), this.tables.get(place.name)]
+      if (rows === undefined) return table
+      return table.withAll(rows.values().map(({ key, row }) => [key, row === undefined ? row : restamp(row, place)]))
     })
-  }
-}
-
-/** Makes shadows the states of their services. No watch hears of a change before all states are in place. */
-export const install = (shadows: Iterable<Shadow>, outcomeOf: (shadow: Shadow) => Outcome, limits: Limits): void => {
-  const outcomes = Array.from(shadows, (shadow) => [shadow.instance, outcomeOf(shadow)] as const)
-  for (const [instance, { state }] of outcomes) instance.become(state)
-  for (const [instance, { published }] of outcomes) {
-    for (const one of published) instance.publish(one, instance.digests.samples(undefined), limits)
   }
 }

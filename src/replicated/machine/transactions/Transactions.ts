@@ -7,29 +7,14 @@
  *
  * @module
  */
-import { Schema } from "effect"
 import { type Attempt, type Fate, nameOf, type Order, type Ticket } from "../../wire/transactions.ts"
-import type { ServiceInstance } from "../ServiceInstance.ts"
-import { Decisions, DecisionsImage } from "./Decisions.ts"
 import type { Footprint } from "./Footprint.ts"
-import { ofAll, onGrid } from "./limits.ts"
-import { byAge, type Claim, LockTable, type Rank } from "./LockTable.ts"
-import { OpenImage, OpenTransaction } from "./OpenTransaction.ts"
+import { ofAll } from "./limits.ts"
+import { byAge, type Claim, type Rank } from "./LockTable.ts"
+import { type Grant, OpenTransaction } from "./OpenTransaction.ts"
 import type { Shadow } from "./Shadow.ts"
-import type { Result } from "./Trial.ts"
-import { Waiter, WaiterImage, Waiters } from "./Waiters.ts"
-
-/** The part of a snapshot for transactions. */
-export interface TransactionsImage {
-  readonly open: ReadonlyArray<OpenImage>
-  readonly waiters: ReadonlyArray<WaiterImage>
-  readonly decisions: DecisionsImage
-}
-export const TransactionsImage: Schema.Codec<TransactionsImage, unknown> = Schema.Struct({
-  open: Schema.Array(OpenImage),
-  waiters: Schema.Array(WaiterImage),
-  decisions: DecisionsImage,
-})
+import { TransactionRecords, type TransactionWrite } from "./TransactionRecords.ts"
+import { Waiter } from "./Waiters.ts"
 
 /** What transactions do to the rest of the state machine. */
 export interface Effects {
@@ -39,46 +24,29 @@ export interface Effects {
   readonly dismiss: (waiter: Waiter) => void
 }
 
-/** The open transactions, their locks, the queue for those locks, and the decisions. */
-export class Transactions {
-  readonly open: Map<string, OpenTransaction> = new Map()
-  /** The open transactions whose home must be asked to abort them. */
-  readonly wounded: Set<OpenTransaction> = new Set()
-  readonly locks: LockTable<OpenTransaction | Waiter> = new LockTable()
-  readonly waiters: Waiters = new Waiters()
-  readonly decisions: Decisions
-  /** Nothing expires before this time. */
-  nextExpiryMs: number = Infinity
+/** The records of an evaluator. It notes each change to them for the write set. */
+export class Transactions extends TransactionRecords {
   /** Whether a claim has gone since the waiters were last looked at. */
   private hasFreed = false
-  private length = 0
+  private writes: Array<TransactionWrite> = []
   private readonly effects: Effects
 
-  constructor(effects: Effects, decisions: Decisions = new Decisions()) {
+  constructor(effects: Effects, installed: TransactionRecords) {
+    super(installed.image)
+    this.nextExpiryMs = installed.nextExpiryMs
     this.effects = effects
-    this.decisions = decisions
-    this.nextExpiryMs = decisions.expire(-Infinity)
   }
 
-  static restore(
-    effects: Effects,
-    { decisions, open, waiters }: TransactionsImage,
-    instanceOf: (service: string) => ServiceInstance,
-  ): Transactions {
-    const restored = new Transactions(effects, new Decisions(decisions))
-    for (const image of open) restored.enter(OpenTransaction.restore(image, instanceOf))
-    for (const image of waiters) restored.enqueue(Waiter.restore(image))
-    return restored
+  /** The changes since the last call. */
+  takeWrites(): ReadonlyArray<TransactionWrite> {
+    const { writes } = this
+    this.writes = []
+    return writes
   }
 
-  /** `undefined` if there is nothing to keep. */
-  get image(): TransactionsImage | undefined {
-    const { decisions, open, waiters } = this
-    return open.size === 0 && waiters.isEmpty && decisions.isEmpty ? undefined : {
-      open: Array.from(open.values(), ({ image }) => image),
-      waiters: waiters.all.map(({ image }) => image),
-      decisions: decisions.image,
-    }
+  override write(write: TransactionWrite): void {
+    this.writes.push(write)
+    super.write(write, this.effects.nowMs())
   }
 
   /** The record of an attempt, which its first call makes. If it can make no further call, returns the reason. */
@@ -91,24 +59,15 @@ export class Transactions {
     if (known !== undefined) return known
     if (this.open.size >= ofAll.open) return `${ofAll.open} transactions are open`
     if (this.decisions.aborted.size >= ofAll.aborted) return "too many transactions have been aborted lately"
-    const open = new OpenTransaction(ticket, nowMs)
-    this.enter(open)
-    return open
+    this.write({ _tag: "Joined", ticket })
+    return this.named(nameOf(ticket))
   }
 
   /** Gives a transaction the locks and the changes of a call. Nothing may stand in its way. */
-  grant(open: OpenTransaction, result: Result): void {
-    this.length -= open.length
-    open.add(result)
-    this.length += open.length
-    this.locks.add(open, result.footprint)
-  }
-
-  /** The claims that stand in the way of these locks, the oldest first: all holders, and older waiters. */
-  obstaclesTo({ footprint, rank }: Claim): ReadonlyArray<OpenTransaction | Waiter> {
-    return this.locks.rivalsOf(footprint, rank.name).filter((rival) =>
-      rival instanceof OpenTransaction || byAge(rival.rank, rank) < 0
-    )
+  grant(open: OpenTransaction, grant: Grant): void {
+    const { footprint: { locks }, shadows } = grant
+    this.writes.push({ _tag: "Granted", name: open.name, locks, shadows: shadows.map(({ image }) => image) })
+    this.addGrant(open, grant)
   }
 
   /** Aborts the younger holders of these locks. One with another home keeps them until that has agreed. */
@@ -117,22 +76,19 @@ export class Transactions {
       if (!(rival instanceof OpenTransaction) || byAge(rival.rank, rank) < 0) continue
       if (rival.isAtHome) this.abort(rival.ticket)
       else if (!rival.isWounded) {
-        rival.isWounded = true
-        this.wounded.add(rival)
+        this.write({ _tag: "Wounded", name: rival.name })
         this.dismissCallsOf(rival)
       }
     }
   }
 
   enqueue(waiter: Waiter): void {
-    this.waiters.add(waiter)
-    this.locks.add(waiter)
-    this.expireAt(waiter.expiryMs)
+    this.writes.push({ _tag: "Enqueued", waiter: waiter.image })
+    this.addWaiter(waiter)
   }
 
   dequeue(waiter: Waiter): void {
-    this.waiters.delete(waiter)
-    this.locks.delete(waiter)
+    this.write({ _tag: "Dequeued", name: waiter.name })
     this.hasFreed = true
   }
 
@@ -156,7 +112,9 @@ export class Transactions {
     switch (order._tag) {
       case "Commit": {
         const found = this.decisions.fateOf(order.attempt, nowMs)
-        if (found === "open") this.decisions.commit(order.attempt, order.others, nowMs)
+        if (found === "open" && order.others.length > 0) {
+          this.write({ _tag: "Committed", attempt: order.attempt, others: order.others })
+        }
         this.end(nameOf(order.attempt), "here", found !== "aborted")
         return [found]
       }
@@ -171,7 +129,7 @@ export class Transactions {
         for (const name of order.aborted) this.end(name, "elsewhere", false)
         return []
       case "Forget":
-        for (const name of order.names) this.decisions.told(name, order.cluster)
+        for (const name of order.names) this.write({ _tag: "Told", name, cluster: order.cluster })
         return []
     }
   }
@@ -179,15 +137,9 @@ export class Transactions {
   /** Aborts the attempts whose time is over, and drops old waiters and decisions. */
   expire(nowMs: number): void {
     if (nowMs < this.nextExpiryMs) return
-    this.nextExpiryMs = this.decisions.expire(nowMs)
-    for (const { expiryMs, ticket } of this.open.values()) {
-      if (expiryMs <= nowMs) this.abort(ticket)
-      else this.expireAt(expiryMs)
-    }
-    for (const waiter of this.waiters.all) {
-      if (waiter.expiryMs <= nowMs) this.dismiss(waiter)
-      else this.expireAt(waiter.expiryMs)
-    }
+    for (const { expiryMs, ticket } of this.open.values()) if (expiryMs <= nowMs) this.abort(ticket)
+    for (const waiter of this.waiters.all) if (waiter.expiryMs <= nowMs) this.dismiss(waiter)
+    this.write({ _tag: "Expired" })
   }
 
   private exists(claim: Claim | undefined): boolean {
@@ -195,16 +147,8 @@ export class Transactions {
     return claim instanceof OpenTransaction && this.open.get(claim.name) === claim
   }
 
-  private enter(open: OpenTransaction): void {
-    this.open.set(open.name, open)
-    this.locks.add(open)
-    this.length += open.length
-    if (open.isWounded) this.wounded.add(open)
-    this.expireAt(open.expiryMs)
-  }
-
   private abort(attempt: Attempt): void {
-    this.expireAt(this.decisions.abort(attempt, this.effects.nowMs()))
+    this.write({ _tag: "Aborted", attempt })
     this.end(nameOf(attempt), "here", false)
   }
 
@@ -212,10 +156,7 @@ export class Transactions {
   private end(name: string, decided: "here" | "elsewhere", commits: boolean): void {
     const open = this.open.get(name)
     if (open === undefined || open.isAtHome !== (decided === "here")) return
-    this.open.delete(name)
-    this.wounded.delete(open)
-    this.locks.delete(open)
-    this.length -= open.length
+    this.write({ _tag: "Ended", name })
     this.hasFreed = true
     this.dismissCallsOf(open)
     if (commits) this.effects.commit(open.shadows.values())
@@ -228,9 +169,5 @@ export class Transactions {
   private dismiss(waiter: Waiter): void {
     this.dequeue(waiter)
     this.effects.dismiss(waiter)
-  }
-
-  private expireAt(ms: number): void {
-    this.nextExpiryMs = Math.min(this.nextExpiryMs, onGrid(ms))
   }
 }

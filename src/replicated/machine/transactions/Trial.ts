@@ -9,16 +9,13 @@ import type { TableValue } from "../../../model/table/value.ts"
 import type { Isolation } from "../Frame.ts"
 import type { Step } from "../Pending.ts"
 import type { Call } from "../Service.ts"
-import type { ServiceInstance } from "../ServiceInstance.ts"
-import { Footprint, rangeOf, type WriteLock } from "./Footprint.ts"
+import type { Grant } from "./OpenTransaction.ts"
+import { resultsOf, type ServiceInstance } from "../ServiceInstance.ts"
+import { Result } from "effect"
+import type { Row } from "../../../model/table/Rows.ts"
+import { Footprint, type Lock, rangeOf, type WriteLock } from "./Footprint.ts"
 import { type Place, tableAt } from "./Layout.ts"
 import { Shadow } from "./Shadow.ts"
-
-/** The locks that a run needs, and its changes. */
-export interface Result {
-  readonly footprint: Footprint
-  readonly shadows: ReadonlyArray<Shadow>
-}
 
 /** Notes the reads of one table. A handler may store the table in a row, so the notes end with the run. */
 class Reads implements Observer {
@@ -50,16 +47,16 @@ interface Visit {
   readonly given: unknown
   readonly reads: ReadonlyMap<Place, Reads>
   readonly shadow: Shadow
-  /** The state that its last handler returned. */
-  latest: unknown
+  /** The locks for its changes. */
+  locks: ReadonlyArray<Lock>
 }
 
 const copyOf = (key: Key): Key => typeof key === "object" ? [...key] : key
 
 /** The keys of both versions of a row in the indexes. */
-const indexedOf = ({ definition }: TableValue, now: unknown, before: unknown): WriteLock["indexed"] =>
+const indexedOf = ({ definition }: TableValue, now: Row | undefined, before: Row | undefined): WriteLock["indexed"] =>
   definition.indexes.flatMap((index) => {
-    const [to, from] = [now, before].map((row) => row === undefined ? undefined : index.keyOf(row))
+    const [to, from] = [now?.keyIn(index.name), before?.keyIn(index.name)]
     const keys = to !== undefined && from !== undefined && compare(to, from) === 0 ? [to] : [to, from]
     return keys.flatMap((key) => key === undefined ? [] : [[index.name, key] as const])
   })
@@ -67,14 +64,14 @@ const indexedOf = ({ definition }: TableValue, now: unknown, before: unknown): W
 /** The surroundings of one run. */
 export class Trial implements Isolation<ServiceInstance> {
   private readonly visits = new Map<ServiceInstance, Visit>()
-  private readonly pending: ReadonlyMap<ServiceInstance, Shadow> | undefined
+  private readonly pending: ReadonlyMap<string, Shadow> | undefined
   private readonly onCommit: ((trial: Trial) => boolean) | undefined
 
   /**
    * A call of a transaction runs on top of its `pending` changes. `onCommit` is called when the handler has succeeded, and
    * returns whether its changes have taken effect.
    */
-  constructor(pending?: ReadonlyMap<ServiceInstance, Shadow>, onCommit?: (trial: Trial) => boolean) {
+  constructor(pending?: ReadonlyMap<string, Shadow>, onCommit?: (trial: Trial) => boolean) {
     this.pending = pending
     this.onCommit = onCommit
   }
@@ -86,9 +83,9 @@ export class Trial implements Isolation<ServiceInstance> {
   /** In a transaction, an index is true only while nobody else changes the service, unless that is stamped later. */
   callOf(instance: ServiceInstance, call: Call): Call {
     if (this.pending === undefined) return call
-    const index = call.index + (this.pending.get(instance)?.indexes ?? 0)
-    const within = { ...call, pendingCalls: index - instance.history.next }
-    if (instance.service.stamp !== undefined) return { ...within, index: instance.history.next }
+    const index = call.index + (this.pending.get(instance.service.name)?.indexes ?? 0)
+    const within = { ...call, pendingCalls: index - instance.nextIndex }
+    if (instance.service.stamp !== undefined) return { ...within, index: instance.nextIndex }
     const { shadow } = this.visit(instance)
     return {
       ...within,
@@ -100,20 +97,27 @@ export class Trial implements Isolation<ServiceInstance> {
   }
 
   commit(steps: ReadonlyArray<Step<ServiceInstance>>): boolean {
-    for (const step of steps) {
-      const visit = this.visit(step.service)
-      visit.latest = step.state
-      visit.shadow.publish({ changes: step.changes, encoded: step.encoded })
+    // All that can fail comes first, since the commit of a transaction cannot.
+    const latest = new Map(steps.map((step) => [step.service, step]))
+    resultsOf([...latest.values()])
+    const compared = Array.from(
+      latest,
+      ([service, { state }]) => [this.visit(service), this.compare(service, state)] as const,
+    )
+    for (const [visit, { locks, shadow }] of compared) {
+      visit.shadow.merge(shadow)
+      visit.locks = locks
     }
+    for (const { changes, encoded, service } of steps) this.visit(service).shadow.publish({ changes, encoded })
     return this.onCommit?.(this) ?? true
   }
 
   /** Ends the run. */
-  finish(): Result {
+  finish(): Grant {
     const footprint = new Footprint()
     for (const [{ service: { name } }, visit] of this.visits) {
       footprint.add({ _tag: "Shared", service: name })
-      if (visit.latest !== visit.given) this.compare(visit, footprint)
+      for (const lock of visit.locks) footprint.add(lock)
       if (visit.shadow.hasSeenIndex) footprint.add({ _tag: "Exclusive", service: name })
       // Only now, because encoding a row reads the tables within it.
       for (const [place, reads] of visit.reads) reads.lock(footprint, name, place.name)
@@ -125,35 +129,39 @@ export class Trial implements Isolation<ServiceInstance> {
   private visit(instance: ServiceInstance): Visit {
     const known = this.visits.get(instance)
     if (known !== undefined) return known
-    const shadow = this.pending?.get(instance)
-    const state = shadow === undefined ? instance.value : shadow.state
+    const shadow = this.pending?.get(instance.service.name)
+    const state = shadow === undefined ? instance.value : shadow.valueOn(instance)
     const reads = new Map<Place, Reads>()
     const given = instance.service.layout().withTables(state, (place) => {
       const observer = new Reads()
       reads.set(place, observer)
       return tableAt(state, place).observedBy(observer)
     })
-    const visit = { given, reads, shadow: new Shadow(instance), latest: given }
+    const visit = { given, reads, shadow: new Shadow(instance.service.name), locks: [] }
     this.visits.set(instance, visit)
     return visit
   }
 
-  private compare({ given, latest, reads, shadow }: Visit, footprint: Footprint): void {
-    const { layout, name: service } = shadow.instance.service
-    if (!layout().haveSameRest(latest, given)) shadow.rest = { state: latest }
+  private compare(instance: ServiceInstance, latest: unknown): Pick<Visit, "locks" | "shadow"> {
+    const [{ given, reads }, { layout, name: service }] = [this.visit(instance), instance.service]
+    const [shadow, locks] = [new Shadow(service), new Array<Lock>()]
+    if (!layout().haveSameRest(latest, given)) shadow.rest = instance.state.restOf(latest)
     let isReplaced = false
     for (const [place, observer] of reads) {
       const [table, old] = [tableAt(latest, place), tableAt(given, place)]
       isReplaced ||= table.observer !== observer
       if (table === old) continue
-      table.visitDifferences(old, (key, row, before) => {
+      table.rows.visitDifferences(old.rows, (key, now, last) => {
+        // A handler may replace a row that it cannot read.
+        const [row, before] = [table.read(key, now), Result.getOrUndefined(Result.try(() => old.read(key, last)))]
         const json = row === undefined ? undefined : place.row.encode(row)
         // Equal rows are the same object at some replicas only, and all must take the same locks.
         if (before !== undefined && JSON.stringify(json) === JSON.stringify(place.row.encode(before))) return
-        shadow.write(place, { key, row, json })
-        footprint.add({ _tag: "Write", service, table: place.name, key, indexed: indexedOf(table, row, before) })
+        shadow.write(place.name, { key, row, json })
+        locks.push({ _tag: "Write", service, table: place.name, key, indexed: indexedOf(table, now, last) })
       })
     }
-    if (isReplaced || shadow.rest !== undefined) footprint.add({ _tag: "Exclusive", service })
+    if (isReplaced || shadow.rest !== undefined) locks.push({ _tag: "Exclusive", service })
+    return { shadow, locks }
   }
 }

@@ -100,9 +100,13 @@ export class Waiters {
     this.length += waiter.length
   }
 
-  delete(waiter: Waiter): void {
+  /** Takes a job out of the queue. */
+  take(name: string): Waiter {
+    const waiter = this.byName.get(name)
+    if (waiter === undefined) throw new Error(`the job "${name}" does not wait`)
     this.queue.splice(this.queue.indexOf(waiter), 1)
     this.byName.delete(waiter.name)
     this.length -= waiter.length
+    return waiter
   }
 }

@@ -96,7 +96,7 @@ export class Executor {
       watches.end(watch)
     }
     const watch: Watch = { id, service, topics, respond, onEnd: () => {} }
-    const history = machine.services.get(service)?.history
+    const history = machine.records.get(service)?.history
     if (history !== undefined) {
       watches.begin(watch, from === null ? null : { index: Math.max(from, 1) - 1, epoch }, history)
     }

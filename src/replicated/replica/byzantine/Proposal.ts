@@ -87,8 +87,8 @@ const problemWithHead = (
 ): string | undefined => {
   if (nowMs > wallMs + mostAheadMs) return `its time is ${nowMs - wallMs} ms ahead of this node's clock`
   if (nowMs < wallMs - mostBehindMs) return `its time is ${wallMs - nowMs} ms behind this node's clock`
-  if (rules !== Rules.latest) return `it follows rules ${rules}, and this node rules ${Rules.latest}`
-  if (JSON.stringify(unique) !== JSON.stringify(machine.unique.names)) return "it names other unique indexes"
+  if (rules !== Rules.withCommands) return `it follows rules ${rules}, and this node rules ${Rules.withCommands}`
+  if (JSON.stringify(unique) !== JSON.stringify(machine.uniqueIndexes)) return "it names other unique indexes"
   if (limits !== undefined && !Limits.equals(limits, ownLimits)) {
     return 'it sets other limits than those of this node: give all nodes the same "quota"'
   }

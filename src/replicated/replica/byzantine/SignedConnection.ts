@@ -155,7 +155,7 @@ export class SignedConnection implements Connection {
     }
     this.watchesLength += watch.requestLength
     this.watches.set(id, watch)
-    const begin = () => watch.begin(instance.history)
+    const begin = () => watch.begin(this.with.machine.recordOf(instance.service.name).history)
     if (!begin()) this.with.early.set(watch, begin)
   }
 

@@ -9,9 +9,9 @@ import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
 import { Timers } from "../../../internal/time/Timers.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import { type CommandCheck, type Dissent, ReplicatedLog } from "../../../protocols/ReplicatedLog.ts"
+import type { Evaluation } from "../../machine/Evaluator.ts"
 import type { Batch } from "../../machine/Batch.ts"
 import type { InvalidImage } from "../../machine/snapshot/Image.ts"
-import type { Answer } from "../../machine/StateMachine.ts"
 import { type Relay, statements } from "../../wire/signed.ts"
 import type { Status as NodeStatus } from "../../wire/Status.ts"
 import { Applier, type Failure } from "../Applier.ts"
@@ -75,7 +75,7 @@ export const make: (
   options: Options,
 ) => Effect.Effect<ByzantineReplica, InvalidReplica | InvalidImage, ReplicatedLog | Scope.Scope> = Effect.fnUntraced(
   function* (options) {
-    const { compactAfterLength = 4_194_304, id, keys, mostBytes = Infinity, patienceMs, quota } = options
+    const { compactAfterLength = 4_194_304, id, keys, mostBytes = Infinity, patienceMs, quota, results } = options
     const services = yield* Effect.fromResult(compileAll(options))
     const limits = { ...yield* Effect.fromResult(settle(options)), quota }
     const log = yield* ReplicatedLog
@@ -95,7 +95,7 @@ export const make: (
     const replies = new Replies(keys, signers)
     const executor = new Executor({ machine, bundles, signers, watches })
     const budget = new MemoryBudget(id, mostBytes, time.nowMs)
-    const compactor = new Compactor({ ...core, log, budget, compactAfterLength })
+    const compactor = new Compactor({ ...core, log, budget, compactAfterLength, results })
     const backlogs = new Backlogs((message) => fork(Effect.logWarning(message)))
     const primary = new Primary({ ...core, ...time, log, pool, budget, limits })
     const relay = (verified: ReadonlyArray<Verified>) => {
@@ -111,19 +111,21 @@ export const make: (
       primary.wake()
       watchdog.arm()
     }
-    const onApplied = (batch: Batch, answers: ReadonlyArray<Answer> | undefined) => {
-      if (answers === undefined) throw new Error("the machine has ignored a batch that has seen all others")
+    const onApplied = (batch: Batch, evaluation: Evaluation | undefined) => {
+      if (evaluation === undefined || machine.commands === undefined) {
+        throw new Error("the machine has ignored a batch that has seen all others")
+      }
       const isOld = batch.nowMs < time.wallMs() - oldMs
       if (isOld) watchdog.forgive()
-      backlogs.observe(machine)
+      backlogs.observe(machine.commands)
       for (const applied of executor.applied) {
         pool.applied(applied.signer)
         primary.applied(applied.signer, applied.number)
-        replies.applied(applied, isOld ? undefined : executor.responsesTo(applied, batch, answers))
+        replies.applied(applied, isOld ? undefined : executor.responsesTo(applied, batch, evaluation.answers))
       }
     }
     const applier = new Applier({
-      ...{ log, machine, budget, compactor, onApplied, checkpoints: undefined },
+      ...{ log, machine, budget, compactor, onApplied, results, checkpoints: undefined },
       read: (command) => executor.read(command),
       onProgress: () => {
         for (const [watch, begin] of early) if (begin()) early.delete(watch)
@@ -132,7 +134,7 @@ export const make: (
       onRestored: () => {
         replies.restored()
         watchdog.forgive()
-        for (const [name, { history }] of machine.services) watches.replaced(name, history)
+        for (const [name, { history }] of machine.records) watches.replaced(name, history)
       },
     })
     yield* applier.restore
@@ -182,6 +184,7 @@ export const make: (
       identity: () => cluster,
       gauges: Gauges.make(machine, () => ({ nowMs: time.wallMs(), dateMs: time.wallMs() }), onDefect),
       failure: Deferred.await(failure),
+      snapshot: applier.snapshot,
       checkCommand: (command) =>
         Effect.suspend(() => {
           const own = { machine, bundles, limits, memory: budget.own, wallMs: time.wallMs() }

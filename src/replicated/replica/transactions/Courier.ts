@@ -9,7 +9,7 @@ import { Effect } from "effect"
 import type { Timers } from "../../../internal/time/Timers.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
 import type { OpenTransaction } from "../../machine/transactions/OpenTransaction.ts"
-import type { Transactions } from "../../machine/transactions/Transactions.ts"
+import type { TransactionRecords } from "../../machine/transactions/TransactionRecords.ts"
 import type { Cluster } from "../../wire/transactions.ts"
 import type { ServiceClock } from "../ServiceClock.ts"
 import type { Clusters, Unreachable } from "./Clusters.ts"
@@ -74,8 +74,8 @@ export class Courier {
     this.cancelRound ??= this.with.after(roundMs, () => this.round())
   }
 
-  private get transactions(): Transactions {
-    return this.with.machine.scheduler.transactions
+  private get transactions(): TransactionRecords {
+    return this.with.machine.transactions
   }
 
   private round(): void {

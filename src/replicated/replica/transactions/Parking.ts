@@ -4,45 +4,40 @@
  * @module
  */
 import { AwaitLocks, type Call } from "../../machine/Batch.ts"
-import type { ServiceInstance } from "../../machine/ServiceInstance.ts"
-import type { StateMachine } from "../../machine/StateMachine.ts"
-import { isWaiting } from "../../machine/transactions/Scheduler.ts"
-import { Trial } from "../../machine/transactions/Trial.ts"
+import type { Lock } from "../../machine/transactions/Footprint.ts"
+import type { Queries, Query, Reading } from "../Queries.ts"
+import { unknown } from "../proposing/requests.ts"
+import { isWaiting, type Late } from "../../machine/transactions/Scheduler.ts"
 import { nameOfJob } from "../../machine/transactions/Waiters.ts"
-import type { Exit } from "../../wire/messages.ts"
 import type { Outcome, Proposer, Resolve } from "../Proposer.ts"
 
 /** A linearizable read, once the replica is up to date. */
 export interface Read {
-  readonly service: ServiceInstance
-  readonly run: (trial?: Trial) => Exit
-  readonly onAnswer: (exit: Exit) => void
+  readonly query: Query
+  readonly onAnswer: (reading: Reading) => void
   /** The client must ask again, here or at another node. */
   readonly onRefused: Resolve
   /** It has to wait, perhaps not for the first time. */
   readonly onParked: () => void
 }
 
-const unknown: Outcome = { _tag: "Unknown" }
+/** A read with the locks that it waits for. */
+type Parked = Read & { readonly locks: ReadonlyArray<Lock> }
 
 /** The requests of one replica that have a place in the state machine's queue. */
 export class Parking {
   private readonly calls = new Map<string, Resolve>()
-  private readonly reads = new Map<string, Read>()
+  private readonly reads = new Map<string, Parked>()
   private lastRead = 0
-  private readonly machine: StateMachine
+  private readonly queries: Queries
   private readonly proposer: Proposer
   private readonly origin: string
 
   /** `origin` identifies this run of the replica. */
-  constructor(machine: StateMachine, proposer: Proposer, origin: string) {
-    this.machine = machine
+  constructor(queries: Queries, proposer: Proposer, origin: string) {
+    this.queries = queries
     this.proposer = proposer
     this.origin = origin
-    machine.scheduler.onTurn = (job) => {
-      const read = this.takeRead(job)
-      if (read !== undefined) this.read(read)
-    }
   }
 
   /** Takes the outcome of a call. If the call waits, `resolve` gets its later answer; otherwise this one. */
@@ -56,29 +51,34 @@ export class Parking {
   }
 
   /** Runs a read now, or when no transaction can have changed its rows unseen. */
-  read(read: Read): void {
-    const { scheduler } = this.machine
-    if (!scheduler.concerns(read.service)) return read.onAnswer(read.run())
-    const trial = new Trial()
-    const exit = read.run(trial)
-    const locks = scheduler.locksToAwait(trial)
-    if (locks === undefined) return read.onAnswer(exit)
+  read(read: Read, awaited: ReadonlyArray<Lock> = []): void {
+    this.queries.soon(
+      read.query,
+      awaited,
+      (reading) => reading.locks ? this.park(read, reading.locks) : read.onAnswer(reading),
+    )
+  }
+
+  private park(read: Read, locks: ReadonlyArray<Lock>): void {
     const name = `${this.origin} ${++this.lastRead}`
     const job = nameOfJob({ _tag: "Read", name })
-    this.reads.set(job, read)
+    this.reads.set(job, { ...read, locks })
     this.proposer.add(AwaitLocks({ name, locks }), JSON.stringify(locks).length, (outcome) => {
       if (!isWaiting(outcome)) this.takeRead(job)?.onRefused(outcome)
     })
     read.onParked()
   }
 
-  /** Call it after the entries of a batch have been answered. */
-  applied(): void {
+  /** Call it after the entries of a batch have been answered. If another node has evaluated it, its late answers are lost. */
+  applied(late: ReadonlyArray<Late> | undefined): void {
     if (this.calls.size === 0 && this.reads.size === 0) return
-    for (const [job, answer] of this.machine.scheduler.late) {
-      const resolve = this.calls.get(job) ?? this.takeRead(job)?.onRefused
+    if (late === undefined) return this.dismiss()
+    for (const [job, answer] of late) {
+      const read = this.takeRead(job)
+      const resolve = this.calls.get(job) ?? read?.onRefused
       this.calls.delete(job)
-      resolve?.(answer)
+      if (read !== undefined && answer._tag === "Answered") this.read(read, read.locks)
+      else resolve?.(answer)
     }
   }
 
@@ -90,7 +90,7 @@ export class Parking {
     for (const resolve of waiting) resolve(unknown)
   }
 
-  private takeRead(job: string): Read | undefined {
+  private takeRead(job: string): Parked | undefined {
     const read = this.reads.get(job)
     this.reads.delete(job)
     return read

@@ -111,7 +111,7 @@ export class TransactionRequests {
 
   private get listed(): ReadonlyArray<Wire.Listed> {
     const { courier, machine } = this.with
-    return list(machine.scheduler.transactions, this.nowMs, (cluster) => courier?.problemWith(cluster))
+    return list(machine.transactions, this.nowMs, (cluster) => courier?.problemWith(cluster))
   }
 
   private call(
@@ -167,7 +167,7 @@ export class TransactionRequests {
   private end(wish: Wire.End, resolve: Resolve): void {
     const { clusters, fork, machine } = this.with
     if (clusters === undefined) return resolve(invalid(alone))
-    fork(Effect.match(end(machine.scheduler.transactions, clusters, wish), {
+    fork(Effect.match(end(machine.transactions, clusters, wish), {
       onSuccess: (refusal) => resolve(refusal === undefined ? answered(null) : invalid(refusal)),
       onFailure: ({ problem }) => resolve({ _tag: "Unknown", why: problem }),
     }))

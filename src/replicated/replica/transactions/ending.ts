@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect, Result } from "effect"
-import type { Transactions } from "../../machine/transactions/Transactions.ts"
+import type { TransactionRecords } from "../../machine/transactions/TransactionRecords.ts"
 import type { Attempt, Cluster, End, Order, Receipt } from "../../wire/transactions.ts"
 import type { Clusters, Unreachable } from "./Clusters.ts"
 
@@ -43,7 +43,7 @@ const endCommitted = Effect.fnUntraced(function* (clusters: Clusters, untold: Re
 
 /** Returns the reason if the transaction has not ended as the operator asked. */
 export const end = (
-  { decisions, open }: Transactions,
+  { decisions, open }: TransactionRecords,
   clusters: Clusters,
   wish: End,
 ): Effect.Effect<string | undefined, Unreachable> => {

@@ -4,7 +4,7 @@
  * @module
  */
 import { OpenTransaction } from "../../machine/transactions/OpenTransaction.ts"
-import type { Transactions } from "../../machine/transactions/Transactions.ts"
+import type { TransactionRecords } from "../../machine/transactions/TransactionRecords.ts"
 import type { Waiter } from "../../machine/transactions/Waiters.ts"
 import type { Cluster, Listed } from "../../wire/transactions.ts"
 import { nameOf } from "../../wire/transactions.ts"
@@ -21,7 +21,7 @@ const mostNamed = 8
 
 /** All transactions that are open or untold, the oldest first. */
 export const list = (
-  transactions: Transactions,
+  transactions: TransactionRecords,
   nowMs: number,
   problemWith: (cluster: Cluster) => string | undefined,
 ): ReadonlyArray<Listed> => {

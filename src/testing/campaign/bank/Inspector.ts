@@ -10,6 +10,7 @@ import type { Answer, StateMachine, StateMachineImage } from "../../../replicate
 import type { OpenTransaction } from "../../../replicated/machine/transactions/OpenTransaction.ts"
 import { isWaiting } from "../../../replicated/machine/transactions/Scheduler.ts"
 import * as Wire from "../../../replicated/wire/transactions.ts"
+import { type Evaluated, observed, type Observer } from "../../cluster/observed.ts"
 import { orderIn } from "../services/audit/orders.ts"
 import type { BankStage } from "./situations.ts"
 
@@ -55,23 +56,20 @@ export class Inspector {
   /** The same machine, under inspection. */
   machine(Base: typeof StateMachine): typeof StateMachine {
     const { reached } = this.#stage.situations
-    const applied = this.#applied.bind(this)
-    return class extends Base {
-      override apply(batch: Batch): ReadonlyArray<Answer> | undefined {
-        const before = [...this.scheduler.transactions.open.values()]
-        const answers = super.apply(batch)
-        if (answers !== undefined) applied(this, before, batch, answers)
-        return answers
-      }
-
+    const installing: Observer["installing"] = (machine, evaluated, install) => {
+      const before = [...machine.transactions.open.values()]
+      install()
+      this.#applied(machine, before, evaluated)
+    }
+    return class extends observed(Base, { installing }) {
       override get image(): StateMachineImage {
-        if (this.scheduler.transactions.open.size > 0) reached("a snapshot with open transactions")
+        if (this.transactions.open.size > 0) reached("a snapshot with open transactions")
         return super.image
       }
 
       override *restoring(image: StateMachineImage): Work<void> {
         yield* super.restoring(image)
-        if (this.scheduler.transactions.open.size > 0) reached("a replica that took open transactions from a snapshot")
+        if (this.transactions.open.size > 0) reached("a replica that took open transactions from a snapshot")
       }
     }
   }
@@ -79,10 +77,9 @@ export class Inspector {
   #applied(
     machine: StateMachine,
     before: ReadonlyArray<OpenTransaction>,
-    batch: Batch,
-    answers: ReadonlyArray<Answer>,
+    { answers, batch, late }: Evaluated,
   ) {
-    const { batches, scheduler: { late, transactions: { image, locks } } } = machine
+    const { batches, transactions: { image, locks } } = machine
     const outcome = JSON.stringify({ records: image, answers, late })
     const first = this.#outcomes[batches]
     if (first === undefined) {
@@ -100,7 +97,7 @@ export class Inspector {
 
   #count(machine: StateMachine, before: ReadonlyArray<OpenTransaction>, batch: Batch, answers: ReadonlyArray<Answer>) {
     const { reached } = this.#stage.situations
-    const { decisions, open, wounded } = machine.scheduler.transactions
+    const { decisions, open, wounded } = machine.transactions
     const asked = new Set<string>()
     for (const [at, entry] of batch.entries.entries()) {
       const answer = answers[at]

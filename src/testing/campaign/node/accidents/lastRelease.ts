@@ -74,7 +74,10 @@ export const lastRelease = (stage: Stage): Installation => ({ node, references, 
   const parts = Context.get(references, Parts)
   const replica: Parts["replica"] = ({ host: _, others: __, ...options }) =>
     Layer.provide(
-      Layer.provide(Layer.effect(Replica, Effect.map(Replica, withoutTransactions)), parts.replica(options)),
+      Layer.provide(
+        Layer.effect(Replica, Effect.map(Replica, withoutTransactions)),
+        parts.replica({ ...options, rules }),
+      ),
       Layer.effect(ReplicatedLog, Effect.map(ReplicatedLog, (log) => checked(log, node, stage))),
     )
   return {

@@ -129,13 +129,13 @@ export class Audit {
   }
 
   #apply({ answers, atMs, batch }: Applied, position: number): void {
-    const first = this.#replay.apply(batch) ?? []
+    const evaluation = this.#replay.evaluate(batch)
     if (this.#replay.failure !== undefined) return void this.#explain(this.#replay.failure, atMs)
     for (const [index, entry] of batch.entries.entries()) {
-      if (entry._tag === "Call" && isWaiting(first[index])) this.#waiting.set(nameOfJob(entry), entry)
+      if (entry._tag === "Call" && isWaiting(evaluation.answers[index])) this.#waiting.set(nameOfJob(entry), entry)
     }
-    const own = withLate(this.#replay, first)
-    const late = this.#replay.scheduler.late.map(([job]) => this.#waiting.get(job))
+    const own = withLate(evaluation)
+    const late = evaluation.late.map(([job]) => this.#waiting.get(job))
     for (const [index, entry] of [...batch.entries, ...late].entries()) {
       const exit = exitOf(own[index])
       if (entry?._tag !== "Call" || exit === undefined) continue

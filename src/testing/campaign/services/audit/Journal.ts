@@ -9,6 +9,7 @@ import type { Batch } from "../../../../replicated/machine/Batch.ts"
 import type { Compiled } from "../../../../replicated/machine/Procedure.ts"
 import { type Answer, StateMachine } from "../../../../replicated/machine/StateMachine.ts"
 import type { Exit } from "../../../../replicated/wire/messages.ts"
+import { type Evaluated, observed } from "../../../cluster/observed.ts"
 import type { Stage } from "../../Subject.ts"
 import { withPlace } from "./thrown.ts"
 
@@ -29,9 +30,9 @@ export interface Read {
   readonly exit: Exit
 }
 
-/** The answers to the batch that a machine has just applied, as the journal keeps them. */
-export const withLate = ({ scheduler }: StateMachine, answers: ReadonlyArray<Answer>): ReadonlyArray<Answer> =>
-  scheduler.late.length === 0 ? answers : [...answers, ...scheduler.late.map(([, answer]) => answer)]
+/** The answers to a batch, as the journal keeps them. */
+export const withLate = ({ answers, late }: Pick<Evaluated, "answers" | "late">): ReadonlyArray<Answer> =>
+  late.length === 0 ? answers : [...answers, ...late.map(([, answer]) => answer)]
 
 /** Describes a defect of a service. */
 export const defectInWords = (where: string, defect: unknown): string =>
@@ -48,7 +49,7 @@ export class Journal {
   readonly #clock: Clock.Clock
   readonly #faulty = new Set<string>()
   readonly #explain: (where: string) => boolean
-  /** The defects of the batch or the read that is running. */
+  /** The defects of the read that is running. */
   #pending: Array<readonly [where: string, defect: unknown]> | undefined
 
   /** `explain` tries to report a defect with the calls that cause it, and returns whether it has. */
@@ -76,7 +77,7 @@ export class Journal {
     if (!this.#explain(where)) this.#stage.violated(defectInWords(where, defect), "defect")
   }
 
-  /** Holds back the defects of a batch or a read until the journal has it. */
+  /** Holds back the defects of a read until the journal has it. */
   writing<A>(write: () => A): A {
     const pending: Array<readonly [where: string, defect: unknown]> = []
     this.#pending = pending
@@ -102,24 +103,17 @@ export class Journal {
 
 /** A state machine that writes to a journal. */
 export const writingTo = (journal: Journal): typeof StateMachine =>
-  class extends StateMachine {
-    constructor(
-      ...[services, onDefect, onChanges, onCopy = onDefect, ...rest]: ConstructorParameters<typeof StateMachine>
-    ) {
-      const noted = <Defect>(report: (where: string, defect: Defect) => void) => (where: string, defect: Defect) => {
-        journal.defect(where, defect)
-        report(where, defect)
-      }
-      super(services, noted(onDefect), onChanges, noted(onCopy), ...rest)
-      journal.services = services
-    }
-
-    override apply(batch: Batch): ReadonlyArray<Answer> | undefined {
-      return journal.writing(() => {
-        const answers = super.apply(batch)
-        if (answers !== undefined) journal.applied(this.batches, batch, withLate(this, answers))
-        return answers
-      })
+  class extends observed(StateMachine, {
+    defect: (where, defect) => journal.defect(where, defect),
+    installing: (machine, evaluated, install) => {
+      install()
+      journal.applied(machine.batches, evaluated.batch, withLate(evaluated))
+      for (const [where, defect] of evaluated.defects) journal.defect(where, defect)
+    },
+  }) {
+    constructor(...parts: ConstructorParameters<typeof StateMachine>) {
+      super(...parts)
+      journal.services = parts[0]
     }
 
     override query(...asked: Read["asked"]): Exit {

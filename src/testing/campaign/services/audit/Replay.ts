@@ -6,9 +6,9 @@
 import type { Procedure } from "../../../../replicated/client/Command.ts"
 import type { Invariant } from "../../../../replicated/Invariant.ts"
 import type { Batch, Call } from "../../../../replicated/machine/Batch.ts"
+import type { Evaluation } from "../../../../replicated/machine/Evaluator.ts"
 import type { Limits } from "../../../../replicated/machine/Limits.ts"
 import type { Compiled } from "../../../../replicated/machine/Procedure.ts"
-import type { Answer } from "../../../../replicated/machine/StateMachine.ts"
 import type { Exit } from "../../../../replicated/wire/messages.ts"
 import * as Wire from "../../../../replicated/wire/transactions.ts"
 import { RealWorld } from "../../../simulation/SimulationError.ts"
@@ -83,20 +83,18 @@ export class Replay extends Stepwise {
     this.#program = program
     this.#defects = defects
     this.#counts = counts
-    // A machine begins with copies, and keeps them at its first batch. That is no change.
-    for (const name of program.tested) this.instanceOf(name).digest()
     this.#check(program.tested)
   }
 
-  override apply(batch: Batch): ReadonlyArray<Answer> | undefined {
+  override evaluate(batch: Batch): Evaluation {
     this.#batch = batch
-    this.#twin.apply(batch)
-    return super.apply(batch)
+    this.#twin.evaluate(batch)
+    return super.evaluate(batch)
   }
 
   /** Lets time pass until that of a batch. Runs what is due, but no entry. */
   tick(batch: Batch): void {
-    this.apply({ ...batch, seen: this.batches, entries: [] })
+    this.evaluate({ ...batch, seen: this.batches, entries: [] })
   }
 
   /** Runs a call at the time of a batch, without a session. Returns `undefined` if its transaction has ended. */

@@ -1,9 +1,11 @@
 /**
- * A state machine that pauses wherever a state may have changed: after due work, after each call, and after each commit.
+ * An evaluator that pauses wherever a state may have changed: after due work, after each call, and after each commit.
  *
  * @module
  */
 import type { Batch, Call } from "../../../../replicated/machine/Batch.ts"
+import { CommandEvaluator } from "../../../../replicated/machine/commands/CommandEvaluator.ts"
+import type { Evaluation } from "../../../../replicated/machine/Evaluator.ts"
 import type { ServiceInstance } from "../../../../replicated/machine/ServiceInstance.ts"
 import type { Kept } from "../../../../replicated/machine/Sessions.ts"
 import { type Answer, StateMachine } from "../../../../replicated/machine/StateMachine.ts"
@@ -16,18 +18,23 @@ export interface Turn extends Ran {
   readonly counts: boolean
 }
 
-/** The base of a replay and of its twin. */
-export abstract class Stepwise extends StateMachine {
+/** The base of a replay and of its twin. It runs commands, so it shares nothing with the way in which the nodes store states. */
+export abstract class Stepwise extends CommandEvaluator {
   /** The exit of the latest handler. */
   #exit: Exit | undefined
 
   /** Called before each call and after each batch, and with its turn after each call. */
   protected abstract paused(turn?: Turn): void
 
-  override apply(batch: Batch): ReadonlyArray<Answer> | undefined {
-    const answers = super.apply(batch)
+  constructor(...parts: ConstructorParameters<typeof StateMachine>) {
+    super(new StateMachine(...parts))
+    this.settle()
+  }
+
+  override evaluate(batch: Batch): Evaluation {
+    const evaluation = super.evaluate(batch)
     this.paused()
-    return answers
+    return evaluation
   }
 
   /** Runs a call without a session. Returns `undefined` if it does not count. */
@@ -47,9 +54,9 @@ export abstract class Stepwise extends StateMachine {
     return kept
   }
 
-  protected override run(call: Call, seed: number, trial?: Trial): Kept {
+  protected override run(call: Call, seed: number, trial?: Trial): Kept | Answer {
     const kept = super.run(call, seed, trial)
-    this.#exit = kept.exit
+    if (!("_tag" in kept)) this.#exit = kept.exit
     return kept
   }
 
@@ -62,8 +69,8 @@ export abstract class Stepwise extends StateMachine {
   /** The digests of a state, and of the answers and changes since the last call of this method. */
   protected takeDigests(name: string): string {
     const instance = this.instanceOf(name)
-    const { outputs, state } = instance.digest()
-    instance.digests.checkpointed()
+    const { outputs, state } = this.digestOf(instance)
+    instance.digests?.checkpointed()
     return `${state} ${outputs}`
   }
 }

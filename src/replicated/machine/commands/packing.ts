@@ -7,10 +7,10 @@
  * @module
  */
 import { Exit, Predicate, Schema } from "effect"
-import { CheckedJson } from "../../model/CheckedJson.ts"
-import * as Edge from "../../runtime/Edge.ts"
-import { Batch, type Call, type Entry, headFields } from "./Batch.ts"
-import * as Rules from "./Rules.ts"
+import { CheckedJson } from "../../../model/CheckedJson.ts"
+import * as Edge from "../../../runtime/Edge.ts"
+import { Batch, type Call, type Entry, headFields } from "../Batch.ts"
+import * as Rules from "../Rules.ts"
 
 const Numbers = Schema.mutable(Schema.Array(Schema.Natural))
 

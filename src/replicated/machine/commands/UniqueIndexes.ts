@@ -8,11 +8,11 @@
  * @module
  */
 import { Array as Arr, type Schema, type SchemaAST } from "effect"
-import { definitionOf, type IndexDefinition } from "../../model/table/Definition.ts"
-import type { DuplicateKey } from "../../model/table/DuplicateKey.ts"
-import type { Batch, IndexName } from "./Batch.ts"
-import { reachableFrom } from "./parts.ts"
-import * as Rules from "./Rules.ts"
+import { definitionOf, type IndexDefinition } from "../../../model/table/Definition.ts"
+import type { DuplicateKey } from "../../../model/table/DuplicateKey.ts"
+import type { Head, IndexName } from "../Batch.ts"
+import { reachableFrom } from "../parts.ts"
+import * as Rules from "../Rules.ts"
 
 /** The unique indexes of all tables in a state, also of tables within rows. */
 export const uniqueIndexesIn = ({ ast }: Schema.Constraint): ReadonlyArray<IndexDefinition> => {
@@ -73,7 +73,7 @@ export class UniqueIndexes {
   }
 
   /** Begins a batch. One that names nothing is from a version without tables, or else it is trusted. */
-  enter({ rules = Rules.first, unique = rules < Rules.withTables ? [] : this.names }: Batch): void {
+  enter({ rules = Rules.first, unique = rules < Rules.withTables ? [] : this.names }: Head): void {
     if (unique.length + this.names.length + this.latest.length === 0 && !this.hasChanged) return
     const surplus = (service: string, index: string) =>
       count(this.names, service, index) - count(unique, service, index)

@@ -11,8 +11,8 @@ import { rowsOf } from "../../../model/digest/rows.ts"
 import { kindOf } from "../../../model/storable/collections.ts"
 import { fitsOf } from "../../../model/storable/fits.ts"
 import { isAnyJson, nameOf } from "../../../model/storable/names.ts"
-import * as Differences from "./differences.ts"
-import type { Difference } from "./differences.ts"
+import * as Differences from "../digest/differences.ts"
+import type { Difference } from "../digest/differences.ts"
 
 const uncounted: Difference = () => 0
 

@@ -8,7 +8,7 @@ import { chain } from "../../../model/digest/hash.ts"
 import type { ServiceDigest } from "../../wire/Digests.ts"
 import type { Exit } from "../../wire/messages.ts"
 import type { Compiled } from "../Procedure.ts"
-import { ofJson } from "./differences.ts"
+import { ofJson } from "../digest/differences.ts"
 
 /**
  * How many runs of each handler count between two checkpoints. A handler whose outputs differ shows that soon, and the
@@ -20,7 +20,7 @@ const sampledRuns = 32
 const changesAtOnce = 8
 
 /** The wording of errors and defects may change from version to version. */
-const essenceOf = (exit: Exit): Schema.Json =>
+export const essenceOf = (exit: Exit): Schema.Json =>
   exit._tag === "Success"
     ? [exit.value]
     : exit._tag === "Failure" && Predicate.hasProperty(exit.error, "_tag") && typeof exit.error._tag === "string"

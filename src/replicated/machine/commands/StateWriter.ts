@@ -4,29 +4,15 @@
  *
  * @module
  */
-import { Iterable, Schema, SchemaAST } from "effect"
-import { isAnyJson, nameOf } from "../../../model/storable/names.ts"
-import { definitionOf } from "../../../model/table/Definition.ts"
+import { Iterable, Schema, type SchemaAST } from "effect"
 import { TableValue } from "../../../model/table/value.ts"
 import * as Edge from "../../../runtime/Edge.ts"
-import { reachableFrom } from "../parts.ts"
-import { itemsAtOnce, itemsOf, LazyJson, listed, piecesOf } from "./JsonWriter.ts"
+import { isMutable } from "../codec/Codecs.ts"
+import { itemsAtOnce, itemsOf, LazyJson, listed, piecesOf } from "../snapshot/JsonWriter.ts"
 import { replaceTables } from "./replaceTables.ts"
 
 /** How many rows one value may encode at once. */
 const rowsAtOnce = 1024
-
-/** Byte arrays, and instances of a user's classes, cannot be frozen. A handler may change them in place. */
-const isUnfrozen = (ast: SchemaAST.AST): boolean =>
-  SchemaAST.isDeclaration(ast) && ast.typeParameters.length === 0 && !isAnyJson(ast) &&
-  (nameOf(ast) === undefined || nameOf(ast) === "effect/schema/Uint8Array")
-
-/** Whether rows of this Schema stay as they are, with all tables within them. */
-const isFrozen = (row: SchemaAST.AST, seen = new Set<SchemaAST.AST>()): boolean =>
-  seen.has(row) || Array.from(reachableFrom(row)).every((part) => {
-    const inner = definitionOf(part)?.row
-    return inner === undefined ? !isUnfrozen(part) : isFrozen(inner, seen.add(row))
-  })
 
 type Encode = (value: unknown) => unknown
 
@@ -39,7 +25,7 @@ export class StateWriter {
   private encodeState: Encode | undefined
   private readonly replaced = replaceTables(({ row }, rows) => {
     let encode: Encode | undefined
-    const canWait = isFrozen(row)
+    const canWait = !isMutable(row)
     return (table) => this.ofTable(table, encode ??= this.encoderOf(rows), canWait)
   })
 

@@ -11,10 +11,10 @@ import type { Definition } from "../../../model/table/Definition.ts"
 import { textOf } from "../../../model/table/Key.ts"
 import { TableValue } from "../../../model/table/value.ts"
 import { type Difference, noteRows, ofRow } from "../digest/differences.ts"
-import { differenceOf } from "../digest/Digest.ts"
+import { differenceOf } from "./Digest.ts"
 import * as Exact from "../Exact.ts"
 import { replaceTables } from "./replaceTables.ts"
-import { costOfRow, type Work } from "./Work.ts"
+import { costOfRow, type Work } from "../snapshot/Work.ts"
 
 /** How many rows one value may decode at once, and how many a step adds to a large table. */
 const rowsAtOnce = 1024

@@ -1,0 +1,79 @@
+/**
+ * Says what a deploy of this program would meet in the data of a cluster. It reads a backup, and changes nothing.
+ *
+ * @module
+ */
+import { Data, Effect, FileSystem } from "effect"
+import { counted } from "../internal/counted.ts"
+import { problemOf } from "../internal/files.ts"
+import { type Preflight, preflight } from "../replicated/machine/deploy/preflight.ts"
+import { compileAll } from "../replicated/replica/options.ts"
+import { read } from "../serve/backup/Reader.ts"
+import * as Services from "../serve/services.ts"
+import { sourcesOf } from "./backup.ts"
+import { download } from "./backup/download.ts"
+import { type Reach, readAuthority } from "./cluster.ts"
+import { Extensions } from "./Extensions.ts"
+import { print } from "./output.ts"
+
+/** There was no data to look at, or the program is invalid. */
+class NotChecked extends Data.TaggedError("NotChecked")<{ readonly problem: string }> {
+  override get message(): string {
+    return `nothing was checked: ${this.problem}`
+  }
+}
+
+const linesOf = ({ findings, services }: Preflight, source: string): ReadonlyArray<string> => {
+  const checked = services.map(({ name, rows }) => rows === 0 ? name : `${name} (${counted(rows, "row")})`)
+  return [
+    `Checked ${source}: ${checked.join(", ") || "no data of this program's services"}`,
+    ...findings.map(({ fails, service, text }) =>
+      `${fails ? "FAILS" : "note "}  ${service === null ? "" : `${service}: `}${text}`
+    ),
+    findings.some(({ fails }) => fails)
+      ? "Some calls would fail after this deploy."
+      : "This program can read all of that data.",
+  ]
+}
+
+/** Prints the findings, and returns the exit code. */
+const check = Effect.fnUntraced(function* ({ decided, header }: Effect.Success<ReturnType<typeof read>>) {
+  const { cluster: { name: cluster }, node, time } = header
+  const services = Services.including((yield* Extensions).services)
+  const program = yield* Effect.mapError(
+    Effect.fromResult(compileAll({ id: node, services })),
+    ({ problem }) => new NotChecked({ problem }),
+  )
+  const found = preflight(
+    program,
+    decided.snapshot.end === 0 ? undefined : decided.snapshot.parts,
+    decided.slots.flat(),
+  )
+  yield* print(
+    { cluster, time, ...found },
+    ({ part }) => linesOf(found, `cluster ${cluster} as of ${time}`).map(part).join("\n"),
+  )
+  return found.findings.some(({ fails }) => fails) ? 1 : 0
+})
+
+/** Checks against a file of `synod backup`. */
+export const ofFile = Effect.fnUntraced(function* (file: string) {
+  const { stream } = yield* FileSystem.FileSystem
+  const backup = yield* Effect.mapError(read(stream(file)), (error) => {
+    const fault = error._tag === "InvalidBackup" ? error.problem : problemOf(error)
+    return new NotChecked({ problem: `"${file}": ${fault}; give a file as synod backup wrote it` })
+  })
+  return yield* check(backup)
+})
+
+/** Checks against the running cluster. Its backup stays in memory. */
+export const ofCluster = Effect.fnUntraced(function* (reach: Reach) {
+  const options = { ...reach, authority: yield* readAuthority(reach.authority) }
+  const problems: Array<string> = []
+  for (const { status, url } of yield* sourcesOf(reach)) {
+    const backup = yield* Effect.result(read(download(url, options)))
+    if (backup._tag === "Success") return yield* check(backup.success)
+    problems.push(`node ${status.node} gave no backup (${backup.failure.problem})`)
+  }
+  return yield* new NotChecked({ problem: problems.join("; ") || "no node answers" })
+})

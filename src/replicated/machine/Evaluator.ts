@@ -1,0 +1,252 @@
+/**
+ * Runs the code of services for a batch, and says what that changes. An evaluator begins as a copy of the installed state, and
+ * goes on from its own results. So it may be ahead of the log, and nobody else looks at it.
+ *
+ * @module
+ */
+import { Cause, type Context, Exit, Option } from "effect"
+import type { Key } from "../../model/table/Key.ts"
+import type * as messages from "../wire/messages.ts"
+import * as TransactionWire from "../wire/transactions.ts"
+import { ActiveServices } from "./ActiveServices.ts"
+import { type Answer, done, refusals, tooManySessions } from "./answers.ts"
+import type { Batch, Call, Entry } from "./Batch.ts"
+import type { Frame } from "./Frame.ts"
+import { MachineState } from "./MachineState.ts"
+import type { Obstacle } from "./Obstacle.ts"
+import type { Result, ServiceInstance } from "./ServiceInstance.ts"
+import { type Kept, measure, measured, ownerOf } from "./Sessions.ts"
+import type { State } from "./State.ts"
+import { usualLimitMs } from "./TimeLimit.ts"
+import { type Late, Scheduler } from "./transactions/Scheduler.ts"
+import type { Shadow } from "./transactions/Shadow.ts"
+import type { Transactions } from "./transactions/Transactions.ts"
+import type { Trial } from "./transactions/Trial.ts"
+import type { ClientWrite, Publication, ServiceWrite, WriteSet } from "./WriteSet.ts"
+
+/** The outcome of a batch. Only the write set goes to other nodes. */
+export interface Evaluation {
+  readonly writeSet: WriteSet
+  /** One for each entry that was taken. */
+  readonly answers: ReadonlyArray<Answer>
+  readonly late: ReadonlyArray<Late>
+  /** The states to which the write set leads, in the order of its services. They spare this node the patches. */
+  readonly states: ReadonlyArray<State | undefined>
+}
+
+/** A run of an outermost handler: for a call, or for the due row with a key. */
+export interface Run {
+  readonly service: ServiceInstance
+  readonly where: string
+  readonly cause: Call | Key
+  readonly limitMs: number
+}
+
+/** The part of evaluating that is the same under all rules. */
+export abstract class Evaluator extends MachineState {
+  readonly transactions: Transactions
+  readonly active: ActiveServices
+  readonly scheduler: Scheduler
+  protected published: Array<Publication> = []
+  private clients: Array<ClientWrite> = []
+  /** The seed of the batch that is being evaluated. */
+  private seed = 0
+
+  constructor(installed: MachineState, stateOf: (service: ServiceInstance) => State) {
+    super(installed.services.values().map((one) => [one.service, stateOf(one)] as const), installed.surroundings)
+    this.continueFrom(installed)
+    this.active = new ActiveServices([...this.services.values()], this.inner)
+    this.scheduler = new Scheduler({
+      moment: this,
+      instanceOf: (name) => this.services.get(name),
+      commit: (shadow, as) => this.commitShadow(shadow, as),
+      call: (call) => this.call(call, this.seed),
+      runDue: (service) => this.runDue(service, this.seed),
+    }, installed.transactions)
+    this.transactions = this.scheduler.transactions
+  }
+
+  /** When a service is next due, for example because a lease expires; `Infinity` if none is. */
+  get serviceDue(): number {
+    let next = Infinity
+    for (const { dueWork } of this.active.services) next = Math.min(next, dueWork.due)
+    return next
+  }
+
+  /** The same by the date. */
+  get dateDue(): number {
+    let next = Infinity
+    for (const { dueWork } of this.active.services) next = Math.min(next, dueWork.dueDate)
+    return next
+  }
+
+  /** Runs what is due, and then the entries of a batch. It leaves the rest of them once `isEnough` says so. */
+  evaluate({ entries, ...head }: Batch, isEnough?: () => boolean): Evaluation {
+    const { active, scheduler } = this
+    this.enter(head)
+    this.seed = head.seed
+    for (const { dueWork } of active.services) dueWork.handledRows = 0
+    scheduler.enter()
+    for (const service of active.services) this.runDue(service, head.seed)
+    scheduler.wake()
+    const answers: Array<Answer> = []
+    for (const entry of entries) {
+      if (answers.length > 0 && isEnough?.() === true) break
+      answers.push(this.answer(entry, head.seed))
+      scheduler.wake()
+    }
+    const { clients, ordinal, published } = this
+    this.clients = []
+    this.published = []
+    const services = this.takeWrites()
+    const transactions = this.transactions.takeWrites()
+    const dueRows = active.services.reduce((sum, { dueWork }) => sum + dueWork.handledRows, 0)
+    return {
+      // A trace shows only the start of a command, so what says most comes first.
+      writeSet: { published, services, clients, transactions, head, entries: answers.length, dueRows, ordinal },
+      answers,
+      late: scheduler.late,
+      states: services.map(({ service }) => this.services.get(service)?.state),
+    }
+  }
+
+  /** What has changed in the services since the last batch. */
+  protected abstract takeWrites(): ReadonlyArray<ServiceWrite>
+
+  /** Called right before an outermost handler runs. Returns its frame. */
+  protected abstract begin(run: Run, frame: Frame<ServiceInstance>): Frame<ServiceInstance>
+
+  /** The answer to a call that this program does not understand. */
+  protected abstract unsupported(problem: string): Answer
+
+  /** The answer to a call that has met an obstacle. */
+  protected hindered({ why }: Obstacle): Answer {
+    return { _tag: "Unavailable", why }
+  }
+
+  /** The only way in which a state changes, whether for a call, its inner calls, due work or a transaction. */
+  protected commit(results: ReadonlyArray<Result>): void {
+    for (const { published, service, state } of results) {
+      this.active.add(service)
+      service.become(state)
+      for (const { changes, encoded, isSampled = service.digests?.samples(undefined) } of published) {
+        if (encoded.length === 0) continue
+        if (isSampled === true) service.digests?.changed(encoded)
+        service.nextIndex++
+        this.published.push({ service: service.service.name, changes: encoded, topics: service.subjects.of(changes) })
+      }
+    }
+  }
+
+  protected commitShadow(shadow: Shadow, as: "asItIs" | "committed"): void {
+    this.commit([shadow[as](this.inner.named(shadow.service))])
+  }
+
+  protected override write(write: ClientWrite): void {
+    this.clients.push(write)
+    super.write(write)
+  }
+
+  private answer(entry: Entry, seed: number): Answer {
+    switch (entry._tag) {
+      case "Open": {
+        const { guest, nonce } = entry
+        if (guest === undefined && !this.sessions.hasRoom(this.limits)) return tooManySessions
+        const session = `${(this.ordinal++).toString(36)}-${nonce}`
+        this.write({ _tag: "Opened", session, ...guest !== undefined && { guest } })
+        return { _tag: "Opened", session, timeToLiveMs: this.limits.sessionTimeToLiveMs }
+      }
+      case "Call":
+        return this.call(entry, seed)
+      case "AwaitLocks":
+        return this.scheduler.awaitLocks(entry.name, entry.locks)
+      case "KeepAlive":
+      case "Close": {
+        const { _tag, session } = entry
+        if (!this.sessions.has(session)) return refusals["no session"]
+        this.write(_tag === "Close" ? { _tag: "Closed", session } : { _tag: "Used", session, settled: 0 })
+        return done
+      }
+      case "Configure":
+        this.write({ _tag: "Configured", limits: entry.limits })
+        return done
+    }
+  }
+
+  private call(entry: Call, seed: number): Answer {
+    const { keys, request, session, settled } = entry
+    const owner = ownerOf(entry)
+    if (this.sessions.isBehind(session, this.nowMs, settled)) this.write({ _tag: "Used", session, settled })
+    const known = this.sessions.find(session, request, this.limits, owner)
+    if (typeof known !== "string") return { _tag: "Answered", exit: known, ageMs: 0 }
+    if (known !== "new") return refusals[known]
+    if (keys === undefined) return this.keep(session, this.schedule(entry, seed))
+    const [remembered, fresh] = this.remembered.find(keys, this.nowMs, this.limits)
+    if (remembered === "reused" || remembered === "no room") return refusals[remembered]
+    const kept = remembered === "new" ? this.schedule(entry, seed) : measure(request, remembered, owner)
+    if ("_tag" in kept) return kept
+    for (const key of fresh) this.write({ _tag: "Remembered", key, exit: kept.exit, length: kept.length })
+    return this.keep(session, kept)
+  }
+
+  private keep(session: string, kept: Kept | Answer): Answer {
+    if ("_tag" in kept) return kept
+    const { exit, length, owner, request } = kept
+    const write = { _tag: "Kept", session, request, exit, length } as const
+    this.write(owner === undefined ? write : { ...write, owner })
+    return { _tag: "Answered", exit, ageMs: 0 }
+  }
+
+  /** Runs a call, unless a lock is in its way. An answer in place of an exit is not kept. */
+  protected schedule(entry: Call, seed: number): Kept | Answer {
+    if (entry.service === TransactionWire.service) return this.carryOut(entry)
+    const service = this.transactions.locks.isEmpty ? undefined : this.services.get(entry.service)
+    const isFree = entry.transaction === undefined && (service === undefined || !this.mayMeetLocks(service))
+    return isFree ? this.run(entry, seed) : this.scheduler.call(entry, (trial) => this.run(entry, seed, trial))
+  }
+
+  private carryOut({ payload, request }: Call): Kept | Answer {
+    const order = TransactionWire.order().decode(payload)
+    if (Exit.isFailure(order)) return this.unsupported("an order about transactions is unknown here")
+    const found = this.transactions.carryOut(order.value)
+    return measure(request, { _tag: "Success", value: TransactionWire.receipt().encode({ found, nowMs: this.nowMs }) })
+  }
+
+  protected run(entry: Call, seed: number, trial?: Trial): Kept | Answer {
+    const { payload, procedure: name, request } = entry
+    const found = this.find(entry.service, name)
+    if (typeof found === "string") return this.unsupported(found)
+    const { procedure, procedure: { fullName: where, timeLimitMs: limitMs }, service } = found
+    const decoded = procedure.payload.decode(payload)
+    if (Exit.isFailure(decoded)) {
+      return this.unsupported(`a payload does not match the Schema of ${where}: ${Cause.squash(decoded.cause)}`)
+    }
+    const provided = entry.provided && service.service.provided.decode(entry.provided)
+    if (typeof provided === "string") return this.unsupported(`in ${where}, ${provided}`)
+    // An earlier call of the batch may have made something due.
+    this.runDue(service, seed)
+    const frame = this.next({ service, where, cause: entry, limitMs }, seed, provided, trial)
+    const decodeAgain = () => Option.getOrThrow(Exit.getSuccess(procedure.payload.decode(payload)))
+    const seal = (exit: messages.Exit) => measured(request, exit, this.limits, ownerOf(entry))
+    const kept = service.call(name, procedure, decoded.value, decodeAgain, frame, seal)
+    return kept.exit._tag === "Died" && this.obstacle !== undefined ? this.hindered(this.obstacle) : kept
+  }
+
+  private runDue(service: ServiceInstance, seed: number): void {
+    if (service.dueWork.nextMs(this) > this.nowMs) return
+    service.dueWork.run(this, (where, cause) => {
+      const trial = this.mayMeetLocks(service) ? this.scheduler.trialOfDueWork(service) : undefined
+      return this.next({ service, where, cause, limitMs: usualLimitMs }, seed, undefined, trial)
+    })
+  }
+
+  /** Prepares the next run of a handler. The services that it may call do their due work first, each for itself. */
+  private next(run: Run, seed: number, provided?: Context.Context<never>, trial?: Trial): Frame<ServiceInstance> {
+    const { service } = run
+    this.active.add(service)
+    for (const used of this.inner.reachOf(service)) this.runDue(used, seed)
+    this.surroundings.obstacles.met = undefined
+    this.context.set(this, seed, this.ordinal++, provided)
+    return this.begin(run, this.inner.frameOf(service, false, this.context, this.limits, trial))
+  }
+}

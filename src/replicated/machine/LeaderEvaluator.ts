@@ -1,0 +1,170 @@
+/**
+ * The evaluator of a leader whose log holds write sets. It works on stored states, which any version of a service may have
+ * written, and describes their changes as patches.
+ *
+ * @module
+ */
+import { Result } from "effect"
+import { messageOf } from "../../internal/messageOf.ts"
+import * as TransactionWire from "../wire/transactions.ts"
+import type { Answer } from "./answers.ts"
+import type { Batch } from "./Batch.ts"
+import { storedStateOf, Upkeep } from "./deploy/Upkeep.ts"
+import { Evaluator, type Run } from "./Evaluator.ts"
+import type { Frame } from "./Frame.ts"
+import type { MachineState } from "./MachineState.ts"
+import type { Obstacle } from "./Obstacle.ts"
+import type { ServiceInstance } from "./ServiceInstance.ts"
+import type { ServiceRecord } from "./ServiceRecord.ts"
+import { diff } from "./stored/Patch.ts"
+import { type Data, readerOf, StoredState, unused } from "./StoredState.ts"
+import type { Shadow } from "./transactions/Shadow.ts"
+import { type Due, never } from "./DueWork.ts"
+import type { ServiceWrite } from "./WriteSet.ts"
+
+/** What an evaluator needs to know from its node. */
+export interface Policy {
+  /** The defect of a run that has spoiled an earlier evaluation. */
+  readonly overrunOf: (run: Run) => Error | undefined
+  /** Whether another member may run other versions of the services, and so may serve a call that this node cannot. */
+  readonly isDeploying: () => boolean
+}
+
+/** A service as the write sets so far leave it. */
+interface Written {
+  data: Data
+  due: Due
+}
+
+/** The evaluator of one leader, for as long as all its batches count. */
+export class LeaderEvaluator extends Evaluator {
+  /** Set if one of these runs has made a change in place that cannot be stored. Then the batch and the evaluator are void. */
+  spoiled: { readonly runs: ReadonlyArray<Run>; readonly defect: Error } | undefined
+  readonly upkeep: Upkeep
+  private runs: Array<Run> = []
+  private readonly written = new Map<string, Written>()
+  /** The new data of services that this node lacks. Only the commit of a transaction changes those. */
+  private readonly foreign = new Map<string, Data>()
+  private readonly policy: Policy
+
+  constructor(installed: MachineState, records: ReadonlyMap<string, ServiceRecord>, policy: Policy) {
+    super(installed, ({ service, state }) => {
+      const reader = readerOf(service, installed.surroundings.obstacles, true)
+      return state instanceof StoredState ? state.readBy(reader) : new StoredState(service, unused, reader)
+    })
+    for (const name of this.services.keys()) this.written.set(name, { data: unused, due: never })
+    this.policy = policy
+    for (const [name, { data, due }] of records) this.written.set(name, { data, due })
+    for (const [name, service] of this.services) {
+      const { due } = this.writtenOf(name)
+      // Another version may have other deadlines. But one that waits for a lock goes on waiting.
+      const waits = due.deadlineMs === null && this.transactions.waiters.find({ _tag: "Due", name }) !== undefined
+      service.dueWork.restore({ due: waits ? null : undefined, skipped: due.skipped })
+      if (records.get(name)?.isUsed === true && storedStateOf(service).stored === undefined) service.use()
+      if (this.hasChanged(service)) this.active.add(service)
+    }
+    this.active.find()
+    const become = (service: ServiceInstance, state: StoredState) => this.commit([{ service, state, published: [] }])
+    this.upkeep = new Upkeep(this.services.values(), this.transactions, become)
+  }
+
+  /** The latest handler to begin in this batch. */
+  get running(): Run | undefined {
+    return this.runs.at(-1)
+  }
+
+  /** Whether it has something for the log, even without an entry. */
+  get hasNews(): boolean {
+    return this.active.services.some((service) => this.hasChanged(service))
+  }
+
+  /** Whether a batch could run a handler that has a time limit. */
+  isTimed({ dateOffsetMs = 0, entries, nowMs }: Batch): boolean {
+    if (this.serviceDue <= Math.max(nowMs, this.nowMs) || this.dateDue <= nowMs + dateOffsetMs) return true
+    return !this.transactions.waiters.isEmpty ||
+      entries.some((entry) =>
+        entry._tag === "Call" && entry.service !== TransactionWire.service &&
+        this.services.get(entry.service)?.service.procedures.get(entry.procedure)?.timeLimitMs !== Infinity
+      )
+  }
+
+  protected begin(run: Run, frame: Frame<ServiceInstance>): Frame<ServiceInstance> {
+    this.runs.push(run)
+    const overrun = this.policy.overrunOf(run)
+    return overrun === undefined ? frame : { ...frame, overrun }
+  }
+
+  /** A call that has waited for locks may come from a leader with other procedures. */
+  protected unsupported(problem: string): Answer {
+    return { _tag: "Invalid", problem }
+  }
+
+  protected override hindered({ isLasting, why }: Obstacle): Answer {
+    return { _tag: "Unavailable", why, ...isLasting && !this.policy.isDeploying() && { isFinal: true } }
+  }
+
+  /** A transaction has promised to commit. If this version cannot read its rows, they are stored as they are. */
+  protected override commitShadow(shadow: Shadow, as: "asItIs" | "committed"): void {
+    const { service: name } = shadow
+    const service = this.services.get(name)
+    const result = service && Result.getOrUndefined(Result.try(() => shadow[as](service)))
+    if (result !== undefined) return this.commit([result])
+    const data = shadow.storedOn(service ? storedStateOf(service) : this.foreign.get(name) ?? this.writtenOf(name).data)
+    for (const changes of shadow.changes) this.published.push({ service: name, changes, topics: [] })
+    if (service === undefined) return void this.foreign.set(name, data)
+    service.nextIndex += shadow.changes.length
+    this.commit([{ service, state: storedStateOf(service).withData(data), published: [] }])
+    this.upkeep.reopen(service)
+  }
+
+  protected takeWrites(): ReadonlyArray<ServiceWrite> {
+    const writes: Array<ServiceWrite> = []
+    for (const service of this.active.services) {
+      const { dueWork, service: { name } } = service
+      if (service.hasRun || this.hasChanged(service)) this.recheck(service)
+      service.hasRun = false
+      if (this.hasChanged(service)) {
+        writes.push(this.writeOf(name, storedStateOf(service), dueWork.summary(this.writtenOf(name).due)))
+      }
+    }
+    for (const [name, data] of this.foreign) writes.push(this.writeOf(name, data, this.writtenOf(name).due))
+    this.foreign.clear()
+    this.runs = []
+    return writes
+  }
+
+  private recheck(service: ServiceInstance): void {
+    try {
+      service.become(storedStateOf(service).rechecked())
+    } catch (cause) {
+      const runs = this.runs.filter((run) => this.reachOf(run.service.service.name).includes(service))
+      const problem = `it, or a call in its batch, changed the state of "${service.service.name}" in place; ${
+        messageOf(cause)
+      }`
+      this.spoiled = { runs, defect: new Error(problem, { cause }) }
+    }
+  }
+
+  private hasChanged(service: ServiceInstance): boolean {
+    const { data, due } = this.writtenOf(service.service.name)
+    const { migrations, stored } = storedStateOf(service)
+    return stored !== data.stored || migrations !== data.migrations || service.dueWork.summary(due) !== due
+  }
+
+  private writeOf(service: string, data: Data, due: Due): ServiceWrite {
+    const written = this.writtenOf(service)
+    const patch = data.stored === undefined ? undefined : diff(data.stored, written.data.stored)
+    let write: ServiceWrite = patch === undefined ? { service } : { service, patch }
+    if (data.migrations.length > written.data.migrations.length) write = { ...write, migrations: data.migrations }
+    if (due !== written.due) write = { ...write, due }
+    written.data = data
+    written.due = due
+    return write
+  }
+
+  private writtenOf(name: string): Written {
+    const written = this.written.get(name)
+    if (written === undefined) throw new Error(`there is no record of service "${name}"`)
+    return written
+  }
+}

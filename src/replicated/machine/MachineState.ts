@@ -1,0 +1,157 @@
+/**
+ * What the installed state machine and an evaluator both have: a clock, client sessions, and services that answer reads.
+ *
+ * @module
+ */
+import type { Context } from "effect"
+import type * as messages from "../wire/messages.ts"
+import type { Head } from "./Batch.ts"
+import { EntryContext } from "./EntryContext.ts"
+import { InnerCalls } from "./InnerCalls.ts"
+import { type Limits, standard } from "./Limits.ts"
+import type { Moment } from "./Moment.ts"
+import type { Obstacle } from "./Obstacle.ts"
+import type { Compiled, Procedure } from "./Procedure.ts"
+import { Remembered } from "./Remembered.ts"
+import * as Rules from "./Rules.ts"
+import { type Result, ServiceInstance, type Surroundings } from "./ServiceInstance.ts"
+import { Sessions } from "./Sessions.ts"
+import type { State } from "./State.ts"
+import type { TransactionRecords } from "./transactions/TransactionRecords.ts"
+import type { Trial } from "./transactions/Trial.ts"
+import type { ClientWrite } from "./WriteSet.ts"
+
+/** A procedure, and the running service that it belongs to. */
+export interface Located {
+  readonly service: ServiceInstance
+  readonly procedure: Procedure
+}
+
+const list = (names: Iterable<string>): string => Array.from(names).join(", ") || "none"
+
+/** The state after some batches. */
+export abstract class MachineState implements Moment {
+  /** The service's time. It never goes back. */
+  nowMs = 0
+  /** The date of the latest batch. It follows each leader's wall clock, also backwards. */
+  dateMs: number | undefined
+  /** How many batches have counted. */
+  batches = 0
+  /** Counts runs of handlers and new sessions. It makes their random numbers and names differ. */
+  ordinal = 0
+  limits: Limits = standard
+  sessions: Sessions = new Sessions()
+  remembered: Remembered = new Remembered()
+  abstract readonly transactions: TransactionRecords
+  /** The services that this node has the code of, by name, and sorted by name. */
+  readonly services: ReadonlyMap<string, ServiceInstance>
+  readonly surroundings: Surroundings
+  protected readonly context: EntryContext
+  protected readonly inner: InnerCalls
+
+  constructor(states: Iterable<readonly [Compiled, State]>, surroundings: Surroundings) {
+    const commit = (results: ReadonlyArray<Result>) => this.commit(results)
+    this.surroundings = surroundings
+    this.context = new EntryContext(surroundings.outlet)
+    this.services = new Map(
+      Array.from(states).sort(([a], [b]) => a.name < b.name ? -1 : 1)
+        .map(([service, state]) => [service.name, new ServiceInstance(service, state, surroundings, commit)]),
+    )
+    this.inner = new InnerCalls(this.services)
+  }
+
+  /** Whether the latest read has asked for the time. */
+  get hasToldTime(): boolean {
+    return this.context.hasToldTime
+  }
+
+  /** What has kept the latest handler from its work, if anything. Then its exit means nothing. */
+  get obstacle(): Obstacle | undefined {
+    return this.surroundings.obstacles.met
+  }
+
+  /** Finds a procedure. If there is none, returns an error message. */
+  find(service: string, procedure: string): Located | string {
+    const found = this.services.get(service)
+    if (found === undefined) return `there is no service "${service}"; there are ${list(this.services.keys())}`
+    const own = found.service.procedures
+    const named = own.get(procedure)
+    if (named === undefined) return `service "${service}" has no procedure "${procedure}"; it has ${list(own.keys())}`
+    return { service: found, procedure: named }
+  }
+
+  /** The service of this name, and all that its handlers can reach. */
+  reachOf(name: string): ReadonlyArray<ServiceInstance> {
+    const service = this.inner.named(name)
+    return [service, ...this.inner.reachOf(service)]
+  }
+
+  /** Whether a handler of this service could meet a lock. If not, it needs no trial. */
+  mayMeetLocks(service: ServiceInstance): boolean {
+    const { locks } = this.transactions
+    if (locks.isEmpty) return false
+    const isLocked = ({ service: { name } }: ServiceInstance) => locks.concerns(name)
+    return isLocked(service) || this.inner.reachOf(service).some(isLocked)
+  }
+
+  /** Runs a read-only procedure on a decoded payload. Its random numbers come from `seed`. */
+  query(
+    { procedure, service }: Located,
+    name: string,
+    payload: unknown,
+    seed: number,
+    provided?: Context.Context<never>,
+    moment: Moment = this,
+    trial?: Trial,
+  ): messages.Exit {
+    this.surroundings.obstacles.met = undefined
+    this.context.setForRead(moment, seed, this.ordinal, provided)
+    const frame = this.inner.frameOf(service, true, this.context, this.limits, trial)
+    return service.call(name, procedure, payload, () => payload, frame, (exit) => exit)
+  }
+
+  /** Takes what handlers have done. */
+  protected abstract commit(results: ReadonlyArray<Result>): void
+
+  /** Goes on from another state, without changing that. */
+  protected continueFrom(other: MachineState): void {
+    this.nowMs = other.nowMs
+    this.dateMs = other.dateMs
+    this.batches = other.batches
+    this.ordinal = other.ordinal
+    this.limits = other.limits
+    this.sessions = other.sessions.copy()
+    this.remembered = other.remembered.copy()
+    for (const [name, { nextIndex }] of other.services) this.inner.named(name).nextIndex = nextIndex
+  }
+
+  /** Begins a batch: time passes, and sessions and remembered answers expire. */
+  protected enter({ dateOffsetMs = 0, isSealed = false, nowMs, origin, rules = Rules.first }: Head): void {
+    this.batches++
+    this.nowMs = Math.max(this.nowMs, nowMs)
+    this.dateMs = rules < Rules.withDates ? undefined : nowMs + dateOffsetMs
+    this.context.enter(origin, rules, isSealed)
+    this.sessions.expire(this.nowMs, this.limits)
+    this.remembered.expire(this.nowMs)
+  }
+
+  protected write(write: ClientWrite): void {
+    const { limits, nowMs, remembered, sessions } = this
+    switch (write._tag) {
+      case "Kept":
+        sessions.keep(write.session, write)
+        return sessions.makeRoom(limits)
+      case "Used":
+        return sessions.use(write.session, nowMs, write.settled)
+      case "Opened":
+        sessions.begin(write.session, nowMs, write.guest)
+        return sessions.makeRoom(limits)
+      case "Closed":
+        return void sessions.end(write.session)
+      case "Remembered":
+        return remembered.keep(write.key, write.exit, write.length, nowMs)
+      case "Configured":
+        this.limits = write.limits
+    }
+  }
+}

@@ -1,0 +1,91 @@
+/**
+ * What a replica has installed of a service. It needs none of the service's code, and the node may have none.
+ *
+ * @module
+ */
+import { Schema } from "effect"
+import type { ServiceDigest } from "../wire/Digests.ts"
+import { ChangeHistory, Image as ChangesImage } from "./Changes.ts"
+import type { Work } from "./snapshot/Work.ts"
+import { difference } from "./stored/digest.ts"
+import { imageOf, restoring, StoredImage } from "./stored/image.ts"
+import { apply } from "./stored/Patch.ts"
+import type { Stored } from "./stored/Stored.ts"
+import { type Data, rawIn, unused } from "./StoredState.ts"
+import type { Subjects } from "./Subjects.ts"
+import { Due, never } from "./DueWork.ts"
+import type { ServiceWrite } from "./WriteSet.ts"
+
+/** The part of a snapshot for a service, under rules with write sets. */
+export interface RecordImage {
+  readonly name: string
+  readonly state?: StoredImage
+  readonly migrations: ReadonlyArray<string>
+  readonly due: Due
+  readonly changes: ChangesImage
+}
+export const RecordImage: Schema.Codec<RecordImage, unknown> = Schema.Struct({
+  name: Schema.String,
+  state: Schema.optionalKey(StoredImage),
+  migrations: Schema.Array(Schema.String),
+  due: Due,
+  changes: ChangesImage,
+})
+
+/** Stands in for a digest of the Schemas. Raise it with every change to the way in which stored states are digested. */
+const digestMethod = 1
+
+/** The installed data, due times and changes of one service. */
+export class ServiceRecord {
+  data: Data = unused
+  due: Due = never
+  /** Whether a command of an older log has used it. Then the first leader stores its state, even if that is the initial one. */
+  isUsed = false
+  readonly name: string
+  readonly history: ChangeHistory
+  private digested: Stored | undefined
+  private sum = 0
+
+  constructor(name: string, history: ChangeHistory) {
+    this.name = name
+    this.history = history
+  }
+
+  static *restoring({ changes, due, migrations, name, state }: RecordImage, subjects: Subjects): Work<ServiceRecord> {
+    const record = new ServiceRecord(name, new ChangeHistory(subjects, changes))
+    record.data = { stored: state === undefined ? undefined : yield* restoring(state), migrations }
+    record.due = due
+    return record
+  }
+
+  /** Whether there is nothing to keep. */
+  get isEmpty(): boolean {
+    const { data, due, history } = this
+    return data.stored === undefined && history.next === 1 && due.atMs === null && due.dateMs === null
+  }
+
+  get image(): RecordImage {
+    const { data: { migrations, stored }, due, history, name } = this
+    return { name, ...stored !== undefined && { state: imageOf(stored) }, migrations, due, changes: history.image }
+  }
+
+  /** The cost follows the change since the last digest. */
+  digest(): ServiceDigest {
+    const { data: { stored }, history, name } = this
+    this.sum = this.sum + difference(stored, this.digested) | 0
+    this.digested = stored
+    return {
+      name,
+      schemas: digestMethod,
+      state: rawIn(stored) === undefined ? this.sum : null,
+      outputs: history.next | 0,
+    }
+  }
+
+  /** `known` is the data to which the write leads, if this node has evaluated it. */
+  install({ due = this.due, migrations = this.data.migrations, patch }: ServiceWrite, known: Data | undefined): void {
+    const { stored } = this.data
+    this.data = known ?? { stored: patch === undefined ? stored : apply(patch, stored), migrations }
+    this.due = due
+  }
+}

@@ -1,0 +1,229 @@
+/**
+ * The state of a service where only the leader runs the handlers. Its stored form is the truth. The value for handlers is
+ * derived from that when somebody needs it.
+ *
+ * @module
+ */
+import * as StructuredText from "../../internal/structuredText.ts"
+import { NotStorable } from "../../model/storable/NotStorable.ts"
+import { partAt } from "../../model/storable/tables.ts"
+import type { Rows } from "../../model/table/Rows.ts"
+import { TableValue } from "../../model/table/value.ts"
+import type { PlacedTable } from "./codec/Codecs.ts"
+import type { Migration } from "./deploy/Migration.ts"
+import { type Context, faultOf, type Pair } from "./codec/Codec.ts"
+import type { Compiled } from "./Procedure.ts"
+import type { Obstacle, Obstacles } from "./Obstacle.ts"
+import { type Rest, State } from "./State.ts"
+import * as Patch from "./stored/Patch.ts"
+import { isFields, isRows, pathTo, type Stored, untransformed } from "./stored/Stored.ts"
+import { type Place, tableAt } from "./transactions/Layout.ts"
+
+/** What all replicas hold of a service's state, whichever version of it they run, if any. */
+export interface Data {
+  /** `undefined` until the service is first used. */
+  readonly stored: Stored | undefined
+  /** The migrations that have begun, or that the service had at its first use. */
+  readonly migrations: ReadonlyArray<string>
+}
+
+/** The data of a service that nobody has used. */
+export const unused: Data = { stored: undefined, migrations: [] }
+
+/** The only field of a state from rules 0 that its Schema refuses; see `StateImage.raw`. */
+export const raw = "~raw"
+
+/** The text of such a state. */
+export const rawIn = (stored: Stored | undefined): string | undefined =>
+  isFields(stored) && typeof stored[raw] === "string" && Object.keys(stored).length === 1 ? stored[raw] : undefined
+
+/** Who reads a state. */
+export interface Reader extends Context {
+  readonly obstacles: Obstacles
+}
+
+/** Makes a reader. One that evaluates notes the mutable rows that its handlers get. */
+export const readerOf = (service: Compiled, obstacles: Obstacles, evaluates = false): Reader => ({
+  migrate: (name, row) => service.migrations.convertRow(name, row),
+  onIncomplete: (why) => obstacles.met = { why: `in service "${service.name}", ${why}`, isLasting: false },
+  obstacles,
+  ...evaluates && { lent: new Map() },
+})
+
+/** A stored state, as one program sees it. */
+export class StoredState extends State implements Data {
+  readonly stored: Stored | undefined
+  readonly migrations: ReadonlyArray<string>
+  readonly reader: Reader
+  /** The latest value that was derived, perhaps from an earlier version. */
+  private view: Pair | undefined
+  /** Whether this program has stored it. */
+  private isOwn = false
+  private loaded: { readonly value: unknown } | Obstacle | undefined
+
+  constructor(service: Compiled, { migrations, stored }: Data, reader: Reader, view?: Pair) {
+    super(service)
+    this.stored = stored
+    this.migrations = migrations
+    this.reader = reader
+    this.view = view
+  }
+
+  get value(): unknown {
+    const loaded = this.loaded ??= this.load(this.reader)
+    if ("value" in loaded) return loaded.value
+    this.reader.obstacles.met = loaded
+    throw new Error(loaded.why)
+  }
+
+  get isKept(): boolean {
+    return rawIn(this.stored) === undefined
+  }
+
+  override get obstacle(): Obstacle | undefined {
+    const loaded = this.loaded ??= this.load(this.reader)
+    return "value" in loaded ? undefined : loaded
+  }
+
+  with(kept: unknown): StoredState {
+    return kept === this.value && this.stored !== undefined ? this : this.storing(kept, this.reader)
+  }
+
+  /** The same value, with all its tables stored as such. That is not so at first, nor after a table was added or converted. */
+  override get inUse(): StoredState {
+    const { service: { layout }, stored, value } = this
+    if (stored === undefined) return this.with(value)
+    const isStored = (place: Place) =>
+      tableAt(value, place).rows.isStored && isRows(partAt(stored, pathTo(stored, place.path)), "Table")
+    if (this.isOwn || !this.isKept || layout().places.every(isStored)) return this
+    const copyOf = (place: Place) => tableAt(value, place).withAll([])
+    return this.with(layout().withTables(value, copyOf))
+  }
+
+  /** Another version. It runs no code of the service. */
+  withData(data: Data): StoredState {
+    return new StoredState(this.service, data, this.reader, this.view)
+  }
+
+  /** The same state for another reader. Both share the value, unless a handler could change that in place. */
+  readBy(reader: Reader, own?: StoredState): StoredState {
+    const isShared = this.view !== undefined && !this.service.codecs().root.isMutable
+    return new StoredState(this.service, this, reader, isShared ? this.view : own?.view)
+  }
+
+  /** The migrations of this program that have yet to begin. */
+  get pending(): ReadonlyArray<Migration> {
+    return this.stored === undefined ? [] : this.service.migrations.pendingAfter(this.migrations)
+  }
+
+  /** The state once they have all begun. If one fails, or the result does not fit the program, none does. */
+  migrated(): StoredState {
+    const { migrations, name: service } = this.service
+    const refused = (name: string, fault: string) => {
+      const same = this.withData(this)
+      const cure = "Nothing has changed: correct it, or go back to the version before"
+      same.loaded = {
+        why: `the migration "${name}" of service "${service}" cannot begin: ${fault}. ${cure}`,
+        isLasting: true,
+      }
+      return same
+    }
+    let { stored } = this
+    const last = this.pending.at(-1)
+    if (stored === undefined || last === undefined) return this
+    for (const migration of this.pending) {
+      try {
+        stored = migrations.begin(migration, stored)
+        if (migration === last) this.checkFit(stored)
+      } catch (error) {
+        return refused(migration.name, faultOf(error))
+      }
+    }
+    return new StoredState(this.service, { stored, migrations: migrations.names }, this.reader)
+  }
+
+  /** The tables that have a place of their own, with the rows as this program would store them. */
+  get tables(): ReadonlyArray<PlacedTable & { readonly rows: Rows }> {
+    if (this.stored === undefined || this.obstacle !== undefined) return []
+    return this.service.codecs().tables.flatMap((placed) => {
+      const table = partAt(this.value, placed.path.filter((name) => name !== untransformed))
+      const isStored = table instanceof TableValue && table.rows.isStored &&
+        isRows(partAt(this.stored, placed.path), "Table")
+      return isStored ? [{ ...placed, rows: table.rows }] : []
+    })
+  }
+
+  restOf(kept: unknown): Rest {
+    const rest = this.service.layout().withTables(kept, (place) => tableAt(this.value, place))
+    const { stored } = this.with(rest)
+    if (stored === undefined) throw new Error("a state was stored as nothing")
+    // A patch that changes nothing still replaces that of an earlier call.
+    return { patch: Patch.diff(stored, this.stored) ?? (isFields(stored) ? {} : Patch.whole(stored)) }
+  }
+
+  override withRest(rest: Rest): State {
+    if (rest.patch === undefined) return super.withRest(rest)
+    return this.withData({ stored: Patch.apply(rest.patch, this.stored), migrations: this.migrations })
+  }
+
+  /** The state with all that handlers have changed in place: in byte arrays, or in instances of their own classes. */
+  rechecked(): StoredState {
+    if (this.view === undefined || !this.service.codecs().root.isMutable || this.obstacle !== undefined) return this
+    const reader = { ...this.reader, rechecks: true }
+    try {
+      const next = this.storing(this.value, reader)
+      next.loaded = next.load(reader)
+      return next
+    } finally {
+      // Other readers share the rows, and must decode their own values.
+      reader.lent?.forEach((_, row) => row.value = row.decodedFor = undefined)
+      reader.lent?.clear()
+    }
+  }
+
+  /** Throws if this program could not read a migrated state, or any row of a migrated table. */
+  private checkFit(stored: Stored): void {
+    const { root, tables } = this.service.codecs()
+    this.service.keep(root.load(stored, undefined, this.reader))
+    for (const { codec, path } of tables) {
+      const rows = partAt(stored, path)
+      if (isRows(rows, "Table") && rows.outdated > 0) codec.tryOut(rows, this.reader)
+    }
+  }
+
+  private storing(value: unknown, reader: Reader): StoredState {
+    const { codecs, migrations: { names } } = this.service
+    try {
+      const stored = codecs().root.store(value, this.view, reader)
+      const migrations = this.stored === undefined ? names : this.migrations
+      const next = new StoredState(this.service, { stored, migrations }, this.reader, { value, stored })
+      next.loaded = next.view
+      next.isOwn = true
+      return next
+    } catch (error) {
+      if (!(error instanceof NotStorable)) throw error
+      throw new Error(`it returned a state that cannot be stored, and nothing has changed: ${error.message}`)
+    }
+  }
+
+  private load(reader: Reader): { readonly value: unknown } | Obstacle {
+    const { service: { codecs, initial, keep, migrations, name, release }, stored, view } = this
+    this.view = undefined
+    if (stored === undefined) return { value: keep(release(initial)) }
+    const obstacle = migrations.obstacleTo(this.migrations)
+    if (obstacle !== undefined) return obstacle
+    if (stored === view?.stored && reader.rechecks !== true) return this.view = view
+    const text = rawIn(stored)
+    if (text !== undefined) return { value: StructuredText.fromText(text) }
+    try {
+      this.view = { stored, value: keep(codecs().root.load(stored, view, reader), view?.value) }
+      return this.view
+    } catch (error) {
+      const cure = "The data is kept: let the Schema accept it, add a migration, or go back to the version before"
+      return {
+        why: `this version of service "${name}" cannot read its data: ${faultOf(error)}. ${cure}`,
+        isLasting: true,
+      }
+    }
+  }
+}

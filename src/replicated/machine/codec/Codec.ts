@@ -1,0 +1,209 @@
+/**
+ * Converts between the values that handlers see and their stored form. Both directions start from the previous version, so
+ * their cost follows the change, and stored fields that the Schema does not name stay where they are.
+ *
+ * @module
+ */
+import { Cause, Exit, Schema, type SchemaAST } from "effect"
+import { messageOf } from "../../../internal/messageOf.ts"
+import { once } from "../../../internal/once.ts"
+import { isObject, isPlain } from "../../../model/storable/containers.ts"
+import { NotStorable } from "../../../model/storable/NotStorable.ts"
+import * as Storable from "../../../model/storable/Storable.ts"
+import type { Key } from "../../../model/table/Key.ts"
+import type { Row } from "../../../model/table/Rows.ts"
+import * as Edge from "../../../runtime/Edge.ts"
+import * as Exact from "../Exact.ts"
+import { diff } from "../stored/Patch.ts"
+import { align, isFields, type Stored, type StoredFields, toJson } from "../stored/Stored.ts"
+
+/** A value and its stored form. */
+export interface Pair {
+  readonly value: unknown
+  readonly stored: Stored
+}
+
+/** Who converts, and for what. */
+export interface Context {
+  /** Passes a stored row through the migration of this name. */
+  readonly migrate: (name: string, row: Stored) => Stored
+  /** Hears that a handler needs an index which is being built. The handler may catch the error, so that would not do. */
+  readonly onIncomplete: (why: string) => void
+  /** The rows with mutable parts that handlers have got in this batch. Only an evaluator has them. */
+  readonly lent?: Map<Row, readonly [key: Key, value: unknown]>
+  /** Whether to look for changes in place, within parts that are the same objects as before. */
+  readonly rechecks?: boolean
+  /** Whether the Schema is that of a migration. It must name all fields, and its rows are not cached. */
+  readonly isMigration?: boolean
+}
+
+/** The codec of one part of a Schema. Both functions throw a `NotStorable`. */
+export interface Codec {
+  /** Whether a value has parts that cannot be frozen, such as byte arrays. */
+  readonly isMutable: boolean
+  readonly store: (value: unknown, last: Pair | undefined, context: Context) => Stored
+  readonly load: (stored: Stored, last: Pair | undefined, context: Context) => unknown
+  /** The fields of a stored object that the Schema does not name, if it is a struct. */
+  readonly unknownIn?: (stored: StoredFields) => StoredFields | undefined
+}
+
+export const pairOf = (value: unknown, stored: Stored | undefined): Pair | undefined =>
+  stored === undefined ? undefined : { value, stored }
+
+/** Adds a key to the path of an error. */
+export const within = (error: unknown, key: unknown): unknown =>
+  error instanceof NotStorable ? error.within(key) : error
+
+/** What is wrong with stored data, without the advice that is meant for a handler. */
+export const faultOf = (error: unknown): string =>
+  messageOf(error).replace(/; return another value, or change the Schema$/, "")
+
+/** Whether a part that is the same object as before may have changed anyway. */
+export const mustRecheck = (codec: Codec, { rechecks }: Context): boolean => rechecks === true && codec.isMutable
+
+/** Stores the part of a value at a key, unless it is as it was. */
+export const storeAt = (
+  key: unknown,
+  codec: Codec,
+  value: unknown,
+  last: Pair | undefined,
+  context: Context,
+): Stored => {
+  if (last !== undefined && value === last.value && !mustRecheck(codec, context)) return last.stored
+  try {
+    return codec.store(value, last, context)
+  } catch (error) {
+    throw within(error, key)
+  }
+}
+
+/** Loads the part of a value at a key, unless it is as it was. */
+export const loadAt = (
+  key: unknown,
+  codec: Codec,
+  stored: Stored,
+  last: Pair | undefined,
+  context: Context,
+): unknown => {
+  if (stored === last?.stored && !mustRecheck(codec, context)) return last.value
+  try {
+    return codec.load(stored, last, context)
+  } catch (error) {
+    throw within(error, key)
+  }
+}
+
+export const schemaOf = (ast: SchemaAST.AST): Schema.Codec<unknown, unknown> => Schema.make(ast)
+
+/** The error for a change that cannot keep unknown fields. */
+export const wouldLoseFields = (): NotStorable =>
+  new NotStorable(
+    "has stored fields that this version's Schema does not name, and this change would lose them; " +
+      "add them to the Schema, or drop them with a migration",
+  )
+
+/** The codec that converts a value as a whole. Every other codec falls back on it for data in another form. */
+export class Whole implements Codec {
+  readonly isMutable: boolean
+  private readonly edge: () => Edge.JsonEdge<unknown>
+  private readonly exact: () => Edge.JsonEdge<unknown>
+
+  /** States pass their checks before they are stored, and after they are loaded. Only a change in place needs them here. */
+  constructor(ast: SchemaAST.AST, isMutable: boolean) {
+    this.isMutable = isMutable
+    this.edge = once(() => Edge.make(schemaOf(ast), { disableChecks: !isMutable }))
+    this.exact = once(() => Exact.make(schemaOf(ast), { disableChecks: true }))
+  }
+
+  store(value: unknown, last: Pair | undefined): Stored {
+    const json = this.encode(value)
+    if (last === undefined || typeof json !== "object" || json === null) return json
+    if (!this.hasUnknownFields(last.stored)) return diff(json, last.stored) === undefined ? last.stored : json
+    const known = this.encode(last.value)
+    if (!isFields(json) || !isFields(known) || !isFields(last.stored)) throw wouldLoseFields()
+    const fields = Object.entries(last.stored)
+    const named = Object.fromEntries(fields.filter(([name]) => Object.hasOwn(known, name)))
+    if (this.hasUnknownFields(named)) throw wouldLoseFields()
+    return { ...Object.fromEntries(fields.filter(([name]) => !Object.hasOwn(known, name))), ...json }
+  }
+
+  load(stored: Stored, last: Pair | undefined, { isMigration }: Context): unknown {
+    if (stored === last?.stored) return last.value
+    const decoded = (isMigration === true ? this.exact() : this.edge()).decode(toJson(stored))
+    if (Exit.isSuccess(decoded)) return decoded.value
+    const fault = Cause.prettyErrors(decoded.cause)[0]?.message.replace(/\s+/g, " ").slice(0, 200)
+    throw new NotStorable(`does not match its Schema (${fault})`)
+  }
+
+  /** Whether a stored value, which it can load, has more than the Schema names. */
+  hasUnknownFields(stored: Stored): boolean {
+    return typeof stored === "object" && stored !== null && Exit.isFailure(this.exact().decode(toJson(stored)))
+  }
+
+  private encode(value: unknown): Schema.Json {
+    try {
+      return this.edge().encode(value)
+    } catch (error) {
+      throw new NotStorable(`cannot be encoded (${messageOf(error)})`)
+    }
+  }
+}
+
+/** Whether a value is JSON, given an earlier version that was. */
+const isJsonSince = (value: unknown, before: unknown): value is Schema.Json => {
+  if (typeof value !== "object") {
+    return typeof value === "string" || typeof value === "boolean" || Number.isFinite(value)
+  }
+  if (value === null || value === before) return true
+  if (Array.isArray(value)) {
+    const known = Array.isArray(before) ? before : []
+    return align(value, known).every((from, at) => from >= 0 || isJsonSince(value[at], known[at]))
+  }
+  if (!isObject(value) || !isPlain(value)) return false
+  for (const name in value) if (!isJsonSince(value[name], isObject(before) ? before[name] : undefined)) return false
+  return true
+}
+
+/**
+ * For a Schema without transformations. Nearly all its values are their own stored form, and take no further memory. The
+ * others have a NaN, an `undefined` or unknown fields.
+ */
+export const plain = (ast: SchemaAST.AST, general: () => Codec): Codec => {
+  const keep = once(() => Storable.make(schemaOf(ast), { bareRecords: true }))
+  return {
+    isMutable: false,
+    store: (value, last, context) =>
+      last?.value === last?.stored && isJsonSince(value, last?.value) ? value : general().store(value, last, context),
+    load: (stored, last, context) => {
+      try {
+        if (isJsonSince(stored, last?.value === last?.stored ? last?.stored : undefined)) {
+          return keep()(stored, last?.value)
+        }
+      } catch (error) {
+        if (!(error instanceof NotStorable)) throw error
+      }
+      return general().load(stored, last, context)
+    },
+    unknownIn: (stored) => general().unknownIn?.(stored),
+  }
+}
+
+/** For values that are stored as their parts. */
+export const through = (
+  parts: Codec,
+  toParts: (value: unknown) => unknown,
+  fromParts: (parts: unknown) => unknown,
+): Codec => ({
+  isMutable: parts.isMutable,
+  store: (value, last, context) =>
+    parts.store(toParts(value), last && pairOf(toParts(last.value), last.stored), context),
+  load: (stored, last, context) =>
+    fromParts(parts.load(stored, last && pairOf(toParts(last.value), last.stored), context)),
+  unknownIn: (stored) => parts.unknownIn?.(stored),
+})
+
+/** Asserts what the check of a state has already shown. */
+export const expect = <A>(value: unknown, is: (value: unknown) => value is A): A => {
+  if (is(value)) return value
+  throw new NotStorable("has another type than its Schema")
+}

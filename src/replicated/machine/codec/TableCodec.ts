@@ -1,0 +1,234 @@
+/**
+ * The codec of a table. Loading one decodes no rows: each is migrated, decoded and checked when somebody reads it.
+ *
+ * The stored rows are the truth, and this program must show that it fits them. It trusts a stored index only if its function
+ * has the same fingerprint, and gives the stored keys for a sample of rows.
+ *
+ * @module
+ */
+import { Result } from "effect"
+import { messageOf } from "../../../internal/messageOf.ts"
+import { NotStorable } from "../../../model/storable/NotStorable.ts"
+import { type Definition, weights } from "../../../model/table/Definition.ts"
+import { compare, type Key } from "../../../model/table/Key.ts"
+import { type Header, Row, type Rows } from "../../../model/table/Rows.ts"
+import { sample } from "../../../model/table/tree.ts"
+import { type Source, TableValue } from "../../../model/table/value.ts"
+import { diff } from "../stored/Patch.ts"
+import { fieldOf, isRows, type Stored, untransformed } from "../stored/Stored.ts"
+import { type Codec, type Context, expect, faultOf, mustRecheck, type Pair, storeAt, type Whole } from "./Codec.ts"
+
+/** The size of a sample. A table with no more rows gets new indexes at once. */
+export const sampledRows = 256
+
+/** A row is stored under another key than this program gives it. */
+class OtherKey extends NotStorable {}
+
+const isTable = (value: unknown): value is TableValue => value instanceof TableValue
+
+/** What the codec of a table is made from. */
+export interface Parts {
+  readonly definition: Definition
+  readonly row: Codec
+  /** Checks and freezes a row. */
+  readonly keep: (row: unknown) => unknown
+  readonly whole: Whole
+  /** Whether its Schema also decodes an older form, as after `Table.migrate`. */
+  readonly hasOlderForm: boolean
+  /** The fields that lead to it in a stored state; `undefined` within a collection. */
+  readonly path: ReadonlyArray<string> | undefined
+}
+
+/** The same rows, with these indexes no longer complete. */
+export const without = (rows: Rows, indexes: ReadonlySet<string>): Rows => {
+  const { header } = rows
+  if (!indexes.values().some((name) => Object.hasOwn(header.built, name))) return rows
+  const built = Object.fromEntries(Object.entries(header.built).filter(([name]) => !indexes.has(name)))
+  return rows.draft({ ...header, built })
+}
+
+/** An index, or the weights, in words. */
+export const indexInWords = (name: string): string => name === weights ? "the weight" : `the index "${name}"`
+
+/** The codec of one table in a state, or of all tables at one place within a collection. */
+export class TableCodec implements Codec {
+  readonly isMutable: boolean
+  readonly definition: Definition
+  /** As in "state.users". */
+  readonly name: string
+  private readonly with: Parts
+
+  constructor(parts: Parts) {
+    const { definition, path, whole } = parts
+    this.isMutable = whole.isMutable
+    this.definition = definition
+    this.name = path ? ["state", ...path.filter((name) => name !== untransformed)].join(".") : "an inner table"
+    this.with = parts
+  }
+
+  /** The table already holds its rows in their stored order. So this only gives the new ones their data. */
+  store(value: unknown, last: Pair | undefined, context: Context): Stored {
+    const { rows } = expect(value, isTable)
+    if (!rows.isStored) {
+      const before = isTable(last?.value) && last.value.rows.isStored ? last.value.rows : undefined
+      rows.visitDifferences(before, (key, row, old) => {
+        if (row === undefined || row.data !== undefined) return
+        this.storeRow(key, row, old && before && this.earlier(key, old, before.header, context), context)
+      })
+      rows.isStored = true
+    }
+    return mustRecheck(this, context) ? this.rechecked(rows, context) : rows
+  }
+
+  storeRow(key: Key, row: Row, last: Pair | undefined, context: Context): void {
+    row.data = storeAt(key, this.with.row, row.value, last, context)
+    if (this.isMutable) context.lent?.set(row, [key, row.value])
+  }
+
+  load(stored: Stored, last: Pair | undefined, context: Context): unknown {
+    if (!isRows(stored, "Table") || this.hasOlderForm(stored, context)) {
+      return this.with.whole.load(stored, last, context)
+    }
+    const checked = without(stored, this.mismatchesIn(stored, last, context))
+    const isQuick = this.with.path === undefined || stored.size <= sampledRows
+    const rows = isQuick && this.incompleteIn(checked).length > 0 ? this.rebuilt(checked, context) : checked
+    return new TableValue(this.definition, rows, this.sourceOf(rows.header, context))
+  }
+
+  /** The indexes of this program that are not complete. */
+  incompleteIn({ header }: Rows): ReadonlyArray<string> {
+    const { built } = this.definition.header
+    return Object.keys(built).filter((name) => fieldOf(header.built, name) !== built[name])
+  }
+
+  /** Migrates, decodes and checks a row. */
+  decode(key: Key, row: Row, { migrations }: Header, context: Context): Result.Result<Pair, NotStorable> {
+    try {
+      let { stored } = row
+      for (const name of migrations.slice(row.version)) stored = context.migrate(name, stored)
+      const loaded = this.with.row.load(stored, undefined, context)
+      const value = loaded === stored && typeof loaded === "object" ? loaded : this.with.keep(loaded)
+      const own = this.definition.keyOf(value)
+      if (compare(own, key) === 0) return Result.succeed({ value, stored })
+      return Result.fail(new OtherKey(`would have the key ${JSON.stringify(own)}, but a row keeps its key`, [key]))
+    } catch (error) {
+      return Result.fail(error instanceof NotStorable ? error.within(key) : new NotStorable(messageOf(error), [key]))
+    }
+  }
+
+  /** Throws if it can read no row of a sample. */
+  tryOut({ header, tree }: Rows, context: Context): void {
+    const results: Array<Result.Result<Pair, NotStorable>> = []
+    sample(tree, sampledRows, (key, row) => row && results.push(this.decode(key, row, header, context)))
+    if (results.every(Result.isFailure) && results[0] !== undefined) throw new Error(this.describe(results[0].failure))
+  }
+
+  /** An error of `decode`, in words. */
+  describe(error: NotStorable): string {
+    return this.name + faultOf(error).slice("state".length)
+  }
+
+  /** The indexes in which a row has other keys than this program gives it. If a function throws, there is nothing to compare. */
+  mismatchesOf(row: Row, value: unknown): ReadonlyArray<string> {
+    return Result.getOrElse(Result.try(() => this.definition.mismatchesOf(row, value)), () => [])
+  }
+
+  /**
+   * A row as this program would store it. One that it cannot read keeps its data. If the functions find keys in that data, it gets
+   * those, so that the calls which need it find it and fail.
+   */
+  renewed(key: Key, row: Row, header: Header, context: Context): Row {
+    const decoded = this.decode(key, row, header, context)
+    const { stored, value } = Result.getOrElse(decoded, () => ({ stored: row.stored, value: row.stored }))
+    const version = Result.isSuccess(decoded) ? header.migrations.length : row.version
+    const { keys, weight } = Result.getOrElse(Result.try(() => this.definition.rowOf(value, header)), () => row)
+    const isSame = version === row.version && weight === row.weight && diff(keys, row.keys) === undefined
+    return isSame ? row : new Row(stored, keys, weight, version)
+  }
+
+  /** The rows once all of them are renewed. */
+  completed(rows: Rows): Rows {
+    return rows.draft({ ...rows.header, built: this.definition.header.built })
+  }
+
+  private rebuilt(rows: Rows, context: Context): Rows {
+    const draft = this.completed(rows)
+    rows.tree.forEachPair((key, row) => draft.put(key, this.renewed(key, row, rows.header, context), row))
+    return draft
+  }
+
+  /** Looks at the rows that have changed since the last look, or else at a sample. Throws if the table's own keys differ. */
+  private mismatchesIn(rows: Rows, last: Pair | undefined, context: Context): ReadonlySet<string> {
+    const { header } = rows
+    const seen = isTable(last?.value) && isRows(last.stored, "Table") && last.stored.header === header &&
+        (last.value.rows === last.stored || this.incompleteIn(last.value.rows).length > 0)
+      ? last.value.rows
+      : undefined
+    const trusted = (seen ?? this.definition).header.built
+    const found = new Set(Object.keys(header.built).filter((name) => header.built[name] !== fieldOf(trusted, name)))
+    let left = sampledRows
+    const look = (key: Key, row: Row | undefined) => {
+      if (row === undefined || left-- <= 0) return
+      const decoded = this.decode(key, row, header, context)
+      if (Result.isSuccess(decoded)) this.mismatchesOf(row, decoded.success.value).forEach((name) => found.add(name))
+      else if (decoded.failure instanceof OtherKey) throw decoded.failure
+    }
+    if (seen === undefined) sample(rows.tree, sampledRows, look)
+    else rows.visitDifferences(seen, look)
+    return found
+  }
+
+  private hasOlderForm(rows: Rows, context: Context): boolean {
+    const first = this.with.hasOlderForm ? rows.tree.nextHigherPair(undefined) : undefined
+    return first !== undefined && Result.isFailure(this.decode(...first, rows.header, context)) &&
+      Result.isSuccess(Result.try(() => this.with.whole.load(rows, undefined, context)))
+  }
+
+  private sourceOf(header: Header, given: Context): Source {
+    const context = given.rechecks === true ? { ...given, rechecks: false } : given
+    return {
+      read: (key, row) => this.isMutable && context.lent?.get(row)?.[1] || this.read(key, row, header, context),
+      lacks: (index) => {
+        const why = `${indexInWords(index)} of ${this.name} is being rebuilt for this version (see synod status)`
+        context.onIncomplete(why)
+        throw new Error(why)
+      },
+    }
+  }
+
+  private read(key: Key, row: Row, header: Header, context: Context): unknown {
+    const decoded = this.decode(key, row, header, context)
+    if (Result.isFailure(decoded)) {
+      throw new Error(
+        `this version cannot read a stored row: ${this.describe(decoded.failure)}. The row is kept: ` +
+          "let the Schema accept it, or convert it with a migration",
+      )
+    }
+    const { value } = decoded.success
+    if (this.isMutable) context.lent?.set(row, [key, value])
+    else if (context.isMigration !== true && row.decodedFor === undefined) {
+      row.value = value
+      row.decodedFor = this.definition
+    }
+    return value
+  }
+
+  /** The row that a new one replaces, for its unknown fields. One that cannot be read is replaced whole. */
+  private earlier(key: Key, row: Row, header: Header, context: Context): Pair | undefined {
+    return row.decodedFor === this.definition && row.version === header.migrations.length
+      ? row
+      : Result.getOrUndefined(this.decode(key, row, header, context))
+  }
+
+  /** Stores what handlers have changed in place. */
+  private rechecked(rows: Rows, context: Context): Rows {
+    const draft = rows.draft()
+    context.lent?.forEach(([key, value], row) => {
+      if (rows.get(key) !== row) return
+      const changed = this.definition.rowOf(value, rows.header)
+      const data = storeAt(key, this.with.row, value, this.earlier(key, row, rows.header, context), context)
+      draft.put(key, new Row(data, changed.keys, changed.weight, changed.version), row)
+    })
+    return draft
+  }
+}

@@ -1,0 +1,268 @@
+/**
+ * The codecs of structs, records, lists and unions. Their stored form is their JSON.
+ *
+ * @module
+ */
+import { Array as Arr } from "effect"
+import { isObject, type Properties } from "../../../model/storable/containers.ts"
+import { NotStorable } from "../../../model/storable/NotStorable.ts"
+import { Rows } from "../../../model/table/Rows.ts"
+import {
+  align,
+  fieldOf,
+  isFields,
+  isList,
+  setField,
+  type Stored,
+  type StoredFields,
+  untransformed,
+} from "../stored/Stored.ts"
+import {
+  type Codec,
+  type Context,
+  expect,
+  loadAt,
+  type Pair,
+  pairOf,
+  storeAt,
+  type Whole,
+  wouldLoseFields,
+} from "./Codec.ts"
+
+/** A field of a struct. */
+export interface Field {
+  readonly name: string
+  /** For its value; `undefined` if a transformation decides whether the field is there at all. */
+  readonly codec: Codec | undefined
+  /** For a struct with only this field. It knows what to do if the field is missing. */
+  readonly alone: Whole
+  /** Whether it may be missing, and then stays so. */
+  readonly isOptional: boolean
+  /** Makes its value if it is a table without a default, and new in this version. */
+  readonly empty: (() => unknown) | undefined
+}
+
+const only = <A>(fields: { readonly [name: string]: A }, name: string): Record<string, A> =>
+  Object.fromEntries(Object.entries(fields).filter(([other]) => other === name))
+
+const partOf = (last: Pair | undefined, name: string): Pair | undefined =>
+  isFields(last?.stored) && isObject(last.value) ? pairOf(last.value[name], fieldOf(last.stored, name)) : undefined
+
+/** The codec of a struct. */
+export class Struct implements Codec {
+  readonly isMutable: boolean
+  private readonly fields: ReadonlyArray<Field>
+  private readonly names: ReadonlySet<string>
+  private readonly whole: Whole
+
+  constructor(fields: ReadonlyArray<Field>, whole: Whole) {
+    this.isMutable = whole.isMutable
+    this.fields = fields
+    this.names = new Set(fields.map(({ name }) => name))
+    this.whole = whole
+  }
+
+  store(value: unknown, last: Pair | undefined, context: Context): Stored {
+    const properties = expect(value, isObject)
+    const stored: Record<string, Stored> = {}
+    for (const { alone, codec, name } of this.fields) {
+      const known = partOf(last, name)
+      if (codec === undefined) {
+        const before = known && { value: { [name]: known.value }, stored: { [name]: known.stored } }
+        const isSame = before !== undefined && known?.value === properties[name] && !alone.isMutable
+        Object.assign(stored, isSame ? before.stored : alone.store(only(properties, name), before))
+      } else if (Object.hasOwn(properties, name)) {
+        setField(stored, name, storeAt(name, codec, properties[name], known, context))
+      }
+    }
+    const unknown = isFields(last?.stored) ? this.unknownIn(last.stored) : undefined
+    return unknown === undefined ? stored : { ...stored, ...unknown }
+  }
+
+  load(stored: Stored, last: Pair | undefined, context: Context): unknown {
+    if (!isFields(stored)) return this.whole.load(stored, last, context)
+    if (Object.hasOwn(stored, untransformed)) throw new NotStorable("was stored by a Schema with a transformation")
+    const [unnamed] = context.isMigration === true ? Object.keys(this.unknownIn(stored) ?? {}) : []
+    if (unnamed !== undefined) throw new NotStorable('is not in the Schema "from", and would be lost', [unnamed])
+    const value: Record<string, unknown> = {}
+    for (const field of this.fields) {
+      const { codec, isOptional, name } = field
+      const part = fieldOf(stored, name)
+      if (codec !== undefined && part !== undefined) {
+        setField(value, name, loadAt(name, codec, part, partOf(last, name), context))
+      } else if (part !== undefined || !isOptional) Object.assign(value, this.loadAlone(field, stored, context))
+    }
+    return value
+  }
+
+  unknownIn(stored: StoredFields): StoredFields | undefined {
+    let unknown: Record<string, Stored> | undefined
+    for (const name in stored) {
+      const part = this.names.has(name) ? undefined : stored[name]
+      if (part !== undefined) setField(unknown ??= {}, name, part)
+    }
+    return unknown
+  }
+
+  /** A new table begins empty, unless another one has gone: then it may have been renamed. */
+  private loadAlone({ alone, empty, name }: Field, stored: StoredFields, context: Context): unknown {
+    if (empty === undefined || context.isMigration === true) return alone.load(only(stored, name), undefined, context)
+    const gone = Object.keys(stored).find((other) => !this.names.has(other) && stored[other] instanceof Rows)
+    if (gone === undefined) return { [name]: empty() }
+    throw new NotStorable(`is new, and the stored "${gone}" is not in the Schema: rename or drop that`, [name])
+  }
+}
+
+const mapFields = <A, B>(
+  fields: { readonly [name: string]: A },
+  map: (part: A, name: string) => B,
+): Record<string, B> => {
+  const mapped: Record<string, B> = {}
+  for (const [name, part] of Object.entries(fields)) setField(mapped, name, map(part, name))
+  return mapped
+}
+
+/** The codec of a record. */
+export const record = (entry: Codec, whole: Whole): Codec => ({
+  isMutable: whole.isMutable,
+  store: (value, last, context) =>
+    mapFields(
+      expect<Properties>(value, isObject),
+      (part, name) => storeAt(name, entry, part, partOf(last, name), context),
+    ),
+  load: (stored, last, context) =>
+    isFields(stored)
+      ? mapFields(stored, (part, name) => loadAt(name, entry, part, partOf(last, name), context))
+      : whole.load(stored, last, context),
+})
+
+const isArray: (value: unknown) => value is ReadonlyArray<unknown> = Array.isArray
+
+/** The earlier version of a list, or an empty one if that had another form. */
+const listsOf = (last: Pair | undefined): readonly [ReadonlyArray<unknown>, ReadonlyArray<Stored>] =>
+  isList(last?.stored) && isArray(last.value) && last.value.length === last.stored.length
+    ? [last.value, last.stored]
+    : [[], []]
+
+/** The codec of a tuple without optional elements. */
+export const tuple = (elements: ReadonlyArray<Codec>, whole: Whole): Codec => ({
+  isMutable: whole.isMutable,
+  store: (value, last, context) => {
+    const [parts, [values, old]] = [expect(value, isArray), listsOf(last)]
+    const stored = elements.map((codec, at) => storeAt(at, codec, parts[at], pairOf(values[at], old[at]), context))
+    return stored.every((part, at) => part === old[at]) ? old : stored
+  },
+  load: (stored, last, context) => {
+    if (!isList(stored) || stored.length !== elements.length) return whole.load(stored, last, context)
+    const [values, old] = listsOf(last)
+    return Arr.zipWith(elements, stored, (codec, part) => [codec, part] as const)
+      .map(([codec, part], at) => loadAt(at, codec, part, pairOf(values[at], old[at]), context))
+  },
+})
+
+/**
+ * The codec of an array. Elements have no keys, unless `keyOf` gives them some. So unknown fields can follow a changed element
+ * only if it is the only one, and stays in its place.
+ */
+export const list = (element: Codec, whole: Whole, keyOf?: (element: unknown) => unknown): Codec => ({
+  isMutable: whole.isMutable,
+  store: (value, last, context) => {
+    const [parts, [values, old]] = [expect(value, isArray), listsOf(last)]
+    const origins = keyOf === undefined ? align(parts, values) : align(parts.map(keyOf), values.map(keyOf))
+    const gone = keyOf === undefined ? replacedIn(origins, old, whole) : undefined
+    return origins.map((origin, at) => {
+      const from = origin < 0 && gone?.[at] === 1 ? at : origin
+      return storeAt(at, element, parts[at], pairOf(values[from], old[from]), context)
+    })
+  },
+  load: (stored, last, context) => {
+    if (!isList(stored)) return whole.load(stored, last, context)
+    const [values, old] = listsOf(last)
+    const origins = align(stored, old)
+    return stored.map((part, at) => {
+      const origin = origins[at]
+      const from = origin !== undefined && origin >= 0 ? origin : at
+      return loadAt(at, element, part, pairOf(values[from], old[from]), context)
+    })
+  },
+})
+
+/** Marks the old elements that new ones may have replaced. Throws if it is unclear where their unknown fields belong. */
+const replacedIn = (
+  origins: ReadonlyArray<number>,
+  old: ReadonlyArray<Stored>,
+  whole: Whole,
+): Uint8Array | undefined => {
+  const first = origins.indexOf(-1)
+  if (first < 0) return undefined
+  const marks = new Uint8Array(old.length).fill(1)
+  for (const origin of origins) if (origin >= 0) marks[origin] = 0
+  const gone = old.filter((_, at) => marks[at] === 1)
+  const isClear = gone.length === 0 || (gone.length === 1 && marks[first] === 1 && first === origins.lastIndexOf(-1))
+  if (isClear || !whole.hasUnknownFields(gone)) return marks
+  throw wouldLoseFields()
+}
+
+/** A member of a union. `fits` and `mayLoad` are quick, and false only if they are sure. */
+export interface Member {
+  readonly codec: Codec
+  readonly fits: (value: unknown) => boolean
+  readonly is: (value: unknown) => boolean
+  readonly mayLoad: (stored: Stored) => boolean
+}
+
+/** The codec of a union. As in Effect, the first member that matches counts. */
+export class Union implements Codec {
+  readonly isMutable: boolean
+  private readonly members: ReadonlyArray<Member>
+  private readonly whole: Whole
+  /** The stored values that one member has loaded, and another would store. They are in an older form. */
+  private readonly converted = new WeakSet<object>()
+
+  constructor(members: ReadonlyArray<Member>, whole: Whole) {
+    this.isMutable = whole.isMutable
+    this.members = members
+    this.whole = whole
+  }
+
+  store(value: unknown, last: Pair | undefined, context: Context): Stored {
+    const [member, before] = [this.memberOf(value), this.memberOfPair(last)]
+    if (member === undefined) return this.whole.store(value, last)
+    if (member === before) return member.codec.store(value, last, context)
+    const stored = member.codec.store(value, undefined, context)
+    if (!isFields(stored) || !isFields(last?.stored)) return stored
+    const unknown = before?.codec.unknownIn?.(last.stored)
+    return unknown === undefined ? stored : { ...stored, ...member.codec.unknownIn?.(unknown) }
+  }
+
+  load(stored: Stored, last: Pair | undefined, context: Context): unknown {
+    const [candidates, before] = [this.members.filter(({ mayLoad }) => mayLoad(stored)), this.memberOfPair(last)]
+    for (const member of candidates) {
+      try {
+        const value = member.codec.load(stored, member === before ? last : undefined, context)
+        if (candidates.length > 1 && !member.is(value)) continue
+        if (typeof stored === "object" && stored !== null && this.memberOf(value) !== member) this.converted.add(stored)
+        return value
+      } catch (error) {
+        if (!(error instanceof NotStorable) || candidates.length === 1) throw error
+      }
+    }
+    return this.whole.load(stored, undefined, context)
+  }
+
+  unknownIn(stored: StoredFields): StoredFields | undefined {
+    let unknown: StoredFields | undefined = stored
+    for (const { codec, mayLoad } of this.members) if (unknown && mayLoad(stored)) unknown = codec.unknownIn?.(unknown)
+    return unknown === stored ? undefined : unknown
+  }
+
+  private memberOf(value: unknown): Member | undefined {
+    const fitting = this.members.filter(({ fits }) => fits(value))
+    return fitting.length === 1 ? fitting[0] : fitting.find(({ is }) => is(value))
+  }
+
+  private memberOfPair(last: Pair | undefined): Member | undefined {
+    if (last === undefined || typeof last.stored !== "object" || last.stored === null) return undefined
+    return this.converted.has(last.stored) ? undefined : this.memberOf(last.value)
+  }
+}

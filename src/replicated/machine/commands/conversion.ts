@@ -1,0 +1,54 @@
+/**
+ * Turns the states that commands have left into stored ones, when a log goes over to write sets.
+ *
+ * @module
+ */
+import { Iterable } from "effect"
+import { partAt } from "../../../model/storable/tables.ts"
+import { Rows } from "../../../model/table/Rows.ts"
+import { TableValue } from "../../../model/table/value.ts"
+import type { Context } from "../codec/Codec.ts"
+import type { TableCodec } from "../codec/TableCodec.ts"
+import type { ServiceInstance } from "../ServiceInstance.ts"
+import { costOfRow, type Work } from "../snapshot/Work.ts"
+import { difference, digestOf } from "../stored/digest.ts"
+import { apply, diff, whole } from "../stored/Patch.ts"
+import { untransformed } from "../stored/Stored.ts"
+import { type Data, raw, readerOf, unused } from "../StoredState.ts"
+import { decodedStateOf } from "./CommandEvaluator.ts"
+
+const rowsPerStep = 256
+
+/** Stores the rows of a table and takes their digest, so that neither is a long step later. */
+function* storing({ rows }: TableValue, codec: TableCodec, context: Context): Work<void> {
+  const ofNone = digestOf(Rows.of(rows.header))
+  let digest = ofNone
+  for (const pairs of Iterable.chunksOf(rows.tree.entries(), rowsPerStep)) {
+    for (const [key, row] of pairs) codec.storeRow(key, row, undefined, context)
+    digest = digest + digestOf(Rows.of(rows.header, pairs.map(([key]) => key), pairs.map(([, row]) => row))) - ofNone |
+      0
+    yield pairs.length * costOfRow
+  }
+  rows.isStored = true
+  rows.digest = digest
+}
+
+/** The data of a service. Replicas may differ in whether they count it as used, so a state that is still the initial one is not. */
+export function* converting(instance: ServiceInstance): Work<Data> {
+  if (!instance.hasRun) return unused
+  const { service, service: { codecs, initial, keep, release } } = instance
+  const [state, reader] = [decodedStateOf(instance), readerOf(service, { met: undefined })]
+  const text = state.isKept ? undefined : state.image.raw
+  if (text !== undefined) return { stored: { [raw]: text }, migrations: [] }
+  const value = state.isKept ? state.value : keep(release(state.value))
+  const { root, tables } = codecs()
+  for (const { codec, path } of tables) {
+    const table = partAt(value, path.filter((name) => name !== untransformed))
+    if (table instanceof TableValue) yield* storing(table, codec, reader)
+  }
+  const stored = root.store(value, undefined, reader)
+  const first = root.store(keep(release(initial)), undefined, reader)
+  const isInitial = difference(stored, undefined) === difference(first, undefined) && diff(first, stored) === undefined
+  // Reads use the old value until all services are converted. Mutable rows must not be shared with it, so they are copied.
+  return isInitial ? unused : { stored: root.isMutable ? apply(whole(stored), undefined) : stored, migrations: [] }
+}

@@ -1,0 +1,68 @@
+/**
+ * The services in a snapshot of a log that holds commands. Their states are in the JSON of their Schemas.
+ *
+ * @module
+ */
+import { messageOf } from "../../../internal/messageOf.ts"
+import { ChangeHistory } from "../Changes.ts"
+import type { Compiled } from "../Procedure.ts"
+import type { ServiceInstance } from "../ServiceInstance.ts"
+import { ServiceRecord } from "../ServiceRecord.ts"
+import type { StateMachineImage } from "../snapshot/StateMachineImage.ts"
+import type { Work } from "../snapshot/Work.ts"
+import { Shadow } from "../transactions/Shadow.ts"
+import { UnsupportedEntry } from "../UnsupportedEntry.ts"
+import { decodedStateOf, type ServiceImage } from "./CommandEvaluator.ts"
+import { DecodedState } from "./DecodedState.ts"
+
+/** The rows of large tables are encoded only when the image is written. */
+export const imageOf = (service: ServiceInstance, { history, name }: ServiceRecord): ServiceImage => ({
+  name,
+  ...decodedStateOf(service).image,
+  ...service.dueWork.image,
+  changes: history.image,
+})
+
+/** Old commands and snapshots do not say which form their data has. So a version with migrations must not touch them. */
+export const refuseMigrations = ({ migrations, name }: Compiled): void => {
+  if (migrations.names.length === 0) return
+  throw new UnsupportedEntry({
+    problem: `service "${name}" has migrations, and its data is from an older version of Synod`,
+    cure:
+      "upgrade Synod on all nodes with the service as it was, and deploy the migrations afterwards (docs/upgrading.md)",
+  })
+}
+
+/** Reads the state of each service. Throws if the snapshot has other services, or data that does not match their Schemas. */
+export function* restoring(
+  { services: images, transactions }: StateMachineImage,
+  services: ReadonlyMap<string, ServiceInstance>,
+): Work<ReadonlyArray<readonly [ServiceRecord, DecodedState]>> {
+  const strange = images.find(({ name }) => !services.has(name))
+  if (strange !== undefined) {
+    throw new UnsupportedEntry({
+      problem: `the snapshot has a state of service "${strange.name}", which this node lacks`,
+    })
+  }
+  const shadows = transactions === undefined ? [] : transactions.open.flatMap(({ shadows }) => shadows)
+  const restored: Array<readonly [ServiceRecord, DecodedState]> = []
+  for (const [name, { service, subjects }] of services) {
+    const image = images.find((image) => image.name === name)
+    if (image !== undefined) refuseMigrations(service)
+    const state = yield* DecodedState.restoring(service, image)
+    for (const shadow of shadows) if (shadow.service === name) check(Shadow.restore(shadow), service)
+    restored.push([new ServiceRecord(name, new ChangeHistory(subjects, image?.changes)), state])
+  }
+  return restored
+}
+
+const check = (shadow: Shadow, service: Compiled): void => {
+  try {
+    shadow.decode(service)
+  } catch (error) {
+    throw new Error(
+      `an open transaction does not match the Schema of service "${service.name}": ${messageOf(error)}; ` +
+        "start this node with the version of the service that wrote it",
+    )
+  }
+}

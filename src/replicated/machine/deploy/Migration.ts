@@ -1,0 +1,57 @@
+/**
+ * Named steps that bring the stored data of a service into a new form. A service lists them in `migrations`, the oldest first.
+ *
+ * @module
+ */
+import type { Schema } from "effect"
+
+/** A step. Each runs once in the life of a cluster, so never rename one, and keep it in the list. */
+export interface Migration {
+  readonly name: string
+  /** The place of the table whose rows it converts, as in "state.users"; `undefined` if it converts the state. */
+  readonly table: string | undefined
+  readonly from: Schema.Codec<unknown, unknown>
+  readonly to: Schema.Codec<unknown, unknown>
+  readonly convert: (old: unknown) => unknown
+}
+
+/**
+ * How a value changes. If `from` is a struct, it need only name the fields that the step uses. The result takes the place of
+ * those, and all other fields stay as they are.
+ */
+export interface Conversion<Old, New> {
+  readonly from: Schema.Codec<Old, unknown>
+  readonly to: Schema.Codec<New, unknown>
+  /** It must depend only on its argument: until a row has had its turn, each node converts it when it is read. */
+  readonly convert: (old: Old) => NoInfer<New>
+}
+
+const make = <Old, New>(name: string, table: string | undefined, conversion: Conversion<Old, New>): Migration => {
+  const { convert, from, to } = conversion
+  // The function gets only values of `from`.
+  return { name, table, from, to, convert: convert as Migration["convert"] }
+}
+
+/**
+ * Converts each row of a table, in slices, while the cluster serves. A row must keep its key. `table` is "state" if the state
+ * is the table, or a place such as "state.users".
+ *
+ * @example
+ * ```ts
+ * import { Migration } from "@synod/synod"
+ * import { Schema } from "effect"
+ *
+ * const toCents = Migration.rows("prices in cents", {
+ *   table: "state.orders",
+ *   from: Schema.Struct({ euros: Schema.Finite }),
+ *   to: Schema.Struct({ cents: Schema.Int }),
+ *   convert: ({ euros }) => ({ cents: Math.round(100 * euros) }),
+ * })
+ * ```
+ */
+export const rows = <Old, New>(name: string, options: Conversion<Old, New> & { readonly table: string }): Migration =>
+  make(name, String(options.table), options)
+
+/** Converts the state in one step. It can rename or drop a table without reading its rows. */
+export const state = <Old, New>(name: string, conversion: Conversion<Old, New>): Migration =>
+  make(name, undefined, conversion)

@@ -1,0 +1,131 @@
+/**
+ * Compares the migrations of a service with those that its data has had, and begins the new ones.
+ *
+ * @module
+ */
+import { Schema } from "effect"
+import { once } from "../../../internal/once.ts"
+import * as Storable from "../../../model/storable/Storable.ts"
+import { partAt } from "../../../model/storable/tables.ts"
+import { type Context, faultOf } from "../codec/Codec.ts"
+import { Codecs } from "../codec/Codecs.ts"
+import type { Obstacle } from "../Obstacle.ts"
+import { isFields, isRows, pathTo, type Stored, withPart } from "../stored/Stored.ts"
+import type { Migration } from "./Migration.ts"
+
+type Convert = (stored: Stored) => Stored
+
+const converterOf = ({ convert, from, table, to }: Migration, context: Context): Convert => {
+  const of = table === undefined ? "state" : "row"
+  const [reader, writer] = [new Codecs(from, of).root, new Codecs(to, of).root]
+  const keep = Storable.make(to, { bareRecords: true })
+  return (stored) => {
+    const others = isFields(stored) ? reader.unknownIn?.(stored) : undefined
+    const named = others !== undefined && isFields(stored)
+      ? Object.fromEntries(Object.entries(stored).filter(([name]) => !Object.hasOwn(others, name)))
+      : stored
+    const converted = writer.store(keep(convert(reader.load(named, undefined, context))), undefined, context)
+    if (others === undefined) return converted
+    if (isFields(converted)) return { ...others, ...converted }
+    throw new Error(`it would lose the fields ${Object.keys(others).join(", ")}; name them in "from"`)
+  }
+}
+
+const problemWith = (all: ReadonlyArray<Migration>): string | undefined => {
+  if (!Array.isArray(all)) return 'its option "migrations" is not an array'
+  for (const [at, one] of all.entries()) {
+    if (typeof one?.name !== "string" || one.name === "") {
+      return `its migration number ${at + 1} has no name; make it with Migration.rows or Migration.state`
+    }
+    const { convert, from, name, table, to }: Migration = one
+    if (all.findIndex((other) => other.name === name) < at) {
+      return `two migrations are named "${name}"; rename the new one`
+    }
+    if (!Schema.isSchema(from) || !Schema.isSchema(to) || typeof convert !== "function") {
+      return `its migration "${name}" needs the Schemas "from" and "to", and the function "convert"`
+    }
+    if (table !== undefined && table.split(".")[0] !== "state") {
+      return `its migration "${name}" names the table "${table}"; write its place, as in "state" or "state.users"`
+    }
+  }
+  return undefined
+}
+
+/** The migrations of one version of a service. */
+export class Migrations {
+  readonly names: ReadonlyArray<string>
+  private readonly all: ReadonlyArray<Migration>
+  private readonly service: string
+  private readonly converters: ReadonlyMap<string, () => Convert>
+
+  /** `tables` lists the places of the service's tables. */
+  constructor(
+    service: string,
+    all: ReadonlyArray<Migration>,
+    tables: () => ReadonlyArray<string>,
+    refuse: (problem: string) => Error,
+  ) {
+    const problem = problemWith(all)
+    if (problem !== undefined) throw refuse(problem)
+    // A later migration of the state may have renamed a table, or dropped it.
+    for (const { name, table } of all.slice(all.findLastIndex(({ table }) => table === undefined) + 1)) {
+      if (table === undefined || tables().includes(table)) continue
+      throw refuse(`its migration "${name}" names the table "${table}", but it has ${tables().join(", ") || "none"}`)
+    }
+    const context = { migrate: this.convertRow.bind(this), onIncomplete: () => {}, isMigration: true }
+    this.names = all.map(({ name }) => name)
+    this.all = all
+    this.service = service
+    this.converters = new Map(all.map((one) => [one.name, once(() => converterOf(one, context))]))
+  }
+
+  /** Those that data has yet to get; none if it has had others than these. */
+  pendingAfter(begun: ReadonlyArray<string>): ReadonlyArray<Migration> {
+    return begun.every((name, at) => name === this.names[at]) ? this.all.slice(begun.length) : []
+  }
+
+  /** Why this version cannot work with data that has had these migrations, if so. */
+  obstacleTo(begun: ReadonlyArray<string>): Obstacle | undefined {
+    const { names, service } = this
+    const [other, next] = [begun.find((name, at) => name !== names[at]), names[begun.length]]
+    if (other === undefined) {
+      if (next === undefined) return undefined
+      const why =
+        `service "${service}" waits for its migration "${next}", which begins once every member runs a version that has it`
+      return { why, isLasting: false }
+    }
+    const why = names.includes(other)
+      ? `this version of service "${service}" lists its migrations in another order than they ran; begin the list with ${
+        begun.map((name) => `"${name}"`).join(", ")
+      }`
+      : `this version of service "${service}" is too old for its data, which has had the migration "${other}"; ` +
+        "start this node with a version that lists that migration"
+    return { why, isLasting: true }
+  }
+
+  /** Throws if the migration fails for this row. */
+  convertRow(name: string, row: Stored): Stored {
+    try {
+      return this.converter(name)(row)
+    } catch (error) {
+      throw new Error(`fails the migration "${name}" (${faultOf(error).replace(/^state/, "row")})`)
+    }
+  }
+
+  /** Runs a migration of the state, or marks the rows of a table for theirs. Throws if it does not fit the data. */
+  begin({ name, table }: Migration, stored: Stored): Stored {
+    if (table === undefined) return this.converter(name)(stored)
+    const path = pathTo(stored, table.split(".").slice(1))
+    const rows = partAt(stored, path)
+    // A table that no version has stored yet has no old rows.
+    if (rows === undefined || rows === null) return stored
+    if (!isRows(rows, "Table")) throw new Error(`${table} is not stored as a table; convert it with Migration.state`)
+    return withPart(stored, path, rows.draft({ ...rows.header, migrations: [...rows.header.migrations, name] }))
+  }
+
+  private converter(name: string): Convert {
+    const converter = this.converters.get(name)
+    if (converter === undefined) throw new Error(`service "${this.service}" has no migration "${name}"`)
+    return converter()
+  }
+}

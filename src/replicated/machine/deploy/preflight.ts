@@ -1,0 +1,123 @@
+/**
+ * Says what a program would meet in the data of a backup.
+ *
+ * @module
+ */
+import { Cause, Exit } from "effect"
+import { counted } from "../../../internal/counted.ts"
+import { messageOf } from "../../../internal/messageOf.ts"
+import { toPart, toWriteSet } from "../chain/format.ts"
+import { indexInWords } from "../codec/TableCodec.ts"
+import { toBatch } from "../commands/packing.ts"
+import type { Compiled } from "../Procedure.ts"
+import * as Image from "../snapshot/Image.ts"
+import { finish } from "../snapshot/Work.ts"
+import { StateMachine } from "../StateMachine.ts"
+import { type Faults, inspect, type Report, type TableReport } from "./inspect.ts"
+import { storedStateOf } from "./Upkeep.ts"
+
+/** One thing that a deploy would meet. */
+export interface Finding {
+  /** `null` if it concerns the whole log. */
+  readonly service: string | null
+  readonly kind: "migration" | "index" | "unserved" | "commands" | "refused" | "collision" | "unreadable"
+  /** Whether calls would fail because of it. */
+  readonly fails: boolean
+  readonly text: string
+}
+
+/** What a deploy would meet, and how much was looked at. */
+export interface Preflight {
+  readonly services: ReadonlyArray<{ readonly name: string; readonly rows: number }>
+  readonly findings: ReadonlyArray<Finding>
+}
+
+type OfService = Omit<Finding, "service">
+
+const listed = ({ count, first }: Faults, kind: Finding["kind"], table: string): ReadonlyArray<OfService> =>
+  [...first, ...count > first.length ? [`… and ${count - first.length} more in ${table}`] : []]
+    .map((text) => ({ kind, fails: true, text }))
+
+const ofTable = ({ collisions, dropped, rebuilt, refused, rows, table }: TableReport): ReadonlyArray<OfService> => [
+  ...[
+    ...Array.from(rebuilt, (name) => `${indexInWords(name)} of ${table} will be built (${counted(rows, "row")})`),
+    ...dropped.map((name) => `${indexInWords(name)} of ${table} will be dropped`),
+  ].map((text) => ({ kind: "index", fails: false, text } as const)),
+  ...listed(refused, "refused", table),
+  ...listed(collisions, "collision", table),
+]
+
+const ofReport = ({ migrations, obstacle, tables }: Report): ReadonlyArray<OfService> =>
+  obstacle !== undefined ? [{ kind: "unreadable", fails: true, text: obstacle }] : [
+    ...migrations.map((name): OfService => ({
+      kind: "migration",
+      fails: false,
+      text: `the migration "${name}" will run; after that, a version without it cannot serve`,
+    })),
+    ...tables.flatMap(ofTable),
+  ]
+
+/** Does what a node would do at its start. Returns how many calls it has run again. */
+const replay = (machine: StateMachine, parts: Iterable<string> | undefined, commands: Iterable<unknown>): number => {
+  if (parts !== undefined) machine.restore(Image.decode(parts))
+  let calls = 0
+  for (const command of commands) {
+    const part = typeof command === "string" ? toPart(command) : undefined
+    if (part === undefined) {
+      const batch = toBatch(command)
+      if (Exit.isFailure(batch)) throw Cause.squash(batch.cause)
+      if (machine.apply(batch.value) !== undefined) {
+        calls += batch.value.entries.filter(({ _tag }) => _tag === "Call").length
+      }
+      if (machine.mustConvert) finish(machine.converting())
+    } else {
+      const link = machine.link(part)
+      if (link._tag === "Complete") machine.install(toWriteSet(link.text))
+    }
+  }
+  if (machine.commands !== undefined) finish(machine.converting())
+  return calls
+}
+
+const ofCommands = (calls: number): Finding => ({
+  service: null,
+  kind: "commands",
+  fails: false,
+  text:
+    `the log has ${counted(calls, "call")} from an older version of Synod, which this program would run again. Their ` +
+    "results cannot be checked: upgrade Synod first, with your services as they were (docs/upgrading.md)",
+})
+
+/** Holds a program against a snapshot, if there is one, and the commands after it. */
+export const preflight = (
+  program: ReadonlyArray<Compiled>,
+  parts: Iterable<string> | undefined,
+  commands: Iterable<unknown>,
+): Preflight => {
+  // Old commands die again as they did the first time.
+  const machine = new StateMachine(program, () => {}, () => {})
+  const [services, findings]: [Array<Preflight["services"][number]>, Array<Finding>] = [[], []]
+  try {
+    const calls = replay(machine, parts, commands)
+    if (calls > 0) findings.push(ofCommands(calls))
+  } catch (error) {
+    return { services, findings: [{ service: null, kind: "unreadable", fails: true, text: messageOf(error) }] }
+  }
+  for (const [service, { data }] of machine.records) {
+    const instance = machine.services.get(service)
+    if (data.stored === undefined) continue
+    if (instance === undefined) {
+      findings.push({
+        service,
+        kind: "unserved",
+        fails: true,
+        text: "this program lacks the service. Its data would be kept, but its calls would fail",
+      })
+      continue
+    }
+    const report = finish(inspect(storedStateOf(instance)))
+    services.push({ name: service, rows: report.tables.reduce((sum, { rows }) => sum + rows, 0) })
+    findings.push(...ofReport(report).map((finding) => ({ service, ...finding })))
+  }
+  return { services, findings }
+}

@@ -1,0 +1,81 @@
+/**
+ * Helpers for stored values, the form in which replicas hold states. It needs no Schema, so it outlasts every version of a
+ * service.
+ *
+ * @module
+ */
+import type { Schema } from "effect"
+import { partAt } from "../../../model/storable/tables.ts"
+import { Rows, type Stored, type StoredFields } from "../../../model/table/Rows.ts"
+
+export type { Stored, StoredFields }
+
+/** The only field of an object that stands for a value whose transformation was left out; see `Codecs.ts`. */
+export const untransformed = "~untransformed"
+
+export const isList: (stored: Stored | undefined) => stored is ReadonlyArray<Stored> = Array.isArray
+
+export const isFields = (stored: Stored | undefined): stored is StoredFields =>
+  typeof stored === "object" && stored !== null && !isList(stored) && !(stored instanceof Rows)
+
+/** Whether it is a collection of this kind. */
+export const isRows = (stored: unknown, kind: string): stored is Rows =>
+  stored instanceof Rows && stored.header.kind === kind
+
+/** A field, unless it is inherited. */
+export const fieldOf = <A>(fields: { readonly [name: string]: A }, name: string): A | undefined =>
+  Object.hasOwn(fields, name) ? fields[name] : undefined
+
+/** Sets a field. An assignment to `__proto__` would set the prototype. */
+export const setField = <A>(fields: Record<string, A>, name: string, value: A): void => {
+  if (name !== "__proto__") fields[name] = value
+  else Object.defineProperty(fields, name, { value, configurable: true, enumerable: true, writable: true })
+}
+
+/** The fields that lead to a part of a stored state, given those that lead to it in the value. */
+export const pathTo = (stored: unknown, names: ReadonlyArray<string>): ReadonlyArray<string> => {
+  const [name, ...rest] = partAt(stored, [untransformed]) === undefined ? names : [untransformed, ...names]
+  return name === undefined ? [] : [name, ...pathTo(partAt(stored, [name]), rest)]
+}
+
+/** Replaces the part to which these names lead. */
+export const withPart = (stored: Stored | undefined, [name, ...rest]: ReadonlyArray<string>, part: Stored): Stored => {
+  if (name === undefined) return part
+  if (!isFields(stored)) throw new Error(`a stored state has no object for the field "${name}"`)
+  return { ...stored, [name]: withPart(stored[name], rest, part) }
+}
+
+/** Whether it has no `Rows`, and so is plain JSON. */
+export const isFlat = (stored: Stored | undefined): stored is Stored & Schema.Json => {
+  if (typeof stored !== "object" || stored === null) return true
+  if (stored instanceof Rows) return false
+  if (isList(stored)) return stored.every(isFlat)
+  for (const name in stored) if (!isFlat(stored[name])) return false
+  return true
+}
+
+/** The JSON that the Schema of a value would give. O(n). */
+export const toJson = (stored: Stored): Schema.Json => {
+  if (typeof stored !== "object" || stored === null) return stored
+  if (stored instanceof Rows) return stored.tree.valuesArray().map((row) => toJson(row.stored))
+  if (isList(stored)) return stored.map(toJson)
+  return Object.fromEntries(Object.entries(stored).map(([name, part]) => [name, toJson(part)]))
+}
+
+/** For each element of a list, its position in an earlier version; -1 if it is new. */
+export const align = (now: ReadonlyArray<unknown>, before: ReadonlyArray<unknown>): ReadonlyArray<number> => {
+  const longer = now.length - before.length
+  let start = 0
+  while (start < now.length && start < before.length && now[start] === before[start]) start++
+  let end = now.length
+  while (end > start && end - longer > start && now[end - 1] === before[end - 1 - longer]) end--
+  const moved = new Map<unknown, number>()
+  for (let at = end - longer - 1; at >= start; at--) moved.set(before[at], at)
+  let last = -1
+  return now.map((element, at) => {
+    if (at < start || at >= end) return last = at < start ? at : at - longer
+    // Among equal elements, prefer the one that continues a run.
+    if (last + 1 < before.length && before[last + 1] === element) return ++last
+    return last = at < before.length && before[at] === element ? at : moved.get(element) ?? -1
+  })
+}

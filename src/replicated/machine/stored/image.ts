@@ -1,0 +1,82 @@
+/**
+ * Writes a stored value into a snapshot, and reads it back, both in slices. Its form there is the patch that makes it from
+ * nothing.
+ *
+ * @module
+ */
+import { Iterable, Schema } from "effect"
+import type { Key } from "../../../model/table/Key.ts"
+import { noKeys, Row, Rows } from "../../../model/table/Rows.ts"
+import { itemsAtOnce, itemsOf, LazyJson, listed, piecesOf } from "../snapshot/JsonWriter.ts"
+import { costOfRow, type Work } from "../snapshot/Work.ts"
+import { digestOf } from "./digest.ts"
+import { apply, isBracketed, type Patch } from "./Patch.ts"
+import { isFields, isFlat, isList, setField, type Stored } from "./Stored.ts"
+
+/** It is lazy until it is written. */
+export type StoredImage = Patch | LazyJson
+export const StoredImage: Schema.Codec<StoredImage> = Schema.Any
+
+/** The image of a value. Its rows are visited only when it is written. */
+export const imageOf = (stored: Stored): StoredImage => {
+  if (typeof stored !== "object" || stored === null) return stored
+  return isFlat(stored) ? [stored] : new LazyJson(() => piecesWithRows(stored))
+}
+
+const piecesWithRows = (stored: Stored): Iterable<string> => {
+  if (isList(stored)) {
+    return listed('["list",[', Iterable.map(stored, (element) => piecesOf([-1, 1, imageOf(element)])), "]]")
+  }
+  if (isFields(stored)) {
+    return piecesOf(Object.fromEntries(Object.entries(stored).map(([name, part]) => [name, imageOf(part)])))
+  }
+  if (!(stored instanceof Rows)) throw new Error("a primitive has no rows")
+  return listed(`["new rows",${JSON.stringify(stored.header)},[`, chunksOf(stored), "]]")
+}
+
+function* chunksOf({ tree }: Rows): Generator<Iterable<string>> {
+  for (const pairs of Iterable.chunksOf<[Key, Row]>(tree.entries(), itemsAtOnce)) {
+    const rows = pairs.map(([key, { keys, stored, version, weight }]) =>
+      keys === noKeys ? [key, imageOf(stored), weight, version] : [key, imageOf(stored), weight, version, keys]
+    )
+    if (rows.some((row) => row[1] instanceof LazyJson)) yield* rows.map((row) => piecesOf(row, 1))
+    else yield [itemsOf(rows)]
+  }
+}
+
+const rowsPerStep = 256
+
+const hasRows = (image: Patch): boolean =>
+  typeof image === "object" && image !== null && !(isBracketed(image) && image.length === 1)
+
+const damaged = (): Error => new Error("a snapshot refers to data that it does not have")
+
+/** Reads the JSON of an image. It takes the digests of rows on the way, so that is no long step later. */
+export function* restoring(image: StoredImage): Work<Stored> {
+  if (image instanceof LazyJson) throw new Error("an image must be written before it is read")
+  if (typeof image !== "object" || image === null) return image
+  if (!isBracketed(image)) {
+    const fields: Record<string, Stored> = {}
+    for (const [name, part] of Object.entries(image)) {
+      if (isBracketed(part) && (part.length === 0 || (part.length === 3 && part[0] === "renamed"))) throw damaged()
+      setField(fields, name, yield* restoring(part))
+    }
+    return fields
+  }
+  if (image.length !== 3 || image[0] !== "new rows" || image[1] === null) return apply(image, undefined)
+  let rows = Rows.of(image[1])
+  for (const chunk of Iterable.chunksOf(image[2], rowsPerStep)) {
+    const draft = rows.draft()
+    for (const patch of chunk) {
+      if (patch.length === 1) throw damaged()
+      const [key, data, weight, version, keys = noKeys] = patch
+      if (isBracketed(data) && data.length === 0) throw damaged()
+      const stored = hasRows(data) ? yield* restoring(data) : apply(data, undefined)
+      draft.put(key, new Row(stored, keys, weight, version), undefined)
+    }
+    digestOf(draft, rows)
+    rows = draft
+    yield chunk.length * costOfRow
+  }
+  return rows
+}

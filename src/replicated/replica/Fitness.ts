@@ -1,0 +1,193 @@
+/**
+ * Finds out how well this node's program fits the stored data, and tells the operator. A leader that cannot serve a service
+ * hands over to a member that can.
+ *
+ * @module
+ */
+import { Effect } from "effect"
+import { counted } from "../../internal/counted.ts"
+import { rest } from "../../internal/time/rest.ts"
+import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
+import { indexInWords } from "../machine/codec/TableCodec.ts"
+import { type Faults, inspect, type Report } from "../machine/deploy/inspect.ts"
+import { storedStateOf } from "../machine/deploy/Upkeep.ts"
+import type { ServiceInstance } from "../machine/ServiceInstance.ts"
+import type { StateMachine } from "../machine/StateMachine.ts"
+import type { Progress } from "../wire/Status.ts"
+import type { CommonServices } from "./CommonServices.ts"
+import { inSlices } from "./inSlices.ts"
+import type { Peer } from "./PeerMonitor.ts"
+import type { Proposer } from "./Proposer.ts"
+
+/** The parts that it works with. */
+export interface Dependencies {
+  readonly log: ReplicatedLogService
+  readonly machine: StateMachine
+  readonly proposer: Proposer
+  readonly common: CommonServices
+  readonly others: Effect.Effect<ReadonlyArray<Peer>>
+  readonly isLeader: () => boolean
+  readonly installedEnd: () => number
+  readonly nowMs: () => number
+  readonly fork: (effect: Effect.Effect<void>) => void
+}
+
+/** The latest inspection of a service. */
+interface Inspected {
+  readonly report: Report
+  /** The service's digest, and its migrations, at that time. */
+  readonly version: string
+  /** If it found a fault, it is repeated from this time on, provided that the data has changed. */
+  readonly againMs: number
+}
+
+/** Repeated inspections take at most about this share of a node's time. */
+const share = 1 / 20
+
+/** A member that is no more slots behind can take over. */
+const usualLag = 64
+
+/** How many faults of a kind a warning names. */
+const maxNamed = 5
+
+const warningOf = (service: string, { count, first }: Faults, what: string): ReadonlyArray<string> => {
+  const more = count > maxNamed ? ` and ${count - maxNamed} more (see synod preflight)` : ""
+  return count === 0
+    ? []
+    : [`service "${service}" has ${counted(count, "row")} ${what}: ${first.slice(0, maxNamed).join("; ")}${more}`]
+}
+
+const faultsIn = (service: string, { tables }: Report): ReadonlyArray<string> =>
+  tables.flatMap(({ collisions, refused }) => [
+    ...warningOf(service, refused, "that this version keeps but cannot read"),
+    ...warningOf(service, collisions, "with the unique key of another row"),
+  ])
+
+/** The fit of one replica. */
+export class Fitness {
+  private readonly inspected = new Map<ServiceInstance, Inspected>()
+  /** The services to inspect in any case. */
+  private readonly wanted: Set<ServiceInstance>
+  private logged: ReadonlyArray<string> = []
+  private isInspecting = false
+  private isHandingOver = false
+  private readonly with: Dependencies
+
+  constructor(dependencies: Dependencies) {
+    this.with = dependencies
+    this.wanted = new Set(dependencies.machine.services.values())
+  }
+
+  /** The services with data that this node cannot serve; `undefined` while the log holds commands. */
+  get unserved(): ReadonlyArray<string> | undefined {
+    const { commands, records, services } = this.with.machine
+    if (commands !== undefined) return undefined
+    const used = Array.from(records.values()).filter(({ data }) => data.stored !== undefined)
+    return used.map(({ name }) => name).filter((name) => !services.has(name) || services.get(name)?.state.obstacle)
+  }
+
+  get warnings(): ReadonlyArray<string> {
+    return this.used.flatMap((instance) => {
+      const [{ name }, { obstacle, pending: [next] }] = [instance.service, storedStateOf(instance)]
+      const report = this.inspected.get(instance)?.report
+      const faults = report === undefined ? [] : faultsIn(name, report)
+      if (obstacle === undefined) return faults
+      if (next === undefined) return [obstacle.why]
+      if (report?.obstacle !== undefined) return [report.obstacle]
+      const lacking = this.with.common.lacking(name, next.name)
+      return lacking.length === 0 ? faults : [`${obstacle.why}; not yet: ${lacking.join(", ")}`, ...faults]
+    })
+  }
+
+  get progress(): ReadonlyArray<Progress> {
+    const { evaluator } = this.with.proposer.pipeline
+    return this.used.flatMap((instance) => {
+      const { name: service } = instance.service
+      return storedStateOf(instance).tables.flatMap(({ codec, rows, rows: { header, outdated, size } }) => {
+        const of = (work: string, done: number) => ({ service, table: codec.name, work, done, rows: size })
+        const swept = evaluator?.upkeep.progressOf(service, codec)
+        return [
+          ...outdated === 0 ? [] : [of(`the migration "${header.migrations.at(-1)}"`, size - outdated)],
+          ...swept === undefined
+            ? []
+            : codec.incompleteIn(rows).map((name) => of(indexInWords(name), Math.min(swept, size))),
+        ]
+      })
+    })
+  }
+
+  /** Has all rows inspected once more, because a leader with another program may have written some. */
+  doubt(): void {
+    for (const service of this.with.machine.services.values()) this.wanted.add(service)
+  }
+
+  /** Call it now and then, once the log is replayed. It also keeps a follower's values near its data, ready for a takeover. */
+  check(): void {
+    const { fork, isLeader, machine } = this.with
+    if (machine.commands !== undefined) return
+    const { warnings } = this
+    for (const warning of warnings) if (!this.logged.includes(warning)) fork(Effect.logWarning(warning))
+    this.logged = warnings
+    const { used } = this
+    for (const service of this.wanted) if (!used.includes(service)) this.wanted.delete(service)
+    const next = this.isInspecting ? undefined : used.find((service) => this.isDue(service))
+    if (next !== undefined) fork(this.inspect(next))
+    if (isLeader() && !this.isHandingOver && this.unserved?.[0] !== undefined) fork(this.handOver())
+  }
+
+  private get used(): ReadonlyArray<ServiceInstance> {
+    const { commands, services } = this.with.machine
+    return commands === undefined ? [...services.values()].filter((one) => storedStateOf(one).stored !== undefined) : []
+  }
+
+  private versionOf({ service }: ServiceInstance): string {
+    const record = this.with.machine.recordOf(service.name)
+    return `${record.digest().state} ${record.data.migrations.length}`
+  }
+
+  private isDue(service: ServiceInstance): boolean {
+    const last = this.inspected.get(service)
+    return this.wanted.has(service) ||
+      (last !== undefined && last.againMs <= this.with.nowMs() && last.version !== this.versionOf(service))
+  }
+
+  private inspect(service: ServiceInstance): Effect.Effect<void> {
+    const { nowMs, proposer } = this.with
+    const [{ name }, version, beganMs] = [service.service, this.versionOf(service), nowMs()]
+    this.isInspecting = true
+    this.wanted.delete(service)
+    return Effect.map(Effect.orDie(inSlices(inspect(storedStateOf(service)), rest)), (report) => {
+      const isClean = report.obstacle === undefined && faultsIn(name, report).length === 0
+      this.inspected.set(service, {
+        report,
+        version,
+        againMs: isClean ? Infinity : nowMs() + (nowMs() - beganMs) / share,
+      })
+      this.isInspecting = false
+      for (const { rebuilt, table } of report.tables) {
+        if (rebuilt.size === 0 || !this.with.isLeader()) continue
+        proposer.pipeline.suspects.push({ service: name, table, indexes: rebuilt })
+        proposer.wake()
+      }
+      this.check()
+    })
+  }
+
+  /** It asks the others anew, since the last leader has often just stopped. */
+  private handOver(): Effect.Effect<void> {
+    const { installedEnd, isLeader, log: { handOver, resign }, others } = this.with
+    const least = installedEnd() - usualLag
+    this.isHandingOver = true
+    return Effect.flatMap(others, (peers) => {
+      const { unserved: own = [] } = this
+      const better = peers.find(({ applied = 0, unserved, votes }) =>
+        votes === true && applied >= least && unserved !== undefined && unserved.length < own.length
+      )
+      if (better === undefined || !isLeader()) return Effect.void
+      const why = `this node cannot serve ${
+        own.map((name) => `"${name}"`).join(", ")
+      }, so it asks ${better.node} to lead`
+      return Effect.andThen(Effect.logInfo(why), handOver?.(better.node) ?? resign)
+    }).pipe(Effect.ensuring(Effect.sync(() => this.isHandingOver = false)))
+  }
+}

@@ -1,0 +1,123 @@
+/**
+ * Runs the handlers of reads on the installed state, and stops one that exceeds its time limit.
+ *
+ * @module
+ */
+import { type Context, Option } from "effect"
+import type { Timers } from "../../internal/time/Timers.ts"
+import type { Moment } from "../machine/Moment.ts"
+import type { Obstacle } from "../machine/Obstacle.ts"
+import type { ServiceInstance } from "../machine/ServiceInstance.ts"
+import type { StateMachine } from "../machine/StateMachine.ts"
+import type { Lock } from "../machine/transactions/Footprint.ts"
+import { Trial } from "../machine/transactions/Trial.ts"
+import type * as messages from "../wire/messages.ts"
+import type { Accepted } from "./payloads.ts"
+import { overrun, Overruns } from "./proposing/Overruns.ts"
+
+/** A query that has passed its checks. */
+export interface Query {
+  readonly request: messages.Query
+  readonly accepted: Accepted
+  readonly provided: Context.Context<never> | undefined
+}
+
+/** What a run of a query has shown. */
+export interface Reading {
+  readonly exit: messages.Exit
+  readonly hasToldTime: boolean
+  readonly obstacle: Obstacle | undefined
+  /** The locks for which a linearizable read must wait. */
+  readonly locks: ReadonlyArray<Lock> | undefined
+}
+
+/** The parts that it works with. */
+export interface Dependencies {
+  readonly machine: StateMachine
+  readonly timers: Timers
+  readonly momentOf: (service: ServiceInstance) => Moment
+  readonly seed: () => number
+  readonly nowMs: () => number
+}
+
+interface Queued {
+  readonly query: Query
+  readonly awaited: ReadonlyArray<Lock> | undefined
+  readonly then: (reading: Reading) => void
+}
+
+/** For so long, the same query dies at once. Its client has usually asked again before it got the answer. */
+const rememberedMs = 60_000
+
+/** Queries that are not done together by then run one by one, each with its own limit. */
+const togetherMs = 100
+
+const limitOf = ({ accepted }: Query): number => accepted.located.procedure.timeLimitMs
+
+/** The reads of one replica. Watching the time takes longer than most reads, so those that come together share that. */
+export class Queries {
+  private queued: Array<Queued> = []
+  private readonly overruns = new Overruns()
+  private forgetAtMs = 0
+  private readonly with: Dependencies
+
+  constructor(dependencies: Dependencies) {
+    this.with = dependencies
+  }
+
+  /** Runs a query before the next turn of the event loop. A linearizable one names the locks that it has already waited for. */
+  soon(query: Query, awaited: Queued["awaited"], then: Queued["then"]): void {
+    if (this.with.timers.within === undefined || limitOf(query) === Infinity) return then(this.read(query, awaited))
+    if (this.queued.push({ query, awaited, then }) === 1) queueMicrotask(() => this.flush())
+  }
+
+  /** Runs a query at once. */
+  now(query: Query, awaited?: Queued["awaited"]): Reading {
+    const { within } = this.with.timers
+    if (within === undefined || limitOf(query) === Infinity) return this.read(query, awaited)
+    return Option.getOrElse(within(limitOf(query), () => this.read(query, awaited)), () => this.stopped(query))
+  }
+
+  private flush(): void {
+    const { queued, with: { timers: { within } } } = this
+    this.queued = []
+    const readings: Array<Reading> = []
+    if (queued.length > 1) {
+      within?.(togetherMs, () => queued.forEach(({ awaited, query }) => readings.push(this.read(query, awaited))))
+    }
+    queued.forEach(({ awaited, query, then }, at) => then(readings[at] ?? this.now(query, awaited)))
+  }
+
+  private read(query: Query, awaited: Queued["awaited"]): Reading {
+    const defect = this.overruns.isEmpty ? undefined : this.overrunOf(query)
+    if (defect !== undefined) return died(defect)
+    const { machine, momentOf, seed } = this.with
+    const { accepted: { located, payload }, provided, request } = query
+    const trial = awaited !== undefined && machine.mayMeetLocks(located.service) ? new Trial() : undefined
+    const exit = machine.query(located, request.procedure, payload, seed(), provided, momentOf(located.service), trial)
+    const locks = trial && machine.transactions.locksToAwait(trial.finish().footprint, awaited)
+    return { exit, hasToldTime: machine.hasToldTime, obstacle: machine.obstacle, locks }
+  }
+
+  private overrunOf(query: Query): Error | undefined {
+    if (this.with.nowMs() >= this.forgetAtMs) this.overruns.clear()
+    return this.overruns.get(nameOf(query))
+  }
+
+  private stopped(query: Query): Reading {
+    const defect = this.overruns.add(nameOf(query), overrun(limitOf(query)))
+    this.forgetAtMs = this.with.nowMs() + rememberedMs
+    this.with.machine.surroundings.onDefect(query.accepted.located.procedure.fullName, defect)
+    return died(defect)
+  }
+}
+
+const nameOf = ({ request: { payload, procedure, service } }: Query): string =>
+  JSON.stringify([service, procedure, payload])
+
+const died = ({ message }: Error): Reading => ({
+  exit: { _tag: "Died", defect: message },
+  hasToldTime: false,
+  obstacle: undefined,
+  locks: undefined,
+})
