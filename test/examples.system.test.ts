@@ -16,8 +16,6 @@ const run = (example: string): Effect.Effect<string, Error> =>
 /** What the story of each example comes to. */
 const tells: Readonly<Record<string, RegExp>> = {
   "arbiter.ts": /^(\w+: holds\n){4}a simulated day: 0 violations$/m,
-  "changing-a-service.ts":
-    /^Tony has 4A\nFrom now on a guest has one seat\nLeslie has 5A\nLeslie cannot have 5B: Leslie has a seat$/m,
   "checking.ts": /not linearizable[^]*✗ fits into none of them[^]*not strictly serializable/,
   "composing.ts": /^2 chairs: order 1, and 8 are left\n5 chairs: TooPoor, and 8 are left$/m,
   "decide-a-value.ts": /^Grace learns that it is (soup|pasta|salad)$/m,
@@ -80,11 +78,12 @@ const quotedFrom = (example: string): ReadonlyArray<string> => {
 }
 
 it("every example is run here", () => {
-  // The files of first-service and starter make projects. Those of effect and shop need permissions, and so do
+  // The files of first-service and starter make projects. Those of effect, shop and changing-a-service need permissions, and so do
   // one-rule.ts, fixed-sequencer.ts and two-stores.ts. They have tests of their own.
   const examples = readdirSync("examples", { recursive: true, encoding: "utf8" })
     .filter((path) =>
-      path.endsWith(".ts") && !/^((first-service|starter|effect|shop)\/|one-rule|fixed-sequencer|two-stores)/.test(path)
+      path.endsWith(".ts") &&
+      !/^((first-service|starter|effect|shop|changing-a-service)\/|one-rule|fixed-sequencer|two-stores)/.test(path)
     )
   expect(examples.toSorted()).toEqual([...Object.keys(tells), shared].toSorted())
 })

@@ -1,10 +1,11 @@
 /** The node as a Layer. With impossible settings, it creates nothing. */
-import { readdirSync, readFileSync } from "node:fs"
+import { appendFileSync, readdirSync, readFileSync } from "node:fs"
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { createServer, type Server as Listener } from "node:net"
 import { expect, it } from "@effect/vitest"
-import { Deferred, Effect, FileSystem, Layer, Redacted, References } from "effect"
-import { KeyValue, ReplicatedClient } from "../../src/mod.ts"
+import { Deferred, Effect, FileSystem, Layer, Redacted, References, Schema } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { KeyValue, ReplicatedClient, ReplicatedService } from "../../src/mod.ts"
 import type { Server } from "../../src/serve/mod.ts"
 import * as Disk from "../../src/serve/disk/sqlite.ts"
 import { load } from "../../src/serve/settings/load.ts"
@@ -129,6 +130,39 @@ it.live("A node serves its program, reports its formats, and traces its work if 
     ])
     expect(readFileSync(`${traceDirectory}/a.jsonl`, "utf8")).toContain("green")
   }).pipe(Effect.provideService(References.MinimumLogLevel, "None")))
+
+it.live("A node keeps what a handler took from crypto.randomUUID, Date.now and the locale", () =>
+  Effect.gen(function* () {
+    const Once = ReplicatedService.make("Once", {
+      rpcs: RpcGroup.make(Rpc.make("Draw", { success: Schema.String })),
+      state: Schema.NullOr(Schema.String),
+      initial: null,
+      handlers: {
+        *Draw(drawn) {
+          const text = drawn ?? `${crypto.randomUUID()} ${Date.now().toLocaleString()}`
+          return [text, text]
+        },
+      },
+    })
+    const [directory, draw] = [yield* newDirectory, Effect.flatMap(Once.client, ({ Draw }) => Draw())]
+    const on = (disk: string) => Effect.provide(draw, deployed({ ...right, directory, disk }, { services: [Once] }))
+    expect(yield* on("new")).toBe(yield* on("existing"))
+  }).pipe(Effect.provideService(References.MinimumLogLevel, "None")))
+
+it.live("A node stops at a command that gives another result than it did, and goes on with the version before", () =>
+  Effect.gen(function* () {
+    const settings = { ...right, directory: yield* newDirectory }
+    const existing = { ...settings, disk: "existing" }
+    const increment = Effect.flatMap(Tally.client, ({ Increment }) => Increment())
+    yield* Effect.provide(increment, deployed(settings, { services: [Tally] }))
+    appendFileSync(`${settings.directory}/results`, '\n{"slot":9,"se')
+    const sameAnswer = { ...Tally, handlers: { Increment: (count: number) => Effect.succeed([count + 2, count + 1]) } }
+    const failure = yield* Deferred.make<Server.ServerFailed>()
+    const onFailure = (error: Server.ServerFailed) => Effect.asVoid(Deferred.succeed(failure, error))
+    yield* Layer.build(deployed(existing, { services: [sameAnswer], onFailure }))
+    expect((yield* Deferred.await(failure)).message).toMatch(/service "Tally" gives another result for slot \d+ than/)
+    expect(yield* Effect.provide(increment, deployed(existing, { services: [Tally] }))).toBe(2)
+  }).pipe(Effect.provide(withCommands), Effect.provideService(References.MinimumLogLevel, "None")))
 
 it.live("A node that cannot go on releases its disk, and then tells its program why", () =>
   Effect.gen(function* () {

@@ -7,7 +7,8 @@
  *
  * @module
  */
-import { Cause, Equal, Exit, Formatter, Schema, SchemaAST } from "effect"
+import { Cause, Equal, Exit, Formatter, Option, Schema, SchemaAST } from "effect"
+import { once } from "../../internal/once.ts"
 import { type Definition, definitionOf } from "../table/Definition.ts"
 import { TableValue } from "../table/value.ts"
 import { kindOf } from "./collections.ts"
@@ -151,13 +152,19 @@ const fewParts = 256
 
 const hasTable = (value: unknown): boolean => !tablesIn(value).next().done
 
+interface Options {
+  readonly bareRecords?: boolean
+  /** Refuses a `None` that is stored as a missing key. Old log entries depend on that. */
+  readonly refusesNone?: boolean
+}
+
 /** Builds the check of each part of a Schema, and remembers it. */
 class Compiler {
-  private readonly hasBareRecords: boolean
+  private readonly options: Options
   private readonly known = new Map<SchemaAST.AST, Keep>()
 
-  constructor(hasBareRecords: boolean) {
-    this.hasBareRecords = hasBareRecords
+  constructor(options: Options) {
+    this.options = options
   }
 
   keepOf(ast: SchemaAST.AST): Keep {
@@ -222,11 +229,11 @@ class Compiler {
     ) return
     const isKey = index === undefined ? () => false : keyTestOf(index.parameter)
     if (isKey === undefined) return
-    const fields = new Map(propertySignatures.map(({ name, type }) => [name, this.keepOf(type)]))
+    const fields = new Map(propertySignatures.map((field) => [field.name, this.field(field)]))
     const required = propertySignatures.filter(({ type }) => !SchemaAST.isOptional(type)).map(({ name }) => name)
     const other = index === undefined ? strange : this.keepOf(index.type)
     const keepOf = (name: string) => fields.get(name) ?? (isKey(name) ? other : strange)
-    const dropsPrototype = this.hasBareRecords && fields.size === 0 && index !== undefined
+    const dropsPrototype = this.options.bareRecords === true && fields.size === 0 && index !== undefined
     const check = checking(ast)
     return (now, before) => {
       if (!isObject(now) || !isOrdinary(now)) {
@@ -240,6 +247,18 @@ class Compiler {
       check(kept)
       keepProperties(kept, before, keepOf)
       return kept
+    }
+  }
+
+  /** `Schema.OptionFromOptionalKey` stores `None` by leaving out its key, which only a struct can do. */
+  private field(field: SchemaAST.PropertySignature): Keep {
+    const keep = this.keepOf(field.type)
+    if (field.type.encoding === undefined || this.options.refusesNone === true) return keep
+    const tryAlone = once(() => trying(new SchemaAST.Objects([field], [])))
+    return (now, before) => {
+      if (!Option.isOption(now) || Option.isSome(now)) return keep(now, before)
+      tryAlone()({ [field.name]: now }, undefined)
+      return now
     }
   }
 
@@ -328,9 +347,9 @@ export const unchecked: { readonly [uncheckedMark]: true } = { [uncheckedMark]: 
  */
 export const make = <A>(
   schema: Schema.Codec<A, unknown>,
-  { bareRecords = false }: { readonly bareRecords?: boolean } = {},
+  options: Options = {},
 ): (now: A, before?: A) => A => {
-  const keep = new Compiler(bareRecords).keepOf(schema.ast)
+  const keep = new Compiler(options).keepOf(schema.ast)
   return (now, before) => {
     try {
       // The result is the value itself, or another value of the same Schema.

@@ -79,6 +79,8 @@ export interface Compiled {
   readonly reader: StateReader
   /** Accepts a new state in place of the last one. Throws a `NotStorable` if the Schema would not store it completely. */
   readonly keep: (now: unknown, before?: unknown) => unknown
+  /** The same under rules with commands. */
+  readonly keepOfCommands: () => Compiled["keep"]
   /** Turns a kept state back into an ordinary one. */
   readonly release: (state: unknown) => unknown
   /** The digest of a kept state, minus that of another one. */
@@ -219,6 +221,7 @@ const compiled = (service: Any): Compiled => {
     writer: new StateWriter(service.state),
     reader: new StateReader(service.state, state.decode),
     keep: Storable.make(service.state, { bareRecords: true }),
+    keepOfCommands: once(() => Storable.make(service.state, { bareRecords: true, refusesNone: true })),
     release: Storable.isUnchecked(service.state) ? (kept) => kept : (kept) => Edge.copy(state, kept),
     difference: differenceOf(service.state),
     schemas: shapeOf([service.state, changes, ...answers]),

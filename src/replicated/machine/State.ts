@@ -52,7 +52,7 @@ export const run = <A, E>(
 }
 
 /** Accepts the state that a handler returned in place of the last one. Throws if it would not be stored completely. */
-export const keep = (service: Compiled, returned: unknown, last: unknown): unknown => {
+export const keep = (service: Pick<Compiled, "keep">, returned: unknown, last: unknown): unknown => {
   try {
     return service.keep(returned, last)
   } catch (error) {
@@ -119,8 +119,8 @@ export abstract class State {
   }
 
   /** Prepares the state that a handler returned in place of `last`; see the function `keep`. */
-  keep(returned: unknown, last: unknown): unknown {
+  keep(returned: unknown, last: unknown, check: Pick<Compiled, "keep"> = this.service): unknown {
     if (returned === last) return returned
-    return keep(this.service, returned, this.isKept || last !== this.value ? last : undefined)
+    return keep(check, returned, this.isKept || last !== this.value ? last : undefined)
   }
 }

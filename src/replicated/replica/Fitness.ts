@@ -18,12 +18,14 @@ import type { CommonServices } from "./CommonServices.ts"
 import { inSlices } from "./inSlices.ts"
 import type { Peer } from "./PeerMonitor.ts"
 import type { Proposer } from "./Proposer.ts"
+import type { Reads } from "./Reads.ts"
 
 /** The parts that it works with. */
 export interface Dependencies {
   readonly log: ReplicatedLogService
   readonly machine: StateMachine
   readonly proposer: Proposer
+  readonly reads: Reads
   readonly common: CommonServices
   readonly others: Effect.Effect<ReadonlyArray<Peer>>
   readonly isLeader: () => boolean
@@ -67,7 +69,7 @@ const faultsIn = (service: string, { tables }: Report): ReadonlyArray<string> =>
 export class Fitness {
   private readonly inspected = new Map<ServiceInstance, Inspected>()
   /** The services to inspect in any case. */
-  private readonly wanted: Set<ServiceInstance>
+  private readonly wanted = new Set<ServiceInstance>()
   private logged: ReadonlyArray<string> = []
   private isInspecting = false
   private isHandingOver = false
@@ -75,7 +77,7 @@ export class Fitness {
 
   constructor(dependencies: Dependencies) {
     this.with = dependencies
-    this.wanted = new Set(dependencies.machine.services.values())
+    this.doubt()
   }
 
   /** The services with data that this node cannot serve; `undefined` while the log holds commands. */
@@ -123,15 +125,17 @@ export class Fitness {
 
   /** Call it now and then, once the log is replayed. It also keeps a follower's values near its data, ready for a takeover. */
   check(): void {
-    const { fork, isLeader, machine } = this.with
+    const { fork, isLeader, machine, reads } = this.with
     if (machine.commands !== undefined) return
     const { warnings } = this
     for (const warning of warnings) if (!this.logged.includes(warning)) fork(Effect.logWarning(warning))
     this.logged = warnings
-    const { used } = this
-    for (const service of this.wanted) if (!used.includes(service)) this.wanted.delete(service)
-    const next = this.isInspecting ? undefined : used.find((service) => this.isDue(service))
-    if (next !== undefined) fork(this.inspect(next))
+    const next = this.isInspecting ? undefined : this.used.find((service) => this.isDue(service))
+    if (next !== undefined) {
+      this.isInspecting = true
+      // A node that has just started may lack the latest rows.
+      reads.whenCurrent({ onCurrent: () => fork(this.inspect(next)), onRefused: () => this.isInspecting = false })
+    }
     if (isLeader() && !this.isHandingOver && this.unserved?.[0] !== undefined) fork(this.handOver())
   }
 
@@ -154,7 +158,6 @@ export class Fitness {
   private inspect(service: ServiceInstance): Effect.Effect<void> {
     const { nowMs, proposer } = this.with
     const [{ name }, version, beganMs] = [service.service, this.versionOf(service), nowMs()]
-    this.isInspecting = true
     this.wanted.delete(service)
     return Effect.map(Effect.orDie(inSlices(inspect(storedStateOf(service)), rest)), (report) => {
       const isClean = report.obstacle === undefined && faultsIn(name, report).length === 0

@@ -145,7 +145,7 @@ export class Proposer implements Queue {
     const { machine, rules, self } = this.with
     this.isFlushing = false
     if (this.isStopped || (leader !== self && !this.pipeline.holdsLog)) {
-      this.pipeline.rest()
+      this.pipeline.abandon()
       this.refuse({ _tag: "NotLeader", leader: leader === self ? null : leader })
       return Effect.void
     }

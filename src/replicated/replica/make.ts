@@ -142,6 +142,7 @@ export const make: (
       log,
       machine,
       proposer,
+      reads,
       common,
       others,
       isLeader: () => isLeader,

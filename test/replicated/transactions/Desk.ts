@@ -100,10 +100,10 @@ export class Desk {
     this.hear()
   }
 
-  /** Goes on with a machine that starts from a snapshot. */
-  restart(): void {
+  /** Goes on with a machine that starts from a snapshot, perhaps with other services. */
+  restart(services = this.services): void {
     const { image, nowMs } = this.bench
-    this.bench = Object.assign(new Bench(...this.services), { nowMs })
+    this.bench = Object.assign(new Bench(...services), { nowMs })
     this.bench.machine.restore(Image.decode(image))
   }
 

@@ -71,7 +71,8 @@ export const storeAt = (
 ): Stored => {
   if (last !== undefined && value === last.value && !mustRecheck(codec, context)) return last.stored
   try {
-    return codec.store(value, last, context)
+    const stored = codec.store(value, last, context)
+    return last !== undefined && value === last.value && diff(stored, last.stored) === undefined ? last.stored : stored
   } catch (error) {
     throw within(error, key)
   }

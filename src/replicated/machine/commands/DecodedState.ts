@@ -70,10 +70,12 @@ export class DecodedState extends State {
   under(rules: number, onFault: (fault: Error) => void): DecodedState {
     const { isKept, service, value } = this
     const isFirst = rules === Rules.first
-    if (this.rules !== undefined && isFirst === (this.rules === Rules.first)) return this
+    if (this.rules !== undefined && isFirst === (this.rules === Rules.first)) {
+      return new DecodedState(service, value, isKept, rules)
+    }
     if (isFirst) return new DecodedState(service, isKept ? service.release(value) : value, false, rules)
     try {
-      return new DecodedState(service, service.keep(value), true, rules)
+      return new DecodedState(service, this.keepUnder(rules)(value), true, rules)
     } catch (error) {
       if (!(error instanceof NotStorable)) throw error
       onFault(new Error(`an older version left a state that cannot be stored: ${error.message}`))
@@ -103,6 +105,10 @@ export class DecodedState extends State {
   }
 
   override keep(returned: unknown, last: unknown): unknown {
-    return this.rules === Rules.first ? returned : super.keep(returned, last)
+    return this.rules === Rules.first ? returned : super.keep(returned, last, { keep: this.keepUnder(this.rules) })
+  }
+
+  private keepUnder(rules: number | undefined): Compiled["keep"] {
+    return rules !== undefined && rules >= Rules.withWriteSets ? this.service.keep : this.service.keepOfCommands()
   }
 }

@@ -61,6 +61,9 @@ const [longestMs, marginMs] = [30_000, 3000]
 /** The pause before a command is proposed again, or the log is tried after it has refused one. */
 const pauseMs = 100
 
+/** The rest after a slice of upkeep. Without one, a node would hardly look at its sockets. */
+const restMs = 2
+
 /** A write set under way. */
 interface Sent {
   readonly id: string
@@ -82,6 +85,7 @@ export class Pipeline {
   private hold: { readonly limitMs: number; readonly isGranted: boolean } | undefined
   /** Ends the wait for the holder of another hold, or for a log that has refused a command. */
   private endPause: (() => void) | undefined
+  private isResting = false
   private partLength = 524_288
   private readonly overruns = new Overruns()
   private readonly with: Dependencies
@@ -132,21 +136,22 @@ export class Pipeline {
     const first = own !== undefined && this.sent[0]?.evaluation === own ? this.sent.shift() : undefined
     if (first !== undefined) {
       if (holdMs !== undefined) this.hold = { limitMs: holdMs - marginMs, isGranted: true }
+      if (first.hasUpkeep) this.restFromUpkeep()
       return this.queue.resolve(first.requests, answerIn(first.evaluation.answers))
     }
-    this.rest()
+    this.abandon()
     if (holdMs !== undefined && head.origin !== this.with.origin) this.pause(holdMs)
     for (const { requests } of this.sent.splice(0)) this.queue.retry(requests)
   }
 
   /** Drops the evaluator, because this node does not lead. */
-  rest(): void {
+  abandon(): void {
     this.evaluator = this.hold = undefined
   }
 
   /** Ends all requests under way as unknown. */
   forget(): void {
-    this.rest()
+    this.abandon()
     this.resume()
     this.drop(this.sent[0]?.id, unknown)
   }
@@ -163,7 +168,7 @@ export class Pipeline {
     const { holdsLog, queue, sent, with: { isCommon, timers } } = this
     for (let suspect; (suspect = this.suspects.pop()) !== undefined;) evaluator.upkeep.distrust(suspect)
     // One slice at a time leaves room for calls.
-    const task = evaluator.upkeep.isDone || sent.some(({ hasUpkeep }) => hasUpkeep)
+    const task = evaluator.upkeep.isDone || (this.isResting && !holdsLog) || sent.some(({ hasUpkeep }) => hasUpkeep)
       ? undefined
       : evaluator.upkeep.next(isCommon)
     if (task?.mayBeLong === true && !holdsLog && timers.within !== undefined) return this.need(longestMs)
@@ -287,8 +292,17 @@ export class Pipeline {
 
   private pause(ms: number): void {
     this.resume()
-    this.endPause = this.with.timers.after(ms, () => {
-      this.endPause = undefined
+    this.endPause = this.wakeAfter(ms, () => this.endPause = undefined)
+  }
+
+  private restFromUpkeep(): void {
+    this.isResting = true
+    this.wakeAfter(restMs, () => this.isResting = false)
+  }
+
+  private wakeAfter(ms: number, prepare: () => void): () => void {
+    return this.with.timers.after(ms, () => {
+      prepare()
       this.queue.wake()
     })
   }

@@ -1,0 +1,269 @@
+/** New code meets old data. */
+import { describe, expect, it } from "@effect/vitest"
+import { Effect, HashMap, Option, Result, Schema } from "effect"
+import { Migration, Table } from "@synod/synod"
+import { Deployed } from "../Deployed.ts"
+
+const fields = { id: Schema.Int, email: Schema.String }
+const key = ({ id }: { readonly id: number }) => id
+const User = Schema.Struct(fields)
+const Users = Table.schema(User, { key })
+const none = Table.empty
+const users = (count: number) => Array.from({ length: count }, (_, id) => ({ id, email: `user${id}` }))
+const filled = (count: number) => new Deployed(Users, none(Users)).do(Table.setMany(users(count)))
+
+describe("A field that an older version does not know", () => {
+  const note = Schema.optionalKey(Schema.String)
+  const [Line, NewLine] = [Schema.Struct({ count: Schema.Int }), Schema.Struct({ count: Schema.Int, note })]
+  const Old = Table.schema(Schema.Struct({ ...fields, box: Line, lines: Schema.Array(Line) }), { key })
+  const New = Table.schema(Schema.Struct({ ...fields, note, box: NewLine, lines: Schema.Array(NewLine) }), { key })
+  const row = {
+    id: 1,
+    email: "a",
+    note: "x",
+    box: { count: 1, note: "y" },
+    lines: [{ count: 2, note: "z" }, { count: 3 }],
+  }
+  const back = () => new Deployed(New, none(New)).do((all) => Table.set(all, row)).deploy(Old, none(Old))
+
+  it("is hidden from that version, and stays in a row that it rewrites, at any depth", () => {
+    const service = back()
+    expect(JSON.stringify(service.look((all) => [...all]))).not.toContain("note")
+    service.do((all) =>
+      Table.modify(
+        all,
+        1,
+        ({ id, lines }) => ({ id, email: "b", box: { count: 5 }, lines: lines.with(0, { count: 6 }) }),
+      )
+    )
+    service.do((all) => Table.modify(all, 1, (old) => ({ ...old, lines: [{ count: 0 }, ...old.lines] })))
+    expect(service.deploy(New, none(New)).look((all) => [...all])).toEqual([
+      {
+        ...row,
+        email: "b",
+        box: { count: 5, note: "y" },
+        lines: [{ count: 0 }, { count: 6, note: "z" }, { count: 3 }],
+      },
+    ])
+  })
+
+  it("fails the call and names the row, where it cannot be kept", () => {
+    const service = back()
+    expect(() => service.do((all) => Table.modify(all, 1, (old) => ({ ...old, lines: [{ count: 8 }, { count: 9 }] }))))
+      .toThrow(/state\[1\]\.lines has stored fields that this version's Schema does not name/)
+    expect(service.json).toEqual([row])
+  })
+
+  it("goes with its row", () => {
+    const fresh = { id: 1, email: "c", box: { count: 0 }, lines: [] }
+    expect(back().do((all) => Table.remove(all, 1)).do((all) => Table.set(all, fresh)).json).toEqual([fresh])
+  })
+
+  it("may be a whole table, which begins empty", () => {
+    const [Before, After] = [Schema.Struct({ count: Schema.Int }), Schema.Struct({ count: Schema.Int, users: Users })]
+    const service = new Deployed(Before, { count: 0 }).do(() => ({ count: 1 }))
+      .deploy(After, { count: 0, users: none(Users) }).do((state) => ({
+        ...state,
+        users: Table.setMany(state.users, users(2)),
+      }))
+      .deploy(Before, { count: 0 }).do(({ count }) => ({ count: count + 1 }))
+    expect(service.json).toEqual({ count: 2, users: users(2) })
+  })
+})
+
+it("a new field with a default needs nothing else", () => {
+  const points = Schema.Int.pipe(Schema.withDecodingDefaultKey(Effect.succeed(5)))
+  const New = Table.schema(Schema.Struct({ ...fields, points }), { key, indexes: { points: (user) => user.points } })
+  const service = filled(2).deploy(New, none(New)).do((all) =>
+    Table.modify(all, 0, (user) => ({ ...user, points: user.points + 1 }))
+  )
+  expect(service.look((all) => [...Table.keys(all, { index: "points" })])).toEqual([1, 0])
+})
+
+it("a change to `initial` has no effect once the service has been used", () => {
+  expect(new Deployed(Schema.Int, 1).do((same) => same).deploy(Schema.Int, 2).look((state) => state)).toBe(1)
+})
+
+it("`Table.migrate` reads a HashMap that an earlier version has stored", () => {
+  const Map = Schema.HashMap(Schema.Int, Schema.String)
+  const New = Table.migrate(Users, Map, (map) => Array.from(map, ([id, email]) => ({ id, email })))
+  const service = new Deployed(Map, HashMap.empty()).do(HashMap.set(0, "user0")).deploy(New, none(Users))
+  expect(service.do((all) => Table.set(all, users(2)[1]!)).json).toEqual(users(2))
+})
+
+describe("A row that the new Schema refuses", () => {
+  const Strict = Table.schema(Schema.Struct({ ...fields, email: Schema.String.check(Schema.isMaxLength(5)) }), {
+    key,
+    indexes: { email: ({ email }) => email },
+  })
+
+  it("stays, and only the calls that need it fail, with its key", () => {
+    const service = filled(11).deploy(Strict, none(Strict)).do((all) => Table.set(all, { id: 0, email: "new" }))
+    const named = /state\[10\]\.email is "user10", which its Schema refuses/
+    expect(() => service.look((all) => Table.get(all, 10))).toThrow(named)
+    expect(() => service.look((all) => Table.getBy(all, "email", "user10"))).toThrow(named)
+    expect(service.report.tables).toMatchObject([{ refused: { count: 1, first: [expect.stringMatching(named)] } }])
+    expect(service.deploy(Users, none(Users)).look((all) => [...all].at(-1))).toEqual(users(11)[10])
+  })
+
+  it("can be replaced or removed by its key", () => {
+    const service = filled(12).deploy(Strict, none(Strict)).do((all) =>
+      Table.set(Table.remove(all, 10), { id: 11, email: "ok" })
+    )
+    expect(service.look((all) => [...all].length)).toBe(11)
+  })
+})
+
+describe("A version that cannot read the state at all refuses calls, and changes nothing:", () => {
+  it("with another type outside the tables", () => {
+    const service = new Deployed(Schema.Int, 0).do(() => 1).deploy(Schema.String, "")
+    expect(() => service.do(() => "x")).toThrow(/Unavailable: this version of service "S" cannot read its data/)
+    expect(service.json).toBe(1)
+  })
+
+  it("with another key for its rows", () => {
+    const ByEmail = Table.schema(User, { key: ({ email }) => email })
+    expect(() => filled(1).deploy(ByEmail, none(ByEmail)).do((all) => all)).toThrow(/would have the key "user0"/)
+  })
+
+  it("with a table under another name", () => {
+    const before = new Deployed(Schema.Struct({ users: Users }), { users: none(Users) }).do((same) => same)
+    const after = before.deploy(Schema.Struct({ people: Users }), { people: none(Users) })
+    expect(() => after.do((same) => same)).toThrow(/state.people is new, and the stored "users" is not in the Schema/)
+  })
+})
+
+describe("An index", () => {
+  /** All versions have one fingerprint, since only a function that they call differs. */
+  const indexed = (normal: (email: string) => string) =>
+    Table.schema(User, { key, unique: { email: ({ email }) => normal(email) } })
+  const [Exact, Upper] = [indexed((email) => email), indexed((email) => email.toUpperCase())]
+  const idOf = (email: string) => (all: typeof Exact.Type) =>
+    Option.getOrUndefined(Table.getBy(all, "email", email))?.id
+
+  it("of a small table is there at once", () => {
+    expect(filled(200).deploy(Exact, none(Exact)).look(idOf("user7"))).toBe(7)
+  })
+
+  it("of a large table is built in slices. Only the calls that need it wait, even if they catch the error", () => {
+    const service = filled(4000).deploy(Exact, none(Exact))
+    service.do((all) => Table.modify(Table.remove(all, 1), 3999, (user) => ({ ...user })))
+    const waits = /Unavailable: in service "S", the index "email" of state is being rebuilt/
+    expect(() => service.do((all) => Table.set(all, { id: -1, email: "user3998" }))).toThrow(waits)
+    expect(() => service.do((all) => (Result.try(() => idOf("x")(all)), Table.remove(all, 2)))).toThrow(waits)
+    expect(service.settle()).toBeGreaterThan(2)
+    expect(["user1", "user2", "user3998"].map((email) => service.look(idOf(email)))).toEqual([undefined, 2, 3998])
+    expect(service.bench.defects).toEqual([])
+  })
+
+  it.each([10, 1000])("gets other keys without any label, and back again (%i rows)", (count) => {
+    const upper = new Deployed(Exact, none(Exact)).do(Table.setMany(users(count))).deploy(Upper, none(Upper))
+    expect(upper.report.tables).toMatchObject([{ rebuilt: new Set(["email"]) }])
+    upper.settle()
+    expect([upper.look(idOf("USER7")), upper.look(idOf("user7"))]).toEqual([7, undefined])
+    const exact = upper.deploy(Exact, none(Exact))
+    exact.settle()
+    expect([exact.look(idOf("USER7")), exact.look(idOf("user7"))]).toEqual([undefined, 7])
+  })
+
+  it("is complete again after a version without it has written rows", () => {
+    const without = new Deployed(Exact, none(Exact)).do(Table.setMany(users(3000))).deploy(Users, none(Users))
+    const again = without.do((all) => Table.set(all, { id: 5000, email: "new" })).deploy(Exact, none(Exact))
+    again.settle()
+    expect([again.look(idOf("new")), again.look((all) => Table.count(all, { index: "email" }))]).toEqual([5000, 3001])
+  })
+
+  it("that is unique keeps two rows that collide, names both, and takes no third", () => {
+    const service = filled(2).do((all) => Table.set(all, { id: 9, email: "User1" })).deploy(Upper, none(Upper))
+    const both = 'the rows 1 and 9 both have the key "USER1" in the unique index "email"'
+    expect(service.report.tables[0]?.collisions.first).toEqual([`in state, ${both}`])
+    expect(() => service.look(idOf("USER1"))).toThrow(both)
+    expect(() => service.do((all) => Table.set(all, { id: 3, email: "uSer1" }))).toThrow(/another row has the key/)
+    expect(service.do((all) => Table.set(all, { id: 9, email: "other" })).look(idOf("USER1"))).toBe(1)
+  })
+})
+
+describe("A migration", () => {
+  const [from, to] = [Schema.Struct({ email: Schema.String }), Schema.Struct({ address: Schema.String })]
+  const rename = Migration.rows("rename", { table: "state", from, to, convert: ({ email }) => ({ address: email }) })
+  const mark = Migration.rows("mark", {
+    table: "state",
+    from: to,
+    to,
+    convert: ({ address }) => ({ address: `${address}!` }),
+  })
+  const New = Table.schema(Schema.Struct({ id: Schema.Int, ...to.fields }), { key })
+  const marked = (count: number) => users(count).map(({ email, id }) => ({ id, address: `${email}!` }))
+
+  it("converts each row once, in slices, across restarts and writes, and on reading meanwhile", () => {
+    let service = filled(3000).deploy(New, none(New), [rename, mark])
+    service.do((all) => Table.modify(all, 2999, (user) => ({ ...user })))
+    expect(JSON.stringify(service.json)).toContain("email")
+    expect(service.look((all) => [...all])).toEqual(marked(3000))
+    service = service.deploy(New, none(New), [rename, mark]).do((all) => Table.set(all, marked(3001)[3000]!))
+    expect(service.settle()).toBeGreaterThan(2)
+    expect(service.json).toEqual(marked(3001))
+  })
+
+  it("does not run on data that was born with it", () => {
+    const service = new Deployed(New, Table.fromIterable(New, marked(1)), [rename, mark]).do((same) => same)
+    expect(service.deploy(New, none(New), [rename, mark]).do((same) => same).json).toEqual(marked(1))
+  })
+
+  it("makes versions without it too old, which leave the data alone", () => {
+    const old = filled(2).deploy(New, none(New), [rename, mark]).do((same) => same).deploy(New, none(New), [rename])
+    expect(() => old.do(() => none(New))).toThrow(/too old for its data, which has had the migration "mark"/)
+    expect(old.deploy(New, none(New), [rename, mark]).look((all) => [...all])).toEqual(marked(2))
+  })
+
+  it("keeps a row for which it fails, until a corrected version converts that", () => {
+    const convert = ({ email }: typeof from.Type) => ({ address: email === "user1" ? JSON.parse(email) : email })
+    const faulty = filled(3).deploy(New, none(New), [
+      Migration.rows("rename", { table: "state", from, to, convert }),
+      mark,
+    ])
+    faulty.settle()
+    expect(() => faulty.look((all) => Table.get(all, 1))).toThrow(/state\[1\] fails the migration "rename"/)
+    expect(faulty.deploy(New, none(New), [rename, mark]).do((same) => same).json).toEqual(marked(3))
+  })
+
+  it("does not begin if it fits no row, so the version before still works", () => {
+    const wrong = filled(3).deploy(New, none(New), [mark])
+    expect(() => wrong.do((same) => same)).toThrow(/the migration "mark" of service "S" cannot begin/)
+    expect(wrong.deploy(Users, none(Users)).do((same) => same).json).toEqual(users(3))
+  })
+
+  it("of the state renames a table without sending its rows, and leaves other fields alone", () => {
+    const [from, to] = [Schema.Struct({ users: Users }), Schema.Struct({ people: Users })]
+    const step = Migration.state("people", { from, to, convert: ({ users }) => ({ people: users }) })
+    const before = new Deployed(Schema.Struct({ ...from.fields, n: Schema.Int }), {
+      users: Table.fromIterable(Users, users(999)),
+      n: 7,
+    })
+    const after = before.do((same) => same).deploy(Schema.Struct({ ...to.fields, n: Schema.Int }), {
+      people: none(Users),
+      n: 0,
+    }, [step])
+    expect([after.settle(), after.written.length < 400, after.json]).toEqual([1, true, { people: users(999), n: 7 }])
+  })
+
+  it("loses no inner field that its Schema `from` does not name", () => {
+    const State = Schema.Struct({ user: User })
+    const part = Schema.Struct({ user: from })
+    const step = Migration.state("part", { from: part, to: part, convert: (same) => same })
+    const service = new Deployed(State, { user: users(1)[0]! }).do((same) => same).deploy(
+      part,
+      { user: { email: "" } },
+      [step],
+    )
+    expect(service.report.obstacle).toContain('state.user.id is not in the Schema "from", and would be lost')
+  })
+
+  it.each([
+    [[rename, rename], /two migrations are named "rename"/],
+    [[{ ...rename, table: "users" }], /write its place, as in "state" or "state.users"/],
+    [[{ ...rename, table: "state.users" }], /names the table "state.users", but it has state/],
+  ])("that is invalid is refused at the start: %#", (migrations, problem) => {
+    expect(() => new Deployed(New, none(New), migrations)).toThrow(problem)
+  })
+})

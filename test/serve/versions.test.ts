@@ -1,0 +1,210 @@
+/** A cluster gets other versions of its service, node by node or all at once. */
+import { describe, expect, it } from "@effect/vitest"
+import { Context, Effect, Fiber, Layer, Option, Schema, type Scope } from "effect"
+import { Replica } from "../../src/replicated/mod.ts"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { Migration, ReadOnly, ReplicatedService, Table, Transaction } from "@synod/synod"
+import { PrimaryBackup } from "@synod/synod/protocols"
+import { rowsOfProgress } from "../../src/cli/serviceVersions.ts"
+import { StateMachine } from "../../src/replicated/machine/StateMachine.ts"
+import { Machine } from "../../src/replicated/replica/Machine.ts"
+import { founder, founderOfCommands, id, machines, simulate } from "./simulated.ts"
+
+const Order = Schema.Struct({ name: Schema.String, cents: Schema.Int, receipt: Schema.optionalKey(Schema.String) })
+
+const rpcs = RpcGroup.make(
+  Rpc.make("Place", { payload: { name: Schema.String }, success: Order }),
+  Rpc.make("Fill", { payload: { count: Schema.Int } }),
+  Rpc.make("Find", { payload: { name: Schema.String }, success: Schema.NullOr(Order) }).annotate(ReadOnly, true),
+  Rpc.make("All", { success: Schema.Array(Order) }).annotate(ReadOnly, true),
+)
+
+/** No version has a label. */
+const shop = (
+  { migrations = new Array<Migration.Migration>(), normal = (name: string) => name, order = (): object => ({}) } = {},
+) => {
+  const state = Table.schema(Order, { key: ({ name }) => name, unique: { name: ({ name }) => normal(name) } })
+  return ReplicatedService.make("Shop", {
+    ...{ rpcs, state, initial: Table.empty(state), migrations },
+    handlers: {
+      *Place(all, { name }) {
+        const placed = { name, cents: 499, ...order() }
+        return [Table.set(all, placed), placed]
+      },
+      *Fill(all, { count }) {
+        return [Table.setMany(all, Array.from({ length: count }, (_, at) => ({ name: `n${at}`, cents: 1 }))), undefined]
+      },
+      *Find(all, { name }) {
+        return [all, Option.getOrNull(Table.getBy(all, "name", normal(name)))]
+      },
+      *All(all) {
+        return [all, [...all]]
+      },
+    },
+  })
+}
+
+const [First, Fixed] = [shop(), shop({ order: () => ({ cents: 500 }) })]
+const Lower = shop({ normal: (name) => name.toLowerCase() })
+const Price = Schema.Struct({ cents: Schema.Int })
+const double = Migration.rows("double", {
+  table: "state",
+  from: Price,
+  to: Price,
+  convert: ({ cents }) => ({ cents: 2 * cents }),
+})
+const Doubled = shop({ migrations: [double] })
+
+const clusterOf = Effect.fnUntraced(
+  function* (first: typeof First, { found = founder, nodes = "abc", protocol = "multi-paxos" } = {}) {
+    const common = { settings: { protocol }, protocols: [PrimaryBackup.primaryBackup] }
+    const programs = Object.fromEntries(
+      Array.from(nodes, (node) => [node, found(node, nodes, { services: [first], ...common })]),
+    )
+    const cluster = yield* machines(programs)
+    const install = (node: string, ...services: Array<typeof First>) =>
+      programs[node] = founder(node, nodes, { services, ...common })
+    const deploy = (service: typeof First, which: string = nodes) =>
+      Effect.forEach(which, (node) => (install(node, service), cluster.restart(node)))
+    const context = yield* Layer.build(cluster.client(nodes))
+    const warnings = (node: string) => Effect.map(cluster.status(node), ({ warnings }) => warnings.join("\n"))
+    return { ...cluster, ...yield* Effect.provide(First.client, context), context, deploy, install, programs, warnings }
+  },
+)
+
+const test = (name: string, body: () => Generator<Effect.Effect<unknown, unknown, Scope.Scope>, void, never>) =>
+  it.effect(name, () => simulate(Effect.gen(body)))
+
+describe("After a restart", () => {
+  test("with a corrected handler, acknowledged orders keep their prices", function* () {
+    const { All, deploy, Place } = yield* clusterOf(First, { nodes: "a" })
+    yield* Place({ name: "a" })
+    yield* deploy(Fixed)
+    yield* Place({ name: "b" })
+    expect(yield* All()).toEqual([{ name: "a", cents: 499 }, { name: "b", cents: 500 }])
+  })
+
+  test("without its bug, a call that died stays without effect", function* () {
+    const { All, deploy, Place } = yield* clusterOf(shop({ order: () => JSON.parse("a bug") }), { nodes: "a" })
+    expect((yield* Effect.exit(Place({ name: "a" })))._tag).toBe("Failure")
+    yield* deploy(First)
+    expect(yield* All()).toEqual([])
+  })
+
+  test("without the service, and one more with it, its data is there", function* () {
+    const { All, deploy, install, on, Place, put, restart } = yield* clusterOf(First, { nodes: "a" })
+    const placed = yield* Place({ name: "a" })
+    install("a")
+    yield* Effect.all([restart("a"), put("a", "key"), on("a")(Replica.use(({ snapshot }) => snapshot!))])
+    yield* deploy(First)
+    expect(yield* All()).toEqual([placed])
+  })
+})
+
+describe("Node by node,", () => {
+  test("one node tries a corrected handler, and goes back", function* () {
+    const { deploy, failures, on, Place, status } = yield* clusterOf(First)
+    const placed = yield* Place({ name: "a" })
+    for (const version of [Fixed, First]) {
+      yield* Effect.andThen(deploy(version, "c"), Effect.sleep("12 seconds"))
+      expect(yield* on("c")(Effect.flatMap(First.client, ({ All }) => All()))).toEqual([placed])
+      expect([failures.size, yield* status("c")]).toMatchObject([0, { divergences: [], warnings: [] }])
+    }
+  })
+
+  test("a unique index gets other keys. Rows that collide stay, and the nodes name both", function* () {
+    const { All, deploy, Place, warnings } = yield* clusterOf(First)
+    const placed = [yield* Place({ name: "Ann" }), yield* Place({ name: "ann" })]
+    for (const node of "cba") {
+      yield* deploy(Lower, node)
+      expect(yield* warnings(node)).toContain(
+        'the rows "Ann" and "ann" both have the key "ann" in the unique index "name"',
+      )
+    }
+    expect(yield* All()).toEqual(placed)
+  })
+
+  test("an index is rebuilt even if only one row among thousands gets another key", function* () {
+    const { deploy, Fill, Find, Place } = yield* clusterOf(First)
+    const placed = yield* Effect.andThen(Fill({ count: 3000 }), Place({ name: "Ann" }))
+    yield* deploy(Lower)
+    expect(yield* Find({ name: "ANN" })).toEqual(placed)
+  })
+
+  for (const protocol of ["multi-paxos", "raft", "viewstamped", "primary-backup"]) {
+    test(`a migration waits for the last member, and then an old version does not lead (${protocol})`, function* () {
+      const { All, deploy, Place, status, warnings } = yield* clusterOf(First, { protocol })
+      yield* Place({ name: "a" })
+      yield* deploy(Doubled, "ab")
+      yield* Place({ name: "b" })
+      expect(yield* warnings("a")).toMatch(/waits for its migration "double".*not yet: c/)
+      yield* deploy(Doubled, "c")
+      expect(yield* All()).toMatchObject([{ cents: 998 }, { cents: 998 }])
+
+      yield* deploy(First, "ac")
+      yield* deploy(Doubled, "b")
+      yield* Place({ name: "c" })
+      expect([(yield* status("a")).leader, yield* warnings("a")]).toEqual([
+        "b",
+        expect.stringContaining("too old for its data"),
+      ])
+      yield* deploy(Doubled, "ac")
+      expect(yield* All()).toMatchObject([{ cents: 998 }, { cents: 998 }, { cents: 499 }])
+    })
+  }
+})
+
+test("the status shows how far a migration has come, and it goes on after a crash of all nodes", function* () {
+  const { All, Fill, install, site, status } = yield* clusterOf(First)
+  yield* Fill({ count: 4000 })
+  const restartAll = Effect.forEach("abc", (node) => (install(node, Doubled), site.restart(id(node))))
+  yield* restartAll
+  const seen = yield* Effect.repeat(Effect.delay(site.statusOf(id("a")), 1), {
+    until: (one) => Number(one?.progress?.[0]?.done) > 0,
+  })
+  expect(rowsOfProgress([seen!])[1]).toEqual([
+    "Shop",
+    "state",
+    'the migration "double"',
+    expect.stringMatching(/^\d+ of 4000$/),
+  ])
+  yield* Effect.andThen(restartAll, Effect.sleep("6 seconds"))
+  expect([(yield* status("a")).progress, new Set((yield* All()).map(({ cents }) => cents))]).toEqual([[], new Set([2])])
+})
+
+test("when the last member knows write sets, all take a snapshot, and no command runs again", function* () {
+  const { All, context, deploy, Fill, Place, status } = yield* clusterOf(First, { found: founderOfCommands })
+  yield* Fill({ count: 3000 })
+  const places = Array.from(
+    { length: 40 },
+    (_, at) => Transaction.run(Effect.tap(Place({ name: `t${at}` }), Effect.sleep(250))),
+  )
+  const load = yield* Effect.forkChild(Effect.provide(Effect.all(places), context))
+  yield* deploy(First)
+  const placed = yield* Fiber.join(load)
+  for (const node of "abc") {
+    expect(yield* status(node)).toMatchObject({
+      snapshotEnd: expect.toSatisfy((end) => end > 0),
+      unserved: [],
+      divergences: [],
+    })
+  }
+  yield* deploy(Fixed)
+  expect(new Set((yield* All()).slice(3000))).toEqual(new Set(placed))
+})
+
+test("a node that installs something else than the others stops, whichever version it runs", function* () {
+  const { failures, install, Place, programs, restart } = yield* clusterOf(First)
+  yield* Effect.andThen(Place({ name: "a" }), Place({ name: "lost" }))
+  class Forgetful extends StateMachine {
+    override install(...[writeSet]: Parameters<StateMachine["install"]>) {
+      super.install(JSON.stringify(writeSet).includes("lost") ? { ...writeSet, services: [] } : writeSet)
+    }
+  }
+  programs["c"] = { ...install("c", Doubled), references: Context.make(Machine, Forgetful) }
+  yield* Effect.andThen(restart("c"), Effect.sleep("10 seconds"))
+  expect([...failures]).toEqual([[
+    "c",
+    expect.stringContaining('c differs from the majority (a, b) in service "Shop"'),
+  ]])
+})
