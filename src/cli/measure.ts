@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Clock, Effect } from "effect"
+import { Array as Arr, Clock, Effect } from "effect"
 import { build } from "hdr-histogram-js"
 import { KeyValue } from "../services/keyvalue/mod.ts"
 import { monotonicMs } from "../internal/time/monotonicMs.ts"
@@ -37,7 +37,8 @@ export const measure = Effect.fnUntraced(function* ({ clients, seconds, valueByt
   // Each run has its own keys, so that it does not delete those of another.
   const prefix = `bench/${crypto.randomUUID()}/`
   const clock = yield* Clock.Clock
-  const value = "x".repeat(valueBytes)
+  // A write set holds equal values only once, which would flatter the cluster. It has at most 256 calls.
+  const values = Array.from({ length: 256 }, (_, at) => `${at}`.padEnd(valueBytes, "x").slice(0, valueBytes))
   const microseconds = build({ numberOfSignificantValueDigits: 3 })
   const nowMs = () => monotonicMs(clock)
   const beganMs = nowMs()
@@ -45,7 +46,7 @@ export const measure = Effect.fnUntraced(function* ({ clients, seconds, valueByt
   let count = 0
   const caller = Effect.gen(function* () {
     for (let sentMs = nowMs(); sentMs < endMs; sentMs = nowMs()) {
-      yield* store.Put({ key: `${prefix}${count++ % mostKeys}`, value })
+      yield* store.Put({ key: `${prefix}${count++ % mostKeys}`, value: Arr.getUnsafe(values, count % values.length) })
       microseconds.recordValue(Math.round((nowMs() - sentMs) * 1000))
     }
   })

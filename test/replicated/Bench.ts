@@ -37,7 +37,7 @@ export const success = (value: Schema.Json): Answer => ({
 /** Puts a batch through a machine as the log would. Under rules with write sets, the machine installs it as a follower. */
 export class Driver {
   /** The commands of the latest write set. */
-  commands: ReadonlyArray<string> = []
+  commands: ReadonlyArray<Schema.Json> = []
   evaluator: LeaderEvaluator | undefined
   private chain: unknown
   private readonly machine: StateMachine
@@ -62,10 +62,10 @@ export class Driver {
 }
 
 /** Installs the write sets in these commands. */
-export const follow = (machine: StateMachine, commands: ReadonlyArray<string>): void => {
+export const follow = (machine: StateMachine, commands: ReadonlyArray<Schema.Json>): void => {
   for (const command of commands) {
     const link = machine.link(toPart(command)!)
-    if (link._tag === "Complete") machine.install(toWriteSet(link.text))
+    if (link._tag === "Complete") machine.install(toWriteSet(toPart(command)!, link.text))
   }
 }
 

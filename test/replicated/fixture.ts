@@ -34,7 +34,7 @@ export const writeSetsIn = (log: ReplicatedLogService) =>
   Effect.flatMap(log.status, ({ decided, first }) =>
     log.decided(first).pipe(
       Stream.take(decided - first),
-      Stream.map(({ command }) => toWriteSet(toPart(String(command))!.text)),
+      Stream.map(({ command }) => toWriteSet(toPart(command)!, "")),
       Stream.runCollect,
     ))
 

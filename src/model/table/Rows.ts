@@ -26,6 +26,8 @@ export class Row {
   value: unknown
   /** The definition of the table that `value` is for. */
   decodedFor: object | undefined
+  /** The digest of its data, once somebody has taken it. */
+  digest: number | undefined
   readonly keys: IndexKeys
   readonly weight: number
   /** How many of its table's migrations it has passed. */
@@ -60,6 +62,16 @@ export type Header = {
   readonly migrations: ReadonlyArray<string>
 }
 
+/** The latest change that has led to a version. Most calls make only one, and then nobody needs to compare the trees. */
+interface Edit {
+  readonly key: Key
+  readonly row: Row | undefined
+  readonly before: Row | undefined
+  /** Stand for the rows before and after it, without keeping those alive. */
+  readonly from: object | undefined
+  readonly to: object
+}
+
 const load = Tree.loader(compare)
 const noIndexes: ReadonlyMap<string, Index> = new Map()
 
@@ -78,6 +90,7 @@ export class Rows {
   digest: number | undefined
   /** The indexes of the version that this one began as a draft of. */
   private shared: ReadonlyMap<string, Index> = noIndexes
+  private edit: Edit | undefined
 
   private constructor(header: Header, tree: Tree.Tree<Key, Row>) {
     this.header = header
@@ -117,13 +130,16 @@ export class Rows {
     draft.weight = this.weight
     draft.outdated = header.migrations.length > this.header.migrations.length ? this.size : this.outdated
     draft.isStored = this.isStored
+    draft.edit = this.edit
     return draft
   }
 
   /** Sets or removes a row of a draft. `before` is the row that has the key now. */
   put(key: Key, row: Row | undefined, before: Row | undefined): void {
+    if (row === before) return
     if (row === undefined) this.tree.delete(key)
     else this.tree.set(key, row)
+    this.edit = { key, row, before, from: this.edit?.to, to: {} }
     if (before !== undefined) this.count(before, -1)
     if (row !== undefined) this.count(row, 1)
     if (row?.keys === before?.keys) return
@@ -135,7 +151,9 @@ export class Rows {
 
   /** Visits each row that differs from another version, or all rows if there is none. It skips the nodes that both share. */
   visitDifferences(before: Rows | undefined, visit: Tree.Visit<Key, Row>): void {
+    const { edit } = this
     if (before === undefined) this.tree.forEachPair((key, row) => void visit(key, row, undefined))
+    else if (edit?.from !== undefined && edit.from === before.edit?.to) visit(edit.key, edit.row, edit.before)
     else Tree.visitDifferences(this.tree, before.tree, compare, visit)
   }
 

@@ -99,6 +99,14 @@ const compareLevels = <K, V>(
   const theirs = joined(before, childrenOf)
   for (let i = 0, j = 0; i < ours.length || j < theirs.length; i++, j++) {
     if (ours[i] === theirs[j]) continue
+    const one = ours[i]
+    const other = theirs[j]
+    if (
+      one !== undefined && other !== undefined && one.keys[one.keys.length - 1] === other.keys[other.keys.length - 1]
+    ) {
+      compareLevels([one], [other], order, visit)
+      continue
+    }
     const ourFirst = i
     const theirFirst = j
     for (let side; (side = sideOf(ours[i]?.keys.at(-1), theirs[j]?.keys.at(-1), order)) !== 0;) side < 0 ? i++ : j++
@@ -112,17 +120,22 @@ const compareLeaves: typeof compareLevels = (now, before, order, visit) => {
   const oldKeys = joined(before, keysOf)
   const oldValues = joined(before, valuesOf)
   for (let i = 0, j = 0; i < keys.length || j < oldKeys.length;) {
+    if (values[i] === oldValues[j]) {
+      i++
+      j++
+      continue
+    }
     const side = sideOf(keys[i], oldKeys[j], order)
     const key = side > 0 ? oldKeys[j] : keys[i]
     const value = side > 0 ? undefined : values[i++]
     const old = side < 0 ? undefined : oldValues[j++]
-    if (value !== old && key !== undefined) visit(key, value, old)
+    if (key !== undefined) visit(key, value, old)
   }
 }
 
 /**
  * Visits the values that differ between two versions of a tree, in order, and skips the nodes that both share. Every call
- * of a service needs this, and the library's `diffAgainst` takes several times as long.
+ * of a service needs this, and the library's `diffAgainst` takes several times as long. No value may stand under two keys.
  */
 export const visitDifferences = <K, V>(
   now: Tree<K, V>,

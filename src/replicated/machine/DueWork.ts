@@ -127,7 +127,9 @@ export class DueWork<Frame> {
 
   /** What a write set says of it; `known` itself if that still holds. */
   summary(known: Due): Due {
-    const [atMs, dateMs, { skipped }] = [inLog(this.due), inLog(this.dueDate), this.rows]
+    const { skipped } = this.rows
+    const atMs = inLog(this.due)
+    const dateMs = inLog(this.dueDate)
     const deadlineMs = inLog((this.runsDeadlines ? this.deadline : undefined) ?? Infinity)
     const holds = atMs === known.atMs && dateMs === known.dateMs && deadlineMs === known.deadlineMs
     return holds && skipped === known.skipped ? known : { atMs, dateMs, deadlineMs, ...skipped && { skipped } }

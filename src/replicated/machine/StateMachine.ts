@@ -144,7 +144,8 @@ export class StateMachine extends MachineState {
     for (const write of transactions) this.transactions.write(write, this.nowMs)
     services.forEach((write, at) => this.installService(write, own?.states[at]))
     for (const { changes, service, topics } of published) {
-      const [{ history }, instance] = [this.recordOf(service), this.services.get(service)]
+      const { history } = this.recordOf(service)
+      const instance = this.services.get(service)
       history.append(changes, this.limits, topics)
       if (instance !== undefined) instance.nextIndex = history.next
       this.onChanges(service, history.next - 1, changes)
@@ -288,7 +289,8 @@ export class StateMachine extends MachineState {
   }
 
   private installService(write: ServiceWrite, known: State | undefined): void {
-    const [record, service] = [this.recordOf(write.service), this.services.get(write.service)]
+    const record = this.recordOf(write.service)
+    const service = this.services.get(write.service)
     record.install(write, known instanceof StoredState ? known : undefined)
     if (service === undefined) return
     if (write.due !== undefined) this.findDue()

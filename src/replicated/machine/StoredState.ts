@@ -77,7 +77,7 @@ export class StoredState extends State implements Data {
   }
 
   get isKept(): boolean {
-    return rawIn(this.stored) === undefined
+    return this.isOwn || rawIn(this.stored) === undefined
   }
 
   override get obstacle(): Obstacle | undefined {
@@ -91,11 +91,12 @@ export class StoredState extends State implements Data {
 
   /** The same value, with all its tables stored as such. That is not so at first, nor after a table was added or converted. */
   override get inUse(): StoredState {
+    if (this.isOwn) return this
     const { service: { layout }, stored, value } = this
     if (stored === undefined) return this.with(value)
     const isStored = (place: Place) =>
       tableAt(value, place).rows.isStored && isRows(partAt(stored, pathTo(stored, place.path)), "Table")
-    if (this.isOwn || !this.isKept || layout().places.every(isStored)) return this
+    if (!this.isKept || layout().places.every(isStored)) return this
     const copyOf = (place: Place) => tableAt(value, place).withAll([])
     return this.with(layout().withTables(value, copyOf))
   }

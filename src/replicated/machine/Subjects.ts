@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Exit, type Schema } from "effect"
+import { Exit, Predicate, type Schema } from "effect"
 import type { Compiled, OnDefect } from "./Procedure.ts"
 
 /** The topics of each change of a call. The list is empty if they are unknown. */
@@ -27,7 +27,10 @@ export const make = ({ change: edge, name, topics }: Compiled, onDefect: OnDefec
   const of: Subjects["of"] = (changes) => {
     try {
       // Untyped code can return anything, and every follower would refuse the write set.
-      return changes.map((change) => [...topics(change)].map(String))
+      return changes.map((change) => {
+        const found = topics(change)
+        return Array.isArray(found) && found.every(Predicate.isString) ? found : Array.from(found, String)
+      })
     } catch (defect) {
       onDefect(`${name}, the topics of a change`, defect)
       return []

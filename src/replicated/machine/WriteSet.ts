@@ -15,6 +15,9 @@ import { TransactionWrite } from "./transactions/TransactionRecords.ts"
 
 const session = Schema.String
 
+/** Each call has several, and the checks of `Schema.Natural` would take a thirtieth of a follower's time. */
+const count = Schema.Number
+
 /** A change to what replicas keep for their clients. */
 export type ClientWrite =
   | {
@@ -33,12 +36,12 @@ export type ClientWrite =
 export const ClientWrite: Schema.Codec<ClientWrite, unknown> = Schema.Union([
   Schema.TaggedStruct("Kept", {
     session,
-    request: Schema.Natural,
+    request: count,
     exit: Exit,
-    length: Schema.Natural,
+    length: count,
     owner: Schema.optionalKey(Schema.String),
   }),
-  Schema.TaggedStruct("Used", { session, settled: Schema.Natural }),
+  Schema.TaggedStruct("Used", { session, settled: count }),
   Schema.TaggedStruct("Opened", { session, guest: Schema.optionalKey(Schema.String) }),
   Schema.TaggedStruct("Closed", { session }),
   Schema.TaggedStruct("Remembered", { key: Key, exit: Exit, length: Schema.Natural }),

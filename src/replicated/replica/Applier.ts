@@ -6,11 +6,12 @@
 import { Cause, Effect, Exit, Option } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { Link, Part } from "../machine/chain/Chain.ts"
-import { toPart, toWriteSet } from "../machine/chain/format.ts"
+import { type LoggedPart, toPart, toWriteSet } from "../machine/chain/format.ts"
 import * as Results from "../machine/commands/results.ts"
 import type { Evaluation } from "../machine/Evaluator.ts"
 import type { WriteSet } from "../machine/WriteSet.ts"
 import { rest } from "../../internal/time/rest.ts"
+import * as JsonLength from "../../model/JsonLength.ts"
 import * as Slot from "../../model/Slot.ts"
 import {
   type DecidedSlot,
@@ -30,7 +31,7 @@ import type { Compactor } from "./Compactor.ts"
 import type { Diverged } from "./Diverged.ts"
 import { inSlices } from "./inSlices.ts"
 import type { MemoryBudget } from "./MemoryBudget.ts"
-import { bytesIn, bytesOf, TextSize } from "./TextSize.ts"
+import { bytesIn, TextSize } from "./TextSize.ts"
 
 /** The reason why a replica cannot continue. */
 export type Failure = NodeFailed | ForeignCommand | UnsupportedEntry | Image.InvalidImage | Diverged
@@ -89,9 +90,9 @@ const warnIfTooLong = ({ parts }: Snapshot, { own: { mostBytes } }: MemoryBudget
   )
 }
 
-const writeSetAt = (text: string, slot: Slot.Slot, index: number): WriteSet => {
+const writeSetAt = (last: LoggedPart, joined: string, slot: Slot.Slot, index: number): WriteSet => {
   try {
-    return toWriteSet(text)
+    return toWriteSet(last, joined)
   } catch (error) {
     throw new ForeignCommand({ slot, index, problem: `it is not a write set: ${messageOf(error)}` })
   }
@@ -195,7 +196,7 @@ export class Applier {
     this.isWithinSlot = true
     const { machine, writeSets } = this.with
     for (const [index, command] of commands.entries()) {
-      const part = writeSets !== undefined && typeof command === "string" ? toPart(command) : undefined
+      const part = writeSets && toPart(command)
       if (part === undefined) this.applyBatch(command, slot, index)
       else this.installPart(part, slot, index)
     }
@@ -216,19 +217,20 @@ export class Applier {
     return false
   }
 
-  private installPart(part: Part, slot: Slot.Slot, index: number): void {
+  private installPart(part: LoggedPart, slot: Slot.Slot, index: number): void {
     const { budget, checkpoints, compactor, machine, writeSets } = this.with
     const link = machine.link(part)
-    compactor.applied(part.text.length)
-    budget.applied(bytesOf(part.text), 0)
+    const length = JsonLength.ofAll(part.texts)
+    compactor.applied(length)
+    budget.applied(bytesIn(part.texts), 0)
     if (link._tag !== "Complete") return writeSets?.onPassed(part, link)
     const own = writeSets?.evaluationOf(part.id)
-    const writeSet = own?.writeSet ?? writeSetAt(link.text, slot, index)
+    const writeSet = own?.writeSet ?? writeSetAt(part, link.text, slot, index)
     machine.install(writeSet, own)
     writeSets?.onInstalled(writeSet, own)
-    checkpoints?.installed(link.text.length)
+    checkpoints?.installed(part.count * length)
     budget.applied(0, writeSet.services.length)
-    this.sincePause += Math.max(writeSet.entries + writeSet.dueRows, link.text.length / costOfRow)
+    this.sincePause += Math.max(writeSet.entries + writeSet.dueRows, part.count * length / costOfRow)
   }
 
   private applyBatch(command: unknown, slot: Slot.Slot, index: number): void {

@@ -10,8 +10,8 @@ import type { Checkpoint } from "../wire/Digests.ts"
 /** Peers ask every few seconds, so they see each checkpoint several times. */
 const kept = 12
 
-/** Digests are brought up to date after write sets of this length, while the processor's cache still has their rows. */
-const lengthAtOnce = 65_536
+/** Digests are brought up to date after write sets of this length, so that a checkpoint is no long step. */
+const lengthAtOnce = 131_072
 
 const secondOf = ({ nowMs }: StateMachine): number => Math.floor(nowMs / 1000)
 

@@ -14,7 +14,24 @@ type Dice = ReturnType<typeof dice>
 
 const header = { kind: "Table", built: {}, migrations: [] }
 const names = ["a", "b", "_tag", "__proto__", "constructor", "0", "7", "", "4294967295"]
-const leaves = [null, true, false, 0, -1, -5, 2.5, "", "list", "rows", "renamed", "a longer text 😀", "\ud800"]
+const leaves = [
+  null,
+  true,
+  false,
+  0,
+  -1,
+  -5,
+  2.5,
+  "",
+  "list",
+  "rows",
+  "renamed",
+  "a longer text 😀",
+  "a loNger text 😀",
+  "x".repeat(64),
+  '"'.repeat(70),
+  "\ud800",
+]
 
 const drawn = (draw: Dice, depth: number): Stored => {
   if (depth <= 0 || draw(4) === 0) return leaves[draw(leaves.length)]!
@@ -48,8 +65,8 @@ const edited = (stored: Stored | undefined, draw: Dice, depth: number): Stored =
 const shown = (stored: Stored) =>
   JSON.stringify(
     stored,
-    (_, part) =>
-      part instanceof Rows
+    (name, part) =>
+      name === "digest" ? undefined : part instanceof Rows
         ? [
           part.header,
           part.weight,
@@ -114,10 +131,10 @@ describe("The compact text", () => {
     }
   })
 
-  it.each(["", "{}", "[]", "[1,2]", "[-3,2,1]", "[-3,1e12]", "[-2,9]", "[-99]", '[-4,null,2,"a"]'])(
+  it.each(["", "{}", "[]", "[1,2]", "[-10,1]", "[-4000000002]", "[-1]", "[-8]", "[-99]", '[-20,null,"a"]'])(
     "refuses %j",
     (text) => {
-      expect(() => compact.parse(text)).toThrow(SyntaxError)
+      expect(() => compact.parse([text])).toThrow(SyntaxError)
     },
   )
 })

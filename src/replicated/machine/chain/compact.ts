@@ -2,8 +2,10 @@
  * A short text for JSON that repeats itself, as a write set does: a value may be in a row, a change and an answer.
  *
  * The text is a flat JSON array. Strings, booleans, null and numbers from 0 on stand for themselves, and negative numbers are
- * codes. Each long string is written once, and so are the names and the tag of each shape of object. Binary formats do the
- * same, but a command is JSON, and base64 would cost more than they save.
+ * codes. A string of some length is written once, and so are the names and the tag of each shape of object. Binary formats do
+ * the same, but a command is JSON, and base64 would cost more than they save.
+ *
+ * Long strings stand beside the text. So they are not escaped twice, and the log shares their memory with the rows.
  *
  * @module
  */
@@ -11,12 +13,23 @@ import type { Schema } from "effect"
 import { isObject, type Properties } from "../../../model/storable/containers.ts"
 import { setField } from "../stored/Stored.ts"
 
-/** The codes, each with what follows it. Those from `firstShape` down name a shape, and its values follow. */
-const negative = -1 // a negative number
-const repeated = -2 // the position of an earlier string
-const array = -3 // a length, and the elements
-const newShape = -4 // a tag or null, a count, the names, and the values
-const firstShape = -5
+/** A code is a kind with a number. */
+const codeOf = (kind: number, number: number): number => -1 - (4 * number + kind)
+
+/** The kinds, each with what its number says, and what follows it. */
+const repeated = 0 // which of the strings so far
+const array = 1 // the length; the elements
+const shaped = 2 // which shape; the values
+const other = 3 // one of the following
+
+const negative = 0 // a negative number follows
+const beside = 1 // the next of the long strings
+const newShape = 2 // plus the number of its names; a tag or null follows, then the names, then the values
+
+/** The text, and the long strings. */
+export type Texts = readonly [text: string, ...long: ReadonlyArray<string>]
+
+const minLongLength = 64
 
 /** A shorter string takes no more room than a reference to it. */
 const minRepeatedLength = 8
@@ -42,22 +55,59 @@ const add = (shapes: Shapes, known: Known): void => {
   else if (similar.length < maxSimilarShapes) similar.push(known)
 }
 
-const find = (shapes: Shapes, tag: string | null, all: ReadonlyArray<string>): Known | undefined => {
-  const similar = shapes.get(tag ?? all[0])
-  if (similar === undefined) return undefined
-  const skipped = tag === null ? 0 : 1
-  for (const known of similar) {
-    if (known.tag !== tag || known.names.length + skipped !== all.length) continue
-    let at = skipped
-    while (at < all.length && all[at] === known.names[at - skipped]) at++
-    if (at === all.length) return known
+const tagOf = (object: Properties, first: string | undefined): string | null =>
+  first === "_tag" && typeof object._tag === "string" ? object._tag : null
+
+const hasShape = (object: Properties, { names, tag }: Known): boolean => {
+  let at = tag === null ? 0 : -1
+  for (const name in object) {
+    if (at < 0 ? name !== "_tag" || object[name] !== tag : name !== names[at] || object[name] === undefined) {
+      return false
+    }
+    at++
   }
+  return at === names.length
+}
+
+const find = (shapes: Shapes, object: Properties): Known | undefined => {
+  let first: string | undefined
+  for (first in object) break
+  const similar = shapes.get(tagOf(object, first) ?? first)
+  if (similar !== undefined) { for (const known of similar) if (hasShape(object, known)) return known }
   return undefined
+}
+
+/** A hash of a few units from both ends of a string, and from its middle. */
+const sketchOf = (text: string): number => {
+  const { length } = text
+  let hash = length
+  for (let at = 0; at < 4; at++) {
+    hash = Math.imul(hash, 0x01000193) ^ text.charCodeAt(at) ^ text.charCodeAt(length - 1 - at) << 8 ^
+      text.charCodeAt((length >> 1) + at) << 16
+  }
+  return hash & 0x3fffffff
+}
+
+/** Numbers strings. A Map hashes every unit of each, so it gets only those that their sketches do not tell apart. */
+class Strings {
+  private readonly all: Array<string> = []
+  private readonly numbers = new Map<number | string, number>()
+
+  /** The number of a string, or `undefined` if it is new. Then it gets the next one. */
+  note(text: string): number | undefined {
+    const sketch = sketchOf(text)
+    const similar = this.numbers.get(sketch)
+    if (similar !== undefined && this.all[similar] === text) return similar
+    const number = similar === undefined ? undefined : this.numbers.get(text)
+    if (number === undefined) this.numbers.set(similar === undefined ? sketch : text, this.all.push(text) - 1)
+    return number
+  }
 }
 
 class Writer {
   readonly tokens: Array<unknown> = []
-  private readonly strings = new Map<string, number>()
+  readonly long: Array<string> = []
+  private readonly strings = new Strings()
   private readonly own: Shapes = new Map()
   private readonly usual: Shapes
   private count: number
@@ -70,69 +120,99 @@ class Writer {
   write(value: unknown): void {
     const { strings, tokens } = this
     if (typeof value === "string" && value.length >= minRepeatedLength) {
-      const position = strings.get(value)
-      if (position === undefined) strings.set(value, tokens.push(value) - 1)
-      else tokens.push(repeated, position)
-    } else if (typeof value === "number" && value < 0) tokens.push(negative, value)
-    else if (Array.isArray(value)) {
-      tokens.push(array, value.length)
+      const number = strings.note(value)
+      if (number !== undefined) tokens.push(codeOf(repeated, number))
+      else if (value.length < minLongLength) tokens.push(value)
+      else {
+        tokens.push(codeOf(other, beside))
+        this.long.push(value)
+      }
+    } else if (typeof value !== "object") {
+      if (typeof value === "number" && value < 0) tokens.push(codeOf(other, negative))
+      tokens.push(value)
+    } else if (Array.isArray(value)) {
+      tokens.push(codeOf(array, value.length))
       for (let at = 0; at < value.length; at++) this.write(value[at])
     } else if (isObject(value)) this.writeObject(value)
     else tokens.push(value)
   }
 
   private writeObject(object: Properties): void {
-    const all = Object.keys(object)
-    const values = Object.values(object)
-    if (values.includes(undefined)) {
-      return this.writeObject(Object.fromEntries(Object.entries(object).filter(([, value]) => value !== undefined)))
+    const known = find(this.usual, object) ?? find(this.own, object)
+    if (known === undefined) return this.writeWithShape(object)
+    this.tokens.push(known.code)
+    let isTag = known.tag !== null
+    for (const name in object) {
+      if (!isTag) this.write(object[name])
+      isTag = false
     }
-    const tag = all[0] === "_tag" && typeof values[0] === "string" ? values[0] : null
-    const known = find(this.own, tag, all) ?? find(this.usual, tag, all)
-    if (known !== undefined) this.tokens.push(known.code)
-    else {
-      const names = tag === null ? all : all.slice(1)
-      add(this.own, { code: firstShape - this.count++, tag, names })
-      this.tokens.push(newShape, tag, names.length)
-      for (const name of names) this.tokens.push(name)
-    }
-    for (let at = tag === null ? 0 : 1; at < values.length; at++) this.write(values[at])
+  }
+
+  private writeWithShape(object: Properties): void {
+    const all = Object.keys(object).filter((name) => object[name] !== undefined)
+    const tag = tagOf(object, all[0])
+    const names = tag === null ? all : all.slice(1)
+    add(this.own, { code: codeOf(shaped, this.count++), tag, names })
+    this.tokens.push(codeOf(other, newShape + names.length), tag)
+    for (const name of names) this.tokens.push(name)
+    for (const name of names) this.write(object[name])
   }
 }
 
 const damaged = (): SyntaxError => new SyntaxError("its text is damaged")
 
+const present = <A>(part: A | undefined): A => {
+  if (part === undefined) throw damaged()
+  return part
+}
+
 class Reader {
   at = 0
   private readonly tokens: ReadonlyArray<Schema.Json>
   private readonly shapes: Array<Shape>
+  private readonly strings: Array<string> = []
+  private readonly texts: Texts
+  private taken = 0
 
-  constructor(tokens: ReadonlyArray<Schema.Json>, usual: ReadonlyArray<Shape>) {
+  constructor(tokens: ReadonlyArray<Schema.Json>, texts: Texts, usual: ReadonlyArray<Shape>) {
+    this.texts = texts
     this.tokens = tokens
     this.shapes = [...usual]
   }
 
   read(): Schema.Json {
-    const token = this.tokenAt(this.at++)
+    const token = present(this.tokens[this.at++])
+    if (typeof token === "string" && token.length >= minRepeatedLength) this.strings.push(token)
     if (typeof token !== "number" || token >= 0) return token
-    if (token <= firstShape) return this.readObject(this.shapes[firstShape - token])
-    const next = this.tokenAt(this.at++)
-    if (token === newShape) return this.readObject(this.readShape(next))
-    if (typeof next !== "number" || next > this.tokens.length) throw damaged()
-    if (token !== array) return token === negative ? next : this.tokenAt(next)
-    const elements = new Array<Schema.Json>(next)
-    for (let at = 0; at < next; at++) elements[at] = this.read()
+    const number = (-1 - token) >>> 2
+    switch ((-1 - token) & 3) {
+      case repeated:
+        return present(this.strings[number])
+      case array:
+        return this.readArray(number)
+      case shaped:
+        return this.readObject(present(this.shapes[number]))
+      default:
+        if (number >= newShape) return this.readObject(this.readShape(number - newShape))
+        return number === beside ? this.readLong() : present(this.tokens[this.at++])
+    }
+  }
+
+  private readLong(): string {
+    const text = present(this.texts[++this.taken])
+    this.strings.push(text)
+    return text
+  }
+
+  private readArray(length: number): Schema.Json {
+    if (length > this.tokens.length) throw damaged()
+    const elements = new Array<Schema.Json>(length)
+    for (let at = 0; at < length; at++) elements[at] = this.read()
     return elements
   }
 
-  private tokenAt(position: number): Schema.Json {
-    const token = this.tokens[position]
-    if (token === undefined) throw damaged()
-    return token
-  }
-
-  private readShape(tag: Schema.Json): Shape {
-    const count = Number(this.tokenAt(this.at++))
+  private readShape(count: number): Shape {
+    const tag = this.tokens[this.at++]
     const shape: Shape = [
       typeof tag === "string" ? tag : null,
       this.tokens.slice(this.at, this.at += count).map(String),
@@ -141,8 +221,7 @@ class Reader {
     return shape
   }
 
-  private readObject(shape: Shape | undefined): Schema.Json {
-    if (shape === undefined) throw damaged()
+  private readObject(shape: Shape): Schema.Json {
     const object: Record<string, Schema.Json> = {}
     if (shape[0] !== null) object._tag = shape[0]
     for (const name of shape[1]) setField(object, name, this.read())
@@ -157,20 +236,20 @@ export class Compact {
 
   constructor(usual: ReadonlyArray<Shape>) {
     this.usual = usual
-    usual.forEach(([tag, names], at) => add(this.shapes, { code: firstShape - at, tag, names }))
+    usual.forEach(([tag, names], at) => add(this.shapes, { code: codeOf(shaped, at), tag, names }))
   }
 
-  stringify(json: unknown): string {
+  stringify(json: unknown): Texts {
     const writer = new Writer(this.shapes, this.usual.length)
     writer.write(json)
-    return JSON.stringify(writer.tokens)
+    return [JSON.stringify(writer.tokens), ...writer.long]
   }
 
   /** Throws if the text is damaged. */
-  parse(text: string): Schema.Json {
-    const tokens: unknown = JSON.parse(text)
+  parse(texts: Texts): Schema.Json {
+    const tokens: unknown = JSON.parse(texts[0])
     if (!Array.isArray(tokens)) throw damaged()
-    const reader = new Reader(tokens, this.usual)
+    const reader = new Reader(tokens, texts, this.usual)
     const json = reader.read()
     if (reader.at !== tokens.length) throw damaged()
     return json

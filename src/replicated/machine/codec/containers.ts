@@ -65,8 +65,10 @@ export class Struct implements Codec {
   store(value: unknown, last: Pair | undefined, context: Context): Stored {
     const properties = expect(value, isObject)
     const stored: Record<string, Stored> = {}
+    const old = isFields(last?.stored) ? last.stored : undefined
+    const values = isObject(last?.value) ? last.value : undefined
     for (const { alone, codec, name } of this.fields) {
-      const known = partOf(last, name)
+      const known = old && values && pairOf(values[name], fieldOf(old, name))
       if (codec === undefined) {
         const before = known && { value: { [name]: known.value }, stored: { [name]: known.stored } }
         const isSame = before !== undefined && known?.value === properties[name] && !alone.isMutable
@@ -75,7 +77,7 @@ export class Struct implements Codec {
         setField(stored, name, storeAt(name, codec, properties[name], known, context))
       }
     }
-    const unknown = isFields(last?.stored) ? this.unknownIn(last.stored) : undefined
+    const unknown = old && this.unknownIn(old)
     return unknown === undefined ? stored : { ...stored, ...unknown }
   }
 

@@ -62,7 +62,7 @@ const replay = (machine: StateMachine, parts: Iterable<string> | undefined, comm
   if (parts !== undefined) machine.restore(Image.decode(parts))
   let calls = 0
   for (const command of commands) {
-    const part = typeof command === "string" ? toPart(command) : undefined
+    const part = toPart(command)
     if (part === undefined) {
       const batch = toBatch(command)
       if (Exit.isFailure(batch)) throw Cause.squash(batch.cause)
@@ -72,7 +72,7 @@ const replay = (machine: StateMachine, parts: Iterable<string> | undefined, comm
       if (machine.mustConvert) finish(machine.converting())
     } else {
       const link = machine.link(part)
-      if (link._tag === "Complete") machine.install(toWriteSet(link.text))
+      if (link._tag === "Complete") machine.install(toWriteSet(part, link.text))
     }
   }
   if (machine.commands !== undefined) finish(machine.converting())

@@ -5,8 +5,16 @@
  */
 import { isObject } from "../../../model/storable/containers.ts"
 import { textOf } from "../../../model/table/Key.ts"
-import { Rows } from "../../../model/table/Rows.ts"
+import { type Row, Rows } from "../../../model/table/Rows.ts"
 import * as Differences from "../digest/differences.ts"
+import { fieldOf, isFlat } from "./Stored.ts"
+
+/** A row keeps its digest, since it has left the processor's cache by the time it is replaced. Tables within it may be large. */
+const digestOfRow = (row: Row | undefined, old: Row | undefined): number => {
+  if (row === undefined) return 0
+  const known = row.digest !== undefined || old === undefined || isFlat(row.data) ? undefined : old
+  return row.digest ??= digestOfRow(known, undefined) + difference(row.stored, known?.stored) | 0
+}
 
 /** The digest of all rows. If that of an earlier version is known, the cost follows the change. */
 export const digestOf = (rows: Rows, before?: unknown): number => {
@@ -14,7 +22,7 @@ export const digestOf = (rows: Rows, before?: unknown): number => {
   const known = before instanceof Rows && before.digest !== undefined ? before : undefined
   let sum = known === undefined ? 1 : digestOf(known)
   rows.visitDifferences(known, (key, row, old) => {
-    sum = sum + Differences.ofRow(textOf(key), difference(row?.stored, old?.stored)) | 0
+    sum = sum + Differences.ofRow(textOf(key), digestOfRow(row, old) - digestOfRow(old, undefined) | 0) | 0
   })
   return rows.digest = sum
 }
@@ -22,8 +30,26 @@ export const digestOf = (rows: Rows, before?: unknown): number => {
 const ofRows: Differences.Difference = (now, before) =>
   (before instanceof Rows ? -digestOf(before) : 0) + (now instanceof Rows ? digestOf(now, before) : 0) | 0
 
-/** The digest of a stored value, minus that of an earlier one. */
-export const difference: Differences.Difference = Differences.ofEither((value) =>
+/** Every replica does this for each row, so it spares the two lists of names that `ofObjects` makes. */
+const ofFields: Differences.Difference = (now, before) => {
+  const next = isObject(now) ? now : undefined
+  const last = isObject(before) ? before : undefined
+  let sum = Number(next !== undefined) - Number(last !== undefined)
+  for (const name in next) {
+    const known = last && fieldOf(last, name)
+    if (next[name] !== known) sum = sum + Differences.ofRow(name, difference(next[name], known)) | 0
+  }
+  for (const name in last) {
+    if (next === undefined || !Object.hasOwn(next, name)) {
+      sum = sum + Differences.ofRow(name, difference(undefined, last[name])) | 0
+    }
+  }
+  return sum
+}
+
+const ofLists = Differences.ofArrays(() => difference)
+
+const ofAny = Differences.ofEither((value) =>
   Array.isArray(value)
     ? ofLists
     : !isObject(value)
@@ -32,5 +58,7 @@ export const difference: Differences.Difference = Differences.ofEither((value) =
     ? ofRows
     : ofFields
 )
-const ofLists = Differences.ofArrays(() => difference)
-const ofFields = Differences.ofObjects(new Map(), difference)
+
+/** The digest of a stored value, minus that of an earlier one. */
+export const difference: Differences.Difference = (now, before) =>
+  typeof now === "object" || typeof before === "object" ? ofAny(now, before) : Differences.ofPrimitives(now, before)

@@ -12,7 +12,7 @@
  *
  * @module
  */
-import { Cause, Effect, Option, Schedule } from "effect"
+import { Cause, Effect, Option, Schedule, type Schema } from "effect"
 import type { Timers } from "../../../internal/time/Timers.ts"
 import type { ProposeError, ReplicatedLogService } from "../../../protocols/ReplicatedLog.ts"
 import type { Link, Part } from "../../machine/chain/Chain.ts"
@@ -256,8 +256,8 @@ export class Pipeline {
   }
 
   /** Proposes one part after the other, each until it is decided. An exact copy does no harm. */
-  private insist(id: string, commands: ReadonlyArray<string>): Effect.Effect<void, ProposeError> {
-    const propose = (command: string) =>
+  private insist(id: string, commands: ReadonlyArray<Schema.Json>): Effect.Effect<void, ProposeError> {
+    const propose = (command: Schema.Json) =>
       Effect.suspend(() =>
         this.sent.some((one) => one.id === id) ? Effect.asVoid(this.with.log.propose(command)) : Effect.void
       )
