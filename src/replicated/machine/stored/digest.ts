@@ -30,6 +30,17 @@ export const digestOf = (rows: Rows, before?: unknown): number => {
 const ofRows: Differences.Difference = (now, before) =>
   (before instanceof Rows ? -digestOf(before) : 0) + (now instanceof Rows ? digestOf(now, before) : 0) | 0
 
+/** What a field adds. Most names are those of a struct, and the same in each row, so their hashes are cached. */
+const ofField = (name: string, digest: number): number => {
+  let factor = factors.get(name)
+  if (factor === undefined) {
+    if (factors.size === maxFactors) factors.clear()
+    factors.set(name, factor = Differences.ofRow(name, 1))
+  }
+  return Math.imul(factor, digest)
+}
+const [factors, maxFactors] = [new Map<string, number>(), 1024]
+
 /** Every replica does this for each row, so it spares the two lists of names that `ofObjects` makes. */
 const ofFields: Differences.Difference = (now, before) => {
   const next = isObject(now) ? now : undefined
@@ -37,11 +48,11 @@ const ofFields: Differences.Difference = (now, before) => {
   let sum = Number(next !== undefined) - Number(last !== undefined)
   for (const name in next) {
     const known = last && fieldOf(last, name)
-    if (next[name] !== known) sum = sum + Differences.ofRow(name, difference(next[name], known)) | 0
+    if (next[name] !== known) sum = sum + ofField(name, difference(next[name], known)) | 0
   }
   for (const name in last) {
     if (next === undefined || !Object.hasOwn(next, name)) {
-      sum = sum + Differences.ofRow(name, difference(undefined, last[name])) | 0
+      sum = sum + ofField(name, difference(undefined, last[name])) | 0
     }
   }
   return sum
