@@ -16,7 +16,8 @@ const where = ({ end, from, service }: Omit<Divergence, "nodes">): string => {
 const causeOf = (service: string | null): string =>
   service === null
     ? "A disk has lost writes, or was replaced by a copy"
-    : "Check that all nodes run the same code, and that its handlers use no Date.now, Math.random or other outside state"
+    : "Check the disks and the memory. Before rules 3, also check that all nodes run the same code, and that its " +
+      "handlers use no Date.now, Math.random or other outside state"
 
 /** The warning about two replicas that differ. */
 export const warningOf = (divergence: Divergence): string =>

@@ -40,7 +40,7 @@ export interface Stop {
   readonly cure: string
 }
 
-const seeManual = "(docs/tables.md#change-a-table)"
+const seeManual = "(docs/byzantine.md#changing-a-service)"
 
 /** The cure if a unique index refuses a row of a snapshot or of an old entry. */
 export const cureOfOldRow =
