@@ -24,7 +24,7 @@ describe("synod trace", () => {
 
     const notes = files.map((file) => Effect.runSync(Lines.decodeLines(readFileSync(file, "utf8"))))
     const { events } = merge(notes, "")
-    const isAda = JSON.stringify({ key: "name", value: "Ada" }).slice(1, -1)
+    const isAda = JSON.stringify('"name","Ada"').slice(1, -1)
     const accepts = events.filter((event) => event._tag === "Sent" && JSON.stringify(event.message).includes(isAda))
     const ids = new Set(accepts.flatMap((event) => event._tag === "Sent" ? [event.id] : []))
     const arrived = events.flatMap((event) => event._tag === "Received" && ids.has(event.id ?? -1) ? [event.to] : [])

@@ -33,6 +33,8 @@ const running = (node: string, outside: number, more = {}) =>
 const stamp = Effect.flatMap(stamps(0).client, ({ Stamp }) => Stamp())
 const tell = Effect.flatMap(stamps(0).client, ({ Tell }) => Tell())
 
+const heldBack = expect.stringContaining("has not adopted rules 3")
+
 describe("A replica that differs from the others", () => {
   it.effect.each([
     { what: "state", call: stamp, isLeader: false },
@@ -64,7 +66,7 @@ describe("A replica that differs from the others", () => {
         expect([...failures.keys()]).toEqual(["c"])
         expect(yield* status("a")).toMatchObject({
           divergences: [{ nodes: ["a", "c"], service: "Stamps" }, { nodes: ["b", "c"] }],
-          warnings: [expect.stringContaining('a and c differ in service "Stamps"'), expect.any(String)],
+          warnings: [expect.stringContaining('a and c differ in service "Stamps"'), expect.any(String), heldBack],
         })
         yield* put("a", "goes on")
 
@@ -76,7 +78,7 @@ describe("A replica that differs from the others", () => {
         yield* restart("c")
         yield* site.until(() => ids("abc"), ({ votes }) => votes)
         yield* Effect.sleep("5 seconds")
-        expect(yield* status("a")).toMatchObject({ divergences: [], warnings: [] })
+        expect(yield* status("a")).toMatchObject({ divergences: [], warnings: [heldBack] })
       })),
   )
 

@@ -40,7 +40,10 @@ describe("A cluster", () => {
       yield* put("a", "while c is down")
       expect(yield* Effect.flip(put("a", "long", long))).toMatchObject({ _tag: "LimitExceeded", most: 65_536 })
       yield* restart("c")
-      expect(yield* status("a")).toMatchObject({ warnings: [], applied: (yield* status("c")).applied })
+      expect(yield* status("a")).toMatchObject({
+        warnings: [expect.stringContaining("has not adopted rules 3")],
+        applied: (yield* status("c")).applied,
+      })
 
       programs.c = founder("c")
       yield* restart("c")

@@ -92,10 +92,11 @@ describe("After a restart", () => {
   })
 
   test("without the service, and one more with it, its data is there", function* () {
-    const { All, deploy, install, on, Place, put, restart } = yield* clusterOf(First, { nodes: "a" })
+    const { All, deploy, install, on, Place, put, restart, warnings } = yield* clusterOf(First, { nodes: "a" })
     const placed = yield* Place({ name: "a" })
     install("a")
     yield* Effect.all([restart("a"), put("a", "key"), on("a")(Replica.use(({ snapshot }) => snapshot!))])
+    expect(yield* warnings("a")).toContain('lacks the service "Shop"')
     yield* deploy(First)
     expect(yield* All()).toEqual([placed])
   })

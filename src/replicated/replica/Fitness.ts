@@ -28,6 +28,8 @@ export interface Dependencies {
   readonly reads: Reads
   readonly common: CommonServices
   readonly others: Effect.Effect<ReadonlyArray<Peer>>
+  /** Whether the log holds commands, and some member is not known to be ready for write sets. */
+  readonly isHeldBack: () => boolean
   readonly isLeader: () => boolean
   readonly installedEnd: () => number
   readonly nowMs: () => number
@@ -48,6 +50,10 @@ const share = 1 / 20
 
 /** A member that is no more slots behind can take over. */
 const usualLag = 64
+
+const heldBack =
+  "the cluster has not adopted rules 3, so a restart runs old calls again: do not change your services " +
+  "before every member has run this version of Synod (docs/upgrading.md)"
 
 /** How many faults of a kind a warning names. */
 const maxNamed = 5
@@ -73,6 +79,8 @@ export class Fitness {
   private logged: ReadonlyArray<string> = []
   private isInspecting = false
   private isHandingOver = false
+  /** The installed end when this leader first wanted to hand over. Each election restarts the catching up of a member behind it. */
+  private unfitAt: number | undefined
   private readonly with: Dependencies
 
   constructor(dependencies: Dependencies) {
@@ -89,6 +97,13 @@ export class Fitness {
   }
 
   get warnings(): ReadonlyArray<string> {
+    const { unserved, with: { isHeldBack, machine } } = this
+    if (unserved === undefined) return isHeldBack() ? [heldBack] : []
+    const lacking = unserved.filter((name) => !machine.services.has(name))
+    return [...lacking.map((name) => `this version lacks the service "${name}", whose data it keeps`), ...this.misfits]
+  }
+
+  private get misfits(): ReadonlyArray<string> {
     return this.used.flatMap((instance) => {
       const [{ name }, { obstacle, pending: [next] }] = [instance.service, storedStateOf(instance)]
       const report = this.inspected.get(instance)?.report
@@ -136,6 +151,7 @@ export class Fitness {
       // A node that has just started may lack the latest rows.
       reads.whenCurrent({ onCurrent: () => fork(this.inspect(next)), onRefused: () => this.isInspecting = false })
     }
+    if (!isLeader()) this.unfitAt = undefined
     if (isLeader() && !this.isHandingOver && this.unserved?.[0] !== undefined) fork(this.handOver())
   }
 
@@ -179,7 +195,7 @@ export class Fitness {
   /** It asks the others anew, since the last leader has often just stopped. */
   private handOver(): Effect.Effect<void> {
     const { installedEnd, isLeader, log: { handOver, resign }, others } = this.with
-    const least = installedEnd() - usualLag
+    const least = Math.max(this.unfitAt ??= installedEnd(), installedEnd() - usualLag)
     this.isHandingOver = true
     return Effect.flatMap(others, (peers) => {
       const { unserved: own = [] } = this

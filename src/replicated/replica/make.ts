@@ -145,6 +145,7 @@ export const make: (
       reads,
       common,
       others,
+      isHeldBack: () => rules.canAdopt && machine.batches > 0 && rules.latest < Rules.withWriteSets,
       isLeader: () => isLeader,
       installedEnd,
       nowMs,

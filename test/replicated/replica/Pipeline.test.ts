@@ -151,6 +151,16 @@ describe("A handler that takes long", () => {
     },
   }))
 
+  world("proposes its result again if that gets lost on the way to the next leader", (log) =>
+    Effect.gen(function* () {
+      let losses = 1
+      const propose: ReplicatedLogService["propose"] = (command) =>
+        String(command).includes("Slow") && losses-- > 0 ? Effect.never : log.propose(command)
+      const patron = yield* timed(patronOn({ ...log, propose }, { services: [Slow] }))
+      const answer = Effect.timeout(patron.call(yield* patron.open, 0, "Slow.Take", { ms: 1000 }), "2 seconds")
+      expect(valueOf(yield* answer)).toBe(1)
+    }))
+
   world("holds the log, so that it takes effect although another node leads by then", (log) =>
     Effect.gen(function* () {
       const services = [Slow, Counter]

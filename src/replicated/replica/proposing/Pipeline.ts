@@ -23,7 +23,7 @@ import type { LeaderEvaluator } from "../../machine/LeaderEvaluator.ts"
 import * as Rules from "../../machine/Rules.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
 import type { WriteSet } from "../../machine/WriteSet.ts"
-import { nameOf, overrun, Overruns } from "./Overruns.ts"
+import { overrun, Spoilers } from "./Overruns.ts"
 import {
   answerIn,
   type Draft,
@@ -87,7 +87,7 @@ export class Pipeline {
   private endPause: (() => void) | undefined
   private isResting = false
   private partLength = 524_288
-  private readonly overruns = new Overruns()
+  private readonly spoilers = new Spoilers(() => this.with.nowMs())
   private readonly with: Dependencies
   private readonly queue: Queue
 
@@ -157,11 +157,8 @@ export class Pipeline {
   }
 
   private fork(): LeaderEvaluator {
-    const { overruns, with: { isDeploying, machine } } = this
-    return this.evaluator = machine.fork({
-      isDeploying,
-      overrunOf: (run) => overruns.isEmpty ? undefined : overruns.get(nameOf(run)),
-    })
+    const { spoilers, with: { isDeploying, machine } } = this
+    return this.evaluator = machine.fork({ isDeploying, overrunOf: (run) => spoilers.defectOf(run) })
   }
 
   private proposeNext(evaluator: LeaderEvaluator): Effect.Effect<void> {
@@ -171,8 +168,8 @@ export class Pipeline {
     const task = evaluator.upkeep.isDone || (this.isResting && !holdsLog) || sent.some(({ hasUpkeep }) => hasUpkeep)
       ? undefined
       : evaluator.upkeep.next(isCommon)
-    if (task?.mayBeLong === true && !holdsLog && timers.within !== undefined) return this.need(longestMs)
-    task?.run()
+    if (task?.mayBeLong !== true || holdsLog || timers.within === undefined) task?.run()
+    else if (Option.isNone(timers.within(briefMs / 2, task.run))) return this.need(longestMs)
     if (queue.isEmpty && !holdsLog && task === undefined && !evaluator.hasNews) return Effect.void
     const draft = queue.take(Rules.withWriteSets, evaluator)
     const evaluation = this.evaluate(evaluator, draft)
@@ -208,10 +205,10 @@ export class Pipeline {
 
   /** Has a batch evaluated again, in which these runs die at once. If they have done so already, the fault lies elsewhere. */
   private blame(runs: ReadonlyArray<Run>, defect: Error, { requests }: Draft): Effect.Effect<void> {
-    const names = runs.map(nameOf).filter((name) => this.overruns.get(name) === undefined)
+    const fresh = runs.filter((run) => this.spoilers.defectOf(run) === undefined)
     this.evaluator = undefined
-    for (const name of names) this.overruns.add(name, defect)
-    if (names.length > 0) return Effect.sync(() => this.queue.retry(requests))
+    for (const run of fresh) this.spoilers.add(run, defect)
+    if (fresh.length > 0) return Effect.sync(() => this.queue.retry(requests))
     const why = `a batch has failed outside its handlers, in deadlines.next or a Schema: ${defect.message}`
     this.hold = undefined
     this.queue.resolve(requests, () => unavailable(why))
@@ -266,7 +263,15 @@ export class Pipeline {
       schedule: Schedule.spaced(pauseMs),
       times: marginMs / pauseMs,
     }
-    return Effect.forEach(commands, (command) => Effect.retry(propose(command), again), { discard: true })
+    const attempt = (command: Schema.Json, afterMs: number) =>
+      Effect.retry(afterMs === 0 ? propose(command) : Effect.delay(propose(command), afterMs), again)
+    // After a long handler the connections may be dead, and the hold would end before the log gives up.
+    const delaysOf = (at: number) => at === 0 ? [0, marginMs / 4, marginMs / 2] : [0]
+    return Effect.forEach(
+      commands,
+      (command, at) => Effect.raceAllFirst(delaysOf(at).map((ms) => attempt(command, ms))),
+      { discard: true },
+    )
   }
 
   private failed(id: string, cause: Cause.Cause<ProposeError>, wasRepeated: boolean): void {
