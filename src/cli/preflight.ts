@@ -31,7 +31,7 @@ const linesOf = ({ findings, services }: Preflight, source: string): ReadonlyArr
       `${fails ? "FAILS" : "note "}  ${service === null ? "" : `${service}: `}${text}`
     ),
     findings.some(({ fails }) => fails)
-      ? "Some calls would fail after this deploy."
+      ? "This deploy has not passed the check."
       : "This program can read all of that data.",
   ]
 }
@@ -69,11 +69,13 @@ export const ofFile = Effect.fnUntraced(function* (file: string) {
 /** Checks against the running cluster. Its backup stays in memory. */
 export const ofCluster = Effect.fnUntraced(function* (reach: Reach) {
   const options = { ...reach, authority: yield* readAuthority(reach.authority) }
-  const problems: Array<string> = []
-  for (const { status, url } of yield* sourcesOf(reach)) {
+  const problems = new Set<string>()
+  for (const { url } of yield* sourcesOf(reach)) {
     const backup = yield* Effect.result(read(download(url, options)))
     if (backup._tag === "Success") return yield* check(backup.success)
-    problems.push(`node ${status.node} gave no backup (${backup.failure.problem})`)
+    problems.add(backup.failure.problem)
   }
-  return yield* new NotChecked({ problem: problems.join("; ") || "no node answers" })
+  return yield* new NotChecked({
+    problem: `it needs a backup, and got none: ${[...problems].join("; ") || "no node answers"}`,
+  })
 })

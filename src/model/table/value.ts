@@ -68,6 +68,7 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
   /** Only a table that a handler gets while there are locks has one. */
   readonly #observer: Observer | undefined
   #wasChangedInPlace = false
+  #twin: Key | undefined
   /** The last look-up. A change needs the old row, which its handler has usually just read. */
   #foundKey: Key | undefined
   #found: Row | undefined
@@ -86,15 +87,19 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
    */
   static of(definition: Definition, given: Iterable<unknown>, twins: "replaced" | "refused"): TableValue {
     const { header, indexes } = definition
+    let twin: Key | undefined
     const [keys, values] = sorted(definition, Array.from(given), (key) => {
       if (twins === "refused") throw new DuplicateKey({ index: null, key })
+      twin ??= key
     })
     const rows = Rows.of(header, keys, values.map((value) => definition.rowOf(value, header)))
     for (const index of indexes) {
       const duplicate = index.isUnique ? rows.index(index.name).firstDuplicate : undefined
       if (duplicate !== undefined) refuse(index, duplicate)
     }
-    return new TableValue(definition, rows)
+    const table = new TableValue(definition, rows)
+    table.#twin = twin
+    return table
   }
 
   get definition(): Definition {
@@ -117,6 +122,11 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
   /** Whether a row was given other index keys or another weight in place, before it was replaced. */
   get wasChangedInPlace(): boolean {
     return this.#wasChangedInPlace
+  }
+
+  /** A key that two of the rows shared from which `of` has made this table. */
+  get twin(): Key | undefined {
+    return this.#twin
   }
 
   get observer(): Observer | undefined {
@@ -231,6 +241,11 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
     for (const [key, value] of changes) {
       rows.put(key, value === undefined ? undefined : this.#definition.rowOf(value, rows.header), rows.get(key))
     }
+    return this.withRows(rows)
+  }
+
+  /** The table of a draft of its rows. */
+  withRows(rows: Rows): TableValue {
     return new TableValue(this.#definition, rows, this.#source, this.#observer)
   }
 

@@ -229,7 +229,7 @@ export class ServiceInstance {
 }
 
 /** Stores the states of these steps, each on top of the last one of its service. Throws if one cannot be stored. */
-export const resultsOf = (steps: ReadonlyArray<Step<ServiceInstance>>): ReadonlyArray<Result> => {
+const resultsOf = (steps: ReadonlyArray<Step<ServiceInstance>>): ReadonlyArray<Result> => {
   const latest = steps.length > 1 ? new Map<ServiceInstance, State>() : undefined
   return steps.map((step) => {
     const { service } = step

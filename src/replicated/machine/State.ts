@@ -12,7 +12,10 @@ import { NotStorable } from "../../model/storable/NotStorable.ts"
 import type { Obstacle } from "./Obstacle.ts"
 import type { Compiled } from "./Procedure.ts"
 import type { Patch } from "./stored/Patch.ts"
-import { tableAt } from "./transactions/Layout.ts"
+import type { Key } from "../../model/table/Key.ts"
+import type { Row, Stored } from "../../model/table/Rows.ts"
+import type { TableValue } from "../../model/table/value.ts"
+import { type Place, tableAt } from "./transactions/Layout.ts"
 
 const ofPrototype =
   /\b(hasOwnProperty|isPrototypeOf|propertyIsEnumerable|toString|toLocaleString|valueOf) is not a function$|^Cannot convert object to primitive value$/
@@ -67,6 +70,15 @@ export interface Rest {
   readonly patch?: Patch
 }
 
+/** A row that a transaction has set, with its JSON, or removed: then both are `undefined`. */
+export interface Written {
+  readonly key: Key
+  row: unknown
+  readonly json: Schema.Json | undefined
+  /** Its stored form, if that is not its JSON. It may have fields that the writer did not know. */
+  readonly stored: Stored | undefined
+}
+
 /** One version of the state of a service. It never changes, so a leader can hold several. */
 export abstract class State {
   protected readonly service: Compiled
@@ -107,6 +119,18 @@ export abstract class State {
     const decoded = state.decode(rest)
     if (Exit.isFailure(decoded)) throw Cause.squash(decoded.cause)
     return this.with(keep(layout().withTables(decoded.value, (place) => tableAt(value, place)), value))
+  }
+
+  /** The stored form of a row that replaces another, if states have such a form. Throws if it cannot be stored. */
+  storedRow(_place: Place, _key: Key, _row: Row, _old: Row | undefined): Stored | undefined {
+    return undefined
+  }
+
+  /** A table with the rows of a transaction. */
+  withWritten(place: Place, written: ReadonlyArray<Written>, restamp: (row: unknown) => unknown): TableValue {
+    return tableAt(this.value, place).withAll(
+      written.map(({ key, row }) => [key, row === undefined ? row : restamp(row)]),
+    )
   }
 
   /** Runs a handler on the value, or on a pending result of `keep`; see the function `run`. */

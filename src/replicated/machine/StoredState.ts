@@ -7,14 +7,17 @@
 import * as StructuredText from "../../internal/structuredText.ts"
 import { NotStorable } from "../../model/storable/NotStorable.ts"
 import { partAt } from "../../model/storable/tables.ts"
-import type { Rows } from "../../model/table/Rows.ts"
+import { Result } from "effect"
+import type { Key } from "../../model/table/Key.ts"
+import { noKeys, Row, type Rows } from "../../model/table/Rows.ts"
+import type { TableCodec } from "./codec/TableCodec.ts"
 import { TableValue } from "../../model/table/value.ts"
 import type { PlacedTable } from "./codec/Codecs.ts"
 import type { Migration } from "./deploy/Migration.ts"
 import { type Context, faultOf, type Pair } from "./codec/Codec.ts"
 import type { Compiled } from "./Procedure.ts"
 import type { Obstacle, Obstacles } from "./Obstacle.ts"
-import { type Rest, State } from "./State.ts"
+import { type Rest, State, type Written } from "./State.ts"
 import * as Patch from "./stored/Patch.ts"
 import { isFields, isRows, pathTo, type Stored, untransformed } from "./stored/Stored.ts"
 import { type Place, tableAt } from "./transactions/Layout.ts"
@@ -167,6 +170,29 @@ export class StoredState extends State implements Data {
     return this.withData({ stored: Patch.apply(rest.patch, this.stored), migrations: this.migrations })
   }
 
+  override storedRow(place: Place, key: Key, row: Row, old: Row | undefined): Stored | undefined {
+    const { header } = tableAt(this.value, place).rows
+    if (row.data === undefined) this.codecAt(place)?.storeOver(key, row, old, header, this.reader)
+    return row.data
+  }
+
+  /** They take no fields from the rows that they replace: only the version that wrote them could tell which. */
+  override withWritten(place: Place, written: ReadonlyArray<Written>, restamp: (row: unknown) => unknown): TableValue {
+    const [codec, table] = [this.codecAt(place), tableAt(this.value, place)]
+    if (codec === undefined) return super.withWritten(place, written, restamp)
+    const [rows, { header }] = [table.rows.draft(), table.rows]
+    const rowOf = ({ key, row: value, stored }: Written) => {
+      const last = stored === undefined ? undefined : Result.getOrThrow(
+        codec.decode(key, new Row(stored, noKeys, 0, header.migrations.length), header, this.reader),
+      )
+      const row = place.definition.rowOf(restamp(last === undefined ? value : last.value), header)
+      codec.storeRow(key, row, last, this.reader)
+      return row
+    }
+    for (const one of written) rows.put(one.key, one.row === undefined ? undefined : rowOf(one), rows.get(one.key))
+    return table.withRows(rows)
+  }
+
   /** The state with all that handlers have changed in place: in byte arrays, or in instances of their own classes. */
   rechecked(): StoredState {
     if (this.view === undefined || !this.service.codecs().root.isMutable || this.obstacle !== undefined) return this
@@ -182,13 +208,19 @@ export class StoredState extends State implements Data {
     }
   }
 
-  /** Throws if this program could not read a migrated state, or any row of a migrated table. */
+  private codecAt({ definition, path }: Place): TableCodec | undefined {
+    const name = ["state", ...path].join(".")
+    return this.service.codecs().tables.find(({ codec }) => codec.definition === definition && codec.name === name)
+      ?.codec
+  }
+
+  /** Throws if this program could not read a migrated state, or any row of one of its tables. */
   private checkFit(stored: Stored): void {
     const { root, tables } = this.service.codecs()
     this.service.keep(root.load(stored, undefined, this.reader))
     for (const { codec, path } of tables) {
       const rows = partAt(stored, path)
-      if (isRows(rows, "Table") && rows.outdated > 0) codec.tryOut(rows, this.reader)
+      if (isRows(rows, "Table")) codec.tryOut(rows, this.reader)
     }
   }
 
@@ -220,7 +252,7 @@ export class StoredState extends State implements Data {
       this.view = { stored, value: keep(codecs().root.load(stored, view, reader), view?.value) }
       return this.view
     } catch (error) {
-      const cure = "The data is kept: let the Schema accept it, add a migration, or go back to the version before"
+      const cure = "The data is kept: let the Schema accept it, add a migration, or start the version that wrote it"
       return {
         why: `this version of service "${name}" cannot read its data: ${faultOf(error)}. ${cure}`,
         isLasting: true,

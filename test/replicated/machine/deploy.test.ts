@@ -15,14 +15,16 @@ const filled = (count: number) => new Deployed(Users, none(Users)).do(Table.setM
 describe("A field that an older version does not know", () => {
   const note = Schema.optionalKey(Schema.String)
   const [Line, NewLine] = [Schema.Struct({ count: Schema.Int }), Schema.Struct({ count: Schema.Int, note })]
-  const Old = Table.schema(Schema.Struct({ ...fields, box: Line, lines: Schema.Array(Line) }), { key })
-  const New = Table.schema(Schema.Struct({ ...fields, note, box: NewLine, lines: Schema.Array(NewLine) }), { key })
+  const named = <F extends Schema.Struct.Fields>(line: Schema.Struct<F>) =>
+    Schema.Array(Schema.Struct({ sku: Schema.String, ...line.fields }))
+  const Old = Table.schema(Schema.Struct({ ...fields, box: Line, lines: named(Line) }), { key })
+  const New = Table.schema(Schema.Struct({ ...fields, note, box: NewLine, lines: named(NewLine) }), { key })
   const row = {
     id: 1,
     email: "a",
     note: "x",
     box: { count: 1, note: "y" },
-    lines: [{ count: 2, note: "z" }, { count: 3 }],
+    lines: [{ sku: "a", count: 2, note: "z" }, { sku: "b", count: 3 }],
   }
   const back = () => new Deployed(New, none(New)).do((all) => Table.set(all, row)).deploy(Old, none(Old))
 
@@ -33,25 +35,47 @@ describe("A field that an older version does not know", () => {
       Table.modify(
         all,
         1,
-        ({ id, lines }) => ({ id, email: "b", box: { count: 5 }, lines: lines.with(0, { count: 6 }) }),
+        ({ id, lines }) => ({
+          id,
+          email: "b",
+          box: { count: 5 },
+          lines: lines.map((line) => ({ ...line, count: 3 * line.count })).reverse(),
+        }),
       )
     )
-    service.do((all) => Table.modify(all, 1, (old) => ({ ...old, lines: [{ count: 0 }, ...old.lines] })))
+    service.do((all) => Table.modify(all, 1, (old) => ({ ...old, lines: [{ sku: "c", count: 0 }, ...old.lines] })))
     expect(service.deploy(New, none(New)).look((all) => [...all])).toEqual([
       {
         ...row,
         email: "b",
         box: { count: 5, note: "y" },
-        lines: [{ count: 0 }, { count: 6, note: "z" }, { count: 3 }],
+        lines: [{ sku: "c", count: 0 }, { sku: "b", count: 9 }, { sku: "a", count: 6, note: "z" }],
       },
     ])
   })
 
   it("fails the call and names the row, where it cannot be kept", () => {
     const service = back()
-    expect(() => service.do((all) => Table.modify(all, 1, (old) => ({ ...old, lines: [{ count: 8 }, { count: 9 }] }))))
+    expect(() =>
+      service.do((all) =>
+        Table.modify(all, 1, (old) => ({ ...old, lines: old.lines.with(0, { sku: "other", count: 2 }) }))
+      )
+    )
       .toThrow(/state\[1\]\.lines has stored fields that this version's Schema does not name/)
     expect(service.json).toEqual([row])
+  })
+
+  it("fails the call if it is inside a text of JSON", () => {
+    const service = new Deployed(Schema.fromJsonString(NewLine), row.box).do((same) => same)
+    expect(() => service.deploy(Schema.fromJsonString(Line), { count: 0 }).do(() => ({ count: 2 }))).toThrow(
+      "has stored fields",
+    )
+  })
+
+  it("stays in a refused row that is replaced", () => {
+    const Strict = Table.schema(Schema.Struct({ ...fields, email: Schema.Literal("b") }), { key })
+    const service = back().deploy(Strict, none(Strict)).do((all) => Table.set(all, { id: 1, email: "b" }))
+    expect(service.json).toEqual([{ ...row, email: "b" }])
   })
 
   it("goes with its row", () => {
@@ -259,10 +283,70 @@ describe("A migration", () => {
     expect(service.report.obstacle).toContain('state.user.id is not in the Schema "from", and would be lost')
   })
 
+  it("overwrites no field that its Schema `from` does not name", () => {
+    const Both = Table.schema(Schema.Struct({ ...fields, address: Schema.optionalKey(Schema.String) }), { key })
+    const service = filled(2).deploy(Both, none(Both)).do((all) =>
+      Table.set(all, { id: 1, email: "old", address: "new" })
+    )
+    expect(service.deploy(New, none(New), [rename]).report.tables[0]?.refused.first)
+      .toEqual([expect.stringContaining('it would overwrite the stored field "address"')])
+  })
+
+  it("does not begin if it gives two rows one key", () => {
+    const ByLength = Table.schema(User, { key: ({ email }) => email.length })
+    const step = Migration.state("keys", {
+      from: Users,
+      to: ByLength,
+      convert: (all) => Table.fromIterable(ByLength, all),
+    })
+    expect(filled(2).deploy(ByLength, none(ByLength), [step]).report.obstacle).toContain("has two rows with the key 5")
+  })
+
+  it("fills in a literal", () => {
+    const to = Schema.Struct({ ...fields, kind: Schema.Literals(["guest", "member"]) })
+    const step = Migration.rows("kinds", {
+      table: "state",
+      from: Schema.Struct({}),
+      to: Schema.Struct({ kind: to.fields.kind }),
+      convert: () => ({ kind: "guest" }),
+    })
+    const Kinds = Table.schema(to, { key })
+    expect(filled(1).deploy(Kinds, none(Kinds), [step]).do((same) => same).json).toEqual([{
+      ...users(1)[0],
+      kind: "guest",
+    }])
+  })
+
+  describe("among several tables", () => {
+    const [Gone, Former] = [Schema.Struct({ gone: Users }), Schema.Struct({ former: Users })]
+    const move = Migration.state("move", { from: Gone, to: Former, convert: ({ gone }) => ({ former: gone }) })
+    const [All, empty] = [Schema.Struct({ users: Users, former: Users }), { users: none(Users), former: none(Users) }]
+    const first = () =>
+      new Deployed(Schema.Struct({ users: Users }), { users: Table.fromIterable(Users, users(2)) }).do((same) => same)
+
+    it("takes a table as empty that is younger than the data", () => {
+      expect(first().deploy(All, empty, [move]).do((same) => same).json).toEqual({ users: users(2), former: [] })
+    })
+
+    it("does not begin if it misspells the table that it renames", () => {
+      expect(first().deploy(Former, { former: none(Users) }, [move]).report.obstacle).toContain("cannot begin")
+    })
+
+    it.each(["state.typo", "state.former"])("is refused for %s, which does not exist at that step", (table) => {
+      expect(() => new Deployed(All, empty, [{ ...rename, table }, move])).toThrow("it has state.users, state.gone")
+    })
+
+    it("is not used up on the wrong table", () => {
+      const Next = Schema.Struct({ users: New, former: Users })
+      const service = first().deploy(Next, { ...empty, users: none(New) }, [{ ...rename, table: "state.former" }])
+      expect(service.report.obstacle).toContain("cannot begin")
+    })
+  })
+
   it.each([
     [[rename, rename], /two migrations are named "rename"/],
     [[{ ...rename, table: "users" }], /write its place, as in "state" or "state.users"/],
-    [[{ ...rename, table: "state.users" }], /names the table "state.users", but it has state/],
+    [[{ ...rename, table: "state.users" }], /names the table "state.users", but at that step it has state/],
   ])("that is invalid is refused at the start: %#", (migrations, problem) => {
     expect(() => new Deployed(New, none(New), migrations)).toThrow(problem)
   })

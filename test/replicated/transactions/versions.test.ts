@@ -12,6 +12,7 @@ const version = (row: Schema.Codec<typeof Old.Type, unknown>, migrations: Array<
   return ReplicatedService.make("S", {
     rpcs: RpcGroup.make(
       Rpc.make("Set", { payload: { row } }),
+      Rpc.make("Remove"),
       Rpc.make("All", { success: Schema.Unknown }).annotate(ReadOnly, true),
     ),
     state: Schema.Struct({ rows: Rows, calls: Schema.Int }),
@@ -21,6 +22,9 @@ const version = (row: Schema.Codec<typeof Old.Type, unknown>, migrations: Array<
     handlers: {
       *Set({ calls, rows }, { row }) {
         return [{ rows: Table.set(rows, row), calls: calls + 1 }, undefined, [row]]
+      },
+      *Remove(state) {
+        return [{ ...state, rows: Table.remove(state.rows, 1) }, undefined]
       },
       *All(state) {
         return [state, [state.calls, ...Table.range(state.rows, { index: "n" })]]
@@ -46,6 +50,27 @@ it.each([["an older version", [version(Old)]], ["no such service", []]])(
     expect(desk.peek("S.All")).toEqual([1, row])
   },
 )
+
+const versions = { older: [version(Old)], newer: [New], no: [] }
+
+for (const [committer, services] of Object.entries(versions)) {
+  it.each([
+    ["keeps a field that its version does not know", versions.older, false, { ...row, n: 7 }],
+    ["drops such a field with its row", versions.older, true, { id: 1, n: 7 }],
+    ["drops a field that its version knows", versions.newer, false, { id: 1, n: 7 }],
+  ])(`%s, if a leader with ${committer} code commits`, (_, writer, removes, expected) => {
+    const desk = new Desk(New)
+    desk.call(undefined, "S.Set", { row })
+    desk.restart(writer)
+    const ticket = desk.begin(elsewhere)
+    if (removes) desk.call(ticket, "S.Remove")
+    for (const n of [6, 7]) desk.call(ticket, "S.Set", { row: { id: 1, n } })
+    desk.restart(services)
+    desk.commit(ticket)
+    desk.restart()
+    expect(desk.peek("S.All")).toEqual([3, expected])
+  })
+}
 
 it("holds up a migration, which then converts its rows too", () => {
   const desk = new Desk(version(Old))

@@ -35,6 +35,8 @@ export interface Context {
   readonly rechecks?: boolean
   /** Whether the Schema is that of a migration. It must name all fields, and its rows are not cached. */
   readonly isMigration?: boolean
+  /** Whether every replica stores its own value. Then the fields of a struct must come in the order of its Schema. */
+  readonly isCanonical?: boolean
 }
 
 /** The codec of one part of a Schema. Both functions throw a `NotStorable`. */
@@ -108,16 +110,19 @@ export class Whole implements Codec {
   readonly isMutable: boolean
   private readonly edge: () => Edge.JsonEdge<unknown>
   private readonly exact: () => Edge.JsonEdge<unknown>
+  private readonly strict: () => Edge.JsonEdge<unknown>
 
   /** States pass their checks before they are stored, and after they are loaded. Only a change in place needs them here. */
   constructor(ast: SchemaAST.AST, isMutable: boolean) {
     this.isMutable = isMutable
     this.edge = once(() => Edge.make(schemaOf(ast), { disableChecks: !isMutable }))
     this.exact = once(() => Exact.make(schemaOf(ast), { disableChecks: true }))
+    this.strict = once(() => Edge.make(schemaOf(ast), { disableChecks: true, onExcessProperty: "error" }))
   }
 
   store(value: unknown, last: Pair | undefined): Stored {
     const json = this.encode(value)
+    if (last !== undefined && this.isTextWithUnknownFields(last)) throw wouldLoseFields()
     if (last === undefined || typeof json !== "object" || json === null) return json
     if (!this.hasUnknownFields(last.stored)) return diff(json, last.stored) === undefined ? last.stored : json
     const known = this.encode(last.value)
@@ -139,6 +144,12 @@ export class Whole implements Codec {
   /** Whether a stored value, which it can load, has more than the Schema names. */
   hasUnknownFields(stored: Stored): boolean {
     return typeof stored === "object" && stored !== null && Exit.isFailure(this.exact().decode(toJson(stored)))
+  }
+
+  /** For `Schema.fromJsonString`. */
+  private isTextWithUnknownFields({ stored, value }: Pair): boolean {
+    return typeof value === "object" && typeof stored === "string" && /^[[{]/.test(stored) &&
+      this.encode(value) !== stored && Exit.isFailure(this.strict().decode(stored))
   }
 
   private encode(value: unknown): Schema.Json {
@@ -173,8 +184,12 @@ export const plain = (ast: SchemaAST.AST, general: () => Codec): Codec => {
   const keep = once(() => Storable.make(schemaOf(ast), { bareRecords: true }))
   return {
     isMutable: false,
-    store: (value, last, context) =>
-      last?.value === last?.stored && isJsonSince(value, last?.value) ? value : general().store(value, last, context),
+    store: (value, last, context) => {
+      if (last?.value !== last?.stored || !isJsonSince(value, last?.value)) return general().store(value, last, context)
+      if (context.isCanonical !== true || typeof value !== "object") return value
+      const stored = general().store(value, last, context)
+      return diff(stored, value) === undefined ? value : stored
+    },
     load: (stored, last, context) => {
       try {
         if (isJsonSince(stored, last?.value === last?.stored ? last?.stored : undefined)) {

@@ -15,7 +15,7 @@ import { type Header, Row, type Rows } from "../../../model/table/Rows.ts"
 import { sample } from "../../../model/table/tree.ts"
 import { type Source, TableValue } from "../../../model/table/value.ts"
 import { diff } from "../stored/Patch.ts"
-import { fieldOf, isRows, type Stored, untransformed } from "../stored/Stored.ts"
+import { fieldOf, isFields, isRows, type Stored, untransformed } from "../stored/Stored.ts"
 import { type Codec, type Context, expect, faultOf, mustRecheck, type Pair, storeAt, type Whole } from "./Codec.ts"
 
 /** The size of a sample. A table with no more rows gets new indexes at once. */
@@ -68,16 +68,27 @@ export class TableCodec implements Codec {
 
   /** The table already holds its rows in their stored order. So this only gives the new ones their data. */
   store(value: unknown, last: Pair | undefined, context: Context): Stored {
-    const { rows } = expect(value, isTable)
+    const { rows, twin } = expect(value, isTable)
+    if (twin !== undefined && context.isMigration === true) {
+      throw new NotStorable(`has two rows with the key ${JSON.stringify(twin)}, and would lose one`)
+    }
     if (!rows.isStored) {
       const before = isTable(last?.value) && last.value.rows.isStored ? last.value.rows : undefined
       rows.visitDifferences(before, (key, row, old) => {
-        if (row === undefined || row.data !== undefined) return
-        this.storeRow(key, row, old && before && this.earlier(key, old, before.header, context), context)
+        if (row !== undefined && row.data === undefined) this.storeOver(key, row, old, (before ?? rows).header, context)
       })
       rows.isStored = true
     }
     return mustRecheck(this, context) ? this.rechecked(rows, context) : rows
+  }
+
+  /** Stores a row with the unknown fields of the one that it replaces. Of a refused row, only the outermost ones can be told. */
+  storeOver(key: Key, row: Row, old: Row | undefined, header: Header, context: Context): void {
+    const last = old && this.earlier(key, old, header, context)
+    this.storeRow(key, row, last, context)
+    if (last === undefined && old?.version === row.version && isFields(old.data) && isFields(row.data)) {
+      row.data = { ...this.with.row.unknownIn?.(old.data), ...row.data }
+    }
   }
 
   storeRow(key: Key, row: Row, last: Pair | undefined, context: Context): void {
@@ -119,7 +130,9 @@ export class TableCodec implements Codec {
   /** Throws if it can read no row of a sample. */
   tryOut({ header, tree }: Rows, context: Context): void {
     const results: Array<Result.Result<Pair, NotStorable>> = []
-    sample(tree, sampledRows, (key, row) => row && results.push(this.decode(key, row, header, context)))
+    sample(tree, sampledRows, (key, row) => {
+      if (row !== undefined && results.at(-1)?._tag !== "Success") results.push(this.decode(key, row, header, context))
+    })
     if (results.every(Result.isFailure) && results[0] !== undefined) throw new Error(this.describe(results[0].failure))
   }
 
@@ -201,7 +214,9 @@ export class TableCodec implements Codec {
     if (Result.isFailure(decoded)) {
       throw new Error(
         `this version cannot read a stored row: ${this.describe(decoded.failure)}. The row is kept: ` +
-          "let the Schema accept it, or convert it with a migration",
+          (row.version < header.migrations.length
+            ? "correct its migration, under the same name"
+            : "let the Schema accept it, or convert it with a migration"),
       )
     }
     const { value } = decoded.success
@@ -213,7 +228,7 @@ export class TableCodec implements Codec {
     return value
   }
 
-  /** The row that a new one replaces, for its unknown fields. One that cannot be read is replaced whole. */
+  /** The row that a new one replaces, for its unknown fields. */
   private earlier(key: Key, row: Row, header: Header, context: Context): Pair | undefined {
     return row.decodedFor === this.definition && row.version === header.migrations.length
       ? row

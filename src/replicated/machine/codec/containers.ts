@@ -6,11 +6,13 @@
 import { Array as Arr } from "effect"
 import { isObject, type Properties } from "../../../model/storable/containers.ts"
 import { NotStorable } from "../../../model/storable/NotStorable.ts"
+import { partAt } from "../../../model/storable/tables.ts"
 import { Rows } from "../../../model/table/Rows.ts"
 import {
   align,
   fieldOf,
   isFields,
+  isFlat,
   isList,
   setField,
   type Stored,
@@ -162,20 +164,20 @@ export const tuple = (elements: ReadonlyArray<Codec>, whole: Whole): Codec => ({
   },
 })
 
-/**
- * The codec of an array. Elements have no keys, unless `keyOf` gives them some. So unknown fields can follow a changed element
- * only if it is the only one, and stays in its place.
- */
+/** The codec of an array. Elements have no keys, unless `keyOf` gives them some; see `predecessorsOf`. */
 export const list = (element: Codec, whole: Whole, keyOf?: (element: unknown) => unknown): Codec => ({
   isMutable: whole.isMutable,
   store: (value, last, context) => {
     const [parts, [values, old]] = [expect(value, isArray), listsOf(last)]
-    const origins = keyOf === undefined ? align(parts, values) : align(parts.map(keyOf), values.map(keyOf))
-    const gone = keyOf === undefined ? replacedIn(origins, old, whole) : undefined
-    return origins.map((origin, at) => {
-      const from = origin < 0 && gone?.[at] === 1 ? at : origin
-      return storeAt(at, element, parts[at], pairOf(values[from], old[from]), context)
-    })
+    const haveUnknownFields = (places: ReadonlySet<number>) => {
+      const gone = old.filter((_, at) => places.has(at))
+      // A single element with a collection inside goes by its place. To look at it would cost more than its change.
+      return (gone.length > 1 || isFlat(gone)) && whole.hasUnknownFields(gone)
+    }
+    const origins = keyOf === undefined
+      ? predecessorsOf(parts, values, haveUnknownFields)
+      : align(parts.map(keyOf), values.map(keyOf))
+    return origins.map((from, at) => storeAt(at, element, parts[at], pairOf(values[from], old[from]), context))
   },
   load: (stored, last, context) => {
     if (!isList(stored)) return whole.load(stored, last, context)
@@ -189,20 +191,40 @@ export const list = (element: Codec, whole: Whole, keyOf?: (element: unknown) =>
   },
 })
 
-/** Marks the old elements that new ones may have replaced. Throws if it is unclear where their unknown fields belong. */
-const replacedIn = (
-  origins: ReadonlyArray<number>,
-  old: ReadonlyArray<Stored>,
-  whole: Whole,
-): Uint8Array | undefined => {
-  const first = origins.indexOf(-1)
-  if (first < 0) return undefined
-  const marks = new Uint8Array(old.length).fill(1)
-  for (const origin of origins) if (origin >= 0) marks[origin] = 0
-  const gone = old.filter((_, at) => marks[at] === 1)
-  const isClear = gone.length === 0 || (gone.length === 1 && marks[first] === 1 && first === origins.lastIndexOf(-1))
-  if (isClear || !whole.hasUnknownFields(gone)) return marks
-  throw wouldLoseFields()
+/**
+ * For each element, the position of the old one that it is or replaces, or -1. Unknown fields follow a changed element that
+ * keeps its first field. Throws if it is unclear where they belong.
+ */
+const predecessorsOf = (
+  now: ReadonlyArray<unknown>,
+  before: ReadonlyArray<unknown>,
+  haveUnknownFields: (places: ReadonlySet<number>) => boolean,
+): ReadonlyArray<number> => {
+  const origins = align(now, before)
+  if (!origins.includes(-1)) return origins
+  const gone = goneFrom(origins, before.length)
+  if (gone.size === 0) return origins
+  const [name] = gone.values().map((at) => before[at]).filter(isObject).flatMap(Object.keys).filter((name) =>
+    name !== "_tag"
+  )
+  const idOf = (element: unknown) => name === undefined ? undefined : partAt(element, [name])
+  const olds = Map.groupBy(gone, (at) => idOf(before[at]))
+  const news = Map.groupBy(now.filter((_, at) => origins[at] === -1), idOf)
+  const matched = origins.map((from, at) => {
+    const id = from < 0 ? idOf(now[at]) : undefined
+    const same = id !== undefined && news.get(id)?.length === 1 ? olds.get(id) : undefined
+    return same?.length === 1 && same[0] !== undefined ? same[0] : from
+  })
+  const left = goneFrom(matched, before.length)
+  if (left.size > 0 && matched.includes(-1) && haveUnknownFields(left)) throw wouldLoseFields()
+  return matched.map((from, at) => from < 0 && left.has(at) ? at : from)
+}
+
+const goneFrom = (origins: ReadonlyArray<number>, length: number): ReadonlySet<number> => {
+  const [stays, gone] = [new Uint8Array(length), new Set<number>()]
+  for (const origin of origins) if (origin >= 0) stays[origin] = 1
+  for (let at = stays.indexOf(0); at >= 0; at = stays.indexOf(0, at + 1)) gone.add(at)
+  return gone
 }
 
 /** A member of a union. `fits` and `mayLoad` are quick, and false only if they are sure. */

@@ -37,7 +37,7 @@ function* storing({ rows }: TableValue, codec: TableCodec, context: Context): Wo
 export function* converting(instance: ServiceInstance): Work<Data> {
   if (!instance.hasRun) return unused
   const { service, service: { codecs, initial, keep, release } } = instance
-  const [state, reader] = [decodedStateOf(instance), readerOf(service, { met: undefined })]
+  const [state, reader] = [decodedStateOf(instance), { ...readerOf(service, { met: undefined }), isCanonical: true }]
   const text = state.isKept ? undefined : state.image.raw
   if (text !== undefined) return { stored: { [raw]: text }, migrations: [] }
   const value = state.isKept ? state.value : keep(release(state.value))

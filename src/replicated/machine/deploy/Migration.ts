@@ -19,18 +19,14 @@ export interface Migration {
  * How a value changes. If `from` is a struct, it need only name the fields that the step uses. The result takes the place of
  * those, and all other fields stay as they are.
  */
-export interface Conversion<Old, New> {
-  readonly from: Schema.Codec<Old, unknown>
-  readonly to: Schema.Codec<New, unknown>
+export interface Conversion<From extends Any, To extends Any, New = To["Type"]> {
+  readonly from: From
+  readonly to: To
   /** It must depend only on its argument: until a row has had its turn, each node converts it when it is read. */
-  readonly convert: (old: Old) => NoInfer<New>
+  readonly convert: (old: From["Type"]) => New
 }
 
-const make = <Old, New>(name: string, table: string | undefined, conversion: Conversion<Old, New>): Migration => {
-  const { convert, from, to } = conversion
-  // The function gets only values of `from`.
-  return { name, table, from, to, convert: convert as Migration["convert"] }
-}
+type Any = Schema.Codec<unknown, unknown>
 
 /**
  * Converts each row of a table, in slices, while the cluster serves. A row must keep its key. `table` is "state" if the state
@@ -49,9 +45,25 @@ const make = <Old, New>(name: string, table: string | undefined, conversion: Con
  * })
  * ```
  */
-export const rows = <Old, New>(name: string, options: Conversion<Old, New> & { readonly table: string }): Migration =>
-  make(name, String(options.table), options)
+export const rows = <From extends Any, To extends Any, const New extends To["Type"]>(
+  name: string,
+  { convert, from, table, to }: Conversion<From, To, New> & { readonly table: "state" | `state.${string}` },
+): Migration => ({ name, table: String(table), from, to, convert })
 
-/** Converts the state in one step. It can rename or drop a table without reading its rows. */
-export const state = <Old, New>(name: string, conversion: Conversion<Old, New>): Migration =>
-  make(name, undefined, conversion)
+/**
+ * Converts the state in one step. It can rename or drop a table without reading its rows.
+ *
+ * @example
+ * ```ts
+ * import { Migration, Table } from "@synod/synod"
+ * import { Schema } from "effect"
+ *
+ * const Users = Table.schema(Schema.Struct({ id: Schema.Int }), { key: ({ id }) => id })
+ * const [from, to] = [Schema.Struct({ users: Users }), Schema.Struct({ people: Users })]
+ * const rename = Migration.state("people", { from, to, convert: ({ users }) => ({ people: users }) })
+ * ```
+ */
+export const state = <From extends Any, To extends Any, const New extends To["Type"]>(
+  name: string,
+  { convert, from, to }: Conversion<From, To, New>,
+): Migration => ({ name, table: undefined, from, to, convert })

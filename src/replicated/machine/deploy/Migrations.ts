@@ -3,14 +3,16 @@
  *
  * @module
  */
-import { Schema } from "effect"
+import { Array as Arr, Predicate, Schema, SchemaAST } from "effect"
+import { Rows } from "../../../model/table/Rows.ts"
+import { diff } from "../stored/Patch.ts"
 import { once } from "../../../internal/once.ts"
 import * as Storable from "../../../model/storable/Storable.ts"
 import { partAt } from "../../../model/storable/tables.ts"
 import { type Context, faultOf } from "../codec/Codec.ts"
 import { Codecs } from "../codec/Codecs.ts"
 import type { Obstacle } from "../Obstacle.ts"
-import { isFields, isRows, pathTo, type Stored, withPart } from "../stored/Stored.ts"
+import { fieldOf, isFields, isRows, pathTo, type Stored, type StoredFields, withPart } from "../stored/Stored.ts"
 import type { Migration } from "./Migration.ts"
 
 type Convert = (stored: Stored) => Stored
@@ -19,17 +21,49 @@ const converterOf = ({ convert, from, table, to }: Migration, context: Context):
   const of = table === undefined ? "state" : "row"
   const [reader, writer] = [new Codecs(from, of).root, new Codecs(to, of).root]
   const keep = Storable.make(to, { bareRecords: true })
+  const namesNone = SchemaAST.isObjects(from.ast) &&
+    from.ast.propertySignatures.length + from.ast.indexSignatures.length === 0
   return (stored) => {
-    const others = isFields(stored) ? reader.unknownIn?.(stored) : undefined
+    const others = !isFields(stored) ? undefined : namesNone ? stored : reader.unknownIn?.(stored)
     const named = others !== undefined && isFields(stored)
       ? Object.fromEntries(Object.entries(stored).filter(([name]) => !Object.hasOwn(others, name)))
       : stored
     const converted = writer.store(keep(convert(reader.load(named, undefined, context))), undefined, context)
-    if (others === undefined) return converted
-    if (isFields(converted)) return { ...others, ...converted }
-    throw new Error(`it would lose the fields ${Object.keys(others).join(", ")}; name them in "from"`)
+    return others === undefined ? converted : joined(others, converted)
   }
 }
+
+/** The result of a step, with the fields that it has not read. */
+const joined = (others: StoredFields, converted: Stored): Stored => {
+  if (!isFields(converted)) {
+    throw new Error(`it would lose the fields ${Object.keys(others).join(", ")}; name them in "from"`)
+  }
+  for (const [name, part] of Object.entries(converted)) {
+    const old = fieldOf(others, name)
+    if (old === undefined || (old instanceof Rows && old.size === 0) || diff(part, old) === undefined) continue
+    throw new Error(`it would overwrite the stored field "${name}"; name that in "from"`)
+  }
+  return { ...others, ...converted }
+}
+
+const placesIn = (schema: Schema.Constraint): ReadonlyArray<string> =>
+  new Codecs(schema).tables.map(({ codec }) => codec.name)
+
+/** The places of the tables before some steps, given those after them. */
+const placesBefore = (steps: ReadonlyArray<Migration>, after: ReadonlyArray<string>): ReadonlyArray<string> =>
+  steps.filter(({ table }) => table === undefined)
+    .reduceRight((places, { from, to }) => Arr.union(Arr.difference(places, placesIn(to)), placesIn(from)), after)
+
+/** Adds the tables that a step reads and that are younger than the data. Beside an unexpected table, it is more likely a typo. */
+const withEmptyTables = (state: Stored, { from }: Migration, expected: ReadonlyArray<string>): Stored =>
+  new Codecs(from).tables.reduce((stored, { codec, path }) => {
+    const parent = partAt(stored, path.slice(0, -1))
+    const isExpected = ([name, part]: [string, unknown]) =>
+      !isRows(part, "Table") || expected.includes(["state", ...path.with(-1, name)].join("."))
+    const isYounger = partAt(stored, path) === undefined && Predicate.isObject(parent) && !("_tag" in parent) &&
+      Object.entries(parent).every(isExpected)
+    return isYounger ? withPart(stored, path, Rows.of(codec.definition.header)) : stored
+  }, state)
 
 const problemWith = (all: ReadonlyArray<Migration>): string | undefined => {
   if (!Array.isArray(all)) return 'its option "migrations" is not an array'
@@ -56,6 +90,7 @@ export class Migrations {
   readonly names: ReadonlyArray<string>
   private readonly all: ReadonlyArray<Migration>
   private readonly service: string
+  private readonly placesAt: (step: Migration) => ReadonlyArray<string>
   private readonly converters: ReadonlyMap<string, () => Convert>
 
   /** `tables` lists the places of the service's tables. */
@@ -67,10 +102,11 @@ export class Migrations {
   ) {
     const problem = problemWith(all)
     if (problem !== undefined) throw refuse(problem)
-    // A later migration of the state may have renamed a table, or dropped it.
-    for (const { name, table } of all.slice(all.findLastIndex(({ table }) => table === undefined) + 1)) {
-      if (table === undefined || tables().includes(table)) continue
-      throw refuse(`its migration "${name}" names the table "${table}", but it has ${tables().join(", ") || "none"}`)
+    this.placesAt = (step) => placesBefore(all.slice(all.indexOf(step)), tables())
+    for (const step of all) {
+      if (step.table === undefined || this.placesAt(step).includes(step.table)) continue
+      const places = this.placesAt(step).join(", ") || "none"
+      throw refuse(`its migration "${step.name}" names the table "${step.table}", but at that step it has ${places}`)
     }
     const context = { migrate: this.convertRow.bind(this), onIncomplete: () => {}, isMigration: true }
     this.names = all.map(({ name }) => name)
@@ -91,7 +127,7 @@ export class Migrations {
     if (other === undefined) {
       if (next === undefined) return undefined
       const why =
-        `service "${service}" waits for its migration "${next}", which begins once every member runs a version that has it`
+        `service "${service}" waits for its migration "${next}", which begins once every member has it and it fits the data (see synod status)`
       return { why, isLasting: false }
     }
     const why = names.includes(other)
@@ -113,8 +149,9 @@ export class Migrations {
   }
 
   /** Runs a migration of the state, or marks the rows of a table for theirs. Throws if it does not fit the data. */
-  begin({ name, table }: Migration, stored: Stored): Stored {
-    if (table === undefined) return this.converter(name)(stored)
+  begin(step: Migration, stored: Stored): Stored {
+    const { name, table } = step
+    if (table === undefined) return this.converter(name)(withEmptyTables(stored, step, this.placesAt(step)))
     const path = pathTo(stored, table.split(".").slice(1))
     const rows = partAt(stored, path)
     // A table that no version has stored yet has no old rows.

@@ -13,8 +13,8 @@ import { type TableCodec, without } from "../codec/TableCodec.ts"
 import { isFlat, withPart } from "../stored/Stored.ts"
 import type { StoredState } from "../StoredState.ts"
 
-/** A slice ends after so many rows, or with the row that brings it to this length. */
-const [rowsPerSlice, lengthPerSlice] = [512, 524_288]
+/** A slice ends after so many rows, or so many that need a migration, or with the row that brings it to this length. */
+const [rowsPerSlice, convertedPerSlice, lengthPerSlice] = [512, 128, 524_288]
 
 /** How far the sweep of a table has come. */
 interface Cursor {
@@ -64,15 +64,16 @@ export class Sweep {
   private slice(rows: Rows, codec: TableCodec, context: Context): Rows {
     const { done, next } = this.cursors.get(codec) ?? { next: undefined, done: 0 }
     const draft = rows.draft()
-    let [count, length] = [0, 0]
+    let [count, converted, length] = [0, 0, 0]
     for (const [key, row] of rows.tree.entries(next)) {
-      if (count === rowsPerSlice || length >= lengthPerSlice) {
+      if (count === rowsPerSlice || converted === convertedPerSlice || length >= lengthPerSlice) {
         this.cursors.set(codec, { next: key, done: done + count })
         return draft
       }
       const renewed = codec.renewed(key, row, rows.header, context)
       if (renewed !== row) draft.put(key, renewed, row)
       count++
+      if (row.version < rows.header.migrations.length) converted++
       if (isFlat(renewed.data)) length += JsonLength.of(renewed.data)
     }
     this.cursors.set(codec, { next: undefined, done: done + count })

@@ -17,6 +17,9 @@ import type { TableCodec } from "../codec/TableCodec.ts"
 import { costOfRow, type Work } from "../snapshot/Work.ts"
 import type { StoredState } from "../StoredState.ts"
 
+/** A row that must be converted counts as so many rows, since that runs the user's code. */
+const costOfConverting = 8
+
 /** How many faults of a kind are described for each table. */
 const maxDescribed = 20
 
@@ -74,7 +77,7 @@ function* inspectTable(codec: TableCodec, rows: Rows, context: Context): Work<Ta
   const rebuilt = new Set(codec.incompleteIn(rows))
   const owners = new Map<string, Key>()
   for (const [key, row] of rows.tree.entries()) {
-    yield costOfRow
+    yield row.version < rows.header.migrations.length ? costOfConverting * costOfRow : costOfRow
     const own = indexed(codec, key, row, rows, context)
     if (Result.isFailure(own)) {
       note(refused, () => codec.describe(own.failure))

@@ -3,7 +3,10 @@
  *
  * @module
  */
-import { Cause, Exit } from "effect"
+import { Cause, Exit, Predicate } from "effect"
+import { partAt } from "../../../model/storable/tables.ts"
+import { isRows } from "../stored/Stored.ts"
+import type { StoredState } from "../StoredState.ts"
 import { counted } from "../../../internal/counted.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
 import { toPart, toWriteSet } from "../chain/format.ts"
@@ -21,7 +24,7 @@ export interface Finding {
   /** `null` if it concerns the whole log. */
   readonly service: string | null
   readonly kind: "migration" | "index" | "unserved" | "commands" | "refused" | "collision" | "unreadable"
-  /** Whether calls would fail because of it. */
+  /** Whether calls would fail because of it, or might get other results. */
   readonly fails: boolean
   readonly text: string
 }
@@ -82,11 +85,19 @@ const replay = (machine: StateMachine, parts: Iterable<string> | undefined, comm
 const ofCommands = (calls: number): Finding => ({
   service: null,
   kind: "commands",
-  fails: false,
+  fails: true,
   text:
     `the log has ${counted(calls, "call")} from an older version of Synod, which this program would run again. Their ` +
-    "results cannot be checked: upgrade Synod first, with your services as they were (docs/upgrading.md)",
+    "results cannot be checked, so this deploy is safe only if your services are unchanged (docs/upgrading.md)",
 })
+
+const converted = "Table.migrate will store a table; after that, a version without the table cannot serve"
+
+const isConverted = ({ obstacle, stored }: StoredState, { codecs }: Compiled): boolean =>
+  obstacle === undefined &&
+  codecs().tables.some(({ path }) =>
+    Predicate.isNotNullish(partAt(stored, path)) && !isRows(partAt(stored, path), "Table")
+  )
 
 /** Holds a program against a snapshot, if there is one, and the commands after it. */
 export const preflight = (
@@ -116,6 +127,9 @@ export const preflight = (
       continue
     }
     const report = finish(inspect(storedStateOf(instance)))
+    if (isConverted(storedStateOf(instance), instance.service)) {
+      findings.push({ service, kind: "migration", fails: false, text: converted })
+    }
     services.push({ name: service, rows: report.tables.reduce((sum, { rows }) => sum + rows, 0) })
     findings.push(...ofReport(report).map((finding) => ({ service, ...finding })))
   }

@@ -14,29 +14,22 @@ import type * as Edge from "../../../runtime/Edge.ts"
 import type { Changes } from "../Changes.ts"
 import type { Compiled } from "../Procedure.ts"
 import type { Published, Result, ServiceInstance } from "../ServiceInstance.ts"
-import type { Rest, State } from "../State.ts"
-import { apply, Patch } from "../stored/Patch.ts"
+import type { Rest, State, Written } from "../State.ts"
+import { apply, Patch, whole } from "../stored/Patch.ts"
 import { isFields, isRows, pathTo, type Stored, withPart } from "../stored/Stored.ts"
 import type { Data } from "../StoredState.ts"
 import { type Place, tableAt } from "./Layout.ts"
 
-/** A row that was set, with its JSON, or removed: then both are `undefined`. */
-export interface Written {
-  readonly key: Key
-  row: unknown
-  readonly json: Schema.Json | undefined
-}
-
 /** The part of a snapshot for a shadow. */
 export interface ShadowImage extends Rest {
   readonly service: string
-  readonly rows: ReadonlyArray<readonly [table: string, key: Key, row?: Schema.Json]>
+  readonly rows: ReadonlyArray<readonly [table: string, key: Key, row?: Schema.Json, stored?: Patch]>
   readonly changes: ReadonlyArray<Changes>
   readonly hasSeenIndex: boolean
 }
 export const ShadowImage: Schema.Codec<ShadowImage, unknown> = Schema.Struct({
   service: Schema.String,
-  rows: Schema.Array(Schema.Tuple([Schema.String, Key, Schema.optionalKey(CheckedJson)])),
+  rows: Schema.Array(Schema.Tuple([Schema.String, Key, Schema.optionalKey(CheckedJson), Schema.optionalKey(Patch)])),
   rest: Schema.optionalKey(CheckedJson),
   patch: Schema.optionalKey(Patch),
   changes: Schema.Array(Schema.Array(CheckedJson)),
@@ -46,6 +39,9 @@ export const ShadowImage: Schema.Codec<ShadowImage, unknown> = Schema.Struct({
 type Restamp = (row: unknown, place: Place) => unknown
 
 const lengthOf = (written: Written | undefined): number => written?.json === undefined ? 0 : JsonLength.of(written.json)
+
+const imageOf = (table: string, { json, key, stored }: Written): ShadowImage["rows"][number] =>
+  json === undefined ? [table, key] : stored === undefined ? [table, key, json] : [table, key, json, whole(stored)]
 
 const together = (all: ReadonlyArray<Published>): ReadonlyArray<Published> =>
   all.length < 2
@@ -86,7 +82,14 @@ export class Shadow {
 
   static restore({ changes, hasSeenIndex, patch, rest, rows, service }: ShadowImage): Shadow {
     const shadow = new Shadow(service)
-    for (const [table, key, json] of rows) shadow.write(table, { key, row: undefined, json })
+    for (const [table, key, json, stored] of rows) {
+      shadow.write(table, {
+        key,
+        row: undefined,
+        json,
+        stored: stored === undefined ? stored : apply(stored, undefined),
+      })
+    }
     shadow.rest = rest !== undefined ? { rest } : patch !== undefined ? { patch } : undefined
     for (const encoded of changes) shadow.publish({ encoded, changes: [] })
     shadow.hasSeenIndex = hasSeenIndex
@@ -118,12 +121,7 @@ export class Shadow {
   get image(): ShadowImage {
     return {
       service: this.service,
-      rows: [...this.tables].flatMap(([name, rows]) =>
-        Array.from(
-          rows.values(),
-          ({ json, key }) => json === undefined ? [name, key] as const : [name, key, json] as const,
-        )
-      ),
+      rows: [...this.tables].flatMap(([name, rows]) => Array.from(rows.values(), (one) => imageOf(name, one))),
       ...this.rest,
       changes: this.published.map(({ encoded }) => encoded),
       hasSeenIndex: this.hasSeenIndex,
@@ -179,9 +177,9 @@ export class Shadow {
     const published = this.atCommit
     const stamped = stamp && instance.checked((): Result | undefined => {
       const base = this.baseOn(instance.state)
-      const value = this.overlay(service, base, (row, { path }) => {
+      const value = this.overlay(service, base, (row, { keep: keepRow, path }) => {
         const stampRow = partAt(stamp.rows, path)
-        return Predicate.isFunction(stampRow) ? stampRow(row, index) : row
+        return Predicate.isFunction(stampRow) ? keepRow(stampRow(row, index)) : row
       })
       return {
         service: instance,
@@ -209,10 +207,10 @@ export class Shadow {
       const found = partAt(stored, path)
       if (!isRows(found, "Table")) throw new Error(`a transaction has rows for ${place}, which is no stored table`)
       const rows = found.draft({ ...found.header, built: {} })
-      for (const { json, key } of written.values()) {
+      for (const { json, key, stored: data = json } of written.values()) {
         rows.put(
           key,
-          json === undefined ? undefined : new Row(json, noKeys, 0, rows.header.migrations.length),
+          data === undefined ? data : new Row(data, noKeys, 0, rows.header.migrations.length),
           rows.get(key),
         )
       }
@@ -230,13 +228,13 @@ export class Shadow {
   }
 
   /** Its locks have kept others from the keys that its rows have in unique indexes. */
-  private overlay(service: Compiled, { value }: State, restamp: Restamp): unknown {
+  private overlay(service: Compiled, state: State, restamp: Restamp): unknown {
+    const { value } = state
     this.decode(service)
     if (this.tables.size === 0) return value
     return service.layout().withTables(value, (place) => {
-      const [table, rows] = [tableAt(value, place), this.tables.get(place.name)]
-      if (rows === undefined) return table
-      return table.withAll(rows.values().map(({ key, row }) => [key, row === undefined ? row : restamp(row, place)]))
+      const rows = this.tables.get(place.name)
+      return rows ? state.withWritten(place, [...rows.values()], (row) => restamp(row, place)) : tableAt(value, place)
     })
   }
 }

@@ -10,11 +10,12 @@ import type { Isolation } from "../Frame.ts"
 import type { Step } from "../Pending.ts"
 import type { Call } from "../Service.ts"
 import type { Grant } from "./OpenTransaction.ts"
-import { resultsOf, type ServiceInstance } from "../ServiceInstance.ts"
+import type { ServiceInstance } from "../ServiceInstance.ts"
 import { Result } from "effect"
 import type { Row } from "../../../model/table/Rows.ts"
 import { Footprint, type Lock, rangeOf, type WriteLock } from "./Footprint.ts"
 import { type Place, tableAt } from "./Layout.ts"
+import { diff } from "../stored/Patch.ts"
 import { Shadow } from "./Shadow.ts"
 
 /** Notes the reads of one table. A handler may store the table in a row, so the notes end with the run. */
@@ -99,7 +100,6 @@ export class Trial implements Isolation<ServiceInstance> {
   commit(steps: ReadonlyArray<Step<ServiceInstance>>): boolean {
     // All that can fail comes first, since the commit of a transaction cannot.
     const latest = new Map(steps.map((step) => [step.service, step]))
-    resultsOf([...latest.values()])
     const compared = Array.from(
       latest,
       ([service, { state }]) => [this.visit(service), this.compare(service, state)] as const,
@@ -157,7 +157,9 @@ export class Trial implements Isolation<ServiceInstance> {
         const json = row === undefined ? undefined : place.row.encode(row)
         // Equal rows are the same object at some replicas only, and all must take the same locks.
         if (before !== undefined && JSON.stringify(json) === JSON.stringify(place.row.encode(before))) return
-        shadow.write(place.name, { key, row, json })
+        const stored = now && instance.state.storedRow(place, key, now, last)
+        const differs = stored !== undefined && stored !== row && diff(stored, json) !== undefined
+        shadow.write(place.name, { key, row, json, stored: differs ? stored : undefined })
         locks.push({ _tag: "Write", service, table: place.name, key, indexed: indexedOf(table, now, last) })
       })
     }
