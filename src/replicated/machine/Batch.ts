@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Schema } from "effect"
+import { Exit, Schema } from "effect"
 import { CheckedJson } from "../../model/CheckedJson.ts"
 import * as Message from "../../role/Message.ts"
 import { Ticket } from "../wire/transactions.ts"
@@ -24,6 +24,17 @@ export const Open: Message.Message<Open> = Message.make("Open", {
   guest: Schema.optionalKey(Schema.String),
 })
 
+/** The key of a call's decoded payload. A symbol keeps it out of every text. */
+export const decoded: unique symbol = Symbol("decoded")
+
+/** The payload as the leader decoded it when the call came. Only the first run gets it, since a handler may change it. */
+export const takeDecoded = (call: Call): Exit.Exit<unknown> | undefined => {
+  const payload = call[decoded]
+  if (payload === undefined) return undefined
+  call[decoded] = undefined
+  return Exit.succeed(payload)
+}
+
 /** A command in a session. See `Call` in `wire/messages.ts`. */
 export interface Call {
   readonly _tag: "Call"
@@ -33,6 +44,7 @@ export interface Call {
   readonly service: string
   readonly procedure: string
   readonly payload: Schema.Json
+  [decoded]?: unknown
   /** What middleware has provided. Absent if the procedure has none. */
   readonly provided?: Provided.Values | undefined
   /** The keys under which the answer is remembered. The first one that is known decides. */
@@ -40,7 +52,7 @@ export interface Call {
   /** The transaction that it belongs to. Then the procedure may also be a read-only one. */
   readonly transaction?: Ticket | undefined
 }
-export const Call: Message.Message<Call> = Message.make("Call", {
+export const Call: Message.Message<Omit<Call, typeof decoded>> = Message.make("Call", {
   session: Schema.String,
   request: Schema.Natural,
   settled: Schema.Natural,

@@ -10,7 +10,7 @@ import type * as messages from "../wire/messages.ts"
 import * as TransactionWire from "../wire/transactions.ts"
 import { ActiveServices } from "./ActiveServices.ts"
 import { type Answer, done, refusals, tooManySessions } from "./answers.ts"
-import type { Batch, Call, Entry } from "./Batch.ts"
+import { type Batch, type Call, type Entry, takeDecoded } from "./Batch.ts"
 import type { Frame } from "./Frame.ts"
 import { MachineState } from "./MachineState.ts"
 import type { Obstacle } from "./Obstacle.ts"
@@ -217,7 +217,7 @@ export abstract class Evaluator extends MachineState {
     const found = this.find(entry.service, name)
     if (typeof found === "string") return this.unsupported(found)
     const { procedure, procedure: { fullName: where, timeLimitMs: limitMs }, service } = found
-    const decoded = procedure.payload.decode(payload)
+    const decoded = takeDecoded(entry) ?? procedure.payload.decode(payload)
     if (Exit.isFailure(decoded)) {
       return this.unsupported(`a payload does not match the Schema of ${where}: ${Cause.squash(decoded.cause)}`)
     }

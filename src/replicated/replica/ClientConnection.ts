@@ -6,7 +6,7 @@
 import { type Context, Effect } from "effect"
 import * as JsonLength from "../../model/JsonLength.ts"
 import type { NodeId } from "../../model/NodeId.ts"
-import { type Call, Close, type Entry, KeepAlive, Open } from "../machine/Batch.ts"
+import { type Call, Close, decoded, type Entry, KeepAlive, Open } from "../machine/Batch.ts"
 import type * as Provided from "../machine/Provided.ts"
 import type { Key } from "../machine/Remembered.ts"
 import * as Rules from "../machine/Rules.ts"
@@ -191,6 +191,7 @@ export class ClientConnection implements Connection {
     const refusal = this.refusalOfGrowth(call, checked, keys)
     if (refusal !== undefined) return this.respond(refusal)
     const plain: Call = { _tag: "Call", session, request, settled, service, procedure, payload: json }
+    if (this.with.machine.commands === undefined) plain[decoded] = checked.payload
     const entry = keys === undefined && this.pass === undefined ? plain : this.withCaller(plain, keys, call)
     if (typeof entry === "string") {
       const isFinal = this.with.rules.areUnknown(Rules.withCallers)

@@ -25,8 +25,8 @@ export interface Accepted {
 export type Checked = Accepted | { readonly problem: string }
 
 /**
- * Decodes the payload, and encodes it again for the log. Decoding may fill in values that depend on time or chance,
- * and these must be the same at every replica.
+ * Decodes the payload. For a log of commands it is encoded again: decoding may fill in values that depend on time or chance,
+ * and these must be the same at every replica. An idempotency key needs that form too, to recognise an equal payload.
  */
 export const checkPayload = (
   machine: StateMachine,
@@ -50,6 +50,9 @@ export const checkPayload = (
     return { problem: `the payload does not match its Schema: ${Cause.prettyErrors(decoded.cause)[0]?.message}` }
   }
   if (isQuery) return { located, payload: decoded.value, json: null }
+  if (machine.commands === undefined && request.idempotencyKey === undefined) {
+    return { located, payload: decoded.value, json: payload }
+  }
   try {
     return { located, payload: decoded.value, json: edge.encode(decoded.value) }
   } catch (error) {
