@@ -4,7 +4,17 @@
  * @module
  */
 import { get } from "node:http"
-import { Duration, Effect, type FileSystem, type PlatformError, Schedule, Schema, type Scope } from "effect"
+import {
+  Array as Arr,
+  Duration,
+  Effect,
+  type FileSystem,
+  Number as Num,
+  type PlatformError,
+  Schedule,
+  Schema,
+  type Scope,
+} from "effect"
 import { output, type Process, ProcessFailed, type Spawner, start } from "../../src/internal/process/Process.ts"
 import type { NodeId } from "../../src/model/NodeId.ts"
 import { defaultName } from "../../src/serve/protocols.ts"
@@ -33,6 +43,8 @@ export interface Load {
   readonly putsPerSecond: number
   /** The processor time of all nodes per put. */
   readonly cpuMicros: number
+  /** That of one follower: the mean of all nodes but the busiest. */
+  readonly followerMicros: number
   /** The mean memory of the nodes at the end. */
   readonly memoryMiB: number
 }
@@ -76,8 +88,6 @@ const millisOf = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
 
 /** The line of `synod bench --json`. */
 const Measured = Schema.Struct({ putsPerSecond: Schema.Finite.check(Schema.isGreaterThan(0)) })
-
-const cpuSecondsOf = (all: ReadonlyArray<Usage>): number => all.reduce((sum, { cpuSeconds }) => sum + cpuSeconds, 0)
 
 const memoryOf = (all: ReadonlyArray<Usage>): number => mean(all.map(({ memoryMiB }) => memoryMiB))
 
@@ -127,8 +137,13 @@ export const make: (
         // Some versions go on to delete their keys, which would count as the cost of the puts. Others have ended.
         yield* Effect.ignore(bench.kill)
         const after = yield* usage
-        const cpuMicros = (cpuSecondsOf(after) - cpuSecondsOf(before)) * 1e6 / (putsPerSecond * seconds)
-        return { putsPerSecond, cpuMicros, memoryMiB: memoryOf(after) }
+        const micros = Arr.zipWith(
+          after,
+          before,
+          (end, start) => (end.cpuSeconds - start.cpuSeconds) * 1e6 / (putsPerSecond * seconds),
+        )
+        const followerMicros = mean(micros.toSorted((a, b) => b - a).slice(1))
+        return { putsPerSecond, cpuMicros: Num.sumAll(micros), followerMicros, memoryMiB: memoryOf(after) }
       }, Effect.scoped),
     }
   },

@@ -17,6 +17,8 @@ export interface Figures {
   readonly alone: SideCluster.Load
   /** The load of many clients. */
   readonly busy: SideCluster.Load
+  /** The first load of the processes, with as many clients. */
+  readonly cold: SideCluster.Load
   readonly idleMiB: number
   readonly serveMs: number
   readonly getMs: number
@@ -27,8 +29,8 @@ export const manyClients = 256
 
 /** The seconds of each load, and the number of gets. `synod bench` takes whole seconds only. */
 const efforts = {
-  full: { warmUp: 2, busy: 2, alone: 1, gets: 2 },
-  quick: { warmUp: 0, busy: 1, alone: 1, gets: 1 },
+  full: { cold: 2, busy: 2, alone: 1, gets: 2 },
+  quick: { cold: 1, busy: 0, alone: 1, gets: 1 },
 } as const satisfies Record<Effort, unknown>
 
 /** Runs something for each item, with the sides in turn, and returns the mean of each side. */
@@ -60,13 +62,14 @@ export const measureRound: (programs: Sides<Program>, round: number) => Effect.E
   yield* together((side) => clusters[side].put)
   const getMs = yield* means(round, Array.from({ length: effort.gets }), (side) => clusters[side].get)
   const idleMiB = yield* together((side) => clusters[side].memoryMiB)
-  if (effort.warmUp > 0) yield* load(manyClients, effort.warmUp)
-  const busy = yield* load(manyClients, effort.busy)
+  const cold = yield* load(manyClients, effort.cold)
+  const busy = effort.busy > 0 ? yield* load(manyClients, effort.busy) : cold
   const alone = yield* load(1, effort.alone)
 
   const figuresOf = (side: Side): Figures => ({
     alone: alone[side],
     busy: busy[side],
+    cold: cold[side],
     idleMiB: idleMiB[side],
     serveMs: serveMs[side],
     getMs: getMs[side],

@@ -25,6 +25,12 @@ const rows: ReadonlyArray<Row> = [
   { name: "memory, under load (MiB)", better: "lower", of: ({ busy }) => busy.memoryMiB },
   { name: "start of a node (ms)", better: "lower", of: ({ serveMs }) => serveMs },
   { name: "`synod kv get` (ms)", better: "lower", of: ({ getMs }) => getMs },
+  { name: `puts per second, ${manyClients} clients, cold`, better: "higher", of: ({ cold }) => cold.putsPerSecond },
+  {
+    name: `a follower's CPU per put, ${manyClients} clients (µs)`,
+    better: "lower",
+    of: ({ busy }) => busy.followerMicros,
+  },
 ]
 
 /** A row per figure, with the ratio of the tree to the commit of this hash. */

@@ -10,6 +10,7 @@ import { NodeId } from "../../src/model/NodeId.ts"
 import { ReplicatedLog } from "../../src/protocols/ReplicatedLog.ts"
 import * as messages from "../../src/replicated/wire/messages.ts"
 import { ReadOnly, Replica, ReplicatedService } from "../../src/replicated/mod.ts"
+import { numbered } from "../harness/numbered.ts"
 
 const self = NodeId.make("a")
 
@@ -71,7 +72,7 @@ export const asking: Effect.Effect<Asking, never, Replica | Scope.Scope> = Effec
     })
   yield* all(1, (id) => messages.Open({ id }))
   const put = (id: number) => {
-    const payload = { key: keyAt(request), value }
+    const payload = { key: keyAt(request), value: numbered(value, request) }
     const settled = Math.max(0, request - 512)
     return messages.Call({ id, session, request: request++, settled, service: "Register", procedure: "Put", payload })
   }

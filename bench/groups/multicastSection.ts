@@ -11,6 +11,7 @@ import type { Section } from "../../src/testing/compare/report/Report.ts"
 import { Effort } from "../harness/Effort.ts"
 import { progress } from "../harness/Progress.ts"
 import type { Cluster } from "./Cluster.ts"
+import { numbered } from "../harness/numbered.ts"
 
 const efforts = {
   full: { warmUpMs: 2000, loadMs: 5000 },
@@ -40,7 +41,7 @@ const gather = Effect.fnUntraced(function* (cluster: Cluster, size: number) {
     Effect.gen(function* () {
       const [number, done] = [numbers++, yield* Deferred.make<void>()]
       unread.set(number, { left: size, done })
-      yield* Effect.andThen(send({ number, text }), Deferred.await(done))
+      yield* Effect.andThen(send({ number, text: numbered(text, number) }), Deferred.await(done))
       unread.delete(number)
     })
   )

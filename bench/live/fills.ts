@@ -7,6 +7,7 @@ import { Array, Effect, type FileSystem } from "effect"
 import type { Spawner } from "../../src/internal/process/Process.ts"
 import * as WebSocketClient from "../../src/replicated/client/mod.ts"
 import type { Status } from "../../src/replicated/wire/messages.ts"
+import { numbered } from "../harness/numbered.ts"
 import { KeyValue } from "../../src/services/keyvalue/mod.ts"
 import { progress } from "../harness/Progress.ts"
 import { startNodes } from "./Nodes.ts"
@@ -40,7 +41,7 @@ const fill = Effect.fnUntraced(function* ({ value }: Kind) {
   let keys = 0
   // A put may get no answer while a full node makes a snapshot.
   const put = Effect.suspend(() =>
-    Effect.catchTag(Put({ key: `${keys++}`, value }), "OutcomeUnknown", () => Effect.void)
+    Effect.catchTag(Put({ key: `${keys++}`, value: numbered(value, keys) }), "OutcomeUnknown", () => Effect.void)
   )
   const writer = Effect.catchTag(Effect.forever(put), "LimitExceeded", () => Effect.void)
   yield* Effect.all(Array.makeBy(4, () => writer), { concurrency: "unbounded", discard: true })

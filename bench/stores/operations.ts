@@ -8,6 +8,7 @@ import { ClusterSchema, Entity, RunnerAddress, RunnerStorage, ShardId } from "ef
 import { CircuitBreaker, PersistedQueue, Persistence, RateLimiter } from "effect/persistence"
 import { Rpc } from "effect/rpc"
 import { Activity, Workflow, type WorkflowEngine } from "effect/workflow"
+import { numbered } from "../harness/numbered.ts"
 
 /** Makes one operation. Each has another number. */
 export type Operate = (number: number) => Effect.Effect<unknown, unknown>
@@ -28,7 +29,10 @@ export const passCircuit = Effect.map(
 
 const values = Persistence.BackingPersistence.use(({ make }) => make("bench"))
 
-export const set = Effect.map(values, (store): Operate => (number) => store.set(keyOf(number), { text }, undefined))
+export const set = Effect.map(
+  values,
+  (store): Operate => (number) => store.set(keyOf(number), { text: numbered(text, number) }, undefined),
+)
 
 /** Writes all keys first. Synod's client finds the leader that way, as it does in any program that also writes. */
 export const get = Effect.gen(function* () {
@@ -40,7 +44,7 @@ export const get = Effect.gen(function* () {
 
 export const offerAndTake = Effect.map(
   Effect.flatMap(PersistedQueue.makeFactory, (factory) => factory.make({ name: "bench", schema: Schema.String })),
-  (queue): Operate => () => Effect.andThen(queue.offer(text), queue.take(() => Effect.void)),
+  (queue): Operate => (number) => Effect.andThen(queue.offer(numbered(text, number)), queue.take(() => Effect.void)),
 )
 
 export const refreshLock = Effect.gen(function* () {
@@ -58,7 +62,7 @@ const Echo = Entity.make("Echo", [
 export const askEntity = Effect.gen(function* () {
   yield* Layer.build(Echo.toLayer({ Say: ({ payload }) => Effect.succeed(payload.text) }))
   const echo = yield* Echo.client
-  return (number: number) => echo(`${number % 256}`).Say({ text })
+  return (number: number) => echo(`${number % 256}`).Say({ text: numbered(text, number) })
 })
 
 const Job = Workflow.make("Job", {

@@ -51,8 +51,9 @@ describe("the ratio of two sides", () => {
 
 describe("the table of a comparison", () => {
   const figures = (factor: number): Figures => ({
-    alone: { putsPerSecond: 1 * factor, cpuMicros: 3 * factor, memoryMiB: 99 },
-    busy: { putsPerSecond: 2 * factor, cpuMicros: 4 * factor, memoryMiB: 6 * factor },
+    alone: { putsPerSecond: 1 * factor, cpuMicros: 3 * factor, followerMicros: 99, memoryMiB: 99 },
+    cold: { putsPerSecond: 9 * factor, cpuMicros: 99, followerMicros: 99, memoryMiB: 99 },
+    busy: { putsPerSecond: 2 * factor, cpuMicros: 4 * factor, followerMicros: 10 * factor, memoryMiB: 6 * factor },
     idleMiB: 5 * factor,
     serveMs: 7 * factor,
     getMs: 8 * factor,
@@ -76,6 +77,8 @@ describe("the table of a comparison", () => {
       row("under load", 6, "lower", "WORSE"),
       row("start of a node", 7, "lower", "WORSE"),
       row("kv get", 8, "lower", "WORSE"),
+      row("cold", 9, "higher", "BETTER"),
+      row("follower", 10, "lower", "WORSE"),
     ])
   })
 
