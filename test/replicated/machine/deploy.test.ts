@@ -229,6 +229,13 @@ describe("A migration", () => {
     expect(service.json).toEqual(marked(3001))
   })
 
+  it("shows in the digest, even if it leaves the rows as they were", () => {
+    const same = Migration.rows("same", { table: "state", from, to: from, convert: (row) => row })
+    const [before, after] = [filled(1), filled(1).deploy(Users, none(Users), [same])]
+    after.settle()
+    expect(after.bench.machine.digests()).not.toEqual(before.bench.machine.digests())
+  })
+
   it("does not run on data that was born with it", () => {
     const service = new Deployed(New, Table.fromIterable(New, marked(1)), [rename, mark]).do((same) => same)
     expect(service.deploy(New, none(New), [rename, mark]).do((same) => same).json).toEqual(marked(1))

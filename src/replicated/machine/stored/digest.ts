@@ -13,7 +13,8 @@ import { fieldOf, isFlat } from "./Stored.ts"
 const digestOfRow = (row: Row | undefined, old: Row | undefined): number => {
   if (row === undefined) return 0
   const known = row.digest !== undefined || old === undefined || isFlat(row.data) ? undefined : old
-  return row.digest ??= digestOfRow(known, undefined) + difference(row.stored, known?.stored) | 0
+  return row.digest ??= digestOfRow(known, undefined) + difference(row.stored, known?.stored) + row.version -
+      (known === undefined ? 0 : known.version) | 0
 }
 
 /** The digest of all rows. If that of an earlier version is known, the cost follows the change. */
