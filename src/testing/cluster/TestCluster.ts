@@ -13,6 +13,7 @@ import { make as makeClient, ReplicatedClient } from "../../replicated/client/Re
 import { Server } from "../../serve/mod.ts"
 import { OwnRoutes } from "../../serve/network/routes.ts"
 import { defaultName } from "../../serve/protocols.ts"
+import type { Services } from "../../serve/services.ts"
 import { Events } from "../simulation/Events.ts"
 import * as FreeRun from "../simulation/FreeRun.ts"
 import type { Cluster } from "../simulation/mod.ts"
@@ -46,6 +47,14 @@ export interface TestClusterService {
   readonly crash: (node: TestNode) => Effect.Effect<void>
   /** Starts a node from its disk, after killing it if it runs. */
   readonly restart: (node: TestNode) => Effect.Effect<void, Server.ServerFailed | Cluster.NodeDown>
+  /**
+   * Restarts nodes all at once, with these services in place of their present ones. They keep them in later restarts.
+   * Default: all nodes.
+   */
+  readonly deploy: (
+    services: Services,
+    nodes?: ReadonlyArray<TestNode>,
+  ) => Effect.Effect<void, Server.ServerFailed | Cluster.NodeDown>
   /**
    * Cuts each group off from all other nodes, in place of an earlier partition. The nodes in no group stay together. The
    * client still reaches every node.
@@ -118,12 +127,12 @@ const start = Effect.fnUntraced(function* (
   const names: Names = isWary(given) ? ["a", "b", "c", "d"] : ["a", "b", "c"]
   const nodes = names.map((name) => NodeId.make(name))
   let failure: Server.ServerFailed | undefined
-  const references = quiet
+  const deployed = new Map<NodeId, Pick<OneCluster, "services">>()
   yield* Effect.addFinalizer(() => failure === undefined ? Effect.void : Effect.die(failure))
   const settings = { members: Site.membersOf(nodes), protocol, ...neighbours.settingsOf(cluster) }
   const site = yield* Site.make({
     nodes,
-    programOf: (node) => ({ ...options, node, settings, references }),
+    programOf: (node) => ({ ...options, ...deployed.get(node), node, settings, references: quiet }),
     elsewhere: (address) => neighbours.reach(cluster, address),
     onFailure: (_, { error, hadStarted }) => Effect.sync(() => void (hadStarted && (failure ??= error))),
   })
@@ -140,6 +149,12 @@ const start = Effect.fnUntraced(function* (
     leader: leaderOf(names, site),
     crash: (node) => site.crash(NodeId.make(node)),
     restart: (node) => restart(NodeId.make(node)),
+    deploy: Effect.fnUntraced(function* (services: Services, chosen: Names = names) {
+      const targets = new Set(chosen.map((name) => NodeId.make(name)))
+      yield* Effect.forEach(targets, site.crash)
+      for (const node of targets) deployed.set(node, { services })
+      yield* Effect.forEach(targets, restart, { concurrency: "unbounded" })
+    }),
     partition: (...groups) =>
       Effect.suspend(() => site.partition(sidesOf(names, groups).map((side) => side.map((name) => NodeId.make(name))))),
     isolate: Effect.sync(() => neighbours.isolate(cluster)),
@@ -194,8 +209,8 @@ const TestClusterBase: Context.ServiceClass<TestCluster, "@synod/synod/testing/T
 /** Three nodes in this process, or four if their protocol bears lies. */
 export class TestCluster extends TestClusterBase {
   /**
-   * Starts the nodes, and provides a client that follows their restarts. If a node fails by itself, or the replicas have
-   * differed, the layer dies with that error when its scope closes.
+   * Starts the nodes, and provides a client that follows their restarts. If a node fails by itself, the layer dies with
+   * that error when its scope closes.
    *
    * The nodes and the test share a virtual clock, which moves on whenever all their fibers wait. So `Effect.sleep` and
    * `TestClock.adjust` do the same. The clock stands still during `TestClock.withLive`.

@@ -170,3 +170,28 @@ it.effect.each<readonly [TestClusterOptions, string]>([
   ([options, words]) =>
     Effect.map(Effect.flip(Layer.build(TestCluster.layer(options))), ({ message }) => expect(message).toContain(words)),
 )
+
+/** Adds a step to its count. */
+const counter = (step: number) =>
+  ReplicatedService.make("Counter", {
+    rpcs: RpcGroup.make(Rpc.make("Count", { success: Schema.Int })),
+    state: Schema.Int,
+    initial: 0,
+    handlers: { Count: (count) => Effect.succeed([count + step, count + step] as const) },
+  })
+
+it.effect("a deploy gives other services to all nodes or to some, and they keep those in a restart", () =>
+  Effect.gen(function* () {
+    const [{ deploy, leader, nodes, restart }, { Count }] = [yield* TestCluster, yield* counter(1).client]
+    expect(yield* Count()).toBe(1)
+    yield* deploy([counter(10)])
+    expect(yield* Count()).toBe(11)
+    yield* Effect.forEach(nodes, restart)
+    const old = yield* leader
+    const [first, second] = [0, 1].map((at) => nodes.filter((node) => node !== old).slice(at, at + 1))
+    yield* deploy([counter(100)], first)
+    expect(yield* Count()).toBe(21)
+    yield* deploy([counter(100)], second)
+    yield* (yield* TestCluster).crash(old)
+    expect(yield* Count()).toBe(121)
+  }).pipe(Effect.provide(TestCluster.layer({ services: [counter(1)] }))))
