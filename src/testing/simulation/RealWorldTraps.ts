@@ -33,6 +33,18 @@ const refused: ReadonlyArray<readonly [path: string, cure: string]> = [
   ["fetch", useEffect],
 ]
 
+/** The functions that take a locale, each with the position of that argument. */
+const localized: ReadonlyArray<readonly [path: string, position: number]> = [
+  ["String.prototype.localeCompare", 1],
+  ...[
+    ...["LowerCase", "UpperCase"].map((form) => `String.prototype.toLocale${form}`),
+    ...["Number", "BigInt", "Date"].map((type) => `${type}.prototype.toLocaleString`),
+    ...["Date", "Time"].map((part) => `Date.prototype.toLocale${part}String`),
+    ...["DateTime", "List", "Number", "RelativeTime"].map((what) => `Intl.${what}Format`),
+    ...["Collator", "PluralRules", "Segmenter"].map((name) => `Intl.${name}`),
+  ].map((path) => [path, 0] as const),
+]
+
 /** A property of an object, as it was before the world ran. */
 interface Original {
   readonly owner: object
@@ -103,6 +115,22 @@ class Traps {
     this.#replace("Promise.prototype.then", this.#then())
     this.#replace("Date", this.#date())
     for (const method of Object.keys(console)) this.#replace(`console.${method}`, this.#print())
+  }
+
+  /** These traps only report, and let the call go on. */
+  setForLocale(): void {
+    for (const [path, position] of localized) {
+      const checked = (args: Array<unknown>) => {
+        if (args[position] === undefined) {
+          this.#note(`the machine's locale in ${path}`, 'name a locale, such as "en-US"')
+        }
+        return args
+      }
+      this.#replace(path, {
+        apply: (target, self, args) => Reflect.apply(target, self, checked(args)),
+        construct: (target, args, newTarget) => Reflect.construct(target, checked(args), newTarget),
+      })
+    }
   }
 
   unset(): void {
@@ -188,6 +216,19 @@ class Traps {
         }
       },
     }
+  }
+}
+
+/** Runs `body`, which must be synchronous, and returns its first use of the machine's locale. */
+export const localeUsedBy = (body: () => void): RealWorld | undefined => {
+  let first: RealWorld | undefined
+  const traps = new Traps({ caught: (use) => first ??= use, identity: () => 0 })
+  try {
+    traps.setForLocale()
+    body()
+    return first
+  } finally {
+    traps.unset()
   }
 }
 

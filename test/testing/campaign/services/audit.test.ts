@@ -233,6 +233,30 @@ it.effect("a handler that reads the real clock is reported once, with its line, 
     ])
   }))
 
+const ringing = (sales: () => number) =>
+  ReplicatedService.make("Till", {
+    rpcs: Till.rpcs,
+    state: Schema.Int,
+    initial: 0,
+    handlers: { Ring: () => Effect.succeed([sales(), undefined] as const) },
+  })
+
+it.effect.each<readonly [string, () => number]>([
+  ["Date.now", () => Date.now()],
+  ["Math.random", () => Math.round(Math.random())],
+  ["crypto.randomUUID", () => crypto.randomUUID().length],
+  ["locale in String.prototype.localeCompare", () => (1).toLocaleString("en-US").localeCompare("z")],
+  ["locale in Intl.NumberFormat", () => new Intl.NumberFormat().format(1000).length],
+])(
+  "a handler that depends on its machine is reported with the harm that it does: %#",
+  ([what, sales]) =>
+    Effect.map(
+      dayOf(ringing(sales)),
+      ({ said }) =>
+        expect(said).toMatch(new RegExp(`${what} .*audit.test.ts.*spoils the seeds.*split a cluster under PBFT`)),
+    ),
+)
+
 class Caller extends Context.Service<Caller, string>()("Caller") {}
 class Door extends RpcMiddleware.Service<Door, { provides: Caller }>()("Door", { error: Unknown }) {}
 

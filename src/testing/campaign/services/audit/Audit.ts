@@ -12,6 +12,7 @@ import type { Answer } from "../../../../replicated/machine/StateMachine.ts"
 import { isWaiting } from "../../../../replicated/machine/transactions/Scheduler.ts"
 import { nameOfJob } from "../../../../replicated/machine/transactions/Waiters.ts"
 import type * as messages from "../../../../replicated/wire/messages.ts"
+import { localeUsedBy } from "../../../simulation/RealWorldTraps.ts"
 import type { ClientOperations, Stage } from "../../Subject.ts"
 import type { Judged } from "../../Verdict.ts"
 import type { RandomCaller } from "../RandomCaller.ts"
@@ -25,7 +26,7 @@ import { type Applied, type Journal, type Read, withLate } from "./Journal.ts"
 import { type Given, isSame, matchCalls, matchReads } from "./matching.ts"
 import type { Logged } from "./orders.ts"
 import { checkOf, commits, dueWorkOf, type Program, Replay, requestOf, successOf, withoutSession } from "./Replay.ts"
-import { afterTheDay, callInWords, exitInWords, failureInWords, impure, stepsAsOperations } from "./words.ts"
+import { afterTheDay, callInWords, exitInWords, failureInWords, harm, impure, stepsAsOperations } from "./words.ts"
 
 /** What a day has left to judge. */
 export interface Evidence {
@@ -73,9 +74,12 @@ export class Audit {
 
   /** Reports the first violation to the stage. */
   run(): void {
-    this.replayLog()
-    if (!this.#hasFailed) this.#checkClients()
-    if (!this.#hasFailed) this.#goOnAlone()
+    const use = localeUsedBy(() => {
+      this.replayLog()
+      if (!this.#hasFailed) this.#checkClients()
+      if (!this.#hasFailed) this.#goOnAlone()
+    })
+    if (use !== undefined) this.#fail(`${use.message}. ${harm}`, "defect", this.#evidence.journal.nowMs)
   }
 
   /** Whether it has reported a violation. */

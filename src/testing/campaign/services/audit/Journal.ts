@@ -10,8 +10,10 @@ import type { Compiled } from "../../../../replicated/machine/Procedure.ts"
 import { type Answer, StateMachine } from "../../../../replicated/machine/StateMachine.ts"
 import type { Exit } from "../../../../replicated/wire/messages.ts"
 import { type Evaluated, observed } from "../../../cluster/observed.ts"
+import { RealWorld } from "../../../simulation/SimulationError.ts"
 import type { Stage } from "../../Subject.ts"
 import { withPlace } from "./thrown.ts"
+import { harm } from "./words.ts"
 
 /** A batch of the log. */
 export interface Applied {
@@ -36,7 +38,7 @@ export const withLate = ({ answers, late }: Pick<Evaluated, "answers" | "late">)
 
 /** Describes a defect of a service. */
 export const defectInWords = (where: string, defect: unknown): string =>
-  withPlace(`a defect in ${where}: ${messageOf(defect)}`, defect)
+  withPlace(`a defect in ${where}: ${messageOf(defect)}${defect instanceof RealWorld ? `. ${harm}` : ""}`, defect)
 
 /** The journal of a day. A position is a number of valid batches. */
 export class Journal {
@@ -48,6 +50,8 @@ export class Journal {
   readonly #stage: Stage
   readonly #clock: Clock.Clock
   readonly #faulty = new Set<string>()
+  /** How many answers the sessions keep, by position. */
+  readonly #kept = new Map<number, number>()
   readonly #explain: (where: string) => boolean
   /** The defects of the read that is running. */
   #pending: Array<readonly [where: string, defect: unknown]> | undefined
@@ -95,6 +99,17 @@ export class Journal {
     else this.#stage.violated(`a replica applied another batch than the others, as number ${position} of the log`)
   }
 
+  /** A follower runs no call. So an answer that it has lost would show only if it led when that call is repeated. */
+  keeps(position: number, answers: number): void {
+    const first = this.#kept.get(position)
+    if (first === undefined) this.#kept.set(position, answers)
+    else if (first !== answers) {
+      this.#stage.violated(
+        `applied state: after batch ${position}, two replicas keep ${first} and ${answers} answers for their sessions`,
+      )
+    }
+  }
+
   answered(position: number, asked: Read["asked"], exit: Exit): void {
     if (!this.reads.has(position)) this.reads.set(position, [])
     this.reads.get(position)?.push({ atMs: this.nowMs, asked, exit })
@@ -108,6 +123,7 @@ export const writingTo = (journal: Journal): typeof StateMachine =>
     installing: (machine, evaluated, install) => {
       install()
       journal.applied(machine.batches, evaluated.batch, withLate(evaluated))
+      journal.keeps(machine.batches, machine.sessions.image.reduce((sum, { answers }) => sum + answers.length, 0))
       for (const [where, defect] of evaluated.defects) journal.defect(where, defect)
     },
   }) {

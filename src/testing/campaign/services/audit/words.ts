@@ -17,8 +17,11 @@ const [maxSteps, maxLength] = [40, 2000]
 
 const short = (text: string): string => text.length > maxLength ? `${text.slice(0, maxLength)}…` : text
 
+/** Why a simulation reports what a cluster with one leader can bear. */
+export const harm = "Such code spoils the seeds of a simulation, and would split a cluster under PBFT."
+
 /** What to look for if two machines differ. */
-export const impure = "Does a handler depend on anything but its state, its payload, Clock and Random?"
+export const impure = `Does a handler depend on anything but its state, its payload, Clock and Random? ${harm}`
 
 /** Explains the times of steps that no client has taken. */
 export const afterTheDay =
