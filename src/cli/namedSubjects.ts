@@ -5,6 +5,7 @@
  */
 import { Effect, Option, Schema } from "effect"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
+import { bearsLies } from "../protocols/Claims.ts"
 import { type Subject, Team } from "../testing/campaign/mod.ts"
 import { Protocols } from "./protocols.ts"
 import { Choice, nameOn, subjectName } from "./subjects.ts"
@@ -44,6 +45,9 @@ const serviceOn = Effect.fnUntraced(function* (service: Subject, protocol: Subje
   if (value.reads === "none") return yield* refuse("a service needs linearizable reads, and that protocol claims none")
   if (service.protocol !== undefined) {
     return yield* refuse(`it runs on ${service.protocol.name}; name the service alone`)
+  }
+  if (service.needsWriteSets === true && bearsLies(value)) {
+    return yield* refuse("there every replica runs the handlers, so their results must not change with a deploy")
   }
   const found = all.find(({ name }) => name === nameOn(service.name, value.name))
   return found ?? (yield* refuse("its subject chooses the protocol itself; make it with ofService"))

@@ -4,12 +4,14 @@
  * @module
  */
 import { Effect } from "effect"
+import { bearsLies } from "../protocols/Claims.ts"
 import type { Protocol } from "../protocols/Protocol.ts"
 import { builtIn as inEveryNode } from "../serve/protocols.ts"
 import { builtIn } from "../serve/services.ts"
 import {
   bank,
   CommitProtocols,
+  deploys,
   election,
   keyValue,
   lockServer,
@@ -47,7 +49,8 @@ export const nameOn = (service: string, protocol: string): string =>
 /** A service on each of these protocols that can carry one, as in `key-value-raft`. */
 const onEach = (service: Subject, protocols: ReadonlyArray<Protocol>): ReadonlyArray<Subject> =>
   protocols.flatMap((protocol) =>
-    service.takesProtocol === true && protocol.kind === "log" && protocol.reads !== "none" && protocol !== usual
+    service.takesProtocol === true && protocol.kind === "log" && protocol.reads !== "none" && protocol !== usual &&
+      !(service.needsWriteSets === true && bearsLies(protocol))
       ? [onProtocol(service, protocol)]
       : []
   )
@@ -79,7 +82,7 @@ export const Choice: Effect.Effect<Choice> = Effect.gen(function* () {
   // A service that has its own subject may not pass with random requests.
   const lacksOwn = (subject: Subject) => !own.some(({ name }) => name === subject.name)
   const ofServices = services.map((service) => ofService(service)).filter(lacksOwn)
-  const readyMade = [keyValue(), lockServer(), election(), multicast(), bank()].filter(lacksOwn)
+  const readyMade = [keyValue(), lockServer(), election(), multicast(), bank(), deploys()].filter(lacksOwn)
   const onUsual = (service: Subject) => [service, ...onEach(service, [...inEveryNode, ...ownProtocols])]
   const special = [...CommitProtocols.all.map((one) => ofCommit(one)), views(), primaryBackup(), primaryBackupPaxos()]
   const usual = [

@@ -92,8 +92,9 @@ export const rooms: ReadonlyArray<Room> = [
   room("testing/conformance", ["testing/simulation", "testing/checking", ...protocols]),
   room("testing/cluster", ["testing/simulation", "serve", ...services, ...protocols, "internal"]),
   room("testing/bank", [...services, "model"]),
+  room("testing/deploys", [...services, "model"]),
   room("testing/campaign", [
-    ...tools("simulation", "cluster", "faults", "checking", "bank"),
+    ...tools("simulation", "cluster", "faults", "checking", "bank", "deploys"),
     "serve",
     ...services,
     ...protocols,
@@ -101,7 +102,7 @@ export const rooms: ReadonlyArray<Room> = [
     "internal",
   ]),
   room("testing/chaos", [
-    ...tools("faults", "checking", "simulation"),
+    ...tools("faults", "checking", "simulation", "deploys"),
     "serve",
     ...services,
     "detector role",
@@ -121,7 +122,7 @@ export const rooms: ReadonlyArray<Room> = [
   ]),
   // Programs and adapters. Neither imports the other.
   room("cli", [
-    ...tools("chaos", "compare", "campaign", "faults", "explore", "stepper", "worlds"),
+    ...tools("chaos", "compare", "campaign", "deploys", "faults", "explore", "stepper", "worlds"),
     "serve",
     "variants",
     ...services,

@@ -27,6 +27,8 @@ export interface Subject {
   readonly protocol?: Protocol
   /** Whether it is a service whose `draw` follows `onProtocol`. Default: false. */
   readonly takesProtocol?: boolean
+  /** Whether only the leader may run its handlers, which rules out a protocol that bears lies. Default: false. */
+  readonly needsWriteSets?: boolean
   /** Draws the sizes, settings and load of a day. */
   readonly draw: Effect.Effect<Setup>
   /** The number of nodes on every day, if `withNodeCount` has fixed it. */

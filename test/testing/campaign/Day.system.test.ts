@@ -2,6 +2,7 @@ import { describe, expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import {
   Day,
+  deploys,
   election,
   keyValue,
   lockServer,
@@ -15,7 +16,7 @@ import { synod } from "../../cli/program.ts"
 
 const durationMs = 10_000
 
-const subjects = [paxos(), multiPaxos(), keyValue(), lockServer(), election()]
+const subjects = [paxos(), multiPaxos(), keyValue(), lockServer(), election(), deploys()]
 
 const live = (subject: Subject, seed: number) =>
   Effect.flatMap(Plan.plan(subject, seed, { durationMs }), (plan) => Day.live(plan, { record: true }))

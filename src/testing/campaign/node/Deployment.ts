@@ -60,10 +60,11 @@ class Inventory {
       snapshotBytes: this.#mix.compactAfterLength,
       ...this.#software.neighbours?.settings,
     }
-    const references = Context.make(Parts, partsOf(this.#software, this.#mix)).pipe(
+    const software = { ...this.#software, services: this.#software.servicesAt?.(node) ?? this.#software.services }
+    const references = Context.make(Parts, partsOf(software, this.#mix)).pipe(
       Context.add(Machine, this.#software.machine),
     )
-    return this.installed.get(node)?.({ node, settings, references, admission: announcing(this.#software) })
+    return this.installed.get(node)?.({ node, settings, references, admission: announcing(software) })
   }
 }
 
@@ -88,6 +89,8 @@ export interface Deployment {
   readonly route: () => Route
   /** Restarts a machine with a program, even one that a fault has crashed. */
   readonly start: (machine: NodeId, installation?: Installation) => Effect.Effect<void>
+  /** Restarts a machine with the program that it has, unless it is down. */
+  readonly restartIfUp: (machine: NodeId) => Effect.Effect<void>
   /** Kills the node of a machine, and leaves the machine idle. */
   readonly stop: (machine: NodeId) => Effect.Effect<void>
   /** Stops a node, and gives its machine an empty disk. */
@@ -151,6 +154,8 @@ export const make: (
       }),
       start: (machine, installation = usual) =>
         reboot(machine, Effect.sync(() => void installed.set(machine, installation))),
+      restartIfUp: (machine) =>
+        Effect.flatMap(site.up, (up) => up.includes(machine) ? reboot(machine, Effect.void) : Effect.void),
       stop: (machine) => reboot(machine, Effect.andThen(uninstall(machine), site.crash(machine))),
       wipe: (machine) => reboot(machine, Effect.andThen(uninstall(machine), site.loseDisk(machine))),
       onHandshake: (listener) =>

@@ -59,6 +59,8 @@ export interface Mix extends Pick<LogMix.Mix, OfLog | "canLoseDisks"> {
   /** The average time between two changes of the members or the protocol; `null` for none. */
   readonly changeEveryMs: number | null
   readonly accident: Accident | null
+  /** The likelihood that the log refuses, loses, repeats or delays a write set while faults strike. Default: 0. */
+  readonly mishaps?: number
   /** Whether faults and calls begin once the cluster has all its members, or as soon as its machines start. */
   readonly founding: "calm" | "under faults"
 }

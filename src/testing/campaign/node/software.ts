@@ -5,6 +5,8 @@
  */
 import { Effect, Layer } from "effect"
 import { memoize } from "effect/Function"
+import { Timers } from "../../../internal/time/Timers.ts"
+import type { NodeId } from "../../../model/NodeId.ts"
 import type { Admission } from "../../../network/websocket/mod.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { ReplicatedLog, type ReplicatedLogService } from "../../../protocols/ReplicatedLog.ts"
@@ -24,6 +26,10 @@ import { Probe } from "./Probe.ts"
 export interface Software {
   /** Each takes the place of a ready-made service of its name. */
   readonly services: Services
+  /** Those of a node that starts now, if the nodes run different versions. */
+  readonly servicesAt?: (node: NodeId) => Services
+  /** Limits the time of a batch. Default: no limit. */
+  readonly within?: NonNullable<Timers["within"]>
   readonly machine: typeof StateMachine
   /** The protocol with which the cluster starts. */
   readonly protocol: LogProtocol
@@ -66,6 +72,9 @@ export const announcing = (software: Software): (own: Admission) => Admission =>
   return (own) => ({ ...own, introduce: (peer) => Effect.map(own.introduce(peer), (told) => ({ ...told, catalog })) })
 }
 
+const timersOf = ({ within }: Software): Layer.Layer<never> =>
+  within === undefined ? Layer.empty : Layer.effect(Timers, Effect.map(Timers, (timers) => ({ ...timers, within })))
+
 /** The parts of each node. */
 export const partsOf = (software: Software, { pace, sessionTimeToLiveMs }: Mix): Parts => ({
   protocols: () => pace === "tight" ? allTightened(protocolsOf(software)) : protocolsOf(software),
@@ -73,5 +82,5 @@ export const partsOf = (software: Software, { pace, sessionTimeToLiveMs }: Mix):
     Layer.provide(
       Replica.layer({ ...options, services: servicesOf(software), limits: { sessionTimeToLiveMs } }),
       Layer.effect(ReplicatedLog, Effect.map(ReplicatedLog, software.log)),
-    ),
+    ).pipe(Layer.provide(timersOf(software))),
 })

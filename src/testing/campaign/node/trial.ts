@@ -12,6 +12,7 @@ import { lastRelease } from "./accidents/lastRelease.ts"
 import { happen } from "./accidents/happen.ts"
 import { change } from "./changes.ts"
 import * as Deployment from "./Deployment.ts"
+import { withMishaps } from "./Mishaps.ts"
 import { foundersOf, membersOf, type Mix } from "./Mix.ts"
 import { add, Operator } from "./Operator.ts"
 import { Recovery } from "./Recovery.ts"
@@ -69,47 +70,52 @@ export const start: (
   software: Software,
   stage: Stage,
   loadOf: (deployment: Deployment.Deployment) => Load,
-) => Effect.Effect<Omit<Trial, "verdict">, never, Scope.Scope> = Effect.fnUntraced(
-  function* (mix, software, stage, loadOf) {
-    const initial = mix.accident?.kind === "last release" ? lastRelease(stage) : Deployment.usual
-    const deployment = yield* Deployment.make(mix, software, stage, initial)
-    const { members, site } = deployment
-    const operator = new Operator(deployment, mix, stage)
-    const recovery = new Recovery(operator)
-    const founding = yield* Effect.forkScoped(found(operator))
-    const setUp = yield* Effect.cached(Effect.andThen(Fiber.join(founding), grow(operator, initial)))
-    if (mix.founding === "calm") yield* setUp
-    const { callers, insist, look } = loadOf(deployment)
-    const calling = yield* Effect.forEach(callers, (caller) => Effect.forkScoped(caller))
-    const stopLoad = Fiber.interruptAll([...calling, ...yield* Resigning.start(site, mix.resignEveryMs)])
-    const working = yield* Effect.forkScoped(
-      Effect.catchDefect(
-        Effect.andThen(setUp, work(operator, software)),
-        (defect) => Effect.sync(() => stage.violated(`${defect}`)),
-      ),
-    )
-    // Calls and elections repair what a recovery has left undone. So a day with quiet periods ends in one.
-    const recover = yield* Effect.cached(Effect.gen(function* () {
-      const isQuiet = mix.rhythm.quietMs > 0
-      if (isQuiet) yield* stopLoad
-      const regained = deployment.watch.regained
-      yield* Effect.delay(recovery.begin(working), 1)
-      if (isQuiet && deployment.watch.regained > regained) operator.reached("a vote regained while no client called")
-    }))
-    const crash = (node: NodeId) =>
-      Effect.suspend(() => {
-        if (founding.pollUnsafe() === undefined) operator.reached("a crash before the cluster was founded")
-        return site.crash(node)
-      })
-    return {
-      cluster: { ...site, crash },
-      insist: (node: NodeId) =>
+) => Effect.Effect<Omit<Trial, "verdict"> & { readonly deployment: Deployment.Deployment }, never, Scope.Scope> = Effect
+  .fnUntraced(
+    function* (mix, software, stage, loadOf) {
+      const initial = mix.accident?.kind === "last release" ? lastRelease(stage) : Deployment.usual
+      let { mishaps = 0 } = mix
+      const log: Software["log"] = (own) => software.log(withMishaps(own, () => mishaps, stage.situations))
+      const deployment = yield* Deployment.make(mix, { ...software, log }, stage, initial)
+      const { members, site } = deployment
+      const operator = new Operator(deployment, mix, stage)
+      const recovery = new Recovery(operator)
+      const founding = yield* Effect.forkScoped(found(operator))
+      const setUp = yield* Effect.cached(Effect.andThen(Fiber.join(founding), grow(operator, initial)))
+      if (mix.founding === "calm") yield* setUp
+      const { callers, insist, look } = loadOf(deployment)
+      const calling = yield* Effect.forEach(callers, (caller) => Effect.forkScoped(caller))
+      const stopLoad = Fiber.interruptAll([...calling, ...yield* Resigning.start(site, mix.resignEveryMs)])
+      const working = yield* Effect.forkScoped(
+        Effect.catchDefect(
+          Effect.andThen(setUp, work(operator, software)),
+          (defect) => Effect.sync(() => stage.violated(`${defect}`)),
+        ),
+      )
+      // Calls and elections repair what a recovery has left undone. So a day with quiet periods ends in one.
+      const recover = yield* Effect.cached(Effect.gen(function* () {
+        mishaps = 0
+        const isQuiet = mix.rhythm.quietMs > 0
+        if (isQuiet) yield* stopLoad
+        const regained = deployment.watch.regained
+        yield* Effect.delay(recovery.begin(working), 1)
+        if (isQuiet && deployment.watch.regained > regained) operator.reached("a vote regained while no client called")
+      }))
+      const crash = (node: NodeId) =>
         Effect.suspend(() => {
-          recovery.healed.add(node)
-          return Effect.andThen(recover, insist)
-        }),
-      rest: Effect.andThen(stopLoad, recovery.checkTraffic),
-      settle: Effect.andThen(recovery.votes(members, "the restart of all nodes"), look),
-    }
-  },
-)
+          if (founding.pollUnsafe() === undefined) operator.reached("a crash before the cluster was founded")
+          return site.crash(node)
+        })
+      return {
+        deployment,
+        cluster: { ...site, crash },
+        insist: (node: NodeId) =>
+          Effect.suspend(() => {
+            recovery.healed.add(node)
+            return Effect.andThen(recover, insist)
+          }),
+        rest: Effect.andThen(stopLoad, recovery.checkTraffic),
+        settle: Effect.andThen(recovery.votes(members, "the restart of all nodes"), look),
+      }
+    },
+  )

@@ -18,6 +18,7 @@ import * as Resigning from "../log/operator.ts"
 import * as Statements from "../log/Statements.ts"
 import { vocabularyOf } from "../log/vocabulary.ts"
 import { Watch } from "../log/Watch.ts"
+import { mishapSituations } from "../node/Mishaps.ts"
 import { lenient, nodeSituations } from "../node/situations.ts"
 import type { Base } from "../node/software.ts"
 import { withTwin, withWrongAnswers } from "../node/toLiar.ts"
@@ -34,7 +35,11 @@ const wrongAnswer = "a wrong answer that a liar signed"
 const toldByNodes = ["Twin", "Equivocate", "Misreport", "Resend", "Misanswer"] as const
 
 /** A client sends each call to all nodes, and nobody changes the members. */
-const unreachable: ReadonlySet<string> = new Set([...nodeSituations, "a call retried on another node"])
+const unreachable: ReadonlySet<string> = new Set([
+  ...nodeSituations,
+  ...mishapSituations,
+  "a call retried on another node",
+])
 
 /** How the claims of a service change on a protocol that bears lies. */
 export const claimsAmongLiars = (

@@ -23,7 +23,7 @@ const spaced = Schedule.spaced("20 millis")
 
 /** The clients of a workload. `via` may replace the client of the caller with this index. */
 export const loadOf = (
-  play: Play,
+  play: Pick<Play, "act" | "look" | "recording">,
   mix: Pick<Mix, "clients" | "rhythm" | "thinkMs">,
   route: () => Route,
   stage: Stage,

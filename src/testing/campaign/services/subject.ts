@@ -10,15 +10,18 @@ import { multiPaxos } from "../../../protocols/multipaxos/layer.ts"
 import type { ReplicatedLogService } from "../../../protocols/ReplicatedLog.ts"
 import type { Invariant } from "../../../replicated/Invariant.ts"
 import type * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
+import { oneOf } from "../chance.ts"
 import { reachable, serviceClaims } from "../claims.ts"
+import type { Deployment } from "../node/Deployment.ts"
 import { forwarding } from "../node/forwarding.ts"
-import { drawFor, limitsOf, machinesOf } from "../node/Mix.ts"
+import { mishapSituations } from "../node/Mishaps.ts"
+import { drawFor, limitsOf, machinesOf, type Mix } from "../node/Mix.ts"
 import { recoveryMs } from "../node/Recovery.ts"
 import { scattering } from "../node/scattering.ts"
 import { lenient, nodeSituations } from "../node/situations.ts"
 import type { Base } from "../node/software.ts"
-import { start } from "../node/trial.ts"
-import type { Setup, Subject } from "../Subject.ts"
+import { type Load, start } from "../node/trial.ts"
+import type { Setup, Stage, Subject } from "../Subject.ts"
 import type { Tampering } from "../Tampering.ts"
 import { claimsAmongLiars, drawAmongLiars } from "./amongLiars.ts"
 import { answerMs, loadOf } from "./load.ts"
@@ -46,44 +49,44 @@ export interface Options {
 
 const kebab = (name: string): string => name.replace(/(?<=[a-z0-9])[A-Z]/g, (letter) => `-${letter}`).toLowerCase()
 
-/** Draws a day on deployed nodes. */
+/** The clients of a workload on deployed nodes. */
+export const loadOn = (deployment: Deployment, play: Parameters<typeof loadOf>[0], mix: Mix, stage: Stage): Load =>
+  loadOf(play, mix, deployment.route, stage, (client, index) => {
+    if (index < mix.forwarded) return forwarding(client, deployment, stage, index)
+    // A new client cannot tell its cluster from a stranger at a member's address.
+    return mix.accident === null ? scattering(client, deployment) : client
+  })
+
+/** A day on deployed nodes. */
+export const setupOf = (mix: Mix, start: Setup["start"]): Setup => ({
+  mix,
+  nodes: machinesOf(mix),
+  limits: limitsOf(mix),
+  minority: mix.minority,
+  boundMs: recoveryMs + answerMs,
+  restoreMs: recoveryMs + answerMs,
+  start,
+})
+
 const drawDeployed: (base: Base, script: Script, maxDrift: number) => Effect.Effect<Setup> = Effect
   .fnUntraced(function* (base, script, maxDrift) {
     const drawn = yield* drawFor(base.protocol)
-    const mix = { ...drawn, maxDrift: Math.min(drawn.maxDrift, maxDrift) }
-    return {
+    const mix = { ...drawn, maxDrift: Math.min(drawn.maxDrift, maxDrift), mishaps: yield* oneOf(0, 0, 0.1) }
+    return setupOf(
       mix,
-      nodes: machinesOf(mix),
-      limits: limitsOf(mix),
-      minority: mix.minority,
-      boundMs: recoveryMs + answerMs,
-      restoreMs: recoveryMs + answerMs,
-      start: Effect.fnUntraced(function* (stage) {
+      Effect.fnUntraced(function* (stage) {
         const [play, own] = [yield* begin(script, stage), lenient(stage)]
-        const trial = yield* start(
-          mix,
-          { ...base, services: script.services, machine: play.machine },
-          own,
-          (deployment) =>
-            loadOf(
-              play,
-              mix,
-              deployment.route,
-              own,
-              (client, index) => {
-                if (index < mix.forwarded) return forwarding(client, deployment, own, index)
-                // A new client cannot tell its cluster from a stranger at a member's address.
-                return mix.accident === null ? scattering(client, deployment) : client
-              },
-            ),
-        )
+        const software = { ...base, services: script.services, machine: play.machine }
+        const trial = yield* start(mix, software, own, (deployment) => loadOn(deployment, play, mix, own))
         return { ...trial, ...play.judges }
       }),
-    }
+    )
   })
 
 /** The protocol under a service. */
-const Under = Context.Reference<LogProtocol>("synod/campaign/Under", { defaultValue: () => multiPaxos })
+export const Under: Context.Reference<LogProtocol> = Context.Reference<LogProtocol>("synod/campaign/Under", {
+  defaultValue: () => multiPaxos,
+})
 
 /** The same service with the same clients, on another protocol. Its name then ends with that of the protocol. */
 export const onProtocol = (subject: Subject, protocol: LogProtocol): Subject => {
@@ -111,7 +114,7 @@ export const ofService = (
   const subject: Subject = {
     name: kebab(service.name),
     takesProtocol: true,
-    ...serviceClaims([...nodeSituations, ...situations]),
+    ...serviceClaims([...nodeSituations, ...mishapSituations, ...situations]),
     draw: Effect.gen(function* () {
       const [program, base] = [yield* Surroundings, { protocol: yield* Under, tampering, log }]
       const script = scriptOf(service, workload, { ...program, invariants: [...program.invariants, ...invariants] })

@@ -1,0 +1,153 @@
+/**
+ * Judges what the clients of the depot have asked and heard. Their watches give the order, so this needs no search.
+ *
+ * @module
+ */
+import { Model } from "./Model.ts"
+import type { Answer, Change, Order, Question, Receipt } from "./orders.ts"
+
+/** When an operation began and ended, by a counter that all clients share. */
+export interface Span {
+  readonly began: number
+  readonly ended: number
+}
+
+/** A call, or a transaction. If its outcome is unknown, it never ends. */
+export interface Errand extends Span {
+  readonly orders: ReadonlyArray<Order>
+  readonly outcome: ReadonlyArray<Receipt> | "failed" | "unknown"
+}
+
+/** An answered read, or a refusal that depends on the state. A stale read begins at 0. */
+export interface Read extends Span, Answer {
+  readonly question: Question
+}
+
+/** All that clients know. */
+export interface Seen {
+  /** By their numbers. */
+  readonly errands: ReadonlyArray<Errand>
+  readonly reads: ReadonlyArray<Read>
+  /** From the first one on, and up to one that was made after all answers. */
+  readonly changes: ReadonlyArray<Change>
+}
+
+/** What takes effect at once: an errand, or the end of a hold. */
+type Step =
+  | { readonly _tag: "Done"; readonly errand: number; readonly receipts: Array<Receipt> }
+  | Extract<Change, { readonly _tag: "Expired" }>
+
+const text = (value: unknown): string => JSON.stringify(value)
+
+const stepsOf = (changes: ReadonlyArray<Change>): ReadonlyArray<Step> => {
+  const steps: Array<Step> = []
+  for (const change of changes) {
+    const last = steps.at(-1)
+    if (change._tag === "Expired") steps.push(change)
+    else if (last?._tag === "Done" && last.errand === change.errand) last.receipts.push(change.receipt)
+    else steps.push({ _tag: "Done", errand: change.errand, receipts: [change.receipt] })
+  }
+  return steps
+}
+
+/** Compares the outcome that each client has heard with the effects. */
+function* wrongOutcomes(errands: Seen["errands"], steps: ReadonlyArray<Step>): Generator<string> {
+  const effects = Map.groupBy(steps.filter((step) => step._tag === "Done"), ({ errand }) => errand)
+  for (const number of effects.keys()) if (errands[number] === undefined) yield `no client has sent errand ${number}`
+  for (const [number, { orders, outcome }] of errands.entries()) {
+    const [name, own] = [`errand ${number}, ${text(orders)},`, effects.get(number)]
+    const receipts = own?.flatMap(({ receipts }) => receipts)
+    if (receipts === undefined) {
+      if (typeof outcome !== "string") yield `${name} was acknowledged, but is lost`
+    } else if (outcome === "failed") yield `${name} failed, but took effect`
+    else if (receipts.length > orders.length) yield `${name} took effect twice`
+    else if (receipts.length < orders.length || own?.length !== 1) yield `${name} did not take effect as a whole`
+    else if (outcome !== "unknown" && text(outcome) !== text(receipts)) {
+      yield `${name} was acknowledged with ${text(outcome)}, but took effect with ${text(receipts)}`
+    }
+  }
+}
+
+/** Takes a step in the model. */
+function* wrongResults(model: Model, step: Step, errands: Seen["errands"]): Generator<string> {
+  if (step._tag === "Expired") {
+    if (!model.expire(step.id, step.version)) yield `row ${step.id} was due without a hold`
+    return
+  }
+  for (const [at, receipt] of step.receipts.entries()) {
+    const order = errands[step.errand]?.orders[at]
+    const right = order && model.carryOut(order, receipt)
+    if (text(right) === text(receipt.value)) continue
+    yield `version ${receipt.version} answered ${text(order)} of errand ${step.errand} with ${
+      text(receipt.value)
+    }, but the calls before it give ${text(right)}`
+  }
+}
+
+/** The reads that have begun, and have matched no state yet. */
+class OpenReads {
+  /** By their question and version, and then by their value. */
+  readonly #groups = new Map<string, { readonly like: Read; readonly byValue: Map<string, Array<Read>> }>()
+  /** The latest first. */
+  readonly #future: Array<Read>
+
+  constructor(reads: Seen["reads"]) {
+    this.#future = reads.toSorted((a, b) => b.began - a.began)
+  }
+
+  get all(): ReadonlyArray<Read> {
+    return [...this.#groups.values()].flatMap(({ byValue }) => [...byValue.values()].flat())
+  }
+
+  /** Closes the reads that match a state, which can have been the present one only during this span. */
+  match(model: Model, { began, ended }: Span): void {
+    this.#future.splice(this.#future.findLastIndex((read) => read.began > ended) + 1).forEach((read) =>
+      this.#open(read)
+    )
+    for (const [key, { byValue, like }] of this.#groups) {
+      const value = text(model.answer(like.question, like.version))
+      const early = byValue.get(value)?.filter((read) => read.ended < began)
+      if (early !== undefined && early.length > 0) byValue.set(value, early)
+      else byValue.delete(value)
+      if (byValue.size === 0) this.#groups.delete(key)
+    }
+  }
+
+  #open(read: Read): void {
+    const [key, value] = [text([read.question, read.version]), text(read.value)]
+    const group = this.#groups.get(key) ?? { like: read, byValue: new Map<string, Array<Read>>() }
+    group.byValue.set(value, [...group.byValue.get(value) ?? [], read])
+    this.#groups.set(key, group)
+  }
+}
+
+const always: Span = { began: 0, ended: Infinity }
+
+/** Each step with its span. It has taken effect by the time that any later one is acknowledged. */
+const timed = (errands: Seen["errands"], steps: ReadonlyArray<Step>): ReadonlyArray<readonly [Step, Span]> => {
+  let ended = Infinity
+  return steps.toReversed().map((step) => {
+    const own = (step._tag === "Done" && errands[step.errand]) || always
+    ended = Math.min(ended, own.ended)
+    return [step, { began: own.began, ended }] as const
+  }).reverse()
+}
+
+function* violations({ changes, errands, reads }: Seen): Generator<string> {
+  const [steps, model, open] = [stepsOf(changes), new Model(), new OpenReads(reads)]
+  yield* wrongOutcomes(errands, steps)
+  let began = 0
+  for (const [step, span] of timed(errands, steps)) {
+    open.match(model, { began, ended: span.ended })
+    if (span.ended < span.began) yield `${text(step)} took effect before an errand that had already been acknowledged`
+    began = Math.max(began, span.began)
+    yield* wrongResults(model, step, errands)
+  }
+  open.match(model, { began, ended: Infinity })
+  for (const { question, value, version } of open.all.toSorted((a, b) => a.ended - b.ended)) {
+    yield `version ${version} answered ${text(question)} with ${text(value)}, which fits no state during that call`
+  }
+}
+
+/** The first violation, if there is one. Most others would follow from it. */
+export const judge = (seen: Seen): ReadonlyArray<string> => violations(seen).take(1).toArray()

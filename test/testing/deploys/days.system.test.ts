@@ -1,0 +1,32 @@
+import { expect, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { machineSituations } from "../../../src/testing/campaign/deploys/machine.ts"
+import { Day, deploys, keyValue, Plan, type Subject, withNodeCount } from "../../../src/testing/campaign/mod.ts"
+import { mishapSituations } from "../../../src/testing/campaign/node/Mishaps.ts"
+import { customerSituations } from "../../../src/testing/deploys/Customers.ts"
+import { rolloutSituations } from "../../../src/testing/deploys/Rollouts.ts"
+import { synod } from "../../cli/program.ts"
+
+/** Simulates days of one node with mishaps, which must pass, until they have reached these situations. */
+const reach = Effect.fnUntraced(function* (subject: Subject, situations: ReadonlyArray<string>) {
+  const alone = yield* withNodeCount(subject, 1)
+  let missing = situations
+  for (let seed = 0; seed < 100 && missing.length > 0; seed++) {
+    const plan = yield* Plan.plan(alone, seed, { durationMs: 30_000 })
+    if (!JSON.stringify(plan.setup.mix).includes(`"mishaps":0.`)) continue
+    const { verdict } = yield* Day.live(plan)
+    expect(verdict.violations, `seed ${seed}`).toEqual([])
+    missing = missing.filter((situation) => !verdict.situations[situation])
+  }
+  expect(missing).toEqual([])
+})
+
+it.effect("days of deploys pass, and reach their situations", () =>
+  reach(deploys(), [...rolloutSituations, ...machineSituations, ...mishapSituations, ...customerSituations]))
+
+it.effect("days of any other service meet the mishaps of a log too", () => reach(keyValue(), mishapSituations))
+
+it("deploys are refused where every replica runs the handlers", async () => {
+  const { err } = await synod("simulate", "--service", "deploys", "--protocol", "pbft")
+  expect(err).toContain("deploys cannot be simulated on pbft: there every replica runs the handlers")
+})
