@@ -103,6 +103,12 @@ const problemWith = ({ changeEvery, service }: Options, protocol: LogProtocol, n
     return `--service bank needs transactions, which ${name} does not offer; choose another service or protocol`
   }
   if (service === "bank" && liars > 0) return "--liars: transactions trust every node; choose another service than bank"
+  if (service === "deploys" && bearsLies(protocol)) {
+    return `--service deploys changes handlers, which every replica of ${name} runs; choose another service or protocol`
+  }
+  if (service === "deploys" && liars > 0) {
+    return "--liars: a deploy trusts every node; choose another service than deploys"
+  }
   if (Option.isNone(changeEvery)) return undefined
   if (bearsLies(protocol)) {
     return `--change-every: a cluster of ${name} keeps its members and its protocol; remove the flag`

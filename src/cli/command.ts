@@ -7,7 +7,7 @@ import { Console, Effect } from "effect"
 import { CliError, CliOutput, Command } from "effect/cli"
 import { backupCommand, preflightCommand, restoreCommand, snapshotCommand } from "./command/backups.ts"
 import { callCommand } from "./command/call.ts"
-import { chaosCommand, liarCommand } from "./command/chaos.ts"
+import { chaosCommand, depotCommand, liarCommand } from "./command/chaos.ts"
 import { benchCommand, lockCommand, statusCommand } from "./command/clients.ts"
 import { compareCommand } from "./command/compare.ts"
 import { exploreCommand } from "./command/explore.ts"
@@ -52,6 +52,7 @@ export const synod = Command.make("synod").pipe(
         compareCommand,
         chaosCommand,
         liarCommand,
+        depotCommand,
         workerCommand,
         traceCommand,
       ],

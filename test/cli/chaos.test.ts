@@ -8,6 +8,8 @@ it.each([
   ["--protocol pbft --nodes 4 --liars 4", "no correct node is left among 4"],
   ["--liars=-1", "a whole number, 0 or more"],
   ["--service bank --protocol pbft", "needs transactions, which pbft does not offer"],
+  ["--service deploys --protocol pbft", "which every replica of pbft runs"],
+  ["--service deploys --liars 1", "a deploy trusts every node"],
   ["--service bank --liars 1", "transactions trust every node"],
   ["--service bank --change-every 5", "past the proxies"],
   ["--protocol pbft --change-every 5", "keeps its members and its protocol"],

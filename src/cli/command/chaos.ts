@@ -22,7 +22,7 @@ export const chaosCommand = Command.make(
         Flag.withDescription("Draw the same faults again. Their effects still depend on timing"),
         Flag.optional,
       ),
-      service: Flag.Literals("service", ["key-value", "lock-server", "bank"]).pipe(
+      service: Flag.Literals("service", ["key-value", "lock-server", "bank", "deploys"]).pipe(
         Flag.withMetavar("NAME"),
         Flag.withDescription(withOtherwise("Which service the clients use. The bank has two clusters", "key-value")),
         Flag.withDefault("key-value" as const),
@@ -61,6 +61,13 @@ export const chaosCommand = Command.make(
     "Breaks a cluster of processes on this computer while clients use it, and checks what they observe",
   ),
 )
+
+/** A node with one version of the service that `chaos --service deploys` uses. Only `chaos` starts it. */
+export const depotCommand = Command.make(
+  "chaos-depot",
+  { number: Argument.Int("number") },
+  ({ number }) => runCommand(Effect.flatMap(Modules.chaosDepot, ({ serveDepot }) => serveDepot(number))),
+).pipe(Command.unlisted)
 
 /** A node that lies. Only `chaos` starts it. */
 export const liarCommand = Command.make(

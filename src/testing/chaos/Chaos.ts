@@ -18,6 +18,8 @@ import { branches } from "./bank/books.ts"
 import { drawAcross } from "./bank/draw.ts"
 import { draw, ofBuiltIn } from "./draw.ts"
 import type { PortTaken } from "./freePorts.ts"
+import * as Deployer from "./deployer.ts"
+import * as DeployLoad from "./DeployLoad.ts"
 import { monitor, unanswered } from "./health.ts"
 import * as KeyValueLoad from "./KeyValueLoad.ts"
 import { withLies } from "./lies/draw.ts"
@@ -74,6 +76,8 @@ export interface Report {
   readonly faults: { readonly [tag: string]: number }
   /** How often each kind of change was completed. Absent if none was asked for. */
   readonly changes?: { readonly [tag: string]: number }
+  /** How often each kind of deploy began. Absent unless the service is `deploys`. */
+  readonly deploys?: { readonly [kind: string]: number }
   /** Absent if no node was a liar. */
   readonly lying?: Lying
   /** How often a node became the leader, by an election or in any other way. */
@@ -113,6 +117,7 @@ const services = {
   "key-value": { start: KeyValueLoad.start, clusters: [onlyCluster] },
   "lock-server": { start: LockLoad.start, clusters: [onlyCluster] },
   bank: { start: BankLoad.start, clusters: branches },
+  deploys: { start: DeployLoad.start, clusters: [onlyCluster] },
 } satisfies { readonly [service: string]: { readonly start: Start; readonly clusters: ReadonlyArray<string> } }
 
 const limits = { withinMs: recoveryMs, mostMs: mostRecoveryMs, overloadedMs }
@@ -142,9 +147,12 @@ const drawFor = Effect.fnUntraced(function* (options: Options, clusters: Readonl
   const [nodes, durationMs] = [clusters.flatMap(({ nodes }) => nodes), seconds * 1000]
   // A lost disk would be a liar's, and would only keep it from lying.
   const claimed = liars > 0 ? { ...claims, disksThatMayBeLost: () => 0 } : claims
-  const schedule = yield* clusters.length > 1
-    ? drawAcross(clusters, durationMs, claimed)
-    : draw(nodes, durationMs, changes && Operator.faultsApartMs, claimed)
+  const schedule = yield* clusters.length > 1 ? drawAcross(clusters, durationMs, claimed) : draw(
+    nodes,
+    durationMs,
+    options.service === "deploys" ? Deployer.everyMs : changes && Operator.faultsApartMs,
+    claimed,
+  )
   return yield* withLies(schedule, { nodes, liars, durationMs, bears: claims.bears })
 })
 
@@ -176,7 +184,8 @@ export const run: (options: Options) => Effect.Effect<Report, NotStarted> = Effe
 
     yield* check(schedule)
     const liars = liarsOf(schedule)
-    const live = yield* startNodes(options, clusters, liars, reporter)
+    const depot = service === "deploys" ? { command: Deployer.commandOf(0) } : undefined
+    const live = yield* startNodes({ ...options, ...depot }, clusters, liars, reporter)
     const nemesis = yield* LiveNemesis.make(live)
     const { urlsOf } = live
     const healthOf = (which: "all" | "correct") => monitor(clusters.map(({ name }) => urlsOf(name)[which]))
@@ -198,6 +207,7 @@ export const run: (options: Options) => Effect.Effect<Report, NotStarted> = Effe
     const endMs = nowMs() + seconds * 1000
     const operator = options.changes &&
       (yield* Operator.start({ ...live, claims }, options.changes))
+    const deployer = depot && (yield* Deployer.start(live))
     yield* nemesis.run(schedule)
     yield* Effect.sleep(Math.max(0, endMs - nowMs()))
 
@@ -208,6 +218,7 @@ export const run: (options: Options) => Effect.Effect<Report, NotStarted> = Effe
       const withinMs = recoveryMs + liars.length * perLiarMs
       yield* until(unanswered(load.progress), `no progress for ${withinMs} ms, while only lies went on`, withinMs)
     }
+    if (deployer !== undefined) yield* deployer.finish
     yield* nemesis.heal(() => true)
     reporter.happened("all faults have ended")
     const healedMs = nowMs()
@@ -216,7 +227,8 @@ export const run: (options: Options) => Effect.Effect<Report, NotStarted> = Effe
       yield* until(operator.addAll, "not every node became a member again")
     }
     const lacking = Effect.zipWith(health, unanswered(load.progress), (some, others) => [...some, ...others])
-    const hasRecovered = yield* until(lacking, `not recovered ${recoveryMs} ms after the last fault`)
+    const withinMs = recoveryMs + (deployer === undefined ? 0 : Deployer.holdMs)
+    const hasRecovered = yield* until(lacking, `not recovered ${withinMs} ms after the last fault`, withinMs)
     const recoveredMs = hasRecovered ? Math.round(nowMs() - healedMs) : null
     if (hasRecovered) reporter.happened(`recovered in ${recoveredMs} ms`)
 
@@ -243,6 +255,7 @@ export const run: (options: Options) => Effect.Effect<Report, NotStarted> = Effe
       seconds,
       faults,
       ...operator && { changes: operator.changes },
+      ...deployer && { deploys: deployer.deploys },
       ...liars.length > 0 && { lying: { liars, tolerated, lies } },
       elections: elections(),
       operations: load.counts(),

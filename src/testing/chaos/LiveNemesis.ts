@@ -33,7 +33,7 @@ export interface LiveNemesis {
 }
 
 /** The node with this name. An unknown name is a mistake in the schedule. */
-const on = ({ nodes }: Target, name: NodeId): LiveNode => {
+export const on = ({ nodes }: Target, name: NodeId): LiveNode => {
   const node = nodes.get(name)
   if (node === undefined) throw new Error(`a fault strikes ${name}, but the nodes are ${[...nodes.keys()].join(", ")}`)
   return node

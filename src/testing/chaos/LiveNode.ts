@@ -49,6 +49,8 @@ export interface LiveNode {
   readonly diskFull: (once: boolean) => Effect.Effect<End>
   /** Pauses the process. It continues later. */
   readonly paused: Effect.Effect<End>
+  /** Kills the process. From now on, the node starts with this command. */
+  readonly restartWith: (command: ReadonlyArray<string>) => Effect.Effect<void>
 }
 
 /** The lines that a node prints when it serves, and when it becomes the leader. */
@@ -184,6 +186,11 @@ export const make: (options: Options) => Effect.Effect<LiveNode, never, Scope.Sc
     return {
       node,
       down,
+      restartWith: (next) =>
+        Effect.suspend(() => {
+          command = next
+          return Effect.uninterruptible(Effect.flatten(down))
+        }),
       diskLost: withDisk(Effect.as(lose(), Effect.void)),
       diskDamaged: (how) =>
         withDisk(Effect.gen(function* () {

@@ -32,6 +32,7 @@ export const format = (report: Report): string => {
     `seed ${seed}: ${clusters > 1 ? `${clusters} clusters of ` : ""}${nodes} nodes, ${service}, ${seconds} s`,
     tally("fault", faults),
     ...changes === undefined ? [] : [tally("change", changes)],
+    ...Object.entries({ ...report.deploys }).map(([kind, count]) => `${kind}: ${counted(count, "time")}`),
     ...lying === undefined ? [] : ofLying(lying),
     `a node became the leader ${counted(elections, "time")}; ${
       counted(operations.answered, "operation")

@@ -49,7 +49,7 @@ const lenient = (reporter: RunReporter): RunReporter => ({ ...reporter, violated
 
 /** Starts everything. It ends when the scope closes. */
 export const startNodes: (
-  options: Options,
+  options: Options & Pick<LiveNode.Options, "command">,
   clusters: ReadonlyArray<Cluster>,
   liars: ReadonlyArray<NodeId>,
   reporter: RunReporter,
@@ -82,6 +82,7 @@ export const startNodes: (
       directory: `${directory}/${node}`,
       log: `${directory}/${node}.log`,
       env: envOf(node),
+      ...options.command && { command: options.command },
       ...lying.includes(node) ? { ...liars.processOf(node), reporter: lenient(reporter) } : { reporter },
     })
     nodes.set(node, started)

@@ -82,6 +82,15 @@ describe("A live cluster", () => {
     },
   )
 
+  it("keeps what it has acknowledged through deploys of other versions", async () => {
+    // The first deploy begins within 5 seconds.
+    const report = await broken({ service: "deploys", seconds: 5, schedule: { faulty: [], strikes: [] } })
+    expect(report.violations).toEqual([])
+    expect(report.holds).toHaveLength(2)
+    expect(Object.keys({ ...report.deploys })).not.toEqual([])
+    expect(report.operations.answered).toBeGreaterThan(0)
+  })
+
   it("refuses an impossible schedule before any fault begins", async () => {
     const drift: Schedule.Strike = { atMs: 0, fault: { _tag: "Drift", node: a, rate: 2 } }
     await expect(broken({ service: "lock-server", seconds: 1, schedule: { faulty: [], strikes: [drift] } }))
