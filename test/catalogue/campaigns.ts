@@ -122,13 +122,13 @@ export const campaigns: ReadonlyArray<Bug> = [
   ofKeyValue("a snapshot that loses the answers of sessions", forgetful, {
     source: "Ongaro 2014, 6.3",
     seeds: 100,
-    from: 31,
+    from: 1,
     violation: /applied state|not linearizable|differs? (from the majority .* )?in service/,
   }),
-  ofCounter("a duplicate log entry that is applied twice", { log: undistinguished }, {
-    source: "Ongaro 2014, 6.3; rabbitmq/ra#145",
+  ofCounter("a repeated call that the next leader runs again", { log: undistinguished }, {
+    source: "Ongaro 2014, 6.3",
     seeds: 30,
-    violation: /not linearizable/,
+    violation: /a replica answered Counter.+ run alone on the same log/,
   }),
   ofCounter("a client that repeats a call as a new one", { workload: impatient }, {
     source: "Ongaro 2014, 6.3",

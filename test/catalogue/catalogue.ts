@@ -16,12 +16,14 @@ import { mutants as ofCasPaxos } from "../variants/caspaxos/mutants.ts"
 import { mutants as ofFastPaxos } from "../variants/fast-paxos/mutants.ts"
 import type { Bug } from "./Bug.ts"
 import { campaigns } from "./campaigns.ts"
+import { ofDeploys } from "./deploys.ts"
 import { ofMulticast } from "./multicast.ts"
 
 /** All planted bugs. */
 export const catalogue: ReadonlyArray<Bug> = [
   ...campaigns,
   ...ofMulticast,
+  ...ofDeploys,
   ...ofCommit,
   ...ofTransactions,
   ...ofPaxos,

@@ -1,7 +1,7 @@
 /** Logs that mislead the services on them. */
 import { Effect, type Schema } from "effect"
 import type { ReplicatedLogService } from "../../src/protocols/ReplicatedLog.ts"
-import { toBatch, toCommand } from "../../src/replicated/machine/commands/packing.ts"
+import { toCommands, toPart, toWriteSet } from "../../src/replicated/machine/chain/format.ts"
 import * as Image from "../../src/replicated/machine/snapshot/Image.ts"
 
 type Log = ReplicatedLogService
@@ -22,26 +22,20 @@ export const unasked = (log: Log): Log => ({
   readIndex: Effect.map(log.status, ({ decided }) => decided),
 })
 
-/** The most batches per slot, and the most entries per batch. */
-const most = 1000
-
-/** Numbers an entry by its position, so that no two look the same to a session. */
-const renumber = (position: number, command: Schema.Json): Schema.Json => {
-  const batch = Effect.runSync(toBatch(command))
-  const entries = batch.entries.map((entry, index) => {
-    const request = position * most + index
-    return entry._tag === "Call" ? { ...entry, request, settled: request } : entry
-  })
-  return toCommand({ ...batch, entries })
+const withoutAnswers = (command: Schema.Json): ReadonlyArray<Schema.Json> => {
+  const part = toPart(command)
+  if (part?.count !== 1) return [command]
+  const writeSet = toWriteSet(part, part.text)
+  return toCommands(
+    { ...writeSet, clients: writeSet.clients.filter(({ _tag }) => _tag !== "Kept") },
+    part.after,
+    Infinity,
+  )
 }
 
-/** When a client has repeated a call and both copies are in the log, they count as two calls. */
+/** Followers keep no answers. So when a client repeats a call at the next leader, it counts as two calls. */
 export const undistinguished = (log: Log): Log => ({
   ...log,
   follow: (from, take) =>
-    log.follow(
-      from,
-      ({ commands, slot }) =>
-        take({ slot, commands: commands.map((command, index) => renumber(slot * most + index, command)) }),
-    ),
+    log.follow(from, ({ commands, slot }) => take({ slot, commands: commands.flatMap(withoutAnswers) })),
 })

@@ -14,7 +14,7 @@ import { bank, type Subject, withNodeCount } from "../../../src/testing/campaign
 import type { Bug } from "../../catalogue/Bug.ts"
 import { campaigning, type Mistake } from "../../catalogue/campaigning.ts"
 
-const { carryOut, expire, join } = Transactions.prototype
+const { expire, join } = Transactions.prototype
 
 /** A machine whose evaluators are altered. */
 const withEvaluator = (alter: (evaluator: LeaderEvaluator) => void): Planted => ({
@@ -89,12 +89,9 @@ const hasty = withMethods(() => ({
 
 /** The home says that it has aborted an attempt which it does not know yet, and notes nothing. */
 const overtaken = withMethods(() => ({
-  carryOut(order) {
-    const unknown = (order._tag === "Ask" ? order.attempts : []).map(({ attempt }) => Wire.nameOf(attempt))
-      .filter((name) => !this.open.has(name) && !this.decisions.aborted.has(name))
-    const found = carryOut.call(this, order)
-    for (const name of unknown) this.decisions.aborted.delete(name)
-    return found
+  write(write) {
+    if (write._tag === "Aborted" && !this.open.has(Wire.nameOf(write.attempt))) return
+    Transactions.prototype.write.call(this, write)
   },
 }))
 
@@ -153,7 +150,7 @@ const partly = /committed, but the watches saw/
 export const mutants: ReadonlyArray<Bug> = [
   ofBank("a commit whose answer is lost counts as failed", despairing, {
     source: "cockroachdb/cockroach#103817",
-    from: 58,
+    from: 60,
     violation: /failed, but the watches saw/,
   }),
   ofBank("a write of an earlier attempt counts for the retry", inheriting, {
@@ -168,7 +165,7 @@ export const mutants: ReadonlyArray<Bug> = [
   }),
   ofBank("a rollback overtakes the first call, and leaves no record", overtaken, {
     source: "vitessio/vitess#20647",
-    from: 68,
+    from: 14,
     violation: partly,
   }),
   ofBank("a plain read does not wait for a lagging participant", impatient, {
@@ -178,12 +175,11 @@ export const mutants: ReadonlyArray<Bug> = [
   }),
   ofBank("a delayed call opens a transaction that has ended", reopening, {
     source: "pingcap/tidb#43540",
-    from: 4,
+    from: 8,
     violation: partly,
   }),
-  ofBank("locks are lost when a node takes over a snapshot", unlocked, {
+  ofBank("locks are lost when a node becomes the leader", unlocked, {
     source: "ydb-platform/ydb#29108",
-    from: 10,
     violation: /two replicas of \w+ differ|not strictly serializable/,
   }),
   ofBank("a transaction takes no locks on ranges", withoutRanges, {

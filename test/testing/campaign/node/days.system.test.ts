@@ -70,7 +70,22 @@ const violationsOf = (subject: Subject, schedule?: Schedule.Schedule) =>
   Effect.map(dayWith(subject, plain, schedule), ({ violations }) => violations.map(({ what }) => what).join("\n"))
 
 describe("A day fails if", () => {
-  it.effect("replicas compute different states", () =>
+  it.effect("replicas install different states", () =>
+    Effect.gen(function* () {
+      // A leader installs its own evaluation, and only its followers read the log.
+      const garbled = (command: Schema.Json): Schema.Json =>
+        JSON.parse(JSON.stringify(command).replaceAll("c0-", "c9-"))
+      const subject = keyValue({
+        log: (log) => ({
+          ...log,
+          follow: (from, take) =>
+            log.follow(from, ({ commands, slot }) => take({ slot, commands: commands.map(garbled) })),
+        }),
+      })
+      expect(yield* violationsOf(subject)).toMatch(/raised an alarm: .*KeyValue/)
+    }))
+
+  it.effect("a handler is not deterministic", () =>
     Effect.gen(function* () {
       let outside = 0
       const Unsteady = ReplicatedService.make("Unsteady", {
@@ -83,7 +98,7 @@ describe("A day fails if", () => {
           },
         },
       })
-      expect(yield* violationsOf(ofService(Unsteady))).toMatch(/raised an alarm: .*Unsteady/)
+      expect(yield* violationsOf(ofService(Unsteady))).toMatch(/Unsteady.Change is not deterministic/)
     }))
 
   it.effect("a node stops without a fault", () =>
@@ -106,7 +121,7 @@ describe("A day fails if", () => {
             ...network,
             send: (envelope) => {
               const text = JSON.stringify(envelope.message)
-              hasFounded ||= text.includes(`"Call"`)
+              hasFounded ||= text.includes("KeyValue")
               if (!hasFounded || !text.includes(`"Rejoin"`)) network.send(envelope)
             },
           }),
