@@ -1,5 +1,5 @@
 /** A service whose handlers a test supplies call by call, and which it can replace with another version. */
-import { Effect, Random, Schema } from "effect"
+import { Effect, Random, type Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { type Migration, ReadOnly, ReplicatedService } from "@synod/synod"
 import { inspect } from "../../src/replicated/machine/deploy/inspect.ts"

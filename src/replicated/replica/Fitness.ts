@@ -51,6 +51,9 @@ const share = 1 / 20
 /** A member that is no more slots behind can take over. */
 const usualLag = 64
 
+/** The time that members get to hear of the latest decided slots. */
+const catchUpMs = 200
+
 const heldBack =
   "the cluster has not adopted rules 3, so a restart runs old calls again: do not change your services " +
   "before every member has run this version of Synod (docs/upgrading.md)"
@@ -152,7 +155,10 @@ export class Fitness {
       reads.whenCurrent({ onCurrent: () => fork(this.inspect(next)), onRefused: () => this.isInspecting = false })
     }
     if (!isLeader()) this.unfitAt = undefined
-    if (isLeader() && !this.isHandingOver && this.unserved?.[0] !== undefined) fork(this.handOver())
+    if (!isLeader() || this.isHandingOver || this.unserved?.[0] === undefined) return
+    this.isHandingOver = true
+    // The end of its log must be decided first. A member that lacks it could not win the election.
+    reads.whenCurrent({ onCurrent: () => fork(this.handOver()), onRefused: () => this.isHandingOver = false })
   }
 
   private get used(): ReadonlyArray<ServiceInstance> {
@@ -196,8 +202,7 @@ export class Fitness {
   private handOver(): Effect.Effect<void> {
     const { installedEnd, isLeader, log: { handOver, resign }, others } = this.with
     const least = Math.max(this.unfitAt ??= installedEnd(), installedEnd() - usualLag)
-    this.isHandingOver = true
-    return Effect.flatMap(others, (peers) => {
+    return Effect.flatMap(Effect.delay(others, catchUpMs), (peers) => {
       const { unserved: own = [] } = this
       const better = peers.find(({ applied = 0, unserved, votes }) =>
         votes === true && applied >= least && unserved !== undefined && unserved.length < own.length

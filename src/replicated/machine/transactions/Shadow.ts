@@ -207,7 +207,8 @@ export class Shadow {
       const found = partAt(stored, path)
       if (!isRows(found, "Table")) throw new Error(`a transaction has rows for ${place}, which is no stored table`)
       const rows = found.draft({ ...found.header, built: {} })
-      for (const { json, key, stored: data = json } of written.values()) {
+      for (const { json, key, stored: own } of written.values()) {
+        const data = own === undefined ? json : own
         rows.put(
           key,
           data === undefined ? data : new Row(data, noKeys, 0, rows.header.migrations.length),
