@@ -1,5 +1,6 @@
 /**
- * Checks that the replicas of a test cluster agree after every batch. Nodes compare their digests only now and then, and
+ * Checks that the replicas of a test cluster agree after every batch, where all of them run the handlers.
+ * Nodes compare their digests only now and then, and
  * a test may end before a follower has applied anything. So each replica is compared with one more machine, which applies
  * a batch as soon as any replica has.
  *
@@ -7,8 +8,8 @@
  */
 import type { Batch } from "../../replicated/machine/Batch.ts"
 import type { Compiled } from "../../replicated/machine/Procedure.ts"
-import { type Answer, StateMachine } from "../../replicated/machine/StateMachine.ts"
-import { chain } from "../../model/digest/hash.ts"
+import type { Evaluation } from "../../replicated/machine/Evaluator.ts"
+import { StateMachine } from "../../replicated/machine/StateMachine.ts"
 import { ofJson } from "../../replicated/machine/digest/differences.ts"
 
 /** The digests of what a batch has computed, by the words for each part. One that is unknown is `null`. */
@@ -17,28 +18,18 @@ type Outcome = ReadonlyMap<string, number | null>
 /** A state machine that passes on the outcome of each valid batch. */
 const reportingTo = (report: (machine: StateMachine, batch: Batch, outcome: Outcome) => void): typeof StateMachine =>
   class extends StateMachine {
-    readonly #changes: Map<string, number>
-
-    constructor(...[services, onDefect, onChanges, ...rest]: ConstructorParameters<typeof StateMachine>) {
-      const digests = new Map<string, number>()
-      super(services, onDefect, (service, index, changes) => {
-        const part = `the changes of ${service}`
-        digests.set(part, chain(digests.get(part) ?? 0, ofJson(changes, undefined)))
-        onChanges(service, index, changes)
-      }, ...rest)
-      this.#changes = digests
-    }
-
-    override apply(batch: Batch): ReadonlyArray<Answer> | undefined {
-      this.#changes.clear()
-      const answers = super.apply(batch)
-      if (answers === undefined) return undefined
-      const exits = answers.flatMap((answer) => answer._tag === "Answered" ? [answer.exit] : [])
-      const outcome = new Map<string, number | null>(this.#changes)
-      for (const [name, service] of this.services) outcome.set(`the state of ${name}`, service.digest().state)
+    override apply(...[batch, check]: Parameters<StateMachine["apply"]>): Evaluation | undefined {
+      const evaluation = super.apply(batch, check)
+      if (evaluation === undefined) return undefined
+      const exits = evaluation.answers.flatMap((answer) => answer._tag === "Answered" ? [answer.exit] : [])
+      const outcome = new Map<string, number | null>()
+      for (const [name, all] of Map.groupBy(evaluation.writeSet.published, ({ service }) => service)) {
+        outcome.set(`the changes of ${name}`, ofJson(all.map(({ changes }) => changes), undefined))
+      }
+      for (const { name, state } of this.digests()) outcome.set(`the state of ${name}`, state)
       outcome.set("their answers", ofJson(JSON.stringify(exits), undefined))
       report(this, batch, outcome)
-      return answers
+      return evaluation
     }
   }
 

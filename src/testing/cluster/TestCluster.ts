@@ -10,6 +10,7 @@ import { NodeId } from "../../model/NodeId.ts"
 import { bearsLies } from "../../protocols/Claims.ts"
 import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import { make as makeClient, ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
+import { Machine } from "../../replicated/replica/Machine.ts"
 import { Server } from "../../serve/mod.ts"
 import { OwnRoutes } from "../../serve/network/routes.ts"
 import { defaultName } from "../../serve/protocols.ts"
@@ -17,6 +18,7 @@ import type { Services } from "../../serve/services.ts"
 import { Events } from "../simulation/Events.ts"
 import * as FreeRun from "../simulation/FreeRun.ts"
 import type { Cluster } from "../simulation/mod.ts"
+import { Agreement } from "./Agreement.ts"
 import * as SimulatedKeys from "./keys.ts"
 import { Neighbours } from "./Neighbours.ts"
 import * as Site from "./Site.ts"
@@ -128,11 +130,18 @@ const start = Effect.fnUntraced(function* (
   const nodes = names.map((name) => NodeId.make(name))
   let failure: Server.ServerFailed | undefined
   const deployed = new Map<NodeId, Pick<OneCluster, "services">>()
-  yield* Effect.addFinalizer(() => failure === undefined ? Effect.void : Effect.die(failure))
+  const agreement = new Agreement()
+  // Its witness runs the first version of the services.
+  const referencesNow = () =>
+    isWary(given) && deployed.size === 0 ? Context.add(quiet, Machine, agreement.machine) : quiet
+  yield* Effect.addFinalizer(() => {
+    const problem = agreement.difference ?? failure
+    return problem === undefined ? Effect.void : Effect.die(problem)
+  })
   const settings = { members: Site.membersOf(nodes), protocol, ...neighbours.settingsOf(cluster) }
   const site = yield* Site.make({
     nodes,
-    programOf: (node) => ({ ...options, ...deployed.get(node), node, settings, references: quiet }),
+    programOf: (node) => ({ ...options, ...deployed.get(node), node, settings, references: referencesNow() }),
     elsewhere: (address) => neighbours.reach(cluster, address),
     onFailure: (_, { error, hadStarted }) => Effect.sync(() => void (hadStarted && (failure ??= error))),
   })
@@ -209,8 +218,8 @@ const TestClusterBase: Context.ServiceClass<TestCluster, "@synod/synod/testing/T
 /** Three nodes in this process, or four if their protocol bears lies. */
 export class TestCluster extends TestClusterBase {
   /**
-   * Starts the nodes, and provides a client that follows their restarts. If a node fails by itself, the layer dies with
-   * that error when its scope closes.
+   * Starts the nodes, and provides a client that follows their restarts. If a node fails by itself, or the replicas have
+   * differed, the layer dies with that error when its scope closes.
    *
    * The nodes and the test share a virtual clock, which moves on whenever all their fibers wait. So `Effect.sleep` and
    * `TestClock.adjust` do the same. The clock stands still during `TestClock.withLive`.

@@ -5,7 +5,7 @@ import { HttpRouter, HttpServerResponse } from "effect/http"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { TestClock } from "effect/testing"
 import { KeyValue, ReplicatedClient, ReplicatedService } from "@synod/synod"
-import { type LogProtocol, Raft } from "@synod/synod/protocols"
+import { type LogProtocol, Pbft, Raft } from "@synod/synod/protocols"
 import { Simulation, TestCluster, type TestClusterOptions } from "@synod/synod/testing"
 import { sequencer } from "../../../examples/fixed-sequencer.ts"
 
@@ -123,18 +123,28 @@ it.effect("the nodes run singletons and routes, which may await promises", () =>
     }).pipe(Effect.provide(TestCluster.layer({ singletons: { late: () => Effect.delay(work, "30 seconds") }, routes })))
   }))
 
-it.effect("what a handler takes from outside is the same after every node has restarted", () => {
-  const Dice = ReplicatedService.make("Dice", {
-    rpcs: RpcGroup.make(Rpc.make("Roll", { success: Schema.Array(Schema.Finite) })),
-    state: Schema.Array(Schema.Finite),
-    initial: [],
-    handlers: {
-      *Roll(before) {
-        const rolls = [...before, Math.random()]
-        return [rolls, rolls]
-      },
+const Dice = ReplicatedService.make("Dice", {
+  rpcs: RpcGroup.make(Rpc.make("Roll", { success: Schema.Array(Schema.Finite) })),
+  state: Schema.Array(Schema.Finite),
+  initial: [],
+  handlers: {
+    *Roll(before) {
+      const rolls = [...before, Math.random()]
+      return [rolls, rolls]
     },
-  })
+  },
+})
+
+it.effect("under PBFT, a test fails if the replicas differ, even if it ends right after the call", () =>
+  Effect.gen(function* () {
+    const roll = Effect.flatMap(Dice.client, ({ Roll }) => Effect.ignore(Roll()))
+    const layer = TestCluster.layer({ services: [Dice], protocols: [Pbft.pbft], protocol: "pbft" })
+    expect(yield* defectOf(Effect.orDie(Effect.provide(roll, layer)))).toContain(
+      "differ in the state of Dice, after Dice.Roll",
+    )
+  }))
+
+it.effect("what a handler takes from outside is the same after every node has restarted", () => {
   return Effect.gen(function* () {
     const [{ Roll }, { nodes, restart }] = [yield* Dice.client, yield* TestCluster]
     const [first] = yield* Roll()

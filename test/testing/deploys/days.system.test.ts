@@ -2,10 +2,10 @@ import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { machineSituations } from "../../../src/testing/campaign/deploys/machine.ts"
 import { Day, deploys, keyValue, Plan, type Subject, withNodeCount } from "../../../src/testing/campaign/mod.ts"
-import { mishapSituations } from "../../../src/testing/campaign/node/Mishaps.ts"
 import { customerSituations } from "../../../src/testing/deploys/Customers.ts"
 import { rolloutSituations } from "../../../src/testing/deploys/Rollouts.ts"
-import { synod } from "../../cli/program.ts"
+import { synod, temporaryDirectory } from "../../cli/program.ts"
+import { mishapSituations } from "../../../src/testing/campaign/node/situations.ts"
 
 /** Simulates days of one node with mishaps, which must pass, until they have reached these situations. */
 const reach = Effect.fnUntraced(function* (subject: Subject, situations: ReadonlyArray<string>) {
@@ -29,4 +29,11 @@ it.effect("days of any other service meet the mishaps of a log too", () => reach
 it("deploys are refused where every replica runs the handlers", async () => {
   const { err } = await synod("simulate", "--service", "deploys", "--protocol", "pbft")
   expect(err).toContain("deploys cannot be simulated on pbft: there every replica runs the handlers")
+})
+
+it("a leader that is too old shares its log before it hands over, so that its successor can win", async () => {
+  const trace = `${temporaryDirectory()}/trace.json`
+  expect(await synod("simulate", "--service", "deploys-chain", "--seed", "9", "--trace", trace)).toMatchObject({
+    code: 0,
+  })
 })

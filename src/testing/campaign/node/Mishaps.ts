@@ -14,16 +14,7 @@ import {
 import { toPart } from "../../../replicated/machine/chain/format.ts"
 import { oneOf, pick } from "../chance.ts"
 import type { Situations } from "../Situations.ts"
-
-/** The situations that mishaps should bring about. */
-export const mishapSituations = [
-  "a batch that was refused while later ones were under way",
-  "a batch that was lost while later ones were under way",
-  "a batch that later ones overtook",
-  "a batch that was decided twice",
-  "a batch that was decided after its leader had given it up",
-  "a batch that was decided after its leader had resigned",
-] as const
+import { mishapSituations } from "./situations.ts"
 
 const [refused, lost, overtaken, repeated, late, deposed] = mishapSituations
 

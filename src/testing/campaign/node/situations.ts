@@ -34,3 +34,13 @@ export const lenient = (stage: Stage): Stage => {
   const reached = (name: string) => declared.has(name) ? stage.situations.reached(name) : undefined
   return { situations: Object.assign(new Situations<string>([]), { reached }), violated: stage.violated }
 }
+
+/** The situations that mishaps should bring about. */
+export const mishapSituations = [
+  "a batch that was refused while later ones were under way",
+  "a batch that was lost while later ones were under way",
+  "a batch that later ones overtook",
+  "a batch that was decided twice",
+  "a batch that was decided after its leader had given it up",
+  "a batch that was decided after its leader had resigned",
+] as const

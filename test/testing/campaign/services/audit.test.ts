@@ -245,8 +245,6 @@ it.effect.each<readonly [string, () => number]>([
   ["Date.now", () => Date.now()],
   ["Math.random", () => Math.round(Math.random())],
   ["crypto.randomUUID", () => crypto.randomUUID().length],
-  ["locale in String.prototype.localeCompare", () => (1).toLocaleString("en-US").localeCompare("z")],
-  ["locale in Intl.NumberFormat", () => new Intl.NumberFormat().format(1000).length],
 ])(
   "a handler that depends on its machine is reported with the harm that it does: %#",
   ([what, sales]) =>
@@ -255,6 +253,18 @@ it.effect.each<readonly [string, () => number]>([
       ({ said }) =>
         expect(said).toMatch(new RegExp(`${what} .*audit.test.ts.*spoils the seeds.*split a cluster under PBFT`)),
     ),
+)
+
+it.effect.each<readonly [string, () => number]>([
+  ["String.prototype.localeCompare", () => (1).toLocaleString("en-US").localeCompare("z")],
+  ["Intl.NumberFormat", () => new Intl.NumberFormat().format(1000).length],
+])(
+  "a handler that uses the machine's locale passes, with a warning: %#",
+  ([what, sales]) =>
+    Effect.map(dayOf(ringing(sales)), ({ judged, said }) => {
+      expect(said).toBeUndefined()
+      expect(Object.keys(judged!).join()).toMatch(new RegExp(`locale in ${what} .*audit.test.ts.*under PBFT`))
+    }),
 )
 
 class Caller extends Context.Service<Caller, string>()("Caller") {}

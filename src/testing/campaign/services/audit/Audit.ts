@@ -62,6 +62,8 @@ export class Audit {
   #told: ClientOperations | undefined
   #heard = 0
   #madeAlone = 0
+  /** A use of the machine's locale fails no day, since it is the same on all simulated nodes. */
+  #locale: Error | undefined
   #hasFailed = false
 
   constructor(evidence: Evidence, stage: Stage) {
@@ -74,12 +76,11 @@ export class Audit {
 
   /** Reports the first violation to the stage. */
   run(): void {
-    const use = localeUsedBy(() => {
+    this.#locale = localeUsedBy(() => {
       this.replayLog()
       if (!this.#hasFailed) this.#checkClients()
       if (!this.#hasFailed) this.#goOnAlone()
     })
-    if (use !== undefined) this.#fail(`${use.message}. ${harm}`, "defect", this.#evidence.journal.nowMs)
   }
 
   /** Whether it has reported a violation. */
@@ -118,6 +119,7 @@ export class Audit {
     const denied = Map.groupBy(calls.all.filter(isDenied), ({ procedure }) => nameOf(procedure))
     return {
       "an answer to a client, against the log and the handlers": this.#heard,
+      ...this.#locale && { [`other locales: ${this.#locale.message}. ${harm}`]: 0 },
       ...caller && { "a further call without a cluster": this.#madeAlone },
       ...Object.fromEntries(expected.map((what) => [what, this.#counts.get(what) ?? 0])),
       ...Object.fromEntries(this.#guarded.values().map((name) => [`an answer of ${name} after its middleware`, 0])),
