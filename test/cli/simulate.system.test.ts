@@ -37,12 +37,13 @@ describe("synod simulate", () => {
         "lock-server-raft",
         "election-viewstamped",
         "multicast",
+        "deploys",
       ]
     ) {
       expect(out).toMatch(new RegExp(`^${name}: 1 day$`, "m"))
     }
     expect(out).toMatch(/^ {2}a read index given: \d+ times, on 1 day$/m)
-    expect(out).toMatch(/^28 days, \d+ (s|min) of simulated time, in [\d.]+ s: all passed$/m)
+    expect(out).toMatch(/^31 days, \d+ (s|min) of simulated time, in [\d.]+ s: all passed$/m)
   })
 
   it("passes Deno's --config on to its workers", async () => {
@@ -132,7 +133,7 @@ describe("synod simulate", () => {
       return [code, err.replace(/\s+/g, " ")]
     }))
     const one =
-      "--trace writes a single file, but there are 28 protocols and services: choose one with --protocol or --service"
+      "--trace writes a single file, but there are 31 protocols and services: choose one with --protocol or --service"
     expect(told).toEqual([
       [1, expect.stringContaining(one)],
       [1, expect.stringContaining(one)],
