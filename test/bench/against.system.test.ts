@@ -71,7 +71,7 @@ it.layer(platform, { excludeTestServices: true })((it) => {
       )
       const rows = suites.flatMap((suite) => suite._tag === "Completed" ? suite.report.sections : [])
         .flatMap(({ table }) => table.rows)
-      expect(rows).toHaveLength(8)
+      expect(rows).toHaveLength(10)
       for (const figure of rows.flatMap((row) => row.slice(2, 5))) expect(figure).toBeGreaterThan(0)
       expect((yield* files.readDirectory(results)).toSorted()).toEqual(["latest.html", "latest.json"])
       expect(yield* files.readFileString(`${clone}/.git/index`)).toBe(index)
