@@ -149,10 +149,10 @@ export class Connection implements Dialogue {
 
   /**
    * Sends a text. Calls `onSent` once the text has left this process, or no longer can. If the connection is already
-   * closing, it sends nothing and does not call back.
+   * closing, it sends nothing and does not call back. `bytes` is its exact length in UTF-8, if that is known.
    */
-  send(text: string, onSent?: () => void): void {
-    if (this.socket.readyState === this.socket.OPEN) this.stream.write(textFrame(text, this.side), onSent)
+  send(text: string, onSent?: () => void, bytes?: number): void {
+    if (this.socket.readyState === this.socket.OPEN) this.stream.write(textFrame(text, this.side, bytes), onSent)
   }
 
   ping(): void {

@@ -9,9 +9,10 @@ import type { Envelope } from "../contract.ts"
 
 /**
  * How long to wait: several round trips on a local network. When writes stop, followers learn this much later that the
- * last slot is decided, and so do the clients that watch there.
+ * last slot is decided, and so do the clients that watch there. With 10 ms, they would often learn it just ahead of the
+ * next large entry, and apply one before they store the other.
  */
-const idleMs = 10
+const idleMs = 3
 
 /** Holds one datagram, and passes it to `send` when the time is over. */
 export class IdleSend {

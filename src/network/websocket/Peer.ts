@@ -168,7 +168,7 @@ export class Peer {
       if (connection !== this.connection) return
       this.isWriting = false
       this.write()
-    })
+    }, frame.bytes)
   }
 
   private lose(datagram: Envelope | Waiting, metric: typeof this.overflowed, why: string): void {

@@ -79,19 +79,22 @@ export class Encoder {
   private from: Address.Address | undefined
   private to: Address.Address | undefined
   private names = ""
+  private datagram: string | undefined
 
   /** The JSON of a datagram. Throws if the message has none, which is a bug in the sender. */
   encode({ from, message, to }: Envelope): string {
     if (message !== this.message || typeof message !== "object") {
       this.text = JsonText.stringify(message)
       this.message = message
+      this.datagram = undefined
     }
     if (!isNamedAs(from, this.from) || !isNamedAs(to, this.to)) {
       this.names = `${name(from)},${name(to)}`
       this.from = from
       this.to = to
+      this.datagram = undefined
     }
-    return `[${this.names},${this.text}]`
+    return this.datagram ??= `[${this.names},${this.text}]`
   }
 }
 

@@ -25,8 +25,7 @@ const encoder = new TextEncoder()
 /**
  * Encodes a text as a single frame. The connecting side must mask it, and uses a mask of zeros, which changes nothing.
  */
-export const textFrame = (text: string, side: Side): Uint8Array => {
-  const length = Buffer.byteLength(text)
+export const textFrame = (text: string, side: Side, length: number = Buffer.byteLength(text)): Uint8Array => {
   const lengthBytes = length < 126 ? 0 : length < 2 ** 16 ? 2 : 8
   const maskBytes = side === "connecting" ? 4 : 0
   const head = 2 + lengthBytes + maskBytes

@@ -183,11 +183,11 @@ it.effect("Peer: low-priority messages are lost with the connection, and their t
     expect(young.frames).toEqual([["waits for 25 ms"]])
   }))
 
-it.effect("Peer: a message for a quiet moment leaves after 10 ms, without a further delay", () =>
+it.effect("Peer: a message for a quiet moment leaves after 3 ms, without a further delay", () =>
   Effect.gen(function* () {
     const { old, pass, say } = yield* connected
     yield* say("when it is quiet", { whenQuiet: true })
-    yield* pass(9)
+    yield* pass(2)
     expect(old.frames).toEqual([])
     yield* pass(1)
     expect(old.frames).toEqual([["when it is quiet"]])

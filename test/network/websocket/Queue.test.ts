@@ -29,6 +29,14 @@ it("Queue: a frame has at least one datagram, even if that is too long", () => {
   expect([queue.takeFrame(1)?.text, queue.takeFrame(1)?.text]).toEqual(["[123456]", "[7]"])
 })
 
+it("Queue: a frame has exactly the bytes that it names, at every limit", () => {
+  for (let limit = 1; limit < 40; limit++) {
+    const queue = new Queue(1000, 1000)
+    for (let length = 1; length < 8; length++) queue.push(waiting("7".repeat(length)))
+    for (let frame; (frame = queue.takeFrame(limit)) !== undefined;) expect(frame.bytes).toBe(frame.text.length)
+  }
+})
+
 it.each([["bytes", 6, 1000], ["datagrams", 1000, 3]])(
   "Queue: with too many %s, it drops the oldest datagrams",
   (_, bytes, datagrams) => {
