@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { Edit, visitSince } from "./Edit.ts"
 import { type Entry, Index } from "./Index.ts"
 import { compare, isSame, type Key } from "./Key.ts"
 import * as Tree from "./tree.ts"
@@ -62,16 +63,6 @@ export type Header = {
   readonly migrations: ReadonlyArray<string>
 }
 
-/** The latest change that has led to a version. Most calls make only one, and then nobody needs to compare the trees. */
-interface Edit {
-  readonly key: Key
-  readonly row: Row | undefined
-  readonly before: Row | undefined
-  /** Stand for the rows before and after it, without keeping those alive. */
-  readonly from: object | undefined
-  readonly to: object
-}
-
 const load = Tree.loader(compare)
 const noIndexes: ReadonlyMap<string, Index> = new Map()
 
@@ -90,7 +81,8 @@ export class Rows {
   digest: number | undefined
   /** The indexes of the version that this one began as a draft of. */
   private shared: ReadonlyMap<string, Index> = noIndexes
-  private edit: Edit | undefined
+  private edit: Edit<Row> | undefined
+  private linksEdits = false
 
   private constructor(header: Header, tree: Tree.Tree<Key, Row>) {
     this.header = header
@@ -131,6 +123,7 @@ export class Rows {
     draft.outdated = header.migrations.length > this.header.migrations.length ? this.size : this.outdated
     draft.isStored = this.isStored
     draft.edit = this.edit
+    draft.linksEdits = this.linksEdits
     return draft
   }
 
@@ -139,7 +132,7 @@ export class Rows {
     if (row === before) return
     if (row === undefined) this.tree.delete(key)
     else this.tree.set(key, row)
-    this.edit = { key, row, before, from: this.edit?.to, to: {} }
+    this.edit = new Edit(this.edit, this.linksEdits, key, row, before)
     if (before !== undefined) this.count(before, -1)
     if (row !== undefined) this.count(row, 1)
     if (row?.keys === before?.keys) return
@@ -153,8 +146,15 @@ export class Rows {
   visitDifferences(before: Rows | undefined, visit: Tree.Visit<Key, Row>): void {
     const { edit } = this
     if (before === undefined) this.tree.forEachPair((key, row) => void visit(key, row, undefined))
-    else if (edit?.from !== undefined && edit.from === before.edit?.to) visit(edit.key, edit.row, edit.before)
-    else Tree.visitDifferences(this.tree, before.tree, compare, visit)
+    else if (edit === undefined || before.edit === undefined || !visitSince(edit, before.edit, visit)) {
+      Tree.visitDifferences(this.tree, before.tree, compare, visit)
+    }
+  }
+
+  /** Makes later versions quick to compare with this one. They keep the rows that they replace until one of them is marked. */
+  mark(): void {
+    this.linksEdits = true
+    if (this.edit !== undefined) this.edit.previous = undefined
   }
 
   private count({ data, version, weight }: Row, sign: 1 | -1): void {

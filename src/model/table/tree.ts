@@ -13,7 +13,8 @@ type Probe<K> = (key: K) => number
 
 const isProbe = <K>(key: K | Probe<K>): key is Probe<K> => typeof key === "function"
 
-const nodeSize = 32
+/** Each change copies a node on every level. With 32, a put takes a leader a fifteenth longer. */
+const nodeSize = 16
 
 /** Makes a function that builds trees of this order in O(n). Their keys must be ascending. */
 export const loader = <K>(order: (a: K, b: K) => number): <V>(keys: Array<K>, values: Array<V>) => Tree<K, V> => {

@@ -52,13 +52,19 @@ interface Kept {
   readonly length: number
 }
 
+type Appended = readonly [changes: Changes, limits: Limits, topics: TopicsOfChanges]
+
+/** The most calls that wait for `catchUp`. */
+const maxAppended = 1024
+
 const nothing: Kept = { changes: [], links: [], length: 0 }
 
 /** The changes of a service, from index 1 on. The oldest are dropped when there are too many. */
 export class ChangeHistory {
-  /** The index of the first changes that are kept; the next index if none are kept. */
-  first: number
-  /** The changes of the index `first` are at `head`. Everything before that has been dropped. */
+  private start: number
+  /** The calls after the kept ones. Measuring and linking them can wait until their answers have left. */
+  private readonly appended: Array<Appended> = []
+  /** The changes of the index `start` are at `head`. Everything before that has been dropped. */
   private kept: Array<Kept> = []
   private head = 0
   private length = 0
@@ -66,15 +72,21 @@ export class ChangeHistory {
   private readonly epochs: Epochs
 
   constructor(subjects: Subjects, { epochs, first, kept }: Image = { first: 1, kept: [] }) {
-    this.first = first
+    this.start = first
     this.latest = new Latest(first)
     this.epochs = new Epochs(epochs)
     for (const changes of kept) this.keep(changes, subjects.ofJson(changes), Infinity)
   }
 
+  /** The index of the first changes that are kept; the next index if none are kept. */
+  get first(): number {
+    this.catchUp()
+    return this.start
+  }
+
   /** The index of the next changes. */
   get next(): number {
-    return this.first + this.kept.length - this.head
+    return this.start + this.kept.length - this.head + this.appended.length
   }
 
   /** The position of a watch that has received all changes. */
@@ -89,7 +101,8 @@ export class ChangeHistory {
 
   /** The topics of the changes at an index; `undefined` if unknown. */
   topicsAt(index: number): ReadonlyArray<Link> | undefined {
-    return this.kept[this.head + index - this.first]?.links
+    this.catchUp()
+    return this.kept[this.head + index - this.start]?.links
   }
 
   /** Starts the epoch of a replica's run. */
@@ -98,9 +111,17 @@ export class ChangeHistory {
   }
 
   /** Adds the changes of a call. */
-  append(changes: Changes, { historyCalls, historyLength }: Limits, topics: TopicsOfChanges): void {
-    this.keep(changes, topics, historyLength)
-    while (this.next - this.first > historyCalls || this.length > historyLength) this.dropFirst()
+  append(...call: Appended): void {
+    if (this.appended.push(call) === maxAppended) this.catchUp()
+  }
+
+  /** Links the appended calls, and drops the oldest ones. Whatever depends on that does it first. */
+  catchUp(): void {
+    if (this.appended.length === 0) return
+    for (const [changes, { historyCalls, historyLength }, topics] of this.appended.splice(0)) {
+      this.keep(changes, topics, historyLength)
+      while (this.next - this.start > historyCalls || this.length > historyLength) this.dropFirst()
+    }
   }
 
   /** Whether this history contains a position. A position without an epoch is trusted. */
@@ -114,6 +135,7 @@ export class ChangeHistory {
    * been dropped.
    */
   since(topics: Topics | undefined, from: number): ReadonlyArray<Indexed> | undefined {
+    this.catchUp()
     const indexes = typeof topics === "string" && from >= this.latest.since
       ? this.indexesOf(topics, from)
       : this.indexesWithin(topics, from)
@@ -121,6 +143,7 @@ export class ChangeHistory {
   }
 
   get image(): Image {
+    this.catchUp()
     const epochs = this.epochs.image
     const kept = this.kept.slice(this.head).map(({ changes }) => changes)
     return { first: this.first, kept, ...epochs.length === 0 ? {} : { epochs } }
@@ -188,7 +211,7 @@ export class ChangeHistory {
   private dropFirst(): void {
     this.length -= this.kept[this.head]?.length ?? 0
     this.head++
-    this.first++
+    this.start++
     if (2 * this.head < this.kept.length) return
     this.kept = this.kept.slice(this.head)
     this.head = 0

@@ -171,6 +171,8 @@ export class StateMachine extends MachineState {
     check?.(evaluation, commands)
     this.chain = { last: idOf(batch) }
     this.install(evaluation.writeSet, evaluation)
+    // A short command may have long changes.
+    this.catchUp()
     return evaluation
   }
 
@@ -196,6 +198,12 @@ export class StateMachine extends MachineState {
   override query(...asked: Parameters<MachineState["query"]>): messages.Exit {
     if (this.commands?.settle() === true) this.follow(this.commands)
     return super.query(...asked)
+  }
+
+  /** Does the work that `install` has put off, so that it is no long step later. It changes nothing that anybody can see. */
+  catchUp(): void {
+    if (this.commands === undefined) this.digests()
+    this.records.forEach(({ history }) => history.catchUp())
   }
 
   /** The present digests of its services. */

@@ -54,6 +54,8 @@ export interface Dependencies {
     readonly evaluationOf: (id: string) => Evaluation | undefined
     readonly onInstalled: (writeSet: WriteSet, own: Evaluation | undefined) => void
     readonly onPassed: (part: Part, link: Link) => void
+    /** Runs an effect once the answers of this turn have left. */
+    readonly forkSoon: (effect: Effect.Effect<void>) => void
   }
   /** Called when a slot has been applied. */
   readonly onProgress: () => void
@@ -72,6 +74,9 @@ const replayedAtOnce = 32
 
 /** The length of an entry without its payload, roughly. */
 const entryLength = 150
+
+/** Digests and histories catch up after write sets of this length. */
+const lengthPerCatchUp = 65_536
 
 /** Ends the following of the log, so that the states can be converted before the next slot. */
 const lastCommand = Symbol("the last command")
@@ -103,6 +108,7 @@ export class Applier {
   /** All slots below are applied. */
   end: Slot.Slot = Slot.Slot.make(0)
   private sincePause = 0
+  private sinceCatchUp = 0
   /** It stays true after an entry that could not be applied. The machine may then hold half of a slot. */
   private isWithinSlot = false
   /** The slots below were decided before the start. */
@@ -218,7 +224,7 @@ export class Applier {
   }
 
   private installPart(part: LoggedPart, slot: Slot.Slot, index: number): void {
-    const { budget, checkpoints, compactor, machine, writeSets } = this.with
+    const { budget, compactor, machine, writeSets } = this.with
     const link = machine.link(part)
     const length = JsonLength.ofAll(part.texts)
     compactor.applied(length)
@@ -228,9 +234,15 @@ export class Applier {
     const writeSet = own?.writeSet ?? writeSetAt(part, link.text, slot, index)
     machine.install(writeSet, own)
     writeSets?.onInstalled(writeSet, own)
-    checkpoints?.installed(part.count * length)
+    if ((this.sinceCatchUp += part.count * length) >= lengthPerCatchUp) this.catchUpSoon()
     budget.applied(0, writeSet.services.length)
     this.sincePause += Math.max(writeSet.entries + writeSet.dueRows, part.count * length / costOfRow)
+  }
+
+  private catchUpSoon(): void {
+    const { machine, writeSets } = this.with
+    this.sinceCatchUp = 0
+    writeSets?.forkSoon(Effect.sync(() => machine.catchUp()))
   }
 
   private applyBatch(command: unknown, slot: Slot.Slot, index: number): void {

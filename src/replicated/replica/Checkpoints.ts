@@ -10,9 +10,6 @@ import type { Checkpoint } from "../wire/Digests.ts"
 /** Peers ask every few seconds, so they see each checkpoint several times. */
 const kept = 12
 
-/** Digests are brought up to date after write sets of this length, so that a checkpoint is no long step. */
-const lengthAtOnce = 131_072
-
 const secondOf = ({ nowMs }: StateMachine): number => Math.floor(nowMs / 1000)
 
 /** The latest checkpoints of a replica. */
@@ -21,7 +18,6 @@ export class Checkpoints {
   private from = 0
   private end = 0
   private second = 0
-  private undigested = 0
   private readonly machine: StateMachine
 
   constructor(machine: StateMachine) {
@@ -31,13 +27,6 @@ export class Checkpoints {
   /** The latest checkpoints, and the present digests. Replicas that are at rest can compare those. */
   get latest(): ReadonlyArray<Checkpoint> {
     return this.end === this.taken.at(-1)?.end ? this.taken : [...this.taken, this.present]
-  }
-
-  /** Notes that a write set of this length is installed. */
-  installed(length: number): void {
-    if ((this.undigested += length) < lengthAtOnce) return
-    this.undigested = 0
-    this.machine.digests()
   }
 
   /** Notes that the slots below `end` are applied. */

@@ -193,6 +193,7 @@ export const make: (
         if (evaluation !== undefined) parking.applied(evaluation.late)
       },
       writeSets: {
+        forkSoon,
         evaluationOf: (id) => pipeline.evaluationOf(id),
         onPassed: (part, link) => pipeline.passed(part, link),
         onInstalled: (writeSet, own) => {

@@ -121,6 +121,26 @@ describe("A stored value", () => {
       versions.push(draft)
     }
   })
+
+  it("finds each changed row once and in order after a mark, even if it was changed often, or changed back", () => {
+    const draw = dice(2)
+    const choices = Array.from({ length: 20 }, () => [undefined, ...[1, 2].map((data) => new Row(data, noKeys, 1, 0))])
+    const versions = [Rows.of(header)]
+    const recent = (most: number) => versions.at(-1 - draw(Math.min(most, versions.length)))!
+    for (let step = 0; step < 2000; step++) {
+      if (draw(8) === 0) recent(4).mark()
+      const draft = recent(2).draft()
+      for (let left = draw(30); left > 0; left--) {
+        const key = draw(choices.length)
+        draft.put(key, choices[key]![draw(3)], draft.get(key))
+      }
+      const [other, found] = [recent(4), new Array<unknown>()]
+      draft.visitDifferences(other, (key, now, before) => found.push([key, now?.data, before?.data]))
+      const all = choices.map((_, key) => [key, draft.get(key)?.data, other.get(key)?.data])
+      expect(found, `step ${step}`).toEqual(all.filter(([, now, before]) => now !== before))
+      versions.push(draft)
+    }
+  })
 })
 
 describe("The compact text", () => {

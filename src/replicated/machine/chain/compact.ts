@@ -88,16 +88,16 @@ const sketchOf = (text: string): number => {
   return hash & 0x3fffffff
 }
 
-/** Numbers strings. A Map hashes every unit of each, so it gets only those that their sketches do not tell apart. */
+/** Numbers strings. A Map hashes every unit of each, so it gets only those long ones that their sketches do not tell apart. */
 class Strings {
   private readonly all: Array<string> = []
   private readonly numbers = new Map<number | string, number>()
 
   /** The number of a string, or `undefined` if it is new. Then it gets the next one. */
   note(text: string): number | undefined {
-    const sketch = sketchOf(text)
+    const sketch = text.length < minLongLength ? text : sketchOf(text)
     const similar = this.numbers.get(sketch)
-    if (similar !== undefined && this.all[similar] === text) return similar
+    if (similar !== undefined && (sketch === text || this.all[similar] === text)) return similar
     const number = similar === undefined ? undefined : this.numbers.get(text)
     if (number === undefined) this.numbers.set(similar === undefined ? sketch : text, this.all.push(text) - 1)
     return number
@@ -111,6 +111,9 @@ class Writer {
   private readonly own: Shapes = new Map()
   private readonly usual: Shapes
   private count: number
+  /** By the code of a shape, the one that followed it last time. The calls of a batch are much alike. */
+  private readonly successors: Array<Known | undefined> = []
+  private last = 0
 
   constructor(usual: Shapes, count: number) {
     this.usual = usual
@@ -138,8 +141,11 @@ class Writer {
   }
 
   private writeObject(object: Properties): void {
-    const known = find(this.usual, object) ?? find(this.own, object)
+    const likely = this.successors[this.last]
+    const known = likely && hasShape(object, likely) ? likely : find(this.usual, object) ?? find(this.own, object)
     if (known === undefined) return this.writeWithShape(object)
+    this.successors[this.last] = known
+    this.last = -known.code
     this.tokens.push(known.code)
     let isTag = known.tag !== null
     for (const name in object) {

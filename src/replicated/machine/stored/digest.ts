@@ -25,6 +25,7 @@ export const digestOf = (rows: Rows, before?: unknown): number => {
   rows.visitDifferences(known, (key, row, old) => {
     sum = sum + Differences.ofRow(textOf(key), digestOfRow(row, old) - digestOfRow(old, undefined) | 0) | 0
   })
+  rows.mark()
   return rows.digest = sum
 }
 
