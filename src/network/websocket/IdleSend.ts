@@ -9,14 +9,20 @@ import type { Envelope } from "../contract.ts"
 
 /**
  * How long to wait: several round trips on a local network. When writes stop, followers learn this much later that the
- * last slot is decided, and so do the clients that watch there. With 10 ms, they would often learn it just ahead of the
- * next large entry, and apply one before they store the other.
+ * last slot is decided, and so do the clients that watch there.
  */
-const idleMs = 3
+const idleMs = 10
+
+/**
+ * The wait after a long datagram, beside which one more costs little. Followers would otherwise learn of a long entry's decision
+ * just ahead of the next entry, and apply one before they store the other.
+ */
+const [longBytes, afterLongMs] = [65_536, 3]
 
 /** Holds one datagram, and passes it to `send` when the time is over. */
 export class IdleSend {
   private held: Envelope | undefined
+  private waitMs = idleMs
   private stopTimer = () => {}
   private readonly timers: Timers
   private readonly send: (envelope: Envelope) => void
@@ -26,11 +32,16 @@ export class IdleSend {
     this.send = send
   }
 
+  /** Notes the size of a datagram that leaves. */
+  sent(bytes: number): void {
+    this.waitMs = bytes < longBytes ? idleMs : afterLongMs
+  }
+
   /** Holds a datagram, and returns the one that it replaces. The timer of that one goes on for the new one. */
   hold(envelope: Envelope): Envelope | undefined {
     const { held } = this
     this.held = envelope
-    if (held === undefined) this.stopTimer = this.timers.after(idleMs, this.end)
+    if (held === undefined) this.stopTimer = this.timers.after(this.waitMs, this.end)
     return held
   }
 

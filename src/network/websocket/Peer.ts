@@ -136,6 +136,7 @@ export class Peer {
       warn("TooLarge", `dropped a datagram to ${this.node}: it has ${bytes} bytes, and a frame at most ${frameBytes}`)
       return this.lose(envelope, this.tooLarge, "too large")
     }
+    this.idleSend.sent(bytes)
     for (const oldest of this.queue.push({ from: envelope.from, to: envelope.to, text, bytes })) {
       warn(
         "Overflow",
