@@ -6,6 +6,7 @@
  *
  * @module
  */
+import { InFlight } from "../../internal/InFlight.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
 
 /** The longest time between beats. It is shorter for short deadlines, so that each takes several beats. */
@@ -27,7 +28,7 @@ interface Deadline {
 
 /** At most one deadline for each key. */
 export class Deadlines<Whom extends object> {
-  private readonly all = new Map<Whom, Deadline>()
+  private readonly all = new InFlight<Whom, Deadline>()
   private readonly nowMs: () => number
   private readonly after: Timers["after"]
   private readonly beatMs: number

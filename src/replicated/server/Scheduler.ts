@@ -114,7 +114,7 @@ export class Scheduler {
     if (!flow.isOpen) return
     this.keep(flow, length - flow.unread)
     flow.unread = length
-    this.large.update(flow)
+    if (flow.large.length > 0) this.large.update(flow)
   }
 
   /** Removes a connection. Its waiting jobs never start. */

@@ -5,6 +5,7 @@
  */
 import type { IncomingMessage } from "node:http"
 import { isIP } from "node:net"
+import { memoizeLast } from "./memoizeLast.ts"
 import type { Identity } from "../../model/Identity.ts"
 import { printable } from "../../network/websocket/printable.ts"
 import { path } from "../wire/frames.ts"
@@ -45,7 +46,11 @@ export const isGuest = (incoming: IncomingMessage, { hasOpenService, settings }:
   return url !== null && settings.isOpen(incoming.method ?? "GET", url)
 }
 
-const isAddress = (hostname: string): boolean => isIP(hostname.replace(/^\[(.*)\]$/, "$1")) > 0
+/** The name in a header Host; `undefined` if that has an IP address. */
+const nameIn = memoizeLast((host) => {
+  const hostname = URL.parse(`http://${host}`)?.hostname ?? host
+  return isIP(hostname.replace(/^\[(.*)\]$/, "$1")) > 0 ? undefined : hostname
+})
 
 /** Refuses a body that is longer than this. */
 export const tooLarge = (mostBytes: number): Verdict => ({
@@ -54,9 +59,20 @@ export const tooLarge = (mostBytes: number): Verdict => ({
   problem: `a request has a body of at most ${mostBytes} bytes; split it into several requests`,
 })
 
-const onRequest = (incoming: IncomingMessage, admission: Admission): Verdict | undefined => {
+/** Refuses a method or a target that no web request can have. */
+const onRequestLine = (incoming: IncomingMessage): Verdict | undefined => {
+  const refusal = (status: number, problem: string): Verdict => ({ why: "Malformed", status, problem })
+  if (incoming.method === "TRACE") return refusal(501, "no route has the method TRACE: /docs lists them all")
+  if (incoming.url?.startsWith("/")) return undefined
+  const url = URL.parse(urlOf(incoming))
+  if (url === null) return refusal(400, "the target of the request is neither a path nor a URL")
+  if (url.username + url.password === "") return undefined
+  return refusal(400, "the target of the request has a user name or a password: use the header Authorization")
+}
+
+const onRequest = (incoming: IncomingMessage, admission: Admission, isOfGuest: boolean): Verdict | undefined => {
   const { guesses, onGuest, settings } = admission
-  const { headers: { host, origin, ...headers }, httpVersion, url = "/" } = incoming
+  const { headers, headers: { host, origin }, httpVersion, url = "/" } = incoming
   const { bodyBytes, names, token } = settings
   if (host === undefined && httpVersion === "1.1") {
     return { why: "Malformed", status: 400, problem: "the request has no header Host" }
@@ -71,19 +87,16 @@ const onRequest = (incoming: IncomingMessage, admission: Admission): Verdict | u
   if (Number(headers["content-length"] ?? 0) > bodyBytes) {
     return tooLarge(bodyBytes)
   }
-  if (!url.startsWith("/") && !URL.canParse(urlOf(incoming))) {
-    return { why: "Malformed", status: 400, problem: "the target of the request is neither a path nor a URL" }
-  }
+  const malformed = onRequestLine(incoming)
+  if (malformed !== undefined) return malformed
   if (isOpenToAll.has(url) || isPreflight(incoming)) return undefined
-  if (isGuest(incoming, admission)) return onGuest(incoming)
+  if (isOfGuest) return onGuest(incoming)
   if (token !== undefined) return onClient(credentialsOf(incoming), settings, guesses)
   // A web page can make its own site's name resolve to this node (DNS rebinding), and its browser then treats the node
   // as part of that site. With a token or TLS that is harmless: the page does not know the token, and the browser
   // refuses the certificate. Otherwise only known names and IP addresses are accepted.
-  const hostname = host === undefined ? undefined : URL.parse(`http://${host}`)?.hostname ?? host
-  if (schemeOf(incoming) === "https" || hostname === undefined || isAddress(hostname) || names.has(hostname)) {
-    return undefined
-  }
+  const hostname = host === undefined ? undefined : nameIn(host)
+  if (schemeOf(incoming) === "https" || hostname === undefined || names.has(hostname)) return undefined
   const cure = `ask by ${[...names].join(", ")} or an IP address, or give the nodes a token`
   return { why: "Name", status: 421, problem: `"${printable(hostname)}" is not a name of this node: ${cure}` }
 }
@@ -121,7 +134,7 @@ const onOperatorPath = (incoming: IncomingMessage, { guesses, settings }: Admiss
 }
 
 /** The reason for refusing a request; `undefined` if it is accepted. */
-export const verdictOn = (incoming: IncomingMessage, admission: Admission): Verdict | undefined =>
+export const verdictOn = (incoming: IncomingMessage, admission: Admission, isOfGuest: boolean): Verdict | undefined =>
   // The cluster comes first, because a client of another one also has another token.
-  onCluster(incoming, admission.identity()) ?? onRequest(incoming, admission) ?? onPath(incoming) ??
+  onCluster(incoming, admission.identity()) ?? onRequest(incoming, admission, isOfGuest) ?? onPath(incoming) ??
     onOperatorPath(incoming, admission)

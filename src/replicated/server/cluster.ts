@@ -7,7 +7,7 @@ import type { IncomingMessage } from "node:http"
 import * as Identity from "../../model/Identity.ts"
 import { printable } from "../../network/websocket/printable.ts"
 import type { Verdict } from "./Verdict.ts"
-import type { HeaderFields } from "./web.ts"
+import type { HeaderFields } from "../wire/http.ts"
 
 /** The name of the header. */
 export const clusterHeader = "synod-cluster"

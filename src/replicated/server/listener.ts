@@ -14,7 +14,7 @@ import { closeTimeoutMs, WebSocketPort } from "../../network/websocket/WebSocket
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import { isGuest, verdictOn, wantsWebSocket } from "./admission.ts"
-import { answer, type Dependencies } from "./answering.ts"
+import { type Dependencies, Exchange } from "./Exchange.ts"
 import * as Cluster from "./cluster.ts"
 import { Conversation } from "./Conversation.ts"
 import { type OpenSocket, OpenSockets } from "./OpenSockets.ts"
@@ -117,7 +117,7 @@ export const listen: (
     const mayUpgrade = (incoming: IncomingMessage) =>
       // A refused WebSocket is answered like any other request. A WebSocket cannot start while an answer is under way.
       wantsWebSocket(incoming) && clients.has(Port.nameOf(incoming.socket)) &&
-      verdictOn(incoming, around) === undefined &&
+      verdictOn(incoming, around, isGuest(incoming, around)) === undefined &&
       (talks.get(incoming.socket)?.conversation.answers.length ?? 0) === 0
     const webSocketPort = yield* WebSocketPort.make({
       frameBytes,
@@ -195,7 +195,7 @@ export const listen: (
       const { conversation, flow, client } = talk
       client.isIdle = false
       deadlines.clear(client)
-      conversation.add({ outgoing, answer: () => answer(incoming, outgoing, client, flow, around) })
+      conversation.add({ outgoing, answer: () => new Exchange(incoming, outgoing, client, flow, around).admit() })
     })
     server.on("upgrade", (request, socket: Socket, head) => {
       webSocketPort.accept(request, socket, head, (connection, webSocket) => {

@@ -8,7 +8,8 @@ import * as http from "node:http"
 // @ts-types="@types/ws"
 import type { WebSocketServer } from "ws"
 import type { Duplex } from "node:stream"
-import { type HeaderFields, problemText, sendProblem, setHeaders } from "./web.ts"
+import type { HeaderFields } from "../wire/http.ts"
+import { problemText, sendProblem, setHeaders } from "./web.ts"
 
 /** Node's error for bytes that it cannot parse. */
 interface Unread {

@@ -4,5 +4,6 @@
  * @module
  */
 export { ListenFailed } from "../../network/websocket/port.ts"
+export type { DirectRequest, DirectResponse, DirectRoute, DirectRoutes, HeaderFields } from "../wire/http.ts"
 export { make, ReplicaServer, type ReplicaServerService } from "./ReplicaServer.ts"
 export { check, InvalidServer, type Limits, mostConnections, type Options, type Tls } from "./settings.ts"

@@ -10,6 +10,7 @@ import { problemWithTls } from "../../network/websocket/problemWithTls.ts"
 import { frameLength } from "../wire/frames.ts"
 import { redacted } from "../../internal/redacted.ts"
 import * as Token from "../wire/token.ts"
+import type { DirectRoutes } from "../wire/http.ts"
 import { originOf } from "./pages.ts"
 
 /** The default limit of open connections. */
@@ -85,6 +86,8 @@ export interface Options {
    * the token, `guest` stands for its address. `address` is the remote end of the connection. Default: 404.
    */
   readonly routes?: (request: Request, guest?: string, address?: string) => Promise<Response>
+  /** A faster way to some of `routes`, for requests that state their length. Both must answer alike. Default: none. */
+  readonly directRoutes?: DirectRoutes
   /** Whether a request for `routes` needs no token. Default: none is open. */
   readonly isOpen?: (method: string, url: URL) => boolean
   readonly limits?: Limits
@@ -99,6 +102,7 @@ export interface Settings extends Pick<Options, "node" | "listen"> {
   readonly origins: ReadonlySet<string>
   readonly tls: Tls & { readonly key: Redacted.Redacted<string> } | undefined
   readonly routes: (request: Request, guest?: string, address?: string) => Promise<Response>
+  readonly directRoutes: DirectRoutes
   readonly isOpen: (method: string, url: URL) => boolean
   readonly connections: number
   readonly frameBytes: number
@@ -154,7 +158,7 @@ const nothing = () => Promise.resolve(new Response("not found\n", { status: 404 
 /** Fills in the defaults, and checks the settings. */
 export const settle: (options: Options) => Effect.Effect<Settings, InvalidServer> = Effect.fnUntraced(
   function* ({ limits = {}, listen, names = [], node, origins = [], routes = nothing, tls, ...access }) {
-    const { isOpen = () => false, operatorPaths = [], operatorToken, token } = access
+    const { directRoutes = () => undefined, isOpen = () => false, operatorPaths = [], operatorToken, token } = access
     const { frameBytes = 2 ** 20 } = limits
     const settings: Settings = {
       node,
@@ -166,6 +170,7 @@ export const settle: (options: Options) => Effect.Effect<Settings, InvalidServer
       origins: new Set(origins.map((origin) => originOf(origin) ?? origin)),
       tls: tls && { ...tls, key: redacted(tls.key) },
       routes,
+      directRoutes,
       isOpen,
       connections: limits.connections ?? mostConnections,
       frameBytes,

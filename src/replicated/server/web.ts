@@ -6,6 +6,8 @@
 import { Buffer } from "node:buffer"
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from "node:http"
 import { TLSSocket } from "node:tls"
+import { memoizeLast } from "./memoizeLast.ts"
+import type { HeaderFields } from "../wire/http.ts"
 
 const hasNoBody = new Set(["GET", "HEAD"])
 
@@ -13,12 +15,14 @@ const hasNoBody = new Set(["GET", "HEAD"])
 export const schemeOf = ({ socket }: IncomingMessage): "http" | "https" =>
   socket instanceof TLSSocket ? "https" : "http"
 
+const originOf = memoizeLast((url) => URL.parse(url)?.origin)
+
 /** The URL of a request, as its routes get it. It may be invalid. */
 export const urlOf = (incoming: IncomingMessage): string => {
   const { headers: { host }, url = "/" } = incoming
   const scheme = schemeOf(incoming)
   // The header may contain anything. A path inside it would not have passed admission.
-  const { origin } = URL.parse(`${scheme}://${host}`) ?? new URL(`${scheme}://localhost`)
+  const origin = originOf(`${scheme}://${host}`) ?? `${scheme}://localhost`
   // Relative to the origin, a path that starts with two slashes would name another host.
   return url.startsWith("/") ? `${origin}${url}` : URL.parse(url, origin)?.href ?? url
 }
@@ -47,6 +51,19 @@ async function* within(
   throw new Error(`the body of a request is longer than ${bodyBytes} bytes`)
 }
 
+/** The headers of a request, each as one text. */
+export const headersOf = ({ headers }: IncomingMessage): HeaderFields => {
+  const texts: Record<string, string> = {}
+  for (const name in headers) {
+    const value = headers[name]
+    if (value !== undefined) texts[name] = Array.isArray(value) ? value.join(", ") : value
+  }
+  return texts
+}
+
+/** The usual reason of an abort. Making one for each request would capture a stack each time. */
+const { reason: aborted } = AbortSignal.abort()
+
 /**
  * Makes a web request. Its signal aborts when nobody waits for the response any more. Reading fails if the body is too
  * long.
@@ -56,15 +73,12 @@ export const requestOf = (
   outgoing: ServerResponse,
   bounds: Bounds,
 ): Request => {
-  const { headers, method = "GET" } = incoming
+  const { method = "GET" } = incoming
   const gone = new AbortController()
-  outgoing.on("close", () => gone.abort())
-  const texts = Object.entries(headers).flatMap(([name, value]): Array<[string, string]> =>
-    value === undefined ? [] : [[name, Array.isArray(value) ? value.join(", ") : value]]
-  )
+  outgoing.on("close", () => gone.abort(aborted))
   const init = {
     method,
-    headers: texts,
+    headers: headersOf(incoming),
     body: hasNoBody.has(method) ? null : ReadableStream.from(within(bounds, incoming)),
     signal: gone.signal,
     // Node wants to be told that the response may begin before the request has ended.
@@ -94,7 +108,7 @@ export const cancel = async (body: Body): Promise<void> => {
 }
 
 /** A longer body is sent in parts, which show how fast the client reads. */
-const partBytes = 65_536
+export const partBytes = 65_536
 
 /** Waits until the written data has left, or the client has disconnected. */
 const drained = (outgoing: ServerResponse): Promise<void> =>
@@ -106,7 +120,12 @@ const drained = (outgoing: ServerResponse): Promise<void> =>
     outgoing.on("drain", done).on("close", done)
   })
 
-const sendWhole = async (body: Uint8Array, outgoing: ServerResponse, onUnread: (bytes: number) => void) => {
+/** Sends a complete body, after its head. */
+export const sendWhole = async (
+  body: Uint8Array,
+  outgoing: ServerResponse,
+  onUnread: (bytes: number) => void,
+): Promise<void> => {
   let at = 0
   for (; at + partBytes < body.length; at += partBytes) {
     onUnread(body.length - at)
@@ -150,9 +169,6 @@ export const send = async (
   else if (body instanceof Uint8Array) await sendWhole(body, outgoing, onUnread)
   else await sendStream(body, outgoing, onUnread)
 }
-
-/** Headers by their names. */
-export type HeaderFields = Readonly<Record<string, string>>
 
 /** Adds headers to an answer that has not begun. */
 export const setHeaders = (outgoing: ServerResponse, headers: HeaderFields): void => {

@@ -5,9 +5,10 @@
  */
 import { Effect, Layer, Option } from "effect"
 import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
-import { Replica } from "../../replicated/mod.ts"
+import { Replica, ReplicatedClient } from "../../replicated/mod.ts"
 import * as Server from "../../replicated/server/mod.ts"
 import * as Http from "../../services/http/mod.ts"
+import { directRoutes } from "../../services/http/procedures/direct.ts"
 import { path as backupPath, snapshotPath } from "../backup/format.ts"
 import * as Backup from "../backup/route.ts"
 import { Seat } from "../membership/Seat.ts"
@@ -54,8 +55,8 @@ const makeRoutes = Effect.fnUntraced(function* ({ node, token }: Settings) {
   const own = all.filter((service) => !builtIn.includes(service))
   const readyMade = all.filter((service) => builtIn.includes(service))
   const api = yield* Http.make({ readyMade, own, replica })
-  const services: Handler = (request, guest) =>
-    api(request, { guest, showsToken: Option.isSome(token) && guest === undefined })
+  const accessOf = (guest: string | undefined) => ({ guest, showsToken: Option.isSome(token) && guest === undefined })
+  const services: Handler = (request, guest) => api(request, accessOf(guest))
   // The first description of the API blocks the node for about 30 ms, and up to 15 ms more for each of the author's
   // services. That is too long once clients wait, so a node with such services makes it now.
   if (own.length > 0) {
@@ -68,7 +69,10 @@ const makeRoutes = Effect.fnUntraced(function* ({ node, token }: Settings) {
     protocol: members.book.view.protocol,
     program,
   }))
-  return routes(log, replica, context, yield* Backup.route(log, origin, services, replica.snapshot))
+  return {
+    routes: routes(log, replica, context, yield* Backup.route(log, origin, services, replica.snapshot)),
+    directRoutes: directRoutes(all, { client: yield* ReplicatedClient, versions: replica }, accessOf),
+  }
 })
 
 /** The port of the node that these settings describe. Checks them at once, before anything is created. */
@@ -82,7 +86,7 @@ export const portOf = (settings: Settings) =>
       const [findOwn, services] = [yield* OwnRoutes, yield* NodeServices]
       const isOpen = (method: string, url: URL) => findOwn(method, url)?.isOpen ?? Http.isOpen(services, url.pathname)
       const routes = yield* makeRoutes(settings)
-      const { url } = yield* Server.make({ ...options, listen, names, origins, isOpen, routes })
+      const { url } = yield* Server.make({ ...options, listen, names, origins, isOpen, ...routes })
       yield* Effect.logInfo(
         `serves clients at ${url.replace(/^ws/, "http")}, peers at port ${self.peerPort}; version ${yield* Version}`,
       )

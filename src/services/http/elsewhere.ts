@@ -10,6 +10,7 @@ import { isHttpServerError } from "effect/http/HttpServerError"
 import { HttpServerRequest } from "effect/http/HttpServerRequest"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as ProblemDetails from "effect/http/ProblemDetails"
+import type { HeaderFields } from "../../replicated/wire/http.ts"
 import { problemWithBody, problemWithUrl } from "./encoding.ts"
 import { problemWithKey } from "./idempotency.ts"
 import { blank } from "./problems.ts"
@@ -34,13 +35,26 @@ const encoded = HttpServerResponse.setHeader(
   "identity",
 )
 
-const isEncoded = ({ headers, method }: HttpServerRequest): boolean =>
-  hasBody(method) && (headers["content-encoding"] ?? "identity").toLowerCase() !== "identity"
+type Refusal = HttpServerResponse.HttpServerResponse | undefined
+
+/** Refuses an invalid key, and a body that is compressed. */
+export const refusalOfHeaders = (method: string, headers: HeaderFields): Refusal => {
+  const problem = problemWithKey(headers)
+  if (problem !== undefined) return respond(400, problem)
+  const isEncoded = hasBody(method) && (headers["content-encoding"] ?? "identity").toLowerCase() !== "identity"
+  return isEncoded ? encoded : undefined
+}
+
+/** Refuses a body that is not UTF-8. */
+export const refusalOfBody = (body: Uint8Array, headers: HeaderFields): Refusal => {
+  const problem = problemWithBody(body, headers["content-type"])
+  return problem === undefined ? undefined : respond(415, problem)
+}
 
 /** If a body cannot be received, the endpoint reports that itself. */
-const bodyProblemOf = ({ arrayBuffer, headers }: HttpServerRequest) =>
+const checkBody = ({ arrayBuffer, headers }: HttpServerRequest) =>
   arrayBuffer.pipe(
-    Effect.map((buffer) => problemWithBody(new Uint8Array(buffer), headers["content-type"])),
+    Effect.map((buffer) => refusalOfBody(new Uint8Array(buffer), headers)),
     Effect.orElseSucceed(() => undefined),
   )
 
@@ -58,12 +72,12 @@ export const layer: Layer.Layer<never, never, HttpRouter.HttpRouter> = HttpRoute
   (answer) =>
     Effect.gen(function* () {
       const request = yield* HttpServerRequest
-      const problem = problemWithUrl(request.url) ?? problemWithKey(request)
+      const { headers, method, url } = request
+      const problem = problemWithUrl(url)
       if (problem !== undefined) return respond(400, problem)
-      if (isInexact(request.url)) return nothing
-      if (isEncoded(request)) return encoded
-      const bodyProblem = hasBody(request.method) ? yield* bodyProblemOf(request) : undefined
-      if (bodyProblem !== undefined) return respond(415, bodyProblem)
+      if (isInexact(url)) return nothing
+      const refusal = refusalOfHeaders(method, headers) ?? (hasBody(method) ? yield* checkBody(request) : undefined)
+      if (refusal !== undefined) return refusal
       const response = yield* Effect.catch(answer, (error) =>
         isHttpServerError(error) && error.reason._tag === "RouteNotFound"
           ? Effect.succeed(nothing)

@@ -6,18 +6,19 @@
  */
 import { Effect, Option } from "effect"
 import { HttpServerRequest } from "effect/http/HttpServerRequest"
+import type { Procedure } from "../../replicated/client/Command.ts"
 import { Unavailable } from "../../replicated/client/errors.ts"
 import type { ReplicatedClientService } from "../../replicated/client/ReplicatedClientService.ts"
 import { maxKeyLength } from "../../replicated/machine/Remembered.ts"
+import type { HeaderFields } from "../../replicated/wire/http.ts"
 import type { ReplicaService } from "../../replicated/wire/Connection.ts"
 
 /** The IETF's draft puts the key in quotes, but most clients do not. */
-const keyOf = ({ headers }: HttpServerRequest): string | undefined =>
-  headers["idempotency-key"]?.replace(/^"(.*)"$/, "$1")
+const keyOf = (headers: HeaderFields): string | undefined => headers["idempotency-key"]?.replace(/^"(.*)"$/, "$1")
 
 /** The problem with a request's key, and its cure, if it has a wrong one. */
-export const problemWithKey = (request: HttpServerRequest): string | undefined => {
-  const key = keyOf(request)
+export const problemWithKey = (headers: HeaderFields): string | undefined => {
+  const key = keyOf(headers)
   const isRight = key === undefined || (key.length > 0 && key.length <= maxKeyLength)
   return isRight
     ? undefined
@@ -27,27 +28,35 @@ export const problemWithKey = (request: HttpServerRequest): string | undefined =
 /** What a replica knows of the versions in its cluster. */
 export type Versions = Pick<ReplicaService, "hasOlderMember" | "obstacle">
 
-/** The same client, whose calls have the key of the request that they serve. It refuses a key that a leader might ignore. */
-export const keyed = (client: ReplicatedClientService, { obstacle }: Versions): ReplicatedClientService => ({
-  ...client,
-  call: (procedure) =>
-    Effect.flatMap(Effect.serviceOption(HttpServerRequest), (request) => {
-      const idempotencyKey = Option.isSome(request) ? keyOf(request.value) : undefined
-      if (idempotencyKey === undefined) return client.call(procedure)
-      const why = obstacle?.()
-      if (why === undefined) return client.call({ ...procedure, idempotencyKey })
-      return new Unavailable({ problem: `the cluster cannot take an Idempotency-Key yet: ${why}`, isRefused: true })
-    }),
-})
+/** Makes a call with the key in these headers. It refuses a key that a leader might ignore. */
+export const callWithKey = (
+  client: ReplicatedClientService,
+  { obstacle }: Versions,
+  procedure: Procedure,
+  headers: HeaderFields,
+): ReturnType<ReplicatedClientService["call"]> => {
+  const idempotencyKey = keyOf(headers)
+  if (idempotencyKey === undefined) return client.call(procedure)
+  const why = obstacle?.()
+  if (why === undefined) return client.call({ ...procedure, idempotencyKey })
+  return new Unavailable({ problem: `the cluster cannot take an Idempotency-Key yet: ${why}`, isRefused: true })
+}
 
 /**
- * The same for the endpoints that older versions serve too. Their clients must keep working during an upgrade. So beside
- * an older member, these endpoints ignore the key, as that member does.
+ * The same client, whose calls have the key of the request that they serve. It is for the endpoints that older versions serve
+ * too, whose clients must keep working during an upgrade. So beside an older member it ignores the key, as that member does.
  */
-export const keyedOnceUpgraded = (client: ReplicatedClientService, versions: Versions): ReplicatedClientService => {
-  const withKeys = keyed(client, versions)
-  return { ...client, call: (procedure) => (versions.hasOlderMember?.() ? client : withKeys).call(procedure) }
-}
+export const keyedOnceUpgraded = (client: ReplicatedClientService, versions: Versions): ReplicatedClientService => ({
+  ...client,
+  call: (procedure) =>
+    Effect.flatMap(
+      Effect.serviceOption(HttpServerRequest),
+      (request) =>
+        Option.isNone(request) || versions.hasOlderMember?.() === true
+          ? client.call(procedure)
+          : callWithKey(client, versions, procedure, request.value.headers),
+    ),
+})
 
 /** The header, for the API's description. */
 export const parameter = {

@@ -17,7 +17,7 @@ import * as Docs from "./docs.ts"
 import * as Elsewhere from "./elsewhere.ts"
 import * as Exact from "./Exact.ts"
 import { handlers } from "./handlers.ts"
-import { keyed, keyedOnceUpgraded, type Versions } from "./idempotency.ts"
+import { keyedOnceUpgraded, type Versions } from "./idempotency.ts"
 import { Access } from "./procedures/Access.ts"
 import * as Procedures from "./procedures/routes.ts"
 
@@ -47,7 +47,7 @@ const routesOf = ({ own, readyMade, replica = {} }: Options, client: ReplicatedC
       Layer.provide(layerProblemDetails({ includeDetails: true })),
       Layer.provide(Layer.succeed(ReplicatedClient, keyedOnceUpgraded(client, replica))),
     ),
-    Procedures.layer([...readyMade, ...own], keyed(client, replica)),
+    Procedures.layer([...readyMade, ...own], { client, versions: replica }),
     Docs.layer(own),
     Elsewhere.layer,
   ).pipe(Layer.provide(HttpServer.layerServices))

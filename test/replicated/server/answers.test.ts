@@ -4,6 +4,7 @@ import { Effect, Redacted } from "effect"
 import { connect as connectTcp, type Socket } from "node:net"
 import { NodeId } from "../../../src/model/NodeId.ts"
 import { Timers } from "../../../src/internal/time/Timers.ts"
+import type { DirectRoute } from "../../../src/replicated/wire/http.ts"
 import { counted, run, until } from "../../network/websocket/nodes.ts"
 import { FakeCluster } from "../client/FakeCluster.ts"
 import { serve } from "./fixture.ts"
@@ -140,4 +141,86 @@ it("a node slows down wrong tokens, but not the right one from the same address"
     expect(new Set(statuses)).toEqual(new Set([401]))
     expect(delays.length).toBeGreaterThanOrEqual(90)
     expect(yield* Effect.promise(() => ask(token))).toBe(200)
+  })))
+
+/** Sends a text, and returns all that comes back until the node closes the connection. */
+const exchange = Effect.fnUntraced(function* (url: string, text: string) {
+  const socket = yield* dial(url)
+  let heard = ""
+  socket.on("data", (part) => heard += part).resume().write(text)
+  yield* until(() => socket.readableEnded || socket.destroyed)
+  return heard
+})
+
+const last = (line: string, rest = "\r\n") => `${line} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n${rest}`
+
+it.each([
+  ["TRACE /health", "501", "the method TRACE"],
+  ["GET http://ada:secret@localhost/health", "400", "a user name or a password"],
+])(
+  "%s, which no web request can stand for, is refused, and the node goes on",
+  (line, status, words) =>
+    run(Effect.gen(function* () {
+      const url = yield* serve(yield* FakeCluster.make("a"), a)
+      expect(yield* exchange(url, last(line))).toMatch(new RegExp(`^HTTP/1.1 ${status} .*${words}`, "s"))
+      expect(yield* exchange(url, last("GET /"))).toContain("not found")
+    })),
+)
+
+const serveDirectly = (route: DirectRoute, options: Parameters<typeof serve>[2] = {}) =>
+  Effect.flatMap(FakeCluster.make("a"), (cluster) => serve(cluster, a, { ...options, directRoutes: () => route }))
+
+const echo: DirectRoute = ({ body }) =>
+  Effect.succeed({ status: 200, headers: { "content-length": `${body.length}` }, text: new TextDecoder().decode(body) })
+
+it("a direct route gets the whole body, and its whole answer arrives, however long they are", () =>
+  run(Effect.gen(function* () {
+    const url = (yield* serveDirectly(echo)).replace("ws", "http")
+    for (const body of ["", "é", "€".repeat(200_000)]) {
+      expect(yield* Effect.promise(async () => (await fetch(url, { method: "POST", body })).text())).toBe(body)
+    }
+  })))
+
+it("a direct route gets no request without the token, none that is too long, and none of unknown length", () =>
+  run(Effect.gen(function* () {
+    const url = yield* serveDirectly(echo, { token: "a token that is long enough" })
+    const statusOf = (rest: string) => Effect.map(exchange(url, last("POST /", rest)), (text) => text.split(" ")[1])
+    const shown = "Authorization: Bearer a token that is long enough\r\n"
+    const tooLong = "x".repeat(2 ** 23)
+    expect(yield* statusOf(`${shown}Content-Length: 3\r\n\r\nabc`)).toBe("200")
+    expect(yield* statusOf("Content-Length: 3\r\n\r\nabc")).toBe("401")
+    expect(yield* statusOf(`${shown}Content-Length: ${tooLong.length}\r\n\r\n${tooLong}`)).toBe("413")
+    expect(yield* statusOf(`${shown}Transfer-Encoding: chunked\r\n\r\n1\r\na\r\n0\r\n\r\n`)).toBe("404")
+  })))
+
+it("a direct route is interrupted when its client leaves", () =>
+  run(Effect.gen(function* () {
+    const events: Array<string> = []
+    const note = (event: string) => Effect.sync(() => void events.push(event))
+    const route = () => Effect.onInterrupt(Effect.andThen(note("begun"), Effect.never), () => note("interrupted"))
+    const socket = yield* dial(yield* serveDirectly(route))
+    socket.write(get("/"))
+    yield* until(() => events.length === 1)
+    socket.destroy()
+    yield* until(() => events.length === 2)
+    expect(events).toEqual(["begun", "interrupted"])
+  })))
+
+it.each<readonly [string, DirectRoute]>([
+  ["dies", () => Effect.die("a secret")],
+  ["gives an invalid header", () => Effect.succeed({ status: 200, headers: { name: "a\nsecret" }, text: "" })],
+])("a direct route that %s gives 500, without the reason", (_, route) =>
+  run(Effect.gen(function* () {
+    const heard = yield* exchange(yield* serveDirectly(route), last("GET /"))
+    expect([heard.split(" ")[1], heard.includes("secret")]).toEqual(["500", false])
+  })))
+
+it("a node closes the connection of a client that does not read the answer of a direct route", () =>
+  run(Effect.gen(function* () {
+    let made = 0
+    const route = () => Effect.sync(() => ({ status: 200, headers: {}, text: `${made++}`.repeat(20 * 2 ** 20) }))
+    const socket = yield* dial(yield* hurry(serveDirectly(route)))
+    socket.write(get("/").repeat(9))
+    yield* until(() => Effect.map(counted("synod_clients_refused_total", { why: "TooSlow" }), (count) => count === 1))
+    expect(made).toBe(1)
   })))

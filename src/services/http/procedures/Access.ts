@@ -3,10 +3,10 @@
  *
  * @module
  */
-import { Context, Effect } from "effect"
-import { HttpServerRequest } from "effect/http/HttpServerRequest"
+import { Context } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import type { Any } from "../../../replicated/machine/Service.ts"
+import type { HeaderFields } from "../../../replicated/wire/http.ts"
 import type { Caller } from "../../../replicated/wire/Caller.ts"
 import { root } from "./Offer.ts"
 
@@ -23,15 +23,12 @@ export const Access: Context.Reference<Access> = Context.Reference<Access>("@syn
   defaultValue: () => ({}),
 })
 
-/** The caller of the current request. Only middleware gets the headers, and never the node's token. */
-export const callerOf: (rpc: Rpc.AnyWithProps) => Effect.Effect<Caller, never, HttpServerRequest> = Effect.fnUntraced(
-  function* ({ middlewares }) {
-    const { guest, showsToken = false } = yield* Access
-    if (middlewares.size === 0) return { guest }
-    const all = Object.entries((yield* HttpServerRequest).headers)
-    return { guest, headers: Object.fromEntries(all.filter(([name]) => !showsToken || name !== "authorization")) }
-  },
-)
+/** The caller of a request. Only middleware gets the headers, and never the node's token. */
+export const callerOf = (rpc: Rpc.AnyWithProps, { guest, showsToken }: Access, headers: HeaderFields): Caller => {
+  if (rpc.middlewares.size === 0) return { guest }
+  const shown = Object.entries(headers).filter(([name]) => showsToken !== true || name !== "authorization")
+  return { guest, headers: Object.fromEntries(shown) }
+}
 
 const ofService = new RegExp(`^${root}/([^/]+)/[^/]+$`)
 

@@ -11,7 +11,7 @@ import type { Changed } from "../../../replicated/wire/messages.ts"
 import * as EventId from "../EventId.ts"
 import { compacted, type Part, respond, startTimeout } from "../events.ts"
 import { blank, clusterProblemOf } from "../problems.ts"
-import { callerOf } from "./Access.ts"
+import { Access, callerOf } from "./Access.ts"
 import * as Failures from "./Failures.ts"
 import type { Offer } from "./Offer.ts"
 
@@ -52,7 +52,11 @@ const askedOf = Effect.fnUntraced(function* (service: Offer["service"]) {
 export const watch = Effect.fnUntraced(function* ({ service, watch }: Offer) {
   if (watch === undefined) return yield* Effect.fail(blank(404, `${service.name} declares no changes to watch`))
   const { from, ...asked } = yield* askedOf(service)
-  const options = { ...asked, ...yield* callerOf(watch.rpc), progress: true }
+  const options = {
+    ...asked,
+    ...callerOf(watch.rpc, yield* Access, (yield* HttpServerRequest).headers),
+    progress: true,
+  }
   const pull = yield* (yield* ReplicatedClient).watch(service.name, from, options).pipe(
     Stream.map(partOf),
     Stream.catchTag("ChangesCompacted", (error) => Stream.succeed(compacted(error))),

@@ -1,0 +1,31 @@
+/**
+ * Routes that take a whole request and give a whole response. They do without web requests, streams and abort signals, which
+ * cost more than all the rest of a call (`deno task bench http-ladder`).
+ *
+ * @module
+ */
+import type { Effect } from "effect"
+
+/** Headers by their names. */
+export type HeaderFields = Readonly<Record<string, string>>
+
+/** A request that has arrived completely. The names of its headers are in lower case. */
+export interface DirectRequest {
+  readonly headers: HeaderFields
+  readonly body: Uint8Array
+  /** Stands for the address of a caller who needed no token, although the node has one. */
+  readonly guest: string | undefined
+}
+
+/** A complete response. */
+export interface DirectResponse {
+  readonly status: number
+  readonly headers: HeaderFields
+  readonly text: string
+}
+
+/** Answers a request. It is interrupted if the client leaves. */
+export type DirectRoute = (request: DirectRequest) => Effect.Effect<DirectResponse>
+
+/** Finds the route for a method and a target, exactly as the client wrote them. */
+export type DirectRoutes = (method: string, target: string) => DirectRoute | undefined
