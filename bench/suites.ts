@@ -16,6 +16,8 @@ import { failOverSuite } from "./suites/fail-over.ts"
 import { failureDetection } from "./suites/failure-detection.ts"
 import { groups } from "./suites/groups.ts"
 import { growth } from "./suites/growth.ts"
+import { httpLadder } from "./suites/http-ladder.ts"
+import { ladder } from "./suites/ladder.ts"
 import { live } from "./suites/live.ts"
 import { primaryBackup } from "./suites/primary-backup.ts"
 import { restart } from "./suites/restart.ts"
@@ -36,6 +38,8 @@ export const suites: Suites = [
   campaign,
   disk,
   live,
+  ladder,
+  httpLadder,
   etcd,
   growth,
   failOverSuite,

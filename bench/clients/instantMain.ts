@@ -6,22 +6,10 @@
 import * as NodeRuntime from "@effect/platform-node-shared/NodeRuntime"
 import { Console, Effect, Logger } from "effect"
 import { NodeId } from "../../src/model/NodeId.ts"
-import { messages, Replica } from "../../src/replicated/mod.ts"
+import { Replica } from "../../src/replicated/mod.ts"
 import { make } from "../../src/replicated/server/mod.ts"
 import { leaveAsyncContext } from "../../src/runtime/AsyncContext.ts"
-
-const replica = Replica.of({
-  connect: (respond) => ({
-    request: ({ _tag, id }) =>
-      respond(
-        _tag === "Open"
-          ? messages.Opened({ id, session: "s", timeToLiveMs: 60_000 })
-          : messages.Answered({ id, exit: { _tag: "Success", value: null }, ageMs: 0 }),
-      ),
-    close: () => {},
-  }),
-  failure: Effect.never,
-})
+import { instant } from "./instant.ts"
 
 const main = Effect.gen(function* () {
   const limits = { framesPerSecond: 1_000_000 }
@@ -34,7 +22,7 @@ const main = Effect.gen(function* () {
 leaveAsyncContext()
 main.pipe(
   Effect.scoped,
-  Effect.provideService(Replica, replica),
+  Effect.provideService(Replica, instant),
   Effect.provideService(Logger.LogToStderr, true),
   NodeRuntime.runMain,
 )

@@ -67,6 +67,8 @@ export const contents: Contents = {
     { title: "The cost of these puts", rows: { ...fewAndMany, system: ["Multi-Paxos", "PBFT"] } },
     { title: "Puts with delays between nodes", rows: fewAndMany, without: ["p50 (ms)", "p99 (ms)"] },
   ],
+  "ladder": [],
+  "http-ladder": [{ title: "A counter over HTTP, 1 client" }, { title: "A counter over HTTP, 64 clients" }],
   "etcd": [
     { title: "Synod's figures divided by etcd's", hasNotes: true },
     { title: "Puts", rows: { system: ["Synod"] } },
