@@ -1,6 +1,6 @@
 /**
  * Routes that take a whole request and give a whole response. They do without web requests, streams and abort signals, which
- * cost more than all the rest of a call (`deno task bench http-ladder`).
+ * cost nearly as much as all the rest of a call (`deno task bench http-ladder`).
  *
  * @module
  */
