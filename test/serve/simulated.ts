@@ -1,12 +1,12 @@
 /** Deployed nodes on simulated machines, and what an operator sees of them. */
+import { Context, Effect, Option, References, Result, type Scope } from "effect"
+import { KeyValue, ReplicatedClient } from "../../src/mod.ts"
+import { NodeId } from "../../src/model/NodeId.ts"
 import { Replica } from "../../src/replicated/mod.ts"
 import { Parts } from "../../src/serve/Parts.ts"
-import { Context, Effect, Option, References, Result, type Scope } from "effect"
-import { KeyValue, ReplicatedClient } from "@synod/synod"
-import { Simulation } from "@synod/synod/testing"
-import { NodeId } from "../../src/model/NodeId.ts"
 import type { Program } from "../../src/testing/cluster/Process.ts"
 import * as Site from "../../src/testing/cluster/Site.ts"
+import { Simulation } from "../../src/testing/mod.ts"
 
 export const id = (name: string) => NodeId.make(name)
 export const ids = (names: string) => Array.from(names, id)
