@@ -10,13 +10,13 @@ const entry = { round: 3, node: "a", command: { id: "c".repeat(24), value: "v".r
 /** The length of an entry as JSON, in bytes. */
 export const entryBytes = JSON.stringify(entry).length
 
-/** The writes that append this many entries to a log, from this index on. */
+/** The writes that append this many entries to a log, from this index on. Now and then they compact it. */
 export const appends = (firstIndex: number, count: number): ReadonlyArray<Write> => [
   { _tag: "SetCell", cell: "Replica.promised/", value: { round: 3, node: "a" } },
   {
     _tag: "ChangeLog",
     log: "Replica.log/",
-    firstIndex: 0,
+    firstIndex: firstIndex - firstIndex % 10_000,
     endIndex: firstIndex + count,
     writes: Array.from({ length: count }, (_, offset) => ({ index: firstIndex + offset, value: entry })),
   },

@@ -12,10 +12,6 @@ import { appends } from "./records.ts"
 export interface Plan {
   readonly entriesPerSync: number
   readonly syncs: number
-  /** KiB of write-ahead log between checkpoints. Default: the same as in a node. */
-  readonly checkpointKiB?: number
-  /** `OFF` does not wait for the disk, and so shows the work of the processor alone. Default: `FULL`. */
-  readonly synchronous?: "FULL" | "OFF"
 }
 
 /** Measures syncs one after another, with their writes. */
@@ -23,8 +19,6 @@ export const measureSyncs = (plan: Plan): Latency.LatencySummary => {
   const options = optionsFor(`syncs-${plan.entriesPerSync}`)
   const directory = open(options)
   try {
-    if (plan.checkpointKiB !== undefined) directory.db.exec(`PRAGMA wal_autocheckpoint = ${plan.checkpointKiB / 4}`)
-    directory.db.exec(`PRAGMA synchronous = ${plan.synchronous ?? "FULL"}`)
     const latency = Latency.make()
     for (let sync = 0; sync < plan.syncs; sync++) {
       const writes = appends(sync * plan.entriesPerSync, plan.entriesPerSync)

@@ -1,6 +1,5 @@
 /**
- * Three ways to wait for the disk: on the node's thread, with an `fsync` on a thread of the runtime, and with the whole disk in
- * a worker.
+ * Two ways to wait for the disk: on the node's thread, and with the whole disk in a worker.
  *
  * @module
  */
@@ -9,7 +8,7 @@ import { open } from "../../src/storage/sqlite/Directory.ts"
 import { commit, optionsFor, remove } from "./directory.ts"
 
 /** How to wait for the disk. */
-export type Way = "on the thread" | "fsync aside" | "in a worker"
+export type Way = "on the thread" | "in a worker"
 
 /** A disk. `sync` returns `undefined` if the writes are durable when it returns. */
 export interface Disk {
@@ -17,20 +16,12 @@ export interface Disk {
   readonly close: () => Promise<void>
 }
 
-const aside = (name: string, way: Exclude<Way, "in a worker">): Disk => {
+const onThread = (name: string): Disk => {
   const options = optionsFor(name)
   const directory = open(options)
-  // The first sync creates the write-ahead log, which is opened next.
-  commit(directory, [{ _tag: "SetCell", cell: "begun", value: true }])
-  const log = Deno.openSync(directory.files.writeAheadLog, { read: true, write: true })
-  if (way === "fsync aside") directory.db.exec("PRAGMA synchronous = NORMAL")
   return {
-    sync: (writes) => {
-      commit(directory, writes)
-      return way === "fsync aside" ? log.syncData() : undefined
-    },
+    sync: (writes) => void commit(directory, writes),
     close: () => {
-      log.close()
       directory.close()
       remove(options)
       return Promise.resolve()
@@ -61,4 +52,4 @@ const inWorker = async (name: string): Promise<Disk> => {
 
 /** Makes a new disk that waits in this way. */
 export const makeDisk = async (name: string, way: Way): Promise<Disk> =>
-  way === "in a worker" ? await inWorker(name) : aside(name, way)
+  way === "in a worker" ? await inWorker(name) : onThread(name)

@@ -11,7 +11,7 @@ import { progress } from "../harness/Progress.ts"
 import type { Load } from "./closedLoop.ts"
 import type { Way } from "./ways.ts"
 
-const ways: ReadonlyArray<Way> = ["on the thread", "fsync aside", "in a worker"]
+const ways: ReadonlyArray<Way> = ["on the thread", "in a worker"]
 
 /** Runs each node as a process, so that several share the machine as in a cluster. */
 const run = (load: Load): Effect.Effect<number, ProcessFailed, Spawner> =>
@@ -53,8 +53,7 @@ export const waysSection: Effect.Effect<Section, ProcessFailed, Spawner> = Effec
     measured:
       "Commands per second of all nodes together. Each node is a process, and its clients send one command at a time. A " +
       "command takes 20 µs of processor time, and adds an entry to the log. Commands that are processed during a sync wait " +
-      'for the next one. "On the thread" means that SQLite syncs by itself. With "fsync aside", SQLite writes, and a thread ' +
-      'of the runtime syncs. "In a worker" has all of SQLite on another thread.',
+      'for the next one. "In a worker" has the whole disk on another thread.',
     table: {
       columns: [{ title: "nodes" }, { title: "clients" }, ...ways.map((title) => ({ title, digits: 0 }))],
       rows,

@@ -1,5 +1,5 @@
 /**
- * A node that runs only a protocol, in its own process, with WebSockets and SQLite. The first member proposes the load that it
+ * A node that runs only a protocol, in its own process, with WebSockets and real disks. The first member proposes the load that it
  * reads from standard input.
  *
  * @module

@@ -32,7 +32,7 @@ export const putSections: Effect.Effect<
   return sectionsOf(
     measured,
     "Real time from a put to its acknowledgement. Three processes of `synod serve`, or four for PBFT, sync every put to their " +
-      "SQLite disks. The typed client runs in its own process. Each client puts one new value of 256 bytes at a time, at one of 10,000 keys of 8 " +
+      "real disks. The typed client runs in its own process. Each client puts one new value of 256 bytes at a time, at one of 10,000 keys of 8 " +
       "bytes. The table shows medians over the rounds.",
   )
 }).pipe(Effect.scoped)

@@ -48,7 +48,7 @@ export const roundTripSection: Effect.Effect<
   return {
     title: "Commits with delays between nodes",
     measured:
-      "Three processes with WebSockets and SQLite disks, without services and clients. The leader proposes one command of " +
+      "Three processes with WebSockets and real disks, without services and clients. The leader proposes one command of " +
       "256 bytes at a time. Paxos has no leader; there, one node proposes, and each command has its own instance. Latencies " +
       "run from the proposal until the proposer knows that the command is chosen. The last column divides the median by the " +
       "added delay.",

@@ -9,7 +9,7 @@ import { waysSection } from "../disk/waysSection.ts"
 import { platform } from "../harness/platform.ts"
 import type { Suite } from "../harness/Suite.ts"
 
-/** The SQLite disk of a node. */
+/** The real disk of a node. */
 export const disk: Suite = {
   name: "disk",
   title: "Disk",

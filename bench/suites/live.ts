@@ -1,5 +1,5 @@
 /**
- * Clusters of processes with WebSockets, SQLite disks and a client.
+ * Clusters of processes with WebSockets, real disks and a client.
  *
  * @module
  */

@@ -43,7 +43,7 @@ describe("synod start", () => {
     // The status leaves out the fields of the request.
     expect(standing.flatMap((one) => Object.keys(one)).filter((key) => key === "_tag" || key === "id")).toEqual([])
 
-    const files = ["secret", ...["a", "b", "c"].flatMap((node) => [`${node}/synod.db`, `${node}/synod.db-wal`])]
+    const files = ["secret", ...["a", "b", "c"].flatMap((node) => [`${node}/synod.db`, `${node}/journal-0000000001`])]
     const modes = files.map((file) => (statSync(`${cluster.directory}/${file}`).mode ?? 0) & 0o777)
     expect(new Set(modes)).toEqual(new Set([0o600]))
     expect(readFileSync(`${cluster.directory}/.gitignore`, "utf8")).toBe("*\n")
@@ -77,10 +77,9 @@ describe("synod start", () => {
       await cluster.up()
       expect(await cluster.stop(signal)).toBe(130)
       expect(cluster.lines).toContainEqual(expect.stringMatching(/^[abc] │ .*stops, and hands over/))
-      // A node that closes its disk leaves no write-ahead log behind; one that is killed does.
+      // A node that closes its disk takes its process id away; one that is killed does not.
       for (const node of ["a", "b", "c"]) {
-        expect(readdirSync(`${cluster.directory}/${node}`))
-          .not.toContain("synod.db-wal")
+        expect(readFileSync(`${cluster.directory}/${node}/lock`, "utf8")).toBe("")
       }
     },
   )
@@ -195,11 +194,8 @@ describe("synod start, if it cannot start", () => {
     const cluster = boot()
     await cluster.up()
     const [, pid] = await cluster.printed(/^c │ process (\d+),/)
-    // A running node, or its write-ahead log, could bring the pages back.
     process.kill(Number(pid), "SIGSTOP")
-    for (const file of ["synod.db", "synod.db-wal"]) {
-      writeFileSync(`${cluster.directory}/c/${file}`, "not what was synced")
-    }
+    writeFileSync(`${cluster.directory}/c/journal-0000000001`, "not what was synced")
     process.kill(Number(pid), "SIGKILL")
     await cluster.printed(/^c │ failed with code 1, and is not restarted/)
     expect(await command("kv", "put", "name", "Ada", "--nodes", cluster.nodes)).toMatchObject({ code: 0 })

@@ -19,6 +19,8 @@ const nodeSize = 16
 /** Makes a function that builds trees of this order in O(n). Their keys must be ascending. */
 export const loader = <K>(order: (a: K, b: K) => number): <V>(keys: Array<K>, values: Array<V>) => Tree<K, V> => {
   const compare = (a: K | Probe<K>, b: K | Probe<K>): number => {
+    // Most keys are strings, and V8 cannot inline `order`.
+    if (typeof a === "string" && typeof b === "string") return a < b ? -1 : a === b ? 0 : 1
     if (isProbe(a)) return isProbe(b) ? 0 : -a(b)
     return isProbe(b) ? b(a) : order(a, b)
   }

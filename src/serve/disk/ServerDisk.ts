@@ -13,7 +13,7 @@ const ServerDiskBase: Context.ServiceClass<ServerDisk, "@synod/synod/serve/Serve
 
 /** Where a server keeps its data. Only Synod's own layers implement it. */
 export class ServerDisk extends ServerDiskBase {
-  /** An SQLite database in the directory that the settings name. */
+  /** Files in the directory that the settings name. */
   static readonly layerSqlite: Layer.Layer<ServerDisk> = Layer.provide(
     Layer.effect(ServerDisk, Sqlite.make),
     NodeFileSystem.layer,

@@ -7,7 +7,7 @@ import { Effect, FileSystem, Layer } from "effect"
 import { Storage } from "../../storage/mod.ts"
 import { SqliteStorage } from "../../storage/sqlite/mod.ts"
 import { filesOf } from "../../storage/sqlite/files.ts"
-import { migrations } from "../../storage/sqlite/migrations.ts"
+import * as Format from "../../storage/sqlite/format.ts"
 import * as Tracing from "../observability/tracing.ts"
 import * as Results from "./results.ts"
 import { checkLocal } from "./local.ts"
@@ -39,7 +39,7 @@ export const layer = ({ cluster, directory, disk, node }: Settings) =>
 export const make: Effect.Effect<ServerDiskService, never, FileSystem.FileSystem> = Effect.map(
   FileSystem.FileSystem,
   (files) => ({
-    format: migrations.length,
+    format: Format.latest,
     exists: ({ directory }) => Effect.orElseSucceed(files.exists(filesOf(directory).database), () => false),
     newId: Effect.sync(() => crypto.randomUUID()),
     results: ({ directory }) => Results.open(directory),

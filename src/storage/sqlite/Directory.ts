@@ -3,21 +3,20 @@
  *
  * @module
  */
-import { mkdirSync, renameSync } from "node:fs"
-import type { DatabaseSync } from "node:sqlite"
+import { mkdirSync, truncateSync } from "node:fs"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { NodeId } from "../../model/NodeId.ts"
-import { Checkpoints } from "./Checkpoints.ts"
-import { connect, inspect } from "./connect.ts"
 import { DirectoryRefused, type Reason } from "./DirectoryRefused.ts"
 import { Damage, explain } from "./failures.ts"
-import { type Files, filesOf, makePrivate, remove, sizeOf, syncNames, withFile } from "./files.ts"
+import { dataIn, type Files, filesOf, makePrivate, remove, segmentsIn, sizeOf } from "./files.ts"
+import * as Format from "./format.ts"
+import { Records } from "./journal/Records.ts"
 import { tryLock } from "./Lock.ts"
 import { Marker } from "./Marker.ts"
-import * as Meta from "./Meta.ts"
-import { applicationId, migrate, migrations, pragma } from "./migrations.ts"
-import { writeError } from "./probe.ts"
-import { Records } from "./Records.ts"
+import type { Meta } from "./Meta.ts"
+import { convert } from "./older/convert.ts"
+import { Database } from "./older/Database.ts"
+import { writeError, writeMore } from "./probe.ts"
 
 /** The directory, its owner, and its expected state. */
 export interface Options {
@@ -41,10 +40,9 @@ export interface Options {
 /** An open directory. */
 export interface Directory {
   readonly files: Files
-  readonly db: DatabaseSync
   readonly records: Records
   readonly marker: Marker
-  readonly checkpoints: Checkpoints
+  readonly isOpen: () => boolean
   /**
    * Closes the directory. Throws if the last writes fail, but everything that was acknowledged is on the disk even
    * then.
@@ -87,7 +85,9 @@ const isUnfinished = (files: Files): boolean => sizeOf(files.unfinished) !== und
  */
 const isEmpty = (files: Files, owner: string): boolean => {
   if (sizeOf(files.database) !== undefined) return false
-  if (isUnfinished(files) || sizeOf(files.marker) === undefined) return true
+  if (isUnfinished(files)) return true
+  if (segmentsIn(files).length > 0) throw new Damage(`the file "synod.db" is missing, although there is a journal`)
+  if (sizeOf(files.marker) === undefined) return true
   const marker = Marker.open(files.marker, owner, { create: false })
   try {
     if (marker.read() === 0) return true
@@ -97,97 +97,67 @@ const isEmpty = (files: Files, owner: string): boolean => {
   }
 }
 
-/** Creates the database and its marker. The database gets its name last, which completes the directory. */
 const create = (files: Files, { cluster, node, start }: Options): void => {
-  // Remove the marker first. Without an unfinished database beside it, it would count.
-  remove(files.marker)
-  for (const suffix of ["-wal", "-journal", ""]) remove(files.unfinished + suffix)
-  // SQLite gives the files that it makes beside a database the mode of the database.
-  withFile(files.unfinished, "wx", () => {})
-  const db = connect(files.unfinished)
-  try {
-    migrate(db, migrations)
-    Meta.write(Meta.writer(db), { cluster, node, isReplaced: start === "replaced", syncs: 0, sum: 0 })
-  } finally {
-    db.close()
-  }
-  const marker = Marker.open(files.marker, ownerOf({ cluster, node }), { create: true })
-  try {
-    marker.write(0)
-    marker.sync()
-  } finally {
-    marker.close()
-  }
-  renameSync(files.unfinished, files.database)
-  syncNames(files.directory)
+  // Without an unfinished database beside them, these would count.
+  for (const path of dataIn(files)) remove(path)
+  Format.establish(files, () => {
+    Records.create(files, { cluster, node, isReplaced: start === "replaced" }, 0).segments.close()
+    const marker = Marker.open(files.marker, ownerOf({ cluster, node }), { create: true })
+    try {
+      marker.write(0)
+      marker.sync()
+    } finally {
+      marker.close()
+    }
+  })
 }
 
-/**
- * Checks the structure of the database. The checksums of records do not reveal lost pages, pages that belong to two
- * tables, or an index that does not match its table. Each of them would harm later writes.
- */
-const checkStructure = (db: DatabaseSync): void => {
-  const problem = db.prepare("PRAGMA integrity_check(1)").get()?.integrity_check
-  if (problem !== "ok") throw new Damage(`the database is damaged: ${String(problem).replaceAll(/\s+/g, " ")}`)
+/** Whether the data is still in the database. Refuses a format that this program does not know. */
+const isOlder = (files: Files, refuse: Refuse): boolean => {
+  const format = Format.read(files)
+  if (format <= Format.latest) return format < Format.latest
+  throw refuse(
+    "TooNew",
+    `its format is version ${format}, and this program knows versions up to ${Format.latest}; run the newer program`,
+  )
 }
 
-/**
- * Makes a trial write that takes a free page and adds to every index, and rolls it back. SQLite's own check (3.53)
- * accepts a page of another kind in place of a free page or an empty index. Only a write reveals it.
- */
-const tryWrite = (db: DatabaseSync): void =>
-  db.exec(`
-    BEGIN IMMEDIATE;
-    CREATE TABLE trial (value TEXT);
-    INSERT INTO logs (checksum, name, first_index) VALUES (0, '', 0);
-    INSERT INTO cells (name, checksum, value) VALUES ('', 0, '');
-    ROLLBACK`)
-
-/** Checks that this program knows the format. */
-export const checkFormat = (db: DatabaseSync, refuse: Refuse): void => {
-  if (pragma(db, "application_id") !== applicationId) {
-    throw new Damage(`"synod.db" is not a database of a Synod node, or its beginning is damaged`)
+/** The record `meta` of a directory in any format. */
+export const metaOf = (files: Files, refuse: Refuse): Meta => {
+  if (isOlder(files, refuse)) return Format.inspect(files.database, (db) => new Database(db).meta)
+  const records = Records.replay(files)
+  try {
+    return records.meta
+  } finally {
+    records.segments.close()
   }
-  const version = pragma(db, "user_version")
-  if (version > migrations.length) {
+}
+
+/** Checks that the data belongs to the node, and includes everything that was acknowledged. */
+const check = (
+  { meta, syncs }: Database | Records,
+  marker: Marker,
+  { cluster, node }: Options,
+  refuse: Refuse,
+): void => {
+  if (meta.cluster !== cluster || meta.node !== node) {
     throw refuse(
-      "TooNew",
-      `its format is version ${version}, and this program knows versions up to ${migrations.length}; run the newer program`,
+      "NotOurs",
+      `it belongs to node "${meta.node}" of cluster "${meta.cluster}", not to node "${node}" of cluster "${cluster}"; ` +
+        "give each node a directory of its own",
+    )
+  }
+  const acknowledged = marker.read()
+  if (syncs < acknowledged) {
+    throw new Damage(
+      `${acknowledged} syncs were acknowledged, but it holds only ${syncs}: ` +
+        "the latest records are damaged, or files are from an older copy",
     )
   }
 }
 
-/**
- * Checks that the data belongs to the node, is undamaged, and includes everything that was acknowledged. Changes
- * nothing.
- */
-const check = (files: Files, marker: Marker, { cluster, node }: Options, refuse: Refuse): void =>
-  inspect(files.database, (db) => {
-    checkFormat(db, refuse)
-    const { meta } = Meta.read(db)
-    if (meta.cluster !== cluster || meta.node !== node) {
-      throw refuse(
-        "NotOurs",
-        `it belongs to node "${meta.node}" of cluster "${meta.cluster}", not to node "${node}" of cluster "${cluster}"; ` +
-          "give each node a directory of its own",
-      )
-    }
-    const records = new Records(db)
-    const acknowledged = marker.read()
-    if (records.syncs < acknowledged) {
-      throw new Damage(
-        `${acknowledged} syncs were acknowledged, but it holds only ${records.syncs}: ` +
-          "the write-ahead log is damaged, or files are from an older copy",
-      )
-    }
-    checkStructure(db)
-    // This also checks a directory of an older version, before its migration.
-    records.check()
-  })
-
-const openLocked = (files: Files, options: Options, refuse: Refuse): Omit<Directory, "close"> => {
-  const { node, start = "existing" } = options
-  const empty = isEmpty(files, ownerOf(options))
+/** Checks that the directory is in the state that the option `start` says. */
+const checkStart = (files: Files, empty: boolean, { node, start = "existing" }: Options, refuse: Refuse): void => {
   if (empty && start === "existing" && isUnfinished(files)) {
     const error = writeError(files)
     if (error !== undefined) throw error
@@ -210,21 +180,24 @@ const openLocked = (files: Files, options: Options, refuse: Refuse): Omit<Direct
         (start === "replaced" ? howToReplace : ""),
     )
   }
+}
+
+const openLocked = (files: Files, options: Options, refuse: Refuse): Omit<Directory, "close" | "isOpen"> => {
+  const empty = isEmpty(files, ownerOf(options))
+  checkStart(files, empty, options, refuse)
   if (empty) create(files, options)
   if (sizeOf(files.marker) === undefined) {
     throw new Damage(`the file "synced", which counts the acknowledged syncs, is missing`)
   }
   const marker = Marker.open(files.marker, ownerOf(options), { create: false })
   return closingOnError(marker, (it) => it.close(), () => {
-    check(files, marker, options, refuse)
-    const db = connect(files.database)
-    return closingOnError(db, (it) => it.close(), () => {
-      migrate(db, migrations)
-      tryWrite(db)
-      const checkpoints = new Checkpoints(db)
-      // Do this now, so that a disk that takes no writes is refused at once, and not at the first checkpoint.
-      checkpoints.run()
-      return { files, db, records: new Records(db), marker, checkpoints }
+    if (isOlder(files, refuse)) convert(files, (database) => check(database, marker, options, refuse))
+    return closingOnError(Records.replay(files), (it) => it.segments.close(), (records) => {
+      check(records, marker, options, refuse)
+      records.segments.resume()
+      // A full disk is refused at once, and not when the journal next grows.
+      if (!empty) writeMore(files)
+      return { files, records, marker }
     })
   })
 }
@@ -232,8 +205,8 @@ const openLocked = (files: Files, options: Options, refuse: Refuse): Omit<Direct
 /** Whether the directory can be opened now, without any damage. */
 const isUndamaged = (files: Files, options: Options, refuse: Refuse): boolean => {
   try {
-    const { db, marker } = openLocked(files, { ...options, start: "existing" }, refuse)
-    db.close()
+    const { marker, records } = openLocked(files, { ...options, start: "existing" }, refuse)
+    records.segments.close()
     marker.close()
     return true
   } catch {
@@ -278,12 +251,16 @@ const lockAndOpen = (files: Files, options: Options, refuse: Refuse): Directory 
     try {
       makePrivate(files)
       const opened = openLocked(files, options, refuse)
+      let isOpen = true
       return {
         ...opened,
+        isOpen: () => isOpen,
         close: () => {
+          isOpen = false
           try {
-            opened.db.close()
+            opened.records.segments.close()
             opened.marker.sync()
+            truncateSync(files.user)
           } finally {
             opened.marker.close()
             lock.close()

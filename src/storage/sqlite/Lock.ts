@@ -9,7 +9,7 @@
 import { readFileSync, writeFileSync } from "node:fs"
 import process from "node:process"
 import { DatabaseSync } from "node:sqlite"
-import { inspect } from "./connect.ts"
+import { inspect } from "./format.ts"
 import { type Files, ownerOnly, sizeOf, withFile } from "./files.ts"
 
 /** SQLite's code for a database that another connection has locked. */
@@ -35,7 +35,7 @@ const take = (path: string, readOnly: boolean, ...statements: ReadonlyArray<stri
 }
 
 /**
- * Whether a running node has locked the database itself. Every node does, but one with disk format 4 has no `lock.db`:
+ * Whether a running node has locked the database itself. One with disk format 4 does, and has no `lock.db`:
  * it locks the file `lock`, which Node's modules cannot see.
  */
 export const isDatabaseLocked = ({ database, writeAheadLog }: Files): boolean => {

@@ -1,9 +1,9 @@
 /**
- * The count of acknowledged syncs, beside the database.
+ * The count of acknowledged syncs, beside the journal.
  *
- * SQLite drops the end of a write-ahead log if it is damaged, as it must after a crash in the middle of a commit. It
- * cannot know whether that commit was acknowledged. The marker knows: it is written after each commit and before the
- * acknowledgement. So the database may be ahead of it, but never behind.
+ * The end of a journal is dropped if it is damaged, as it must be after a crash in the middle of a sync. The journal cannot
+ * tell whether that sync was acknowledged. The marker can: it is written after each sync and before the acknowledgement. So
+ * the journal may be ahead of it, but never behind.
  *
  * @module
  */

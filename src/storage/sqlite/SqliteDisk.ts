@@ -1,5 +1,5 @@
 /**
- * What the program and the operator of a node can do with its SQLite disk, beyond the contract of Storage.
+ * What the program and the operator of a node can do with its disk, beyond the contract of Storage.
  *
  * @module
  */
@@ -29,5 +29,5 @@ export interface SqliteDiskService {
 const SqliteDiskBase: Context.ServiceClass<SqliteDisk, "@synod/synod/storage/SqliteDisk", SqliteDiskService> = Context
   .Service<SqliteDisk, SqliteDiskService>()("@synod/synod/storage/SqliteDisk")
 
-/** The SQLite disk of this node. */
+/** The disk of this node. */
 export class SqliteDisk extends SqliteDiskBase {}

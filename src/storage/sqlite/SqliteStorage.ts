@@ -1,5 +1,5 @@
 /**
- * A disk in a directory with an SQLite database. README.md describes the files and the guarantees.
+ * A disk in a directory. README.md describes the files and the guarantees.
  *
  * @module
  */

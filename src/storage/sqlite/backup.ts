@@ -3,19 +3,17 @@
  *
  * @module
  */
-import { chmodSync, copyFileSync, mkdtempSync, rmSync } from "node:fs"
+import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { Effect } from "effect"
 import { NodeId } from "../../model/NodeId.ts"
 import type { Contents } from "../contract.ts"
-import { inspect } from "./connect.ts"
-import { checkFormat, open, type Refuse } from "./Directory.ts"
+import { metaOf, open, type Refuse } from "./Directory.ts"
 import { DirectoryRefused } from "./DirectoryRefused.ts"
 import { cureOfDamage, explain, startAgain } from "./failures.ts"
-import { type Files, filesOf, sizeOf } from "./files.ts"
+import { copyData, type Files, filesOf, sizeOf } from "./files.ts"
 import { isDatabaseLocked, tryShare } from "./Lock.ts"
-import * as Meta from "./Meta.ts"
 
 /** The contents of the copy of a node's directory. */
 export interface Backup {
@@ -40,23 +38,8 @@ const whileAtRest = <A>(files: Files, refuse: Refuse, use: () => A): A => {
   }
 }
 
-/**
- * Copies the files of a directory, because reading a database writes to its directory. A backup may be read-only, and a
- * copied file keeps its mode, so this makes each copy writable.
- */
-const copy = (from: Files, to: Files): void => {
-  for (const part of ["database", "writeAheadLog", "marker"] as const) {
-    if (sizeOf(from[part]) === undefined) continue
-    copyFileSync(from[part], to[part])
-    chmodSync(to[part], 0o600)
-  }
-}
-
 const read = (files: Files, refuse: Refuse): Backup => {
-  const { cluster, isReplaced, node } = inspect(files.database, (db) => {
-    checkFormat(db, refuse)
-    return Meta.read(db).meta
-  })
+  const { cluster, isReplaced, node } = metaOf(files, refuse)
   const owner = { cluster, node: NodeId.make(node) }
   const opened = open({ ...owner, directory: files.directory })
   try {
@@ -73,7 +56,7 @@ const readCopyOf = (directory: string, refuse: Refuse): Backup => {
   }
   const temporary = mkdtempSync(join(tmpdir(), "synod-restore-"))
   try {
-    whileAtRest(files, refuse, () => copy(files, filesOf(temporary)))
+    whileAtRest(files, refuse, () => copyData(files, temporary))
     return read(filesOf(temporary), refuse)
   } finally {
     rmSync(temporary, { recursive: true })

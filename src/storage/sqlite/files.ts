@@ -3,14 +3,26 @@
  *
  * @module
  */
-import { chmodSync, closeSync, fsyncSync, openSync, realpathSync, rmSync, statSync } from "node:fs"
+import {
+  chmodSync,
+  closeSync,
+  copyFileSync,
+  fsyncSync,
+  openSync,
+  readdirSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  writeSync,
+} from "node:fs"
 import { dirname } from "node:path"
 
 /** Where each file of a directory is. */
 export interface Files {
   readonly directory: string
+  /** Says which format the directory has. */
   readonly database: string
-  /** Commits that are not in the database yet. */
+  /** Up to format 6: commits that are not in the database yet. */
   readonly writeAheadLog: string
   readonly marker: string
   /** The id of the process that uses the directory. */
@@ -34,6 +46,20 @@ export const filesOf = (directory: string): Files => ({
   unfinished: `${directory}/unfinished.db`,
   trial: `${directory}/trial`,
 })
+
+/** The path of a segment of the journal. */
+export const segmentOf = ({ directory }: Files, segment: number): string =>
+  `${directory}/journal-${String(segment).padStart(10, "0")}`
+
+/** The segments that are there, in order. */
+export const segmentsIn = ({ directory }: Files): ReadonlyArray<number> =>
+  readdirSync(directory).filter((name) => /^journal-\d{10}$/.test(name)).sort().map((name) => Number(name.slice(-10)))
+
+/** The paths of all files that hold the node's data. */
+export const dataIn = (files: Files): ReadonlyArray<string> => [
+  ...[files.marker, files.database, files.writeAheadLog].filter((path) => sizeOf(path) !== undefined),
+  ...segmentsIn(files).map((segment) => segmentOf(files, segment)),
+]
 
 /** Whether an error of the system has one of these codes. */
 const hasCode = (cause: unknown, ...codes: ReadonlyArray<string>): boolean =>
@@ -69,8 +95,8 @@ export const withFile = <A>(path: string, flags: string, use: (file: number) => 
  * Lets nobody but the owner use the files that are there. Earlier versions made files that everybody could read. The
  * directory keeps its mode, since its owner may use it for more. So do the files of another owner.
  */
-export const makePrivate = ({ database, lock, marker, user, writeAheadLog }: Files): void => {
-  for (const path of [database, writeAheadLog, marker, user, lock]) {
+export const makePrivate = (files: Files): void => {
+  for (const path of [...dataIn(files), files.user, files.lock]) {
     const found = statSync(path, { throwIfNoEntry: false })
     if (found === undefined || !found.isFile() || (found.mode & others) === 0) continue
     try {
@@ -78,6 +104,22 @@ export const makePrivate = ({ database, lock, marker, user, writeAheadLog }: Fil
     } catch (cause) {
       if (!hasCode(cause, "EPERM", "EACCES")) throw cause
     }
+  }
+}
+
+/** Writes all bytes, also if the system takes them in pieces. */
+export const writeWhole = (file: number, bytes: Uint8Array, position: number): void => {
+  for (let from = 0; from < bytes.length;) {
+    from += writeSync(file, bytes, from, bytes.length - from, position + from)
+  }
+}
+
+/** Copies the data into an existing directory. The originals may be read-only, but the copies are not. */
+export const copyData = (from: Files, to: string): void => {
+  for (const path of dataIn(from)) {
+    const copy = to + path.slice(from.directory.length)
+    copyFileSync(path, copy)
+    chmodSync(copy, ownerOnly)
   }
 }
 

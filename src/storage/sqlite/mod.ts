@@ -1,5 +1,5 @@
 /**
- * A node's disk in a directory, with SQLite (`node:sqlite`).
+ * A node's disk in a directory.
  *
  * @module
  */

@@ -4,11 +4,11 @@
  *
  * @module
  */
-import { fsyncSync, ftruncateSync, readSync, writeSync } from "node:fs"
+import { fsyncSync, ftruncateSync, readSync } from "node:fs"
 import { messageOf } from "../../internal/messageOf.ts"
-import { type Files, remove, sizeOf, withFile } from "./files.ts"
+import { dataIn, type Files, remove, sizeOf, withFile, writeWhole } from "./files.ts"
 
-/** How many bytes to read at a time, and to write as a test: as many as a checkpoint writes. */
+/** How many bytes to read at a time, and to write as a test. */
 const pieceLength = 1_048_576
 
 /** Runs something with a file. If it fails, returns the error of the system. */
@@ -22,21 +22,18 @@ const attempt = (problem: string, run: () => void): Error | undefined => {
 
 /** Does this with each file that exists, until the first error. */
 const attemptEach = (
-  { database, marker, unfinished, writeAheadLog }: Files,
+  files: Files,
   problem: string,
   run: (path: string) => void,
 ): Error | undefined => {
-  for (const path of [database, writeAheadLog, marker, unfinished]) {
+  const paths = [files.unfinished]
+  const unlisted = attempt(`"${files.directory}" ${problem}`, () => paths.push(...dataIn(files)))
+  if (unlisted !== undefined) return unlisted
+  for (const path of paths) {
     const error = attempt(`"${path}" ${problem}`, () => {
       if (sizeOf(path) !== undefined) run(path)
     })
     if (error !== undefined) return error
-  }
-}
-
-const writeWhole = (file: number, bytes: Uint8Array, position: number): void => {
-  for (let from = 0; from < bytes.length;) {
-    from += writeSync(file, bytes, from, bytes.length - from, position + from)
   }
 }
 
@@ -59,14 +56,11 @@ const rewrite = (path: string): void =>
     fsyncSync(file)
   })
 
-/**
- * Writes one more file, and removes it. It writes where the database would grow, so that this also finds a limit on the
- * size of files. The file has a hole up to there.
- */
-const writeMore = ({ database, trial }: Files): void => {
+/** Writes one more file, and removes it. Throws if there is no room. */
+export const writeMore = ({ trial }: Files): void => {
   try {
     withFile(trial, "w", (file) => {
-      writeWhole(file, new Uint8Array(pieceLength), sizeOf(database) ?? 0)
+      writeWhole(file, new Uint8Array(pieceLength), 0)
       fsyncSync(file)
     })
   } finally {

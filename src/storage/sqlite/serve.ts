@@ -9,8 +9,8 @@ import { StorageError } from "../Storage.ts"
 import { type Directory, open, type Options } from "./Directory.ts"
 import { DirectoryRefused } from "./DirectoryRefused.ts"
 import { cureOfDamageWhileRunning, explain } from "./failures.ts"
-import { sizeOf } from "./files.ts"
-import type { Guard } from "./LogTable.ts"
+import { dataIn, sizeOf } from "./files.ts"
+import type { Guard } from "./journal/Records.ts"
 import type { Change } from "./Meta.ts"
 import type { SqliteDiskService } from "./SqliteDisk.ts"
 
@@ -21,7 +21,7 @@ export interface OpenDisk {
 }
 
 /** Makes the services of an open directory. After the first failure every operation fails with the same error. */
-export const serve = ({ checkpoints, db, files, marker, records }: Directory): OpenDisk => {
+export const serve = ({ files, isOpen, marker, records }: Directory): OpenDisk => {
   let waiting: Array<Write> = []
   let failure: StorageError | undefined
   const failed = (operation: "load" | "sync", cause: unknown): StorageError =>
@@ -30,6 +30,7 @@ export const serve = ({ checkpoints, db, files, marker, records }: Directory): O
     Effect.suspend(() => {
       if (failure !== undefined) return Effect.fail(failure)
       try {
+        if (!isOpen()) return Effect.fail(new StorageError({ operation, problem: "it is closed" }))
         marker.check()
         return Effect.succeed(run())
       } catch (cause) {
@@ -37,7 +38,7 @@ export const serve = ({ checkpoints, db, files, marker, records }: Directory): O
       }
     })
   const guard: Guard = (read) => {
-    if (!db.isOpen) {
+    if (!isOpen()) {
       throw new StorageError({ operation: "load", problem: "it is closed; read texts while their node runs" })
     }
     if (failure !== undefined) throw failure
@@ -52,7 +53,6 @@ export const serve = ({ checkpoints, db, files, marker, records }: Directory): O
     waiting = []
     records.sync(writes, change)
     marker.write(records.syncs)
-    checkpoints.synced()
   }
   return {
     storage: {
@@ -70,14 +70,14 @@ export const serve = ({ checkpoints, db, files, marker, records }: Directory): O
       },
     },
     disk: {
-      isReplaced: Effect.sync(() => records.isReplaced),
+      isReplaced: Effect.sync(() => records.meta.isReplaced),
       markWhole: orFail("sync", () => sync({ isReplaced: false })),
-      membership: Effect.sync(() => records.membership),
+      membership: Effect.sync(() => records.meta.membership),
       keepMembership: (membership) => orFail("sync", () => sync({ membership })),
       cell: (name) => orFail("load", () => records.cell(name)),
       sizeBytes: orFail(
         "load",
-        () => [files.database, files.writeAheadLog, files.marker].reduce((sum, path) => sum + (sizeOf(path) ?? 0), 0),
+        () => dataIn(files).reduce((sum, path) => sum + (sizeOf(path) ?? 0), 0),
       ),
     },
   }
@@ -89,8 +89,7 @@ const turn: Effect.Effect<void> = Effect.callback((resume) => queueMicrotask(() 
 /**
  * Opens the directory until the scope closes. A sync blocks the event loop, so it lets earlier messages leave first.
  * The leader's proposal then reaches its peers, and they sync it while the leader's own disk is busy. Waiting for the
- * disk on another thread makes a lone client a quarter to two thirds slower, and gains nothing under load on two cores
- * (`deno task bench disk`).
+ * disk on another thread makes a lone client slower (`deno task bench disk`).
  */
 export const make = (options: Options): Effect.Effect<OpenDisk, DirectoryRefused, Scope.Scope> =>
   Effect.map(

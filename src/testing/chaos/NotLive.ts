@@ -28,7 +28,8 @@ const never: { readonly [Tag in Fault.Fault["_tag"]]?: string } = {
   Jump: clocks,
   SlowDisk: "slowing a disk down takes a special device; simulate it instead, or pause the node",
   TearWrite: "the middle of a sync cannot be hit from outside; crash the node at any moment, or simulate it instead",
-  SkipWrites: "SQLite does not skip single writes; simulate it instead, or give the node a twin, which forgets too",
+  SkipWrites:
+    "a real disk does not skip single writes; simulate it instead, or give the node a twin, which forgets too",
   Replay: aimed,
   CrashOnCue: aimed,
   PartitionOnCue: aimed,

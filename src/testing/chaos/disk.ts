@@ -4,10 +4,11 @@
  * @module
  */
 import { chmodSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs"
-import { filesOf, sizeOf } from "../../storage/sqlite/files.ts"
+import { copyData, filesOf, segmentOf, segmentsIn, sizeOf } from "../../storage/sqlite/files.ts"
+import * as Frames from "../../storage/sqlite/journal/frames.ts"
 
-/** The default page size of SQLite. */
-const pageBytes = 4096
+/** A sector of a disk. */
+const pageBytes = 512
 
 /** How many places are damaged. A single one might hit free space. */
 const flips = 16
@@ -15,10 +16,17 @@ const flips = 16
 /** Returns a number from 0 (inclusive) to 1 (exclusive). */
 type Chance = () => number
 
-/** The larger of the database and its write-ahead log. */
-const largest = (directory: string): string => {
-  const { database, writeAheadLog } = filesOf(directory)
-  return (sizeOf(writeAheadLog) ?? 0) > (sizeOf(database) ?? 0) ? writeAheadLog : database
+/** The file with the latest records, and the part of it that they take. A node of an older version has no journal. */
+const latestIn = (directory: string): readonly [path: string, bytes: Uint8Array] => {
+  const files = filesOf(directory)
+  for (const segment of segmentsIn(files).toReversed()) {
+    const bytes = readFileSync(segmentOf(files, segment))
+    const used = Frames.allIn(segment, bytes).reduce((sum, frame) => sum + frame.bytes.length, 0)
+    if (used > 0) return [segmentOf(files, segment), bytes.subarray(0, used)]
+  }
+  const { database, writeAheadLog } = files
+  const larger = (sizeOf(writeAheadLog) ?? 0) > (sizeOf(database) ?? 0) ? writeAheadLog : database
+  return [larger, readFileSync(larger)]
 }
 
 const isPrintable = (byte: number | undefined): boolean => byte !== undefined && byte >= 0x20 && byte < 0x7f
@@ -61,10 +69,10 @@ export type Damage = keyof typeof damages
 
 /** Damages the records in a node's directory, even if the files are read-only. */
 export const damage = (directory: string, how: Damage, chance: Chance): void => {
-  const file = largest(directory)
+  const [file, bytes] = latestIn(directory)
   const { mode } = statSync(file)
   chmodSync(file, 0o600)
-  writeFileSync(file, damages[how](readFileSync(file), chance))
+  writeFileSync(file, damages[how](bytes, chance))
   if (mode !== null) chmodSync(file, mode & 0o777)
 }
 
@@ -91,8 +99,5 @@ export const lose = (directory: string, keptAs?: string): void => {
 export const copy = (from: string, to: string): void => {
   rmSync(to, { recursive: true, force: true })
   mkdirSync(to, { mode: 0o700 })
-  const [source, target] = [filesOf(from), filesOf(to)]
-  for (const file of ["marker", "database", "writeAheadLog"] as const) {
-    if (sizeOf(source[file]) !== undefined) writeFileSync(target[file], readFileSync(source[file]), { mode: 0o600 })
-  }
+  copyData(filesOf(from), to)
 }

@@ -5,7 +5,7 @@ import { Slot, Text } from "../../../src/model/mod.ts"
 import { Draft } from "../../../src/protocols/log/Draft.ts"
 import type { ReplicatedLogService } from "../../../src/protocols/mod.ts"
 import type { StorageService } from "../../../src/storage/mod.ts"
-import { copyFiles, opening, optionsFor, temporaryDirectory } from "../../storage/sqlite/fixture.ts"
+import { alter, copyFiles, opening, optionsFor, temporaryDirectory } from "../../storage/sqlite/fixture.ts"
 import { simulate } from "../../support/simulate.ts"
 import { elected, id, Machine, pace, startAll } from "./machines.ts"
 
@@ -30,15 +30,14 @@ const newDisk = Effect.flatMap(temporaryDirectory, (directory) => opening(option
 
 it.effect("the text of a snapshot is on the disk before its first part is known, and is read from there", () =>
   simulate(Effect.scoped(Effect.gen(function* () {
-    const { db, storage } = yield* newDisk
+    const { files, records, storage } = yield* newDisk
     const log = yield* alone(storage).start
     for (const command of "xy") yield* log.propose(command)
     const { parts } = yield* drafted(log, next)
-    const table = db.prepare(`SELECT 'entries_' || id AS name FROM logs WHERE name LIKE '%.parts/%'`).get()?.name
-    expect(db.prepare(`SELECT count(*) AS rows FROM ${table}`).get()?.rows).toBe(64)
+    expect(records.load().logs.get("Replica.parts/")?.entries).toHaveLength(64)
     expect(parts).toEqual(next.parts)
-    db.exec(`DELETE FROM ${table} WHERE position = 5`)
-    expect(() => parts[5]).toThrow(/has no text at entry 5/)
+    alter(files.directory, '.parts/",5]', '.parts/",x]')
+    expect(() => parts.toReversed()).toThrow(/is damaged at byte/)
   }))))
 
 it.effect("a crash after any sync leaves the old snapshot or the new one, and a disk that takes the next", () =>

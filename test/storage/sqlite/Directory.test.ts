@@ -7,12 +7,11 @@ import * as Membership from "../../../src/model/Membership.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
 import { Storage } from "../../../src/storage/mod.ts"
 import { readBackup } from "../../../src/storage/sqlite/backup.ts"
-import { connect } from "../../../src/storage/sqlite/connect.ts"
 import type { Options } from "../../../src/storage/sqlite/Directory.ts"
 import { type DirectoryRefused, SqliteDisk, SqliteStorage } from "../../../src/storage/sqlite/mod.ts"
-import { migrate, pragma } from "../../../src/storage/sqlite/migrations.ts"
+import { execute } from "../../../src/storage/sqlite/format.ts"
 import { applyAll, change, set } from "../model.ts"
-import { copyFiles, opening, optionsFor, syncEach, temporaryDirectory, using } from "./fixture.ts"
+import { alter, copyFiles, opening, optionsFor, syncEach, temporaryDirectory, using } from "./fixture.ts"
 
 /** The error that refuses the directory. */
 const refusal = (options: Options): Effect.Effect<DirectoryRefused> =>
@@ -55,7 +54,8 @@ describe("SqliteStorage: the owner of a directory", () => {
       using(optionsFor(directory, "new"), write(directory))
       rmSync(`${directory}/lock.db`)
       writeFileSync(`${directory}/lock`, "4711\n")
-      const db = connect(`${directory}/synod.db`)
+      const db = new DatabaseSync(`${directory}/synod.db`)
+      db.exec("PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = WAL; CREATE TABLE cells (name)")
       try {
         const { message, reason } = yield* refusal(optionsFor(directory))
         expect({ message, reason }).toEqual({
@@ -109,7 +109,7 @@ describe("SqliteStorage: first start, restart, and a lost disk", () => {
             (statSync(`${directory}/${name}`).mode ?? 0) & 0o777,
           ]),
         )
-      const all = new Map(["lock", "lock.db", "synced", "synod.db", "synod.db-wal"].map((name) => [name, 0o600]))
+      const all = new Map(["lock", "lock.db", "synced", "synod.db", "journal-0000000001"].map((name) => [name, 0o600]))
       chmodSync(directory, 0o755)
       using(optionsFor(directory, "new"), (opened) => {
         write(directory)(opened)
@@ -144,13 +144,13 @@ describe("SqliteStorage: first start, restart, and a lost disk", () => {
       )
     }))
 
-  it.effect.each(["lock", "unfinished.db", "synced"])(
+  it.effect.each(["lock", "unfinished.db", "journal-0000000001", "synced"])(
     "starts again if creating the directory was interrupted after the file %s",
     (last) =>
       Effect.gen(function* () {
         const [root, made] = [yield* temporaryDirectory, yield* temporaryDirectory]
         using(optionsFor(made, "new"), () => undefined)
-        const names = ["lock", "unfinished.db", "synced"]
+        const names = ["lock", "unfinished.db", "journal-0000000001", "synced"]
         for (const name of names.slice(0, names.indexOf(last) + 1)) {
           copyFileSync(`${made}/${name === "unfinished.db" ? "synod.db" : name}`, `${root}/${name}`)
         }
@@ -186,18 +186,6 @@ describe("SqliteStorage: first start, restart, and a lost disk", () => {
     }))
 })
 
-/** Makes a directory of version 1 that holds a cell and a log. */
-const makeVersion1 = (directory: string) =>
-  using(optionsFor(directory, "new"), (opened) => {
-    syncEach(opened, [[set("directory", directory), change("log", 0, 2, { 0: "a", 1: "b" })]])
-    opened.db.exec(`
-      DROP VIEW meta;
-      CREATE TABLE meta (id INTEGER PRIMARY KEY CHECK (id = 1), checksum INTEGER NOT NULL, value TEXT NOT NULL);
-      INSERT INTO meta SELECT 1, checksum, value FROM cells WHERE name = 'meta';
-      DELETE FROM cells WHERE name = 'meta';
-      PRAGMA user_version = 1`)
-  })
-
 describe("SqliteStorage: the members of the cluster", () => {
   it.effect("are those that were recorded last, after restarts and other writes", () =>
     Effect.gen(function* () {
@@ -229,7 +217,6 @@ describe("SqliteStorage: the members of the cluster", () => {
     Effect.gen(function* () {
       using(optionsFor(yield* temporaryDirectory, "new"), (opened) => {
         const cell = (name: string) => Effect.runSync(Effect.result(opened.disk.cell(name)))
-        // The second sync sets its cell in a trailer.
         syncEach(opened, [[set("text", "x"), change("log", 0, 0, {})], [
           set("count", 7),
           change("log", 0, 1, { 0: 1 }),
@@ -237,84 +224,25 @@ describe("SqliteStorage: the members of the cluster", () => {
         expect(["text", "count", "none"].map(cell)).toMatchObject([{ success: "x" }, { success: 7 }, {
           success: undefined,
         }])
-        opened.db.exec(`UPDATE cells SET value = '"y"' WHERE name = '"text"'`)
+        alter(opened.files.directory, '"x"', '"y"')
         expect(cell("text")).toMatchObject({
-          failure: { problem: expect.stringContaining(`the cell "text" is damaged`) },
+          failure: { problem: expect.stringContaining(`"journal-0000000001" is damaged`) },
         })
       })
     }))
 })
 
 describe("SqliteStorage: versions of the format", () => {
-  it.effect("opens a disk that the first release wrote, with all of its contents", () =>
-    Effect.gen(function* () {
-      const written = new URL("format-4", import.meta.url).pathname
-      const directory = `${yield* temporaryDirectory}/a`
-      copyFiles(written, directory)
-      const { contents } = yield* readBackup(written)
-      expect(contents.cells.get("Replica.promised/")).toEqual({ round: 1, node: "b" })
-      expect(Array.from(contents.logs.get("Replica.log/")?.entries ?? [])).toHaveLength(77)
-      using({ directory, cluster: "compat", node: NodeId.make("a") }, ({ db, disk, records }) => {
-        expect(pragma(db, "user_version")).toBe(6)
-        expect(Effect.runSync(disk.membership)).toBeUndefined()
-        expect(records.load()).toEqual(contents)
-      })
-    }))
-
   it.effect("refuses a newer version, and changes nothing", () =>
     Effect.gen(function* () {
       const directory = yield* temporaryDirectory
-      using(optionsFor(directory, "new"), ({ db }) => db.exec("PRAGMA user_version = 7"))
+      using(optionsFor(directory, "new"), ({ files }) => execute(files.database, "PRAGMA user_version = 8"))
       const error = yield* refusal(optionsFor(directory))
       expect(error.reason).toBe("TooNew")
       expect(error.message).toContain(
-        "its format is version 7, and this program knows versions up to 6; run the newer program",
+        "its format is version 8, and this program knows versions up to 7; run the newer program",
       )
     }))
-
-  it.effect("migrates version 1, where the meta record had its own table, with all of its contents", () =>
-    Effect.gen(function* () {
-      const directory = yield* temporaryDirectory
-      makeVersion1(directory)
-      expect((yield* refusal({ ...optionsFor(directory), node: NodeId.make("b") })).reason).toBe("NotOurs")
-      const held = applyAll([set("directory", directory), change("log", 0, 2, { 0: "a", 1: "b" })])
-      expect((yield* readBackup(directory)).contents).toEqual(held)
-      using(optionsFor(directory), (opened) => {
-        expect(pragma(opened.db, "user_version")).toBe(6)
-        syncEach(opened, [[set("later", 1)]])
-      })
-      expect(yield* contents(optionsFor(directory))).toEqual({ ...held, cells: new Map([...held.cells, ["later", 1]]) })
-    }))
-
-  it.effect("refuses a damaged directory of version 1, and changes nothing", () =>
-    Effect.gen(function* () {
-      const directory = yield* temporaryDirectory
-      makeVersion1(directory)
-      const database = `${directory}/synod.db`
-      const db = new DatabaseSync(database)
-      db.exec(`UPDATE entries_1 SET value = '"c"' WHERE position = 1; PRAGMA journal_mode = DELETE`)
-      db.close()
-      const before = readFileSync(database)
-      const error = yield* refusal(optionsFor(directory))
-      expect(error.reason).toBe("Damaged")
-      expect(error.message).toContain('the log "log" is damaged at entry 1')
-      expect(readFileSync(database)).toEqual(before)
-    }))
-
-  it("applies the missing steps once, in order, and all or none of them", () => {
-    const db = new DatabaseSync(":memory:")
-    const steps = ["CREATE TABLE a (x)", "ALTER TABLE a ADD COLUMN y; INSERT INTO a VALUES (1, 2)"]
-    migrate(db, steps.slice(0, 1))
-    migrate(db, steps)
-    migrate(db, steps)
-    expect(db.prepare("SELECT * FROM a").all().map((row) => ({ ...row }))).toEqual([{ x: 1, y: 2 }])
-    expect(pragma(db, "user_version")).toBe(2)
-    expect(() => migrate(db, [...steps, "CREATE TABLE b (x)", "nonsense"])).toThrow()
-    db.exec("ROLLBACK")
-    expect(pragma(db, "user_version")).toBe(2)
-    expect(() => db.prepare("SELECT * FROM b")).toThrow("no such table")
-    db.close()
-  })
 })
 
 describe("SqliteStorage: unusable directories", () => {
@@ -345,15 +273,17 @@ describe("SqliteStorage: a failure", () => {
     Effect.gen(function* () {
       const directory = yield* temporaryDirectory
       yield* Effect.scoped(Effect.gen(function* () {
-        const { db, storage } = yield* opening(optionsFor(directory, "new"))
+        const { records: { segments }, storage } = yield* opening(optionsFor(directory, "new"))
         storage.write([set("first", 1)])
         yield* storage.sync
-        const pages = db.prepare("PRAGMA page_count").get()?.page_count
-        db.exec(`PRAGMA max_page_count = ${pages}`)
+        const { append } = segments
+        segments.append = () => {
+          throw new Error("No space left on device (os error 28)")
+        }
         storage.write([set("too much", "x".repeat(100_000))])
         const failed = yield* Effect.exit(storage.sync)
         expect(String(failed)).toContain("make room on the disk and start the node again")
-        db.exec("PRAGMA max_page_count = 100000")
+        segments.append = append
         storage.write([set("later", 1)])
         expect(yield* Effect.exit(storage.sync)).toEqual(failed)
         expect(yield* Effect.exit(storage.load)).toEqual(failed)
@@ -378,8 +308,8 @@ describe("SqliteStorage: a failure", () => {
     Effect.gen(function* () {
       const opened = yield* opening(optionsFor(yield* temporaryDirectory, "new"))
       syncEach(opened, [[set("promised", 1)]])
-      opened.db.exec("UPDATE cells SET value = '2'")
-      expect(String(yield* Effect.exit(opened.storage.load))).toContain(`the cell "promised" is damaged`)
+      alter(opened.files.directory, "\t1", "\t2")
+      expect(String(yield* Effect.exit(opened.storage.load))).toContain(`"journal-0000000001" is damaged`)
       opened.storage.write([set("later", 1)])
       expect(Exit.isFailure(yield* Effect.exit(opened.storage.sync))).toBe(true)
     }))

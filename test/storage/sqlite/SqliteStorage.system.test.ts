@@ -65,9 +65,9 @@ describe("SqliteStorage", () => {
       yield* Effect.gen(function* () {
         const [storage, { sizeBytes }] = [yield* Storage, yield* SqliteDisk]
         const before = yield* sizeBytes
-        storage.write([set("wide", "x".repeat(100_000))])
+        storage.write([set("wide", "x".repeat(1_000_000))])
         yield* storage.sync
-        expect(yield* sizeBytes).toBeGreaterThan(before + 100_000)
+        expect(yield* sizeBytes).toBeGreaterThan(Math.max(before, 1_000_000))
       }).pipe(Effect.provide(SqliteStorage.layer(optionsFor(directory, "new"))))
     }))
 })

@@ -39,7 +39,6 @@ describe("a copy of a node's directory", () => {
         })
         expect(filesIn(copy)).toEqual(before)
       }
-      expect(filesIn(`${root}/killed`).has("synod.db-wal")).toBe(true)
     }))
 
   it.effect("shows that its disk had replaced a lost one", () =>
@@ -56,8 +55,8 @@ describe("a copy of a node's directory", () => {
         syncEach(opened, steps)
         for (const copy of ["damaged", "cut", "unmarked"]) copyFiles(`${root}/data`, `${root}/${copy}`)
       })
-      flip(`${root}/damaged/synod.db-wal`)
-      rmSync(`${root}/cut/synod.db-wal`)
+      flip(`${root}/damaged/journal-0000000001`)
+      rmSync(`${root}/cut/journal-0000000001`)
       rmSync(`${root}/unmarked/synced`)
       for (const copy of ["damaged", "cut", "unmarked"]) {
         expect(yield* refusal(`${root}/${copy}`)).toMatch(/^Damaged: .*; use another copy, or one of another node$/)

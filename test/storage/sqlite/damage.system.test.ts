@@ -4,7 +4,6 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { afterAll, beforeAll, describe, expect, it } from "vitest"
 import { Effect, Random } from "effect"
-import { DatabaseSync } from "node:sqlite"
 import type { Contents, Write } from "../../../src/storage/mod.ts"
 import { DirectoryRefused } from "../../../src/storage/sqlite/mod.ts"
 import { between, oneOf } from "../../support/chance.ts"
@@ -21,11 +20,7 @@ const firstAt = (i: number): number => Math.max(0, i - i % 10 - 30)
 const added = (i: number): Write =>
   change("log", firstAt(i), i + 1, { [i]: { round: i, value: "y".repeat(100 + (i * 37) % 3000) } })
 
-/**
- * Syncs whose records overwrite, truncate and drop each other, so that older pages hold records that were once correct.
- * Two of three syncs only append to the log. The wide cells change only in the first half of each run, so the
- * write-ahead log of the second half does not contain them.
- */
+/** Syncs whose records overwrite, truncate and drop each other, so that older frames hold records that were once correct. */
 const steps: ReadonlyArray<ReadonlyArray<Write>> = Array.from(
   { length: 120 },
   (_, i) =>
@@ -57,10 +52,7 @@ describe("SqliteStorage: damage", () => {
     })
     copyFiles(data, `${root}/stopped`)
     using(optionsFor(data), (opened) => {
-      syncEach(opened, steps.slice(80, 100))
-      // Like a checkpoint in the middle of a run.
-      opened.db.exec("PRAGMA wal_checkpoint(TRUNCATE)")
-      syncEach(opened, steps.slice(100))
+      syncEach(opened, steps.slice(80))
       copyFiles(data, `${root}/after a crash`)
     })
   })
@@ -86,43 +78,6 @@ describe("SqliteStorage: damage", () => {
       expect(start(copyOf(image))).toEqual(upTo(images[image]))
     }
   })
-
-  it.each([`"promise"`, `"promised`, `promised"`])("is refused as damaged if the name of a cell is %s", (name) => {
-    const directory = copyOf("stopped")
-    const db = new DatabaseSync(`${directory}/synod.db`)
-    db.prepare("UPDATE cells SET name = ? WHERE name = ?").run(name, `"promised"`)
-    db.close()
-    expect(start(directory)).toMatchObject({ reason: "Damaged", problem: expect.stringContaining(`the cell ${name}`) })
-  })
-
-  it("is refused as damaged if an index does not match its table, which would harm a later sync", () => {
-    const directory = `${root}/index`
-    using(
-      optionsFor(directory, "new"),
-      (opened) => syncEach(opened, [[change("log", 0, 1, { 0: 1 })]]),
-    )
-    const path = `${directory}/synod.db`
-    const db = new DatabaseSync(path)
-    const pageOf = (name: string) =>
-      Number(db.prepare("SELECT rootpage FROM sqlite_master WHERE name = ?").get(name)?.rootpage) - 1
-    const [from, to] = [pageOf("cells") * 4096, pageOf("sqlite_autoindex_logs_1") * 4096]
-    db.close()
-    const bytes = readFileSync(path)
-    writeFileSync(path, bytes.copyWithin(to, from, from + 4096))
-    expect(start(directory)).toMatchObject({ reason: "Damaged" })
-  })
-
-  it.each([[2, "a free page"], [5, "an empty index"]])(
-    "is refused as damaged if page %i, %s, is an empty table, which would harm a later sync",
-    (page) => {
-      const directory = `${root}/page ${page}`
-      using(optionsFor(directory, "new"), (opened) => syncEach(opened, [[set("promised", 1)]]))
-      const path = `${directory}/synod.db`
-      const bytes = readFileSync(path)
-      writeFileSync(path, bytes.copyWithin((page - 1) * 4096, 3 * 4096, 4 * 4096))
-      expect(start(directory)).toMatchObject({ reason: "Damaged" })
-    },
-  )
 
   const damages = {
     "bits flipped": (path: string) =>
@@ -169,12 +124,7 @@ describe("SqliteStorage: damage", () => {
             const image = yield* oneOf<Image>("stopped", "after a crash")
             const directory = copyOf(image)
             const [damage, harm] = yield* Random.choice(Object.entries(damages))
-            const name = yield* oneOf(
-              "synod.db",
-              "synod.db",
-              "synced",
-              image === "stopped" ? "synod.db" : "synod.db-wal",
-            )
+            const name = yield* oneOf("synod.db", "synced", "journal-0000000001", "journal-0000000001")
             yield* harm(`${directory}/${name}`)
             return [directory, image, damage, name] as const
           }),

@@ -7,14 +7,13 @@ import { readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import process from "node:process"
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
-import { StatementSync } from "node:sqlite"
 import { fileURLToPath } from "node:url"
 import { vi } from "vitest"
 import { argumentsFor } from "../../../src/internal/process/program.ts"
 import { DirectoryRefused } from "../../../src/storage/sqlite/mod.ts"
 import { explain } from "../../../src/storage/sqlite/failures.ts"
 import { filesOf } from "../../../src/storage/sqlite/files.ts"
-import { Records } from "../../../src/storage/sqlite/Records.ts"
+import { Records } from "../../../src/storage/sqlite/journal/Records.ts"
 import { applyAll, change, set } from "../model.ts"
 import { optionsFor, syncEach, temporaryDirectory, using } from "./fixture.ts"
 import { needs } from "../../support/programs.ts"
@@ -60,7 +59,7 @@ describe("SqliteStorage: a disk that cannot be read", () => {
       expect(problem).not.toMatch(/replaced/)
     }))
 
-  it.effect.each(["synod.db", "synced"])(
+  it.effect.each(["synod.db", "synced", "journal-0000000001"])(
     "an unreadable %s refuses the start with the system's error",
     (name) =>
       Effect.gen(function* () {
@@ -76,7 +75,7 @@ describe("SqliteStorage: a disk that cannot be read", () => {
   it.effect("is not called damaged if it was misread once, and is good when read again", () =>
     Effect.gen(function* () {
       const directory = yield* used
-      const check = vi.spyOn(Records.prototype, "check")
+      const check = vi.spyOn(Records, "replay")
       yield* Effect.addFinalizer(() => Effect.sync(() => check.mockRestore()))
       check.mockImplementationOnce(() => {
         throw new Error("database disk image is malformed")
@@ -86,18 +85,6 @@ describe("SqliteStorage: a disk that cannot be read", () => {
         problem: expect.stringMatching(/all of it was good when read again: check the disk/),
       })
       expect(refusal(directory)).toBe(undefined)
-    }))
-
-  it.effect("does not store a wrong sum if a statement ends early without an error", () =>
-    Effect.gen(function* () {
-      using(optionsFor(yield* used), ({ db }) => {
-        // As Deno 2.9.6 does when SQLite cannot read a page.
-        const iterate = vi.spyOn(StatementSync.prototype, "iterate").mockImplementation(() => [].values())
-        const records = new Records(db)
-        iterate.mockRestore()
-        records.sync([set("promised", 2)])
-        expect(records.load().cells).toEqual(new Map([["promised", 2]]))
-      })
     }))
 })
 
@@ -125,21 +112,18 @@ describe("SqliteStorage: a disk that takes no writes", () => {
       expect(using(optionsFor(directory), ({ records }) => records.load())).toEqual(applyAll([]))
     }))
 
-  it.effect("stops the node at the first failed checkpoint, and keeps what was acknowledged", () =>
+  it.effect("stops the node once its journal cannot grow, and keeps what was acknowledged", () =>
     Effect.gen(function* () {
-      const directory = yield* temporaryDirectory
-      // The limit is the size of the database, which is more than the log has when a checkpoint is due.
-      using(optionsFor(directory, "new"), (opened) => syncEach(opened, [[set("wide", "w".repeat(4_000_000))]]))
+      const directory = yield* used
       const program = fileURLToPath(new URL("./limited.ts", import.meta.url))
       const command = ["-c", `trap "" XFSZ; exec "$@"`, "sh", process.execPath, ...argumentsFor(program), directory]
       const { stderr, stdout } = spawnSync("sh", command, { encoding: "utf8" })
       const Outcome = Schema.fromJsonString(
-        Schema.Struct({ synced: Schema.Int, failed: Schema.String, logBytes: Schema.Int }),
+        Schema.Struct({ synced: Schema.Int, failed: Schema.String }),
       )
       const outcome = Schema.decodeUnknownSync(Outcome)(stdout || stderr)
       expect(outcome.failed).toMatch(/file too large.*ulimit -f/i)
-      expect(outcome.logBytes).toBeGreaterThan(1024 * 1024)
-      expect(outcome.logBytes).toBeLessThan(1.5 * 1024 * 1024)
+      expect(outcome.synced).toBeGreaterThan(100)
       const { logs } = using(optionsFor(directory), ({ records }) => records.load())
       expect(logs.get("log")?.entries.length).toBeGreaterThanOrEqual(outcome.synced)
     }))

@@ -1,10 +1,11 @@
 /** Temporary directories for tests, removed when the scope ends. */
-import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs"
+import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { Effect, type Scope } from "effect"
 import { NodeId } from "../../../src/model/NodeId.ts"
 import { open, type Options } from "../../../src/storage/sqlite/Directory.ts"
+import { filesOf, segmentOf, segmentsIn } from "../../../src/storage/sqlite/files.ts"
 import { serve } from "../../../src/storage/sqlite/serve.ts"
 import type { Write } from "../../../src/storage/mod.ts"
 
@@ -26,6 +27,17 @@ export const copyFiles = (from: string, to: string): void => {
   mkdirSync(to, { recursive: true })
   for (const entry of readdirSync(from, { withFileTypes: true })) {
     if (entry.isFile()) copyFileSync(`${from}/${entry.name}`, `${to}/${entry.name}`)
+  }
+}
+
+/** The paths of the journal's files. */
+export const journalIn = (directory: string) =>
+  segmentsIn(filesOf(directory)).map((segment) => segmentOf(filesOf(directory), segment))
+
+/** Changes a text wherever the journal has it. */
+export const alter = (directory: string, from: string, to: string): void => {
+  for (const path of journalIn(directory)) {
+    writeFileSync(path, readFileSync(path, "latin1").replaceAll(from, to), "latin1")
   }
 }
 

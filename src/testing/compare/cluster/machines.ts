@@ -45,7 +45,7 @@ export const connectedNetworks = Effect.fnUntraced(function* (members: ReadonlyA
   return [...networks.values()]
 })
 
-/** Machines with SQLite disks, connected by WebSockets. The disks lie under `parent` until the scope closes. */
+/** Machines with real disks, connected by WebSockets. The disks lie under `parent` until the scope closes. */
 export const live = Effect.fnUntraced(function* (nodes: number, parent: string) {
   const files = yield* FileSystem.FileSystem
   const directory = yield* files.makeTempDirectoryScoped({ directory: parent, prefix: "compare-disks-" })

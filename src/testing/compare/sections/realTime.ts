@@ -22,7 +22,7 @@ const rowsOf = (machines: string, measured: ReadonlyArray<Measured>): Section["t
 export const realTimeSection = (nodes: number, measured: Record<Machines, ReadonlyArray<Measured>>): Section => ({
   title: "Percentiles in real time",
   measured:
-    `One process runs ${nodes} nodes, with one command at a time. Live nodes use WebSockets and SQLite disks. In memory, network ` +
+    `One process runs ${nodes} nodes, with one command at a time. Live nodes use WebSockets and real disks. In memory, network ` +
     "and disks take no time, so the figures show the cost of the code; every message still passes its Schema. The ratio " +
     "compares each median with the lowest one on the same machines.",
   table: {

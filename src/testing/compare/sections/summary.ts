@@ -23,7 +23,7 @@ export const summarySection = (
   measured:
     `The cost of a commit among ${nodes} nodes, with one command at a time. Round trips are counted in a simulation, ` +
     "where only messages take time. A round trip is two message delays. Milliseconds are the median of live nodes on " +
-    "this machine, with WebSockets and SQLite disks. They share one process, so their disks sync one after another. " +
+    "this machine, with WebSockets and real disks. They share one process, so their disks sync one after another. " +
     "Both run from the proposal until the proposer knows that its command is chosen. Messages and syncs are those of " +
     "all nodes together, without heartbeats, and include the work after the proposer has its answer.",
   table: {

@@ -1,8 +1,8 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
-import * as Text from "../../../src/model/Text.ts"
-import type { Write } from "../../../src/storage/mod.ts"
-import { type Opened, opening, optionsFor, temporaryDirectory } from "./fixture.ts"
+import * as Text from "../../../../src/model/Text.ts"
+import type { Write } from "../../../../src/storage/mod.ts"
+import { alter, type Opened, opening, optionsFor, temporaryDirectory } from "../fixture.ts"
 
 const long = (letter: string) => `"é\n${letter.repeat(Text.longLength)}\uD83D`
 
@@ -41,37 +41,43 @@ it.effect("a load leaves long texts on the disk, but only in logs that hold text
     expect(yield* entriesOf(opened, false)).toEqual(["short", long("a")])
   }))
 
+/** Fills the first segment with a cell, and has it freed. */
+const clean = (opened: Opened) =>
+  Effect.forEach(["b".repeat(2 ** 22), 1, 2], (value) => store(opened, { _tag: "SetCell", cell: "filler", value }))
+
 const endings = {
   replaced: [change(0, 1, long("b"))],
   "cut off, and its index is used again": [change(0, 1), change(0, 1, long("b"))],
-  "compacted and deleted": [change(2, 2), change(2, 2, "b".repeat(2 ** 20)), change(2, 3, "c")],
+  compacted: [change(2, 2)],
 }
 for (const [how, writes] of Object.entries(endings)) {
-  it.effect(`a text keeps its content after its entry is ${how}`, () =>
+  it.effect(`a text keeps its content after its entry is ${how}, and after its segment has gone`, () =>
     Effect.gen(function* () {
       const { opened, text } = yield* withText
       for (const write of writes) yield* store(opened, write)
+      expect([text.read(), text.isOnDisk]).toEqual([long("a"), true])
+      yield* clean(opened)
       expect([text.read(), text.isOnDisk]).toEqual([long("a"), false])
     }))
 }
 
-it.effect("a text stays on the disk while its compacted row is there, or if it has moved to another", () =>
+it.effect("a text stays on the disk if it has moved to another entry, and if that moves to another segment", () =>
   Effect.gen(function* () {
     const { opened, text } = yield* withText
     yield* store(opened, change(2, 2, text.read()))
     expect([text.read(), text.isOnDisk]).toEqual([long("a"), true])
     opened.storage.texts?.hold("texts", 2, text)
-    yield* store(opened, change(2, 3, "b".repeat(2 ** 20)))
-    yield* store(opened, change(2, 4, "c"))
+    yield* clean(opened)
+    expect(opened.records.segments.oldest).toBe(2)
     expect([text.read(), text.isOnDisk]).toEqual([long("a"), true])
   }))
 
 it.effect("a damaged text is not returned, and the disk fails from then on", () =>
   Effect.gen(function* () {
     const { opened, text } = yield* withText
-    opened.db.exec("UPDATE entries_1 SET value = replace(value, 'a', 'b')")
-    expect(() => text.read()).toThrow(/damaged at entry 1/)
-    expect((yield* Effect.flip(store(opened, change(0, 2, "more")))).message).toMatch(/damaged at entry 1/)
+    alter(opened.files.directory, "aaa", "bbb")
+    expect(() => text.read()).toThrow(/"journal-0000000001" is damaged at byte/)
+    expect((yield* Effect.flip(store(opened, change(0, 2, "more")))).message).toMatch(/is damaged at byte/)
   }))
 
 it.effect("a text says so if its disk is closed", () =>

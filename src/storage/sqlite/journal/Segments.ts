@@ -1,0 +1,189 @@
+/**
+ * The files of a journal: a sequence of frames, cut into numbered segments.
+ *
+ * A sync takes half as long if it only overwrites blocks, since the file system then has nothing to record. So segments that are no
+ * longer needed are used again, and a new one grows ahead of its frames.
+ *
+ * @module
+ */
+import { Buffer } from "node:buffer"
+import {
+  closeSync,
+  constants,
+  fdatasyncSync,
+  fstatSync,
+  fsyncSync,
+  openSync,
+  readFileSync,
+  readSync,
+  renameSync,
+} from "node:fs"
+import { basename } from "node:path"
+import { Damage } from "../failures.ts"
+import { type Files, ownerOnly, remove, segmentOf, segmentsIn, withFile, writeWhole } from "../files.ts"
+import * as Frames from "./frames.ts"
+
+/** A segment ends with the frame that makes it this long. */
+export const segmentBytes = 4 * 2 ** 20
+
+/** Enough for what a node writes between two snapshots. */
+const maxSpares = 12
+
+/** How far a file grows ahead. That does not pay for a frame of more than an eighth of this. */
+const paddingBytes = 2 ** 18
+
+/** Linux caches a file in pieces as large as the writes that made it, and each sync goes through a whole piece. */
+const page = new Uint8Array(4096)
+
+/** Where a frame is, in bytes. */
+export interface Extent {
+  readonly segment: number
+  readonly offset: number
+  readonly length: number
+}
+
+/** An open segment. */
+interface Open {
+  readonly segment: number
+  readonly file: number
+  size: number
+}
+
+/** The segments in a directory. Nothing is written before `resume` or `append`. */
+export class Segments {
+  /** The first segment that is needed. */
+  oldest = 1
+  private last: Pick<Frames.Frame, "checksum" | "syncs">
+  private tail: Extent = { segment: 1, offset: 0, length: 0 }
+  private writer: Open | undefined
+  private reader: Open | undefined
+  private readonly spares: Array<number> = []
+  private readonly files: Files
+
+  /** A new journal goes on from this count of syncs. */
+  constructor(files: Files, syncs: number) {
+    this.files = files
+    this.last = { syncs, checksum: 0 }
+  }
+
+  get syncs(): number {
+    return this.last.syncs
+  }
+
+  /** The segment of the last frame. */
+  get newest(): number {
+    return this.tail.segment
+  }
+
+  /** Reads and checks all frames that are needed. A torn frame at the end does not count. */
+  replay(visit: (text: string, extent: Extent) => void): void {
+    const present = segmentsIn(this.files)
+    const newest = present.findLast((segment) => this.framesIn(segment).length > 0)
+    const end = newest === undefined ? undefined : this.framesIn(newest).at(-1)
+    if (newest === undefined || end === undefined) throw new Damage("its journal is missing or damaged")
+    for (let segment = this.oldest = end.oldest; segment <= newest; segment++) {
+      if (!present.includes(segment)) throw this.damage(segment, "is missing")
+      this.replaySegment(segment, visit)
+    }
+  }
+
+  /**
+   * Prepares a replayed journal for more frames. It writes the last one again: that may have come from the system's cache, without
+   * ever reaching the disk.
+   */
+  resume(): void {
+    for (const segment of segmentsIn(this.files)) {
+      if (segment < this.oldest || segment > this.newest) remove(segmentOf(this.files, segment))
+    }
+    this.write(this.tail, this.frameAt(this.tail).bytes)
+  }
+
+  /** Makes a text durable, and gives up the segments before `oldest`. */
+  append(text: string, oldest: number): Extent {
+    const { last, tail } = this
+    const isFull = tail.offset + tail.length >= segmentBytes
+    const segment = isFull ? tail.segment + 1 : tail.segment
+    const { bytes, checksum, syncs } = Frames.encode(segment, {
+      syncs: last.syncs + 1,
+      previous: last.checksum,
+      oldest,
+    }, text)
+    const extent = { segment, offset: isFull ? 0 : tail.offset + tail.length, length: bytes.length }
+    this.write(extent, bytes)
+    this.last = { checksum, syncs }
+    while (this.oldest < oldest) this.giveUp(this.oldest++)
+    return this.tail = extent
+  }
+
+  /** Reads and checks a frame. */
+  textAt(extent: Extent): string {
+    return Frames.textOf(this.frameAt(extent))
+  }
+
+  close(): void {
+    for (const open of [this.writer, this.reader]) if (open !== undefined) closeSync(open.file)
+    this.writer = this.reader = undefined
+    for (const spare of this.spares.splice(0)) remove(segmentOf(this.files, spare))
+  }
+
+  private replaySegment(segment: number, visit: (text: string, extent: Extent) => void): void {
+    const frames = this.framesIn(segment)
+    if (frames[0] === undefined) throw this.damage(segment, "is damaged at its start")
+    if (segment > this.oldest && !Frames.follows(frames[0], this.last)) {
+      throw this.damage(segment - 1, `is damaged after sync ${this.syncs}, or is from an older copy`)
+    }
+    let offset = 0
+    for (const frame of frames) {
+      this.last = { checksum: frame.checksum, syncs: frame.syncs }
+      visit(Frames.textOf(frame), this.tail = { segment, offset, length: frame.bytes.length })
+      offset += frame.bytes.length
+    }
+  }
+
+  private framesIn(segment: number): ReadonlyArray<Frames.Frame> {
+    return Frames.allIn(segment, readFileSync(segmentOf(this.files, segment)))
+  }
+
+  private frameAt({ length, offset, segment }: Extent): Frames.Frame {
+    if (this.reader?.segment !== segment) this.reader = this.open(segment, constants.O_RDONLY, this.reader)
+    const bytes = Buffer.allocUnsafe(length)
+    const frame = Frames.decode(segment, bytes.subarray(0, readSync(this.reader.file, bytes, 0, length, offset)))
+    if (frame === undefined) throw this.damage(segment, `is damaged at byte ${offset}`)
+    return frame
+  }
+
+  private write({ length, offset, segment }: Extent, bytes: Uint8Array): void {
+    const writer = this.writer?.segment === segment ? this.writer : this.begin(segment)
+    const end = offset + length
+    writeWhole(writer.file, bytes, offset)
+    if (end > writer.size && 8 * length <= paddingBytes) {
+      for (writer.size = end; writer.size < end + paddingBytes; writer.size += page.length) {
+        writeWhole(writer.file, page, writer.size)
+      }
+    }
+    fdatasyncSync(writer.file)
+  }
+
+  private begin(segment: number): Open {
+    const spare = this.spares.pop()
+    if (spare !== undefined) renameSync(segmentOf(this.files, spare), segmentOf(this.files, segment))
+    this.writer = this.open(segment, constants.O_RDWR | constants.O_CREAT, this.writer)
+    withFile(this.files.directory, "r", fsyncSync)
+    return this.writer
+  }
+
+  private open(segment: number, flags: number, replaced: Open | undefined): Open {
+    const file = openSync(segmentOf(this.files, segment), flags, ownerOnly)
+    if (replaced !== undefined) closeSync(replaced.file)
+    return { segment, file, size: fstatSync(file).size }
+  }
+
+  private giveUp(segment: number): void {
+    if (this.spares.length < maxSpares) this.spares.push(segment)
+    else remove(segmentOf(this.files, segment))
+  }
+
+  private damage(segment: number, fault: string): Damage {
+    return new Damage(`the file "${basename(segmentOf(this.files, segment))}" ${fault}`)
+  }
+}
