@@ -35,12 +35,16 @@ export class Edit<Row> {
 /** Visits the rows that have changed since an earlier edit, in order. Visits none and returns false if the chain is too short. */
 export const visitSince = <Row>(latest: Edit<Row>, { to }: Edit<Row>, visit: Visit<Key, Row>): boolean => {
   if (latest.to === to) return true
+  if (latest.from === to) {
+    visit(latest.key, latest.row, latest.before)
+    return true
+  }
   const edits = [latest]
   for (let edit = latest; edit.from !== to; edits.push(edit = edit.previous)) {
     if (edit.previous === undefined) return false
   }
   // The sort is stable, so the last edit of each row stays ahead of its others.
-  if (edits.length > 1) edits.sort((a, b) => compare(a.key, b.key))
+  edits.sort((a, b) => compare(a.key, b.key))
   let last: Edit<Row> | undefined
   edits.forEach((edit, at) => {
     const { row } = last ??= edit

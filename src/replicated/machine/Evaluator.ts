@@ -143,8 +143,20 @@ export abstract class Evaluator extends MachineState {
   }
 
   protected override write(write: ClientWrite): void {
+    if (write._tag === "Used") this.dropUse(write.session, write.settled)
     this.clients.push(write)
     super.write(write)
+  }
+
+  /** Each call of a busy session settles an earlier one. Only the last in a run needs a write, unless guests must make room in between. */
+  private dropUse(session: string, settled: number): void {
+    const { clients } = this
+    const used = clients.at(-2)
+    const kept = clients.at(-1)
+    if (used?._tag !== "Used" || kept?._tag !== "Kept" || used.session !== session || kept.session !== session) return
+    if (used.settled > settled || this.sessions.isGuest(session)) return
+    clients.pop()
+    clients[clients.length - 1] = kept
   }
 
   private answer(entry: Entry, seed: number): Answer {

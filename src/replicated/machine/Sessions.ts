@@ -140,6 +140,10 @@ export class Sessions {
     return this.open.has(id)
   }
 
+  isGuest(id: string): boolean {
+    return this.open.get(id)?.guest !== undefined
+  }
+
   /** Whether `use` would change a session. */
   isBehind(id: string, nowMs: number, settled: number): boolean {
     const session = this.open.get(id)
