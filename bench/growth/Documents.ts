@@ -42,7 +42,7 @@ export const Documents = ReplicatedService.make("Documents", {
         least: 0,
         most,
         given,
-        cure: "give it a larger heap",
+        cure: "give it a larger disk",
       }),
   },
 })

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Effect, type FileSystem, Number as Num, Schedule, Schema } from "effect"
+import { Effect, Fiber, type FileSystem, Number as Num, Schedule, Schema } from "effect"
 import type { Process, Spawner } from "../../src/internal/process/Process.ts"
 import { mean } from "../../src/testing/compare/report/mean.ts"
 import { progress } from "../harness/Progress.ts"
@@ -40,6 +40,9 @@ export interface Figures {
   readonly catchUpMs: number
   readonly restartMs: number
 }
+
+/** So many clients go on writing while a node catches up. */
+export const steadyClients = 16
 
 class Refused extends Schema.TaggedError<Refused>()("Refused", Refusal.fields) {}
 
@@ -83,7 +86,10 @@ export const measureSize: (
       const absent = yield* nodes.follower
       yield* nodes.kill(absent)
       yield* ask(loader, fill(rows))
-      const catchUp = yield* nodes.revive(absent)
+      const catchingUp = yield* Effect.forkChild(nodes.revive(absent))
+      const steady = { ...shape, ...mixes.puts, keys: rows, clients: steadyClients, until: { durationMs: 1000 } }
+      while (catchingUp.pollUnsafe() === undefined) yield* ask(loader, steady)
+      const catchUp = yield* Fiber.join(catchingUp)
 
       yield* step("puts")
       const pids = site.members.map(nodes.pidOf)
@@ -115,7 +121,7 @@ export const measureSize: (
     return yield* Effect.raceFirst(measure, nodes.failure).pipe(
       Effect.catchTag("Refused", ({ refusal }) => Effect.succeed({ refusal })),
       // A node that never catches up must not hold the run for ever.
-      Effect.timeout("20 minutes"),
+      Effect.timeout(`${20 + Math.ceil(rows / 100_000)} minutes`),
     )
   },
   Effect.scoped,

@@ -6,7 +6,7 @@
 import { formatNumber } from "../../src/testing/compare/report/figure.ts"
 import type { Column, Plot, Section, SuiteReport } from "../../src/testing/compare/report/Report.ts"
 import { rateOf, type Refusal } from "../live/Load.ts"
-import type { Figures, Loads } from "./measureSize.ts"
+import { type Figures, type Loads, steadyClients } from "./measureSize.ts"
 
 /** The result of a system at one size. */
 export interface Size {
@@ -88,7 +88,8 @@ export const reportOf = (
       "Pauses and recovery",
       "The longest pause is the longest real time in which none of those puts was acknowledged. The next column counts the " +
         "nodes that began and finished a snapshot during the puts. Changes of leader count over the cluster's whole life. A " +
-        "follower that was down while the rows were first put has to catch up on all of them. At the end, a follower is " +
+        `follower that was down while the rows were first put has to catch up on all of them, while ${steadyClients} clients write. ` +
+        "At the end, a follower is " +
         "killed with SIGKILL and restarted. Both times run from the start of the process until the node has applied all " +
         "decided slots. No client writes meanwhile, and each time is a single sample.",
       [

@@ -13,6 +13,8 @@ import { type Options, place } from "../live/SynodCluster.ts"
 /** A system, and the way to make a new cluster of it. */
 export interface System {
   readonly name: string
+  /** It is not tried with more, which its defaults do not admit. */
+  readonly mostRows: number
   readonly place: Effect.Effect<
     Site & { readonly statuses: Effect.Effect<ReadonlyArray<Standing>> },
     unknown,
@@ -22,6 +24,7 @@ export interface System {
 
 const synod = (name: string, options: Options): System => ({
   name,
+  mostRows: Infinity,
   place: Effect.gen(function* () {
     const site = yield* place(options)
     const client = yield* Layer.build(WebSocketClient.layer({ urls: site.urls, timeout: "1 minute" }))
@@ -39,6 +42,10 @@ export const systemsOf = (etcdLoader: string, hasEarlySnapshots: boolean): Reado
       program: ["bench/growth/Documents.ts", "serve", "--log-level", "warn"],
       client: "bench/growth/clientMain.ts",
     }),
-    { name: "etcd", place: placeEtcd(etcdLoader, hasEarlySnapshots ? { "snapshot-count": "2000" } : {}) },
+    {
+      name: "etcd",
+      mostRows: 1e6,
+      place: placeEtcd(etcdLoader, hasEarlySnapshots ? { "snapshot-count": "2000" } : {}),
+    },
   ]
 }

@@ -14,7 +14,7 @@ import type { Suite } from "../harness/Suite.ts"
 import { versionOf } from "../harness/versionOf.ts"
 
 const efforts = {
-  full: { sizes: [1e3, 1e5, 1e6], clients: 256, puts: [200_000, 600_000], warmUpMs: 1_000, readMs: 2_000 },
+  full: { sizes: [1e3, 1e5, 1e6, 1e7], clients: 256, puts: [200_000, 600_000], warmUpMs: 1_000, readMs: 2_000 },
   quick: { sizes: [1e3, 1e4], clients: 256, puts: [15_000, 20_000], warmUpMs: 200, readMs: 500 },
 } as const satisfies Record<Effort, Loads & { readonly sizes: ReadonlyArray<number> }>
 
@@ -25,7 +25,7 @@ const early =
 export const growth: Suite = {
   name: "growth",
   title: "Growth",
-  description: "From 1,000 to a million rows, on Synod and on etcd. Needs etcd and Go",
+  description: "From 1,000 to ten million rows, on Synod and on etcd. Takes hours. Needs etcd and Go",
   run: Effect.gen(function* () {
     const effort = yield* Effort
     const { sizes, ...loads } = efforts[effort]
@@ -33,7 +33,7 @@ export const growth: Suite = {
     const version = yield* versionOf("etcd", "--version")
     const found: Array<Size> = []
     for (const system of systems) {
-      for (const rows of sizes) {
+      for (const rows of sizes.filter((rows) => rows <= system.mostRows)) {
         found.push({ system: system.name, rows, result: yield* measureSize(system, rows, loads) })
       }
     }

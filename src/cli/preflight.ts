@@ -3,13 +3,19 @@
  *
  * @module
  */
+import { rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
 import { Data, Effect, FileSystem } from "effect"
 import { counted } from "../internal/counted.ts"
 import { problemOf } from "../internal/files.ts"
+import { messageOf } from "../internal/messageOf.ts"
 import { type Preflight, preflight } from "../replicated/machine/deploy/preflight.ts"
 import { compileAll } from "../replicated/replica/options.ts"
 import { read } from "../serve/backup/Reader.ts"
 import * as Services from "../serve/services.ts"
+import { RocksEngine } from "../storage/rows/rocksdb/RocksEngine.ts"
+import { Stores } from "../storage/rows/Stores.ts"
 import { sourcesOf } from "./backup.ts"
 import { download } from "./backup/download.ts"
 import { type Reach, readAuthority } from "./cluster.ts"
@@ -36,6 +42,21 @@ const linesOf = ({ findings, services }: Preflight, source: string): ReadonlyArr
   ]
 }
 
+/** A place for large tables. Its directory is made only if there are any. */
+const withStores = <A>(use: (stores: Stores) => A): A => {
+  const directory = join(tmpdir(), `synod-preflight-${crypto.randomUUID()}`)
+  const engine = new RocksEngine(
+    directory,
+    (cause) => new Error(`its temporary copy has failed (see TMPDIR): ${messageOf(cause)}`),
+  )
+  try {
+    return use(new Stores(engine))
+  } finally {
+    engine.close()
+    rmSync(directory, { recursive: true, force: true })
+  }
+}
+
 /** Prints the findings, and returns the exit code. */
 const check = Effect.fnUntraced(function* ({ decided, header }: Effect.Success<ReturnType<typeof read>>) {
   const { cluster: { name: cluster }, node, time } = header
@@ -44,11 +65,8 @@ const check = Effect.fnUntraced(function* ({ decided, header }: Effect.Success<R
     Effect.fromResult(compileAll({ id: node, services })),
     ({ problem }) => new NotChecked({ problem }),
   )
-  const found = preflight(
-    program,
-    decided.snapshot.end === 0 ? undefined : decided.snapshot.parts,
-    decided.slots.flat(),
-  )
+  const { slots, snapshot: { end, parts } } = decided
+  const found = withStores((stores) => preflight(program, end === 0 ? undefined : { parts, stores }, slots.flat()))
   yield* print(
     { cluster, time, ...found },
     ({ part }) => linesOf(found, `cluster ${cluster} as of ${time}`).map(part).join("\n"),
@@ -66,7 +84,7 @@ export const ofFile = Effect.fnUntraced(function* (file: string) {
   return yield* check(backup)
 })
 
-/** Checks against the running cluster. Its backup stays in memory. */
+/** Checks against the running cluster. */
 export const ofCluster = Effect.fnUntraced(function* (reach: Reach) {
   const options = { ...reach, authority: yield* readAuthority(reach.authority) }
   const problems = new Set<string>()

@@ -5,7 +5,7 @@
  * @module
  */
 import { createHash } from "node:crypto"
-import { Effect, FileSystem, Option, Schema } from "effect"
+import { Array as Arr, Effect, FileSystem, Option, Schema } from "effect"
 import { counted } from "../internal/counted.ts"
 import { problemOf } from "../internal/files.ts"
 import * as Membership from "../model/Membership.ts"
@@ -16,6 +16,9 @@ import * as ViewsDisk from "../protocols/reconfiguration/diskLayer.ts"
 import * as BackupFile from "../serve/backup/Reader.ts"
 import { Storage, type Write } from "../storage/mod.ts"
 import { readBackup, SqliteDisk, SqliteStorage } from "../storage/sqlite/mod.ts"
+import { messageOf } from "../internal/messageOf.ts"
+import type { Attachment } from "../model/RowStore.ts"
+import { copyInto, filesOf, rowsIn } from "../storage/sqlite/files.ts"
 import { Logs, successorNamed } from "./logs.ts"
 import { print } from "./output.ts"
 import * as Protocols from "../serve/protocols.ts"
@@ -66,17 +69,19 @@ interface Backup {
   /** When it was made. A copied directory does not say. */
   readonly time?: string
   readonly kept: Kept
+  /** The checkpoint that the snapshot in a copied directory needs. */
+  readonly rows?: Attachment & { readonly from: string }
 }
 
 /** Reads a file of `synod backup`. Fails with the problem. */
 const readFile: (file: string) => Effect.Effect<Backup, string, FileSystem.FileSystem> = Effect.fnUntraced(
   function* (file) {
     const { stream } = yield* FileSystem.FileSystem
-    const { decided, header: { cluster, node, protocol, time } } = yield* Effect.mapError(
+    const { decided, header: { cluster, node, protocol, time }, texts } = yield* Effect.mapError(
       BackupFile.read(stream(file)),
       (error) => error._tag === "InvalidBackup" ? error.message : problemOf(error),
     )
-    return { cluster: cluster.name, node, protocol, time, kept: keeping(decided, node) }
+    return { cluster: cluster.name, node, protocol, time, kept: keeping(decided, node, texts) }
   },
 )
 
@@ -104,7 +109,14 @@ const readCopy: (directory: string, known: Protocols.Protocols) => Effect.Effect
           "so use a copy from another node",
       )
     }
-    return { cluster, node, protocol: kept.protocol ?? Protocols.defaultName, kept }
+    const { attachment } = kept.state.snapshot
+    return {
+      cluster,
+      node,
+      protocol: kept.protocol ?? Protocols.defaultName,
+      kept,
+      ...attachment && { rows: { ...attachment, from: directory } },
+    }
   },
 )
 
@@ -138,16 +150,56 @@ const digest = (writes: ReadonlyArray<Write>): string => {
   return hash.digest("hex").slice(0, 16)
 }
 
+/** How many entries one sync takes. */
+const entriesAtOnce = 64
+
+/** A write to an empty disk, in pieces. */
+const piecesOf = (write: Write): ReadonlyArray<Write> =>
+  write._tag === "SetCell" || write.writes.length === 0
+    ? [write]
+    : Arr.chunksOf(write.writes, entriesAtOnce).map((writes) => ({
+      ...write,
+      endIndex: Arr.lastNonEmpty(writes).index + 1,
+      writes,
+    }))
+
+/** Copies a checkpoint into the new directory, and reads all of it. */
+const copyRows = ({ from, name, parts }: NonNullable<Backup["rows"]>, directory: string) =>
+  Effect.flatMap(Storage, ({ rows }) =>
+    Effect.try({
+      try: () => {
+        copyInto(directory, filesOf(from), rowsIn(filesOf(from), (other) => other === name))
+        for (let index = 0; index < parts; index++) rows?.part(name, index)
+      },
+      catch: (cause) =>
+        new NotRestored({
+          from,
+          problem: `its rows cannot be copied (${
+            messageOf(cause).split(";")[0]
+          }); remove "${directory}", and use a whole copy with its folder "rows"`,
+        }),
+    }))
+
 /**
  * Creates the directory. It is marked as restored before the data is written, and as whole afterwards. A node refuses
  * it in between, so an interruption never leaves a node that votes without its data.
  */
-const make = ({ cluster, directory, node }: Target, writes: ReadonlyArray<Write>, source: Membership.Source) =>
+const make = (
+  { cluster, directory, node }: Target,
+  writes: ReadonlyArray<Write>,
+  source: Membership.Source,
+  rows: Backup["rows"],
+) =>
   Effect.gen(function* () {
     const storage = yield* Storage
     const { keepMembership, markWhole } = yield* SqliteDisk
     yield* keepMembership(Membership.restored(crypto.randomUUID(), source))
-    storage.write(writes)
+    if (rows !== undefined) yield* copyRows(rows, directory)
+    for (const piece of writes.filter(({ _tag }) => _tag === "ChangeLog").flatMap(piecesOf)) {
+      storage.write([piece])
+      yield* storage.sync
+    }
+    storage.write(writes.filter(({ _tag }) => _tag === "SetCell"))
     yield* markWhole
   }).pipe(Effect.provide(SqliteStorage.layer({ directory, cluster, node, start: "replaced" })))
 
@@ -194,7 +246,7 @@ export const create = Effect.fnUntraced(
     const { cluster, directory, node } = target
     const { dropped, logEnd, protocol, snapshotEnd, writes } = initial
     const contents = digest(writes)
-    yield* make(target, writes, { end: logEnd, contents })
+    yield* make(target, writes, { end: logEnd, contents }, backup.rows)
     yield* print(
       {
         node,

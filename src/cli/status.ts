@@ -9,7 +9,7 @@ import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import * as View from "../model/View.ts"
 import type { NodeStatus } from "../replicated/client/ReplicatedClientService.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
-import { makingRoom } from "../replicated/wire/makingRoom.ts"
+import { lackOf } from "../replicated/wire/makingRoom.ts"
 import { warningOfClocks } from "./clocks.ts"
 import { print } from "./output.ts"
 import { rowsOfProgress, rowsOfVersions, warningsOfVersions } from "./serviceVersions.ts"
@@ -53,7 +53,8 @@ const mebibytes = (bytes: number): string => `${(bytes / 1024 / 1024).toFixed(1)
 /** The row of a node. `lag` is the number of slots that are decided somewhere but not applied here. */
 const rowOf = ({ address, isRefused, status }: NodeStatus, decided: number): ReadonlyArray<string> => {
   if (Result.isFailure(status)) return [isRefused === true ? "refused" : "no answer", address, status.failure.problem]
-  const { applied, diskBytes, first, keptBytes, leader, mostBytes, node, reign, sessions } = status.success
+  const { applied, diskBytes, first, keptBytes, leader, mostBytes, mostDiskBytes = Infinity, node, reign, sessions } =
+    status.success
   const { cluster, formats, rules, snapshotEnd, snapshotLength, version, view, votes } = status.success
   return [
     node,
@@ -66,7 +67,7 @@ const rowOf = ({ address, isRefused, status }: NodeStatus, decided: number): Rea
     `${decided - applied}`,
     snapshotEnd === 0 ? "none" : `to ${snapshotEnd}, ${mebibytes(snapshotLength)}`,
     mebibytes(diskBytes),
-    mostBytes === 0 ? "unknown" : `${Math.round(100 * keptBytes / mostBytes)} %`,
+    mostBytes === 0 ? "unknown" : `${Math.round(100 * Math.max(keptBytes / mostBytes, diskBytes / mostDiskBytes))} %`,
     `${sessions}`,
     version === "" ? "unknown" : version,
     view === undefined ? "fixed" : `${view.number}, ${view.protocol}`,
@@ -96,8 +97,9 @@ export const status = Effect.gen(function* () {
     ({ part }) =>
       tables.flatMap((rows) => rows.length === 0 ? [] : [markdownTable(rows.map((row) => row.map(part)))]).join("\n\n"),
   )
-  for (const { keptBytes, mostBytes, node, warnings } of answers) {
-    if (mostBytes > 0 && keptBytes >= mostBytes) yield* Console.error(`${node}: it is full; ${makingRoom}`)
+  for (const { diskBytes, keptBytes, mostBytes, mostDiskBytes = Infinity, node, warnings } of answers) {
+    if (mostBytes > 0 && keptBytes >= mostBytes) yield* Console.error(`${node}: it is full; ${lackOf({}).cure}`)
+    if (diskBytes >= mostDiskBytes) yield* Console.error(`${node}: its disk is full; ${lackOf({ isDisk: true }).cure}`)
     for (const warning of warnings) yield* Console.error(`${node}: ${warning}`)
   }
   for (const warning of warningsOfVersions(versions)) yield* Console.error(warning)

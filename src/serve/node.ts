@@ -24,7 +24,9 @@ import { AddressBook } from "./membership/AddressBook.ts"
 import { awaitInvitation, type Reach } from "./membership/lookUp.ts"
 import { Members, type MembersService } from "./membership/Members.ts"
 import { withinCluster } from "./membership/withinCluster.ts"
-import { MostBytes } from "./memory.ts"
+import { Storage } from "../storage/Storage.ts"
+import { mostDiskBytes } from "./disk/room.ts"
+import { HeapShare, MostBytes } from "./memory.ts"
 import type { Ports } from "./network/contract.ts"
 import { reconnectMs } from "./network/peers.ts"
 import { OwnRoutes } from "./network/routes.ts"
@@ -70,7 +72,12 @@ const replicaOf = (
   listed: Clusters.Listed,
 ) =>
   Layer.unwrap(Effect.gen(function* () {
-    const { sizeBytes } = yield* SqliteDisk
+    // A large store has hundreds of files.
+    const diskBytes = yield* Effect.cachedWithTTL(
+      Effect.orElseSucceed((yield* SqliteDisk).sizeBytes, () => 0),
+      "2 seconds",
+    )
+    const [{ rows: stores }, heapLength] = [yield* Storage, (yield* HeapShare) * settings.snapshotBytes]
     const members = yield* Members
     const { status } = yield* ReplicatedLog
     const { warnings = Effect.succeed([]) } = yield* Views
@@ -87,7 +94,9 @@ const replicaOf = (
       others: Effect.flatMap(peers, (peers) => Effect.flatMap(status, ({ decided }) => members.hear(peers, decided))),
       host: members.host,
       clusters: yield* Clusters.make({ identity: members.identity, own: later.client, listed }),
-      diskBytes: Effect.orElseSucceed(sizeBytes, () => 0),
+      rows: stores && { stores, heapLength },
+      diskBytes,
+      mostDiskBytes: Effect.zipWith(diskBytes, (yield* ServerDisk).freeBytes(settings), mostDiskBytes),
       diskFormat: (yield* ServerDisk).format,
       results: yield* (yield* ServerDisk).results(settings),
       version: yield* Version,

@@ -6,7 +6,7 @@
 import { Effect, Schema } from "effect"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import type { Fullness } from "../replicated/ReplicatedService.ts"
-import { makingRoom } from "../replicated/wire/makingRoom.ts"
+import { lackOf } from "../replicated/wire/makingRoom.ts"
 
 const LimitExceededBase: TaggedErrorClass<LimitExceeded, "LimitExceeded", {
   readonly what: Schema.String
@@ -49,14 +49,14 @@ export const unlessRefused = <E>(refusal: E | undefined): Effect.Effect<void, E>
 export const check = (limit: Limit, given: number): Effect.Effect<void, LimitExceeded> =>
   unlessRefused(exceeding(limit, given))
 
-/** The error for a write that a node has no memory for. */
-export const noRoom = ({ keptBytes, mostBytes, node }: Fullness): LimitExceeded =>
+/** The error for a write that a node has no room for. */
+export const noRoom = ({ keptBytes, mostBytes, node, ...full }: Fullness): LimitExceeded =>
   new LimitExceeded({
-    what: `the memory for data on node "${node}", in bytes,`,
+    what: `the ${lackOf(full).what} for data on node "${node}", in bytes,`,
     given: keptBytes,
     least: 0,
     most: mostBytes,
-    cure: makingRoom,
+    cure: lackOf(full).cure,
   })
 
 /** The limit for names of locks, elections and claims. */

@@ -5,6 +5,7 @@
  */
 import { type Effect, Schema } from "effect"
 import type { TaggedErrorClass } from "../internal/TaggedError.ts"
+import type { RowStores } from "../model/RowStore.ts"
 import type { LongText } from "../model/Text.ts"
 
 /** A change to what is stored. Values are in their Schemas' JSON encoding. */
@@ -67,4 +68,6 @@ export interface StorageService {
   readonly deletesCells?: boolean
   /** Without it, all texts stay in memory. */
   readonly texts?: TextStorage
+  /** Without it, all tables stay in memory. */
+  readonly rows?: RowStores | undefined
 }

@@ -36,7 +36,7 @@ export const rooms: ReadonlyArray<Room> = [
   room("role", ["model"], { pure: true }),
   room("trace", ["model"], { pure: true }),
   room("network", ["model", "internal/time", "modules of Node"]),
-  room("storage", ["model"]),
+  room("storage", ["model", "encodings", "internal/time"]),
   room("runtime", ["role", "model", "network", "storage", "internal/time", "modules of Node"]),
   // With the files that put a protocol's value together.
   room("protocol layers", protocols, {

@@ -23,7 +23,7 @@ export const keepRows = (now: TableValue, before: unknown, keep: Keep): void => 
   const known = before instanceof TableValue && before.definition === definition ? before : undefined
   if (rows.isStored || (known === undefined && kept.has(now))) return
   let isInOrder = known === undefined || !now.wasChangedInPlace
-  rows.visitDifferences(known?.rows, (key, row, last) => {
+  rows.visitDifferences(rows.ifNear(known?.rows), (key, row, last) => {
     if (row === undefined || row.data !== undefined || row.value === last?.value) return
     try {
       keep(row.value, last?.value)

@@ -13,9 +13,19 @@ export interface Entry {
   readonly key: Key
 }
 
-const order = (a: Entry, b: Entry): number => compare(a.indexKey, b.indexKey) || compare(a.key, b.key)
+/** The order of entries. */
+export const order = (a: Entry, b: Entry): number => compare(a.indexKey, b.indexKey) || compare(a.key, b.key)
 
 const load = Tree.loader(order)
+
+/** The neighbours that have the same key in their index. */
+export function* duplicatesIn(entries: Iterable<Entry>): Generator<readonly [Entry, Entry]> {
+  let last: Entry | undefined
+  for (const entry of entries) {
+    if (last !== undefined && compare(last.indexKey, entry.indexKey) === 0) yield [last, entry]
+    last = entry
+  }
+}
 
 /** An immutable index. */
 export class Index {
@@ -31,18 +41,8 @@ export class Index {
     return new Index(load(entries.sort(order), entries.map(() => undefined)))
   }
 
-  get first(): Entry | undefined {
-    return this.tree.minKey()
-  }
-
-  /** The lowest key that several rows have, if any. O(n). */
-  get firstDuplicate(): Key | undefined {
-    let last: Key | undefined
-    for (const { indexKey } of this.tree.keys()) {
-      if (last !== undefined && compare(last, indexKey) === 0) return last
-      last = indexKey
-    }
-    return undefined
+  get isEmpty(): boolean {
+    return this.tree.isEmpty
   }
 
   *within(side: Side, reverse: boolean): Generator<Entry> {
@@ -51,11 +51,6 @@ export class Index {
 
   firstWithin(side: Side, reverse: boolean): Entry | undefined {
     return Tree.firstKey(this.tree, ({ indexKey, key }) => side(indexKey, key), reverse)
-  }
-
-  /** The first row with this key here, or the last one. */
-  rowWith(wanted: Key, reverse = false): Key | undefined {
-    return this.firstWithin((indexKey) => compare(indexKey, wanted), reverse)?.key
   }
 
   count(side: Side): number {

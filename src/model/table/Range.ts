@@ -75,16 +75,16 @@ const sideOfCursor = ([lastIndexKey, lastKey]: Cursor, direction: number): Side 
 /** Where positions lie. If the conditions contradict each other, a position can be on both sides, and counts as below. */
 export const sideOf = (range: AnyRange): Side => {
   const { after, index, reverse } = range
-  const all: Array<Side> = after === undefined ? [] : [sideOfCursor(checkedCursor(after, index), reverse ? -1 : 1)]
+  const tests: Array<Side> = after === undefined ? [] : [sideOfCursor(checkedCursor(after, index), reverse ? -1 : 1)]
   for (const condition of conditions) {
     const bound = range[condition]
     if (bound === undefined) continue
     checked(bound, `"${condition}" of a range`)
-    all.push((indexKey) => sides[condition](indexKey, bound))
+    tests.push((indexKey) => sides[condition](indexKey, bound))
   }
   return (indexKey, key) => {
     let found = 0
-    for (const side of all) {
+    for (const side of tests) {
       const order = side(indexKey, key)
       if (order < 0) return order
       found ||= order
@@ -92,3 +92,30 @@ export const sideOf = (range: AnyRange): Side => {
     return found
   }
 }
+
+/** A range that has been checked. */
+export interface Span {
+  readonly index: string | undefined
+  readonly reverse: boolean
+  readonly side: Side
+  readonly range: AnyRange
+}
+
+/** Throws if the range is invalid. */
+export const spanOf = (range: AnyRange): Span => ({
+  index: range.index,
+  reverse: range.reverse === true,
+  side: sideOf(range),
+  range: { ...range },
+})
+
+/** All rows, by their keys. */
+export const all: Span = spanOf({})
+
+/** The rows with a valid key in an index. Each change of a unique key needs this, and `spanOf` would take several times as long. */
+export const spanAt = (index: string, equals: Key): Span => ({
+  index,
+  reverse: false,
+  side: (indexKey) => compare(indexKey, equals),
+  range: { equals },
+})

@@ -5,9 +5,12 @@
  * @module
  */
 import { Edit, visitSince } from "./Edit.ts"
-import { type Entry, Index } from "./Index.ts"
-import { compare, isSame, type Key } from "./Key.ts"
-import * as Tree from "./tree.ts"
+import type { Contents } from "./Contents.ts"
+import { InHeap } from "./InHeap.ts"
+import { compare, type Key } from "./Key.ts"
+import { merged } from "./merging.ts"
+import { all } from "./Range.ts"
+import type { Visit } from "./tree.ts"
 
 /** A value as replicas hold it: JSON, in which the collections that grow are `Rows`. */
 export type Stored = null | boolean | number | string | Rows | ReadonlyArray<Stored> | StoredFields
@@ -21,6 +24,9 @@ export type IndexKeys = { readonly [index: string]: Key }
 /** The keys of a row that no index has. */
 export const noKeys: IndexKeys = Object.freeze({})
 
+/** Why an old version of a table cannot be read. */
+export const keptTooLong = "a table was kept beyond its call; use the one in the state"
+
 /** A row. One from a handler gets its `data` when it is stored, and one from the log gets its `value` when it is read. */
 export class Row {
   data: Stored | undefined
@@ -29,6 +35,8 @@ export class Row {
   decodedFor: object | undefined
   /** The digest of its data, once somebody has taken it. */
   digest: number | undefined
+  /** The length of its text, once it has been in a store. */
+  length = 0
   readonly keys: IndexKeys
   readonly weight: number
   /** How many of its table's migrations it has passed. */
@@ -41,9 +49,9 @@ export class Row {
     this.version = version
   }
 
-  /** Throws if the row is not stored yet. */
+  /** Throws if the row is not stored yet, or was replaced in a store without being read. */
   get stored(): Stored {
-    if (this.data === undefined) throw new Error("a row is not stored yet")
+    if (this.data === undefined) throw new Error(this.length === 0 ? "a row is not stored yet" : keptTooLong)
     return this.data
   }
 
@@ -63,15 +71,16 @@ export type Header = {
   readonly migrations: ReadonlyArray<string>
 }
 
-const load = Tree.loader(compare)
-const noIndexes: ReadonlyMap<string, Index> = new Map()
+/** The rows whose values a handler may be changing in place. A store must not read them a second time. */
+export const lentRows: WeakSet<Row> = new WeakSet()
+
+/** The sums over all rows. */
+export type Sums = Pick<Rows, "weight" | "outdated" | "digest">
 
 /** Rows by key, and their indexes. Only a draft changes, and only until its maker passes it on. */
 export class Rows {
   readonly header: Header
-  readonly tree: Tree.Tree<Key, Row>
-  /** Those that have any row. */
-  indexes: ReadonlyMap<string, Index> = noIndexes
+  contents: Contents<Row>
   weight = 0
   /** How many rows have yet to pass a migration. */
   outdated = 0
@@ -79,46 +88,55 @@ export class Rows {
   isStored = true
   /** The digest of all rows, once somebody has taken it. */
   digest: number | undefined
-  /** The indexes of the version that this one began as a draft of. */
-  private shared: ReadonlyMap<string, Index> = noIndexes
   private edit: Edit<Row> | undefined
   private linksEdits = false
 
-  private constructor(header: Header, tree: Tree.Tree<Key, Row>) {
+  private constructor(header: Header, contents: Contents<Row>) {
     this.header = header
-    this.tree = tree
+    this.contents = contents
   }
 
   /** Takes over rows that need no migration, and their ascending keys. */
-  static of(header: Header, keys: Array<Key> = [], all: Array<Row> = []): Rows {
-    const rows = new Rows(header, load(keys, all))
-    const entries = new Map<string, Array<Entry>>()
-    rows.tree.forEachPair((key, row) => {
-      rows.count(row, 1)
-      for (const [name, indexKey] of Object.entries(row.keys)) {
-        if (entries.get(name)?.push({ indexKey, key }) === undefined) entries.set(name, [{ indexKey, key }])
-      }
-    })
-    if (entries.size > 0) rows.indexes = new Map(entries.entries().map(([name, own]) => [name, Index.of(own)]))
+  static of(header: Header, keys: Array<Key> = [], given: Array<Row> = []): Rows {
+    const rows = new Rows(header, InHeap.of(keys, given))
+    for (const [, row] of rows.entries()) rows.count(row, 1)
     return rows
   }
 
+  /** Stored rows whose sums are known. */
+  static over(header: Header, contents: Contents<Row>, { digest, outdated, weight }: Sums): Rows {
+    return Object.assign(new Rows(header, contents), { digest, outdated, weight })
+  }
+
   get size(): number {
-    return this.tree.size
+    return this.contents.size
   }
 
   get(key: Key): Row | undefined {
-    return this.tree.get(key)
+    return this.contents.get(key)
   }
 
-  index(name: string): Index {
-    return this.indexes.get(name) ?? Index.empty
+  /** All rows, in order. */
+  entries(): Iterable<readonly [Key, Row]> {
+    return this.contents.rows(all)
+  }
+
+  /** Another version, unless comparing with it would read all rows from a store. */
+  ifNear(other: Rows | undefined): Rows | undefined {
+    return other !== undefined && this.contents.isNear(other.contents) ? other : undefined
+  }
+
+  /** Reads all rows into the heap, so that this version no longer depends on a store. */
+  load(): this {
+    if (this.contents instanceof InHeap) return this
+    const pairs = Array.from(this.entries())
+    this.contents = InHeap.of(pairs.map(([key]) => key), pairs.map(([, row]) => row))
+    return this
   }
 
   /** A copy for `put`. A new header may add migrations, but not remove any. O(1). */
   draft(header: Header = this.header): Rows {
-    const draft = new Rows(header, this.tree.clone())
-    draft.indexes = draft.shared = this.indexes
+    const draft = new Rows(header, this.contents.draft())
     draft.weight = this.weight
     draft.outdated = header.migrations.length > this.header.migrations.length ? this.size : this.outdated
     draft.isStored = this.isStored
@@ -130,24 +148,22 @@ export class Rows {
   /** Sets or removes a row of a draft. `before` is the row that has the key now. */
   put(key: Key, row: Row | undefined, before: Row | undefined): void {
     if (row === before) return
-    if (row === undefined) this.tree.delete(key)
-    else this.tree.set(key, row)
+    this.contents.put(key, row, before)
     this.edit = new Edit(this.edit, this.linksEdits, key, row, before)
     if (before !== undefined) this.count(before, -1)
     if (row !== undefined) this.count(row, 1)
-    if (row?.keys === before?.keys) return
-    for (const name in row?.keys) this.move(name, key, before?.keyIn(name), row.keyIn(name))
-    for (const name in before?.keys) {
-      if (row?.keyIn(name) === undefined) this.move(name, key, before.keyIn(name), undefined)
-    }
   }
 
   /** Visits each row that differs from another version, or all rows if there is none. It skips the nodes that both share. */
-  visitDifferences(before: Rows | undefined, visit: Tree.Visit<Key, Row>): void {
-    const { edit } = this
-    if (before === undefined) this.tree.forEachPair((key, row) => void visit(key, row, undefined))
-    else if (edit === undefined || before.edit === undefined || !visitSince(edit, before.edit, visit)) {
-      Tree.visitDifferences(this.tree, before.tree, compare, visit)
+  visitDifferences(before: Rows | undefined, visit: Visit<Key, Row>): void {
+    const { contents, edit } = this
+    if (before === undefined) { for (const [key, row] of this.entries()) visit(key, row, undefined) }
+    else if (edit !== undefined && before.edit !== undefined && visitSince(edit, before.edit, visit)) return
+    else if (contents.isNear(before.contents)) contents.visitDifferences(before.contents, visit)
+    else {
+      for (const [[key], now, old] of merged(this.entries(), before.entries(), ([a], [b]) => compare(a, b))) {
+        if (now?.[1] !== old?.[1]) visit(key, now?.[1], old?.[1])
+      }
     }
   }
 
@@ -160,19 +176,6 @@ export class Rows {
   private count({ data, version, weight }: Row, sign: 1 | -1): void {
     this.weight += sign * weight
     if (version < this.header.migrations.length) this.outdated += sign
-    if (data === undefined) this.isStored = false
-  }
-
-  private move(name: string, key: Key, from: Key | undefined, to: Key | undefined): void {
-    if (isSame(from, to)) return
-    let index = this.index(name)
-    if (index === Index.empty || index === this.shared.get(name)) {
-      index = index.draft()
-      this.indexes = new Map(this.indexes).set(name, index)
-    }
-    index.move(key, from, to)
-    if (to === undefined && index.first === undefined) {
-      this.indexes = new Map(this.indexes.entries().filter(([other]) => other !== name))
-    }
+    if (data === undefined && sign > 0) this.isStored = false
   }
 }

@@ -5,7 +5,7 @@
  */
 import { Function, Iterable, Option } from "effect"
 import { checked, type Key } from "./Key.ts"
-import type { AnyRange, Cursor, Range } from "./Range.ts"
+import { type AnyRange, type Cursor, type Range, spanOf } from "./Range.ts"
 import { open, typed } from "./opening.ts"
 import { type Indexes, isTable, type Table } from "./type.ts"
 
@@ -43,11 +43,13 @@ export const weight = (self: Table<unknown>): number => open(self).consulted().w
 export const unlocked = <Row, K extends Key, I extends Indexes>(self: Table<Row, K, I>): Table<Row, K, I> =>
   typed(open(self).observedBy(undefined))
 
+const byDueTime = spanOf({ index: "due" })
+
 /** When the first row is due, or `undefined` if none ever is, as `deadlines.next` of a service returns it. */
 export const nextDueMs = (self: Table<unknown, Key, { readonly due: number }>): number | undefined => {
   const table = open(self)
   if (table.observer !== undefined) table.first({ index: "due" })
-  const time = table.index("due").first?.indexKey
+  const time = table.firstIn(byDueTime)?.indexKey
   return time === undefined ? undefined : Number(time)
 }
 

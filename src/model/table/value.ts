@@ -7,12 +7,11 @@
 import { Equal, Formatter, Hash, Inspectable, Iterable, Pipeable } from "effect"
 import { type Definition, type IndexDefinition, weights } from "./Definition.ts"
 import { collision, DuplicateKey } from "./DuplicateKey.ts"
-import type { Index } from "./Index.ts"
+import { duplicatesIn, type Entry } from "./Index.ts"
 import { compare, isSame, type Key } from "./Key.ts"
 import { type Observer, scanning } from "./Observer.ts"
-import { type AnyRange, type Cursor, type Side, sideOf } from "./Range.ts"
-import { type Row, Rows } from "./Rows.ts"
-import * as Tree from "./tree.ts"
+import { type AnyRange, type Cursor, type Span, spanAt, spanOf } from "./Range.ts"
+import { keptTooLong, type Row, Rows } from "./Rows.ts"
 
 /** Receives a row that differs between two versions of a table. It is `undefined` in the one that lacks it. */
 export type Visit = (key: Key, now: unknown, before: unknown) => void
@@ -94,8 +93,10 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
     })
     const rows = Rows.of(header, keys, values.map((value) => definition.rowOf(value, header)))
     for (const index of indexes) {
-      const duplicate = index.isUnique ? rows.index(index.name).firstDuplicate : undefined
-      if (duplicate !== undefined) refuse(index, duplicate)
+      if (!index.isUnique) continue
+      for (const [{ indexKey }] of duplicatesIn(rows.contents.entries(spanOf({ index: index.name })))) {
+        refuse(index, indexKey)
+      }
     }
     const table = new TableValue(definition, rows)
     table.#twin = twin
@@ -150,10 +151,9 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
     return Object.hasOwn(this.#rows.header.built, name)
   }
 
-  /** Throws if there is no index of that name, or it is not complete. */
-  index(name: string): Index {
-    this.#require(this.#definition.index(name).name)
-    return this.#rows.index(name)
+  /** The position of the first row in a span. The observer does not hear of it. */
+  firstIn(span: Span): Entry | undefined {
+    return this.#rows.contents.first(this.#checked(span))
   }
 
   /** Whether a row has this key. It need not match the Schema. */
@@ -169,8 +169,10 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
   /** The first row with a key in an index. Throws if the index is unique, and has several: rows may be older than it. */
   getBy(name: string, indexKey: Key): unknown {
     if (this.#source !== undefined && this.#definition.index(name).isUnique) {
-      const keys = [this.index(name).rowWith(indexKey), this.index(name).rowWith(indexKey, true)] as const
-      if (!isSame(...keys)) throw new Error(`${collision(name, indexKey, keys)}; change or remove one of them`)
+      const [one, other] = this.#rows.contents.entries(this.#checked(spanAt(name, indexKey)))
+      if (other !== undefined) {
+        throw new Error(`${collision(name, indexKey, [one?.key, other.key])}; change or remove one of them`)
+      }
     }
     return this.first({ index: name, equals: indexKey })
   }
@@ -178,7 +180,7 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
   /** The value of one of its rows. The observer does not hear of it. */
   read(key: Key, row: Row | undefined): unknown {
     if (row === undefined || row.decodedFor === this.#definition) return row?.value
-    if (this.#source === undefined) throw new Error("a table was kept beyond its call; use the one in the state")
+    if (this.#source === undefined) throw new Error(keptTooLong)
     return this.#source.read(key, row)
   }
 
@@ -193,9 +195,8 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
   }
 
   #scan(range: AnyRange): Iterable<readonly [Cursor, Row | undefined]> {
-    const [side, reverse] = [sideOf(range), range.reverse === true]
-    const index = range.index === undefined ? undefined : this.index(range.index)
-    const rows = () => index === undefined ? this.#byKey(side, reverse) : this.#byIndex(index, side, reverse)
+    const span = this.#checked(spanOf(range))
+    const rows = () => span.index === undefined ? this.#byKey(span) : this.#byIndex(span)
     const observer = this.#observer
     return { [Symbol.iterator]: observer === undefined ? rows : () => scanning(observer, range, rows()) }
   }
@@ -203,19 +204,13 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
   /** The first row of a range, if it has any. */
   first(range: AnyRange): unknown {
     if (this.#observer !== undefined) return Iterator.from(this.within(range)).next().value?.[1]
-    const [side, reverse] = [sideOf(range), range.reverse === true]
-    const key = range.index === undefined
-      ? Tree.firstKey(this.#rows.tree, (key) => side(key, key), reverse)
-      : this.index(range.index).firstWithin(side, reverse)?.key
+    const key = this.firstIn(spanOf(range))?.key
     return key === undefined ? undefined : this.get(key)
   }
 
   /** The number of rows in a range. */
   count(range: AnyRange): number {
-    const side = sideOf(range)
-    const count = range.index === undefined
-      ? Tree.count(this.#rows.tree, (key) => side(key, key))
-      : this.index(range.index).count(side)
+    const count = this.#rows.contents.count(this.#checked(spanOf(range)))
     this.consulted(range)
     return count
   }
@@ -271,7 +266,7 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
   }
 
   [Symbol.iterator](): Iterator<unknown> {
-    const pairs = this.consulted().#rows.tree.entries()
+    const pairs = this.consulted().#rows.entries()
     return Iterator.from(pairs).map((pair) => this.read(pair[0], pair[1]))
   }
 
@@ -310,6 +305,12 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
     return this.#found
   }
 
+  /** Throws if the span names an index that the table lacks, or that is not complete. */
+  #checked(span: Span): Span {
+    if (span.index !== undefined) this.#require(this.#definition.index(span.index).name)
+    return span
+  }
+
   #require(index: string): void {
     if (this.#source !== undefined && !this.isBuilt(index)) this.#source.lacks(index)
   }
@@ -324,16 +325,16 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
       if (isSame(to, before && (this.isBuilt(name) ? before.keyIn(name) : keyOf(this.read(key, before))))) continue
       this.#require(name)
       this.consulted({ index: name, equals: to })
-      if (rows.index(name).rowWith(to) !== undefined) taken ??= [index, to]
+      if (rows.contents.first(spanAt(name, to)) !== undefined) taken ??= [index, to]
     }
     if (taken !== undefined) refuse(...taken)
   }
 
-  *#byKey(side: Side, reverse: boolean): Generator<readonly [Cursor, Row | undefined]> {
-    for (const [key, row] of Tree.within(this.#rows.tree, (key) => side(key, key), reverse)) yield [[key, key], row]
+  *#byKey(span: Span): Generator<readonly [Cursor, Row | undefined]> {
+    for (const [key, row] of this.#rows.contents.rows(span)) yield [[key, key], row]
   }
 
-  *#byIndex(index: Index, side: Side, reverse: boolean): Generator<readonly [Cursor, Row | undefined]> {
-    for (const { indexKey, key } of index.within(side, reverse)) yield [[indexKey, key], this.#rows.get(key)]
+  *#byIndex(span: Span): Generator<readonly [Cursor, Row | undefined]> {
+    for (const { indexKey, key } of this.#rows.contents.entries(span)) yield [[indexKey, key], this.#rows.get(key)]
   }
 }

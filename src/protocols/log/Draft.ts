@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { Attachment } from "../../model/RowStore.ts"
 import type { Slot } from "../../model/Slot.ts"
 import * as Text from "../../model/Text.ts"
 import * as Checksum from "./Checksum.ts"
@@ -19,6 +20,7 @@ export class Draft {
   private readonly send: (message: Compact) => void
   /** An empty part keeps the place of the first one, which comes last. */
   private readonly texts: Array<Text.Text> = [""]
+  private attachment: Attachment | undefined
   private ofRest = Checksum.none
 
   constructor(end: Slot, send: (message: Compact) => void) {
@@ -41,7 +43,8 @@ export class Draft {
   }
 
   /** Sets the first part. */
-  begin(part: string): void {
+  begin(part: string, attachment?: Attachment): void {
+    this.attachment = attachment
     this.texts[0] = Text.of(part)
   }
 
@@ -57,6 +60,7 @@ export class Draft {
   get whole(): Compact {
     const { end, parts } = this
     const [first = ""] = parts
-    return Compact({ end, parts, checksum: Checksum.join(Checksum.of(Text.read(first)), this.ofRest).crc })
+    const checksum = Checksum.join(Checksum.of(Text.read(first)), this.ofRest).crc
+    return Compact({ end, parts, checksum, ...this.attachment && { attachment: this.attachment } })
   }
 }

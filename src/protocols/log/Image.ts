@@ -7,6 +7,7 @@ import CRC32 from "crc-32"
 import { Schema } from "effect"
 import { Ballot } from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
+import { Attachment } from "../../model/RowStore.ts"
 import { Slot } from "../../model/Slot.ts"
 import * as Text from "../../model/Text.ts"
 
@@ -23,6 +24,10 @@ export interface Image {
   readonly checksum: number
   /** In an ordered log: the round of the last entry that the snapshot covers. */
   readonly round?: number
+  /** On the node that has made the snapshot: a checkpoint with further parts, which `length` leaves out. */
+  readonly attachment?: Attachment
+  /** On other nodes: the checksum covers only so many parts. Those of a checkpoint have their own. */
+  readonly checked?: number
 }
 
 /** Decodes and checks an image. */
@@ -31,6 +36,8 @@ export const Image: Schema.Codec<Image, unknown> = Schema.Struct({
   length: Schema.Natural,
   checksum: Schema.Int,
   round: Schema.optionalKey(Schema.Natural),
+  attachment: Schema.optionalKey(Attachment),
+  checked: Schema.optionalKey(Schema.Natural),
 })
 
 /** No snapshot yet. */
@@ -49,6 +56,12 @@ export const of = (end: Slot, parts: ReadonlyArray<string>): Image => ({
   length: parts.length,
   checksum: parts.reduce(extend, none.checksum),
 })
+
+/** A snapshot as other nodes get it. */
+export const sent = (image: Image): Image => {
+  const { attachment, ...own } = image
+  return attachment === undefined ? image : { ...own, length: own.length + attachment.parts, checked: own.length }
+}
 
 /** Whether both name the same snapshot. */
 export const equals = (a: Image, b: Image): boolean =>

@@ -53,4 +53,6 @@ export interface ReplicaOptions {
    * are longer together than a message and than the snapshot.
    */
   readonly keep: number
+  /** Reads a part of a checkpoint on the replica's disk. A checkpoint never changes. */
+  readonly readAttached?: ((checkpoint: string, index: number) => string) | undefined
 }

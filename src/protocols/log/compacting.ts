@@ -22,7 +22,8 @@ import type { LogState } from "./state.ts"
 /** Reports the snapshot, and where the log begins. */
 export function* tellOfSnapshot<State extends LogState>(state: State): Action<State> {
   const first = Slot.Slot.make(Log.firstIndex(state.log))
-  yield* emit(Snapshotted({ first, end: state.snapshot.end, parts: Image.partsOf(state) }))
+  const { attachment, end } = state.snapshot
+  yield* emit(Snapshotted({ first, end, parts: Image.partsOf(state), ...attachment && { attachment } }))
   return state
 }
 
@@ -46,17 +47,25 @@ export function* tellAgain<State extends LogState>(state: State): Action<State> 
 /** Measuring more slots than this would stop the node. Earlier ones are taken to be as long as these, on average. */
 const measuredLength = 4_194_304
 
+/** A checkpoint takes long to send. So each of its parts lets the log keep a little more, up to this many parts. */
+const [lengthPerAttached, slotsPerAttached, maxAttached] = [16_384, 16, 1024]
+
 /**
  * The slot at which the log begins after the snapshot: `keep` slots before `end`, or fewer if those are longer together than
  * one message and than the snapshot that could be sent instead.
  */
 const firstKept = (
   log: LogState["log"],
-  { end, parts }: Compact,
+  { attachment, end, parts }: Compact,
   { keep, maxMessageLength }: ReplicaOptions,
 ): number => {
-  const maxLength = Math.max(maxMessageLength, parts.reduce((sum, { length }) => sum + 1 + length, 0))
-  const least = Math.max(Log.firstIndex(log), end - keep)
+  const attached = attachment === undefined ? 0 : Math.min(attachment.parts, maxAttached)
+  const maxLength = Math.max(
+    maxMessageLength,
+    attached * lengthPerAttached,
+    parts.reduce((sum, { length }) => sum + 1 + length, 0),
+  )
+  const least = Math.max(Log.firstIndex(log), end - keep - (attached > 8 ? attached * slotsPerAttached : 0))
   let length = 0
   for (let slot: number = end; slot > least; slot--) {
     length += JsonLength.ofAll(entryAt(log, slot - 1).commands)
@@ -76,7 +85,7 @@ export function* compact<State extends LogState>(
   { from, self }: Situation,
   rules: Rules<State>,
 ): Action<State> {
-  const { checksum, dropsAll = false, end, parts, upTo } = message
+  const { attachment, checksum, dropsAll = false, end, parts, upTo } = message
   // After a crash the replica may know fewer decided slots than its service, which will ask again.
   if (from.node !== self.node || end > state.chosen || end <= state.snapshot.end) return state
   // A long snapshot and the incoming one would push each other out, again and again.
@@ -87,7 +96,7 @@ export function* compact<State extends LogState>(
   const last = entryAt(state.log, end - 1)
   return yield* tellOfSnapshot<State>({
     ...state,
-    snapshot: { ...image, ...rules.isOrdered ? { round: last.ballot.round } : {} },
+    snapshot: { ...image, ...attachment && { attachment }, ...rules.isOrdered ? { round: last.ballot.round } : {} },
     incoming: null,
     parts: Image.ofNext({ ...state, parts: both }, parts.length),
     log: Log.dropBefore(state.log, dropsAll ? end : firstKept(state.log, message, rules)),

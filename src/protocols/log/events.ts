@@ -7,6 +7,7 @@ import { Schema } from "effect"
 import { Ballot } from "../../model/Ballot.ts"
 import { CheckedJson } from "../../model/CheckedJson.ts"
 import { NodeId } from "../../model/NodeId.ts"
+import { Attachment } from "../../model/RowStore.ts"
 import { Slot } from "../../model/Slot.ts"
 import * as Message from "../../role/Message.ts"
 import { Received } from "./messages.ts"
@@ -20,11 +21,13 @@ export interface Snapshotted {
   readonly first: Slot
   readonly end: Slot
   readonly parts: ReadonlyArray<string>
+  readonly attachment?: Attachment
 }
 export const Snapshotted: Message.Message<Snapshotted> = Message.make("Snapshotted", {
   first: Slot,
   end: Slot,
   parts: Schema.Array(Schema.String),
+  attachment: Schema.optionalKey(Attachment),
 })
 
 /** All parts of a snapshot of the slots below `end` arrived, but the checksum is wrong. The leader will send it again. */

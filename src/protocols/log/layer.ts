@@ -164,8 +164,8 @@ const tell = (
     case "Leaderless":
       return feed.lead(Option.none(), "")
     case "Snapshotted": {
-      const { end, first, parts } = event
-      return feed.begin(first, end === 0 ? Option.none() : Option.some({ end, parts }))
+      const { attachment, end, first, parts } = event
+      return feed.begin(first, end === 0 ? Option.none() : Option.some({ end, parts, ...attachment && { attachment } }))
     }
     case "VoteLost":
       feed.vote(false)

@@ -11,6 +11,7 @@ import { Address } from "../../model/Address.ts"
 import { Ballot } from "../../model/Ballot.ts"
 import { CheckedJson } from "../../model/CheckedJson.ts"
 import { NodeId } from "../../model/NodeId.ts"
+import { Attachment } from "../../model/RowStore.ts"
 import { Slot } from "../../model/Slot.ts"
 import * as Text from "../../model/Text.ts"
 import * as Message from "../../role/Message.ts"
@@ -191,6 +192,7 @@ export interface Compact {
   readonly checksum?: number
   /** Keeps none of the slots below `end`, as if `keep` were 0. */
   readonly dropsAll?: boolean
+  readonly attachment?: Attachment
 }
 export const Compact: Message.Message<Compact> = Message.make("Compact", {
   end: Slot,
@@ -198,6 +200,7 @@ export const Compact: Message.Message<Compact> = Message.make("Compact", {
   upTo: Schema.optionalKey(Schema.Natural),
   checksum: Schema.optionalKey(Schema.Int),
   dropsAll: Schema.optionalKey(Schema.Boolean),
+  attachment: Schema.optionalKey(Attachment),
 })
 
 /** A client's request, and the place of its command in the slot, counted from 0. */

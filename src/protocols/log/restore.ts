@@ -20,6 +20,7 @@ import type { Schema } from "effect"
 import type { Ballot } from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
 import type { NodeId } from "../../model/NodeId.ts"
+import type { Text } from "../../model/Text.ts"
 import * as Slot from "../../model/Slot.ts"
 import type { Rules } from "./Action.ts"
 import * as Image from "./Image.ts"
@@ -44,15 +45,19 @@ export interface Decided {
   readonly slots: ReadonlyArray<ReadonlyArray<Schema.Json>>
 }
 
-/** The state of a replica that has learned all this from `leader`, in the first leadership of a cluster. */
-export const keeping = ({ slots, snapshot: { end, parts } }: Decided, leader: NodeId): Kept => {
+/** The state of a replica that has learned all this from `leader`, in the first leadership of a cluster. It keeps the parts as `texts`. */
+export const keeping = (
+  { slots, snapshot: { end, parts } }: Decided,
+  leader: NodeId,
+  texts: ReadonlyArray<Text> = parts,
+): Kept => {
   const ballot: Ballot = { round: 1, node: leader }
   const state: Replaceable = {
     ...nothing,
     mode: Follower({ leader: null }),
     whole: true,
     snapshot: Image.of(end, parts),
-    parts: Log.fromIterable(parts),
+    parts: Log.fromIterable(texts),
     log: Log.fromIterable(slots.map((commands) => ({ ballot, commands })), end),
     chosen: Slot.advance(end, slots.length),
   }
@@ -94,13 +99,13 @@ export const adopt = <State extends LogState>(
 ): State => {
   const first = Log.firstIndex(log)
   const entries = Log.slice(log, first, Log.endIndex(log)).map(({ commands }) => ({ ballot, commands }))
-  const { checksum, end, length } = snapshot
+  const { checksum, end, length, round: _, ...more } = snapshot
   const state: State = {
     ...initial,
     chosen,
     parts,
     log: Log.fromIterable(entries, first),
-    snapshot: length === 0 ? snapshot : { end, length, checksum, ...isOrdered ? { round: ballot.round } : {} },
+    snapshot: length === 0 ? snapshot : { end, length, checksum, ...more, ...isOrdered ? { round: ballot.round } : {} },
   }
   return ballot.round === 0 ? state : enter(state, ballot)
 }

@@ -71,8 +71,10 @@ export class InvalidPace extends InvalidPaceBase {
 
 /** The faults of the settings, each with its cure. */
 function* problems(
-  { electionTimeout, heartbeatMs, founds: _, keep, lease, quorums: __, rejoin: ___, silenceMs: ____, ...counts }:
+  { electionTimeout, heartbeatMs, founds: _, keep, lease, quorums: __, rejoin: ___, silenceMs: ____, ...counts }: Omit<
     ReplicaOptions,
+    "readAttached"
+  >,
 ): Generator<string> {
   const { maxMs, minMs } = electionTimeout
   if (!(heartbeatMs > 0)) yield `a heartbeat every ${heartbeatMs} ms is impossible; give more than 0`

@@ -48,9 +48,9 @@ export const make = (
       const draft = new Draft(end, send)
       return {
         add: (part) => void draft.add(part),
-        finish: (first) => {
-          draft.begin(first)
-          const snapshot = { end, parts: Text.lazily(draft.parts) }
+        finish: (first, attachment) => {
+          draft.begin(first, attachment)
+          const snapshot = { end, parts: Text.lazily(draft.parts), ...attachment && { attachment } }
           drafts.set(snapshot, draft)
           return snapshot
         },

@@ -46,19 +46,28 @@ export const received = (state: LogState): Received | null => {
 
 /** The first part of this node's snapshot that a receiver lacks. */
 export const nextPart = ({ snapshot }: LogState, received: Received | null): number =>
-  received !== null && Image.equals(received.image, snapshot) ? received.length : 0
+  received !== null && Image.equals(received.image, Image.sent(snapshot)) ? received.length : 0
 
 /** The parts that answer a request, up to a multiple of `maxParts`. There the receiver asks for more. */
 export function* serve(
   state: LogState,
   { first, received }: Pick<CatchUp, "first" | "received">,
   { from }: Situation,
-  { maxParts }: ReplicaOptions,
+  { maxParts, readAttached }: ReplicaOptions,
 ): Action<Parts> {
-  const { snapshot: image } = state
+  const [image, { attachment, length: own }] = [Image.sent(state.snapshot), state.snapshot]
   const index = nextPart(state, received)
   yield* emit(Served({ node: from.node, first, received: { image, length: index }, isLast: false }))
-  return { image, index, parts: [...Image.partsOf(state, index, index - index % maxParts + maxParts)] }
+  const end = Math.min(index - index % maxParts + maxParts, image.length)
+  const parts = index < own ? [...Image.partsOf(state, index, end)] : []
+  for (let next = Math.max(index, own); attachment !== undefined && next < end; next++) {
+    invariant(
+      readAttached !== undefined,
+      "a snapshot has a checkpoint, but the rules lack the option readAttached; pass on all options",
+    )
+    parts.push(readAttached(attachment.name, next - own))
+  }
+  return { image, index, parts }
 }
 
 /** Whether this is the snapshot that is arriving. */
@@ -81,7 +90,8 @@ export function* take<State extends LogState>(
   ballot: Ballot,
 ): Action<State> {
   if (state.incoming === null || !expects(state, image) || index !== Image.arrived(state)) return state
-  const checksum = parts.reduce(Image.extend, state.incoming.checksum)
+  const { checked = image.length } = image
+  const checksum = parts.slice(0, Math.max(0, checked - index)).reduce(Image.extend, state.incoming.checksum)
   const arrived = index + parts.length
   if (arrived < image.length || checksum === image.checksum) {
     return {

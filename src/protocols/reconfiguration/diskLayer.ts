@@ -8,6 +8,7 @@ import * as Address from "../../model/Address.ts"
 import * as Log from "../../model/Log.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { majority } from "../../model/Quorum.ts"
+import * as Text from "../../model/Text.ts"
 import * as View from "../../model/View.ts"
 import type { Situation } from "../../role/Step.ts"
 import * as Durable from "../../runtime/Durable.ts"
@@ -36,6 +37,15 @@ export interface Disk {
   /** The writes that let a founder of a new cluster start with the decided slots of an old one. */
   readonly found: (kept: Kept, protocol: string) => Effect.Effect<ReadonlyArray<Write>, ProtocolMissing>
 }
+
+/** Writes that read each part only when it is used. Together they may not fit into memory. */
+const writesOf = (parts: Log.Log<Text.Text>) =>
+  Array.from(parts, (text, offset) => ({
+    index: Log.firstIndex(parts) + offset,
+    get value() {
+      return Text.read(text)
+    },
+  }))
 
 /** The disk of a node that knows these protocols. */
 export const make: (protocols: Cluster["protocols"], node: NodeId) => Effect.Effect<Disk> = Effect.fnUntraced(
@@ -70,7 +80,17 @@ export const make: (protocols: Cluster["protocols"], node: NodeId) => Effect.Eff
         const entries = Array.from(state.log, (entry) => ({ ...entry, commands: Seal.hide(entry.commands) }))
         const log = Log.fromIterable(entries, Log.firstIndex(state.log))
         const adopted = adopt<Kept["state"]>(initial, { ballot, state: { ...state, log } }, yield* engineOf(protocol))
-        return durable.allChanges("", durable.held("", initial, undefined), { ...adopted, firstProtocol: protocol })
+        const parts = Log.fromIterable(Array.from(state.parts, () => ""), Log.firstIndex(state.parts))
+        return durable.allChanges("", durable.held("", initial, undefined), {
+          ...adopted,
+          parts,
+          firstProtocol: protocol,
+        })
+          .map((write) =>
+            write._tag === "ChangeLog" && Durable.holdsTexts(role, write.log)
+              ? { ...write, writes: writesOf(state.parts) }
+              : write
+          )
       }),
     }
   },

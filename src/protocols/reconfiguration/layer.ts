@@ -11,7 +11,7 @@ import * as View from "../../model/View.ts"
 import type { Network } from "../../network/Network.ts"
 import { violated } from "../../role/invariant.ts"
 import { is } from "../../role/Message.ts"
-import type { Storage } from "../../storage/Storage.ts"
+import { Storage } from "../../storage/Storage.ts"
 import * as LogLayer from "../log/layer.ts"
 import { Notice } from "../log/Notice.ts"
 import { settle } from "../log/settings.ts"
@@ -67,7 +67,11 @@ export const make: (
     const { objectionTo = () => Effect.undefined, obstacleOf = () => Effect.undefined } = options
     const problem = problemWith(options)
     if (problem !== undefined) return yield* new InvalidConfiguration({ members: first.founders, problem })
-    const settings = yield* settle(majority(first.members.length), pace, options)
+    const { rows } = yield* Storage
+    const settings = {
+      ...yield* settle(majority(first.members.length), pace, options),
+      readAttached: rows?.part.bind(rows),
+    }
     const known = protocols.map((protocol) => ({
       ...claimsOf(protocol),
       isCommon: common?.includes(protocol.name) ?? true,

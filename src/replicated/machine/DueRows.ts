@@ -8,7 +8,7 @@ import { isObject } from "../../model/storable/containers.ts"
 import { partAt, tablesIn } from "../../model/storable/tables.ts"
 import type { DueIndex } from "../../model/table/Definition.ts"
 import type { Key } from "../../model/table/Key.ts"
-import { Cursor, sideOf } from "../../model/table/Range.ts"
+import { Cursor, spanOf } from "../../model/table/Range.ts"
 import { TableValue } from "../../model/table/value.ts"
 import { type Moment, timeOf } from "./Moment.ts"
 import type { Any, Body, Call, DueHandler, DueOutcome } from "./Service.ts"
@@ -67,11 +67,12 @@ const timeIn = (index: DueIndex, key: Key, moment: Moment): number =>
 /** The name of a table's index in `Skipped`. */
 const skippedName = ({ name }: DueTable, index: DueIndex): string => index === "due" ? name : `${index} of ${name}`
 
+const wholeSpans = { due: spanOf({ index: "due" }), dueDate: spanOf({ index: "dueDate" }) }
+
 /** It runs after every change of a table, and a range would take several times as long. */
 const firstIn = (rows: TableValue, index: DueIndex, after: Cursor | undefined): Cursor | undefined => {
   if (!rows.isBuilt(index)) return undefined
-  const entries = rows.index(index)
-  const first = after === undefined ? entries.first : entries.firstWithin(sideOf({ index, after }), false)
+  const first = rows.firstIn(after === undefined ? wholeSpans[index] : spanOf({ index, after }))
   return first && [first.indexKey, first.key]
 }
 

@@ -31,7 +31,7 @@ export interface Evaluation {
   readonly answers: ReadonlyArray<Answer>
   readonly late: ReadonlyArray<Late>
   /** The states to which the write set leads, in the order of its services. They spare this node the patches. */
-  readonly states: ReadonlyArray<State | undefined>
+  states: ReadonlyArray<State | undefined>
 }
 
 /** A run of an outermost handler: for a call, or for the due row with a key. */

@@ -95,6 +95,8 @@ export interface Fullness {
   /** The size of the latest snapshot and of the commands applied since, as texts in memory. */
   readonly keptBytes: number
   readonly mostBytes: number
+  /** Set if it is the node's disk that is full. Both sizes are then those of its files. */
+  readonly isDisk?: boolean
 }
 
 /** Returned by `whenFull`, it refuses a call with `Unavailable`, as if the procedure were not listed there. */

@@ -64,8 +64,9 @@ export class ServiceRecord {
     return data.stored === undefined && history.next === 1 && due.atMs === null && due.dateMs === null
   }
 
-  get image(): RecordImage {
-    const { data: { migrations, stored }, due, history, name } = this
+  /** Its image, with this in place of its state. */
+  imageWith(stored: Stored | undefined = this.data.stored): RecordImage {
+    const { data: { migrations }, due, history, name } = this
     return { name, ...stored !== undefined && { state: imageOf(stored) }, migrations, due, changes: history.image }
   }
 

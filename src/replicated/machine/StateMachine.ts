@@ -23,6 +23,8 @@ import { type Moment, timeOf } from "./Moment.ts"
 import type { Outlet } from "./Outlet.ts"
 import type { Compiled, OnDefect } from "./Procedure.ts"
 import { Remembered } from "./Remembered.ts"
+import type { StoredTables } from "./rows/StoredTables.ts"
+import type { Stored } from "./stored/Stored.ts"
 import * as Rules from "./Rules.ts"
 import type { OnChanges, OnSlowState, ServiceInstance } from "./ServiceInstance.ts"
 import { ServiceRecord } from "./ServiceRecord.ts"
@@ -63,6 +65,8 @@ export class StateMachine extends MachineState {
   readonly records: Map<string, ServiceRecord> = new Map()
   /** Evaluates each batch for as long as the log holds commands. */
   commands: CommandEvaluator | undefined
+  /** The tables that are not in the heap, once there have been any. */
+  tables: StoredTables | undefined
   /** The value of `batches` when another run had last proposed one. */
   private since = 0
   /** The run whose epoch the histories of changes are in. */
@@ -220,8 +224,14 @@ export class StateMachine extends MachineState {
 
   /** The rows of large tables are visited only when the image is written. */
   get image(): StateMachineImage {
+    return this.imageWith(new Map())
+  }
+
+  /** The same, with these states in place of those of their services. */
+  imageWith(states: ReadonlyMap<string, Stored>): StateMachineImage {
     const { chain, commands, records, transactions: { image: transactions } } = this
-    const stored = () => Array.from(records.values()).filter(({ isEmpty }) => !isEmpty).map(({ image }) => image)
+    const stored = () =>
+      Array.from(records.values()).filter(({ isEmpty }) => !isEmpty).map((one) => one.imageWith(states.get(one.name)))
     return {
       nowMs: this.nowMs,
       ...this.dateMs !== undefined && { dateMs: this.dateMs },
@@ -249,8 +259,8 @@ export class StateMachine extends MachineState {
     finish(this.restoring(image))
   }
 
-  /** The same in steps. Nothing changes before the last one. */
-  *restoring(image: StateMachineImage): Work<void> {
+  /** The same in steps, with the store that the image needs. Nothing changes before the last one. */
+  *restoring(image: StateMachineImage, tables?: StoredTables): Work<void> {
     const { adoptedRules, stored, unique = [] } = image
     refuseLater(adoptedRules ?? Rules.first, "the snapshot")
     const remembered = yield* Remembered.restoring(image.remembered)
@@ -259,6 +269,14 @@ export class StateMachine extends MachineState {
     for (const one of stored === undefined ? [] : stored.records) {
       records.push(yield* ServiceRecord.restoring(one, this.services.get(one.name)?.subjects ?? Subjects.none))
     }
+    if (image.store !== undefined) {
+      if (tables === undefined) {
+        throw new Error("it has tables in a store, and this replica has none; run it with Server.layer")
+      }
+      yield* tables.restoring(new Map(records.map((record) => [record.name, record])), image.store.tables)
+    }
+    this.tables?.close()
+    this.tables = tables
     this.adoptedRules = adoptedRules
     this.nowMs = image.nowMs
     this.dateMs = image.dateMs
@@ -314,7 +332,8 @@ export class StateMachine extends MachineState {
     for (const write of commands.takeWrites()) this.installService(write, commands.services.get(write.service)?.state)
   }
 
-  private readRecords(): void {
+  /** Derives the states of its services anew from their records. */
+  readRecords(): void {
     this.commands = undefined
     for (const [name, instance] of this.services) {
       const reader = readerOf(instance.service, this.surroundings.obstacles)

@@ -9,7 +9,7 @@ import { NotStorable } from "../../model/storable/NotStorable.ts"
 import { partAt } from "../../model/storable/tables.ts"
 import { Result } from "effect"
 import type { Key } from "../../model/table/Key.ts"
-import { noKeys, Row, type Rows } from "../../model/table/Rows.ts"
+import { lentRows, noKeys, Row, type Rows } from "../../model/table/Rows.ts"
 import type { TableCodec } from "./codec/TableCodec.ts"
 import { TableValue } from "../../model/table/value.ts"
 import type { PlacedTable } from "./codec/Codecs.ts"
@@ -204,6 +204,7 @@ export class StoredState extends State implements Data {
     } finally {
       // Other readers share the rows, and must decode their own values.
       reader.lent?.forEach((_, row) => row.value = row.decodedFor = undefined)
+      reader.lent?.forEach((_, row) => lentRows.delete(row))
       reader.lent?.clear()
     }
   }

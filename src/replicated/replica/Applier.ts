@@ -16,7 +16,6 @@ import * as Slot from "../../model/Slot.ts"
 import {
   type DecidedSlot,
   ForeignCommand,
-  maxPartLength,
   type NodeFailed,
   type ReplicatedLogService,
   type Snapshot,
@@ -31,6 +30,7 @@ import type { Compactor } from "./Compactor.ts"
 import type { Diverged } from "./Diverged.ts"
 import { inSlices } from "./inSlices.ts"
 import type { MemoryBudget } from "./MemoryBudget.ts"
+import type { RowKeeper } from "./RowKeeper.ts"
 import { bytesIn, TextSize } from "./TextSize.ts"
 
 /** The reason why a replica cannot continue. */
@@ -44,6 +44,7 @@ export interface Dependencies {
   /** `undefined` if the replica has no peers to compare itself with. */
   readonly checkpoints: Checkpoints | undefined
   readonly compactor: Compactor
+  readonly rows?: RowKeeper | undefined
   /** Finds the batch in a command, right before it is applied. Default: `toBatch`. */
   readonly read?: typeof toBatch
   readonly results: Results.ResultLog | undefined
@@ -85,9 +86,8 @@ const mebibytes = (bytes: number): string => `${Math.round(bytes / 2 ** 20)} MiB
 
 /** The node tries anyway, since the budget leaves a margin. But a process that runs out of memory cannot say why. */
 const warnIfTooLong = ({ parts }: Snapshot, { own: { mostBytes } }: MemoryBudget): Effect.Effect<void> => {
-  // The first part and the last are short.
-  const bytes = (parts.length - 2) * maxPartLength
-  return bytes <= mostBytes ? Effect.void : Effect.logWarning(
+  const bytes = Image.lengthIn(parts[0])
+  return bytes === undefined || bytes <= mostBytes ? Effect.void : Effect.logWarning(
     `the snapshot has about ${mebibytes(bytes)} of data, and this node has room for ${
       mebibytes(mostBytes)
     }. It may run out ` +
@@ -179,11 +179,14 @@ export class Applier {
 
   /** The machine stays as it is until the last step. */
   private *become(snapshot: Snapshot): Work<void> {
-    const { checkpoints, compactor, machine, onProgress, onRestored } = this.with
-    const size = new TextSize()
-    yield* machine.restoring(yield* Image.reading(Iterator.from(snapshot.parts).map(size.count)))
+    const { checkpoints, compactor, machine, onProgress, onRestored, rows } = this.with
+    const [size, parts] = [new TextSize(), Iterator.from(snapshot.parts)]
+    const image = yield* Image.reading(parts.map(size.count))
+    yield* machine.restoring(image, image.store && rows && (yield* rows.opening(snapshot, image.store, parts)))
     this.end = snapshot.end
     compactor.restored(snapshot.end, size)
+    // Until then, the disk has the rows twice, and a restart would import them again.
+    if (image.store !== undefined && snapshot.attachment === undefined) compactor.hurry()
     checkpoints?.restored(this.end)
     onRestored()
     onProgress()
@@ -234,15 +237,17 @@ export class Applier {
     const writeSet = own?.writeSet ?? writeSetAt(part, link.text, slot, index)
     machine.install(writeSet, own)
     writeSets?.onInstalled(writeSet, own)
-    if ((this.sinceCatchUp += part.count * length) >= lengthPerCatchUp) this.catchUpSoon()
+    this.catchUpAfter(part.count * length)
     budget.applied(0, writeSet.services.length)
     this.sincePause += Math.max(writeSet.entries + writeSet.dueRows, part.count * length / costOfRow)
   }
 
-  private catchUpSoon(): void {
-    const { machine, writeSets } = this.with
+  private catchUpAfter(length: number): void {
+    const { machine, rows, writeSets } = this.with
+    if ((this.sinceCatchUp += length) < Math.min(lengthPerCatchUp, rows?.lengthPerLook ?? Infinity)) return
+    const { sinceCatchUp } = this
     this.sinceCatchUp = 0
-    writeSets?.forkSoon(Effect.sync(() => machine.catchUp()))
+    writeSets?.forkSoon(Effect.sync(() => rows === undefined ? machine.catchUp() : rows.installed(sinceCatchUp)))
   }
 
   private applyBatch(command: unknown, slot: Slot.Slot, index: number): void {

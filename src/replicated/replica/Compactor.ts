@@ -15,6 +15,7 @@ import { finish, type Work } from "../machine/snapshot/Work.ts"
 import type { StateMachine, StateMachineImage } from "../machine/StateMachine.ts"
 import { inSlices } from "./inSlices.ts"
 import type { Mark, MemoryBudget } from "./MemoryBudget.ts"
+import type { RowKeeper } from "./RowKeeper.ts"
 import { TextSize } from "./TextSize.ts"
 
 /** The parts that a compactor works with. */
@@ -32,6 +33,7 @@ export interface Dependencies {
   readonly fork: (effect: Effect.Effect<void>) => void
   readonly onDefect: OnDefect
   readonly results: ResultLog | undefined
+  readonly rows?: RowKeeper | undefined
 }
 
 /** The log between two agreed slots, if a snapshot is wanted soon. */
@@ -90,7 +92,12 @@ export class Compactor {
 
   /** Whether a snapshot may be due although no slot has been applied since the last look. */
   get mayBeDue(): boolean {
-    return this.dropsAll || this.with.budget.isUncertain
+    return this.dropsAll || this.sinceSnapshot === Infinity || this.with.budget.isUncertain
+  }
+
+  /** Makes a snapshot due. */
+  hurry(): void {
+    this.sinceSnapshot = Infinity
   }
 
   /** Notes a snapshot that has replaced the state. */
@@ -102,7 +109,7 @@ export class Compactor {
   /** Begins a snapshot if one is due. The machine must have applied exactly the slots below `end`. */
   compactIfDue(end: Slot.Slot): void {
     const { budget, draw, fork, onDefect } = this.with
-    if (this.isCompacting || !this.isDue(end)) return
+    if (this.isCompacting || !this.isDue(end) || !this.prepareRows(end)) return
     this.sinceSnapshot = 0
     this.eagerness = draw()
     this.isCompacting = true
@@ -123,10 +130,20 @@ export class Compactor {
     }))
   }
 
+  /** Returns whether the store is ready for a snapshot. If not, that stays due. */
+  private prepareRows(end: Slot.Slot): boolean {
+    const { machine, rows } = this.with
+    if (rows === undefined) return true
+    if (!rows.isBehind) rows.moveLarge()
+    this.hurry()
+    return !rows.isBehind && (machine.tables === undefined || end > this.snapshotEnd)
+  }
+
   /** Where nodes may lie, they must make their snapshots at the same slots, to vouch for each other's. */
   private isDue(end: Slot.Slot): boolean {
-    const { budget: { isTight, isUncertain }, compactAfterLength, log: { byzantine } } = this.with
-    const usual = Math.max(compactAfterLength, this.snapshotLength / 2)
+    const { budget: { isTight, isUncertain }, compactAfterLength, log: { byzantine }, machine } = this.with
+    // With a store, a log takes longer to replay.
+    const usual = Math.max(compactAfterLength / (machine.tables === undefined ? 1 : 2), this.snapshotLength / 2)
     if (byzantine === undefined) return this.sinceSnapshot >= usual * (1 - this.eagerness / 2) || isTight || isUncertain
     const length = isUncertain ? soonLength : isTight ? Math.max(this.snapshotLength / 8, soonLength) : usual
     return this.dropsAll || byzantine.isSnapshotDue(end, Math.min(length, usual))
@@ -134,9 +151,16 @@ export class Compactor {
 
   /** Takes the machine's image now, and returns the work that is left. */
   private write(end: Slot.Slot, size: TextSize): Effect.Effect<Snapshot, unknown> {
-    const { log: { draft = inMemory }, machine } = this.with
+    const { log: { draft = inMemory }, machine, rows } = this.with
     const into = function* ({ add, finish }: SnapshotDraft, image: StateMachineImage): Work<Snapshot> {
-      return finish(size.count(yield* Image.writing(image, (part) => add(size.count(part)))))
+      const attachment = image.store && { name: image.store.name, parts: image.store.parts }
+      return finish(size.count(yield* Image.writing(image, (part) => add(size.count(part)))), attachment)
+    }
+    if (rows !== undefined && machine.tables !== undefined) {
+      return Effect.flatMap(
+        rows.checkpoint(machine.tables, end),
+        (image) => inSlices(into(draft(end), image), restAfterSync),
+      )
     }
     try {
       return machine.isFrozen
@@ -149,8 +173,9 @@ export class Compactor {
 
   /** The log keeps its slots until it takes the snapshot. That takes long while another node copies the last one. */
   private store(snapshot: Snapshot, dropsAll: boolean, size: TextSize, mark: Mark): Effect.Effect<void> {
-    const { log, onDefect } = this.with
-    return Effect.matchCause(log.compact(snapshot, { dropsAll }), {
+    const { log, onDefect, rows } = this.with
+    const compact = log.compact(snapshot, { dropsAll })
+    return Effect.matchCause(rows === undefined ? compact : Effect.andThen(compact, rows.dropUnused), {
       onSuccess: () => {
         this.isCompacting = false
         // A later snapshot may have arrived meanwhile.

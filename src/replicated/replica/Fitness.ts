@@ -166,9 +166,10 @@ export class Fitness {
     return commands === undefined ? [...services.values()].filter((one) => storedStateOf(one).stored !== undefined) : []
   }
 
-  private versionOf({ service }: ServiceInstance): string {
-    const record = this.with.machine.recordOf(service.name)
-    return `${record.digest().state} ${record.data.migrations.length}`
+  private versionOf(instance: ServiceInstance): string {
+    const record = this.with.machine.recordOf(instance.service.name)
+    const built = storedStateOf(instance).tables.map(({ codec, rows }) => codec.incompleteIn(rows).length)
+    return `${record.digest().state} ${record.data.migrations.length} ${built}`
   }
 
   private isDue(service: ServiceInstance): boolean {
@@ -180,9 +181,12 @@ export class Fitness {
   private inspect(service: ServiceInstance): Effect.Effect<void> {
     const { nowMs, proposer } = this.with
     const [{ name }, version, beganMs] = [service.service, this.versionOf(service), nowMs()]
+    // Reading a store takes minutes, so it leaves most of the time to calls.
+    const pause = this.with.machine.tables === undefined ? rest : Effect.sleep("20 millis")
     this.wanted.delete(service)
-    return Effect.map(Effect.orDie(inSlices(inspect(storedStateOf(service)), rest)), (report) => {
-      const isClean = report.obstacle === undefined && faultsIn(name, report).length === 0
+    return Effect.map(Effect.orDie(inSlices(inspect(storedStateOf(service)), pause)), (report) => {
+      const isClean = report.obstacle === undefined && faultsIn(name, report).length === 0 &&
+        !report.tables.some(({ isPartial }) => isPartial)
       this.inspected.set(service, {
         report,
         version,

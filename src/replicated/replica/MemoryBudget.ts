@@ -1,5 +1,5 @@
 /**
- * Measures how much memory a node has left for data.
+ * Measures how much memory a node has left for data, and knows whose disk is full.
  *
  * Replicas differ in this, so it is not part of the replicated state. Instead, a call without room never gets into the
  * log.
@@ -19,6 +19,12 @@ const bytesPerMs = 5000
 /** The memory that a node has for data. */
 type Size = Pick<Fullness, "node" | "mostBytes">
 
+/** The size of a node's files, and how large they may grow. */
+export interface DiskUse {
+  readonly diskBytes: number
+  readonly mostDiskBytes: number | undefined
+}
+
 /** A point in the log since the last snapshot. */
 export interface Mark {
   readonly logBytes: number
@@ -34,6 +40,7 @@ export class MemoryBudget {
   private readonly nowMs: () => number
   private readonly sizes = new Map<NodeId, Size>()
   private least: Size
+  private fullDisk: Fullness | undefined
   private snapshotBytes = 0
   private logBytes = 0
   private calls = 0
@@ -51,16 +58,16 @@ export class MemoryBudget {
     return { ...this.self, keptBytes: this.snapshotBytes + this.logBytes }
   }
 
-  /** The node with the least memory, if it has none for more data. */
+  /** A node that has no room for more data, if any. */
   get full(): Fullness | undefined {
     const { keptBytes } = this.own
-    return keptBytes >= this.least.mostBytes ? { ...this.least, keptBytes } : undefined
+    return keptBytes >= this.least.mostBytes ? { ...this.least, keptBytes } : this.fullDisk
   }
 
   /** Whether a node is full, but a new snapshot could be shorter than the last one and the commands since then. */
   get isUncertain(): boolean {
     if (this.full === undefined || this.calls === 0) return false
-    return this.logBytes >= this.snapshotBytes / 4 ||
+    return (this.full !== this.fullDisk && this.logBytes >= this.snapshotBytes / 4) ||
       this.nowMs() - this.countedMs >= restMs + this.snapshotBytes / bytesPerMs
   }
 
@@ -75,6 +82,17 @@ export class MemoryBudget {
     for (const { mostBytes, node } of others) if (mostBytes > 0) this.sizes.set(node, { mostBytes, node })
     for (const node of this.sizes.keys()) if (!isListed(node)) this.sizes.delete(node)
     this.least = [...this.sizes.values()].reduce((a, b) => b.mostBytes < a.mostBytes ? b : a, this.self)
+  }
+
+  /** Notes the disks of the nodes that have answered. One that is down holds up no writes. */
+  hearOfDisks(disks: ReadonlyArray<Partial<DiskUse> & { readonly node: NodeId }>): void {
+    this.fullDisk = disks.map(({ diskBytes = 0, mostDiskBytes = Infinity, node }) => ({
+      node,
+      keptBytes: diskBytes,
+      mostBytes: mostDiskBytes,
+      isDisk: true,
+    }))
+      .find(({ keptBytes, mostBytes }) => keptBytes >= mostBytes)
   }
 
   /** Notes that a command of this size, with this many calls, has been applied. */

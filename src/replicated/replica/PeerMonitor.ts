@@ -10,19 +10,19 @@ import * as Rules from "../machine/Rules.ts"
 import type { Fullness } from "../machine/Service.ts"
 import type { Catalog } from "../wire/Catalog.ts"
 import type { Digests } from "../wire/Digests.ts"
-import { makingRoom } from "../wire/makingRoom.ts"
+import { lackOf } from "../wire/makingRoom.ts"
 import type { CommonRules } from "./CommonRules.ts"
 import type { CommonServices } from "./CommonServices.ts"
 import type { Comparison } from "./Comparison.ts"
 import { Diverged, warningOf } from "./Diverged.ts"
-import type { MemoryBudget } from "./MemoryBudget.ts"
+import type { DiskUse, MemoryBudget } from "./MemoryBudget.ts"
 
 /**
  * What another node reports.
  *
  * @internal
  */
-export interface Peer extends Fullness {
+export interface Peer extends Fullness, Partial<DiskUse> {
   readonly rules: number
   readonly services?: Catalog | undefined
   readonly digests?: Digests | undefined
@@ -42,6 +42,7 @@ export interface Dependencies {
   readonly prepare: () => void
   /** The other nodes, as far as they answer. */
   readonly others: Effect.Effect<ReadonlyArray<Peer>>
+  readonly disk: Effect.Effect<DiskUse>
   /** The present view; `undefined` if the members are fixed. */
   readonly view: () => View.View | undefined
   readonly digests: () => Digests | undefined
@@ -57,8 +58,8 @@ const fullnessLog = (budget: MemoryBudget): Effect.Effect<void> => {
     const { full } = budget
     if (wasFull === (full !== undefined)) return Effect.void
     wasFull = !wasFull
-    return full === undefined ? Effect.logInfo("there is memory for more data again") : Effect.logWarning(
-      `node "${full.node}" has no memory for more data, so writes are refused: ${makingRoom}`,
+    return full === undefined ? Effect.logInfo("there is room for more data again") : Effect.logWarning(
+      `node "${full.node}" has no ${lackOf(full).what} for more data, so writes are refused: ${lackOf(full).cure}`,
     )
   })
 }
@@ -93,7 +94,7 @@ const compare = Effect.fnUntraced(function* (
 
 /** Runs until this replica turns out to differ from a majority. */
 export const watch = (dependencies: Dependencies): Effect.Effect<void, Diverged> => {
-  const { budget, others, prepare, rules, services, view } = dependencies
+  const { budget, disk, others, prepare, rules, self, services, view } = dependencies
   const [logFullness, logOlderNode] = [fullnessLog(budget), olderNodeLog(rules)]
   const round = Effect.gen(function* () {
     prepare()
@@ -103,6 +104,7 @@ export const watch = (dependencies: Dependencies): Effect.Effect<void, Diverged>
     rules.hear(peers, isListed)
     services.hear(peers, isListed)
     budget.hear(peers, isListed)
+    budget.hearOfDisks([...peers.filter(({ node }) => isListed(node)), { node: self, ...yield* disk }])
     yield* logFullness
     yield* logOlderNode
     yield* compare(dependencies, peers)

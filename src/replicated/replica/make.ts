@@ -42,6 +42,7 @@ import { MemoryBudget } from "./MemoryBudget.ts"
 import * as PeerMonitor from "./PeerMonitor.ts"
 import { Leaders } from "./Leaders.ts"
 import { LiveQueries } from "./LiveQueries.ts"
+import { RowKeeper } from "./RowKeeper.ts"
 import { ServiceClock } from "./ServiceClock.ts"
 import * as Status from "./status.ts"
 import { makeAlarm } from "./testClock.ts"
@@ -160,7 +161,12 @@ export const make: (
     const ticker = new Ticker(machine, serviceClock, timers, tick, yield* makeAlarm(clock, serviceClock, tick))
     const present = new Present({ self: id, machine, clock: serviceClock, timers, tick })
     const observeTime = () => serviceClock.observe(machine.nowMs, machine.origin === origin ? "itself" : "another")
-    const compactor = new Compactor({ log, machine, budget, compactAfterLength, draw, fork, onDefect, results })
+    const onReady = (wantsSnapshot: boolean): void => {
+      if (wantsSnapshot) compactor.hurry()
+      if (applier.hasReplayed) applier.compactIfDue()
+    }
+    const rows = options.rows && new RowKeeper({ ...options.rows, log, machine, pipeline, origin, fork, onReady })
+    const compactor = new Compactor({ log, machine, budget, compactAfterLength, draw, fork, onDefect, results, rows })
     const backlogs = new Backlogs((message) => fork(Effect.logWarning(message)))
     let checkAt = 0
     const checkFit = () => {
@@ -186,6 +192,7 @@ export const make: (
       budget,
       checkpoints,
       compactor,
+      rows,
       results,
       onApplied: (batch, evaluation) => {
         if (evaluation !== undefined) onInstalled(evaluation.writeSet, evaluation)
@@ -221,6 +228,7 @@ export const make: (
       },
     })
     yield* applier.restore
+    if (rows !== undefined) yield* rows.dropUnused
 
     let stopped: string | undefined
     /** Why the replica serves nobody, although it still reports its status. */
@@ -307,6 +315,7 @@ export const make: (
         services: common,
         comparison,
         prepare: () => {
+          rows?.write()
           // A full node may have freed memory, or a snapshot may have had to wait for the one before it.
           if (compactor.mayBeDue) applier.compactIfDue()
           // A node may get its vote before there is a leader.
@@ -314,6 +323,10 @@ export const make: (
           announce()
         },
         others,
+        disk: Effect.all({
+          diskBytes: options.diskBytes ?? Effect.succeed(0),
+          mostDiskBytes: options.mostDiskBytes ?? Effect.undefined,
+        }),
         view: () => viewRequests.view,
         digests,
       })

@@ -6,6 +6,7 @@
 import { Effect, Result, Schema } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
+import type { RowStores } from "../../model/RowStore.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import type { ResultLog } from "../machine/commands/results.ts"
 import * as Rules from "../machine/Rules.ts"
@@ -56,6 +57,10 @@ export interface Options {
   readonly clusters?: Clusters
   /** The size of the disk's contents in bytes, for `Status`. Default: 0, which means unknown. */
   readonly diskBytes?: Effect.Effect<number>
+  /** How large the disk's contents may grow before a leader refuses calls. Default: `Infinity`. */
+  readonly mostDiskBytes?: Effect.Effect<number>
+  /** Where a deployed node keeps the tables beyond a total length. Its log must be on the same disk. */
+  readonly rows?: { readonly stores: RowStores; readonly heapLength: number } | undefined
   /** The format of the disk, for `Status`. Default: 0, which means unknown. */
   readonly diskFormat?: number
   /** The version of the node's program, for `Status`. Default: empty, which means unknown. */

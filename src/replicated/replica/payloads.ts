@@ -9,7 +9,7 @@ import { CheckedJson } from "../../model/CheckedJson.ts"
 import { type Fullness, unavailable } from "../machine/Service.ts"
 import type { Located, StateMachine } from "../machine/StateMachine.ts"
 import { isWithin, maxDepth } from "../wire/Depth.ts"
-import { makingRoom } from "../wire/makingRoom.ts"
+import { lackOf } from "../wire/makingRoom.ts"
 import * as messages from "../wire/messages.ts"
 import type { Enlisted } from "./transactions/TransactionRequests.ts"
 
@@ -74,7 +74,9 @@ export const Growth: Schema.Codec<Growth, unknown> = Schema.Struct({
 export const refusalOfGrowth = ({ located: { procedure }, payload }: Accepted, full: Fullness): Growth | undefined => {
   if (procedure.isReadOnly) return undefined
   const error = procedure.whenFull === undefined ? unavailable : procedure.whenFull(payload, full)
-  if (error === unavailable) return { why: `node "${full.node}" has no memory for more: ${makingRoom}` }
+  if (error === unavailable) {
+    return { why: `node "${full.node}" has no ${lackOf(full).what} for more: ${lackOf(full).cure}` }
+  }
   return error === undefined ? undefined : { why: messageOf(error), error: procedure.error.encode(error) }
 }
 

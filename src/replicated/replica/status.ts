@@ -51,6 +51,7 @@ export const make = (
     diskFormat = 0,
     host,
     id: node,
+    mostDiskBytes = Effect.succeed(Infinity),
     services,
     version = "",
     warnings = Effect.succeed([]),
@@ -59,8 +60,8 @@ export const make = (
 ) =>
 ({ catalog, id, isPeer = false, withTables = false }: AskStatus): Effect.Effect<Status> =>
   Effect.map(
-    Effect.all([log.status, diskBytes, warnings]),
-    ([{ decided, first, leader, reign, votes }, bytes, warnings]) => {
+    Effect.all([log.status, diskBytes, mostDiskBytes, warnings]),
+    ([{ decided, first, leader, reign, votes }, bytes, mostDiskBytes, warnings]) => {
       const { keptBytes, mostBytes } = budget.own
       const divergences = comparison?.divergences
       const why = retired()
@@ -82,6 +83,7 @@ export const make = (
         timeMs: machine.nowMs,
         snapshotLength: compactor.snapshotLength,
         diskBytes: bytes,
+        ...mostDiskBytes < Infinity && { mostDiskBytes },
         keptBytes,
         mostBytes: mostBytes === Infinity ? 0 : mostBytes,
         version,

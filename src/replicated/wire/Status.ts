@@ -58,6 +58,8 @@ export interface Status {
   /** The length of the latest snapshot, and the size of the disk's contents; 0 if unknown. */
   readonly snapshotLength: number
   readonly diskBytes: number
+  /** The size of those contents at which writes are refused, if it is known. */
+  readonly mostDiskBytes?: number | undefined
   /** The data that the node keeps in memory, and the most that it has room for; 0 if unknown or without a limit. */
   readonly keptBytes: number
   readonly mostBytes: number
@@ -104,6 +106,7 @@ export const Status: Message.Message<Status> = Message.make("Status", {
   clockMs: Schema.optional(Count),
   snapshotLength: Count,
   diskBytes: Count,
+  mostDiskBytes: Schema.optional(Count),
   keptBytes: zero,
   mostBytes: zero,
   version: Schema.String.pipe(Schema.withDecodingDefaultKey(Effect.succeed(""))),

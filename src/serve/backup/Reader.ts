@@ -8,6 +8,9 @@ import { createHash } from "node:crypto"
 import { Effect, Option, Schema, Stream } from "effect"
 import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { CheckedJson } from "../../model/CheckedJson.ts"
+import { messageOf } from "../../internal/messageOf.ts"
+import * as Text from "../../model/Text.ts"
+import { Spool } from "./Spool.ts"
 import type { Decided } from "../../protocols/log/restore.ts"
 import { Header, magic, trailerOf, version } from "./format.ts"
 
@@ -172,13 +175,21 @@ export class Reader {
   }
 }
 
-/** Reads a whole backup into memory. */
+const noRoom = (cause: unknown): Effect.Effect<never, InvalidBackup> =>
+  cause instanceof Error && "code" in cause
+    ? invalid(
+      `it needs a temporary file of its own size (${messageOf(cause)})`,
+      "set TMPDIR to a directory with that much room",
+    )
+    : Effect.die(cause)
+
+/** Reads a whole backup. The parts of its snapshot come both as strings that are read when they are used, and as texts. */
 export const read = Effect.fnUntraced(function* <E, R>(bytes: Stream.Stream<Uint8Array, E, R>) {
-  const parts: Array<string> = []
+  const spool = new Spool()
   const slots: Array<ReadonlyArray<Schema.Json>> = []
-  const reader = new Reader({ part: (part) => parts.push(part), slot: (commands) => slots.push(commands) })
-  yield* Stream.runForEach(bytes, (chunk) => reader.push(chunk))
+  const reader = new Reader({ part: (part) => spool.add(part), slot: (commands) => slots.push(commands) })
+  yield* Stream.runForEach(bytes, (chunk) => Effect.catchDefect(reader.push(chunk), noRoom))
   const { header } = yield* reader.end
-  const decided: Decided = { snapshot: { end: header.snapshotEnd, parts }, slots }
-  return { header, decided }
+  const decided: Decided = { snapshot: { end: header.snapshotEnd, parts: Text.lazily(spool.texts) }, slots }
+  return { header, decided, texts: spool.texts }
 })

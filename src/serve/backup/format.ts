@@ -15,7 +15,7 @@ import { Schema } from "effect"
 import { Identity } from "../../model/Identity.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { Slot } from "../../model/Slot.ts"
-import type { Decided } from "../../protocols/log/restore.ts"
+import type { Captured } from "./capture.ts"
 
 /** Where a node serves its backups. */
 export const path = "/v1/backup"
@@ -65,20 +65,21 @@ export const trailerOf = (sha256: string): string => `${JSON.stringify({ sha256 
 /** A chunk ends with the first line that makes it this long. */
 const chunkLength = 262_144
 
-function* valuesOf(origin: Origin, { slots, snapshot: { end, parts } }: Decided): Iterable<unknown> {
+function* valuesOf(origin: Origin, { attached, slots, snapshot: { end, parts } }: Captured): Iterable<unknown> {
   const header: Header = {
     ...origin,
     snapshotEnd: end,
-    snapshotParts: parts.length,
+    snapshotParts: parts.length + (attached === undefined ? 0 : attached.parts),
     end: Slot.make(end + slots.length),
   }
   yield { format: "synod backup", version, ...header }
   yield* parts
+  for (let index = 0; attached !== undefined && index < attached.parts; index++) yield attached.read(index)
   yield* slots
 }
 
 /** The bytes of a backup. Each chunk is encoded only when it is asked for. */
-export function* encode(origin: Origin, decided: Decided): Generator<Uint8Array> {
+export function* encode(origin: Origin, decided: Captured): Generator<Uint8Array> {
   const [hash, encoder] = [createHash("sha256"), new TextEncoder()]
   let text = ""
   for (const value of valuesOf(origin, decided)) {

@@ -4,10 +4,12 @@
  * @module
  */
 import { STATUS_CODES } from "node:http"
-import { DateTime, Effect, Stream } from "effect"
+import { DateTime, Effect, Option, Stream } from "effect"
 import { rest } from "../../internal/time/rest.ts"
 import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
-import { capture } from "./capture.ts"
+import type { RowStores } from "../../model/RowStore.ts"
+import { Storage } from "../../storage/Storage.ts"
+import { capture, type Hold } from "./capture.ts"
 import { encode, type Origin, path, snapshotPath } from "./format.ts"
 
 type Handler = (request: Request, guest?: string) => Promise<Response>
@@ -25,10 +27,20 @@ const unavailable = (detail: string) => problem(503, detail, { "retry-after": "1
 
 const headers = { "content-type": "application/octet-stream", "cache-control": "no-store" }
 
+/** Holds checkpoints until a request is over. */
+const holdUntil = (signal: AbortSignal, rows: RowStores): Hold => ({ name }) => {
+  signal.throwIfAborted()
+  signal.addEventListener("abort", rows.hold(name))
+  return (index) => {
+    signal.throwIfAborted()
+    return rows.part(name, index)
+  }
+}
+
 const respond = Effect.fnUntraced(
-  function* (log: ReplicatedLogService, origin: Effect.Effect<Omit<Origin, "time">>) {
+  function* (log: ReplicatedLogService, origin: Effect.Effect<Omit<Origin, "time">>, hold: Hold | undefined) {
     const time = DateTime.formatIso(yield* DateTime.now)
-    const decided = yield* Effect.timeout(capture(log), timeout)
+    const decided = yield* Effect.timeout(capture(log, hold), timeout)
     const body = Stream.fromIteratorSucceed(encode({ ...yield* origin, time }, decided), 1).pipe(Stream.tap(() => rest))
     return new Response(yield* Stream.toReadableStreamEffect(body), { headers })
   },
@@ -59,6 +71,7 @@ export const route: (
   snapshot?: Effect.Effect<number, string>,
 ) => Effect.Effect<Handler> = Effect.fnUntraced(function* (log, origin, others, snapshot) {
   const run = Effect.runPromiseWith(yield* Effect.context<never>())
+  const rows = Option.getOrUndefined(yield* Effect.serviceOption(Storage))?.rows
   /** The signal of the latest request. It aborts when the response is sent, or its client has left. */
   let sending = AbortSignal.abort()
   return async (request, guest) => {
@@ -76,6 +89,6 @@ export const route: (
     if (method !== "GET") return problem(405, `ask for a backup with GET ${path}`, { allow: "GET" })
     if (!sending.aborted) return unavailable("this node is sending another backup")
     sending = signal
-    return await run(respond(log, origin), { signal })
+    return await run(respond(log, origin, rows && holdUntil(signal, rows)), { signal })
   }
 })

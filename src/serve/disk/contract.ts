@@ -18,6 +18,8 @@ export interface ServerDiskService {
   /** The format of the disks that it writes. */
   readonly format: number
   readonly exists: (settings: Settings) => Effect.Effect<boolean>
+  /** How much more the disk's file system takes; `Infinity` if that is unknown. */
+  readonly freeBytes: (settings: Settings) => Effect.Effect<number>
   /** Draws an id that no other disk has. */
   readonly newId: Effect.Effect<string>
   /** Opens the disk, or creates it if the setting `disk` says so. */

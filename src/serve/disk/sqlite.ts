@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { statfsSync } from "node:fs"
 import { Effect, FileSystem, Layer } from "effect"
 import { Storage } from "../../storage/mod.ts"
 import { SqliteStorage } from "../../storage/sqlite/mod.ts"
@@ -41,6 +42,12 @@ export const make: Effect.Effect<ServerDiskService, never, FileSystem.FileSystem
   (files) => ({
     format: Format.latest,
     exists: ({ directory }) => Effect.orElseSucceed(files.exists(filesOf(directory).database), () => false),
+    // Deno may lack the permission to ask, and some file systems have no size.
+    freeBytes: ({ directory }) =>
+      Effect.match(Effect.try(() => statfsSync(directory)), {
+        onSuccess: ({ bavail, blocks, bsize }) => blocks === 0 ? Infinity : bavail * bsize,
+        onFailure: () => Infinity,
+      }),
     newId: Effect.sync(() => crypto.randomUUID()),
     results: ({ directory }) => Results.open(directory),
     open: (settings) =>

@@ -242,8 +242,8 @@ export const settings: { readonly [Name in keyof Settings]: Setting<Settings[Nam
     Config.schema(Amount, "snapshotBytes"),
   ),
   quota: otherwise(
-    512 * 1024 * 1024,
-    "512Mi",
+    8 * 2 ** 30,
+    "8Gi",
     "How many characters the key-value store may hold. The leader's quota applies, so give all nodes the same",
     "CHARACTERS",
     Config.schema(Amount, "quota"),

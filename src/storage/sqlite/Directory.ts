@@ -3,12 +3,12 @@
  *
  * @module
  */
-import { mkdirSync, truncateSync } from "node:fs"
+import { mkdirSync, readFileSync, truncateSync } from "node:fs"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { DirectoryRefused, type Reason } from "./DirectoryRefused.ts"
 import { Damage, explain } from "./failures.ts"
-import { dataIn, type Files, filesOf, makePrivate, remove, segmentsIn, sizeOf } from "./files.ts"
+import { clearRows, dataIn, type Files, filesOf, makePrivate, remove, segmentsIn, sizeOf } from "./files.ts"
 import * as Format from "./format.ts"
 import { Records } from "./journal/Records.ts"
 import { tryLock } from "./Lock.ts"
@@ -186,6 +186,9 @@ const openLocked = (files: Files, options: Options, refuse: Refuse): Omit<Direct
   const empty = isEmpty(files, ownerOf(options))
   checkStart(files, empty, options, refuse)
   if (empty) create(files, options)
+  if (sizeOf(files.damage) !== undefined) {
+    throw new Damage(`its rows are damaged (${readFileSync(files.damage, "utf8")})`)
+  }
   if (sizeOf(files.marker) === undefined) {
     throw new Damage(`the file "synced", which counts the acknowledged syncs, is missing`)
   }
@@ -195,6 +198,8 @@ const openLocked = (files: Files, options: Options, refuse: Refuse): Omit<Direct
     return closingOnError(Records.replay(files), (it) => it.segments.close(), (records) => {
       check(records, marker, options, refuse)
       records.segments.resume()
+      // What a crash has left of the store may be what fills the disk.
+      clearRows(files.rows)
       // A full disk is refused at once, and not when the journal next grows.
       if (!empty) writeMore(files)
       return { files, records, marker }

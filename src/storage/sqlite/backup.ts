@@ -12,7 +12,7 @@ import type { Contents } from "../contract.ts"
 import { metaOf, open, type Refuse } from "./Directory.ts"
 import { DirectoryRefused } from "./DirectoryRefused.ts"
 import { cureOfDamage, explain, startAgain } from "./failures.ts"
-import { copyData, type Files, filesOf, sizeOf } from "./files.ts"
+import { copyInto, dataIn, type Files, filesOf, sizeOf } from "./files.ts"
 import { isDatabaseLocked, tryShare } from "./Lock.ts"
 
 /** The contents of the copy of a node's directory. */
@@ -56,7 +56,7 @@ const readCopyOf = (directory: string, refuse: Refuse): Backup => {
   }
   const temporary = mkdtempSync(join(tmpdir(), "synod-restore-"))
   try {
-    whileAtRest(files, refuse, () => copyData(files, temporary))
+    whileAtRest(files, refuse, () => copyInto(temporary, files, dataIn(files)))
     return read(filesOf(temporary), refuse)
   } finally {
     rmSync(temporary, { recursive: true })

@@ -8,6 +8,7 @@ import {
   closeSync,
   copyFileSync,
   fsyncSync,
+  mkdirSync,
   openSync,
   readdirSync,
   realpathSync,
@@ -25,6 +26,10 @@ export interface Files {
   /** Up to format 6: commits that are not in the database yet. */
   readonly writeAheadLog: string
   readonly marker: string
+  /** The directory of the store of rows. */
+  readonly rows: string
+  /** Describes damage in that store. A start does not read all rows, and would not find it. */
+  readonly damage: string
   /** The id of the process that uses the directory. */
   readonly user: string
   /** An empty database. The process that uses the directory keeps it locked. */
@@ -41,6 +46,8 @@ export const filesOf = (directory: string): Files => ({
   database: `${directory}/synod.db`,
   writeAheadLog: `${directory}/synod.db-wal`,
   marker: `${directory}/synced`,
+  rows: `${directory}/rows`,
+  damage: `${directory}/damaged`,
   user: `${directory}/lock`,
   lock: `${directory}/lock.db`,
   unfinished: `${directory}/unfinished.db`,
@@ -55,9 +62,39 @@ export const segmentOf = ({ directory }: Files, segment: number): string =>
 export const segmentsIn = ({ directory }: Files): ReadonlyArray<number> =>
   readdirSync(directory).filter((name) => /^journal-\d{10}$/.test(name)).sort().map((name) => Number(name.slice(-10)))
 
-/** The paths of all files that hold the node's data. */
+/** Whether a name among the rows is that of a checkpoint. */
+export const isCheckpoint = (name: string): boolean => /^[\w-]+$/.test(name)
+
+/** The names in a directory, which may be missing or on its way out. */
+export const namesIn = (directory: string): ReadonlyArray<string> => {
+  try {
+    return readdirSync(directory)
+  } catch (cause) {
+    if (hasCode(cause, "ENOENT")) return []
+    throw cause
+  }
+}
+
+/** The paths of the files in these directories of the store of rows. */
+export const rowsIn = ({ rows }: Files, isWanted: (name: string) => boolean): ReadonlyArray<string> =>
+  namesIn(rows).filter(isWanted).flatMap((name) => namesIn(`${rows}/${name}`).map((file) => `${rows}/${name}/${file}`))
+
+/** Removes everything but the checkpoints from a store of rows. */
+export const clearRows = (rows: string): void => {
+  for (const name of namesIn(rows)) if (!isCheckpoint(name)) rmSync(`${rows}/${name}`, { recursive: true })
+}
+
+/** The size of all data. A file with several names counts once. */
+export const bytesIn = (files: Files): number => {
+  const found = [...dataIn(files), ...rowsIn(files, () => true)].flatMap((path) =>
+    statSync(path, { throwIfNoEntry: false }) ?? []
+  )
+  return new Map(found.map(({ ino, size }) => [ino, size])).values().reduce((sum, size) => sum + size, 0)
+}
+
+/** The paths of the files that hold the node's data, except for its rows. */
 export const dataIn = (files: Files): ReadonlyArray<string> => [
-  ...[files.marker, files.database, files.writeAheadLog].filter((path) => sizeOf(path) !== undefined),
+  ...[files.marker, files.database, files.writeAheadLog, files.damage].filter((path) => sizeOf(path) !== undefined),
   ...segmentsIn(files).map((segment) => segmentOf(files, segment)),
 ]
 
@@ -114,12 +151,15 @@ export const writeWhole = (file: number, bytes: Uint8Array, position: number): v
   }
 }
 
-/** Copies the data into an existing directory. The originals may be read-only, but the copies are not. */
-export const copyData = (from: Files, to: string): void => {
-  for (const path of dataIn(from)) {
+/** Copies files into another directory, durably. The originals may be read-only, but the copies are not. */
+export const copyInto = (to: string, from: Files, paths: ReadonlyArray<string>): void => {
+  for (const path of paths) {
     const copy = to + path.slice(from.directory.length)
+    mkdirSync(dirname(copy), { recursive: true, mode: 0o700 })
     copyFileSync(path, copy)
     chmodSync(copy, ownerOnly)
+    withFile(copy, "r+", fsyncSync)
+    syncNames(dirname(copy))
   }
 }
 

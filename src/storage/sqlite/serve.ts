@@ -3,13 +3,17 @@
  *
  * @module
  */
+import { writeFileSync } from "node:fs"
 import { Effect, type Scope } from "effect"
+import { messageOf } from "../../internal/messageOf.ts"
+import { RocksEngine } from "../rows/rocksdb/RocksEngine.ts"
+import { Stores } from "../rows/Stores.ts"
 import type { Contents, StorageService, Write } from "../contract.ts"
 import { StorageError } from "../Storage.ts"
 import { type Directory, open, type Options } from "./Directory.ts"
 import { DirectoryRefused } from "./DirectoryRefused.ts"
 import { cureOfDamageWhileRunning, explain } from "./failures.ts"
-import { dataIn, sizeOf } from "./files.ts"
+import { bytesIn, ownerOnly } from "./files.ts"
 import type { Guard } from "./journal/Records.ts"
 import type { Change } from "./Meta.ts"
 import type { SqliteDiskService } from "./SqliteDisk.ts"
@@ -18,6 +22,7 @@ import type { SqliteDiskService } from "./SqliteDisk.ts"
 export interface OpenDisk {
   readonly storage: StorageService
   readonly disk: SqliteDiskService
+  readonly engine: RocksEngine
 }
 
 /** Makes the services of an open directory. After the first failure every operation fails with the same error. */
@@ -54,8 +59,16 @@ export const serve = ({ files, isOpen, marker, records }: Directory): OpenDisk =
     records.sync(writes, change)
     marker.write(records.syncs)
   }
+  const engine = new RocksEngine(files.rows, (cause) => {
+    const { isDamage, problem } = explain(cause)
+    failure ??= new StorageError({ operation: isDamage ? "load" : "sync", problem })
+    if (isDamage) writeFileSync(files.damage, messageOf(cause), { mode: ownerOnly })
+    return failure
+  })
   return {
+    engine,
     storage: {
+      rows: new Stores(engine),
       load: orFail("load", (): Contents => records.load()),
       write: (writes) => {
         for (const write of writes) waiting.push(write)
@@ -77,11 +90,26 @@ export const serve = ({ files, isOpen, marker, records }: Directory): OpenDisk =
       cell: (name) => orFail("load", () => records.cell(name)),
       sizeBytes: orFail(
         "load",
-        () => dataIn(files).reduce((sum, path) => sum + (sizeOf(path) ?? 0), 0),
+        () => bytesIn(files),
       ),
     },
   }
 }
+
+const opening = (options: Options): Effect.Effect<Directory, DirectoryRefused> =>
+  Effect.suspend(() => {
+    try {
+      return Effect.succeed(open(options))
+    } catch (cause) {
+      return cause instanceof DirectoryRefused ? Effect.fail(cause) : Effect.die(cause)
+    }
+  })
+
+const closing = (resource: Directory | RocksEngine): Effect.Effect<void> =>
+  Effect.catch(
+    Effect.try({ try: () => resource.close(), catch: (cause) => explain(cause) }),
+    ({ problem }) => Effect.logWarning(`the disk failed while the node was stopping: ${problem}`),
+  )
 
 /** Waits for the end of the current turn of the event loop, when networks send. */
 const turn: Effect.Effect<void> = Effect.callback((resume) => queueMicrotask(() => resume(Effect.void)))
@@ -91,27 +119,10 @@ const turn: Effect.Effect<void> = Effect.callback((resume) => queueMicrotask(() 
  * The leader's proposal then reaches its peers, and they sync it while the leader's own disk is busy. Waiting for the
  * disk on another thread makes a lone client slower (`deno task bench disk`).
  */
-export const make = (options: Options): Effect.Effect<OpenDisk, DirectoryRefused, Scope.Scope> =>
-  Effect.map(
-    Effect.acquireRelease(
-      Effect.suspend(() => {
-        try {
-          return Effect.succeed(open(options))
-        } catch (cause) {
-          return cause instanceof DirectoryRefused ? Effect.fail(cause) : Effect.die(cause)
-        }
-      }),
-      ({ close }) =>
-        Effect.suspend(() => {
-          try {
-            return Effect.succeed(close())
-          } catch (cause) {
-            return Effect.logWarning(`the disk failed while the node was stopping: ${explain(cause).problem}`)
-          }
-        }),
-    ),
-    (directory) => {
-      const { disk, storage } = serve(directory)
-      return { disk, storage: { ...storage, sync: Effect.andThen(turn, storage.sync) } }
-    },
-  )
+export const make: (options: Options) => Effect.Effect<OpenDisk, DirectoryRefused, Scope.Scope> = Effect.fnUntraced(
+  function* (options) {
+    const served = serve(yield* Effect.acquireRelease(opening(options), closing))
+    yield* Effect.addFinalizer(() => closing(served.engine))
+    return { ...served, storage: { ...served.storage, sync: Effect.andThen(turn, served.storage.sync) } }
+  },
+)

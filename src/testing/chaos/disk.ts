@@ -4,7 +4,16 @@
  * @module
  */
 import { chmodSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs"
-import { copyData, filesOf, segmentOf, segmentsIn, sizeOf } from "../../storage/sqlite/files.ts"
+import {
+  copyInto,
+  dataIn,
+  filesOf,
+  isCheckpoint,
+  rowsIn,
+  segmentOf,
+  segmentsIn,
+  sizeOf,
+} from "../../storage/sqlite/files.ts"
 import * as Frames from "../../storage/sqlite/journal/frames.ts"
 
 /** A sector of a disk. */
@@ -80,7 +89,9 @@ export const damage = (directory: string, how: Damage, chance: Chance): void => 
 export const setWritable = (directory: string, isWritable: boolean): void => {
   if (sizeOf(directory) === undefined) return
   if (isWritable) chmodSync(directory, 0o700)
-  for (const name of readdirSync(directory)) chmodSync(`${directory}/${name}`, isWritable ? 0o600 : 0o400)
+  for (const entry of readdirSync(directory, { withFileTypes: true })) {
+    if (entry.isFile()) chmodSync(`${directory}/${entry.name}`, isWritable ? 0o600 : 0o400)
+  }
   if (!isWritable) chmodSync(directory, 0o500)
 }
 
@@ -99,5 +110,6 @@ export const lose = (directory: string, keptAs?: string): void => {
 export const copy = (from: string, to: string): void => {
   rmSync(to, { recursive: true, force: true })
   mkdirSync(to, { mode: 0o700 })
-  copyData(filesOf(from), to)
+  const files = filesOf(from)
+  copyInto(to, files, [...dataIn(files), ...rowsIn(files, isCheckpoint)])
 }

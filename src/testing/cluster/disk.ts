@@ -27,14 +27,14 @@ export class ProcessDisk {
   #failure: StorageError | undefined
   readonly #storage: StorageService
 
-  constructor({ load, sync, write }: StorageService) {
+  constructor({ load, rows, sync, write }: StorageService) {
     const guarded = <A>(operation: Effect.Effect<A, StorageError>) =>
       Effect.suspend(() =>
         this.#failure === undefined
           ? Effect.tapError(operation, (error) => Effect.sync(() => this.#failure = error))
           : Effect.fail(this.#failure)
       )
-    this.#storage = { load: guarded(load), sync: Semaphore.makeUnsafe(1).withPermit(guarded(sync)), write }
+    this.#storage = { load: guarded(load), sync: Semaphore.makeUnsafe(1).withPermit(guarded(sync)), write, rows }
   }
 
   /** Whether the hardware has reported a failure to this process. */
@@ -48,7 +48,17 @@ export class ProcessDisk {
       const label = cell === undefined ? undefined : decode(cell)
       const exists = () => Effect.succeed(label !== undefined)
       const open = ({ disk }: Settings) => Layer.unwrap(this.#open(label, disk))
-      return { isEmpty: label === undefined, disk: { format: 0, exists, newId, open, results: () => Effect.undefined } }
+      return {
+        isEmpty: label === undefined,
+        disk: {
+          format: 0,
+          exists,
+          newId,
+          open,
+          results: () => Effect.undefined,
+          freeBytes: () => Effect.succeed(Infinity),
+        },
+      }
     })
   }
 
@@ -61,7 +71,7 @@ export class ProcessDisk {
       const problem = `the disk is ${found === undefined ? "" : "not "}empty, and the node was started as "${kind}"`
       return yield* new StorageError({ operation: "load", problem })
     }
-    const { load, sync, write } = this.#storage
+    const { load, rows, sync, write } = this.#storage
     let label = found ?? { isReplaced: kind === "replaced" }
     const keep = (change: Partial<Label>) =>
       Effect.suspend(() => {
@@ -75,7 +85,7 @@ export class ProcessDisk {
       logs,
     }))
     return Layer.merge(
-      Layer.succeed(Storage, { load: unlabelled, sync, write, deletesCells: true }),
+      Layer.succeed(Storage, { load: unlabelled, sync, write, rows, deletesCells: true }),
       Layer.succeed(SqliteDisk, {
         isReplaced: Effect.sync(() => label.isReplaced),
         markWhole: keep({ isReplaced: false }),

@@ -4,6 +4,8 @@
  * @module
  */
 import { Duration, Effect, type Random } from "effect"
+import { MemoryEngine } from "../../storage/rows/MemoryEngine.ts"
+import { Stores } from "../../storage/rows/Stores.ts"
 import { type BehavingDisk, diskThat, type Settled } from "../../storage/Memory.ts"
 import { type Contents, StorageError, type StorageService, type Write } from "../../storage/Storage.ts"
 import { ActiveSet } from "./ActiveSet.ts"
@@ -26,6 +28,9 @@ const writesOf = ({ cells, logs }: Contents): ReadonlyArray<Write> => [
   })),
 ]
 
+/** The checkpoints that belong to each copy of a disk. */
+const copiedRows = new WeakMap<Contents, MemoryEngine>()
+
 /**
  * A disk that outlives its node, with its current faults. A method that begins a fault returns a function that ends it.
  */
@@ -45,6 +50,7 @@ export class Disk {
   #hasFailed = false
   #isReplaced = false
   #platter: BehavingDisk
+  readonly #rows = new MemoryEngine(Effect.suspend(() => this.#wait))
   #damage = new Damage()
 
   constructor(syncTime: Duration.Input, random: Random.Random) {
@@ -77,6 +83,7 @@ export class Disk {
     write: (writes) => this.#platter.storage.write(writes),
     sync: Effect.suspend(() => this.#platter.storage.sync),
     deletesCells: true,
+    rows: new Stores(this.#rows),
   }
 
   /** Loses all unsynced writes, as in a crash of the node. */
@@ -89,17 +96,21 @@ export class Disk {
   replace(): void {
     this.#platter = this.#make()
     this.#damage = new Damage()
+    this.#rows.copyFrom(undefined)
     this.#isReplaced = true
   }
 
   /** Copies everything that is synced, as a snapshot of the volume does. The node may be running. */
   copy(): Contents {
-    return this.#platter.contents()
+    const contents = this.#platter.contents()
+    copiedRows.set(contents, new MemoryEngine(Effect.void).copyFrom(this.#rows))
+    return contents
   }
 
   /** Puts a copy in place of all contents. The node must be down. */
   putBack(copy: Contents): void {
     this.#platter = this.#make(writesOf(copy))
+    this.#rows.copyFrom(copiedRows.get(copy))
     this.#damage = new Damage()
   }
 

@@ -121,6 +121,7 @@ export class Incarnation<R> {
       },
       sync: ifAlive(Effect.provideService(storage.sync, Clock.Clock, clock)),
       deletesCells: storage.deletesCells === true,
+      rows: storage.rows,
     }
   }
 }

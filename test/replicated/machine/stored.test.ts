@@ -1,4 +1,5 @@
 /** Stored values, their patches, and the text of write sets, on random data. */
+import { spanOf } from "../../../src/model/table/Range.ts"
 import { describe, expect, it } from "@effect/vitest"
 import { noKeys, Row, Rows, type Stored } from "../../../src/model/table/Rows.ts"
 import { Compact } from "../../../src/replicated/machine/chain/compact.ts"
@@ -70,8 +71,8 @@ const shown = (stored: Stored) =>
         ? [
           part.header,
           part.weight,
-          part.tree.toArray(),
-          [...part.indexes].map(([name, index]) => [name, ...index.within(() => 0, false)]).sort(),
+          Array.from(part.entries()),
+          part.contents.indexNames.map((index) => [index, ...part.contents.entries(spanOf({ index }))]).sort(),
         ]
         : part,
   )

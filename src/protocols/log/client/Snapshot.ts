@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { Attachment } from "../../../model/RowStore.ts"
 import type { Slot } from "../../../model/Slot.ts"
 
 /** The result of all commands in the slots below `end`. It replaces these slots. */
@@ -13,6 +14,8 @@ export interface Snapshot {
    * when it is used, so read the parts while the node runs.
    */
   readonly parts: ReadonlyArray<string>
+  /** A checkpoint on this node's disk that belongs to it. Other nodes get its parts after those above, as ordinary ones. */
+  readonly attachment?: Attachment | undefined
 }
 
 /** A snapshot that is still being written. Its parts go to the disk as they come, so its text is never in memory as a whole. */
@@ -20,7 +23,7 @@ export interface SnapshotDraft {
   /** Adds the next part, from the second on. Let the node do its other work after every few parts. */
   readonly add: (part: string) => void
   /** Returns the snapshot for `compact`. The first part comes last, so that it can describe the others. */
-  readonly finish: (first: string) => Snapshot
+  readonly finish: (first: string, attachment?: Attachment) => Snapshot
 }
 
 /** The greatest length of a part of a snapshot, in UTF-16 units. One message carries one part. */

@@ -11,8 +11,7 @@ import { messageOf } from "../../../internal/messageOf.ts"
 import { NotStorable } from "../../../model/storable/NotStorable.ts"
 import { type Definition, weights } from "../../../model/table/Definition.ts"
 import { compare, type Key } from "../../../model/table/Key.ts"
-import { type Header, Row, type Rows } from "../../../model/table/Rows.ts"
-import { sample } from "../../../model/table/tree.ts"
+import { type Header, lentRows, Row, type Rows } from "../../../model/table/Rows.ts"
 import { type Source, TableValue } from "../../../model/table/value.ts"
 import { diff } from "../stored/Patch.ts"
 import { fieldOf, isFields, isRows, type Stored, untransformed } from "../stored/Stored.ts"
@@ -20,6 +19,9 @@ import { type Codec, type Context, expect, faultOf, mustRecheck, type Pair, stor
 
 /** The size of a sample. A table with no more rows gets new indexes at once. */
 export const sampledRows = 256
+
+/** The size of later samples of a table in a store. A follower takes one for each read, if much has changed meanwhile. */
+const sampledAgain = 8
 
 /** A row is stored under another key than this program gives it. */
 class OtherKey extends NotStorable {}
@@ -74,8 +76,10 @@ export class TableCodec implements Codec {
     }
     if (!rows.isStored) {
       const before = isTable(last?.value) && last.value.rows.isStored ? last.value.rows : undefined
-      rows.visitDifferences(before, (key, row, old) => {
-        if (row !== undefined && row.data === undefined) this.storeOver(key, row, old, (before ?? rows).header, context)
+      const near = rows.ifNear(before)
+      rows.visitDifferences(near, (key, row, old) => {
+        if (row === undefined || row.data !== undefined) return
+        this.storeOver(key, row, near === before ? old : before?.get(key), (before ?? rows).header, context)
       })
       rows.isStored = true
     }
@@ -128,9 +132,9 @@ export class TableCodec implements Codec {
   }
 
   /** Throws if it can read no row of a sample. */
-  tryOut({ header, tree }: Rows, context: Context): void {
+  tryOut({ contents, header }: Rows, context: Context): void {
     const results: Array<Result.Result<Pair, NotStorable>> = []
-    sample(tree, sampledRows, (key, row) => {
+    contents.sample(sampledRows, (key, row) => {
       if (row !== undefined && results.at(-1)?._tag !== "Success") results.push(this.decode(key, row, header, context))
     })
     if (results.every(Result.isFailure) && results[0] !== undefined) throw new Error(this.describe(results[0].failure))
@@ -166,7 +170,7 @@ export class TableCodec implements Codec {
 
   private rebuilt(rows: Rows, context: Context): Rows {
     const draft = this.completed(rows)
-    rows.tree.forEachPair((key, row) => draft.put(key, this.renewed(key, row, rows.header, context), row))
+    for (const [key, row] of rows.entries()) draft.put(key, this.renewed(key, row, rows.header, context), row)
     return draft
   }
 
@@ -186,13 +190,13 @@ export class TableCodec implements Codec {
       if (Result.isSuccess(decoded)) this.mismatchesOf(row, decoded.success.value).forEach((name) => found.add(name))
       else if (decoded.failure instanceof OtherKey) throw decoded.failure
     }
-    if (seen === undefined) sample(rows.tree, sampledRows, look)
+    if (rows.ifNear(seen) === undefined) rows.contents.sample(seen === undefined ? sampledRows : sampledAgain, look)
     else rows.visitDifferences(seen, look)
     return found
   }
 
   private hasOlderForm(rows: Rows, context: Context): boolean {
-    const first = this.with.hasOlderForm ? rows.tree.nextHigherPair(undefined) : undefined
+    const [first] = this.with.hasOlderForm ? rows.entries() : []
     return first !== undefined && Result.isFailure(this.decode(...first, rows.header, context)) &&
       Result.isSuccess(Result.try(() => this.with.whole.load(rows, undefined, context)))
   }
@@ -220,8 +224,9 @@ export class TableCodec implements Codec {
       )
     }
     const { value } = decoded.success
-    if (this.isMutable) context.lent?.set(row, [key, value])
-    else if (context.isMigration !== true && row.decodedFor === undefined) {
+    if (this.isMutable) {
+      if (context.lent?.set(row, [key, value]) !== undefined) lentRows.add(row)
+    } else if (context.isMigration !== true && row.decodedFor === undefined) {
       row.value = value
       row.decodedFor = this.definition
     }

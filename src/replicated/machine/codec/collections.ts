@@ -148,7 +148,7 @@ export class HashedCodec<C> implements Codec {
   private placeOf(key: unknown, rows: Rows, context: Context): Key {
     const usual = this.newPlaceOf(key, context)
     if (rows.get(usual) !== undefined) return usual
-    for (const [place, row] of rows.tree.entries()) if (Equal.equals(this.keyIn(row, context), key)) return place
+    for (const [place, row] of rows.entries()) if (Equal.equals(this.keyIn(row, context), key)) return place
     throw new Error("a key of a collection is not among its stored rows")
   }
 }

@@ -23,7 +23,7 @@ const rowsPerStep = 256
 function* storing({ rows }: TableValue, codec: TableCodec, context: Context): Work<void> {
   const ofNone = digestOf(Rows.of(rows.header))
   let digest = ofNone
-  for (const pairs of Iterable.chunksOf(rows.tree.entries(), rowsPerStep)) {
+  for (const pairs of Iterable.chunksOf(rows.entries(), rowsPerStep)) {
     for (const [key, row] of pairs) codec.storeRow(key, row, undefined, context)
     digest = digest + digestOf(Rows.of(rows.header, pairs.map(([key]) => key), pairs.map(([, row]) => row))) - ofNone |
       0

@@ -7,6 +7,7 @@
 import * as JsonLength from "../../../model/JsonLength.ts"
 import { partAt } from "../../../model/storable/tables.ts"
 import type { Key } from "../../../model/table/Key.ts"
+import { spanOf } from "../../../model/table/Range.ts"
 import type { Rows } from "../../../model/table/Rows.ts"
 import type { Context } from "../codec/Codec.ts"
 import { type TableCodec, without } from "../codec/TableCodec.ts"
@@ -18,13 +19,13 @@ const [rowsPerSlice, convertedPerSlice, lengthPerSlice] = [512, 128, 524_288]
 
 /** How far the sweep of a table has come. */
 interface Cursor {
-  readonly next: Key | undefined
+  readonly last: Key | undefined
   readonly done: number
 }
 
 const isBehind = (rows: Rows, codec: TableCodec): boolean =>
   rows.outdated > 0 || codec.incompleteIn(rows).length > 0 ||
-  rows.indexes.keys().some((name) => !Object.hasOwn(codec.definition.header.built, name))
+  rows.contents.indexNames.some((name) => !Object.hasOwn(codec.definition.header.built, name))
 
 /** The sweep of one service by one leader. It visits each table once, since some rows may be beyond it. */
 export class Sweep {
@@ -62,21 +63,22 @@ export class Sweep {
   }
 
   private slice(rows: Rows, codec: TableCodec, context: Context): Rows {
-    const { done, next } = this.cursors.get(codec) ?? { next: undefined, done: 0 }
+    const { done, last } = this.cursors.get(codec) ?? { last: undefined, done: 0 }
     const draft = rows.draft()
-    let [count, converted, length] = [0, 0, 0]
-    for (const [key, row] of rows.tree.entries(next)) {
+    let [count, converted, length, latest] = [0, 0, 0, last]
+    for (const [key, row] of rows.contents.rows(spanOf({ after: last === undefined ? undefined : [last, last] }))) {
       if (count === rowsPerSlice || converted === convertedPerSlice || length >= lengthPerSlice) {
-        this.cursors.set(codec, { next: key, done: done + count })
+        this.cursors.set(codec, { last: latest, done: done + count })
         return draft
       }
       const renewed = codec.renewed(key, row, rows.header, context)
       if (renewed !== row) draft.put(key, renewed, row)
+      latest = key
       count++
       if (row.version < rows.header.migrations.length) converted++
       if (isFlat(renewed.data)) length += JsonLength.of(renewed.data)
     }
-    this.cursors.set(codec, { next: undefined, done: done + count })
+    this.cursors.set(codec, { last: undefined, done: done + count })
     this.finished.add(codec)
     return codec.completed(draft)
   }

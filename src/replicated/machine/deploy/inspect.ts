@@ -14,6 +14,8 @@ import { isSame, type Key } from "../../../model/table/Key.ts"
 import { type Row, Rows } from "../../../model/table/Rows.ts"
 import type { Context } from "../codec/Codec.ts"
 import type { TableCodec } from "../codec/TableCodec.ts"
+import { OnStore } from "../rows/OnStore.ts"
+import { duplicatesOf, rowsOf } from "../rows/surveying.ts"
 import { costOfRow, type Work } from "../snapshot/Work.ts"
 import type { StoredState } from "../StoredState.ts"
 
@@ -42,6 +44,8 @@ export interface TableReport {
   readonly rebuilt: ReadonlySet<string>
   /** The stored indexes that it does not have. */
   readonly dropped: ReadonlyArray<string>
+  /** Whether a unique index must be built before its collisions show. */
+  readonly isPartial?: boolean
 }
 
 /** What a program meets in the data of a service. */
@@ -71,13 +75,19 @@ const indexed = (
       catch: (error) => new NotStorable(`makes a function of its table throw (${messageOf(error)})`, [key]),
     }))
 
-function* inspectTable(codec: TableCodec, rows: Rows, context: Context): Work<TableReport> {
+/** Looks for collisions only in the indexes that pass a test. It keeps all keys of those in memory. */
+function* inspectRows(
+  codec: TableCodec,
+  rows: Rows,
+  context: Context,
+  isWanted: (index: string) => boolean,
+): Work<TableReport> {
   const { header: { built }, indexes } = codec.definition
   const [refused, collisions]: [Faults, Faults] = [{ count: 0, first: [] }, { count: 0, first: [] }]
   const rebuilt = new Set(codec.incompleteIn(rows))
   const owners = new Map<string, Key>()
-  for (const [key, row] of rows.tree.entries()) {
-    yield row.version < rows.header.migrations.length ? costOfConverting * costOfRow : costOfRow
+  for (const [key, row] of rowsOf(rows)) {
+    yield 4 * row.length + (row.version < rows.header.migrations.length ? costOfConverting * costOfRow : costOfRow)
     const own = indexed(codec, key, row, rows, context)
     if (Result.isFailure(own)) {
       note(refused, () => codec.describe(own.failure))
@@ -87,7 +97,7 @@ function* inspectTable(codec: TableCodec, rows: Rows, context: Context): Work<Ta
     for (const [at, { isUnique, name }] of indexes.entries()) {
       const indexKey = own.success.keyIn(name)
       if (!isSame(indexKey, row.keyIn(name))) rebuilt.add(name)
-      if (!isUnique || indexKey === undefined) continue
+      if (!isUnique || indexKey === undefined || !isWanted(name)) continue
       const text = JSON.stringify([at, indexKey])
       const owner = owners.get(text)
       if (owner === undefined) owners.set(text, key)
@@ -98,13 +108,32 @@ function* inspectTable(codec: TableCodec, rows: Rows, context: Context): Work<Ta
   return { table: codec.name, rows: rows.size, refused, collisions, rebuilt, dropped }
 }
 
-/** Inspects a state as it would be once its pending migrations have begun. */
-export function* inspect(present: StoredState): Work<Report> {
+/** A table in a store may have more keys than fit into memory. Its stored indexes show their collisions, once they are built. */
+function* inspectTable(codec: TableCodec, rows: Rows, context: Context, isAhead: boolean): Work<TableReport> {
+  const { contents } = rows
+  if (!(contents instanceof OnStore)) return yield* inspectRows(codec, rows, context, () => true)
+  const first = yield* inspectRows(codec, rows, context, () => false)
+  const unique = codec.definition.indexes.filter(({ isUnique }) => isUnique).map(({ name }) => name)
+  const isRebuilt = (index: string) => first.rebuilt.has(index)
+  const report = isAhead && unique.some(isRebuilt) ? yield* inspectRows(codec, rows, context, isRebuilt) : first
+  for (const index of unique.filter((index) => !isRebuilt(index))) {
+    for (const page of duplicatesOf(contents, index)) {
+      for (const [a, b] of page) {
+        note(report.collisions, () => `in ${codec.name}, ${collision(index, a.indexKey, [a.key, b.key])}`)
+      }
+      yield 512 * costOfRow
+    }
+  }
+  return { ...report, isPartial: !isAhead && unique.some(isRebuilt) }
+}
+
+/** Inspects a state as it would be once its pending migrations have begun. Ahead of a deploy, it cannot wait for new indexes. */
+export function* inspect(present: StoredState, isAhead = false): Work<Report> {
   const state = present.migrated()
   const tables: Array<TableReport> = []
   for (const { codec, path } of state.tables) {
     const rows = partAt(state.stored, path)
-    if (rows instanceof Rows) tables.push(yield* inspectTable(codec, rows, state.reader))
+    if (rows instanceof Rows) tables.push(yield* inspectTable(codec, rows, state.reader, isAhead))
   }
   return { migrations: present.pending.map(({ name }) => name), obstacle: state.obstacle?.why, tables }
 }

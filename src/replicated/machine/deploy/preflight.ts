@@ -3,6 +3,8 @@
  *
  * @module
  */
+import type { RowStores } from "../../../model/RowStore.ts"
+import { importing } from "../rows/importing.ts"
 import { Cause, Exit, Predicate } from "effect"
 import { partAt } from "../../../model/storable/tables.ts"
 import { isRows } from "../stored/Stored.ts"
@@ -60,9 +62,21 @@ const ofReport = ({ migrations, obstacle, tables }: Report): ReadonlyArray<OfSer
     ...tables.flatMap(ofTable),
   ]
 
+/** A snapshot, and a place for the tables that its node had in a store. */
+export interface Source {
+  readonly parts: Iterable<string>
+  readonly stores: RowStores
+}
+
+const restore = (machine: StateMachine, { parts: all, stores }: Source): void => {
+  const parts = Iterator.from(all)
+  const image = Image.decode(parts)
+  finish(machine.restoring(image, image.store && finish(importing(stores, image.store, parts, 2 ** 20))))
+}
+
 /** Does what a node would do at its start. Returns how many calls it has run again. */
-const replay = (machine: StateMachine, parts: Iterable<string> | undefined, commands: Iterable<unknown>): number => {
-  if (parts !== undefined) machine.restore(Image.decode(parts))
+const replay = (machine: StateMachine, snapshot: Source | undefined, commands: Iterable<unknown>): number => {
+  if (snapshot !== undefined) restore(machine, snapshot)
   let calls = 0
   for (const command of commands) {
     const part = toPart(command)
@@ -102,14 +116,14 @@ const isConverted = ({ obstacle, stored }: StoredState, { codecs }: Compiled): b
 /** Holds a program against a snapshot, if there is one, and the commands after it. */
 export const preflight = (
   program: ReadonlyArray<Compiled>,
-  parts: Iterable<string> | undefined,
+  snapshot: Source | undefined,
   commands: Iterable<unknown>,
 ): Preflight => {
   // Old commands die again as they did the first time.
   const machine = new StateMachine(program, () => {}, () => {})
   const [services, findings]: [Array<Preflight["services"][number]>, Array<Finding>] = [[], []]
   try {
-    const calls = replay(machine, parts, commands)
+    const calls = replay(machine, snapshot, commands)
     if (calls > 0) findings.push(ofCommands(calls))
   } catch (error) {
     return { services, findings: [{ service: null, kind: "unreadable", fails: true, text: messageOf(error) }] }
@@ -126,7 +140,7 @@ export const preflight = (
       })
       continue
     }
-    const report = finish(inspect(storedStateOf(instance)))
+    const report = finish(inspect(storedStateOf(instance), true))
     if (isConverted(storedStateOf(instance), instance.service)) {
       findings.push({ service, kind: "migration", fails: false, text: converted })
     }

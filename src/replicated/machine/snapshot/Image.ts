@@ -1,11 +1,12 @@
 /**
- * Writes a state machine as text, for snapshots. Equal machines have equal texts.
+ * Writes a state machine as text, for snapshots. Equal machines without a store have equal texts.
  *
- * The first part is a header with the length and the SHA-256 of the rest. The rest is JSON, cut into parts.
+ * The first part is a header with the length and the SHA-256 of the rest. The rest is JSON, cut into parts. The parts of a
+ * store's checkpoint may follow.
  *
  * @module
  */
-import { Cause, Exit, Schema } from "effect"
+import { Cause, Exit, Option, Schema } from "effect"
 import type { TaggedErrorClass } from "../../../internal/TaggedError.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
 import { maxPartLength } from "../../../protocols/ReplicatedLog.ts"
@@ -31,11 +32,19 @@ export const toInvalid = (error: unknown): InvalidImage =>
   error instanceof InvalidImage ? error : new InvalidImage({ problem: messageOf(error) })
 
 /** The version of the format. A change that older versions cannot read needs a new one. */
-export const version = 6
+export const version = 7
 
-/** The version of the format that an image needs: 6 for stored states, 5 for transactions, and 4 for states that their Schemas refuse. */
-const versionOf = ({ services, stored, transactions }: StateMachineImage): number =>
-  stored !== undefined ? 6 : transactions !== undefined ? 5 : services.some(({ raw }) => raw !== undefined) ? 4 : 3
+/** The version of the format that an image needs: 7 with a store, 6 for stored states, 5 for transactions, and 4 for states that their Schemas refuse. */
+const versionOf = ({ services, store, stored, transactions }: StateMachineImage): number =>
+  store !== undefined
+    ? 7
+    : stored !== undefined
+    ? 6
+    : transactions !== undefined
+    ? 5
+    : services.some(({ raw }) => raw !== undefined)
+    ? 4
+    : 3
 
 const Header = Schema.Struct({
   format: Schema.Literal("synod services"),
@@ -88,7 +97,11 @@ export const decode = (parts: Iterable<string>): StateMachineImage => finish(rea
 /** Hashing a text takes about a quarter of the time of writing it. */
 const costOfHash = 0.25
 
-/** Reads an image, and each of its parts only once. Throws an `InvalidImage` that says what is wrong with them. */
+/** The length of an image by its first part, without any checkpoint; `undefined` if that part is damaged. */
+export const lengthIn = (first: string | undefined): number | undefined =>
+  Option.getOrUndefined(Schema.decodeUnknownOption(Schema.fromJsonString(Header))(first))?.length
+
+/** Reads an image, and each of its parts only once. It leaves those of a checkpoint in their iterator. Throws an `InvalidImage` that says what is wrong with them. */
 export function* reading(all: Iterable<string>): Work<StateMachineImage> {
   const parts = Iterator.from(all)
   const first = yield* parse([parts.next().value ?? ""])
@@ -104,11 +117,12 @@ export function* reading(all: Iterable<string>): Work<StateMachineImage> {
   }
   const hash = new Sha256()
   let there = 0
-  const rest = parts.map((part) => {
-    hash.add(part)
-    there += part.length
-    return part
-  })
+  const rest = (function* () {
+    for (let next; (written < 7 || there < length) && (next = parts.next()).done !== true; yield next.value) {
+      hash.add(next.value)
+      there += next.value.length
+    }
+  })()
   const json = yield* parse(rest)
   // Damage may have ended the JSON early.
   for (const part of rest) yield costOfHash * part.length

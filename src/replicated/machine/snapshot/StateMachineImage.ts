@@ -9,6 +9,7 @@ import * as History from "../History.ts"
 import { Limits } from "../Limits.ts"
 import { Chain } from "../chain/Chain.ts"
 import { ServiceImage } from "../commands/CommandEvaluator.ts"
+import { StoreImage } from "../rows/StoreImage.ts"
 import { RecordImage } from "../ServiceRecord.ts"
 import { SessionImage } from "../Sessions.ts"
 import { TransactionsImage } from "../transactions/TransactionRecords.ts"
@@ -35,6 +36,7 @@ export interface StateMachineImage {
   /** The services while the log holds commands, and once it holds write sets. */
   readonly services: ReadonlyArray<ServiceImage>
   readonly stored?: { readonly chain: Chain; readonly records: ReadonlyArray<RecordImage> }
+  readonly store?: StoreImage
 }
 export const StateMachineImage: Schema.Codec<StateMachineImage, unknown> = Schema.Struct({
   nowMs: Schema.Natural,
@@ -53,4 +55,5 @@ export const StateMachineImage: Schema.Codec<StateMachineImage, unknown> = Schem
   transactions: Schema.optionalKey(TransactionsImage),
   services: Schema.Array(ServiceImage),
   stored: Schema.optionalKey(Schema.Struct({ chain: Chain, records: Schema.Array(RecordImage) })),
+  store: Schema.optionalKey(StoreImage),
 })

@@ -5,6 +5,7 @@
  * @module
  */
 import { Schema } from "effect"
+import { InHeap } from "../../../model/table/InHeap.ts"
 import { isSame, type Key } from "../../../model/table/Key.ts"
 import { type Header, type IndexKeys, noKeys, Row, Rows } from "../../../model/table/Rows.ts"
 import { align, fieldOf, isFields, isFlat, isList, setField, type Stored, type StoredFields } from "./Stored.ts"
@@ -29,6 +30,14 @@ type Run = readonly [from: number, count: number, patch?: Patch]
 export type RowPatch =
   | readonly [key: Key]
   | readonly [key: Key, data: Patch | readonly [], weight: number, version: number, keys?: IndexKeys]
+  | readonly [key: Key, data: Patch, weight: number, version: number, keys: IndexKeys, replaced: Replaced | null]
+
+/**
+ * What a follower must know of a row in a store to replace it unread, or `null` if there is none. A read would take a third of its time.
+ * Such a patch has the whole new row, so only a short one gets it.
+ */
+type Replaced = readonly [length: number, digest: number, weight: number, version: number, keys: IndexKeys]
+const maxReplacedLength = 1024
 
 /** Patches come only from `diff`, and logs and snapshots have checksums. `apply` asserts that one fits its value. */
 export const Patch: Schema.Codec<Patch> = Schema.Any
@@ -54,6 +63,8 @@ export const whole = (stored: Stored): Patch => {
 export const diff = (now: Stored, before: Stored | undefined): Patch | undefined => {
   if (now === before) return undefined
   if (now instanceof Rows && before instanceof Rows && continues(now.header, before.header)) {
+    // Emptying a large table must not read it.
+    if (now.ifNear(before) === undefined && 2 * now.size < before.size) return whole(now)
     const rows = diffOfRows(now, before)
     const hasSameHeader = now.header === before.header || JSON.stringify(now.header) === JSON.stringify(before.header)
     return hasSameHeader && rows.length === 0 ? undefined : ["rows", hasSameHeader ? null : now.header, rows]
@@ -71,11 +82,31 @@ const haveSameKeys = ({ keys }: Row, before: Row | undefined): boolean => {
   return areSame(names, Object.keys(before.keys)) && names.every((name) => isSame(keys[name], before.keys[name]))
 }
 
+const replacedOf = (old: Row | undefined, row: Row): Replaced | null | undefined => {
+  if (old === undefined) return null
+  const { digest, keys, length, version, weight } = old
+  const isShort = length > 0 && length <= maxReplacedLength && isFlat(old.data) && isFlat(row.data)
+  return isShort && digest !== undefined && row.data !== old.data ? [length, digest, weight, version, keys] : undefined
+}
+
+const unread = (replaced: Replaced): Row => {
+  const row = new Row(undefined, keysOf(replaced[4]), replaced[2], replaced[3])
+  row.length = replaced[0]
+  row.digest = replaced[1]
+  return row
+}
+
+const keysOf = (keys: IndexKeys): IndexKeys => Object.keys(keys).length === 0 ? noKeys : keys
+
 const diffOfRows = (now: Rows, before: Rows | undefined): ReadonlyArray<RowPatch> => {
   const patches: Array<RowPatch> = []
+  // A table has come to a new place. Followers build it in their heap, and its base could not follow both places.
+  if (now.ifNear(before) === undefined) now.load()
   now.visitDifferences(before, (key, row, old) => {
     if (row === undefined) return void patches.push([key])
     const { keys, version, weight } = row
+    const replaced = now.contents instanceof InHeap ? undefined : replacedOf(old, row)
+    if (replaced !== undefined) return void patches.push([key, whole(row.stored), weight, version, keys, replaced])
     const changed = diff(row.stored, old?.stored)
     const data = changed === undefined ? [] as const : changed
     if (!haveSameKeys(row, old)) patches.push([key, data, weight, version, keys])
@@ -204,7 +235,9 @@ const withRuns = (runs: ReadonlyArray<Run>, before: Stored | undefined): Readonl
 
 const withRows = (patches: ReadonlyArray<RowPatch>, draft: Rows): Rows => {
   for (const patch of patches) {
-    const old = draft.get(patch[0])
+    const old = patch.length !== 6
+      ? draft.get(patch[0])
+      : draft.contents.peek(patch[0]) ?? (patch[5] === null ? undefined : unread(patch[5]))
     draft.put(patch[0], patch.length === 1 ? undefined : rowOf(patch, old), old)
   }
   return draft
@@ -213,6 +246,6 @@ const withRows = (patches: ReadonlyArray<RowPatch>, draft: Rows): Rows => {
 const rowOf = (patch: Exclude<RowPatch, readonly [Key]>, old: Row | undefined): Row => {
   const data = isEmpty(patch[1]) ? old?.data : apply(patch[1], old?.data)
   if (data === undefined) throw misfit("a row")
-  const keys = patch[4] === undefined ? old?.keys ?? noKeys : Object.keys(patch[4]).length === 0 ? noKeys : patch[4]
+  const keys = patch[4] === undefined ? old?.keys ?? noKeys : keysOf(patch[4])
   return new Row(data, keys, patch[2], patch[3])
 }

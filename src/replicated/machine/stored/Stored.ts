@@ -54,10 +54,17 @@ export const isFlat = (stored: Stored | undefined): stored is Stored & Schema.Js
   return true
 }
 
+/** How many rows the outermost collections in a value have. */
+export const rowsWithin = (stored: Stored): number => {
+  if (stored instanceof Rows) return stored.size
+  if (typeof stored !== "object" || stored === null || isFlat(stored)) return 0
+  return Object.values<Stored>(stored).reduce((sum: number, part) => sum + rowsWithin(part), 0)
+}
+
 /** The JSON that the Schema of a value would give. O(n). */
 export const toJson = (stored: Stored): Schema.Json => {
   if (typeof stored !== "object" || stored === null) return stored
-  if (stored instanceof Rows) return stored.tree.valuesArray().map((row) => toJson(row.stored))
+  if (stored instanceof Rows) return Array.from(stored.entries(), ([, row]) => toJson(row.stored))
   if (isList(stored)) return stored.map(toJson)
   return Object.fromEntries(Object.entries(stored).map(([name, part]) => [name, toJson(part)]))
 }

@@ -10,9 +10,9 @@ import * as Differences from "../digest/differences.ts"
 import { fieldOf, isFlat } from "./Stored.ts"
 
 /** A row keeps its digest, since it has left the processor's cache by the time it is replaced. Tables within it may be large. */
-const digestOfRow = (row: Row | undefined, old: Row | undefined): number => {
+export const digestOfRow = (row: Row | undefined, old: Row | undefined): number => {
   if (row === undefined) return 0
-  const known = row.digest !== undefined || old === undefined || isFlat(row.data) ? undefined : old
+  const known = row.digest !== undefined || old?.data === undefined || isFlat(row.data) ? undefined : old
   return row.digest ??= digestOfRow(known, undefined) + difference(row.stored, known?.stored) + row.version -
       (known === undefined ? 0 : known.version) | 0
 }
@@ -20,7 +20,7 @@ const digestOfRow = (row: Row | undefined, old: Row | undefined): number => {
 /** The digest of all rows. If that of an earlier version is known, the cost follows the change. */
 export const digestOf = (rows: Rows, before?: unknown): number => {
   if (rows.digest !== undefined) return rows.digest
-  const known = before instanceof Rows && before.digest !== undefined ? before : undefined
+  const known = before instanceof Rows && before.digest !== undefined ? rows.ifNear(before) : undefined
   let sum = known === undefined ? 1 : digestOf(known)
   rows.visitDifferences(known, (key, row, old) => {
     sum = sum + Differences.ofRow(textOf(key), digestOfRow(row, old) - digestOfRow(old, undefined) | 0) | 0

@@ -5,7 +5,6 @@
  * @module
  */
 import { Iterable, Schema } from "effect"
-import type { Key } from "../../../model/table/Key.ts"
 import { noKeys, Row, Rows } from "../../../model/table/Rows.ts"
 import { itemsAtOnce, itemsOf, LazyJson, listed, piecesOf } from "../snapshot/JsonWriter.ts"
 import { costOfRow, type Work } from "../snapshot/Work.ts"
@@ -34,8 +33,8 @@ const piecesWithRows = (stored: Stored): Iterable<string> => {
   return listed(`["new rows",${JSON.stringify(stored.header)},[`, chunksOf(stored), "]]")
 }
 
-function* chunksOf({ tree }: Rows): Generator<Iterable<string>> {
-  for (const pairs of Iterable.chunksOf<[Key, Row]>(tree.entries(), itemsAtOnce)) {
+function* chunksOf(table: Rows): Generator<Iterable<string>> {
+  for (const pairs of Iterable.chunksOf(table.entries(), itemsAtOnce)) {
     const rows = pairs.map(([key, { keys, stored, version, weight }]) =>
       keys === noKeys ? [key, imageOf(stored), weight, version] : [key, imageOf(stored), weight, version, keys]
     )

@@ -86,6 +86,7 @@ export class Pipeline {
   /** Ends the wait for the holder of another hold, or for a log that has refused a command. */
   private endPause: (() => void) | undefined
   private isResting = false
+  private isThrottled = false
   private partLength = 524_288
   private readonly spoilers = new Spoilers(() => this.with.nowMs())
   private readonly with: Dependencies
@@ -106,10 +107,28 @@ export class Pipeline {
     return this.hold !== undefined || this.evaluator?.upkeep.isDone !== true
   }
 
+  /** How many write sets are evaluated and not yet installed. */
+  get underWay(): number {
+    return this.sent.length
+  }
+
+  /** Holds back further batches, or lets them go on. */
+  throttle(isOn: boolean): void {
+    if (this.isThrottled && !isOn) this.queue.wake()
+    this.isThrottled = isOn
+  }
+
+  /** Goes on from the installed state, whose tables have moved. The write sets under way are installed as a follower would. */
+  renew(): void {
+    this.evaluator = undefined
+    for (const { evaluation } of this.sent) evaluation.states = []
+  }
+
   /** Proposes the next batch, if there is one and nothing is in its way. */
   advance(): Effect.Effect<void> {
     const { evaluator, sent, with: { installedEnd, log } } = this
     if (this.endPause !== undefined || sent.at(-1)?.isAlone === true) return Effect.void
+    if (this.isThrottled && !this.holdsLog) return Effect.void
     if (evaluator !== undefined) return this.proposeNext(evaluator)
     return Effect.flatMap(log.status, ({ decided }) => {
       if (sent.length > 0 || (installedEnd() < decided && !this.holdsLog) || !this.with.machine.takesWriteSets) {
@@ -184,12 +203,13 @@ export class Pipeline {
 
   /** Returns `undefined` if the time was up. */
   private evaluate(evaluator: LeaderEvaluator, { batch }: Draft): Evaluation | undefined {
-    const { nowMs, timers: { within } } = this.with
-    if (within === undefined || !evaluator.isTimed(batch)) return evaluator.evaluate(batch)
+    const { machine, nowMs, timers: { within } } = this.with
+    const isTimed = within !== undefined && evaluator.isTimed(batch)
+    // With a store, even the shortest handler may wait for the disk.
+    if (within === undefined || (!isTimed && machine.tables === undefined)) return evaluator.evaluate(batch)
     const untilMs = nowMs() + enoughMs
-    return Option.getOrUndefined(
-      within(this.hold?.limitMs ?? briefMs, () => evaluator.evaluate(batch, () => nowMs() > untilMs)),
-    )
+    const run = () => evaluator.evaluate(batch, () => nowMs() > untilMs)
+    return isTimed ? Option.getOrUndefined(within(this.hold?.limitMs ?? briefMs, run)) : run()
   }
 
   /** The handler that was running gets its full time. If it has had that, it dies when the batch is evaluated again. */
@@ -239,6 +259,9 @@ export class Pipeline {
     hasUpkeep: boolean,
   ): Effect.Effect<void> {
     const { sent, with: { log, machine } } = this
+    // A handler may have caught the error of a row that could not be read.
+    const failure = machine.tables?.store.failure
+    if (failure !== undefined) return Effect.die(failure)
     const id = idOf(evaluation.writeSet.head)
     const commands = toCommands(evaluation.writeSet, sent.at(-1)?.id ?? machine.chain.last, this.partLength)
     const only = commands.length === 1 && !wasHeld ? commands[0] : undefined

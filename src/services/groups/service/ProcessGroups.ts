@@ -77,13 +77,13 @@ const deliver = (state: State, process: Process, { letters, seat, to }: Parcel):
 
 const randomText = Effect.map(Random.nextInt, (number) => Math.abs(number).toString(36))
 
-const noRoom = (_: unknown, { keptBytes, mostBytes, node }: ReplicatedService.Fullness) =>
+const noRoom = (_: unknown, { isDisk, keptBytes, mostBytes, node }: ReplicatedService.Fullness) =>
   new LimitExceeded({
-    what: `the memory for data on node "${node}", in bytes,`,
+    what: `the ${isDisk ? "disk space" : "memory"} for data on node "${node}", in bytes,`,
     given: keptBytes,
     least: 0,
     most: mostBytes,
-    cure: "delete data, or give the node more memory",
+    cure: `delete data, or give the node ${isDisk ? "a larger disk" : "more memory"}`,
   })
 
 /** Existing groups go on while a node is full. Their messages take only the bounded room of the kept changes. */

@@ -18,6 +18,7 @@ import type { Contents } from "../../../storage/Storage.ts"
 import type { Stage } from "../Subject.ts"
 import { isEmpty, unplannedCrash } from "../watchedCluster.ts"
 import { ofStored, ReplicaWatcher, type Said, votes } from "./ReplicaWatcher.ts"
+import { areSame } from "./snapshots.ts"
 
 /** What a node has claimed to others, over all its lives. */
 class Claims {
@@ -69,7 +70,7 @@ export class Watch extends ReplicaWatcher {
   readonly #leaders = new Map<string, NodeId>()
   readonly #log: Array<ReadonlyArray<Schema.Json>> = []
   /** The first snapshot that any node reported for each end. */
-  readonly #snapshots = new Map<number, { readonly node: NodeId; readonly text: string }>()
+  readonly #snapshots = new Map<number, { readonly node: NodeId; readonly parts: ReadonlyArray<string> }>()
   /** The ballot in which each slot was last proposed. */
   readonly #proposed = new Map<number, Ballot.Ballot>()
 
@@ -202,10 +203,9 @@ export class Watch extends ReplicaWatcher {
     }
     claims.nextSlot = Math.max(claims.nextSlot, first)
     claims.snapshotEnd = end
-    const text = parts.join("")
     const known = this.#snapshots.get(end)
-    if (known === undefined) this.#snapshots.set(end, { node, text })
-    else if (known.text !== text) {
+    if (known === undefined) this.#snapshots.set(end, { node, parts })
+    else if (!areSame(known.parts, parts)) {
       this.#violated(`applied state: ${known.node} and ${node} have different snapshots of the slots below ${end}`)
     }
   }

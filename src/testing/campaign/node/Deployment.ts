@@ -11,6 +11,7 @@ import { atClientPort } from "../../../replicated/client/Discovery.ts"
 import { warningOf } from "../../../replicated/replica/Diverged.ts"
 import { Machine } from "../../../replicated/replica/Machine.ts"
 import { pauseMs } from "../../../replicated/replica/PeerMonitor.ts"
+import { HeapShare } from "../../../serve/memory.ts"
 import { Parts } from "../../../serve/Parts.ts"
 import type { Failure, Program } from "../../cluster/Process.ts"
 import * as Site from "../../cluster/Site.ts"
@@ -63,6 +64,8 @@ class Inventory {
     const software = { ...this.#software, services: this.#software.servicesAt?.(node) ?? this.#software.services }
     const references = Context.make(Parts, partsOf(software, this.#mix)).pipe(
       Context.add(Machine, this.#software.machine),
+      // The tables of a day are tiny. On days with many snapshots, they still move into the store.
+      Context.add(HeapShare, 0.05),
     )
     return this.installed.get(node)?.({ node, settings, references, admission: announcing(software) })
   }

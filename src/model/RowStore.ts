@@ -1,0 +1,72 @@
+/**
+ * The contract of the store that holds large tables outside the heap. To the store, keys and rows are texts.
+ *
+ * Its writes are not durable. A *checkpoint* is: it is a copy of the whole store that takes little time and space. A snapshot of the
+ * log names one, so rows and slot change in the sync of that snapshot, and a node always starts from there.
+ *
+ * @module
+ */
+import { type Effect, Schema } from "effect"
+
+/** The keys from `from` on that are below `to`. A key is printable ASCII below "~". Its *space* is its start, up to the first ":". */
+export interface Interval {
+  readonly from: string
+  readonly to: string
+}
+
+/** All keys that begin with a prefix. */
+export const under = (prefix: string): Interval => ({ from: prefix, to: `${prefix}~` })
+
+/** A key and its text. A text is not empty, and has neither tabs nor line breaks. */
+export type Pair = readonly [key: string, text: string]
+
+/** Some pairs from one end of an interval, perhaps none, and the part of it that is still to be read. */
+export interface Page {
+  readonly pairs: ReadonlyArray<Pair>
+  readonly rest: Interval | undefined
+}
+
+/** A checkpoint, and the number of parts in which it travels to other nodes and into backups. */
+export interface Attachment {
+  readonly name: string
+  readonly parts: number
+}
+export const Attachment: Schema.Codec<Attachment, unknown> = Schema.Struct({
+  name: Schema.String,
+  parts: Schema.Natural,
+})
+
+/** An open store. Its methods throw if the disk fails or is damaged. */
+export interface RowStore {
+  /** What has made it fail, if anything. Nothing that was computed from it since then may count. */
+  readonly failure: Error | undefined
+  /** The spaces that have any key. */
+  readonly spaces: ReadonlyArray<string>
+  get(key: string): string | undefined
+  /** Sets or removes a text. `oldLength` must be that of the text that is there, or 0 if there is none. */
+  set(key: string, text: string | undefined, oldLength: number): void
+  scan(interval: Interval, limit: number, reverse: boolean): Page
+  count(interval: Interval): number
+  /** At most so many keys that are spread over a space. They need not be there. */
+  landmarks(space: string, most: number): ReadonlyArray<string>
+  /** Takes the next part of a checkpoint from elsewhere. The store must have begun empty. */
+  take(part: string): void
+  /** Nothing may be set until it is done. */
+  checkpoint(name: string): Effect.Effect<Attachment, Error>
+  /** Gives back some space of removed texts, once earlier checkpoints are gone; `undefined` if that would not pay. */
+  reclaim(): Effect.Effect<void, Error> | undefined
+  /** Drops everything but its checkpoints. */
+  close(): void
+}
+
+/** The checkpoints on a disk. Its methods throw if the disk fails or is damaged. */
+export interface RowStores {
+  /** Opens a copy of a checkpoint, or an empty store. */
+  open(checkpoint?: string): RowStore
+  /** A part of a checkpoint, counted from 0. */
+  part(checkpoint: string, index: number): string
+  /** Keeps a checkpoint from being deleted until the result is called. */
+  hold(checkpoint: string): () => void
+  /** Deletes all other checkpoints, except those that are held. */
+  keepOnly(checkpoint: string | undefined): Effect.Effect<void, Error>
+}

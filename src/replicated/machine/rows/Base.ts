@@ -1,0 +1,187 @@
+/**
+ * The rows and indexes of one table in a store. It follows the installed version, in steps, and remembers the last few of those. So
+ * versions that are a little older or newer can be read through it too.
+ *
+ * @module
+ */
+import { type Interval, type Pair, type RowStore, under } from "../../../model/RowStore.ts"
+import type { Contents } from "../../../model/table/Contents.ts"
+import { isSame, type Key } from "../../../model/table/Key.ts"
+import { type IndexKeys, noKeys, Row } from "../../../model/table/Rows.ts"
+import { digestOfRow } from "../stored/digest.ts"
+import { apply, type Patch, whole } from "../stored/Patch.ts"
+import * as Keys from "./keys.ts"
+import type { RowCache } from "./RowCache.ts"
+
+/** The text of a row is this, as JSON. Only this file writes it, and the store has checksums. */
+type Encoded = readonly [data: Patch, weight: number, version: number, digest: number, keys?: IndexKeys]
+
+export const encode = (row: Row): string => {
+  const { keys, version, weight } = row
+  const [data, digest] = [whole(row.stored), digestOfRow(row, undefined)]
+  return JSON.stringify(
+    (keys === noKeys ? [data, weight, version, digest] : [data, weight, version, digest, keys]) satisfies Encoded,
+  )
+}
+
+const decode = (text: string): Row => {
+  const json: Encoded = JSON.parse(text)
+  const row = new Row(apply(json[0], undefined), json[4] ?? noKeys, json[1], json[2])
+  row.digest = json[3]
+  row.length = text.length
+  return row
+}
+
+/** The text of an entry in an index. Its key says everything. */
+const present = "."
+
+/** A row that a step has replaced. */
+export interface Change {
+  readonly key: Key
+  readonly row: Row | undefined
+  readonly before: Row | undefined
+}
+
+/** How many batches are installed, and how many more this node has evaluated. */
+export interface Progress {
+  readonly batches: number
+  readonly underWay: number
+}
+
+interface Step {
+  readonly changes: ReadonlyArray<Change>
+  /** Every version that is older than this step is installed once there are so many batches, or never. */
+  readonly horizon: number
+}
+
+/** A step ends after so many changes, or with the one that brings it to this length. */
+const [changesPerStep, lengthPerStep] = [1024, 2 ** 20]
+
+/** Most readers want one row, and some want all. */
+const [firstLimit, lastLimit] = [2, 256]
+
+/** One table in a store. */
+export class Base {
+  readonly id: number
+  readonly store: RowStore
+  size: number
+  /** How many steps it has taken. */
+  step = 0
+  /** Whether its table has left the state, or its store is closed. */
+  isDropped = false
+  /** The version that it follows, and how many batches were installed when it began to. */
+  target: { readonly contents: Contents<Row>; readonly since: number } | undefined
+  private history: Array<Step> = []
+  private readonly spaces = new Map<string | undefined, string>()
+  private readonly cache: RowCache
+
+  constructor(id: number, store: RowStore, cache: RowCache) {
+    this.id = id
+    this.store = store
+    this.cache = cache
+    this.size = store.count(under(this.spaceOf(undefined)))
+  }
+
+  get indexNames(): ReadonlyArray<string> {
+    return this.store.spaces.map(Keys.ownerOf).flatMap(({ index, table }) =>
+      table === this.id && index !== undefined ? [index] : []
+    )
+  }
+
+  spaceOf(index: string | undefined): string {
+    let space = this.spaces.get(index)
+    if (space === undefined) this.spaces.set(index, space = Keys.spaceOf(this.id, index))
+    return space
+  }
+
+  get(key: Key): Row | undefined {
+    return this.rowAt(this.spaceOf(undefined) + Keys.encode(key), undefined)
+  }
+
+  /** The row at a key of the store. Its text is read, unless the caller has that. */
+  rowAt(place: string, given: string | undefined): Row | undefined {
+    const cached = this.cache.get(place)
+    const text = cached === undefined ? given ?? this.store.get(place) : undefined
+    if (text === undefined) return cached
+    const row = decode(text)
+    this.cache.set(place, row)
+    return row
+  }
+
+  *scan(interval: Interval, reverse: boolean): Generator<Pair> {
+    const { step } = this
+    for (
+      let left: Interval | undefined = interval, limit = firstLimit;
+      left !== undefined;
+      limit = Math.min(4 * limit, lastLimit)
+    ) {
+      const { pairs, rest } = this.store.scan(left, limit, reverse)
+      left = rest
+      for (const pair of pairs) {
+        yield pair
+        if (this.step !== step || this.isDropped) {
+          throw new Error("a range was kept beyond its call; read it within the call")
+        }
+      }
+    }
+  }
+
+  /** Whether it still knows all steps after this one. */
+  remembers(step: number): boolean {
+    return !this.isDropped && this.step - step <= this.history.length
+  }
+
+  /** The changes after a step that it remembers, in order. */
+  *since(step: number): Generator<Change> {
+    for (const { changes } of this.history.slice(this.history.length - (this.step - step))) yield* changes
+  }
+
+  /** Begins to follow a version. Those before the last one that it followed are no longer needed. */
+  follow(contents: Contents<Row>, { batches }: Progress): void {
+    const { target } = this
+    if (target?.contents === contents) return
+    this.target = { contents, since: batches }
+    if (target === undefined) return
+    const first = this.history.findIndex(({ horizon }) => horizon >= target.since)
+    this.history = first < 0 ? [] : this.history.slice(first)
+  }
+
+  /** Takes a step with the first of these changes. Returns whether those were all. */
+  advance(pending: Iterable<Change>, { batches, underWay }: Progress): boolean {
+    const changes: Array<Change> = []
+    let [length, isDone] = [0, true]
+    for (const change of pending) {
+      if (!(isDone = changes.length < changesPerStep && length < lengthPerStep)) break
+      length += this.write(change)
+      changes.push(change)
+    }
+    if (changes.length === 0) return isDone
+    this.history.push({ changes, horizon: batches + underWay })
+    this.step++
+    return isDone
+  }
+
+  /** Returns the length of the row. */
+  private write({ before, key, row }: Change): number {
+    const own = Keys.encode(key)
+    const place = this.spaceOf(undefined) + own
+    const text = row && encode(row)
+    if (before?.length === 0) throw new Error("a row that is to be replaced has never been in the store")
+    this.store.set(place, text, before === undefined ? 0 : before.length)
+    if (row !== undefined && text !== undefined) row.length = text.length
+    this.cache.replace(place, row)
+    this.size += Number(row !== undefined) - Number(before !== undefined)
+    if (row?.keys !== before?.keys) {
+      for (const entry of this.entriesOnlyOf(before, row)) this.store.set(entry + own, undefined, present.length)
+      for (const entry of this.entriesOnlyOf(row, before)) this.store.set(entry + own, present, 0)
+    }
+    return row === undefined ? 0 : row.length
+  }
+
+  /** The starts of the entries that one version of a row has in the indexes, and the other lacks. */
+  private entriesOnlyOf(row: Row | undefined, other: Row | undefined): ReadonlyArray<string> {
+    if (row === undefined || row.keys === noKeys) return []
+    return Object.entries(row.keys).filter(([index, key]) => !isSame(key, other?.keyIn(index)))
+      .map(([index, key]) => this.spaceOf(index) + Keys.encode(key))
+  }
+}

@@ -1,0 +1,226 @@
+/**
+ * A version of a table whose rows are in a store: those of its base, without the *hidden* ones, and with the *added* ones. A changed
+ * row is in both of these small tables. When the base has moved on, a version adjusts them the next time that it is used, and so keeps
+ * its value.
+ *
+ * @module
+ */
+import { Iterable } from "effect"
+import type { Interval } from "../../../model/RowStore.ts"
+import type { Contents } from "../../../model/table/Contents.ts"
+import { type Entry, order } from "../../../model/table/Index.ts"
+import { InHeap } from "../../../model/table/InHeap.ts"
+import { compare, type Key } from "../../../model/table/Key.ts"
+import { merged } from "../../../model/table/merging.ts"
+import { all, type Span, spanOf } from "../../../model/table/Range.ts"
+import { keptTooLong, type Row } from "../../../model/table/Rows.ts"
+import type { Visit } from "../../../model/table/tree.ts"
+import { rowsWithin } from "../stored/Stored.ts"
+import type { Base, Change, Progress } from "./Base.ts"
+import * as Keys from "./keys.ts"
+
+/** How a version differs from its base after a step. */
+export interface Overlay {
+  readonly step: number
+  readonly added: InHeap<Row>
+  readonly hidden: InHeap<Row>
+  /** What is left of intervals that begin with many hidden rows. A call that drains a queue would pass those again and again. */
+  shortcuts: ReadonlyMap<string, Interval> | undefined
+}
+
+/** An entry of the base. */
+interface Found extends Entry {
+  readonly place: string
+  readonly text: string
+}
+
+/** A shortcut passes at least so many rows, and a version has at most so many. */
+const [minPassed, maxShortcuts] = [8, 16]
+
+/** A row whose own collections have more rows stays in the heap. In the store, each change would cost as much as the whole row. */
+export const maxInnerRows = 1024
+
+/** A sample has runs of so many neighbours. */
+const runLength = 16
+
+const byKey = (a: readonly [Key, unknown], b: readonly [Key, unknown]): number => compare(a[0], b[0])
+
+/** Both sequences in one. They have no item in common. */
+const joined = <A extends object>(
+  some: Iterable<A>,
+  others: Iterable<A>,
+  by: (a: A, b: A) => number,
+  { reverse }: Span,
+): Iterable<A> => merged(some, others, reverse ? (a, b) => by(b, a) : by).map(([item]) => item)
+
+/** The contents of a table in a store. */
+export class OnStore implements Contents<Row> {
+  readonly base: Base
+  size: number
+  private last: Overlay
+
+  private constructor(base: Base, overlay: Overlay) {
+    this.base = base
+    this.last = overlay
+    this.size = base.size - overlay.hidden.size + overlay.added.size
+  }
+
+  /** The version that differs from the base in these rows. */
+  static over(base: Base, added: InHeap<Row>, hidden: InHeap<Row> = InHeap.empty()): OnStore {
+    return new OnStore(base, { step: base.step, added, hidden, shortcuts: undefined })
+  }
+
+  /** Throws if the base has moved too far. */
+  get overlay(): Overlay {
+    const { base, last } = this
+    if (!base.remembers(last.step)) throw new Error(keptTooLong)
+    return last.step === base.step ? last : this.last = this.adjusted()
+  }
+
+  /** For work that outlasts many calls: this version, or a later one that is cheaper to read; `undefined` if the table is gone. */
+  get recent(): Contents<Row> | undefined {
+    const { base, last } = this
+    return base.isDropped ? undefined : last.step === base.step ? this : base.target?.contents
+  }
+
+  get indexNames(): ReadonlyArray<string> {
+    const names = new Set([...this.base.indexNames, ...this.overlay.added.indexNames])
+    return [...names].filter((index) => this.count(spanOf({ index })) > 0)
+  }
+
+  get(key: Key): Row | undefined {
+    const { added, hidden } = this.overlay
+    return added.get(key) ?? (hidden.get(key) === undefined ? this.base.get(key) : undefined)
+  }
+
+  peek(key: Key): Row | undefined {
+    return this.overlay.added.get(key)
+  }
+
+  rows(span: Span): Iterable<readonly [Key, Row]> {
+    const stored = this.visible(span).map(({ key, place, text }): readonly [Key, Row] => {
+      const row = this.base.rowAt(place, text)
+      if (row === undefined) throw new Error("a text has given no row")
+      return [key, row]
+    })
+    return joined(this.overlay.added.rows(span), stored, byKey, span)
+  }
+
+  entries(span: Span): Iterable<Entry> {
+    return joined(this.overlay.added.entries(span), this.visible(span), order, span)
+  }
+
+  first(span: Span): Entry | undefined {
+    const [own, [stored]] = [this.overlay.added.first(span), this.visible(span)]
+    return own === undefined || stored === undefined
+      ? own ?? stored
+      : order(own, stored) < 0 === span.reverse
+      ? stored
+      : own
+  }
+
+  count(span: Span): number {
+    const { base, overlay: { added, hidden } } = this
+    return base.store.count(Keys.intervalOf(base.spaceOf(span.index), span)) - hidden.count(span) + added.count(span)
+  }
+
+  sample(most: number, visit: (key: Key, row: Row | undefined) => void): void {
+    const { base, overlay: { added } } = this
+    if (this.size <= most) return Iterable.forEach(this.rows(all), ([key, row]) => visit(key, row))
+    const [space, ofAdded] = [base.spaceOf(undefined), Math.ceil(most * added.size / this.size)]
+    if (ofAdded > 0) added.sample(ofAdded, visit)
+    const landmarks = base.store.landmarks(space, Math.ceil(most / runLength))
+    for (const from of landmarks) {
+      const run = this.visible(all, { from, to: `${space}~` }).take(Math.floor((most - ofAdded) / landmarks.length))
+      for (const { key, place, text } of run) visit(key, base.rowAt(place, text))
+    }
+  }
+
+  draft(): OnStore {
+    const { added, hidden, shortcuts, step } = this.overlay
+    return new OnStore(this.base, { step, added: added.draft(), hidden: hidden.draft(), shortcuts })
+  }
+
+  put(key: Key, row: Row | undefined, before: Row | undefined): void {
+    const { added, hidden } = this.overlay
+    const own = added.get(key)
+    if (own === undefined) hidden.put(key, before, undefined)
+    added.put(key, row, own)
+    this.size += Number(row !== undefined) - Number(before !== undefined)
+  }
+
+  isNear(other: Contents<Row>): other is OnStore {
+    return other instanceof OnStore && other.base === this.base && this.base.remembers(other.last.step)
+  }
+
+  visitDifferences(before: Contents<Row>, visit: Visit<Key, Row>): void {
+    if (!this.isNear(before)) throw new Error("the other version has another base")
+    const differing = (part: "added" | "hidden") => {
+      const keys: Array<readonly [Key, unknown]> = []
+      this.overlay[part].visitDifferences(before.overlay[part], (key, row) => keys.push([key, row]))
+      return keys
+    }
+    for (const [[key]] of merged(differing("added"), differing("hidden"), byKey)) {
+      const [row, old] = [this.get(key), before.get(key)]
+      if (row !== old) visit(key, row, old)
+    }
+  }
+
+  /** Moves the base one step towards this version, which must be installed. Returns whether it can come no closer. */
+  write(progress: Progress): boolean {
+    const { base, overlay: { added, hidden } } = this
+    base.follow(this, progress)
+    let isWhole = true
+    const changes = function* (): Generator<Change> {
+      for (const [[key], now, old] of merged(added.rows(all), hidden.rows(all), byKey)) {
+        if (now !== undefined && rowsWithin(now[1].stored) > maxInnerRows) isWhole = false
+        else yield { key, row: now?.[1], before: old?.[1] }
+      }
+    }
+    const isDone = added.size + hidden.size === 0 || base.advance(changes(), progress)
+    if (isDone && isWhole) {
+      this.last = { step: base.step, added: InHeap.empty(), hidden: InHeap.empty(), shortcuts: undefined }
+    }
+    return isDone
+  }
+
+  private adjusted(): Overlay {
+    const { base, last } = this
+    const [added, hidden] = [last.added.draft(), last.hidden.draft()]
+    for (const { before, key, row } of base.since(last.step)) {
+      const own = added.get(key)
+      const old = hidden.get(key)
+      const kept = own ?? (old === undefined ? before : undefined)
+      added.put(key, kept === row ? undefined : kept, own)
+      hidden.put(key, kept === row ? undefined : row, old)
+    }
+    return { step: base.step, added, hidden, shortcuts: undefined }
+  }
+
+  /** The entries of the base that are not hidden. */
+  private *visible(
+    span: Span,
+    interval: Interval = Keys.intervalOf(this.base.spaceOf(span.index), span),
+  ): Generator<Found> {
+    const [{ base, overlay }, { from, to }, { index, reverse }] = [this, interval, span]
+    const [name, start] = [`${from}\t${to}\t${reverse}`, base.spaceOf(index).length]
+    let passed = 0
+    for (const [place, text] of base.scan(overlay.shortcuts?.get(name) ?? interval, reverse)) {
+      const { indexKey, key } = index === undefined
+        ? ownEntry(place.slice(start))
+        : Keys.decodeEntry(place.slice(start))
+      if (overlay.hidden.get(key) === undefined) {
+        passed = -Infinity
+        yield { indexKey, key, place, text }
+      } else if (++passed % minPassed === 0) {
+        const others = overlay.shortcuts?.size === maxShortcuts ? undefined : overlay.shortcuts
+        overlay.shortcuts = new Map(others).set(name, reverse ? { from, to: place } : { from: `${place}~`, to })
+      }
+    }
+  }
+}
+
+const ownEntry = (text: string): Entry => {
+  const key = Keys.decode(text)
+  return { indexKey: key, key }
+}

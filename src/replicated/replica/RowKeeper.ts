@@ -1,0 +1,172 @@
+/**
+ * Moves large tables into the node's store of rows, keeps that up to date, and makes its checkpoints.
+ *
+ * @module
+ */
+import { Effect, Option } from "effect"
+import { messageOf } from "../../internal/messageOf.ts"
+import { rest } from "../../internal/time/rest.ts"
+import type { RowStores } from "../../model/RowStore.ts"
+import type { ReplicatedLogService, Snapshot } from "../../protocols/ReplicatedLog.ts"
+import { importing } from "../machine/rows/importing.ts"
+import { tooLarge } from "../machine/rows/placing.ts"
+import { StoredTables } from "../machine/rows/StoredTables.ts"
+import type { StoreImage } from "../machine/rows/StoreImage.ts"
+import type { Work } from "../machine/snapshot/Work.ts"
+import type { StateMachine, StateMachineImage } from "../machine/StateMachine.ts"
+import type { Pipeline } from "./proposing/Pipeline.ts"
+
+/** The parts that it works with. */
+export interface Dependencies {
+  readonly stores: RowStores
+  readonly log: ReplicatedLogService
+  readonly machine: StateMachine
+  readonly pipeline: Pipeline
+  /** Identifies this run of the replica. */
+  readonly origin: string
+  /** Tables stay in the heap while they have at most this length together. */
+  readonly heapLength: number
+  readonly fork: (effect: Effect.Effect<void>) => void
+  /** Called when a snapshot should follow, or one that had to wait may begin. */
+  readonly onReady: (wantsSnapshot: boolean) => void
+}
+
+/** A leader proposes nothing while more changes than this wait for its store. */
+const maxWaiting = 16_384
+
+/** The share of `heapLength` for each of the two generations of the cache. */
+const cacheShare = 1 / 8
+
+/** The store of one replica. */
+export class RowKeeper {
+  /** Whether the store lacks too much for a snapshot, which would have to hold all of that. */
+  isBehind = false
+  /** It looks for large tables after write sets of this length. */
+  readonly lengthPerLook: number
+  private sinceLook = 0
+  private isMovingIn = false
+  private isWriteDue = false
+  /** The tables whose checkpoint is under way. */
+  private frozen: StoredTables | undefined
+  /** Each compaction waits for the checkpoint that frees the files of the last one. */
+  private compaction: "under way" | "done" | undefined
+  private isUnavailable = false
+  private readonly with: Dependencies
+
+  constructor(dependencies: Dependencies) {
+    this.with = dependencies
+    this.lengthPerLook = dependencies.heapLength / 4
+  }
+
+  /** Opens the store of a snapshot. `parts` are those after its image. */
+  *opening({ attachment }: Snapshot, image: StoreImage, parts: Iterable<string>): Work<StoredTables> {
+    const { heapLength, stores } = this.with
+    return attachment === undefined
+      ? yield* importing(stores, image, parts, heapLength * cacheShare)
+      : new StoredTables(stores.open(attachment.name), heapLength * cacheShare)
+  }
+
+  /** Follows write sets of this length. */
+  installed(length: number): void {
+    if ((this.sinceLook += length) < this.lengthPerLook) this.write()
+    else this.moveLarge()
+  }
+
+  /** Begins to move the tables that have grown too large for the heap. */
+  moveLarge(): void {
+    const { heapLength, machine, machine: { commands, records } } = this.with
+    this.sinceLook = 0
+    const large = commands === undefined && !this.isUnavailable ? tooLarge(records, heapLength) : []
+    const tables = large.length > 0 ? machine.tables ??= this.create() : undefined
+    if (tables !== undefined) {
+      machine.catchUp()
+      for (const table of large) tables.adopt(records, table)
+      this.isMovingIn = true
+      this.follow(tables)
+    }
+    this.write()
+  }
+
+  /** Writes what was installed. If that is much, the rest follows in slices. */
+  write(): void {
+    const { fork, machine, machine: { batches, records, tables }, pipeline } = this.with
+    if (tables?.store.failure !== undefined) throw tables.store.failure
+    if (tables !== undefined && tables === this.frozen) return
+    // A digest needs the version of the last one.
+    machine.catchUp()
+    const waiting = tables === undefined ? 0 : tables.write(records, { batches, underWay: pipeline.underWay })
+    if (tables !== undefined) this.follow(tables)
+    this.isBehind = waiting > 1
+    this.isMovingIn &&= this.isBehind
+    pipeline.throttle(waiting > maxWaiting && !this.isMovingIn)
+    if (waiting === 0) return this.reclaim()
+    if (this.isWriteDue) return
+    this.isWriteDue = true
+    fork(Effect.map(rest, () => this.writeOn()))
+  }
+
+  /** Takes the machine's image now, and returns the checkpoint that completes it. Nothing else may use the store if that fails. */
+  checkpoint(tables: StoredTables, end: number): Effect.Effect<StateMachineImage> {
+    const { machine, origin } = this.with
+    const own = tables.imageOf(machine.records)
+    const image = machine.imageWith(own.states)
+    this.follow(tables)
+    this.frozen = tables
+    return Effect.map(Effect.orDie(tables.store.checkpoint(`${end}-${origin}`)), (attachment) => {
+      this.frozen = undefined
+      this.write()
+      return { ...image, store: { ...attachment, tables: own.tables } }
+    })
+  }
+
+  /** Deletes the checkpoints that the log's snapshot does not name. No other may be on its way there. */
+  get dropUnused(): Effect.Effect<void> {
+    const { log, stores } = this.with
+    return Effect.map(
+      Effect.flatMap(
+        log.snapshot,
+        (latest) => Option.isNone(latest) ? Effect.void : Effect.orDie(stores.keepOnly(latest.value.attachment?.name)),
+      ),
+      () => {
+        if (this.compaction === "done") this.compaction = undefined
+        this.reclaim()
+      },
+    )
+  }
+
+  private create(): StoredTables | undefined {
+    const { fork, heapLength, stores } = this.with
+    try {
+      return new StoredTables(stores.open(), heapLength * cacheShare)
+    } catch (error) {
+      this.isUnavailable = true
+      return void fork(
+        Effect.logWarning(`all tables stay in memory, because the store of rows does not open: ${messageOf(error)}`),
+      )
+    }
+  }
+
+  private writeOn(): void {
+    this.isWriteDue = false
+    this.write()
+    if (!this.isBehind) this.with.onReady(false)
+  }
+
+  private follow(tables: StoredTables): void {
+    if (!tables.hasMoved) return
+    tables.hasMoved = false
+    this.with.machine.readRecords()
+    this.with.pipeline.renew()
+  }
+
+  private reclaim(): void {
+    const { fork, machine, onReady } = this.with
+    const work = this.compaction === undefined ? machine.tables?.store.reclaim() : undefined
+    if (work === undefined) return
+    this.compaction = "under way"
+    fork(Effect.map(Effect.orDie(work), () => {
+      this.compaction = "done"
+      onReady(true)
+    }))
+  }
+}

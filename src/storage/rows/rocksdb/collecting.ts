@@ -1,0 +1,44 @@
+/**
+ * Keeps the heap of a node with a store small. Rows only pass through it, but V8 waits until a heap has four times its live data.
+ * Deno ignores flags that are set at run time. But V8 begins an incremental collection when much memory outside the heap is
+ * claimed, and a buffer that nobody touches takes none.
+ *
+ * @module
+ */
+import { clearInterval, setInterval } from "node:timers"
+import { getHeapSpaceStatistics } from "node:v8"
+
+const checkMs = 250
+
+/** A heap may grow by this much, or by half of its live data if that is more. */
+const slackBytes = 96 * 2 ** 20
+
+/** The claims grow in steps until one is enough. One that is far too large makes V8 collect in a single pause. */
+const [stepBytes, maxSteps] = [2 ** 27, 6]
+
+const oldBytes = (): number =>
+  getHeapSpaceStatistics().reduce(
+    (sum, { space_name, space_used_size }) => sum + (space_name.startsWith("new_") ? 0 : space_used_size),
+    0,
+  )
+
+const claim = (bytes: number): void => {
+  try {
+    new ArrayBuffer(bytes)
+  } catch (error) {
+    // Without that much address space, V8 collects by itself.
+    if (!(error instanceof RangeError)) throw error
+  }
+}
+
+/** Has garbage collected sooner, until the result is called. */
+export const collectSooner = (): () => void => {
+  let [live, last, steps] = [0, 0, 0]
+  const timer = setInterval(() => {
+    const used = oldBytes()
+    if (used < 0.95 * last) [live, steps] = [used, 0]
+    last = used
+    if (used - live > Math.max(slackBytes, live / 2) && steps < maxSteps) claim(++steps * stepBytes)
+  }, checkMs).unref()
+  return () => clearInterval(timer)
+}

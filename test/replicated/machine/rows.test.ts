@@ -1,0 +1,161 @@
+/** A table in a store behaves as one in the heap does. */
+import { expect, it } from "@effect/vitest"
+import { Effect, Random } from "effect"
+import { vi } from "vitest"
+import { InHeap } from "../../../src/model/table/InHeap.ts"
+import { compare, type Key, type Part } from "../../../src/model/table/Key.ts"
+import { all, type AnyRange, spanOf } from "../../../src/model/table/Range.ts"
+import { noKeys, Row, Rows } from "../../../src/model/table/Rows.ts"
+import { Base } from "../../../src/replicated/machine/rows/Base.ts"
+import * as Keys from "../../../src/replicated/machine/rows/keys.ts"
+import { OnStore } from "../../../src/replicated/machine/rows/OnStore.ts"
+import { RowCache } from "../../../src/replicated/machine/rows/RowCache.ts"
+import { digestOf } from "../../../src/replicated/machine/stored/digest.ts"
+import { apply, diff } from "../../../src/replicated/machine/stored/Patch.ts"
+import { MemoryEngine } from "../../../src/storage/rows/MemoryEngine.ts"
+import { Stores } from "../../../src/storage/rows/Stores.ts"
+import { between, oneOf } from "../../support/chance.ts"
+
+const parts: ReadonlyArray<Part> = [
+  ...[false, true, -Number.MAX_VALUE, -2, -1.5, -Number.MIN_VALUE, 0, Number.MIN_VALUE, 1, 1 + 2 ** -52, 2, 2 ** 53],
+  ...[
+    "",
+    "\0",
+    "\n",
+    " ",
+    "!",
+    "!20",
+    '"',
+    "#",
+    ":",
+    "a",
+    "a ",
+    "a\0",
+    "ab",
+    "|",
+    "}",
+    "~",
+    "é",
+    "\uD83D",
+    "😀",
+    "\uFFFF",
+  ],
+]
+const keys: ReadonlyArray<Key> = parts.flatMap((
+  part,
+): ReadonlyArray<Key> => [part, [part], [part, ""], ["a", part], ["a", 1, part]])
+const anyKey = Effect.orDie(Random.choice(keys))
+const index = "by: name."
+
+it("keys sort as their texts do, and come back from them", () => {
+  const sorted = keys.toSorted(compare)
+  expect(sorted.map(Keys.encode).sort().map(Keys.decode)).toEqual(sorted)
+  expect(keys.map(Keys.encode).join("")).toMatch(/^[ -}]+$/)
+  expect(keys.map((key) => Keys.decodeEntry(Keys.encode(key).repeat(2)))).toEqual(
+    keys.map((key) => ({ indexKey: key, key })),
+  )
+  expect(Keys.encode(-0)).toBe(Keys.encode(0))
+})
+
+const header = { kind: "Table", built: {}, migrations: [] }
+const newBase = () => new Base(1, new Stores(new MemoryEngine(Effect.void)).open(), new RowCache(1000))
+const over = (base: Base) => Rows.over(header, OnStore.over(base, InHeap.empty()), Rows.of(header))
+
+const write = (rows: Rows, batches: number, underWay = 0) => {
+  while (rows.contents instanceof OnStore && !rows.contents.write({ batches, underWay }));
+  return rows
+}
+
+const changed = (rows: Rows, changes: ReadonlyArray<readonly [Key, number | undefined, (Key | undefined)?]>) => {
+  const draft = rows.draft()
+  for (const [key, n, indexKey] of changes) {
+    draft.put(
+      key,
+      n === undefined ? n : new Row({ n }, indexKey === undefined ? noKeys : { [index]: indexKey }, n, 0),
+      draft.get(key),
+    )
+  }
+  return draft
+}
+
+const anyRange = Effect.gen(function* () {
+  const range: AnyRange = { index: yield* oneOf(undefined, index), reverse: yield* oneOf(true, false) }
+  for (let left = yield* between(0, 2); left > 0; left--) {
+    Object.assign(range, { [yield* oneOf("equals", "prefix", "gt", "gte", "lt", "lte")]: yield* anyKey })
+  }
+  const key = yield* anyKey
+  return yield* oneOf<AnyRange>(range, range, { ...range, after: [range.index ? yield* anyKey : key, key] })
+})
+
+const seenIn = ({ contents, size, weight }: Rows, range: AnyRange) => {
+  const span = spanOf(range)
+  const found = span.index === undefined
+    ? Array.from(contents.rows(span), ([key, row]) => [key, row.data])
+    : Array.from(contents.entries(span), ({ indexKey, key }) => [indexKey, key, contents.get(key)?.data])
+  return JSON.stringify([size, weight, contents.indexNames, contents.count(span), contents.first(span)?.key, found])
+}
+
+it.effect.each([1, 2, 3, 4])(
+  "a leader's versions under way, and a follower's, read as in the heap while their bases move (seed %i)",
+  (seed) =>
+    Effect.gen(function* () {
+      let newest = { heap: Rows.of(header), stored: over(newBase()) }
+      let [installed, follower, batches] = [newest, over(newBase()), 0]
+      const underWay: Array<typeof newest & { patch: string }> = []
+      for (let round = 0; round < 250; round++) {
+        const next = (yield* oneOf(true, false)) ? underWay.shift() : undefined
+        if (next === undefined) {
+          const change = Effect.all([
+            anyKey,
+            oneOf(undefined, round, round),
+            Effect.flatMap(anyKey, (key) => oneOf(key, "a", undefined)),
+          ])
+          const changes = yield* Effect.replicateEffect(change, yield* oneOf(1, 3, 60))
+          const [heap, stored] = [changed(newest.heap, changes), changed(newest.stored, changes)]
+          underWay.push({ heap, stored, patch: JSON.stringify(diff(stored, newest.stored) ?? ["rows", null, []]) })
+          newest = { heap, stored }
+        } else {
+          const patched = apply(JSON.parse(next.patch), follower) as Rows
+          expect([digestOf(patched, follower), digestOf(next.stored, installed.stored)]).toEqual([
+            digestOf(next.heap),
+            digestOf(next.heap),
+          ])
+          ;[installed, follower] = [next, patched]
+          batches++
+          if (yield* oneOf(true, false)) write(follower, batches)
+          if (yield* oneOf(true, false)) write(next.stored, batches, underWay.length)
+        }
+        const [range, { heap, stored }] = [yield* anyRange, yield* oneOf(installed, ...underWay)]
+        expect(seenIn(stored, range), JSON.stringify(range)).toBe(seenIn(heap, range))
+        expect(seenIn(follower, range), JSON.stringify(range)).toBe(seenIn(installed.heap, range))
+      }
+    }).pipe(Random.withSeed(seed)),
+)
+
+it("an old version keeps its rows for a while, and then says that it is too old", () => {
+  const old = write(changed(over(newBase()), [["a", 1]]), 1)
+  let rows = write(changed(old, [["a", 2], ["b", 2]]), 2)
+  expect([old.get("a")?.data, old.get("b"), old.size]).toEqual([{ n: 1 }, undefined, 1])
+  for (let batches = 3; batches < 8; batches++) rows = write(changed(rows, [["a", batches]]), batches)
+  expect(() => old.get("a")).toThrow("a table was kept beyond its call")
+})
+
+const numbers = (base: Base) => write(changed(over(base), Array.from({ length: 2000 }, (_, n) => [n, n])), 1)
+
+it("a follower replaces a short row without reading it", () => {
+  const base = newBase()
+  const [leader, follower] = [numbers(newBase()), numbers(base)]
+  const get = vi.spyOn(base.store, "get")
+  const patched = write(apply(diff(changed(leader, [[7, 70], [-1, 1]]), leader) ?? null, follower) as Rows, 2)
+  expect(get).not.toHaveBeenCalled()
+  expect([patched.get(7)?.data, patched.size]).toEqual([{ n: 70 }, 2001])
+})
+
+it("a call that drains a table from its start does not pass the removed rows again and again", () => {
+  const base = newBase()
+  let rows = numbers(base)
+  const scan = vi.spyOn(base.store, "scan")
+  for (let first; (first = rows.contents.first(all)) !== undefined;) rows = changed(rows, [[first.key, undefined]])
+  expect(rows.size).toBe(0)
+  expect(scan.mock.results.reduce((sum, { value }) => sum + value.pairs.length, 0)).toBeLessThan(2000 * 12)
+})

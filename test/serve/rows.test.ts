@@ -1,0 +1,120 @@
+/** Nodes whose tables have outgrown the heap. */
+import { describe, expect, it } from "@effect/vitest"
+import { Effect, Option, Schema } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { Migration, ReadOnly, ReplicatedService, Table } from "@synod/synod"
+import { founder, machines, simulate } from "./simulated.ts"
+
+const Note = Schema.Struct({ id: Schema.Int, bytes: Schema.Uint8Array })
+const rpcs = RpcGroup.make(
+  Rpc.make("Fill", { payload: { from: Schema.Int, count: Schema.Int } }),
+  Rpc.make("Touch"),
+  Rpc.make("Copy"),
+  Rpc.make("Clear"),
+  Rpc.make("Look", { success: Schema.Array(Schema.Int) }).annotate(ReadOnly, true),
+)
+
+const tableOf = (unique = {}) =>
+  Table.schema(Note, { key: ({ id }) => id, indexes: { parity: ({ id }) => id % 2 }, unique })
+const Rows = tableOf()
+
+/** Its table is in the field `name`. */
+const version = (name: string, schema = Rows, migrations: ReadonlyArray<Migration.Migration> = []) => {
+  const [state, empty] = [
+    Schema.Struct<Record<string, typeof Rows>>({ [name]: schema, copy: schema }),
+    Table.empty(schema),
+  ]
+  const own = (all: typeof state.Type, field = name) => Option.getOrThrow(Option.fromUndefinedOr(all[field]))
+  const sum = (rows: typeof empty) => Array.from(rows).reduce((sum, { bytes }) => sum + Number(bytes[0]), 0)
+  return ReplicatedService.make("Notes", {
+    ...{ rpcs, state, migrations },
+    initial: { [name]: empty, copy: empty },
+    handlers: {
+      *Fill(all, { count, from }) {
+        const notes = Array.from({ length: count }, (_, at) => ({ id: from + at, bytes: new Uint8Array(60).fill(1) }))
+        return [{ ...all, [name]: Table.setMany(own(all), notes) }, undefined]
+      },
+      *Touch(all) {
+        for (const { bytes } of own(all)) bytes.fill(2)
+        return [all, undefined]
+      },
+      *Copy(all) {
+        return [{ ...all, copy: own(all) }, undefined]
+      },
+      *Clear(all) {
+        return [{ ...all, [name]: empty }, undefined]
+      },
+      *Look(all) {
+        return [all, [sum(own(all)), Table.count(own(all), { index: "parity", equals: 1 }), sum(own(all, "copy"))]]
+      },
+    },
+  })
+}
+const First = version("notes")
+
+const programsOf = (service: typeof First) =>
+  Object.fromEntries(
+    Array.from(
+      "abc",
+      (node) => [node, founder(node, "abc", { services: [service], settings: { snapshotBytes: 20_000 } })],
+    ),
+  )
+
+/** Three nodes with 1,200 rows. */
+const grown = Effect.gen(function* () {
+  const programs = programsOf(First)
+  const cluster = yield* machines(programs)
+  const notes = (node = "a") => cluster.on(node)(First.client)
+  yield* (yield* notes()).Fill({ from: 0, count: 1200 })
+  /** Restarts all nodes, and checks that they agree and have these figures, with hardly any rows in their snapshots. */
+  const holds = Effect.fnUntraced(function* (figures: ReadonlyArray<number>, service = First) {
+    yield* Effect.sleep("3 seconds")
+    Object.assign(programs, programsOf(service))
+    for (const node of "abc") yield* cluster.restart(node)
+    for (const node of "abc") {
+      expect(yield* (yield* notes(node)).Look()).toEqual(figures)
+      const { divergences, snapshotEnd, snapshotLength } = yield* cluster.status(node)
+      expect([divergences, snapshotEnd > 0, snapshotLength < 5000]).toEqual([[], true, true])
+    }
+    expect(cluster.failures).toEqual(new Map())
+  })
+  yield* Effect.sleep("3 seconds")
+  return { ...cluster, holds, notes: yield* notes() }
+})
+
+describe("A table in a store", () => {
+  it.effect("keeps what a handler has changed in place, in more rows than the cache holds", () =>
+    simulate(Effect.flatMap(grown, ({ holds, notes }) => Effect.andThen(notes.Touch(), holds([2400, 600, 0])))))
+
+  it.effect("can be copied to another field, and both go their own ways", () =>
+    simulate(Effect.gen(function* () {
+      const { holds, notes } = yield* grown
+      yield* Effect.all([notes.Copy(), notes.Fill({ from: 1200, count: 200 })], { concurrency: 2 })
+      yield* holds([1400, 700, 1200])
+    })))
+
+  it.effect("can be replaced by an empty one, and grow again", () =>
+    simulate(Effect.gen(function* () {
+      const { holds, notes } = yield* grown
+      yield* notes.Clear()
+      yield* notes.Fill({ from: 1000, count: 400 })
+      yield* holds([400, 200, 0])
+    })))
+
+  it.effect("can be renamed", () =>
+    simulate(Effect.flatMap(grown, ({ holds }) => {
+      const [from, to] = [Schema.Struct({ notes: Rows }), Schema.Struct({ memos: Rows })]
+      const renaming = Migration.state("rename", { from, to, convert: ({ notes }) => ({ memos: notes }) })
+      return holds([1200, 600, 0], version("memos", Rows, [renaming]))
+    })))
+
+  it.effect("gets a new unique index, and names the rows that collide in it", () =>
+    simulate(Effect.gen(function* () {
+      const { holds, status } = yield* grown
+      yield* holds([1200, 600, 0], version("notes", tableOf({ rest: ({ id }: { id: number }) => id % 1199 })))
+      yield* Effect.sleep("20 seconds")
+      for (const node of "abc") {
+        expect((yield* status(node)).warnings.join()).toMatch(/has 1 row .* rows 0 and 1199 both have/)
+      }
+    })))
+})

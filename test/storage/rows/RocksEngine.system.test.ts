@@ -1,0 +1,84 @@
+import { readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs"
+import { runInNewContext } from "node:vm"
+import { expect, it } from "@effect/vitest"
+import { Effect } from "effect"
+import type { RowStore } from "../../../src/model/RowStore.ts"
+import { Stores } from "../../../src/storage/rows/Stores.ts"
+import { filesOf, rowsIn } from "../../../src/storage/sqlite/files.ts"
+import { make } from "../../../src/storage/sqlite/serve.ts"
+import { optionsFor, temporaryDirectory } from "../sqlite/fixture.ts"
+import { conformance, pairsOf, set } from "./conformance.ts"
+
+const newDisk = Effect.flatMap(temporaryDirectory, (directory) => Effect.orDie(make(optionsFor(directory, "new"))))
+
+conformance("RocksDB", Effect.map(newDisk, ({ engine }) => engine))
+
+const keys = Array.from({ length: 10_000 }, (_, at) => `1:${10_000 + at}`)
+const filled = (store: RowStore, length = 20) => {
+  for (const key of keys) store.set(key, "v".repeat(length), 0)
+  return store
+}
+
+const flip = (path: string) => writeFileSync(path, readFileSync(path, "latin1").replace("vvv", "vwv"), "latin1")
+
+it.live.each(
+  [
+    ["a wrong bit, in a get", /sst$/, flip, (store: RowStore) => store.get("1:10000")],
+    ["a wrong bit, in a scan", /sst$/, flip, pairsOf],
+    ["a wrong bit, in a count", /sst$/, flip, (store: RowStore) => store.count({ from: "1:10001", to: "1:10005" })],
+    ["a file that is cut", /sst$/, (path: string) => truncateSync(path, 5000), pairsOf],
+    ["a file that is missing", /sst$/, rmSync, pairsOf],
+    ["a list of files that is missing", /MANIFEST/, rmSync, pairsOf],
+    [
+      "a list of files that is cut",
+      /MANIFEST/,
+      (path: string) => truncateSync(path, readFileSync(path).length - 60),
+      pairsOf,
+    ],
+  ] as const,
+)(
+  "damage fails the whole disk, which is refused from then on (%#)",
+  ([_, file, harm, read]) =>
+    Effect.gen(function* () {
+      const directory = yield* temporaryDirectory
+      yield* Effect.scoped(Effect.gen(function* () {
+        const { engine, storage } = yield* make(optionsFor(directory, "new"))
+        const store = new Stores(engine).open()
+        yield* store.checkpoint("earlier")
+        yield* filled(store).checkpoint("c")
+        harm(String(rowsIn(filesOf(directory), (name) => name === "c").filter((path) => file.test(path)).sort().at(-1)))
+        expect(() => read(new Stores(engine).open("c"))).toThrow(/--disk replaced/)
+        expect(yield* Effect.flip(storage.sync)).toMatchObject({ _tag: "StorageError" })
+      }))
+      expect(yield* Effect.flip(make(optionsFor(directory)))).toMatchObject({ reason: "Damaged" })
+    }),
+)
+
+it.live.each([1000, 3000])(
+  "gives back the space of removed texts (of %i characters)",
+  (length) =>
+    Effect.gen(function* () {
+      const { disk, engine } = yield* newDisk
+      const stores = new Stores(engine)
+      const store = filled(stores.open(), length)
+      yield* store.checkpoint("a")
+      expect(store.reclaim()).toBeUndefined()
+      const before = yield* disk.sizeBytes
+      keys.forEach((key, at) => at % 10 > 0 && set(store, key))
+      yield* store.reclaim() ?? Effect.die("it sees no garbage")
+      yield* store.checkpoint("b")
+      yield* stores.keepOnly("b")
+      expect(yield* disk.sizeBytes).toBeLessThan(before / 5)
+      expect(pairsOf(store)).toHaveLength(1000)
+    }),
+)
+
+it.live("goes on after the time limit has ended a handler in the middle of its reads", () =>
+  Effect.gen(function* () {
+    const store = filled(new Stores((yield* newDisk).engine).open())
+    const read = () => keys.forEach((from) => store.get(from) && store.scan({ from, to: "2" }, 3, false))
+    for (let round = 0; round < 40; round++) {
+      expect(() => runInNewContext("for (;;) read()", { read }, { timeout: 3 })).toThrow(/timed out/)
+    }
+    expect([store.failure, pairsOf(store).length]).toEqual([undefined, keys.length])
+  }))

@@ -1,0 +1,117 @@
+/** What the store of rows promises, on any engine. */
+import { describe, expect, it } from "@effect/vitest"
+import { Effect, Random, type Scope } from "effect"
+import { type Attachment, type Interval, type Pair, type RowStore, under } from "../../../src/model/RowStore.ts"
+import type { Engine } from "../../../src/storage/rows/Engine.ts"
+import { Stores } from "../../../src/storage/rows/Stores.ts"
+import { between, oneOf } from "../../support/chance.ts"
+
+export const pairsOf = (store: RowStore, interval = under(""), reverse = false, limit = 300) => {
+  const all: Array<Pair> = []
+  for (let left: Interval | undefined = interval; left !== undefined;) {
+    const page = store.scan(left, limit, reverse)
+    all.push(...page.pairs)
+    left = page.rest
+  }
+  return all
+}
+
+export const set = (store: RowStore, key: string, text?: string) => store.set(key, text, store.get(key)?.length ?? 0)
+
+const imported = (stores: Stores, { name, parts }: Attachment) => {
+  const store = stores.open()
+  for (let index = 0; index < parts; index++) store.take(JSON.parse(JSON.stringify(stores.part(name, index))))
+  return store
+}
+
+const keyOf = (space: string, number: number) => `${space}:${String(number).padStart(4, "0")}`
+
+/** Sets or removes a run of keys, which may ascend, descend or jump. */
+const change = Effect.fnUntraced(function* (store: RowStore, model: Map<string, string>) {
+  const [space, first, stride] = [yield* oneOf("1", "1", "1.a"), yield* between(0, 3000), yield* oneOf(1, 3000, 1237)]
+  const text = yield* oneOf(undefined, undefined, "a", "naïve 😀", "x".repeat(900))
+  for (let left = yield* oneOf(1, 700, 2000); left > 0; left--) {
+    const key = keyOf(space, (first + left * stride) % 3001)
+    if (text === undefined ? model.delete(key) : model.set(key, text)) set(store, key, text)
+  }
+})
+
+export const conformance = (name: string, engine: Effect.Effect<Engine, never, Scope.Scope>) =>
+  describe(`The store of rows, on ${name}`, () => {
+    const stores = Effect.map(engine, (engine) => new Stores(engine))
+
+    it.live.each([1, 2, 3])(
+      "scans and counts as a sorted map does, also after a restart or a copy (seed %i)",
+      (seed) =>
+        Effect.gen(function* () {
+          const [all, model] = [yield* stores, new Map<string, string>()]
+          let store = all.open()
+          for (let round = 1; round <= 18; round++) {
+            yield* change(store, model)
+            if (round % 6 === 0) {
+              const made = yield* store.checkpoint(`c${round}`)
+              set(store, "1:lost", "after the checkpoint")
+              store.close()
+              store = round === 12 ? imported(all, made) : all.open(made.name)
+            }
+            const part = { from: keyOf("1", yield* between(0, 2000)), to: keyOf("1", yield* between(1000, 3000)) }
+            for (const interval of [part, under("")]) {
+              const expected = [...model].filter(([key]) => key >= interval.from && key < interval.to).sort((
+                [a],
+                [b],
+              ) => a < b ? -1 : 1)
+              const reverse = yield* oneOf(true, false)
+              expect(pairsOf(store, interval, reverse).join() === (reverse ? expected.toReversed() : expected).join())
+                .toBe(true)
+              expect(store.count(interval)).toBe(expected.length)
+            }
+            expect(new Set(store.spaces)).toEqual(new Set(model.keys().map((key) => key.slice(0, -4))))
+          }
+        }).pipe(Random.withSeed(seed)),
+    )
+
+    it.live("takes keys and texts of any length", () =>
+      Effect.gen(function* () {
+        const all = yield* stores
+        const store = all.open()
+        const pairs = [3, 2047, 2048, 4096, 4097, 70_000].map((length) =>
+          ["1:".padEnd(length, "k"), "😀".repeat(3 * length)] as const
+        )
+        for (const [key, text] of pairs) set(store, key, text)
+        for (const [key, text] of pairs) {
+          expect(store.get(key)).toBe(text)
+          for (const reverse of [false, true]) {
+            expect(pairsOf(store, { from: key, to: `${key} ` }, reverse, 1)).toEqual([[key, text]])
+          }
+        }
+        expect(pairsOf(imported(all, yield* store.checkpoint("c")))).toEqual(pairs)
+        for (const [key] of pairs) set(store, key)
+        expect(pairs.filter(([key]) => store.get(key) !== undefined)).toEqual([])
+      }))
+
+    it.live("refuses a part that is damaged, or out of its turn", () =>
+      Effect.gen(function* () {
+        const all = yield* stores
+        const store = all.open()
+        for (const key of ["1:a", "2:a"]) set(store, key, "text")
+        yield* store.checkpoint("c")
+        for (const part of [all.part("c", 0).replace("text", "test"), all.part("c", 1)]) {
+          expect(() => all.open().take(part)).toThrow("part 1 of its rows is damaged")
+        }
+      }))
+
+    it.live("deletes all checkpoints but one, and those that are held", () =>
+      Effect.gen(function* () {
+        const own = yield* engine
+        const all = new Stores(own)
+        const store = all.open()
+        for (const name of "abc") yield* store.checkpoint(name)
+        const release = all.hold("a")
+        yield* all.keepOnly("c")
+        expect(own.checkpoints.toSorted()).toEqual(["a", "c"])
+        release()
+        yield* all.keepOnly("c")
+        expect(own.checkpoints).toEqual(["c"])
+        expect(() => all.open("a")).toThrow('the checkpoint "a" is missing')
+      }))
+  })
