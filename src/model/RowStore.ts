@@ -26,7 +26,11 @@ export interface Page {
   readonly rest: Interval | undefined
 }
 
-/** A checkpoint, and the number of parts in which it travels to other nodes and into backups. */
+/**
+ * A checkpoint, and the number of parts in which it travels to other nodes and into backups.
+ *
+ * @internal
+ */
 export interface Attachment {
   readonly name: string
   readonly parts: number
@@ -59,7 +63,11 @@ export interface RowStore {
   close(): void
 }
 
-/** The checkpoints on a disk. Its methods throw if the disk fails or is damaged. */
+/**
+ * The checkpoints on a disk. Its methods throw if the disk fails or is damaged.
+ *
+ * @internal
+ */
 export interface RowStores {
   /** Opens a copy of a checkpoint, or an empty store. */
   open(checkpoint?: string): RowStore

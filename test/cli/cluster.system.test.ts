@@ -3,7 +3,7 @@
  * it.
  */
 import process from "node:process"
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs"
+import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { describe, expect, it } from "vitest"
 import { collect } from "../serve/observability/collector.ts"
 import { needs } from "../support/programs.ts"

@@ -233,7 +233,7 @@ describe("a copy that synod restore reads", () => {
     const mine = { ...optionsFor(`${root}/b`), cluster: "next", node: NodeId.make("b") }
     const { contents, isReplaced } = using(mine, ({ records }) => ({
       contents: records.load(),
-      isReplaced: records.isReplaced,
+      isReplaced: records.meta.isReplaced,
     }))
     expect(isReplaced).toBe(false)
     expect(contents).toEqual(

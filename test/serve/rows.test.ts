@@ -3,6 +3,9 @@ import { describe, expect, it } from "@effect/vitest"
 import { Effect, Option, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Migration, ReadOnly, ReplicatedService, Table } from "@synod/synod"
+import { onTestFinished, vi } from "vitest"
+import { Replica } from "../../src/replicated/mod.ts"
+import { Rows as StoredRows } from "../../src/model/table/Rows.ts"
 import { founder, machines, simulate } from "./simulated.ts"
 
 const Note = Schema.Struct({ id: Schema.Int, bytes: Schema.Uint8Array })
@@ -79,7 +82,7 @@ const grown = Effect.gen(function* () {
     expect(cluster.failures).toEqual(new Map())
   })
   yield* Effect.sleep("3 seconds")
-  return { ...cluster, holds, notes: yield* notes() }
+  return { ...cluster, holds, programs, notes: yield* notes() }
 })
 
 describe("A table in a store", () => {
@@ -99,6 +102,25 @@ describe("A table in a store", () => {
       yield* notes.Clear()
       yield* notes.Fill({ from: 1000, count: 400 })
       yield* holds([400, 200, 0])
+    })))
+
+  it.effect("is not read as a whole when a node has got it from another, and installs the log on top", () =>
+    simulate(Effect.gen(function* () {
+      const { notes, on, programs, restart, status } = yield* grown
+      delete programs.b
+      yield* restart("b")
+      yield* notes.Fill({ from: 1200, count: 1 })
+      yield* Effect.sleep("1 second")
+      for (const node of "ac") {
+        yield* on(node)(Effect.flatMap(Replica, ({ snapshot }) => snapshot ?? Effect.die("none")))
+      }
+      yield* notes.Fill({ from: 1201, count: 1 })
+      Object.assign(programs, programsOf(First))
+      const entries = vi.spyOn(StoredRows.prototype, "entries")
+      onTestFinished(() => entries.mockRestore())
+      yield* restart("b")
+      expect((yield* status("b")).applied).toBe((yield* status("a")).applied)
+      expect(entries.mock.contexts.filter((rows) => rows instanceof StoredRows && rows.size >= 1200).length).toBe(0)
     })))
 
   it.effect("can be renamed", () =>

@@ -274,6 +274,8 @@ export class StateMachine extends MachineState {
         throw new Error("it has tables in a store, and this replica has none; run it with Server.layer")
       }
       yield* tables.restoring(new Map(records.map((record) => [record.name, record])), image.store.tables)
+      // The next digest needs one to start from, or it would read all rows.
+      for (const record of records) record.digest()
     }
     this.tables?.close()
     this.tables = tables

@@ -25,6 +25,10 @@ const gauges: ReadonlyArray<readonly [Metric.Gauge<number>, (status: Status) => 
   [gauge("synod_snapshot_length", "length of the latest snapshot"), ({ snapshotLength }) => snapshotLength],
   [gauge("synod_disk_bytes", "bytes of the node's disk in use"), ({ diskBytes }) => diskBytes],
   [
+    gauge("synod_disk_most_bytes", "bytes in use at which writes are refused, or 0 if unknown"),
+    ({ mostDiskBytes = 0 }) => mostDiskBytes,
+  ],
+  [
     gauge("synod_memory_kept_bytes", "bytes of data in memory, counted as the latest snapshot and the log after it"),
     ({ keptBytes }) => keptBytes,
   ],

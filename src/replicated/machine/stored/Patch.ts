@@ -86,7 +86,7 @@ const replacedOf = (old: Row | undefined, row: Row): Replaced | null | undefined
   if (old === undefined) return null
   const { digest, keys, length, version, weight } = old
   const isShort = length > 0 && length <= maxReplacedLength && isFlat(old.data) && isFlat(row.data)
-  return isShort && digest !== undefined && row.data !== old.data ? [length, digest, weight, version, keys] : undefined
+  return isShort && digest !== undefined ? [length, digest, weight, version, keys] : undefined
 }
 
 const unread = (replaced: Replaced): Row => {
@@ -105,9 +105,9 @@ const diffOfRows = (now: Rows, before: Rows | undefined): ReadonlyArray<RowPatch
   now.visitDifferences(before, (key, row, old) => {
     if (row === undefined) return void patches.push([key])
     const { keys, version, weight } = row
-    const replaced = now.contents instanceof InHeap ? undefined : replacedOf(old, row)
-    if (replaced !== undefined) return void patches.push([key, whole(row.stored), weight, version, keys, replaced])
     const changed = diff(row.stored, old?.stored)
+    const replaced = changed === undefined || now.contents instanceof InHeap ? undefined : replacedOf(old, row)
+    if (replaced !== undefined) return void patches.push([key, whole(row.stored), weight, version, keys, replaced])
     const data = changed === undefined ? [] as const : changed
     if (!haveSameKeys(row, old)) patches.push([key, data, weight, version, keys])
     else if (changed !== undefined || weight !== old?.weight || version !== old.version) {

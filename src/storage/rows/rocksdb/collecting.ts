@@ -10,7 +10,7 @@ import { getHeapSpaceStatistics } from "node:v8"
 
 const checkMs = 250
 
-/** A heap may grow by this much, or by half of its live data if that is more. */
+/** A heap may grow by this much, or by a third of its live data if that is more. */
 const slackBytes = 96 * 2 ** 20
 
 /** The claims grow in steps until one is enough. One that is far too large makes V8 collect in a single pause. */
@@ -38,7 +38,7 @@ export const collectSooner = (): () => void => {
     const used = oldBytes()
     if (used < 0.95 * last) [live, steps] = [used, 0]
     last = used
-    if (used - live > Math.max(slackBytes, live / 2) && steps < maxSteps) claim(++steps * stepBytes)
+    if (used - live > Math.max(slackBytes, live / 3) && steps < maxSteps) claim(++steps * stepBytes)
   }, checkMs).unref()
   return () => clearInterval(timer)
 }

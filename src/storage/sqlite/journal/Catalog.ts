@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { LongText, Source } from "../../../model/Text.ts"
+import type { LongText } from "../../../model/Text.ts"
 import type { Line } from "./lines.ts"
 import type { Extent } from "./Segments.ts"
 
@@ -16,7 +16,7 @@ export interface Place {
   /** False once a later record has replaced it. */
   isCurrent: boolean
   /** The text that is read from here. */
-  held: { readonly text: WeakRef<LongText>; readonly source: Source } | undefined
+  held: WeakRef<LongText> | undefined
 }
 
 /** The records of a log. While a journal is replayed, entries may come before any bounds. */

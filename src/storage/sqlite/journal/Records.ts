@@ -117,11 +117,11 @@ export class Records {
 
   /**
    * The current records of a segment. A text may outlive its record: a backup can still be reading a snapshot that a later one has
-   * replaced. Such a text returns to memory.
+   * replaced. The file stays for as long as such a text.
    */
   private vacate(segment: number): ReadonlyArray<Place> {
     const places = Array.from(this.catalog.usageOf(segment).places)
-    for (const { held, isCurrent } of places) if (!isCurrent) held?.text.deref()?.leave(held.source)
+    this.segments.keepFor(segment, places.flatMap(({ held, isCurrent }) => isCurrent ? [] : held?.deref() ?? []))
     return places.filter(({ isCurrent }) => isCurrent)
   }
 
@@ -130,14 +130,14 @@ export class Records {
       const place = entries.get(firstIndex + offset)
       if (place === undefined) throw new Damage(`the log "${name}" has no entry ${firstIndex + offset}`)
       if (guard === undefined || place.length < longLength) return this.valueAt(place)
-      return place.held?.text.deref() ?? this.holdAt(place, undefined, guard)
+      return place.held?.deref() ?? this.holdAt(place, undefined, guard)
     })
   }
 
   private holdAt(place: Place, given: LongText | undefined, guard: Guard): LongText {
     const source = this.sourceOf(place, guard)
     const text = given ?? new LongText(source)
-    place.held = { text: new WeakRef(text), source }
+    place.held = new WeakRef(text)
     text.moveTo(source)
     return text
   }

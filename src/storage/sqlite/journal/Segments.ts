@@ -27,7 +27,7 @@ import * as Frames from "./frames.ts"
 export const segmentBytes = 4 * 2 ** 20
 
 /** Enough for what a node writes between two snapshots. */
-const maxSpares = 12
+const maxSpares = 16
 
 /** How far a file grows ahead. That does not pay for a frame of more than an eighth of this. */
 const paddingBytes = 2 ** 18
@@ -58,6 +58,9 @@ export class Segments {
   private writer: Open | undefined
   private reader: Open | undefined
   private readonly spares: Array<number> = []
+  /** For segments that are no longer needed, how many objects may still read from them. */
+  private readonly readers = new Map<number, number>()
+  private readonly collected = new FinalizationRegistry<number>((segment) => this.release(segment))
   private readonly files: Files
 
   /** A new journal goes on from this count of syncs. */
@@ -111,8 +114,16 @@ export class Segments {
     const extent = { segment, offset: isFull ? 0 : tail.offset + tail.length, length: bytes.length }
     this.write(extent, bytes)
     this.last = { checksum, syncs }
-    while (this.oldest < oldest) this.giveUp(this.oldest++)
+    for (; this.oldest < oldest; this.oldest++) if (!this.readers.has(this.oldest)) this.spares.push(this.oldest)
+    // Deleting a file takes milliseconds, so hundreds must not go at once.
+    for (const surplus of this.spares.splice(maxSpares, 1)) remove(segmentOf(this.files, surplus))
     return this.tail = extent
+  }
+
+  /** Keeps a segment readable after it is given up, until these objects are garbage. */
+  keepFor(segment: number, readers: ReadonlyArray<object>): void {
+    if (readers.length > 0) this.readers.set(segment, readers.length)
+    for (const reader of readers) this.collected.register(reader, segment)
   }
 
   /** Reads and checks a frame. */
@@ -123,7 +134,10 @@ export class Segments {
   close(): void {
     for (const open of [this.writer, this.reader]) if (open !== undefined) closeSync(open.file)
     this.writer = this.reader = undefined
-    for (const spare of this.spares.splice(0)) remove(segmentOf(this.files, spare))
+    for (const segment of [...this.spares.splice(0), ...this.readers.keys()]) {
+      if (segment < this.oldest) remove(segmentOf(this.files, segment))
+    }
+    this.readers.clear()
   }
 
   private replaySegment(segment: number, visit: (text: string, extent: Extent) => void): void {
@@ -178,9 +192,10 @@ export class Segments {
     return { segment, file, size: fstatSync(file).size }
   }
 
-  private giveUp(segment: number): void {
-    if (this.spares.length < maxSpares) this.spares.push(segment)
-    else remove(segmentOf(this.files, segment))
+  private release(segment: number): void {
+    const count = this.readers.get(segment)
+    if (count !== undefined && count > 1) this.readers.set(segment, count - 1)
+    else if (this.readers.delete(segment) && segment < this.oldest) this.spares.push(segment)
   }
 
   private damage(segment: number, fault: string): Damage {

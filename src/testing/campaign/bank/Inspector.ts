@@ -62,13 +62,13 @@ export class Inspector {
       this.#applied(machine, before, evaluated)
     }
     return class extends observed(Base, { installing }) {
-      override get image(): StateMachineImage {
+      override imageWith(...given: Parameters<StateMachine["imageWith"]>): StateMachineImage {
         if (this.transactions.open.size > 0) reached("a snapshot with open transactions")
-        return super.image
+        return super.imageWith(...given)
       }
 
-      override *restoring(image: StateMachineImage): Work<void> {
-        yield* super.restoring(image)
+      override *restoring(...given: Parameters<StateMachine["restoring"]>): Work<void> {
+        yield* super.restoring(...given)
         if (this.transactions.open.size > 0) reached("a replica that took open transactions from a snapshot")
       }
     }

@@ -51,13 +51,14 @@ const endings = {
   compacted: [change(2, 2)],
 }
 for (const [how, writes] of Object.entries(endings)) {
-  it.effect(`a text keeps its content after its entry is ${how}, and after its segment has gone`, () =>
+  it.effect(`a text keeps its content after its entry is ${how}, and after its segment is given up`, () =>
     Effect.gen(function* () {
       const { opened, text } = yield* withText
       for (const write of writes) yield* store(opened, write)
       expect([text.read(), text.isOnDisk]).toEqual([long("a"), true])
-      yield* clean(opened)
-      expect([text.read(), text.isOnDisk]).toEqual([long("a"), false])
+      for (let round = 0; round < 3; round++) yield* clean(opened)
+      opened.records.load()
+      expect([text.read(), text.isOnDisk, opened.records.segments.oldest]).toEqual([long("a"), true, 4])
     }))
 }
 
