@@ -53,7 +53,7 @@ export const filled: (
   heapMebibytes: number,
 ) => Effect.Effect<Filled, unknown, Spawner | FileSystem.FileSystem> = Effect.fnUntraced(
   function* (kind, heapMebibytes) {
-    const site = yield* place({ heapMebibytes })
+    const site = yield* place({ heapMebibytes, settings: { quota: `${heapMebibytes / 4}Mi` } })
     return yield* Effect.gen(function* () {
       const nodes = yield* startNodes(site, statuses)
       yield* leader

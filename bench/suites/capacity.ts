@@ -22,7 +22,9 @@ const sectionOf = (found: ReadonlyArray<Filled>, heapMebibytes: number): Section
   title: "Full nodes",
   measured:
     `Three processes of \`synod serve\` with a heap of ${heapMebibytes} MiB each. Four writers put new keys until the cluster ` +
-    "refuses them, because the store's quota or the memory of a node is used up. Then a follower is killed, and starts again " +
+    `refuses them, because a quota of ${
+      heapMebibytes / 4
+    }Mi or the memory of a node is used up. Then a follower is killed, and starts again ` +
     "on its disk. Memory is the peak of its process (VmHWM). Disk is the peak of the largest disk.",
   table: {
     columns: [
