@@ -20,7 +20,12 @@ it.effect("replicas raise no alarm after a restore, also if one then starts from
     const { failures, has, on, put, restart, site, status } = yield* machines(programs)
     const write = (node: string) => Effect.forEach("12345", (key) => Effect.delay(put(node, key), "700 millis"))
     yield* Effect.andThen(put("a", "long", "x".repeat(snapshotBytes)), write("a"))
-    const backup = yield* on("a")(Effect.flatMap(ReplicatedLog, capture))
+    const { rows = expect.fail("the disk has no store") } = site.hardware(id("a")).disk.storage
+    const { attached = expect.fail("the long value is not in the store"), slots, snapshot } = yield* on("a")(
+      Effect.flatMap(ReplicatedLog, (log) => capture(log, ({ name }) => (index) => rows.part(name, index))),
+    )
+    const ofRows = Array.from({ length: attached.parts }, (_, index) => attached.read(index))
+    const backup = { slots, snapshot: { end: snapshot.end, parts: [...snapshot.parts, ...ofRows] } }
     expect([backup.snapshot.end > 0, backup.slots.length > 0]).toEqual([true, true])
 
     const kept = keeping(backup, id("a"))
