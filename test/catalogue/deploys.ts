@@ -20,8 +20,11 @@ const cheap = (machine: typeof StateMachine): Subject => {
   return { ...subject, draw: Effect.repeat(subject.draw, { until: ({ mix }) => isCheap(mix) }) }
 }
 
-const planted = (name: string, machine: typeof StateMachine, told: Pick<Mistake, "source" | "violation">): Bug =>
-  campaigning(name, { ...told, seeds: 20, right: cheap(StateMachine), wrong: cheap(machine) })
+const planted = (
+  name: string,
+  machine: typeof StateMachine,
+  told: Pick<Mistake, "from" | "source" | "violation">,
+): Bug => campaigning(name, { ...told, seeds: 20, right: cheap(StateMachine), wrong: cheap(machine) })
 
 class Unchained extends StateMachine {
   override link(part: Part) {
@@ -41,6 +44,8 @@ export const ofDeploys: ReadonlyArray<Bug> = [
   planted("a duplicate log entry that is applied twice", Unchained, {
     source: "Ongaro 2014, 6.3; rabbitmq/ra#145",
     violation: /took effect twice/,
+    // On most days, a replica stops before the judge sees that.
+    from: 52,
   }),
   planted("speculation that survives a lost batch", Stubborn, {
     source: "Junqueira, Reed and Serafini, DSN 2011 (primary order)",
