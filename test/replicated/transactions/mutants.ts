@@ -175,7 +175,7 @@ export const mutants: ReadonlyArray<Bug> = [
   }),
   ofBank("a delayed call opens a transaction that has ended", reopening, {
     source: "pingcap/tidb#43540",
-    from: 8,
+    from: 100,
     violation: partly,
   }),
   ofBank("locks are lost when a node becomes the leader", unlocked, {
