@@ -31,14 +31,14 @@ export const make = <A>(schema: Schema.Codec<A, unknown>, options?: SchemaAST.Pa
   const [is, plain] = [Schema.is(schema), new Copier<A>(schema.ast, options)]
   const withoutOptions = options === undefined ? plain : new Copier(schema.ast)
   return {
-    admits: (value) => withoutOptions.copy(value)?._tag === "Success" || is(value),
+    admits: (value) => withoutOptions.copy(value) !== undefined || is(value),
     encode: (value) => {
       const copied = plain.copy(value)
-      return copied?._tag === "Success" ? copied.value : encode(value)
+      return copied === undefined ? encode(value) : copied
     },
     decode: (input) => {
       const copied = plain.copy(input)
-      return copied?._tag === "Success" ? Exit.succeed(copied.value) : decode(input)
+      return copied === undefined ? decode(input) : Exit.succeed(copied)
     },
   }
 }

@@ -92,7 +92,7 @@ describe("Edge: the short way for plain values", () => {
       ]
       const [encode, decode] = [Schema.encodeSync(json, options), Schema.decodeUnknownExit(json, options)]
       for (const input of Array.from({ length: 8 }, value)) {
-        if (plain.copy(input)?._tag === "Success") copied++
+        if (plain.copy(input) !== undefined) copied++
         expect(outcome(() => edge.encode(input))).toStrictEqual(outcome(() => encode(input)))
         expect(outcome(() => orThrow(edge.decode(input)))).toStrictEqual(outcome(() => orThrow(decode(input))))
         expect(edge.admits(input)).toBe(Schema.is(schema)(input))
@@ -104,8 +104,8 @@ describe("Edge: the short way for plain values", () => {
   const Order = Schema.Struct({ price: Schema.Number, note: Schema.optional(Schema.String) })
 
   it("takes numbers and optional fields, whose JSON has transformations for other values", () => {
-    expect(new Copier(Order.ast).copy({ note: "ripe", price: 2.5 })).toEqual(Exit.succeed({ price: 2.5, note: "ripe" }))
-    expect(new Copier(Order.ast).copy({ price: NaN })?._tag).toBe("Failure")
+    expect(new Copier(Order.ast).copy({ note: "ripe", price: 2.5 })).toEqual({ price: 2.5, note: "ripe" })
+    expect(new Copier(Order.ast).copy({ price: NaN })).toBeUndefined()
     expect(Edge.make(Order).encode({ price: NaN, note: undefined })).toEqual({ price: "NaN", note: null })
   })
 
@@ -114,7 +114,7 @@ describe("Edge: the short way for plain values", () => {
       Schema.Struct({ _tag: Schema.String, inner: Schema.BigInt }),
       Schema.Union([Schema.TaggedStruct("Big", { size: Schema.BigInt }), Schema.TaggedStruct("Ping", {})]),
     ])
-    expect(new Copier(Message.ast).copy({ _tag: "Ping" })).toEqual(Exit.succeed({ _tag: "Ping" }))
+    expect(new Copier(Message.ast).copy({ _tag: "Ping" })).toEqual({ _tag: "Ping" })
     expect(Edge.make(Message).decode({ _tag: "Ping", inner: "7" })).toEqual(Exit.succeed({ _tag: "Ping", inner: 7n }))
   })
 })

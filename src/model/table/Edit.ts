@@ -7,8 +7,13 @@
 import { compare, type Key } from "./Key.ts"
 import type { Visit } from "./tree.ts"
 
-/** A chain breaks after so many edits. */
+/** A chain breaks after so many edits without a mark. */
 const maxLinked = 4096
+
+/** How many edits all versions of a table have made since one was marked. */
+export interface Unmarked {
+  count: number
+}
 
 /** The change of one row. If it were a literal, V8 might see many survive a batch, and make all later ones in its old space. */
 export class Edit<Row> {
@@ -20,15 +25,13 @@ export class Edit<Row> {
   readonly to: object = {}
   /** It keeps old rows alive, so only a table that is asked to has it. */
   previous: Edit<Row> | undefined
-  private readonly number: number
 
-  constructor(last: Edit<Row> | undefined, isLinked: boolean, key: Key, row: Row | undefined, before: Row | undefined) {
+  constructor(last: Edit<Row> | undefined, unmarked: Unmarked | undefined, key: Key, row: Row | undefined, before: Row | undefined) {
     this.key = key
     this.row = row
     this.before = before
     this.from = last?.to
-    this.number = last === undefined ? 1 : (last.number + 1) % maxLinked
-    this.previous = isLinked && this.number > 0 ? last : undefined
+    this.previous = unmarked !== undefined && ++unmarked.count % maxLinked > 0 ? last : undefined
   }
 }
 

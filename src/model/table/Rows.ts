@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Edit, visitSince } from "./Edit.ts"
+import { Edit, type Unmarked, visitSince } from "./Edit.ts"
 import type { Contents } from "./Contents.ts"
 import { InHeap } from "./InHeap.ts"
 import { compare, type Key } from "./Key.ts"
@@ -89,7 +89,7 @@ export class Rows {
   /** The digest of all rows, once somebody has taken it. */
   digest: number | undefined
   private edit: Edit<Row> | undefined
-  private linksEdits = false
+  private unmarked: Unmarked | undefined
 
   private constructor(header: Header, contents: Contents<Row>) {
     this.header = header
@@ -141,7 +141,7 @@ export class Rows {
     draft.outdated = header.migrations.length > this.header.migrations.length ? this.size : this.outdated
     draft.isStored = this.isStored
     draft.edit = this.edit
-    draft.linksEdits = this.linksEdits
+    draft.unmarked = this.unmarked
     return draft
   }
 
@@ -149,7 +149,7 @@ export class Rows {
   put(key: Key, row: Row | undefined, before: Row | undefined): void {
     if (row === before) return
     this.contents.put(key, row, before)
-    this.edit = new Edit(this.edit, this.linksEdits, key, row, before)
+    this.edit = new Edit(this.edit, this.unmarked, key, row, before)
     if (before !== undefined) this.count(before, -1)
     if (row !== undefined) this.count(row, 1)
   }
@@ -169,7 +169,8 @@ export class Rows {
 
   /** Makes later versions quick to compare with this one. They keep the rows that they replace until one of them is marked. */
   mark(): void {
-    this.linksEdits = true
+    this.unmarked ??= { count: 0 }
+    this.unmarked.count = 0
     if (this.edit !== undefined) this.edit.previous = undefined
   }
 

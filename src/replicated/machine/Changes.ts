@@ -52,6 +52,32 @@ interface Kept {
   readonly length: number
 }
 
+/** The usual call, with one change about one topic. Each outlives many collections, so it is one object and not six. */
+class Single implements Kept, Link {
+  readonly length: number
+  readonly topic: string
+  readonly place = 0
+  readonly before: number
+  private readonly change: Schema.Json
+
+  constructor(change: Schema.Json, length: number, topic: string, before: number) {
+    this.change = change
+    this.length = length
+    this.topic = topic
+    this.before = before
+  }
+
+  get changes(): Changes {
+    return [this.change]
+  }
+
+  get links(): ReadonlyArray<Link> {
+    return [this]
+  }
+}
+
+const onlyOf = <A>(all: ReadonlyArray<A> | undefined): A | undefined => all?.length === 1 ? all[0] : undefined
+
 type Appended = readonly [changes: Changes, limits: Limits, topics: TopicsOfChanges]
 
 /** The most calls that wait for `catchUp`. */
@@ -153,25 +179,25 @@ export class ChangeHistory {
     const length = JsonLength.of(changes)
     const areKnown = topics.length === changes.length
     if (!areKnown) this.latest.forget(this.next)
-    this.kept.push({ changes, links: areKnown ? this.link(topics, topicsLength) : undefined, length })
+    const change = onlyOf(changes)
+    const topic = onlyOf(onlyOf(topics))
+    this.kept.push(
+      change === undefined || topic === undefined
+        ? { changes, links: areKnown ? this.link(topics, topicsLength) : undefined, length }
+        : new Single(change, length, topic, this.latest.replace(topic, this.next, topicsLength)),
+    )
     this.length += length
   }
 
   /** Links each topic of the next changes to its previous change. */
   private link(topics: TopicsOfChanges, topicsLength: number): ReadonlyArray<Link> {
     const { latest, next } = this
-    // An array that grows makes room for 17 elements. Most calls have one link, and thousands of them are kept.
-    let links: Array<Link> | undefined
-    let place = 0
-    for (const about of topics) {
-      for (const topic of about) {
-        const link = { topic, place, before: latest.replace(topic, next, topicsLength) }
-        if (links === undefined) links = [link]
-        else links.push(link)
-      }
-      place++
-    }
-    return links ?? []
+    const links: Array<Link> = []
+    topics.forEach((about, place) => {
+      for (const topic of about) links.push({ topic, place, before: latest.replace(topic, next, topicsLength) })
+    })
+    // An array that has grown has room for 17 elements, and thousands of them are kept.
+    return links.slice()
   }
 
   /** Finds the indexes of one topic by following its links. The topics of all changes since `from` must be known. */

@@ -19,6 +19,7 @@ import type { Leaders, Waiter } from "./Leaders.ts"
 import type { LiveQueries, LiveQuery } from "./LiveQueries.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
 import * as messages from "../wire/messages.ts"
+import { payloadLength } from "../wire/payloadLength.ts"
 import { type Accepted, checkPayload, refusalOfGrowth, responseTo } from "./payloads.ts"
 import type { Present } from "./Present.ts"
 import type { Outcome, Proposer } from "./Proposer.ts"
@@ -177,7 +178,7 @@ export class ClientConnection implements Connection {
     const checked = checkPayload(this.with.machine, call)
     if (checked.problem !== undefined) return this.refuse(id, checked.problem)
     const { json } = checked
-    const length = JsonLength.of(json) + (this.pass === undefined ? 0 : JsonLength.of(this.pass.values))
+    const length = (json === call.payload ? payloadLength(call) : JsonLength.of(json)) + (this.pass === undefined ? 0 : JsonLength.of(this.pass.values))
     const { maxPayloadLength } = this.with
     if (length > maxPayloadLength) {
       return this.refuse(

@@ -5,7 +5,7 @@
  */
 import { Cause, Effect, Exit, type Fiber } from "effect"
 import type { IncomingMessage, ServerResponse } from "node:http"
-import { memoizeLast } from "./memoizeLast.ts"
+import { memoizeLast } from "../../internal/memoizeLast.ts"
 import type { DirectRequest, DirectResponse, DirectRoute } from "../wire/http.ts"
 import { type Admission, isGuest, tooLarge, verdictOn } from "./admission.ts"
 import type { OpenSocket } from "./OpenSockets.ts"

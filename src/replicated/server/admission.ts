@@ -5,7 +5,7 @@
  */
 import type { IncomingMessage } from "node:http"
 import { isIP } from "node:net"
-import { memoizeLast } from "./memoizeLast.ts"
+import { memoizeLast } from "../../internal/memoizeLast.ts"
 import type { Identity } from "../../model/Identity.ts"
 import { printable } from "../../network/websocket/printable.ts"
 import { path } from "../wire/frames.ts"

@@ -14,6 +14,7 @@ import * as Heartbeat from "../../network/websocket/Heartbeat.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import type { Timers } from "../../internal/time/Timers.ts"
 import { decodeRequests, Outbox } from "../wire/frames.ts"
+import { payloadLength } from "../wire/payloadLength.ts"
 import { isLast, isLive } from "../wire/live.ts"
 import { type Call, type Query, type Request, type Response, Unavailable } from "../wire/messages.ts"
 import type { ReplicaService } from "../wire/Connection.ts"
@@ -101,8 +102,8 @@ export const serve = (
       if (job !== undefined) scheduler.park(flow, job)
     })
     const start = (request: Call | Query) => {
-      const { headers, id, payload, procedure } = request
-      const length = JsonLength.of(payload) + (headers === undefined ? 0 : JsonLength.of(headers))
+      const { headers, id, procedure } = request
+      const length = payloadLength(request) + (headers === undefined ? 0 : JsonLength.of(headers))
       const job: Job = { kind: procedure, length, start: () => client.request(request) }
       open.set(id, job)
       if (scheduler.submit(flow, job)) return

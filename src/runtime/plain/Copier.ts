@@ -8,10 +8,12 @@ import { isAnyOf, plainOf, tagOf } from "./narrow.ts"
 
 type AST = SchemaAST.AST
 
-/** Succeeds only for plain values that match. For all others, only the whole codec can tell. */
-type Copy<A> = (input: unknown) => Exit.Exit<A & Schema.Json, unknown> | undefined
+/** Copies only plain values that match. For all others it returns `undefined`, and only the whole codec can tell. */
+type Copy<A> = (input: unknown) => (A & Schema.Json) | undefined
 
 const none = (): undefined => undefined
+
+const valueOf = <A>(exit: Exit.Exit<A, unknown>): A | undefined => exit._tag === "Success" ? exit.value : undefined
 
 /** The members of a union and of the unions in it, in order. */
 const membersOf = (ast: AST): ReadonlyArray<AST> =>
@@ -46,8 +48,21 @@ export class Copier<A> {
     const members = membersOf(ast)
     if (members.length > 1 && members.some((member) => tagOf(member) !== undefined)) return this.ofUnion(members)
     const plain = plainOf(ast)
-    if (plain === undefined) return none
-    return SchemaParser.decodeUnknownExit(Schema.make<Schema.Codec<A & Schema.Json>>(plain), options)
+    return plain === undefined ? none : this.ofPlain(Schema.make(plain))
+  }
+
+  /** Effect's parser that throws is the faster one, but only until it has to. */
+  private ofPlain(schema: Schema.Codec<A & Schema.Json>): Copy<A> {
+    const orThrow = SchemaParser.decodeUnknownSync(schema, this.options)
+    return (input) => {
+      try {
+        return orThrow(input)
+      } catch {
+        const parse = SchemaParser.decodeUnknownExit(schema, this.options)
+        this.copy = (next) => valueOf(parse(next))
+        return undefined
+      }
+    }
   }
 
   /** Takes the first member that could match. Effect would try nested unions in turn, and describe why each one fails. */

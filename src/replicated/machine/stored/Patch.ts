@@ -33,8 +33,8 @@ export type RowPatch =
   | readonly [key: Key, data: Patch, weight: number, version: number, keys: IndexKeys, replaced: Replaced | null]
 
 /**
- * What a follower must know of a row in a store to replace it unread, or `null` if there is none. A read would take a third of its time.
- * Such a patch has the whole new row, so only a short one gets it.
+ * Lets a follower replace a row in its store without reading it, which saves a third of its time. The patch must then hold the whole
+ * new row, so only short rows are sent this way.
  */
 type Replaced = readonly [length: number, digest: number, weight: number, version: number, keys: IndexKeys]
 const maxReplacedLength = 1024

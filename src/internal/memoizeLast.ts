@@ -1,0 +1,14 @@
+/**
+ * Remembers the last result of a function.
+ *
+ * @module
+ */
+
+/** The same function, which does not run again for the input that it had last. */
+export const memoizeLast = <A, Input = string>(compute: (input: Input) => A): (input: Input) => A => {
+  let last: { readonly input: Input; readonly result: A } | undefined
+  return (input) => {
+    if (last === undefined || last.input !== input) last = { input, result: compute(input) }
+    return last.result
+  }
+}
