@@ -7,6 +7,7 @@
  * @module
  */
 import { type Effect, Schema } from "effect"
+import type { Source } from "./Text.ts"
 
 /** The keys from `from` on that are below `to`. A key is printable ASCII below "~". Its *space* is its start, up to the first ":". */
 export interface Interval {
@@ -75,6 +76,8 @@ export interface RowStores {
   part(checkpoint: string, index: number): string
   /** Keeps a checkpoint from being deleted until the result is called. */
   hold(checkpoint: string): () => void
+  /** Keeps a well-formed text outside the heap, until the result is garbage or the disk is closed. */
+  spill(text: string): Source
   /** Deletes all other checkpoints, except those that are held. */
   keepOnly(checkpoint: string | undefined): Effect.Effect<void, Error>
 }

@@ -79,6 +79,9 @@ const entryLength = 150
 /** Digests and histories catch up after write sets of this length. */
 const lengthPerCatchUp = 65_536
 
+/** A snapshot with more parts takes seconds to read. */
+const manyParts = 256
+
 /** Ends the following of the log, so that the states can be converted before the next slot. */
 const lastCommand = Symbol("the last command")
 
@@ -124,7 +127,9 @@ export class Applier {
     return Effect.flatMap(this.with.log.snapshot, (snapshot) => {
       if (Option.isNone(snapshot) || snapshot.value.end <= this.end) return Effect.void
       const restore = Effect.mapError(inSlices(this.become(snapshot.value), rest), Image.toInvalid)
-      return Effect.andThen(warnIfTooLong(snapshot.value, this.with.budget), restore)
+      const [{ attachment, end, parts }, { budget, rows }] = [snapshot.value, this.with]
+      const mayBeLong = rows !== undefined && attachment === undefined && parts.length > manyParts
+      return Effect.andThen(warnIfTooLong(snapshot.value, budget), mayBeLong ? rows.spilling(restore, end) : restore)
     })
   }
 

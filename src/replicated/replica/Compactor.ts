@@ -173,8 +173,11 @@ export class Compactor {
 
   /** The log keeps its slots until it takes the snapshot. That takes long while another node copies the last one. */
   private store(snapshot: Snapshot, dropsAll: boolean, size: TextSize, mark: Mark): Effect.Effect<void> {
-    const { log, onDefect, rows } = this.with
-    const compact = log.compact(snapshot, { dropsAll })
+    const { budget, log, onDefect, rows } = this.with
+    const plain = log.compact(snapshot, { dropsAll })
+    const compact = rows !== undefined && snapshot.attachment !== undefined
+      ? rows.spilling(plain, snapshot.end, (bytes) => budget.spilled(bytes))
+      : plain
     return Effect.matchCause(rows === undefined ? compact : Effect.andThen(compact, rows.dropUnused), {
       onSuccess: () => {
         this.isCompacting = false

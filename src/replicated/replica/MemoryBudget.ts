@@ -101,6 +101,11 @@ export class MemoryBudget {
     this.calls += calls
   }
 
+  /** Notes that commands of this size have left the heap. */
+  spilled(bytes: number): void {
+    this.logBytes = Math.max(0, this.logBytes - bytes)
+  }
+
   /** How much has been applied since the last snapshot. */
   get mark(): Mark {
     return { logBytes: this.logBytes, calls: this.calls }
@@ -109,7 +114,7 @@ export class MemoryBudget {
   /** Notes that a snapshot of this size has replaced the applied log, or the part of it up to a mark. */
   compacted(bytes: number, { calls, logBytes }: Mark = this.mark): void {
     this.snapshotBytes = bytes
-    this.logBytes -= logBytes
+    this.logBytes = Math.max(0, this.logBytes - logBytes)
     this.calls -= calls
     this.countedMs = this.nowMs()
   }

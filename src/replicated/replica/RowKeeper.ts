@@ -7,6 +7,7 @@ import { Effect, Option } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
 import { rest } from "../../internal/time/rest.ts"
 import type { RowStores } from "../../model/RowStore.ts"
+import type { Slot } from "../../model/Slot.ts"
 import type { ReplicatedLogService, Snapshot } from "../../protocols/ReplicatedLog.ts"
 import { importing } from "../machine/rows/importing.ts"
 import { tooLarge } from "../machine/rows/placing.ts"
@@ -15,6 +16,7 @@ import type { StoreImage } from "../machine/rows/StoreImage.ts"
 import type { Work } from "../machine/snapshot/Work.ts"
 import type { StateMachine, StateMachineImage } from "../machine/StateMachine.ts"
 import type { Pipeline } from "./proposing/Pipeline.ts"
+import { spillingDuring } from "./spilling.ts"
 
 /** The parts that it works with. */
 export interface Dependencies {
@@ -91,9 +93,9 @@ export class RowKeeper {
   write(): void {
     const { fork, machine, machine: { batches, records, tables }, pipeline } = this.with
     if (tables?.store.failure !== undefined) throw tables.store.failure
-    if (tables !== undefined && tables === this.frozen) return
     // A digest needs the version of the last one.
     machine.catchUp()
+    if (tables !== undefined && tables === this.frozen) return
     const waiting = tables === undefined ? 0 : tables.write(records, { batches, underWay: pipeline.underWay })
     if (tables !== undefined) this.follow(tables)
     this.isBehind = waiting > 1
@@ -117,6 +119,11 @@ export class RowKeeper {
       this.write()
       return { ...image, store: { ...attachment, tables: own.tables } }
     })
+  }
+
+  /** Does work during which the log must keep its slots from this one on. */
+  spilling<A, E>(work: Effect.Effect<A, E>, from: Slot, onFreed: (bytes: number) => void = () => {}): Effect.Effect<A, E> {
+    return spillingDuring(work, from, this.with, onFreed)
   }
 
   /** Deletes the checkpoints that the log's snapshot does not name. No other may be on its way there. */

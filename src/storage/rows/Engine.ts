@@ -5,6 +5,7 @@
  */
 import type { Effect } from "effect"
 import type { Interval, Pair } from "../../model/RowStore.ts"
+import type { Source } from "../../model/Text.ts"
 
 /** Sorted texts. Its methods throw if the disk fails or is damaged. */
 export interface Reader {
@@ -29,5 +30,6 @@ export interface Engine {
   /** Opens a copy of a checkpoint, or an empty database. */
   open(checkpoint: string | undefined): Database
   read(checkpoint: string): Reader
+  spill(text: string): Source
   delete(checkpoint: string): Effect.Effect<void, Error>
 }

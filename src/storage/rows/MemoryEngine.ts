@@ -5,6 +5,7 @@
  */
 import { Effect } from "effect"
 import * as Tree from "../../model/table/tree.ts"
+import type { Source } from "../../model/Text.ts"
 import type { Database, Engine, Reader } from "./Engine.ts"
 
 type Texts = Tree.Tree<string, string>
@@ -54,6 +55,10 @@ export class MemoryEngine implements Engine {
 
   delete(checkpoint: string): Effect.Effect<void> {
     return Effect.sync(() => void this.kept.delete(checkpoint))
+  }
+
+  spill(text: string): Source {
+    return () => text
   }
 
   private named(checkpoint: string): Texts {

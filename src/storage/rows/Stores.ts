@@ -5,6 +5,7 @@
  */
 import { Effect } from "effect"
 import type { RowStore, RowStores } from "../../model/RowStore.ts"
+import type { Source } from "../../model/Text.ts"
 import type { Engine } from "./Engine.ts"
 import { Exporter } from "./parts.ts"
 import { Store } from "./Store.ts"
@@ -35,6 +36,10 @@ export class Stores implements RowStores {
     const hold = { checkpoint }
     this.holds.add(hold)
     return () => void this.holds.delete(hold)
+  }
+
+  spill(text: string): Source {
+    return this.engine.spill(text)
   }
 
   keepOnly(checkpoint: string | undefined): Effect.Effect<void, Error> {

@@ -40,6 +40,13 @@ export const conformance = (name: string, engine: Effect.Effect<Engine, never, S
   describe(`The store of rows, on ${name}`, () => {
     const stores = Effect.map(engine, (engine) => new Stores(engine))
 
+    it.live("gives back spilled texts in any order, also when they fill several files", () =>
+      Effect.map(stores, (stores) => {
+        const texts = ["", "naïve 😀", "x".repeat(2 ** 24), "after", "last"]
+        const sources = texts.map((text) => stores.spill(text))
+        expect([4, 1, 2, 0, 3, 1].filter((at) => sources[at]?.() !== texts[at])).toEqual([])
+      }))
+
     it.live.each([1, 2, 3])(
       "scans and counts as a sorted map does, also after a restart or a copy (seed %i)",
       (seed) =>

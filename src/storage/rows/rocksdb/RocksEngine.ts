@@ -9,11 +9,13 @@ import { copyFileSync, existsSync, linkSync, mkdirSync, readdirSync } from "node
 import { rm } from "node:fs/promises"
 import { Effect } from "effect"
 import { messageOf } from "../../../internal/messageOf.ts"
+import type { Source } from "../../../model/Text.ts"
 import { Damage } from "../../sqlite/failures.ts"
 import { clearRows, isCheckpoint, namesIn, syncNames } from "../../sqlite/files.ts"
 import type { Database, Engine, Reader } from "../Engine.ts"
 import { boundsOf, connect, get, load, put, scan } from "./binding.ts"
 import { collectSooner } from "./collecting.ts"
+import { Scratch } from "./Scratch.ts"
 
 /** Files that RocksDB never changes. */
 const immutable = /\.(sst|blob)$/
@@ -38,6 +40,7 @@ export class RocksEngine implements Engine {
   private readonly directory: string
   private readonly explain: (cause: unknown) => Error
   private readonly readers = new Set<Reader>()
+  private readonly scratch: Scratch
   private opened = 0
   private stopCollecting: (() => void) | undefined
 
@@ -45,6 +48,7 @@ export class RocksEngine implements Engine {
   constructor(directory: string, explain: (cause: unknown) => Error) {
     this.directory = directory
     this.explain = explain
+    this.scratch = new Scratch(directory)
   }
 
   get checkpoints(): ReadonlyArray<string> {
@@ -85,9 +89,14 @@ export class RocksEngine implements Engine {
     return this.await(() => rm(this.pathOf(checkpoint), { recursive: true, force: true }))
   }
 
+  spill(text: string): Source {
+    return this.guarded(this.attempt(() => this.scratch.add(text)))
+  }
+
   /** Closes all databases, and removes everything but the checkpoints. */
   close(): void {
     this.stopCollecting?.()
+    this.scratch.close()
     for (const reader of this.readers) reader.close()
     clearRows(this.directory)
   }
@@ -118,6 +127,11 @@ export class RocksEngine implements Engine {
   private pathOf(checkpoint: string): string {
     if (!isCheckpoint(checkpoint)) throw new Error(`"${checkpoint}" cannot be the name of a checkpoint`)
     return `${this.directory}/${checkpoint}`
+  }
+
+  /** A closure within `spill` would keep the text in the heap. */
+  private guarded(read: Source): Source {
+    return () => this.attempt(read)
   }
 
   private attempt<A>(run: () => A): A {
