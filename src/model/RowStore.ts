@@ -48,6 +48,10 @@ export interface RowStore {
   /** The spaces that have any key. */
   readonly spaces: ReadonlyArray<string>
   get(key: string): string | undefined
+  /** Reads the texts of short keys at once, for the gets that follow. */
+  prefetch(keys: ReadonlyArray<string>): void
+  /** Drops those texts, and returns the first keys that `get` has been asked for meanwhile. */
+  endPrefetch(): ReadonlyArray<string>
   /** Sets or removes a text. `oldLength` must be that of the text that is there, or 0 if there is none. */
   set(key: string, text: string | undefined, oldLength: number): void
   scan(interval: Interval, limit: number, reverse: boolean): Page

@@ -26,7 +26,13 @@ export class Edit<Row> {
   /** It keeps old rows alive, so only a table that is asked to has it. */
   previous: Edit<Row> | undefined
 
-  constructor(last: Edit<Row> | undefined, unmarked: Unmarked | undefined, key: Key, row: Row | undefined, before: Row | undefined) {
+  constructor(
+    last: Edit<Row> | undefined,
+    unmarked: Unmarked | undefined,
+    key: Key,
+    row: Row | undefined,
+    before: Row | undefined,
+  ) {
     this.key = key
     this.row = row
     this.before = before

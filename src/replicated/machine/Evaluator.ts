@@ -80,8 +80,8 @@ export abstract class Evaluator extends MachineState {
     return next
   }
 
-  /** Runs what is due, and then the entries of a batch. It leaves the rest of them once `isEnough` says so. */
-  evaluate({ entries, ...head }: Batch, isEnough?: () => boolean): Evaluation {
+  /** Runs what is due, and then the entries of a batch. It leaves the rest of them once `takes` says no. */
+  evaluate({ entries, ...head }: Batch, takes?: (index: number) => boolean): Evaluation {
     const { active, scheduler } = this
     this.enter(head)
     this.seed = head.seed
@@ -91,7 +91,7 @@ export abstract class Evaluator extends MachineState {
     scheduler.wake()
     const answers: Array<Answer> = []
     for (const entry of entries) {
-      if (answers.length > 0 && isEnough?.() === true) break
+      if (takes?.(answers.length) === false) break
       answers.push(this.answer(entry, head.seed))
       scheduler.wake()
     }

@@ -178,7 +178,8 @@ export class ClientConnection implements Connection {
     const checked = checkPayload(this.with.machine, call)
     if (checked.problem !== undefined) return this.refuse(id, checked.problem)
     const { json } = checked
-    const length = (json === call.payload ? payloadLength(call) : JsonLength.of(json)) + (this.pass === undefined ? 0 : JsonLength.of(this.pass.values))
+    const length = (json === call.payload ? payloadLength(call) : JsonLength.of(json)) +
+      (this.pass === undefined ? 0 : JsonLength.of(this.pass.values))
     const { maxPayloadLength } = this.with
     if (length > maxPayloadLength) {
       return this.refuse(

@@ -122,7 +122,11 @@ export class RowKeeper {
   }
 
   /** Does work during which the log must keep its slots from this one on. */
-  spilling<A, E>(work: Effect.Effect<A, E>, from: Slot, onFreed: (bytes: number) => void = () => {}): Effect.Effect<A, E> {
+  spilling<A, E>(
+    work: Effect.Effect<A, E>,
+    from: Slot,
+    onFreed: (bytes: number) => void = () => {},
+  ): Effect.Effect<A, E> {
     return spillingDuring(work, from, this.with, onFreed)
   }
 

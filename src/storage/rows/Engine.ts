@@ -17,6 +17,7 @@ export interface Reader {
 
 /** Sorted texts that can change. They are lost when it is closed, or in a crash. */
 export interface Database extends Reader {
+  getMany(keys: ReadonlyArray<string>): ReadonlyArray<string | undefined>
   set(key: string, text: string | undefined): void
   /** Makes a durable copy. */
   checkpoint(name: string): Effect.Effect<void, Error>

@@ -43,6 +43,7 @@ export class MemoryEngine implements Engine {
     const texts: Texts = checkpoint === undefined ? load([], []) : this.named(checkpoint).clone()
     return {
       ...readerOf(texts),
+      getMany: (keys) => keys.map((key) => texts.get(key)),
       set: (key, text) => void (text === undefined ? texts.delete(key) : texts.set(key, text)),
       checkpoint: (name) => Effect.map(this.wait, () => void this.kept.set(name, texts.clone())),
       compact: () => this.wait,

@@ -12,7 +12,10 @@ import { Importer, partsIn } from "./parts.ts"
 import { lengthOf, type Stretch, Stretches } from "./Stretches.ts"
 
 /** The most that remembered pages may take, roughly, in UTF-16 units. */
-const maxRemembered = 2 ** 20
+const maxRemembered = 2 ** 17
+
+/** How many keys it notes during a prefetch. */
+const maxAsked = 256
 
 /** A database with its stretches. */
 export class Store implements RowStore {
@@ -24,6 +27,7 @@ export class Store implements RowStore {
   /** The pages since the last write. Every call may ask for the first row that is due, and a seek costs as much as a call. */
   private pages = new Map<string, Page>()
   private remembered = 0
+  private ahead: { readonly texts: Map<string, string | undefined>; readonly asked: Array<string> } | undefined
   /** Its owner, and the work in the background. The last one closes the database. */
   private users = 1
   private isClosed = false
@@ -40,13 +44,27 @@ export class Store implements RowStore {
   }
 
   get(key: string): string | undefined {
-    return this.guarded(() => this.db.get(key))
+    const { ahead } = this
+    if (ahead !== undefined && ahead.asked.length < maxAsked) ahead.asked.push(key)
+    return this.guarded(() => ahead?.texts.has(key) === true ? ahead.texts.get(key) : this.db.get(key))
+  }
+
+  prefetch(keys: ReadonlyArray<string>): void {
+    const found = this.guarded(() => this.db.getMany(keys))
+    this.ahead = { texts: new Map(keys.map((key, at) => [key, found[at]])), asked: [] }
+  }
+
+  endPrefetch(): ReadonlyArray<string> {
+    const { ahead } = this
+    this.ahead = undefined
+    return ahead === undefined ? [] : ahead.asked
   }
 
   set(key: string, text: string | undefined, oldLength: number): void {
     this.guarded(() => {
       if (this.isFrozen) throw new Error("the store of rows was changed during a checkpoint")
       if (this.remembered > 0) this.forgetPages()
+      this.ahead = undefined
       this.db.set(key, text)
       this.stretches.note(key, text === undefined ? 0 : text.length, oldLength)
       if (text === undefined) this.garbage.note(key, lengthOf(key, oldLength))

@@ -104,7 +104,7 @@ export class Base {
     const text = cached === undefined ? given ?? this.store.get(place) : undefined
     if (text === undefined) return cached
     const row = decode(text)
-    this.cache.set(place, row)
+    this.cache.add(place, row)
     return row
   }
 

@@ -16,6 +16,7 @@ import { Base, type Progress } from "./Base.ts"
 import { ownerOf } from "./keys.ts"
 import { OnStore } from "./OnStore.ts"
 import { type Place, type Placed, tablesIn } from "./placing.ts"
+import { Prefetcher } from "./Prefetcher.ts"
 import { RowCache } from "./RowCache.ts"
 import type { TableImage } from "./StoreImage.ts"
 
@@ -41,6 +42,7 @@ const inHeap = (rows: unknown): Rows & { readonly contents: InHeap<Row> } => {
 /** The tables in one store. */
 export class StoredTables {
   readonly store: RowStore
+  readonly prefetcher: Prefetcher
   /** Set when a version was replaced by an equal one, or has lost its base. Whatever was derived from it must be derived again. */
   hasMoved = false
   private places = new Map<Base, Place>()
@@ -52,6 +54,7 @@ export class StoredTables {
   /** It caches rows of up to twice this length. */
   constructor(store: RowStore, cachedLength: number) {
     this.store = store
+    this.prefetcher = new Prefetcher(store, () => Array.from(this.places.keys(), (base) => base.spaceOf(undefined)))
     this.cache = new RowCache(cachedLength)
     this.lastId = store.spaces.reduce((last, space) => Math.max(last, ownerOf(space).table), 0)
   }

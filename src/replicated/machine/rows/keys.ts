@@ -37,6 +37,8 @@ const escape = (unit: string): string =>
   unit < "#" ? `!${hex(unit.charCodeAt(0), 2)}` : `}${hex(unit.charCodeAt(0), 4)}`
 const unescape = (text: string): string => String.fromCharCode(parseInt(text.slice(1), 16))
 
+const unescaped = (text: string): string => /[!}]/.test(text) ? text.replace(/!..|}..../g, unescape) : text
+
 /** A key without its last space. */
 const startOf = (key: Key): string =>
   typeof key === "string"
@@ -50,11 +52,7 @@ const startOf = (key: Key): string =>
 export const encode = (key: Key): string => `${startOf(key)} `
 
 const toPart = (text: string): Part =>
-  text[0] === "s"
-    ? text.slice(1).replace(/!..|}..../g, unescape)
-    : text[0] === "n"
-    ? toNumber(text.slice(1))
-    : text === "b1"
+  text[0] === "s" ? unescaped(text.slice(1)) : text[0] === "n" ? toNumber(text.slice(1)) : text === "b1"
 
 /** The key with which a text begins. */
 export const decode = (text: string): Key =>

@@ -203,13 +203,20 @@ export class Pipeline {
 
   /** Returns `undefined` if the time was up. */
   private evaluate(evaluator: LeaderEvaluator, { batch }: Draft): Evaluation | undefined {
-    const { machine, nowMs, timers: { within } } = this.with
+    const { machine: { tables }, nowMs, timers: { within } } = this.with
     const isTimed = within !== undefined && evaluator.isTimed(batch)
     // With a store, even the shortest handler may wait for the disk.
-    if (within === undefined || (!isTimed && machine.tables === undefined)) return evaluator.evaluate(batch)
-    const untilMs = nowMs() + enoughMs
-    const run = () => evaluator.evaluate(batch, () => nowMs() > untilMs)
-    return isTimed ? Option.getOrUndefined(within(this.hold?.limitMs ?? briefMs, run)) : run()
+    if (!isTimed && tables === undefined) return evaluator.evaluate(batch)
+    const untilMs = within === undefined ? Infinity : nowMs() + enoughMs
+    const takes = (index: number) => {
+      if (index > 0 && nowMs() > untilMs) return false
+      tables?.prefetcher.before(batch.entries, index)
+      return true
+    }
+    const run = () => evaluator.evaluate(batch, takes)
+    const evaluation = isTimed ? Option.getOrUndefined(within(this.hold?.limitMs ?? briefMs, run)) : run()
+    tables?.prefetcher.learn()
+    return evaluation
   }
 
   /** The handler that was running gets its full time. If it has had that, it dies when the batch is evaluated again. */

@@ -67,6 +67,7 @@ export class RocksEngine implements Engine {
     })
     return {
       ...this.readerOf(db, () => db.destroy()),
+      getMany: (keys) => this.attempt(() => db.getManySync([...keys])),
       set: (key, text) => this.attempt(() => text === undefined ? db.removeSync(key) : put(db, key, text)),
       checkpoint: (name) =>
         this.await(async () => {

@@ -1,0 +1,47 @@
+/** What spares a leader reads from its store. */
+import { Effect } from "effect"
+import { describe, expect, it, vi } from "vitest"
+import { lentRows, noKeys, Row } from "../../../src/model/table/Rows.ts"
+import { Call } from "../../../src/replicated/machine/Batch.ts"
+import { encode } from "../../../src/replicated/machine/rows/keys.ts"
+import { Prefetcher } from "../../../src/replicated/machine/rows/Prefetcher.ts"
+import { RowCache } from "../../../src/replicated/machine/rows/RowCache.ts"
+import { MemoryEngine } from "../../../src/storage/rows/MemoryEngine.ts"
+import { Store } from "../../../src/storage/rows/Store.ts"
+
+describe("The cache of rows", () => {
+  it("keeps a row through a scan if it was used twice or is lent, and drops the others", () => {
+    const [cache, row] = [new RowCache(100_000), () => new Row(0, noKeys, 0, 0)]
+    const rows = { once: row(), twice: row(), lent: row() }
+    for (const [key, row] of Object.entries(rows)) cache.add(key, row)
+    cache.get("twice")
+    lentRows.add(rows.lent)
+    for (let at = 0; at < 5000; at++) cache.add(`${at}`, row())
+    expect(Object.entries(rows).map(([key, row]) => cache.get(key) === row)).toEqual([false, true, true])
+  })
+})
+
+describe("A prefetcher", () => {
+  it("learns which fields name rows, reads those at once, and stops when calls no longer need them", () => {
+    const db = new MemoryEngine(Effect.void).open(undefined)
+    const store = new Store(db, [])
+    const prefetcher = new Prefetcher(store, () => ["1:", "2:"])
+    const readsOf = (fields: ReadonlyArray<"from" | "to">) => {
+      const [get, getMany] = [vi.spyOn(db, "get").mockClear(), vi.spyOn(db, "getMany").mockClear()]
+      const payloads = Array.from({ length: 20 }, (_, at) => ({ from: `a${at}`, to: at, note: "rent" }))
+      const calls = payloads.map((payload) =>
+        Call({ session: "s", request: 0, settled: 0, service: "Bank", procedure: "Move", payload })
+      )
+      payloads.forEach((payload, at) => {
+        prefetcher.before(calls, at)
+        for (const field of fields) store.get(`2:${encode(payload[field])}`)
+      })
+      prefetcher.learn()
+      return { alone: get.mock.calls.length, ahead: getMany.mock.calls.flat(2).length }
+    }
+    expect(readsOf(["from", "to"])).toEqual({ alone: 40, ahead: 0 })
+    expect(readsOf(["from", "to"])).toEqual({ alone: 0, ahead: 40 })
+    expect(readsOf([])).toEqual({ alone: 0, ahead: 40 })
+    expect(readsOf([])).toEqual({ alone: 0, ahead: 0 })
+  })
+})
