@@ -42,6 +42,7 @@ interface Hashed<C> {
   readonly kind: string
   readonly is: (value: unknown) => value is C
   readonly empty: C
+  readonly size: (collection: C) => number
   readonly news: (now: C, before: C) => Iterable<unknown>
   readonly keyOf: (entry: unknown) => unknown
   readonly storedKeyOf: (entry: Stored) => Stored | undefined
@@ -59,6 +60,7 @@ export const hashMaps: Hashed<HashMap.HashMap<unknown, unknown>> = {
   kind: "HashMap",
   is: HashMap.isHashMap,
   empty: HashMap.empty(),
+  size: HashMap.size,
   news: newEntries,
   keyOf: keyOfEntry,
   storedKeyOf: (entry) => isList(entry) ? entry[0] : undefined,
@@ -71,6 +73,7 @@ export const hashSets: Hashed<HashSet.HashSet<unknown>> = {
   kind: "HashSet",
   is: HashSet.isHashSet,
   empty: HashSet.empty(),
+  size: HashSet.size,
   news: newValues,
   keyOf: (value) => value,
   storedKeyOf: (value) => value,
@@ -96,15 +99,19 @@ export class HashedCodec<C> implements Codec {
   }
 
   store(value: unknown, last: Pair | undefined, context: Context): Stored {
-    const { empty, find, is, keyOf, news } = this.type
+    const { empty, find, is, keyOf, news, size } = this.type
     const [now, [before, rows]] = [expect(value, is), this.versionOf(last)]
     const draft = rows.draft()
-    for (const entry of news(before, now)) {
+    const changes = Array.from(
+      news(now, mustRecheck(this, context) ? empty : before),
+      (entry) => ({ entry, old: find(before, keyOf(entry)) }),
+    )
+    const hasLostAny = size(now) !== size(before) + changes.filter(({ old }) => Option.isNone(old)).length
+    for (const entry of hasLostAny ? news(before, now) : []) {
       if (Option.isNone(find(now, keyOf(entry)))) put(draft, this.placeOf(keyOf(entry), rows, context), undefined)
     }
-    for (const entry of news(now, mustRecheck(this, context) ? empty : before)) {
+    for (const { entry, old } of changes) {
       const key = keyOf(entry)
-      const old = find(before, key)
       const place = Option.isSome(old) ? this.placeOf(key, rows, context) : this.newPlaceOf(key, context)
       const known = Option.isSome(old) ? pairOf(old.value, rows.get(place)?.data) : undefined
       put(draft, place, storeAt(key, this.entry, entry, known, context))
