@@ -14,6 +14,8 @@ const rpcs = RpcGroup.make(
   Rpc.make("Touch"),
   Rpc.make("Copy"),
   Rpc.make("Clear"),
+  Rpc.make("Keep"),
+  Rpc.make("Undo"),
   Rpc.make("Look", { success: Schema.Array(Schema.Int) }).annotate(ReadOnly, true),
 )
 
@@ -29,6 +31,7 @@ const version = (name: string, schema = Rows, migrations: ReadonlyArray<Migratio
   ]
   const own = (all: typeof state.Type, field = name) => Option.getOrThrow(Option.fromUndefinedOr(all[field]))
   const sum = (rows: typeof empty) => Array.from(rows).reduce((sum, { bytes }) => sum + Number(bytes[0]), 0)
+  let kept = empty
   return ReplicatedService.make("Notes", {
     ...{ rpcs, state, migrations },
     initial: { [name]: empty, copy: empty },
@@ -46,6 +49,13 @@ const version = (name: string, schema = Rows, migrations: ReadonlyArray<Migratio
       },
       *Clear(all) {
         return [{ ...all, [name]: empty }, undefined]
+      },
+      *Keep(all) {
+        kept = own(all)
+        return [all, undefined]
+      },
+      *Undo(all) {
+        return [{ ...all, [name]: kept }, undefined]
       },
       *Look(all) {
         return [all, [sum(own(all)), Table.count(own(all), { index: "parity", equals: 1 }), sum(own(all, "copy"))]]
@@ -121,6 +131,15 @@ describe("A table in a store", () => {
       yield* restart("b")
       expect((yield* status("b")).applied).toBe((yield* status("a")).applied)
       expect(entries.mock.contexts.filter((rows) => rows instanceof StoredRows && rows.size >= 1200).length).toBe(0)
+    })))
+
+  it.effect("costs only its caller a defect if a handler returns a version that it has kept for too long", () =>
+    simulate(Effect.gen(function* () {
+      const { holds, notes } = yield* grown
+      yield* notes.Keep()
+      for (let from = 1200; from < 1700; from += 50) yield* Effect.delay(notes.Fill({ from, count: 50 }), "1 second")
+      expect(String(yield* Effect.exit(notes.Undo()))).toMatch(/kept beyond its call/)
+      yield* holds([1700, 850, 0])
     })))
 
   it.effect("can be renamed", () =>

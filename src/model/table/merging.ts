@@ -5,12 +5,12 @@
  */
 
 /** Yields the lower of the two next items, and which of the sequences have it. It reads no further than it must. */
-export function* merged<A extends object>(
+export function* merged<A extends object, B extends object>(
   left: Iterable<A>,
-  right: Iterable<A>,
-  order: (a: A, b: A) => number,
-): Generator<readonly [item: A, left: A | undefined, right: A | undefined]> {
-  const [lefts, rights]: readonly [Iterator<A, undefined>, Iterator<A, undefined>] = [
+  right: Iterable<B>,
+  order: (a: NoInfer<A>, b: NoInfer<B>) => number,
+): Generator<readonly [item: A | B, left: A | undefined, right: B | undefined]> {
+  const [lefts, rights]: readonly [Iterator<A, undefined>, Iterator<B, undefined>] = [
     left[Symbol.iterator](),
     right[Symbol.iterator](),
   ]

@@ -10,6 +10,7 @@ import { Base } from "../../../src/replicated/machine/rows/Base.ts"
 import * as Keys from "../../../src/replicated/machine/rows/keys.ts"
 import { OnStore } from "../../../src/replicated/machine/rows/OnStore.ts"
 import { RowCache } from "../../../src/replicated/machine/rows/RowCache.ts"
+import { rowsOf } from "../../../src/replicated/machine/rows/surveying.ts"
 import { digestOf } from "../../../src/replicated/machine/stored/digest.ts"
 import { apply, diff } from "../../../src/replicated/machine/stored/Patch.ts"
 import { MemoryEngine } from "../../../src/storage/rows/MemoryEngine.ts"
@@ -158,4 +159,24 @@ it("a call that drains a table from its start does not pass the removed rows aga
   for (let first; (first = rows.contents.first(all)) !== undefined;) rows = changed(rows, [[first.key, undefined]])
   expect(rows.size).toBe(0)
   expect(scan.mock.results.reduce((sum, { value }) => sum + value.pairs.length, 0)).toBeLessThan(2000 * 12)
+})
+
+it("a page does not pass all later rows if those have changed too", () => {
+  const base = newBase()
+  const stored = numbers(base)
+  const rows = changed(stored, Array.from(stored.entries(), ([key]) => [key, -1]))
+  const scan = vi.spyOn(base.store, "scan")
+  const span = spanOf({ gte: 100 })
+  const page = Iterator.from(rows.contents.rows(span)).take(2).map(([key]) => key)
+  expect([...page, rows.contents.first(span)?.key]).toEqual([100, 101, 100])
+  expect(scan.mock.results.reduce((sum, { value }) => sum + value.pairs.length, 0)).toBeLessThan(30)
+})
+
+it("a survey of an old version leaves out a row that was replaced unread", () => {
+  const [leaders, old] = [numbers(newBase()), numbers(newBase())]
+  const patch = diff(changed(leaders, [[7, -1]]), leaders)
+  const next = apply(patch ?? null, old)
+  if (next instanceof Rows) write(next, 2)
+  old.get(0)
+  expect(Array.from(rowsOf(old), ([, row]) => row.stored)).toHaveLength(1999)
 })

@@ -13,6 +13,7 @@ import { type Definition, weights } from "../../../model/table/Definition.ts"
 import { compare, type Key } from "../../../model/table/Key.ts"
 import { type Header, lentRows, Row, type Rows } from "../../../model/table/Rows.ts"
 import { type Source, TableValue } from "../../../model/table/value.ts"
+import { OnStore } from "../rows/OnStore.ts"
 import { diff } from "../stored/Patch.ts"
 import { fieldOf, isFields, isRows, type Stored, untransformed } from "../stored/Stored.ts"
 import { type Codec, type Context, expect, faultOf, mustRecheck, type Pair, storeAt, type Whole } from "./Codec.ts"
@@ -82,7 +83,7 @@ export class TableCodec implements Codec {
         this.storeOver(key, row, near === before ? old : before?.get(key), (before ?? rows).header, context)
       })
       rows.isStored = true
-    }
+    } else if (rows !== last?.stored && rows.contents instanceof OnStore) rows.contents.check()
     return mustRecheck(this, context) ? this.rechecked(rows, context) : rows
   }
 

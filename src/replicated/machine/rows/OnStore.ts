@@ -32,6 +32,7 @@ export interface Overlay {
 interface Found extends Entry {
   readonly place: string
   readonly text: string
+  readonly isHidden: boolean
 }
 
 /** A shortcut passes at least so many rows, and a version has at most so many. */
@@ -45,13 +46,14 @@ const runLength = 16
 
 const byKey = (a: readonly [Key, unknown], b: readonly [Key, unknown]): number => compare(a[0], b[0])
 
-/** Both sequences in one. They have no item in common. */
-const joined = <A extends object>(
-  some: Iterable<A>,
-  others: Iterable<A>,
-  by: (a: A, b: A) => number,
-  { reverse }: Span,
-): Iterable<A> => merged(some, others, reverse ? (a, b) => by(b, a) : by).map(([item]) => item)
+const directed = <A>(by: (a: A, b: A) => number, { reverse }: Span): typeof by => reverse ? (a, b) => by(b, a) : by
+
+/** Hidden entries take part in the merge. Otherwise the next visible one would have to be found first, however far away. */
+function* joined(added: Iterable<Entry>, found: Iterable<Found>, span: Span): Generator<Entry> {
+  for (const [entry, own, stored] of merged(added, found, directed(order, span))) {
+    if (own !== undefined || stored?.isHidden === false) yield entry
+  }
+}
 
 /** The contents of a table in a store. */
 export class OnStore implements Contents<Row> {
@@ -88,6 +90,11 @@ export class OnStore implements Contents<Row> {
     return [...names].filter((index) => this.count(spanOf({ index })) > 0)
   }
 
+  /** Throws if some rows of this stored version can no longer be read. */
+  check(): void {
+    for (const [, { data }] of this.overlay.added.rows(all)) if (data === undefined) throw new Error(keptTooLong)
+  }
+
   get(key: Key): Row | undefined {
     const { added, hidden } = this.overlay
     return added.get(key) ?? (hidden.get(key) === undefined ? this.base.get(key) : undefined)
@@ -97,26 +104,23 @@ export class OnStore implements Contents<Row> {
     return this.overlay.added.get(key)
   }
 
-  rows(span: Span): Iterable<readonly [Key, Row]> {
-    const stored = this.visible(span).map(({ key, place, text }): readonly [Key, Row] => {
-      const row = this.base.rowAt(place, text)
-      if (row === undefined) throw new Error("a text has given no row")
-      return [key, row]
-    })
-    return joined(this.overlay.added.rows(span), stored, byKey, span)
+  *rows(span: Span): Generator<readonly [Key, Row]> {
+    const added = Iterable.map(this.overlay.added.rows(span), ([key, row]) => ({ key, row }))
+    const by = directed((a: Pick<Entry, "key">, b) => compare(a.key, b.key), span)
+    for (const [{ key }, own, stored] of merged(added, this.found(span), by)) {
+      const row = own?.row ?? (stored?.isHidden === false ? this.base.rowAt(stored.place, stored.text) : undefined)
+      if (row !== undefined) yield [key, row]
+    }
   }
 
   entries(span: Span): Iterable<Entry> {
-    return joined(this.overlay.added.entries(span), this.visible(span), order, span)
+    return joined(this.overlay.added.entries(span), this.found(span), span)
   }
 
   first(span: Span): Entry | undefined {
-    const [own, [stored]] = [this.overlay.added.first(span), this.visible(span)]
-    return own === undefined || stored === undefined
-      ? own ?? stored
-      : order(own, stored) < 0 === span.reverse
-      ? stored
-      : own
+    const own = this.overlay.added.first(span)
+    const [first] = joined(own === undefined ? [] : [own], this.found(span), span)
+    return first
   }
 
   count(span: Span): number {
@@ -131,8 +135,8 @@ export class OnStore implements Contents<Row> {
     if (ofAdded > 0) added.sample(ofAdded, visit)
     const landmarks = base.store.landmarks(space, Math.ceil(most / runLength))
     for (const from of landmarks) {
-      const run = this.visible(all, { from, to: `${space}~` }).take(Math.floor((most - ofAdded) / landmarks.length))
-      for (const { key, place, text } of run) visit(key, base.rowAt(place, text))
+      const run = this.found(all, { from, to: `${space}~` }).take(Math.floor((most - ofAdded) / landmarks.length))
+      for (const { isHidden, key, place, text } of run) if (!isHidden) visit(key, base.rowAt(place, text))
     }
   }
 
@@ -197,8 +201,8 @@ export class OnStore implements Contents<Row> {
     return { step: base.step, added, hidden, shortcuts: undefined }
   }
 
-  /** The entries of the base that are not hidden. */
-  private *visible(
+  /** The entries of the base. Hidden ones at the start may be left out. */
+  private *found(
     span: Span,
     interval: Interval = Keys.intervalOf(this.base.spaceOf(span.index), span),
   ): Generator<Found> {
@@ -209,10 +213,10 @@ export class OnStore implements Contents<Row> {
       const { indexKey, key } = index === undefined
         ? ownEntry(place.slice(start))
         : Keys.decodeEntry(place.slice(start))
-      if (overlay.hidden.get(key) === undefined) {
-        passed = -Infinity
-        yield { indexKey, key, place, text }
-      } else if (++passed % minPassed === 0) {
+      const isHidden = overlay.hidden.get(key) !== undefined
+      yield { indexKey, key, place, text, isHidden }
+      if (!isHidden) passed = -Infinity
+      else if (++passed % minPassed === 0) {
         const others = overlay.shortcuts?.size === maxShortcuts ? undefined : overlay.shortcuts
         overlay.shortcuts = new Map(others).set(name, reverse ? { from, to: place } : { from: `${place}~`, to })
       }

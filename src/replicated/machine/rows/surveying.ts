@@ -11,7 +11,7 @@ import { OnStore } from "./OnStore.ts"
 
 const [perPage, lengthPerPage] = [256, 2 ** 20]
 
-/** The rows of a table. It leaves out those that a later migration has converted. */
+/** The rows of a table. It leaves out those that a later migration has converted, or a later write has replaced unread. */
 export function* rowsOf(rows: Rows): Generator<readonly [Key, Row]> {
   const { contents, header } = rows
   if (!(contents instanceof OnStore)) return yield* rows.entries()
@@ -23,7 +23,7 @@ export function* rowsOf(rows: Rows): Generator<readonly [Key, Row]> {
       if (page.push(pair) === perPage || (length += pair[1].length) > lengthPerPage) break
     }
     if (page.length === 0) return
-    yield* page.filter(([, { version }]) => version <= header.migrations.length)
+    yield* page.filter(([, { data, version }]) => data !== undefined && version <= header.migrations.length)
   }
 }
 
