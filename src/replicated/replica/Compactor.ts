@@ -39,6 +39,9 @@ export interface Dependencies {
 /** The log between two agreed slots, if a snapshot is wanted soon. */
 const soonLength = 4096
 
+/** A changed row counts as at least this much log. Its patch may be short, but to replay that means to read and write the row. */
+const lengthPerStoredRow = 448
+
 /** A draft that keeps its parts until the log gets them all. */
 const inMemory = (end: Slot.Slot): SnapshotDraft => {
   const rest: Array<string> = []
@@ -144,7 +147,9 @@ export class Compactor {
     const { budget: { isTight, isUncertain }, compactAfterLength, log: { byzantine }, machine } = this.with
     // With a store, a log takes longer to replay.
     const usual = Math.max(compactAfterLength / (machine.tables === undefined ? 1 : 2), this.snapshotLength / 2)
-    if (byzantine === undefined) return this.sinceSnapshot >= usual * (1 - this.eagerness / 2) || isTight || isUncertain
+    const ofRows = machine.tables === undefined ? 0 : machine.tables.changed * lengthPerStoredRow
+    const toReplay = Math.max(this.sinceSnapshot, ofRows)
+    if (byzantine === undefined) return toReplay >= usual * (1 - this.eagerness / 2) || isTight || isUncertain
     const length = isUncertain ? soonLength : isTight ? Math.max(this.snapshotLength / 8, soonLength) : usual
     return this.dropsAll || byzantine.isSnapshotDue(end, Math.min(length, usual))
   }

@@ -67,6 +67,8 @@ export class Base {
   size: number
   /** How many steps it has taken. */
   step = 0
+  /** How many rows those have changed since the last snapshot. */
+  changed = 0
   /** Whether its table has left the state, or its store is closed. */
   isDropped = false
   /** The version that it follows, and how many batches were installed when it began to. */
@@ -158,6 +160,7 @@ export class Base {
     if (changes.length === 0) return isDone
     this.history.push({ changes, horizon: batches + underWay })
     this.step++
+    this.changed += changes.length
     return isDone
   }
 

@@ -59,6 +59,11 @@ export class StoredTables {
     this.lastId = store.spaces.reduce((last, space) => Math.max(last, ownerOf(space).table), 0)
   }
 
+  /** How many rows have changed in the store since the last image. A restart would change them all again. */
+  get changed(): number {
+    return this.places.keys().reduce((sum, { changed }) => sum + changed, 0)
+  }
+
   /** Gives a table of the heap an empty base. */
   adopt(records: Records, table: Placed): void {
     const rows = inHeap(table.rows)
@@ -101,6 +106,7 @@ export class StoredTables {
   imageOf(
     records: Records,
   ): { readonly states: ReadonlyMap<string, Stored>; readonly tables: ReadonlyArray<TableImage> } {
+    for (const base of this.places.keys()) base.changed = 0
     const states = new Map<string, Stored>()
     const tables = this.installed(records).map(({ contents: { base: { id }, overlay }, path, rows, service }) => {
       const { header, outdated, size, weight } = rows
