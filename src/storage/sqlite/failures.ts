@@ -12,6 +12,9 @@ export class Damage extends Error {
   override readonly name = "Damage"
 }
 
+/** Damage that ends when somebody puts a folder back. */
+export class Missing extends Damage {}
+
 /** What to do about a damaged disk. */
 export const cureOfDamage =
   'check the disk, move the directory away, and start the node as "replaced" (synod serve --disk replaced): it recovers from the others'

@@ -12,7 +12,7 @@ import type { Contents, StorageService, Write } from "../contract.ts"
 import { StorageError } from "../Storage.ts"
 import { type Directory, open, type Options } from "./Directory.ts"
 import { DirectoryRefused } from "./DirectoryRefused.ts"
-import { cureOfDamageWhileRunning, explain } from "./failures.ts"
+import { cureOfDamageWhileRunning, explain, Missing } from "./failures.ts"
 import { bytesIn, ownerOnly } from "./files.ts"
 import type { Guard } from "./journal/Records.ts"
 import type { Change } from "./Meta.ts"
@@ -62,7 +62,7 @@ export const serve = ({ files, isOpen, marker, records }: Directory): OpenDisk =
   const engine = new RocksEngine(files.rows, (cause) => {
     const { isDamage, problem } = explain(cause)
     failure ??= new StorageError({ operation: isDamage ? "load" : "sync", problem })
-    if (isDamage) writeFileSync(files.damage, messageOf(cause), { mode: ownerOnly })
+    if (isDamage && !(cause instanceof Missing)) writeFileSync(files.damage, messageOf(cause), { mode: ownerOnly })
     return failure
   })
   return {

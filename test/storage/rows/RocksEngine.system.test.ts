@@ -1,4 +1,4 @@
-import { readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs"
+import { existsSync, readFileSync, renameSync, rmSync, truncateSync, writeFileSync } from "node:fs"
 import { runInNewContext } from "node:vm"
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -24,6 +24,7 @@ const flip = (path: string) => writeFileSync(path, readFileSync(path, "latin1").
 it.live.each(
   [
     ["a wrong bit, in a get", /sst$/, flip, (store: RowStore) => store.get("1:10000")],
+    ["a wrong bit, in a prefetch", /sst$/, flip, (store: RowStore) => store.prefetch(["1:10000", "1:10001"])],
     ["a wrong bit, in a scan", /sst$/, flip, pairsOf],
     ["a wrong bit, in a count", /sst$/, flip, (store: RowStore) => store.count({ from: "1:10001", to: "1:10005" })],
     ["a file that is cut", /sst$/, (path: string) => truncateSync(path, 5000), pairsOf],
@@ -53,6 +54,19 @@ it.live.each(
       expect(yield* Effect.flip(make(optionsFor(directory)))).toMatchObject({ reason: "Damaged" })
     }),
 )
+
+it.live("opens again once its missing folder is back", () =>
+  Effect.gen(function* () {
+    const directory = yield* temporaryDirectory
+    const { rows } = filesOf(directory)
+    const stores = (start?: "new") => Effect.map(make(optionsFor(directory, start)), ({ engine }) => new Stores(engine))
+    yield* Effect.scoped(Effect.flatMap(stores("new"), (stores) => filled(stores.open()).checkpoint("c")))
+    renameSync(rows, `${rows}.away`)
+    yield* Effect.scoped(Effect.map(stores(), (stores) => expect(() => stores.open("c")).toThrow(/is missing/)))
+    expect(existsSync(rows)).toBe(false)
+    renameSync(`${rows}.away`, rows)
+    expect(pairsOf((yield* stores()).open("c"))).toHaveLength(keys.length)
+  }))
 
 it.live.each([1000, 3000])(
   "gives back the space of removed texts (of %i characters)",

@@ -47,16 +47,19 @@ export const conformance = (name: string, engine: Effect.Effect<Engine, never, S
         expect([4, 1, 2, 0, 3, 1].filter((at) => sources[at]?.() !== texts[at])).toEqual([])
       }))
 
-    it.live.each([0, 1, 5, 6])("gets the same texts after a prefetch of %i keys, and sees later writes", (count) =>
-      Effect.map(stores, (stores) => {
-        const [store, texts] = [stores.open(), ["é😀", undefined, "b", "c".repeat(3000), "d", "e".repeat(300_000)]]
-        const keys = texts.map((_, at) => keyOf("1", 9 - at).padEnd(130 * at, "k"))
-        keys.forEach((key, at) => texts[at] !== undefined && set(store, key, texts[at]))
-        store.prefetch(keys.slice(0, count))
-        expect(keys.map((key) => store.get(key))).toEqual(texts)
-        for (const key of keys) set(store, key, "new")
-        expect(new Set(keys.map((key) => store.get(key)))).toEqual(new Set(["new"]))
-      }))
+    it.live.each([0, 1, 5, 6])(
+      "gets the same texts after a prefetch of %i keys, and sees later writes",
+      (count) =>
+        Effect.map(stores, (stores) => {
+          const [store, texts] = [stores.open(), ["é😀", undefined, "b", "c".repeat(3000), "d", "e".repeat(300_000)]]
+          const keys = texts.map((_, at) => keyOf("1", 9 - at).padEnd(130 * at, "k"))
+          keys.forEach((key, at) => texts[at] !== undefined && set(store, key, texts[at]))
+          store.prefetch(keys.slice(0, count))
+          expect(keys.map((key) => store.get(key))).toEqual(texts)
+          for (const key of keys) set(store, key, "new")
+          expect(new Set(keys.map((key) => store.get(key)))).toEqual(new Set(["new"]))
+        }),
+    )
 
     it.live.each([1, 2, 3])(
       "scans and counts as a sorted map does, also after a restart or a copy (seed %i)",

@@ -10,7 +10,7 @@ import { rm } from "node:fs/promises"
 import { Effect } from "effect"
 import { messageOf } from "../../../internal/messageOf.ts"
 import type { Source } from "../../../model/Text.ts"
-import { Damage } from "../../sqlite/failures.ts"
+import { Damage, Missing } from "../../sqlite/failures.ts"
 import { clearRows, isCheckpoint, namesIn, syncNames } from "../../sqlite/files.ts"
 import type { Database, Engine, Reader } from "../Engine.ts"
 import { boundsOf, connect, get, load, put, scan } from "./binding.ts"
@@ -60,10 +60,10 @@ export class RocksEngine implements Engine {
     this.stopCollecting ??= collectSooner()
     const path = `${this.directory}/open.${++this.opened}`
     const db = this.attempt(() => {
+      const from = checkpoint === undefined ? undefined : this.existing(checkpoint)
       mkdirSync(path, { recursive: true, mode: 0o700 })
-      if (checkpoint === undefined) return connect(path, false)
-      this.copy(checkpoint, path)
-      return connectTo(checkpoint, path, false)
+      if (from !== undefined) this.copy(from, path)
+      return checkpoint === undefined ? connect(path, false) : connectTo(checkpoint, path, false)
     })
     return {
       ...this.readerOf(db, () => db.destroy()),
@@ -112,8 +112,7 @@ export class RocksEngine implements Engine {
     return reader
   }
 
-  private copy(checkpoint: string, to: string): void {
-    const from = this.existing(checkpoint)
+  private copy(from: string, to: string): void {
     for (const name of readdirSync(from)) {
       ;(immutable.test(name) ? linkSync : copyFileSync)(`${from}/${name}`, `${to}/${name}`)
     }
@@ -122,7 +121,7 @@ export class RocksEngine implements Engine {
   /** Without this file, RocksDB would make an empty database. */
   private existing(checkpoint: string): string {
     if (existsSync(`${this.pathOf(checkpoint)}/CURRENT`)) return this.pathOf(checkpoint)
-    throw new Damage(`the checkpoint "${checkpoint}" is missing`)
+    throw new Missing(`the checkpoint "${checkpoint}" is missing from the folder "rows"`)
   }
 
   private pathOf(checkpoint: string): string {

@@ -18,7 +18,7 @@ export const load: () => typeof Rocks = once(() => {
     return rocks
   } catch (cause) {
     const cure =
-      "install the package with its optional dependencies, leave it out of bundles, and on Deno pass --allow-ffi"
+      "install the package with its optional dependencies (npm skips them on an old Node), leave it out of bundles, and on Deno pass --allow-ffi"
     throw new Error(`@harperfast/rocksdb-js cannot be loaded (${messageOf(cause).split("\n")[0]}); ${cure}`, { cause })
   }
 })
