@@ -61,7 +61,9 @@ export class CommonRules {
   /** Why no entry can depend on these rules yet; `undefined` if one can. */
   obstacleTo(rules: number): string | undefined {
     if (this.latest >= rules || (this.host === undefined && !this.areUnknown(rules))) return undefined
-    return "some member runs an older version of Synod, or has never been up; start this version on every member"
+    const why = "some member runs an older version of Synod, or has never been up; start this version on every member"
+    const mayBeBehind = this.machine.batches === 0 && !this.areUnknown(rules)
+    return mayBeBehind ? `this node has no data yet, so try again or ask another one. If that lasts, ${why}` : why
   }
 
   /** Makes new batches follow these rules, unless there is an obstacle. Returns that. */

@@ -48,7 +48,9 @@ export const make: Effect.Effect<Report, never, Scope.Scope> = Effect.gen(functi
     const message = defect instanceof Error ? defect.message : Formatter.format(defect)
     if (period.logged.size < linesPerPeriod && !period.logged.has(message)) {
       period.logged.add(message)
-      run(Effect.logError(`a defect in ${where}, ${outcome}`, defect))
+      // Loggers show a tagged error by its fields alone.
+      const told = defect instanceof Error && "_tag" in defect && message !== "" ? `: ${message}` : ""
+      run(Effect.logError(`a defect in ${where}, ${outcome}${told}`, defect))
     } else if (period.leftOut++ === 0) {
       const summary = Effect.suspend(() =>
         Effect.logWarning(`defects in ${where} that were not logged: ${period.leftOut}`)

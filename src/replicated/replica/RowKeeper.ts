@@ -45,6 +45,8 @@ export class RowKeeper {
   isBehind = false
   /** It looks for large tables after write sets of this length. */
   readonly lengthPerLook: number
+  /** Set if the store does not open. */
+  warning: string | undefined
   private sinceLook = 0
   private isMovingIn = false
   private isWriteDue = false
@@ -52,7 +54,6 @@ export class RowKeeper {
   private frozen: StoredTables | undefined
   /** Each compaction waits for the checkpoint that frees the files of the last one. */
   private compaction: "under way" | "done" | undefined
-  private isUnavailable = false
   private readonly with: Dependencies
 
   constructor(dependencies: Dependencies) {
@@ -76,13 +77,16 @@ export class RowKeeper {
 
   /** Begins to move the tables that have grown too large for the heap. */
   moveLarge(): void {
-    const { heapLength, machine, machine: { commands, records } } = this.with
+    const { fork, heapLength, machine, machine: { commands, records } } = this.with
     this.sinceLook = 0
-    const large = commands === undefined && !this.isUnavailable ? tooLarge(records, heapLength) : []
+    const large = commands === undefined && this.warning === undefined ? tooLarge(records, heapLength) : []
     const tables = large.length > 0 ? machine.tables ??= this.create() : undefined
     if (tables !== undefined) {
       machine.catchUp()
-      for (const table of large) tables.adopt(records, table)
+      for (const table of large) {
+        fork(Effect.logInfo(`${["state", ...table.path].join(".")} of service "${table.service}" moves to the disk`))
+        tables.adopt(records, table)
+      }
       this.isMovingIn = true
       this.follow(tables)
     }
@@ -150,10 +154,8 @@ export class RowKeeper {
     try {
       return new StoredTables(stores.open(), heapLength * cacheShare)
     } catch (error) {
-      this.isUnavailable = true
-      return void fork(
-        Effect.logWarning(`all tables stay in memory, because the store of rows does not open: ${messageOf(error)}`),
-      )
+      this.warning = `all tables stay in memory, because the store of rows does not open: ${messageOf(error)}`
+      return void fork(Effect.logWarning(this.warning))
     }
   }
 

@@ -333,7 +333,18 @@ export const make: (
       fork(Effect.catch(monitor, retire))
     }
 
-    const parts = { log, machine, applier, compactor, budget, viewRequests, fitness, digests, retired: () => retired }
+    const parts = {
+      log,
+      machine,
+      applier,
+      compactor,
+      budget,
+      viewRequests,
+      fitness,
+      rows,
+      digests,
+      retired: () => retired,
+    }
     const statusFor = Status.make(options, { ...parts, comparison: checkpoints && comparison })
     const askStatus = (request: messages.AskStatus, respond: (response: messages.Response) => void) =>
       fork(Effect.map(statusFor(request), respond))
@@ -378,6 +389,7 @@ export const make: (
       hasOlderMember: () => rules.areUnknown(Rules.withCallers),
       identity: host?.identity,
       gauges: Gauges.make(machine, () => serviceClock.read(), onDefect),
+      applied: Effect.sync(() => applier.end),
       failure: Deferred.await(failure),
       snapshot: applier.snapshot,
     }

@@ -17,6 +17,7 @@ import type { Comparison } from "./Comparison.ts"
 import { warningOf } from "./Diverged.ts"
 import type { Fitness } from "./Fitness.ts"
 import type { MemoryBudget } from "./MemoryBudget.ts"
+import type { RowKeeper } from "./RowKeeper.ts"
 import type { Options } from "./options.ts"
 import { tableSizesOf } from "./tableSizes.ts"
 import type { ViewRequests } from "./ViewRequests.ts"
@@ -33,6 +34,7 @@ export interface Parts {
   readonly comparison: Comparison | undefined
   /** Absent if the log never holds write sets. */
   readonly fitness?: Fitness
+  readonly rows?: RowKeeper | undefined
   readonly digests: () => Digests | undefined
   /** Why the replica has stopped serving, if it has. */
   readonly retired: () => string | undefined
@@ -56,7 +58,7 @@ export const make = (
     version = "",
     warnings = Effect.succeed([]),
   }: Options,
-  { applier, budget, compactor, comparison, digests, fitness, log, machine, retired, viewRequests }: Parts,
+  { applier, budget, compactor, comparison, digests, fitness, log, machine, retired, rows, viewRequests }: Parts,
 ) =>
 ({ catalog, id, isPeer = false, withTables = false }: AskStatus): Effect.Effect<Status> =>
   Effect.map(
@@ -92,6 +94,7 @@ export const make = (
         warnings: [
           ...why === undefined ? divergences?.map(warningOf) ?? [] : [why],
           ...warnings,
+          ...rows?.warning === undefined ? [] : [rows.warning],
           ...ofQuota,
           ...ofData,
         ],

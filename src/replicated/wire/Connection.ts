@@ -35,4 +35,6 @@ export interface ReplicaService {
   readonly hasOlderMember?: (() => boolean) | undefined
   /** Sets the gauges of its services, in the caller's registry of metrics. */
   readonly gauges?: Effect.Effect<void> | undefined
+  /** All slots below this one are applied. */
+  readonly applied?: Effect.Effect<number> | undefined
 }

@@ -5,6 +5,7 @@
  */
 import { statfsSync } from "node:fs"
 import { Effect, FileSystem, Layer } from "effect"
+import { messageOf } from "../../internal/messageOf.ts"
 import { Storage } from "../../storage/mod.ts"
 import { SqliteStorage } from "../../storage/sqlite/mod.ts"
 import { filesOf } from "../../storage/sqlite/files.ts"
@@ -36,22 +37,32 @@ const syncedAtTheEnd = Layer.effect(
 export const layer = ({ cluster, directory, disk, node }: Settings) =>
   Layer.provideMerge(syncedAtTheEnd, SqliteStorage.layer({ directory, cluster, node, start: disk }))
 
+/** Deno may lack the permission to ask, and some file systems have no size. */
+const freeBytesIn = (directory: string): Effect.Effect<number, string> =>
+  Effect.map(
+    Effect.try({ try: () => statfsSync(directory), catch: messageOf }),
+    ({ bavail, blocks, bsize }) => blocks === 0 ? Infinity : bavail * bsize,
+  )
+
+const warnIfSpaceIsUnknown = ({ directory }: Settings): Effect.Effect<unknown> =>
+  Effect.catch(
+    freeBytesIn(directory),
+    (problem) =>
+      Effect.logWarning(`this node cannot see its free disk space, so it will stop when that runs out: ${problem}`),
+  )
+
 /** Keeps disks, and the traces that the settings ask for, in directories. */
 export const make: Effect.Effect<ServerDiskService, never, FileSystem.FileSystem> = Effect.map(
   FileSystem.FileSystem,
   (files) => ({
     format: Format.latest,
     exists: ({ directory }) => Effect.orElseSucceed(files.exists(filesOf(directory).database), () => false),
-    // Deno may lack the permission to ask, and some file systems have no size.
-    freeBytes: ({ directory }) =>
-      Effect.match(Effect.try(() => statfsSync(directory)), {
-        onSuccess: ({ bavail, blocks, bsize }) => blocks === 0 ? Infinity : bavail * bsize,
-        onFailure: () => Infinity,
-      }),
+    freeBytes: ({ directory }) => Effect.orElseSucceed(freeBytesIn(directory), () => Infinity),
     newId: Effect.sync(() => crypto.randomUUID()),
     results: ({ directory }) => Results.open(directory),
     open: (settings) =>
       layer(settings).pipe(
+        Layer.tap(() => warnIfSpaceIsUnknown(settings)),
         Layer.provideMerge(Tracing.layer(settings)),
         Layer.provide(Layer.effectDiscard(checkLocal(settings))),
         Layer.provide(Layer.succeed(FileSystem.FileSystem, files)),

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Context, Effect, Exit, Option } from "effect"
+import { Context, Effect, Exit, Option, Schedule } from "effect"
 import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
 import type { ReplicaService } from "../../replicated/mod.ts"
 import * as View from "../../model/View.ts"
@@ -52,11 +52,19 @@ const text = (body: string, status = 200, type = "text/plain; charset=utf-8"): R
 /** How long a node may take to show that it can serve. */
 const readyTimeout = "2 seconds"
 
+/** Whether the replica applies the slots below `end` within half a second. After a start, it may have much to replay. */
+const reaches = ({ applied = Effect.succeed(Infinity) }: ReplicaService, end: number): Effect.Effect<boolean> =>
+  Effect.repeat(Effect.map(applied, (slot) => slot >= end), {
+    until: (isThere) => isThere,
+    schedule: Schedule.spaced("20 millis"),
+    times: 25,
+  })
+
 /**
  * Answers these paths, and passes all other requests to the author's routes or to `services`.
  *
  * - `/health` is 200 while the node runs.
- * - `/ready` is 200 if a leader and a quorum have just confirmed that the node can serve. Otherwise it is 503.
+ * - `/ready` is 200 if a leader and a quorum have just confirmed that the node is up to date. Otherwise it is 503.
  * - `/ready?vote` is also 503 while the node has no vote, so that an update waits for that too.
  * - `/metrics` has the metrics in the format of Prometheus.
  */
@@ -68,7 +76,7 @@ export const routes = (
 ): Handler => {
   const run = Effect.runPromiseWith(context)
   const runExit = Effect.runPromiseExitWith(context)
-  const ready = Effect.timeout(log.readIndex, readyTimeout)
+  const ready = Effect.flatMap(Effect.timeout(log.readIndex, readyTimeout), (end) => reaches(replica, end))
   const members = Context.getOption(context, Seat)
   const isRemoved = () => Option.exists(members, ({ book, self }) => !View.lists(book.view, self.id))
   const findOwn = Context.get(context, OwnRoutes)
@@ -86,7 +94,8 @@ export const routes = (
         }
         if (!votes && searchParams.has("vote")) return text("this node has no vote yet: synod status says why\n", 503)
         const exit = await runExit(ready)
-        return Exit.isSuccess(exit) ? text("ready\n") : text("no leader is confirmed: synod status says why\n", 503)
+        if (Exit.isFailure(exit)) return text("no leader is confirmed: synod status says why\n", 503)
+        return exit.value ? text("ready\n") : text("this node is catching up: synod status shows its lag\n", 503)
       }
       case "/metrics":
         return text(await run(scrape(replica)), 200, "text/plain; version=0.0.4; charset=utf-8")

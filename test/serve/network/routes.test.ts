@@ -1,5 +1,6 @@
 import { expect, it } from "@effect/vitest"
-import { Context, Effect, Layer, Option } from "effect"
+import { Context, Effect, Fiber, Layer, Option } from "effect"
+import { TestClock } from "effect/testing"
 import { NodeId, Slot, View } from "../../../src/model/mod.ts"
 import { ReplicatedLog } from "../../../src/protocols/mod.ts"
 import { Replica } from "../../../src/replicated/mod.ts"
@@ -7,10 +8,10 @@ import { AddressBook } from "../../../src/serve/membership/AddressBook.ts"
 import { Seat, type SeatService } from "../../../src/serve/membership/Seat.ts"
 import { routes } from "../../../src/serve/network/routes.ts"
 
-const slot = Slot.Slot.make(0)
+const slot = Slot.Slot.make(9)
 
 /** A node that follows a leader, and can read. */
-const follower = (votes: boolean) =>
+const follower = (votes: boolean, applied: number = slot) =>
   Layer.merge(
     Layer.mock(ReplicatedLog, {
       readIndex: Effect.succeed(slot),
@@ -23,7 +24,7 @@ const follower = (votes: boolean) =>
         snapshotEnd: slot,
       }),
     }),
-    Layer.mock(Replica, { connect: () => expect.unreachable() }),
+    Layer.mock(Replica, { applied: Effect.succeed(applied), connect: () => expect.unreachable() }),
   )
 
 it.effect.each(
@@ -37,6 +38,15 @@ it.effect.each(
     const answer = routes(yield* ReplicatedLog, yield* Replica, Context.empty(), () => expect.unreachable())
     expect((yield* Effect.promise(() => answer(new Request(`http://localhost${path}`)))).status).toBe(status)
   }).pipe(Effect.provide(follower(vote === "with"))))
+
+it.effect("/ready at a node that still replays its log answers 503", () =>
+  Effect.gen(function* () {
+    const answer = routes(yield* ReplicatedLog, yield* Replica, yield* Effect.context(), () => expect.unreachable())
+    const asking = yield* Effect.forkChild(Effect.promise(() => answer(new Request("http://localhost/ready"))))
+    while (asking.pollUnsafe() === undefined) yield* TestClock.adjust("100 millis")
+    const response = yield* Fiber.join(asking)
+    expect(`${response.status} ${yield* Effect.promise(() => response.text())}`).toMatch(/^503 .* catching up/)
+  }).pipe(Effect.provide(follower(true, slot - 1))))
 
 it.effect("/ready at a node that was removed says so", () =>
   Effect.gen(function* () {

@@ -183,6 +183,7 @@ export const make: (
       connect: (respond) => new SignedConnection(dependencies, respond),
       identity: () => cluster,
       gauges: Gauges.make(machine, () => ({ nowMs: time.wallMs(), dateMs: time.wallMs() }), onDefect),
+      applied: Effect.sync(() => applier.end),
       failure: Deferred.await(failure),
       snapshot: applier.snapshot,
       checkCommand: (command) =>

@@ -25,7 +25,7 @@ const nameOf = ({ cause, where }: Named): string =>
 export const overrun = (limitMs: number): Error => {
   const limit = Duration.format(Duration.millis(limitMs))
   const defect = new Error(
-    `it was stopped after ${limit}; look for an endless loop, or give the procedure a longer TimeLimit`,
+    `it was stopped after ${limit}; look for an endless loop, read large ranges in pages, or give the procedure a longer TimeLimit`,
   )
   // The stack would show only this file.
   defect.stack = String(defect)
