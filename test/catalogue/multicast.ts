@@ -94,7 +94,7 @@ export const ofMulticast: ReadonlyArray<Bug> = [
   }),
   planted("a view that misses the oldest member", "JGroups, ReliableViewInstallation.txt", /^(agreement|views)/m, {
     service: skipsTheOldest,
-  }),
+  }, 5),
   planted("a view that is overtaken by the next change", "belaban/JGroups#1048", /^(agreement|views)/m, {
     client: lateViews,
   }),
