@@ -18,7 +18,7 @@ import type { Subject } from "../testing/campaign/mod.ts"
 import { leaveAsyncContext } from "../runtime/AsyncContext.ts"
 import { problemWithArguments } from "./arguments.ts"
 import { run } from "./command.ts"
-import { refuse } from "./command/ending.ts"
+import { refuse, skipTeardown } from "./command/ending.ts"
 import { checkProtocols } from "./command/modules.ts"
 import { stopAtHangup } from "./hangup.ts"
 import { isInvoked } from "./invocation.ts"
@@ -85,6 +85,7 @@ export const main = (options: Options = {}): void => {
   // The fibers of a node live for as long as it does.
   leaveAsyncContext()
   stopAtHangup()
+  skipTeardown()
   const args = process.argv.slice(2)
   const ofProtocols = options.protocols === undefined
     ? Effect.undefined

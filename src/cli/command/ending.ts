@@ -47,3 +47,11 @@ export const usageError = (command: string, message: string): Effect.Effect<neve
 export const exitWith = (code: number): void => {
   process.exitCode = code
 }
+
+/**
+ * Makes this process exit right after its last listener. Deno 2.9.6 would first take its runtime apart, while V8's other threads
+ * still work. Now and then, that ends a command that has succeeded with a segmentation fault.
+ */
+export const skipTeardown = (): void => {
+  if ("Deno" in globalThis) process.once("beforeExit", () => addEventListener("unload", () => process.exit()))
+}
