@@ -31,14 +31,22 @@ const claim = (bytes: number): void => {
   }
 }
 
+/** Makes a function that takes the size of the heap at each check, and returns how much to claim. */
+export const claims = (): (usedBytes: number) => number => {
+  let [limit, last, steps] = [slackBytes, 0, 0]
+  return (used) => {
+    const slack = Math.max(slackBytes, used / 3)
+    if (used < 0.95 * last) [limit, steps] = [used + slack, 0]
+    // A collection that frees little goes unnoticed.
+    else if (steps === maxSteps) [limit, steps] = [used + slack / 3, 0]
+    last = used
+    return used > limit ? ++steps * stepBytes : 0
+  }
+}
+
 /** Has garbage collected sooner, until the result is called. */
 export const collectSooner = (): () => void => {
-  let [live, last, steps] = [0, 0, 0]
-  const timer = setInterval(() => {
-    const used = oldBytes()
-    if (used < 0.95 * last) [live, steps] = [used, 0]
-    last = used
-    if (used - live > Math.max(slackBytes, live / 3) && steps < maxSteps) claim(++steps * stepBytes)
-  }, checkMs).unref()
+  const next = claims()
+  const timer = setInterval(() => claim(next(oldBytes())), checkMs).unref()
   return () => clearInterval(timer)
 }

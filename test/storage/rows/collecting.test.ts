@@ -1,0 +1,16 @@
+/** When a node with a store prompts the garbage collector. */
+import { expect, it } from "vitest"
+import { claims } from "../../../src/storage/rows/rocksdb/collecting.ts"
+
+const prompts = (sizesMiB: ReadonlyArray<number>) => {
+  const next = claims()
+  return sizesMiB.map((size) => next(size * 2 ** 20) > 0)
+}
+
+it("a heap may grow by its slack after a collection", () => {
+  expect(prompts([200, 100, 190, 200])).toEqual([true, false, false, true])
+})
+
+it("after a collection that freed nothing, it rests until the heap has grown, and then asks again", () => {
+  expect(prompts([...Array(20).fill(200), 240]).slice(-3)).toEqual([false, false, true])
+})
