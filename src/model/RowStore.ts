@@ -48,7 +48,7 @@ export interface RowStore {
   /** The spaces that have any key. */
   readonly spaces: ReadonlyArray<string>
   get(key: string): string | undefined
-  /** Reads the texts of short keys at once, for the gets that follow. */
+  /** Reads the texts of short keys at once, for the gets that follow. If that fails, it sets `failure`, and those throw. */
   prefetch(keys: ReadonlyArray<string>): void
   /** Drops those texts, and returns the first keys that `get` has been asked for meanwhile. */
   endPrefetch(): ReadonlyArray<string>

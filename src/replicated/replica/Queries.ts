@@ -1,5 +1,5 @@
 /**
- * Runs the handlers of reads on the installed state, and stops one that exceeds its time limit.
+ * Runs the handlers of reads on the installed state, in slices, and stops one that exceeds its time limit.
  *
  * @module
  */
@@ -49,14 +49,17 @@ interface Queued {
 /** For so long, the same query dies at once. Its client has usually asked again before it got the answer. */
 const rememberedMs = 60_000
 
-/** Queries that are not done together by then run one by one, each with its own limit. */
+/** A query that has not ended with its slice by then runs alone, with its own limit. */
 const togetherMs = 100
+
+/** After so long, the node does its other work first. Hundreds of reads that wait for the disk would cost it the lead. */
+const [sliceMs, restMs] = [20, 1]
 
 const limitOf = ({ accepted }: Query): number => accepted.located.procedure.timeLimitMs
 
 /** The reads of one replica. Watching the time takes longer than most reads, so those that come together share that. */
 export class Queries {
-  private queued: Array<Queued> = []
+  private readonly queued: Array<Queued> = []
   private readonly overruns = new Overruns()
   private forgetAtMs = 0
   private readonly with: Dependencies
@@ -65,9 +68,11 @@ export class Queries {
     this.with = dependencies
   }
 
-  /** Runs a query before the next turn of the event loop. A linearizable one names the locks that it has already waited for. */
+  /** Runs a query in its turn. A linearizable one names the locks that it has already waited for. */
   soon(query: Query, awaited: Queued["awaited"], then: Queued["then"]): void {
-    if (this.with.timers.within === undefined || limitOf(query) === Infinity) return then(this.read(query, awaited))
+    const { machine, timers } = this.with
+    const isQuick = limitOf(query) === Infinity && machine.tables === undefined
+    if (isQuick || timers.within === undefined) return then(this.read(query, awaited))
     if (this.queued.push({ query, awaited, then }) === 1) queueMicrotask(() => this.flush())
   }
 
@@ -78,19 +83,40 @@ export class Queries {
     return Option.getOrElse(within(limitOf(query), () => this.read(query, awaited)), () => this.stopped(query))
   }
 
+  /** Sends the waiting queries elsewhere, because the replica stops. */
+  stop(why: string): void {
+    for (const { then } of this.queued.splice(0)) then({ ...died(why), obstacle: { why, isLasting: false } })
+  }
+
   private flush(): void {
-    const { queued, with: { timers: { within } } } = this
-    this.queued = []
+    const { queued, with: { timers } } = this
+    const readings = queued.length > 1 ? this.slice() : []
+    const done = queued.splice(0, Math.max(readings.length, 1))
+    if (queued.length > 0) timers.after(restMs, () => this.flush())
+    done.forEach(({ awaited, query, then }, at) => then(readings[at] ?? this.now(query, awaited)))
+  }
+
+  /** The readings of the first queries; none if the very first one takes too long. */
+  private slice(): ReadonlyArray<Reading> {
+    const { queued, with: { machine: { tables }, nowMs, timers: { within } } } = this
+    const [requests, untilMs] = [queued.map(({ query }) => query.request), nowMs() + sliceMs]
     const readings: Array<Reading> = []
-    if (queued.length > 1) {
-      within?.(togetherMs, () => queued.forEach(({ awaited, query }) => readings.push(this.read(query, awaited))))
+    const run = () => {
+      for (const { awaited, query } of queued) {
+        tables?.prefetcher.before(requests, readings.length)
+        readings.push(this.read(query, awaited))
+        if (nowMs() >= untilMs) return
+      }
     }
-    queued.forEach(({ awaited, query, then }, at) => then(readings[at] ?? this.now(query, awaited)))
+    if (queued.every(({ query }) => limitOf(query) === Infinity)) run()
+    else within?.(togetherMs, run)
+    tables?.prefetcher.learn()
+    return readings
   }
 
   private read(query: Query, awaited: Queued["awaited"]): Reading {
     const defect = this.overruns.isEmpty ? undefined : this.overrunOf(query)
-    if (defect !== undefined) return died(defect)
+    if (defect !== undefined) return died(defect.message)
     const { machine, momentOf, seed } = this.with
     const { accepted: { located, payload }, provided, request } = query
     const trial = awaited !== undefined && machine.mayMeetLocks(located.service) ? new Trial() : undefined
@@ -108,15 +134,15 @@ export class Queries {
     const defect = this.overruns.add(nameOf(query), overrun(limitOf(query)))
     this.forgetAtMs = this.with.nowMs() + rememberedMs
     this.with.machine.surroundings.onDefect(query.accepted.located.procedure.fullName, defect)
-    return died(defect)
+    return died(defect.message)
   }
 }
 
 const nameOf = ({ request: { payload, procedure, service } }: Query): string =>
   JSON.stringify([service, procedure, payload])
 
-const died = ({ message }: Error): Reading => ({
-  exit: { _tag: "Died", defect: message },
+const died = (defect: string): Reading => ({
+  exit: { _tag: "Died", defect },
   hasToldTime: false,
   obstacle: undefined,
   locks: undefined,

@@ -242,6 +242,7 @@ export const make: (
       courier?.lead(false)
       reads.stop(why)
       present.stop(why)
+      queries.stop(why)
       watches.stop(why)
       liveQueries.stop(why)
       stopConfirming()

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Effect } from "effect"
+import { Effect, Result } from "effect"
 import { rest } from "../../internal/time/rest.ts"
 import { type Attachment, type Interval, type Page, type RowStore, under } from "../../model/RowStore.ts"
 import type { Database } from "./Engine.ts"
@@ -50,8 +50,8 @@ export class Store implements RowStore {
   }
 
   prefetch(keys: ReadonlyArray<string>): void {
-    const found = this.guarded(() => this.db.getMany(keys))
-    this.ahead = { texts: new Map(keys.map((key, at) => [key, found[at]])), asked: [] }
+    const found = Result.getOrUndefined(Result.try(() => this.guarded(() => this.db.getMany(keys))))
+    this.ahead = found && { texts: new Map(keys.map((key, at) => [key, found[at]])), asked: [] }
   }
 
   endPrefetch(): ReadonlyArray<string> {

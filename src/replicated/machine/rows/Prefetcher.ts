@@ -8,8 +8,12 @@
 import type { Schema } from "effect"
 import { isArray } from "../../../model/Json.ts"
 import type { RowStore } from "../../../model/RowStore.ts"
-import type { Call, Entry } from "../Batch.ts"
+import type * as Batch from "../Batch.ts"
 import * as Keys from "./keys.ts"
+
+/** A write or a read. */
+type Call = Pick<Batch.Call, "procedure" | "payload"> & { readonly _tag: "Call" | "Query" }
+type Entry = Batch.Entry | Call
 
 /** Fewer calls gain nothing. More could keep a node waiting for a cold disk for too long. */
 const [minCalls, callsAtOnce] = [8, 64]
@@ -32,8 +36,10 @@ const keyIn = (call: Call, { field, space }: Hint): string | undefined => {
   return mayBeKey ? space + Keys.encode(key) : undefined
 }
 
+const isCall = (entry: Entry): entry is Call => entry._tag === "Call" || entry._tag === "Query"
+
 const byProcedure = (entries: ReadonlyArray<Entry>): ReadonlyMap<string, ReadonlyArray<Call>> =>
-  Map.groupBy(entries.filter((entry) => entry._tag === "Call"), ({ procedure }) => procedure)
+  Map.groupBy(entries.filter(isCall), ({ procedure }) => procedure)
 
 /** The guesses of one leader. */
 export class Prefetcher {

@@ -1,0 +1,58 @@
+/** Many reads at once, each of which takes a while. */
+import { describe, expect } from "@effect/vitest"
+import { Clock, Effect, Exit, Fiber, Option, Schema, Scope } from "effect"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { vi } from "vitest"
+import { ReadOnly, ReplicatedService } from "@synod/synod"
+import { Timers } from "../../../src/internal/time/Timers.ts"
+import type { ReplicatedLogService } from "../../../src/protocols/ReplicatedLog.ts"
+import { patronOn, world } from "../fixture.ts"
+import { valueOf } from "../Patron.ts"
+
+/** Sends 40 reads, each of which moves the replica's clock by 10 ms. Returns before any timer has fired. */
+const crowd = Effect.fnUntraced(function* (log: ReplicatedLogService) {
+  let runs = 0
+  const Slow = ReplicatedService.make("Slow", {
+    rpcs: RpcGroup.make(Rpc.make("Read", { success: Schema.Int }).annotate(ReadOnly, true)),
+    state: Schema.Int,
+    initial: 0,
+    handlers: {
+      *Read(state) {
+        return [state, runs++]
+      },
+    },
+  })
+  const patron = yield* patronOn(log, { services: [Slow] }).pipe(
+    Effect.updateService(Timers, (timers): Timers => ({ ...timers, within: (_, run) => Option.some(run()) })),
+    Effect.updateService(Clock.Clock, (clock) => ({
+      ...clock,
+      monotonicTimeNanosUnsafe: () => clock.monotonicTimeNanosUnsafe() + BigInt(runs * 1e7),
+    })),
+  )
+  const microtasks = vi.spyOn(globalThis, "queueMicrotask").mockImplementation(() => {})
+  const reads = yield* Effect.replicateEffect(
+    Effect.forkChild(patron.query("Slow.Read", null, "stale"), { startImmediately: true }),
+    40,
+  )
+  const tasks = microtasks.mock.calls.flat()
+  microtasks.mockRestore()
+  for (const task of tasks) task()
+  return { answers: Fiber.joinAll(reads), runs }
+})
+
+describe("A crowd of slow reads", () => {
+  world("leaves the node time for other work, and is answered in order", (log) =>
+    Effect.gen(function* () {
+      const { answers, runs } = yield* crowd(log)
+      expect(runs).toBe(2)
+      expect((yield* answers).map(valueOf)).toEqual([...Array(40).keys()])
+    }))
+
+  world("is sent elsewhere when the replica stops", (log) =>
+    Effect.gen(function* () {
+      const scope = yield* Scope.make()
+      const { answers } = yield* Scope.provide(crowd(log), scope)
+      yield* Scope.close(scope, Exit.void)
+      expect((yield* answers).at(-1)).toMatchObject({ _tag: "Unavailable", why: expect.stringContaining("stopped") })
+    }))
+})
