@@ -26,9 +26,12 @@ export const mostBytes = (): number => {
   return mostBytesIn(Math.min(getHeapStatistics().heap_size_limit, containerBytes))
 }
 
-/** Tables stay in the heap while they have at most this share of `snapshotBytes` together. Simulated days lower it. */
+/**
+ * Tables stay in the heap while they have at most this share of `snapshotBytes` together. For less, the store's buffers would take more
+ * memory than it saves. Simulated days lower it.
+ */
 export const HeapShare: Context.Reference<number> = Context.Reference("@synod/synod/serve/HeapShare", {
-  defaultValue: () => 1 / 2,
+  defaultValue: () => 1,
 })
 
 /** The most bytes of data that a node holds. Default: as many as this process has room for. */

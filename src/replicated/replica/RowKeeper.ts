@@ -36,8 +36,11 @@ export interface Dependencies {
 /** A leader proposes nothing while more changes than this wait for its store. */
 const maxWaiting = 16_384
 
+/** A table may pass `heapLength` by about this much before it is noticed. */
+const maxLengthPerLook = 2 ** 22
+
 /** The share of `heapLength` for each of the two generations of the cache. */
-const cacheShare = 1 / 8
+const cacheShare = 1 / 16
 
 /** The store of one replica. */
 export class RowKeeper {
@@ -58,7 +61,7 @@ export class RowKeeper {
 
   constructor(dependencies: Dependencies) {
     this.with = dependencies
-    this.lengthPerLook = dependencies.heapLength / 4
+    this.lengthPerLook = Math.min(dependencies.heapLength / 4, maxLengthPerLook)
   }
 
   /** Opens the store of a snapshot. `parts` are those after its image. */

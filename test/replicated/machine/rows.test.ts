@@ -164,7 +164,7 @@ it("a call that drains a table from its start does not pass the removed rows aga
 it("a page does not pass all later rows if those have changed too", () => {
   const base = newBase()
   const stored = numbers(base)
-  const rows = changed(stored, Array.from(stored.entries(), ([key]) => [key, -1]))
+  const rows = changed(stored, Array.from({ length: stored.size }, (_, key) => [key, -1]))
   const scan = vi.spyOn(base.store, "scan")
   const span = spanOf({ gte: 100 })
   const page = Iterator.from(rows.contents.rows(span)).take(2).map(([key]) => key)
@@ -179,4 +179,15 @@ it("a survey of an old version leaves out a row that was replaced unread", () =>
   if (next instanceof Rows) write(next, 2)
   old.get(0)
   expect(Array.from(rowsOf(old), ([, row]) => row.stored)).toHaveLength(1999)
+})
+
+it("a range takes one seek if the last one was as long, and `first` still reads little", () => {
+  const base = newBase()
+  const { contents } = numbers(base)
+  const range = (gte: number) => Array.from(contents.rows(spanOf({ gte, lt: gte + 100 })))
+  range(0)
+  const scan = vi.spyOn(base.store, "scan")
+  contents.first(all)
+  range(200)
+  expect(scan.mock.results.map(({ value }) => value.pairs.length)).toEqual([2, 100])
 })

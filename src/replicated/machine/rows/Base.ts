@@ -75,6 +75,8 @@ export class Base {
   target: { readonly contents: Contents<Row>; readonly since: number } | undefined
   private history: Array<Step> = []
   private readonly spaces = new Map<string | undefined, string>()
+  /** How many pairs the last scan of each kind has yielded. */
+  private readonly lastScans = new Map<string, { count: number }>()
   private readonly cache: RowCache
 
   constructor(id: number, store: RowStore, cache: RowCache) {
@@ -110,16 +112,19 @@ export class Base {
     return row
   }
 
-  *scan(interval: Interval, reverse: boolean): Generator<Pair> {
-    const { step } = this
+  /** A seek costs as much as thirty pairs. So a scan begins with as many as the last one of its kind has used. */
+  *scan(interval: Interval, reverse: boolean, kind: string): Generator<Pair> {
+    const [{ step }, last, own] = [this, this.lastScans.get(kind), { count: 0 }]
+    this.lastScans.set(kind, own)
     for (
-      let left: Interval | undefined = interval, limit = firstLimit;
+      let left: Interval | undefined = interval, limit = Math.min(firstLimit + (last ?? own).count, lastLimit);
       left !== undefined;
       limit = Math.min(4 * limit, lastLimit)
     ) {
       const { pairs, rest } = this.store.scan(left, limit, reverse)
       left = rest
       for (const pair of pairs) {
+        own.count++
         yield pair
         if (this.step !== step || this.isDropped) {
           throw new Error("a range was kept beyond its call; read it within the call")

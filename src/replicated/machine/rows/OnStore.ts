@@ -107,19 +107,19 @@ export class OnStore implements Contents<Row> {
   *rows(span: Span): Generator<readonly [Key, Row]> {
     const added = Iterable.map(this.overlay.added.rows(span), ([key, row]) => ({ key, row }))
     const by = directed((a: Pick<Entry, "key">, b) => compare(a.key, b.key), span)
-    for (const [{ key }, own, stored] of merged(added, this.found(span), by)) {
+    for (const [{ key }, own, stored] of merged(added, this.found("range", span), by)) {
       const row = own?.row ?? (stored?.isHidden === false ? this.base.rowAt(stored.place, stored.text) : undefined)
       if (row !== undefined) yield [key, row]
     }
   }
 
   entries(span: Span): Iterable<Entry> {
-    return joined(this.overlay.added.entries(span), this.found(span), span)
+    return joined(this.overlay.added.entries(span), this.found("range", span), span)
   }
 
   first(span: Span): Entry | undefined {
     const own = this.overlay.added.first(span)
-    const [first] = joined(own === undefined ? [] : [own], this.found(span), span)
+    const [first] = joined(own === undefined ? [] : [own], this.found("first", span), span)
     return first
   }
 
@@ -135,7 +135,7 @@ export class OnStore implements Contents<Row> {
     if (ofAdded > 0) added.sample(ofAdded, visit)
     const landmarks = base.store.landmarks(space, Math.ceil(most / runLength))
     for (const from of landmarks) {
-      const run = this.found(all, { from, to: `${space}~` }).take(Math.floor((most - ofAdded) / landmarks.length))
+      const run = this.found("sample", all, { from, to: `${space}~` }).take(Math.floor((most - ofAdded) / landmarks.length))
       for (const { isHidden, key, place, text } of run) if (!isHidden) visit(key, base.rowAt(place, text))
     }
   }
@@ -203,16 +203,15 @@ export class OnStore implements Contents<Row> {
 
   /** The entries of the base. Hidden ones at the start may be left out. */
   private *found(
+    purpose: "range" | "first" | "sample",
     span: Span,
     interval: Interval = Keys.intervalOf(this.base.spaceOf(span.index), span),
   ): Generator<Found> {
     const [{ base, overlay }, { from, to }, { index, reverse }] = [this, interval, span]
-    const [name, start] = [`${from}\t${to}\t${reverse}`, base.spaceOf(index).length]
+    const [name, space] = [`${from}\t${to}\t${reverse}`, base.spaceOf(index)]
     let passed = 0
-    for (const [place, text] of base.scan(overlay.shortcuts?.get(name) ?? interval, reverse)) {
-      const { indexKey, key } = index === undefined
-        ? ownEntry(place.slice(start))
-        : Keys.decodeEntry(place.slice(start))
+    for (const [place, text] of base.scan(overlay.shortcuts?.get(name) ?? interval, reverse, space + purpose)) {
+      const { indexKey, key } = (index === undefined ? ownEntry : Keys.decodeEntry)(place.slice(space.length))
       const isHidden = overlay.hidden.get(key) !== undefined
       yield { indexKey, key, place, text, isHidden }
       if (!isHidden) passed = -Infinity
