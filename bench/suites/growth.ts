@@ -10,6 +10,7 @@ import { reportOf, type Size } from "../growth/sections.ts"
 import { systemsOf } from "../growth/systems.ts"
 import { Effort } from "../harness/Effort.ts"
 import { platform } from "../harness/platform.ts"
+import { progress } from "../harness/Progress.ts"
 import type { Suite } from "../harness/Suite.ts"
 import { versionOf } from "../harness/versionOf.ts"
 
@@ -20,6 +21,13 @@ const efforts = {
 
 const early =
   "A quick run has too few puts for a snapshot by each system's defaults, so its nodes make them much earlier."
+
+const inShort = (result: Size["result"]): string =>
+  "refusal" in result ? result.refusal : [
+    `${Math.round(1000 * result.puts.latency.count / result.puts.elapsedMs)} puts per second`,
+    `at most ${Math.round(result.peakMiB)} MiB`,
+    `${result.leaderChanges} changes of leader`,
+  ].join(", ")
 
 /** One system after another, at each size. */
 export const growth: Suite = {
@@ -34,7 +42,9 @@ export const growth: Suite = {
     const found: Array<Size> = []
     for (const system of systems) {
       for (const rows of sizes.filter((rows) => rows <= system.mostRows)) {
-        found.push({ system: system.name, rows, result: yield* measureSize(system, rows, loads) })
+        const result = yield* measureSize(system, rows, loads)
+        yield* progress(`${system.name}, ${rows} rows: ${inShort(result)}`)
+        found.push({ system: system.name, rows, result })
       }
     }
     return { ...reportOf(found, loads, version), notes: effort === "quick" ? [early] : [] }
