@@ -7,7 +7,7 @@ import { ConfigProvider, Effect, type FileSystem, Record, Redacted, Schema, Stru
 import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { type InvalidFile, readSettings } from "./file.ts"
 import type { Member } from "./Member.ts"
-import { type Settings, settings } from "./settings.ts"
+import { quotaWithKeys, type Settings, settings } from "./settings.ts"
 import { oddCharacterIn } from "../../internal/text.ts"
 
 const words = (name: string) => name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
@@ -85,7 +85,9 @@ const invalid = (setting: string, problem: string) => new InvalidSetting({ setti
 export const parse: (values: Given) => Effect.Effect<Settings, InvalidSetting> = Effect.fnUntraced(
   function* (values) {
     const given = Record.map(values, (value) => Redacted.isRedacted(value) ? Redacted.value(value) : value)
-    const provider = ConfigProvider.fromUnknown(given)
+    const provider = ConfigProvider.fromUnknown(
+      given.privateKey === undefined ? given : { quota: quotaWithKeys, ...given },
+    )
     const unknown = Object.keys(given).find((name) => !Object.hasOwn(settings, name))
     if (unknown !== undefined) {
       return yield* invalid(unknown, `there is no setting "${unknown}": use ${names.join(", ")}`)

@@ -88,6 +88,9 @@ const otherwise = <A>(value: A, inWords: string, ...[what, metavar, config]: Des
 /** The protocol of a node, a disk or a peer that names none. */
 export const defaultProtocol = "multi-paxos"
 
+/** The default under PBFT, which keeps all data in memory. It must not change: a backup replaces a primary that has another quota. */
+export const quotaWithKeys = "512Mi"
+
 const pem = (name: string) => Config.NonEmptyString(name)
 
 /** Every setting, in the order in which they are shown. */
@@ -243,7 +246,7 @@ export const settings: { readonly [Name in keyof Settings]: Setting<Settings[Nam
   ),
   quota: otherwise(
     8 * 2 ** 30,
-    "8Gi",
+    `8Gi, or ${quotaWithKeys} with privateKey`,
     "How many characters the key-value store may hold. The leader's quota applies, so give all nodes the same",
     "CHARACTERS",
     Config.schema(Amount, "quota"),

@@ -34,6 +34,13 @@ describe("the settings of a node", () => {
       expect(settings.token).toEqual(Option.none())
     }))
 
+  it.effect("keep the quota of earlier releases under PBFT, whose nodes must agree on it during an upgrade", () =>
+    Effect.gen(function* () {
+      const given = [{}, { privateKey: "a.key" }, { privateKey: "a.key", quota: "1Gi" }]
+      const all = yield* Effect.forEach(given, (more) => read({ flags: Object.assign({}, flags, more) }))
+      expect(all.map(({ quota }) => quota / 2 ** 20)).toEqual([8192, 512, 1024])
+    }))
+
   it.effect("come from flags, then the environment, then a file", () =>
     Effect.gen(function* () {
       const file = yield* inFile(`cluster = "of the file"\nlisten = "of the file"\nheartbeat = "30 millis"\n`)
