@@ -27,8 +27,8 @@ export const mostBytes = (): number => {
 }
 
 /**
- * Tables stay in the heap while they have at most this share of `snapshotBytes` together. For less, the store's buffers would take more
- * memory than it saves. Simulated days lower it.
+ * Tables stay in the heap while they have at most this share of `snapshotBytes` together. They are faster there, but may take more
+ * memory than in the store. Simulated days lower it.
  */
 export const HeapShare: Context.Reference<number> = Context.Reference("@synod/synod/serve/HeapShare", {
   defaultValue: () => 1,

@@ -1,4 +1,4 @@
-/** Many reads at once, each of which takes a while. */
+/** Many reads at once that all take a while. */
 import { describe, expect } from "@effect/vitest"
 import { Clock, Effect, Exit, Fiber, Option, Schema, Scope } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
@@ -9,7 +9,7 @@ import type { ReplicatedLogService } from "../../../src/protocols/ReplicatedLog.
 import { patronOn, world } from "../fixture.ts"
 import { valueOf } from "../Patron.ts"
 
-/** Sends 40 reads, each of which moves the replica's clock by 10 ms. Returns before any timer has fired. */
+/** Sends 40 reads. Each moves the replica's clock by 10 ms. Returns before any timer has fired. */
 const crowd = Effect.fnUntraced(function* (log: ReplicatedLogService) {
   let runs = 0
   const Slow = ReplicatedService.make("Slow", {

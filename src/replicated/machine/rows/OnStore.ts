@@ -135,7 +135,9 @@ export class OnStore implements Contents<Row> {
     if (ofAdded > 0) added.sample(ofAdded, visit)
     const landmarks = base.store.landmarks(space, Math.ceil(most / runLength))
     for (const from of landmarks) {
-      const run = this.found("sample", all, { from, to: `${space}~` }).take(Math.floor((most - ofAdded) / landmarks.length))
+      const run = this.found("sample", all, { from, to: `${space}~` }).take(
+        Math.floor((most - ofAdded) / landmarks.length),
+      )
       for (const { isHidden, key, place, text } of run) if (!isHidden) visit(key, base.rowAt(place, text))
     }
   }
