@@ -16,6 +16,8 @@ export interface Timers {
   readonly after: (delayMs: number, callback: () => void) => () => void
   /** Stops a function that runs for too long; see `within.ts`. Virtual timers lack it, since their time stands still meanwhile. */
   readonly within?: <A>(limitMs: number, run: () => A) => Option.Option<A>
+  /** Calls back once the running code has ended. Virtual timers lack it, since a simulation does not control microtasks. */
+  readonly soon?: (callback: () => void) => void
 }
 
 /** `setTimeout` treats a longer delay as 0. */
@@ -60,6 +62,7 @@ const make = (): Timers => {
   }
   return {
     within,
+    soon: (callback) => queueMicrotask(callback),
     after: (delayMs, callback) => {
       // NaN has no place in the order of the heap, and would block all other timers.
       if (Number.isNaN(delayMs)) throw new RangeError("a timer's delay is NaN ms; pass a number from 0 up")

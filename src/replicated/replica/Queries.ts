@@ -72,8 +72,8 @@ export class Queries {
   soon(query: Query, awaited: Queued["awaited"], then: Queued["then"]): void {
     const { machine, timers } = this.with
     const isQuick = limitOf(query) === Infinity && machine.tables === undefined
-    if (isQuick || timers.within === undefined) return then(this.read(query, awaited))
-    if (this.queued.push({ query, awaited, then }) === 1) queueMicrotask(() => this.flush())
+    if (isQuick || timers.soon === undefined) return then(this.now(query, awaited))
+    if (this.queued.push({ query, awaited, then }) === 1) timers.soon(() => this.flush())
   }
 
   /** Runs a query at once. */

@@ -2,7 +2,6 @@
 import { describe, expect } from "@effect/vitest"
 import { Clock, Effect, Exit, Fiber, Option, Schema, Scope } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
-import { vi } from "vitest"
 import { ReadOnly, ReplicatedService } from "@synod/synod"
 import { Timers } from "../../../src/internal/time/Timers.ts"
 import type { ReplicatedLogService } from "../../../src/protocols/ReplicatedLog.ts"
@@ -12,6 +11,7 @@ import { valueOf } from "../Patron.ts"
 /** Sends 40 reads. Each moves the replica's clock by 10 ms. Returns before any timer has fired. */
 const crowd = Effect.fnUntraced(function* (log: ReplicatedLogService) {
   let runs = 0
+  const tasks: Array<() => void> = []
   const Slow = ReplicatedService.make("Slow", {
     rpcs: RpcGroup.make(Rpc.make("Read", { success: Schema.Int }).annotate(ReadOnly, true)),
     state: Schema.Int,
@@ -23,19 +23,20 @@ const crowd = Effect.fnUntraced(function* (log: ReplicatedLogService) {
     },
   })
   const patron = yield* patronOn(log, { services: [Slow] }).pipe(
-    Effect.updateService(Timers, (timers): Timers => ({ ...timers, within: (_, run) => Option.some(run()) })),
+    Effect.updateService(Timers, (timers): Timers => ({
+      ...timers,
+      within: (_, run) => Option.some(run()),
+      soon: (task) => void tasks.push(task),
+    })),
     Effect.updateService(Clock.Clock, (clock) => ({
       ...clock,
       monotonicTimeNanosUnsafe: () => clock.monotonicTimeNanosUnsafe() + BigInt(runs * 1e7),
     })),
   )
-  const microtasks = vi.spyOn(globalThis, "queueMicrotask").mockImplementation(() => {})
   const reads = yield* Effect.replicateEffect(
     Effect.forkChild(patron.query("Slow.Read", null, "stale"), { startImmediately: true }),
     40,
   )
-  const tasks = microtasks.mock.calls.flat()
-  microtasks.mockRestore()
   for (const task of tasks) task()
   return { answers: Fiber.joinAll(reads), runs }
 })

@@ -24,7 +24,10 @@ const flip = (path: string) => writeFileSync(path, readFileSync(path, "latin1").
 it.live.each(
   [
     ["a wrong bit, in a get", /sst$/, flip, (store: RowStore) => store.get("1:10000")],
-    ["a wrong bit, in a prefetch", /sst$/, flip, (store: RowStore) => store.prefetch(["1:10000", "1:10001"])],
+    ["a wrong bit, in a prefetch", /sst$/, flip, (store: RowStore) => {
+      store.prefetch(["1:10000", "1:10001"])
+      return store.get("1:19999")
+    }],
     ["a wrong bit, in a scan", /sst$/, flip, pairsOf],
     ["a wrong bit, in a count", /sst$/, flip, (store: RowStore) => store.count({ from: "1:10001", to: "1:10005" })],
     ["a file that is cut", /sst$/, (path: string) => truncateSync(path, 5000), pairsOf],
