@@ -15,4 +15,4 @@ export const rest: Effect.Effect<void> = Effect.sleep("1 millis")
  * A rest after a slice of work that leaves a sync behind. That sync outlasts a single rest, so the node would never be idle,
  * and its peers would go unheard. The second part of the rest begins after the sync, and is about as long as slice and sync.
  */
-export const restAfterSync: Effect.Effect<void> = Effect.andThen(rest, Effect.sleep("8 millis"))
+export const longRest: Effect.Effect<void> = Effect.andThen(rest, Effect.sleep("8 millis"))

@@ -4,7 +4,7 @@
  * @module
  */
 import { Duration, Effect } from "effect"
-import { restAfterSync } from "../../internal/time/rest.ts"
+import { longRest } from "../../internal/time/rest.ts"
 import type { Slot } from "../../model/Slot.ts"
 import * as Text from "../../model/Text.ts"
 import type { NodeFailed } from "../../runtime/Node.ts"
@@ -21,7 +21,7 @@ const compactAgain = Duration.seconds(1)
 /** Takes the parts of a snapshot that was made without a draft, with pauses for the replica to write them. */
 const fill = Effect.fnUntraced(function* (draft: Draft, [first = "", ...others]: Snapshot["parts"]) {
   draft.begin(first)
-  for (const part of others) if (draft.add(part)) yield* restAfterSync
+  for (const part of others) if (draft.add(part)) yield* longRest
   return draft
 })
 
@@ -36,7 +36,7 @@ export const make = (
     function* (draft, options) {
       for (const message of draft.repeats()) {
         send(message)
-        yield* restAfterSync
+        yield* longRest
       }
       yield* receivers.letFinish(draft.end)
       send(options?.dropsAll === true ? { ...draft.whole, dropsAll: true } : draft.whole)

@@ -6,7 +6,7 @@
 import { Cause, Deferred, Effect } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { ResultLog } from "../machine/commands/results.ts"
-import { restAfterSync } from "../../internal/time/rest.ts"
+import { longRest } from "../../internal/time/rest.ts"
 import * as Slot from "../../model/Slot.ts"
 import type { ReplicatedLogService, Snapshot, SnapshotDraft } from "../../protocols/ReplicatedLog.ts"
 import type { OnDefect } from "../machine/Procedure.ts"
@@ -164,12 +164,12 @@ export class Compactor {
     if (rows !== undefined && machine.tables !== undefined) {
       return Effect.flatMap(
         rows.checkpoint(machine.tables, end),
-        (image) => inSlices(into(draft(end), image), restAfterSync),
+        (image) => inSlices(into(draft(end), image), longRest),
       )
     }
     try {
       return machine.isFrozen
-        ? inSlices(into(draft(end), imageOf(machine)), restAfterSync)
+        ? inSlices(into(draft(end), imageOf(machine)), longRest)
         : Effect.succeed(finish(into(inMemory(end), imageOf(machine))))
     } catch (defect) {
       return Effect.fail(defect)

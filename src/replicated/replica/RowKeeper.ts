@@ -5,7 +5,7 @@
  */
 import { Effect, Option } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
-import { rest, restAfterSync } from "../../internal/time/rest.ts"
+import { longRest, rest } from "../../internal/time/rest.ts"
 import type { RowStores } from "../../model/RowStore.ts"
 import type { Slot } from "../../model/Slot.ts"
 import type { ReplicatedLogService, Snapshot } from "../../protocols/ReplicatedLog.ts"
@@ -112,7 +112,7 @@ export class RowKeeper {
     if (this.isWriteDue) return
     this.isWriteDue = true
     // While it is behind, each write set brings a full step too, which outlasts a single rest as a sync does.
-    fork(Effect.map(this.isBehind ? restAfterSync : rest, () => this.writeOn()))
+    fork(Effect.map(this.isBehind ? longRest : rest, () => this.writeOn()))
   }
 
   /** Takes the machine's image now, and returns the checkpoint that completes it. Nothing else may use the store if that fails. */

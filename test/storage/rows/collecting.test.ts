@@ -1,10 +1,10 @@
-/** When a node with a store prompts the garbage collector. */
+/** When a node prompts the garbage collector. */
 import { expect, it } from "vitest"
 import { claims } from "../../../src/storage/rows/rocksdb/collecting.ts"
 
-const prompts = (sizesMiB: ReadonlyArray<number>) => {
+const prompts = (sizesMiB: ReadonlyArray<number>, hasStore = true) => {
   const next = claims()
-  return sizesMiB.map((size) => next(size * 2 ** 20) > 0)
+  return sizesMiB.map((size) => next(size * 2 ** 20, hasStore) > 0)
 }
 
 it("a heap may grow by its slack after a collection", () => {
@@ -13,4 +13,8 @@ it("a heap may grow by its slack after a collection", () => {
 
 it("after a collection that freed nothing, it rests until the heap has grown, and then asks again", () => {
   expect(prompts([...Array(20).fill(200), 240]).slice(-3)).toEqual([false, false, true])
+})
+
+it("without a store, it keeps a small heap small, and leaves a large one alone", () => {
+  expect(prompts([200, 100, 600], false)).toEqual([true, false, false])
 })

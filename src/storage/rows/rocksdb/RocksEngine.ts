@@ -42,7 +42,7 @@ export class RocksEngine implements Engine {
   private readonly readers = new Set<Reader>()
   private readonly scratch: Scratch
   private opened = 0
-  private stopCollecting: (() => void) | undefined
+  private readonly stopCollecting = collectSooner(() => this.opened > 0)
 
   /** `explain` hears of each failure, and makes its error. */
   constructor(directory: string, explain: (cause: unknown) => Error) {
@@ -57,7 +57,6 @@ export class RocksEngine implements Engine {
 
   open(checkpoint: string | undefined): Database {
     load()
-    this.stopCollecting ??= collectSooner()
     const path = `${this.directory}/open.${++this.opened}`
     const db = this.attempt(() => {
       const from = checkpoint === undefined ? undefined : this.existing(checkpoint)
@@ -96,7 +95,7 @@ export class RocksEngine implements Engine {
 
   /** Closes all databases, and removes everything but the checkpoints. */
   close(): void {
-    this.stopCollecting?.()
+    this.stopCollecting()
     this.scratch.close()
     for (const reader of this.readers) reader.close()
     clearRows(this.directory)

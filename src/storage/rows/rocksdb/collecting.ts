@@ -1,5 +1,5 @@
 /**
- * Keeps the heap of a node with a store small. Rows only pass through it, but V8 waits until a heap has four times its live data.
+ * Keeps the heap of a node small. Most rows only pass through it, but V8 waits until a heap has four times its live data.
  * Deno ignores flags that are set at run time. But V8 begins an incremental collection when much memory outside the heap is
  * claimed, and a buffer that nobody touches takes none.
  *
@@ -12,6 +12,9 @@ const checkMs = 250
 
 /** A heap may grow by this much, or by a third of its live data if that is more. */
 const slackBytes = 96 * 2 ** 20
+
+/** Without a store, a heap of this size is mostly live data. More collections would only cost time. */
+const mostlyLiveBytes = 512 * 2 ** 20
 
 /** The claims grow in steps until one is enough. One that is far too large makes V8 collect in a single pause. */
 const [stepBytes, maxSteps] = [2 ** 27, 6]
@@ -32,21 +35,21 @@ const claim = (bytes: number): void => {
 }
 
 /** Makes a function that takes the size of the heap at each check, and returns how much to claim. */
-export const claims = (): (usedBytes: number) => number => {
+export const claims = (): (usedBytes: number, hasStore: boolean) => number => {
   let [limit, last, steps] = [slackBytes, 0, 0]
-  return (used) => {
+  return (used, hasStore) => {
     const slack = Math.max(slackBytes, used / 3)
     if (used < 0.95 * last) [limit, steps] = [used + slack, 0]
     // A collection that frees little goes unnoticed.
     else if (steps === maxSteps) [limit, steps] = [used + slack / 3, 0]
     last = used
-    return used > limit ? ++steps * stepBytes : 0
+    return used > limit && (hasStore || used < mostlyLiveBytes) ? ++steps * stepBytes : 0
   }
 }
 
 /** Has garbage collected sooner, until the result is called. */
-export const collectSooner = (): () => void => {
+export const collectSooner = (hasStore: () => boolean): () => void => {
   const next = claims()
-  const timer = setInterval(() => claim(next(oldBytes())), checkMs).unref()
+  const timer = setInterval(() => claim(next(oldBytes(), hasStore())), checkMs).unref()
   return () => clearInterval(timer)
 }
