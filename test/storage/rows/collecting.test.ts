@@ -15,6 +15,6 @@ it("after a collection that freed nothing, it rests until the heap has grown, an
   expect(prompts([...Array(20).fill(200), 240]).slice(-3)).toEqual([false, false, true])
 })
 
-it("without a store, it keeps a small heap small, and leaves a large one alone", () => {
-  expect(prompts([200, 100, 600], false)).toEqual([true, false, false])
+it("without a store, it leaves small heaps and large ones alone", () => {
+  expect(prompts([150, 200, 600], false)).toEqual([false, true, false])
 })

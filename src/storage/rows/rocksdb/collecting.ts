@@ -13,8 +13,8 @@ const checkMs = 250
 /** A heap may grow by this much, or by a third of its live data if that is more. */
 const slackBytes = 96 * 2 ** 20
 
-/** Without a store, a heap of this size is mostly live data. More collections would only cost time. */
-const mostlyLiveBytes = 512 * 2 ** 20
+/** Without a store, a smaller heap does no harm, and a larger one is mostly live data. More collections would only cost time. */
+const isMiddling = (bytes: number): boolean => bytes > 192 * 2 ** 20 && bytes < 512 * 2 ** 20
 
 /** The claims grow in steps until one is enough. One that is far too large makes V8 collect in a single pause. */
 const [stepBytes, maxSteps] = [2 ** 27, 6]
@@ -43,7 +43,7 @@ export const claims = (): (usedBytes: number, hasStore: boolean) => number => {
     // A collection that frees little goes unnoticed.
     else if (steps === maxSteps) [limit, steps] = [used + slack / 3, 0]
     last = used
-    return used > limit && (hasStore || used < mostlyLiveBytes) ? ++steps * stepBytes : 0
+    return used > limit && (hasStore || isMiddling(used)) ? ++steps * stepBytes : 0
   }
 }
 
