@@ -5,7 +5,6 @@
  */
 import { Array, Clock, Duration, Effect, Order, Result, Schema, Stream } from "effect"
 import { counted } from "../internal/counted.ts"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { monotonicMs } from "../internal/time/monotonicMs.ts"
 import * as Identity from "../model/Identity.ts"
 import * as View from "../model/View.ts"
@@ -20,13 +19,11 @@ import { checkSameCluster, replace, targetOf } from "./backup/replace.ts"
 import { type Reach, readAuthority } from "./cluster.ts"
 import { print, printError } from "./output.ts"
 
-const NotBackedUpBase: TaggedErrorClass<NotBackedUp, "NotBackedUp", {
-  readonly file: Schema.String
-  readonly problem: Schema.String
-}> = Schema.TaggedError<NotBackedUp>()("NotBackedUp", { file: Schema.String, problem: Schema.String })
-
 /** No node gave a backup. */
-export class NotBackedUp extends NotBackedUpBase {
+export class NotBackedUp extends Schema.TaggedError<NotBackedUp>()("NotBackedUp", {
+  file: Schema.String,
+  problem: Schema.String,
+}) {
   override get message(): string {
     return `no backup was made, and "${this.file}" is unchanged: ${this.problem}`
   }

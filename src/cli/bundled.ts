@@ -4,13 +4,9 @@
  * @module
  */
 import { Effect, Schema } from "effect"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
-
-const BundledBase: TaggedErrorClass<Bundled, "Bundled", { readonly command: Schema.String }> = Schema
-  .TaggedError<Bundled>()("Bundled", { command: Schema.String })
 
 /** The program is a bundle that contains Synod. */
-export class Bundled extends BundledBase {
+export class Bundled extends Schema.TaggedError<Bundled>()("Bundled", { command: Schema.String }) {
   override get message(): string {
     return `"${this.command}" needs the files of Synod, and this program is a bundle: leave packages out of the bundle ` +
       "(esbuild: --packages=external)"

@@ -8,7 +8,6 @@ import { type Options as Chaos, run } from "../testing/chaos/Chaos.ts"
 import { namesOf } from "../testing/chaos/Addresses.ts"
 import { format } from "../testing/chaos/report.ts"
 import { counted } from "../internal/counted.ts"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { bearsLies, mostLiars } from "../protocols/Claims.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import { publicName, readPublic } from "../serve/settings/keyFiles.ts"
@@ -34,28 +33,19 @@ export interface Options extends Pick<Chaos, "seconds" | "service">, ClusterFlag
   readonly keepData: Option.Option<string>
 }
 
-const NotEmptyBase: TaggedErrorClass<NotEmpty, "NotEmpty", { readonly directory: Schema.String }> = Schema
-  .TaggedError<NotEmpty>()("NotEmpty", { directory: Schema.String })
-
 /** The directory for the data is not empty. */
-export class NotEmpty extends NotEmptyBase {
+export class NotEmpty extends Schema.TaggedError<NotEmpty>()("NotEmpty", { directory: Schema.String }) {
   override get message(): string {
     return `the directory "${this.directory}" is not empty; choose an empty one, or one that does not exist yet`
   }
 }
 
-const WentWrongBase: TaggedErrorClass<WentWrong, "WentWrong", {
-  readonly seed: Schema.Int
-  readonly directory: Schema.String
-  readonly violations: Schema.$Array<typeof Schema.String>
-}> = Schema.TaggedError<WentWrong>()("WentWrong", {
+/** The run had violations. */
+export class WentWrong extends Schema.TaggedError<WentWrong>()("WentWrong", {
   seed: Schema.Int,
   directory: Schema.String,
   violations: Schema.Array(Schema.String),
-})
-
-/** The run had violations. */
-export class WentWrong extends WentWrongBase {
+}) {
   override get message(): string {
     return `seed ${this.seed} had ${counted(this.violations.length, "violation")}. ` +
       `The schedule, the clients' histories, and the nodes' logs and disks are in ${this.directory}`

@@ -5,7 +5,6 @@
  */
 import process from "node:process"
 import { Config, type Duration, Effect, type FileSystem, Layer, Option, type Redacted, Schema } from "effect"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import type { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import { withoutSecrets } from "../replicated/client/inClear.ts"
 import * as WebSocketClient from "../replicated/client/mod.ts"
@@ -47,13 +46,11 @@ export const token: Config.Config<Redacted.Redacted> = Config.Redacted("SYNOD_TO
 /** The file of the trusted authorities from the environment. */
 export const authority: Config.Config<string> = Config.NonEmptyString("SYNOD_AUTHORITY")
 
-const NoAuthorityBase: TaggedErrorClass<NoAuthority, "NoAuthority", {
-  readonly file: Schema.String
-  readonly problem: Schema.String
-}> = Schema.TaggedError<NoAuthority>()("NoAuthority", { file: Schema.String, problem: Schema.String })
-
 /** The file of the trusted authorities cannot be read. */
-export class NoAuthority extends NoAuthorityBase {
+export class NoAuthority extends Schema.TaggedError<NoAuthority>()("NoAuthority", {
+  file: Schema.String,
+  problem: Schema.String,
+}) {
   override get message(): string {
     return `the file of --authority (SYNOD_AUTHORITY), ${this.file}, cannot be read: ${this.problem}`
   }

@@ -5,25 +5,17 @@
  */
 import { Result, Schema } from "effect"
 import { NodeId } from "../model/NodeId.ts"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { bearsLies, mostLiars } from "../protocols/Claims.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import type { Settings } from "../serve/settings/settings.ts"
 
-const DisksLostBase: TaggedErrorClass<DisksLost, "DisksLost", {
-  readonly directory: Schema.String
-  readonly nodes: Schema.$Array<typeof NodeId>
-  readonly most: Schema.Int
-  readonly hasBackups: Schema.Boolean
-}> = Schema.TaggedError<DisksLost>()("DisksLost", {
+/** More disks are missing than the cluster can recover. */
+export class DisksLost extends Schema.TaggedError<DisksLost>()("DisksLost", {
   directory: Schema.String,
   nodes: Schema.Array(NodeId),
   most: Schema.Int,
   hasBackups: Schema.Boolean,
-})
-
-/** More disks are missing than the cluster can recover. */
-export class DisksLost extends DisksLostBase {
+}) {
   override get message(): string {
     const limit = this.most === 0 ? "the protocol can replace none" : `only ${this.most} at a time can be replaced`
     const restore = this.hasBackups ? " restore a backup (docs/backup.md)," : ""

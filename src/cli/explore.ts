@@ -6,7 +6,6 @@
 import { Effect, Option, Schema } from "effect"
 import { counted } from "../internal/counted.ts"
 import { write } from "../internal/files.ts"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import type { Protocol } from "../protocols/Protocol.ts"
 import { type Counterexample, draw, Explore, Report } from "../testing/explore/mod.ts"
 import * as Stepper from "../testing/stepper/Stepper.ts"
@@ -40,11 +39,10 @@ export interface Selected {
   readonly ignored: ReadonlyArray<string>
 }
 
-const NoProtocolBase: TaggedErrorClass<NoProtocol, "NoProtocol", { readonly known: Schema.$Array<Schema.String> }> =
-  Schema.TaggedError<NoProtocol>()("NoProtocol", { known: Schema.Array(Schema.String) })
-
 /** No protocol was named, and the program has none of its own. */
-export class NoProtocol extends NoProtocolBase {
+export class NoProtocol extends Schema.TaggedError<NoProtocol>()("NoProtocol", {
+  known: Schema.Array(Schema.String),
+}) {
   override get message(): string {
     return `choose a protocol with --protocol: ${this.known.join(", ")}`
   }

@@ -6,33 +6,26 @@
  */
 import { Effect, FileSystem, Option, Path, Schema } from "effect"
 import { write } from "../internal/files.ts"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { publicName } from "../serve/settings/keyFiles.ts"
 
-/** The flags that shape a cluster. */
-export interface Flags {
-  readonly protocol: string
-  readonly nodes: number
-  readonly viewService?: string | undefined
-}
-const Flags: Schema.Codec<Flags, unknown> = Schema.Struct({
+const Flags = Schema.Struct({
   protocol: Schema.String,
   nodes: Schema.Natural,
   viewService: Schema.optional(Schema.String),
 })
+/** The flags that shape a cluster. */
+export type Flags = typeof Flags.Type
 
 /** The file beside the disks that holds them. */
 export const fileName = "flags.json"
 
-const OtherFlagsBase: TaggedErrorClass<OtherFlags, "OtherFlags", {
-  readonly directory: Schema.String
-  readonly first: typeof Flags
-  /** Whether the cluster has keys, so that it can change neither its members nor its protocol. */
-  readonly isFixed: Schema.Boolean
-}> = Schema.TaggedError<OtherFlags>()("OtherFlags", { directory: Schema.String, first: Flags, isFixed: Schema.Boolean })
-
 /** The directory holds a cluster that was founded with other flags. */
-export class OtherFlags extends OtherFlagsBase {
+export class OtherFlags extends Schema.TaggedError<OtherFlags>()("OtherFlags", {
+  directory: Schema.String,
+  first: Flags,
+  /** Whether the cluster has keys, so that it can change neither its members nor its protocol. */
+  isFixed: Schema.Boolean,
+}) {
   override get message(): string {
     const { nodes, protocol, viewService } = this.first
     return `"${this.directory}" holds a cluster that began with --protocol ${protocol} --nodes ${nodes}` +

@@ -8,17 +8,14 @@ import { fileURLToPath } from "node:url"
 import { Console, Effect, FileSystem, Schema } from "effect"
 import { problemOf } from "../internal/files.ts"
 import * as Process from "../internal/process/Process.ts"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { escape } from "./output.ts"
 import { tarball, withClone, withTarball } from "./starter.ts"
 
-const NoProjectBase: TaggedErrorClass<NoProject, "NoProject", {
-  readonly directory: Schema.String
-  readonly problem: Schema.String
-}> = Schema.TaggedError<NoProject>()("NoProject", { directory: Schema.String, problem: Schema.String })
-
 /** The project cannot be written. */
-export class NoProject extends NoProjectBase {
+export class NoProject extends Schema.TaggedError<NoProject>()("NoProject", {
+  directory: Schema.String,
+  problem: Schema.String,
+}) {
   override get message(): string {
     return `cannot write a project to "${this.directory}": ${this.problem}`
   }

@@ -5,17 +5,13 @@
  */
 import { Effect, FileSystem, Path, Schema } from "effect"
 import { NotWritten, problemOf } from "../internal/files.ts"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { NodeId } from "../model/NodeId.ts"
 import * as Ed25519 from "../runtime/Ed25519.ts"
 import { pemOf, privateNameOf, publicName } from "../serve/settings/keyFiles.ts"
 import { printWords } from "./output.ts"
 
-const NoKeysBase: TaggedErrorClass<NoKeys, "NoKeys", { readonly problem: Schema.String }> = Schema
-  .TaggedError<NoKeys>()("NoKeys", { problem: Schema.String })
-
 /** No keys were made. */
-export class NoKeys extends NoKeysBase {
+export class NoKeys extends Schema.TaggedError<NoKeys>()("NoKeys", { problem: Schema.String }) {
   override get message(): string {
     return `no keys were made: ${this.problem}`
   }

@@ -5,7 +5,6 @@
  */
 import { Effect, Schema, Stream } from "effect"
 import { counted } from "../internal/counted.ts"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import {
   type Entry,
@@ -19,11 +18,8 @@ import {
 } from "../services/keyvalue/mod.ts"
 import { Json, print, printError, type Show } from "./output.ts"
 
-const KeyAbsentBase: TaggedErrorClass<KeyAbsent, "KeyAbsent", { readonly key: Schema.String }> = Schema
-  .TaggedError<KeyAbsent>()("KeyAbsent", { key: Schema.String })
-
 /** There is no such key. */
-export class KeyAbsent extends KeyAbsentBase {
+export class KeyAbsent extends Schema.TaggedError<KeyAbsent>()("KeyAbsent", { key: Schema.String }) {
   override get message(): string {
     return `there is no key "${this.key}"`
   }

@@ -6,19 +6,16 @@
 import { hostname } from "node:os"
 import process from "node:process"
 import { Duration, Effect, Option, Redacted, Schema } from "effect"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { type Holding, LockServer } from "../services/lock/mod.ts"
 import * as Guard from "./guard/run.ts"
 import { variableOf } from "../serve/settings/load.ts"
 import { faultOf } from "./programs.ts"
 
-const CommandNotRunBase: TaggedErrorClass<CommandNotRun, "CommandNotRun", {
-  readonly program: Schema.String
-  readonly problem: Schema.String
-}> = Schema.TaggedError<CommandNotRun>()("CommandNotRun", { program: Schema.String, problem: Schema.String })
-
 /** The command of a lock cannot be started. */
-export class CommandNotRun extends CommandNotRunBase {
+export class CommandNotRun extends Schema.TaggedError<CommandNotRun>()("CommandNotRun", {
+  program: Schema.String,
+  problem: Schema.String,
+}) {
   override get message(): string {
     return `cannot run "${this.program}" (${this.problem}): give the name of a program on the PATH, or its path`
   }

@@ -4,7 +4,6 @@
  * @module
  */
 import { Effect, Option, Schema } from "effect"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { bearsLies, nearestSize } from "../protocols/Claims.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import type { Protocol } from "../protocols/Protocol.ts"
@@ -21,11 +20,8 @@ import {
 import { Extensions } from "./Extensions.ts"
 import { protocolNamed, Protocols, UnknownProtocol } from "./protocols.ts"
 
-const NotDeployableBase: TaggedErrorClass<NotDeployable, "NotDeployable", { readonly problem: Schema.String }> = Schema
-  .TaggedError<NotDeployable>()("NotDeployable", { problem: Schema.String })
-
 /** A cluster cannot run a protocol, or not at this size. */
-export class NotDeployable extends NotDeployableBase {
+export class NotDeployable extends Schema.TaggedError<NotDeployable>()("NotDeployable", { problem: Schema.String }) {
   override get message(): string {
     return this.problem
   }

@@ -6,7 +6,6 @@
 import { Effect, Schema, Stream } from "effect"
 import { markdownTable } from "markdown-table"
 import { counted } from "../internal/counted.ts"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { majority } from "../model/Quorum.ts"
 import {
   Change,
@@ -74,11 +73,6 @@ export const list = Effect.flatMap(Members.list, (roster) =>
     return [table, "", ...[...problems, summaryOf(roster)].map(part)].join("\n")
   }))
 
-const ChangeUnconfirmedBase: TaggedErrorClass<ChangeUnconfirmed, "ChangeUnconfirmed", {
-  readonly change: typeof Change
-  readonly problem: Schema.String
-}> = Schema.TaggedError<ChangeUnconfirmed>()("ChangeUnconfirmed", { change: Change, problem: Schema.String })
-
 const howToUndo = (change: Change): string => {
   switch (change._tag) {
     case "Add":
@@ -95,7 +89,10 @@ const howToUndo = (change: Change): string => {
 }
 
 /** A node may have proposed a change, but no majority has confirmed it in time. */
-export class ChangeUnconfirmed extends ChangeUnconfirmedBase {
+export class ChangeUnconfirmed extends Schema.TaggedError<ChangeUnconfirmed>()("ChangeUnconfirmed", {
+  change: Change,
+  problem: Schema.String,
+}) {
   override get message(): string {
     const { change, problem } = this
     const cause = lacksQuorum(problem)

@@ -4,7 +4,6 @@
  * @module
  */
 import { Effect, Option, Schema } from "effect"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { bearsLies } from "../protocols/Claims.ts"
 import { type Subject, Team } from "../testing/campaign/mod.ts"
 import { Protocols } from "./protocols.ts"
@@ -16,18 +15,12 @@ export interface Names {
   readonly service: Option.Option<string>
 }
 
-const WrongProtocolBase: TaggedErrorClass<WrongProtocol, "WrongProtocol", {
-  readonly service: Schema.String
-  readonly protocol: Schema.String
-  readonly reason: Schema.String
-}> = Schema.TaggedError<WrongProtocol>()("WrongProtocol", {
+/** A service cannot run on a protocol. */
+export class WrongProtocol extends Schema.TaggedError<WrongProtocol>()("WrongProtocol", {
   service: Schema.String,
   protocol: Schema.String,
   reason: Schema.String,
-})
-
-/** A service cannot run on a protocol. */
-export class WrongProtocol extends WrongProtocolBase {
+}) {
   override get message(): string {
     return `${this.service} cannot be simulated on ${this.protocol}: ${this.reason}`
   }

@@ -4,7 +4,6 @@
  * @module
  */
 import { Effect, Schema } from "effect"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { multiPaxos } from "../protocols/multipaxos/layer.ts"
 import { paxos } from "../protocols/paxos/layer.ts"
 import { pbft } from "../protocols/pbft/pbftProtocol.ts"
@@ -27,16 +26,11 @@ export const Protocols: Effect.Effect<ReadonlyArray<Protocol>> = Effect.map(Exte
   return [...new Set([...standard, ...kept, ...own])]
 })
 
-const UnknownProtocolBase: TaggedErrorClass<UnknownProtocol, "UnknownProtocol", {
-  readonly given: Schema.String
-  readonly known: Schema.$Array<Schema.String>
-}> = Schema.TaggedError<UnknownProtocol>()("UnknownProtocol", {
+/** The program has no protocol of this name. */
+export class UnknownProtocol extends Schema.TaggedError<UnknownProtocol>()("UnknownProtocol", {
   given: Schema.String,
   known: Schema.Array(Schema.String),
-})
-
-/** The program has no protocol of this name. */
-export class UnknownProtocol extends UnknownProtocolBase {
+}) {
   override get message(): string {
     return `this program has no protocol "${this.given}": choose one of ${this.known.join(", ")}, or pass yours to ` +
       "main({ protocols }) and run that program"

@@ -8,15 +8,12 @@ import { createReadStream } from "node:fs"
 import { Effect, FileSystem, Schema, Stdio, Stream } from "effect"
 import { problemOf } from "../internal/files.ts"
 import { messageOf } from "../internal/messageOf.ts"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
-
-const UnusableValueBase: TaggedErrorClass<UnusableValue, "UnusableValue", {
-  readonly file: Schema.String
-  readonly problem: Schema.String
-}> = Schema.TaggedError<UnusableValue>()("UnusableValue", { file: Schema.String, problem: Schema.String })
 
 /** A file cannot be read, or its contents cannot be a value. */
-export class UnusableValue extends UnusableValueBase {
+export class UnusableValue extends Schema.TaggedError<UnusableValue>()("UnusableValue", {
+  file: Schema.String,
+  problem: Schema.String,
+}) {
   override get message(): string {
     return `${this.file === "-" ? "standard input" : `the file ${this.file}`} ${this.problem}`
   }

@@ -10,7 +10,6 @@ import { counted } from "../internal/counted.ts"
 import { problemOf } from "../internal/files.ts"
 import * as Membership from "../model/Membership.ts"
 import type { NodeId } from "../model/NodeId.ts"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { keeping, type Kept, restore as restored } from "../protocols/log/restore.ts"
 import * as ViewsDisk from "../protocols/reconfiguration/diskLayer.ts"
 import * as BackupFile from "../serve/backup/Reader.ts"
@@ -36,13 +35,11 @@ export interface Options {
   readonly protocol: Option.Option<string>
 }
 
-const NotRestoredBase: TaggedErrorClass<NotRestored, "NotRestored", {
-  readonly from: Schema.String
-  readonly problem: Schema.String
-}> = Schema.TaggedError<NotRestored>()("NotRestored", { from: Schema.String, problem: Schema.String })
-
 /** The backup cannot be restored, or not to this directory. */
-export class NotRestored extends NotRestoredBase {
+export class NotRestored extends Schema.TaggedError<NotRestored>()("NotRestored", {
+  from: Schema.String,
+  problem: Schema.String,
+}) {
   override get message(): string {
     return `cannot restore from "${this.from}": ${this.problem}`
   }

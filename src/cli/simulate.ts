@@ -20,7 +20,6 @@ import type { Subject } from "../testing/campaign/Subject.ts"
 import { endOf, isIdle } from "../testing/campaign/shrink.ts"
 import { Schedule } from "../testing/faults/Schedule.ts"
 import { counted } from "../internal/counted.ts"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { write } from "../internal/files.ts"
 import * as Claims from "../protocols/Claims.ts"
 import { Extensions } from "./Extensions.ts"
@@ -61,11 +60,8 @@ export interface DayOptions extends Options {
 /** Reads the value of `--schedule`. */
 export const decodeSchedule = Schema.decodeEffect(Schema.fromJsonString(Schedule))
 
-const ContradictionBase: TaggedErrorClass<Contradiction, "Contradiction", { readonly problem: Schema.String }> = Schema
-  .TaggedError<Contradiction>()("Contradiction", { problem: Schema.String })
-
 /** Flags or options that exclude each other. */
-export class Contradiction extends ContradictionBase {
+export class Contradiction extends Schema.TaggedError<Contradiction>()("Contradiction", { problem: Schema.String }) {
   override get message(): string {
     return this.problem
   }

@@ -22,7 +22,6 @@ import {
 import { ChildProcess } from "effect/process"
 import { counted } from "../internal/counted.ts"
 import { NodeId } from "../model/NodeId.ts"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { bearsLies } from "../protocols/Claims.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import { filesOf } from "../storage/sqlite/files.ts"
@@ -61,29 +60,19 @@ interface Cluster {
   readonly env: { readonly [variable: string]: string }
 }
 
-const ClusterEndedBase: TaggedErrorClass<ClusterEnded, "ClusterEnded", {
-  readonly nodes: Schema.$Array<typeof NodeId>
-}> = Schema.TaggedError<ClusterEnded>()("ClusterEnded", { nodes: Schema.Array(NodeId) })
-
 /** Every node has failed, and would fail again. The output of each says why. */
-export class ClusterEnded extends ClusterEndedBase {
+export class ClusterEnded extends Schema.TaggedError<ClusterEnded>()("ClusterEnded", { nodes: Schema.Array(NodeId) }) {
   override get message(): string {
     return `all nodes (${this.nodes.join(", ")}) have failed: see their output above`
   }
 }
 
-const SmallerClusterBase: TaggedErrorClass<SmallerCluster, "SmallerCluster", {
-  readonly directory: Schema.String
-  readonly found: Schema.Int
-  readonly missing: Schema.$Array<typeof NodeId>
-}> = Schema.TaggedError<SmallerCluster>()("SmallerCluster", {
+/** The directory holds just the disks of a cluster with fewer nodes. */
+export class SmallerCluster extends Schema.TaggedError<SmallerCluster>()("SmallerCluster", {
   directory: Schema.String,
   found: Schema.Int,
   missing: Schema.Array(NodeId),
-})
-
-/** The directory holds just the disks of a cluster with fewer nodes. */
-export class SmallerCluster extends SmallerClusterBase {
+}) {
   override get message(): string {
     const { directory, found, missing } = this
     return `"${directory}" holds the disks of ${counted(found, "node")}, and none of ${missing.join(", ")}. ` +

@@ -5,7 +5,6 @@
  */
 import { Console, Effect, Result, Schema, Struct } from "effect"
 import { markdownTable } from "markdown-table"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import * as View from "../model/View.ts"
 import type { NodeStatus } from "../replicated/client/ReplicatedClientService.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
@@ -15,13 +14,11 @@ import { print } from "./output.ts"
 import { rowsOfProgress, rowsOfVersions, warningsOfVersions } from "./serviceVersions.ts"
 import { adviceOnVotes } from "./votes.ts"
 
-const NoNodeAnswersBase: TaggedErrorClass<NoNodeAnswers, "NoNodeAnswers", {
-  readonly nodes: Schema.Natural
-  readonly refused: Schema.Natural
-}> = Schema.TaggedError<NoNodeAnswers>()("NoNodeAnswers", { nodes: Schema.Natural, refused: Schema.Natural })
-
 /** None of the nodes reported its status. The `refused` ones run, but are of another cluster or do not take the token. */
-export class NoNodeAnswers extends NoNodeAnswersBase {
+export class NoNodeAnswers extends Schema.TaggedError<NoNodeAnswers>()("NoNodeAnswers", {
+  nodes: Schema.Natural,
+  refused: Schema.Natural,
+}) {
   override get message(): string {
     if (this.refused === 1) return "one node runs, but cannot be used, for the reason above"
     if (this.refused > 1) return `${this.refused} nodes run, but none can be used, for the reasons above`

@@ -4,7 +4,6 @@
  * @module
  */
 import { Console, Effect, Option, Path, Schema } from "effect"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { problemOf, write } from "../internal/files.ts"
 import { printWords } from "./output.ts"
 import { notUtf8, readText } from "../internal/text.ts"
@@ -19,13 +18,11 @@ export interface Options {
   readonly shiviz: boolean
 }
 
-const NotDrawnBase: TaggedErrorClass<NotDrawn, "NotDrawn", {
-  readonly file: Schema.String
-  readonly problem: Schema.String
-}> = Schema.TaggedError<NotDrawn>()("NotDrawn", { file: Schema.String, problem: Schema.String })
-
 /** A file cannot be read, or is not a trace. */
-export class NotDrawn extends NotDrawnBase {
+export class NotDrawn extends Schema.TaggedError<NotDrawn>()("NotDrawn", {
+  file: Schema.String,
+  problem: Schema.String,
+}) {
   override get message(): string {
     return `cannot draw ${this.file}: ${this.problem}`
   }

@@ -5,17 +5,13 @@
  */
 import process from "node:process"
 import { Effect, Layer, Predicate, Record, Schema } from "effect"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { ReplicatedClient, type ReplicatedService } from "../replicated/mod.ts"
 import { Server, ServerDisk, ServerNetwork } from "../serve/mod.ts"
 
 export { layer as layerClient } from "../replicated/client/mod.ts"
 
-const NodeFailedBase: TaggedErrorClass<NodeFailed, "NodeFailed", { readonly problem: Schema.String }> = Schema
-  .TaggedError<NodeFailed>()("NodeFailed", { problem: Schema.String })
-
 /** The node of this process could not start, or cannot go on. */
-export class NodeFailed extends NodeFailedBase {
+export class NodeFailed extends Schema.TaggedError<NodeFailed>()("NodeFailed", { problem: Schema.String }) {
   override get message(): string {
     return `the Synod node of this process cannot run: ${this.problem}`
   }

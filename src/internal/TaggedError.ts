@@ -1,6 +1,5 @@
 /**
- * The type of a `Schema.TaggedError` class. Modules that export errors state it explicitly, so that they publish
- * without slow types.
+ * The type of a `Schema.TaggedError` class. A package on JSR needs it to export an error without slow types.
  *
  * @module
  */

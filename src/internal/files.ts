@@ -4,7 +4,6 @@
  * @module
  */
 import { Effect, FileSystem, type PlatformError, Schema } from "effect"
-import type { TaggedErrorClass } from "./TaggedError.ts"
 
 const problems: { readonly [reason: string]: string } = {
   AlreadyExists: "a file with this name already exists",
@@ -16,13 +15,11 @@ const problems: { readonly [reason: string]: string } = {
 /** Explains an error about a file. */
 export const problemOf = ({ message, reason }: PlatformError.PlatformError): string => problems[reason._tag] ?? message
 
-const NotWrittenBase: TaggedErrorClass<NotWritten, "NotWritten", {
-  readonly file: Schema.String
-  readonly problem: Schema.String
-}> = Schema.TaggedError<NotWritten>()("NotWritten", { file: Schema.String, problem: Schema.String })
-
 /** A file cannot be written. */
-export class NotWritten extends NotWrittenBase {
+export class NotWritten extends Schema.TaggedError<NotWritten>()("NotWritten", {
+  file: Schema.String,
+  problem: Schema.String,
+}) {
   override get message(): string {
     return `cannot write ${this.file}: ${this.problem}; choose another path`
   }

@@ -10,18 +10,8 @@ import { NodeId } from "./NodeId.ts"
  * The address of a role. Some roles run many independent instances side by side, for example one Paxos instance per
  * name. For those, `instance` says which one. Otherwise it is empty.
  */
-export interface Address {
-  readonly node: NodeId
-  readonly role: string
-  readonly instance: string
-}
-
-/** Decodes and checks an address. */
-export const Address: Schema.Struct<{
-  readonly node: typeof NodeId
-  readonly role: Schema.String
-  readonly instance: Schema.String
-}> = Schema.Struct({ node: NodeId, role: Schema.String, instance: Schema.String })
+export const Address = Schema.Struct({ node: NodeId, role: Schema.String, instance: Schema.String })
+export type Address = typeof Address.Type
 
 /** Makes the address of a role on a node. Leave out the instance if the role has only one. */
 export const make = (node: NodeId, role: string, instance = ""): Address => ({ node, role, instance })

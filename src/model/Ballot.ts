@@ -7,21 +7,16 @@
 import { Schema } from "effect"
 import { NodeId } from "./NodeId.ts"
 
-/** A proposal number. Ballots are compared by round, then by node, so no two nodes share one. */
-export interface Ballot {
+/**
+ * A proposal number. Ballots are compared by round, then by node, so no two nodes share one. The Schema rejects a
+ * round that is NaN, negative, fractional or unsafe.
+ */
+export const Ballot = Schema.Struct({
   /** Proposers start at round 1. Round 0 comes before every proposal. */
-  readonly round: number
-  readonly node: NodeId
-}
-
-/** Decodes and checks a ballot. Rejects a round that is NaN, negative, fractional or unsafe. */
-export const Ballot: Schema.Struct<{
-  readonly round: Schema.Int
-  readonly node: typeof NodeId
-}> = Schema.Struct({
   round: Schema.Int.check(Schema.isGreaterThanOrEqualTo(0)),
   node: NodeId,
 })
+export type Ballot = typeof Ballot.Type
 
 /** Lower than any ballot that a node can propose. */
 export const zero: Ballot = { round: 0, node: NodeId.make("0") }

@@ -6,7 +6,6 @@
 import { Effect, Schema } from "effect"
 import type { NodeId } from "./NodeId.ts"
 import * as Quorum from "./Quorum.ts"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 
 /** The members of a group, and how many of them make a quorum. */
 export interface Configuration {
@@ -15,16 +14,11 @@ export interface Configuration {
   readonly quorums: Quorum.Quorums
 }
 
-const InvalidConfigurationBase: TaggedErrorClass<InvalidConfiguration, "InvalidConfiguration", {
-  readonly members: Schema.$Array<Schema.String>
-  readonly problem: Schema.String
-}> = Schema.TaggedError<InvalidConfiguration>()("InvalidConfiguration", {
+/** These members cannot work as a group, or a smaller group would work better. */
+export class InvalidConfiguration extends Schema.TaggedError<InvalidConfiguration>()("InvalidConfiguration", {
   members: Schema.Array(Schema.String),
   problem: Schema.String,
-})
-
-/** These members cannot work as a group, or a smaller group would work better. */
-export class InvalidConfiguration extends InvalidConfigurationBase {
+}) {
   override get message(): string {
     return `members [${this.members.join(", ")}]: ${this.problem}`
   }

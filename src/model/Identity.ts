@@ -7,26 +7,20 @@
  */
 import { Schema } from "effect"
 
-/** The id of a cluster, and those of the clusters that it was restored from. */
-export interface Lineage {
-  readonly id: string
-  readonly ancestors: ReadonlyArray<string>
-}
 const ancestors = Schema.Array(Schema.String)
-export const Lineage: Schema.Codec<Lineage, unknown> = Schema.Struct({ id: Schema.String, ancestors })
+
+/** The id of a cluster, and those of the clusters that it was restored from. */
+export const Lineage = Schema.Struct({ id: Schema.String, ancestors })
+export type Lineage = typeof Lineage.Type
 
 /** The cluster of a node, as the node knows it. */
-export interface Identity {
-  readonly name: string
-  /** `null` until the log has decided on an id, and the node has learned it. */
-  readonly id: string | null
-  readonly ancestors: ReadonlyArray<string>
-}
-export const Identity: Schema.Codec<Identity, unknown> = Schema.Struct({
+export const Identity = Schema.Struct({
   name: Schema.String,
+  /** `null` until the log has decided on an id, and the node has learned it. */
   id: Schema.NullOr(Schema.String),
   ancestors,
 })
+export type Identity = typeof Identity.Type
 
 /** Names a cluster in a message. */
 export const describe = ({ id, name }: Identity): string => `cluster "${name}" (${id ?? "no id yet"})`

@@ -5,7 +5,6 @@
  * @module
  */
 import { Effect, Schema } from "effect"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import type { NodeId } from "./NodeId.ts"
 
 /** How many acceptors make a quorum in each phase. */
@@ -16,20 +15,13 @@ export interface Quorums {
   readonly phase2: number
 }
 
-const InvalidQuorumsBase: TaggedErrorClass<InvalidQuorums, "InvalidQuorums", {
-  readonly acceptors: Schema.Int
-  readonly phase1: Schema.Number
-  readonly phase2: Schema.Number
-  readonly problem: Schema.String
-}> = Schema.TaggedError<InvalidQuorums>()("InvalidQuorums", {
+/** These quorums are impossible, or two of them might not intersect, so that two values could be chosen. */
+export class InvalidQuorums extends Schema.TaggedError<InvalidQuorums>()("InvalidQuorums", {
   acceptors: Schema.Int,
   phase1: Schema.Number,
   phase2: Schema.Number,
   problem: Schema.String,
-})
-
-/** These quorums are impossible, or two of them might not intersect, so that two values could be chosen. */
-export class InvalidQuorums extends InvalidQuorumsBase {
+}) {
   override get message(): string {
     return `quorums of ${this.phase1} (phase 1) and ${this.phase2} (phase 2) among ${this.acceptors} acceptors: ${this.problem}`
   }

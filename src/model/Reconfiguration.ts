@@ -7,7 +7,6 @@ import { Schema } from "effect"
 import { counted } from "../internal/counted.ts"
 import { NodeId } from "./NodeId.ts"
 import { majority } from "./Quorum.ts"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { type Contact, find, namesOf, View } from "./View.ts"
 
 /** Where a change is to put a node. Such a change takes several steps. */
@@ -33,59 +32,44 @@ export const Change: Schema.Codec<Change, unknown> = Schema.Union([
 ])
 
 /** How far a change has come. */
-export interface Progress {
+export const Progress = Schema.Struct({
   /** Whether the goal is reached, and a majority of the view has confirmed that it serves. */
-  readonly isDone: boolean
-  /** The number of the current view. */
-  readonly view: number
-  /** The result, or the thing that the change waits for, in words. */
-  readonly note: string
-  /** True if the view holds the first step of the change, and more are to come. */
-  readonly isBegun?: boolean
-}
-export const Progress: Schema.Codec<Progress, unknown> = Schema.Struct({
   isDone: Schema.Boolean,
+  /** The number of the current view. */
   view: Schema.Natural,
+  /** The result, or the thing that the change waits for, in words. */
   note: Schema.String,
+  /** True if the view holds the first step of the change, and more are to come. */
   isBegun: Schema.optionalKey(Schema.Boolean),
 })
+export type Progress = typeof Progress.Type
 
-/** The health of a member or a learner. */
-export interface Health extends Contact {
+const Health = Schema.Struct({
+  node: NodeId,
+  address: Schema.String,
   /** A node that is not upgraded cannot report, but may be well. */
-  readonly state: "in sync" | "catching up" | "away" | "not upgraded"
+  state: Schema.Literals(["in sync", "catching up", "away", "not upgraded"]),
   /** False for a learner, for a member that recovers from a lost disk, and for a node that is away. */
-  readonly votes: boolean
+  votes: Schema.Boolean,
   /** How many slots the node lacks; `null` if it is away. */
-  readonly lag: number | null
+  lag: Schema.NullOr(Schema.Natural),
   /** Why the node is away, if it was refused or has refused the node that answers. */
-  readonly problem?: string
-}
+  problem: Schema.optionalKey(Schema.String),
+})
+/** The health of a member or a learner. */
+export type Health = typeof Health.Type
 
 /** The current view, and the health of its nodes as one of them sees it. */
-export interface Roster {
-  readonly view: View
-  readonly leader: NodeId | null
-  /** The node that answers. Earlier versions do not say. */
-  readonly seenBy?: NodeId
-  readonly nodes: ReadonlyArray<Health>
-  /** How many members may fail, and whether the leader may be one of them. Absent if the protocol serves with any majority. */
-  readonly tolerance?: { readonly failures: number; readonly failOver: boolean }
-}
-export const Roster: Schema.Codec<Roster, unknown> = Schema.Struct({
+export const Roster = Schema.Struct({
   view: View,
   leader: Schema.NullOr(NodeId),
+  /** The node that answers. Earlier versions do not say. */
   seenBy: Schema.optionalKey(NodeId),
-  nodes: Schema.Array(Schema.Struct({
-    node: NodeId,
-    address: Schema.String,
-    state: Schema.Literals(["in sync", "catching up", "away", "not upgraded"]),
-    votes: Schema.Boolean,
-    lag: Schema.NullOr(Schema.Natural),
-    problem: Schema.optionalKey(Schema.String),
-  })),
+  nodes: Schema.Array(Health),
+  /** How many members may fail, and whether the leader may be one of them. Absent if the protocol serves with any majority. */
   tolerance: Schema.optionalKey(Schema.Struct({ failures: Schema.Natural, failOver: Schema.Boolean })),
 })
+export type Roster = typeof Roster.Type
 
 /** The `problem` of an error contains this if a change has found no majority. */
 export const noMajority = "no majority"
@@ -125,11 +109,8 @@ export const missingMajority = (roster: Roster): string | undefined => {
   ].join(", and ")
 }
 
-const ChangeRefusedBase: TaggedErrorClass<ChangeRefused, "ChangeRefused", { readonly problem: Schema.String }> = Schema
-  .TaggedError<ChangeRefused>()("ChangeRefused", { problem: Schema.String })
-
 /** A change is impossible, or would cost the cluster its majority or its data. `problem` says what to do first. */
-export class ChangeRefused extends ChangeRefusedBase {
+export class ChangeRefused extends Schema.TaggedError<ChangeRefused>()("ChangeRefused", { problem: Schema.String }) {
   override get message(): string {
     return `the change is refused: ${this.problem}`
   }

@@ -32,14 +32,9 @@ export interface Page {
  *
  * @internal
  */
-export interface Attachment {
-  readonly name: string
-  readonly parts: number
-}
-export const Attachment: Schema.Codec<Attachment, unknown> = Schema.Struct({
-  name: Schema.String,
-  parts: Schema.Natural,
-})
+export const Attachment = Schema.Struct({ name: Schema.String, parts: Schema.Natural })
+/** @internal */
+export type Attachment = typeof Attachment.Type
 
 /** An open store. Its methods throw if the disk fails or is damaged. */
 export interface RowStore {

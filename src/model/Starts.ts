@@ -10,12 +10,12 @@
 import { Schema } from "effect"
 
 /** A start of a node, and a generation that its disk reached before the next start. */
-export type Mark = readonly [start: string, generation: number]
-export const Mark: Schema.Codec<Mark, unknown> = Schema.Tuple([Schema.String, Schema.Natural])
+export const Mark = Schema.Tuple([Schema.String, Schema.Natural])
+export type Mark = typeof Mark.Type
 
 /** The last mark of each of the latest starts, oldest first. */
-export type Starts = readonly [Mark, ...Array<Mark>]
-export const Starts: Schema.Codec<Starts, unknown> = Schema.NonEmptyArray(Mark)
+export const Starts = Schema.NonEmptyArray(Mark)
+export type Starts = typeof Starts.Type
 
 /** How many starts a disk remembers. Every sync writes them again. */
 export const kept = 12

@@ -7,13 +7,11 @@ import { Schema } from "effect"
 import { NodeId } from "./NodeId.ts"
 import { Slot } from "./Slot.ts"
 
-/** A node and its address. Views only store the address; a deployed node writes it as `HOST:PEER-PORT:CLIENT-PORT`. */
-export interface Contact {
-  readonly node: NodeId
-  readonly address: string
-}
 const contact = { node: NodeId, address: Schema.String }
-export const Contact: Schema.Codec<Contact, unknown> = Schema.Struct(contact)
+
+/** A node and its address. Views only store the address; a deployed node writes it as `HOST:PEER-PORT:CLIENT-PORT`. */
+export const Contact = Schema.Struct(contact)
+export type Contact = typeof Contact.Type
 
 /** A node that votes. */
 export interface Member extends Contact {
@@ -57,11 +55,12 @@ const proposal = {
 export const Proposal: Schema.Codec<Proposal, unknown> = Schema.Struct(proposal)
 
 /** A view of a cluster. */
-export interface View extends Proposal {
+export const View = Schema.Struct({
+  ...proposal,
   /** The first slot that this view decides. The slot before it sealed the previous view. */
-  readonly start: Slot
-}
-export const View: Schema.Codec<View, unknown> = Schema.Struct({ ...proposal, start: Slot })
+  start: Slot,
+})
+export type View = typeof View.Type
 
 /** The view in which these nodes found a cluster. */
 export const first = (founders: ReadonlyArray<Contact>, protocol: string): View => ({

@@ -9,22 +9,12 @@ import * as Memory from "./Memory.ts"
 
 export * from "./contract.ts"
 
-const MemoryNetworkBase: Context.ServiceClass<
-  MemoryNetwork,
-  "@synod/synod/network/MemoryNetwork",
-  Memory.MemoryNetworkService
-> = Context.Service<MemoryNetwork, Memory.MemoryNetworkService>()("@synod/synod/network/MemoryNetwork")
-
 /** The fault controls of a network in memory. */
-export class MemoryNetwork extends MemoryNetworkBase {}
-
-const NetworkBase: Context.ServiceClass<Network, "@synod/synod/network/Network", NetworkService> = Context.Service<
-  Network,
-  NetworkService
->()("@synod/synod/network/Network")
+export class MemoryNetwork
+  extends Context.Service<MemoryNetwork, Memory.MemoryNetworkService>()("@synod/synod/network/MemoryNetwork") {}
 
 /** The network that nodes are attached to. */
-export class Network extends NetworkBase {
+export class Network extends Context.Service<Network, NetworkService>()("@synod/synod/network/Network") {
   /** A network within this process. Nodes that should reach each other must share the layer. Default: perfect links. */
   static readonly layerMemory = (links?: Memory.Links): Layer.Layer<Network | MemoryNetwork> =>
     Layer.effectContext(

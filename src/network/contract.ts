@@ -6,7 +6,6 @@
 import { type Effect, Schema, type Scope } from "effect"
 import type { Address } from "../model/Address.ts"
 import { NodeId } from "../model/NodeId.ts"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 
 /** A datagram. The message is in its Schema's JSON encoding, which the receiver decodes. */
 export interface Envelope {
@@ -19,11 +18,8 @@ export interface Envelope {
   readonly unhurried?: boolean
 }
 
-const NodeIdTakenBase: TaggedErrorClass<NodeIdTaken, "NodeIdTaken", { readonly node: typeof NodeId }> = Schema
-  .TaggedError<NodeIdTaken>()("NodeIdTaken", { node: NodeId })
-
 /** A node of that name is already attached to this network. */
-export class NodeIdTaken extends NodeIdTakenBase {
+export class NodeIdTaken extends Schema.TaggedError<NodeIdTaken>()("NodeIdTaken", { node: NodeId }) {
   override get message(): string {
     return `a node named "${this.node}" is already attached; give each node a name of its own`
   }

@@ -4,32 +4,23 @@
  * @module
  */
 import { Context, Effect, Layer, Schema } from "effect"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import type { NodeFailed } from "../runtime/Node.ts"
 
 /** How a transaction ends. */
 export type Outcome = "committed" | "aborted"
 
-const InDoubtBase: TaggedErrorClass<InDoubt, "InDoubt", { readonly transaction: Schema.String }> = Schema
-  .TaggedError<InDoubt>()("InDoubt", { transaction: Schema.String })
-
 /** The transaction did not end on this node in time. It goes on, and may commit or abort. */
-export class InDoubt extends InDoubtBase {
+export class InDoubt extends Schema.TaggedError<InDoubt>()("InDoubt", { transaction: Schema.String }) {
   override get message(): string {
     return `transaction "${this.transaction}" did not end in time, and may still commit: repeat the call on this node to learn its outcome`
   }
 }
 
-const InvalidTransactionBase: TaggedErrorClass<InvalidTransaction, "InvalidTransaction", {
-  readonly transaction: Schema.String
-  readonly problem: Schema.String
-}> = Schema.TaggedError<InvalidTransaction>()("InvalidTransaction", {
+/** The call was refused, and changed nothing. */
+export class InvalidTransaction extends Schema.TaggedError<InvalidTransaction>()("InvalidTransaction", {
   transaction: Schema.String,
   problem: Schema.String,
-})
-
-/** The call was refused, and changed nothing. */
-export class InvalidTransaction extends InvalidTransactionBase {
+}) {
   override get message(): string {
     return `transaction "${this.transaction}": ${this.problem}`
   }
@@ -55,9 +46,6 @@ export interface AtomicCommitService {
   readonly failure: Effect.Effect<never, NodeFailed>
 }
 
-const AtomicCommitBase: Context.ServiceClass<AtomicCommit, "@synod/synod/protocols/AtomicCommit", AtomicCommitService> =
-  Context.Service<AtomicCommit, AtomicCommitService>()("@synod/synod/protocols/AtomicCommit")
-
 /**
  * This node's atomic commitment, whatever the protocol.
  *
@@ -69,7 +57,8 @@ const AtomicCommitBase: Context.ServiceClass<AtomicCommit, "@synod/synod/protoco
  * const transfer = Effect.flatMap(AtomicCommit, ({ commit }) => commit("transfer-17", { savings: -50, current: 50 }))
  * ```
  */
-export class AtomicCommit extends AtomicCommitBase {}
+export class AtomicCommit
+  extends Context.Service<AtomicCommit, AtomicCommitService>()("@synod/synod/protocols/AtomicCommit") {}
 
 /**
  * The data that transactions change on one node, such as a database. A transaction is identified by the node that began
@@ -92,11 +81,8 @@ export interface ResourceService<in A = Schema.Json> {
   readonly prepared: Effect.Effect<ReadonlyArray<string>>
 }
 
-const ResourceBase: Context.ServiceClass<Resource, "@synod/synod/protocols/Resource", ResourceService> = Context
-  .Service<Resource, ResourceService>()("@synod/synod/protocols/Resource")
-
 /** This node's resource. You provide it to the layer of a commit protocol. */
-export class Resource extends ResourceBase {
+export class Resource extends Context.Service<Resource, ResourceService>()("@synod/synod/protocols/Resource") {
   /** A resource whose work has one type, given as the JSON of its Schema. It votes no on any other work. */
   static readonly layer = <A>(type: Schema.Codec<A, unknown>, resource: ResourceService<A>): Layer.Layer<Resource> => {
     const decode = Schema.decodeEffect(Schema.toCodecJson(type))

@@ -4,30 +4,20 @@
  * @module
  */
 import { Context, Effect, Schema } from "effect"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
-
-const TimeoutBase: TaggedErrorClass<Timeout, "Timeout", { readonly instance: Schema.String }> = Schema
-  .TaggedError<Timeout>()("Timeout", { instance: Schema.String })
 
 /** The call learned of no decision in time. There may be one, or the proposal may still win later. */
-export class Timeout extends TimeoutBase {
+export class Timeout extends Schema.TaggedError<Timeout>()("Timeout", { instance: Schema.String }) {
   override get message(): string {
     return `no decision on "${this.instance}" became known in time, but there may still be one: ask again`
   }
 }
 
-const ForeignValueBase: TaggedErrorClass<ForeignValue, "ForeignValue", {
-  readonly instance: Schema.String
-  readonly value: Schema.Codec<Schema.Json>
-  readonly problem: Schema.String
-}> = Schema.TaggedError<ForeignValue>()("ForeignValue", {
+/** The chosen value is not of the expected type. Some other program uses the same instance name. */
+export class ForeignValue extends Schema.TaggedError<ForeignValue>()("ForeignValue", {
   instance: Schema.String,
   value: Schema.Json,
   problem: Schema.String,
-})
-
-/** The chosen value is not of the expected type. Some other program uses the same instance name. */
-export class ForeignValue extends ForeignValueBase {
+}) {
   override get message(): string {
     return `the value chosen for "${this.instance}" has another type; use a different name for each purpose: ${this.problem}`
   }
@@ -52,9 +42,6 @@ export interface TypedConsensus<A> {
   readonly decided: (instance: string) => Effect.Effect<A, Timeout | ForeignValue>
 }
 
-const ConsensusBase: Context.ServiceClass<Consensus, "@synod/synod/protocols/Consensus", ConsensusService> = Context
-  .Service<Consensus, ConsensusService>()("@synod/synod/protocols/Consensus")
-
 /**
  * This node's consensus, whatever the protocol.
  *
@@ -69,7 +56,7 @@ const ConsensusBase: Context.ServiceClass<Consensus, "@synod/synod/protocols/Con
  * })
  * ```
  */
-export class Consensus extends ConsensusBase {
+export class Consensus extends Context.Service<Consensus, ConsensusService>()("@synod/synod/protocols/Consensus") {
   /** Consensus on values of one type. They are sent and stored as the JSON of its Schema. */
   static readonly over = <A>(type: Schema.Codec<A, unknown>): Effect.Effect<TypedConsensus<A>, never, Consensus> =>
     Effect.map(Consensus, ({ decided, propose }) => {

@@ -5,26 +5,23 @@
  */
 import { Schema } from "effect"
 import { NodeId } from "../model/NodeId.ts"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import * as Message from "../role/Message.ts"
 import type { Role } from "../role/Role.ts"
 
 /** Event: the members that the detector suspects. It emits this at its start, and whenever the members change. */
-export interface Suspecting {
-  readonly _tag: "Suspecting"
+export const Suspecting = Message.make("Suspecting", {
   /** In the order of the members. */
-  readonly nodes: ReadonlyArray<NodeId>
-}
-export const Suspecting: Message.Message<Suspecting> = Message.make("Suspecting", { nodes: Schema.Array(NodeId) })
+  nodes: Schema.Array(NodeId),
+})
+export type Suspecting = typeof Suspecting.Type
 
 /** A failure detector that can run on a node: a role that emits only `Suspecting`. */
 export interface Detector extends Role {}
 
-const InvalidDetectorBase: TaggedErrorClass<InvalidDetector, "InvalidDetector", { readonly problem: Schema.String }> =
-  Schema.TaggedError<InvalidDetector>()("InvalidDetector", { problem: Schema.String })
-
 /** With these settings a detector would suspect a member that is on time, or no member at all. */
-export class InvalidDetector extends InvalidDetectorBase {
+export class InvalidDetector extends Schema.TaggedError<InvalidDetector>()("InvalidDetector", {
+  problem: Schema.String,
+}) {
   override get message(): string {
     return `invalid failure detector: ${this.problem}`
   }

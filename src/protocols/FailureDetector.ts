@@ -29,11 +29,6 @@ export interface FailureDetectorService {
   readonly changes: Stream.Stream<ReadonlySet<NodeId>, NodeFailed>
 }
 
-const FailureDetectorBase: Context.ServiceClass<
-  FailureDetector,
-  "@synod/synod/protocols/FailureDetector",
-  FailureDetectorService
-> = Context.Service<FailureDetector, FailureDetectorService>()("@synod/synod/protocols/FailureDetector")
-
 /** This node's failure detector, whatever the implementation. */
-export class FailureDetector extends FailureDetectorBase {}
+export class FailureDetector
+  extends Context.Service<FailureDetector, FailureDetectorService>()("@synod/synod/protocols/FailureDetector") {}

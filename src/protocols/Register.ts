@@ -4,13 +4,9 @@
  * @module
  */
 import { Context, type Effect, Schema } from "effect"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
-
-const UnknownOutcomeBase: TaggedErrorClass<UnknownOutcome, "UnknownOutcome", { readonly key: Schema.String }> = Schema
-  .TaggedError<UnknownOutcome>()("UnknownOutcome", { key: Schema.String })
 
 /** The call timed out, or another one got in its way. It may have taken effect, or may still do so. */
-export class UnknownOutcome extends UnknownOutcomeBase {
+export class UnknownOutcome extends Schema.TaggedError<UnknownOutcome>()("UnknownOutcome", { key: Schema.String }) {
   override get message(): string {
     return `a call on "${this.key}" did not complete, but it may take effect: read the register before you repeat it`
   }
@@ -31,8 +27,5 @@ export interface RegisterService {
   ) => Effect.Effect<boolean, UnknownOutcome>
 }
 
-const RegisterBase: Context.ServiceClass<Register, "@synod/synod/protocols/Register", RegisterService> = Context
-  .Service<Register, RegisterService>()("@synod/synod/protocols/Register")
-
 /** This node's registers, whatever the protocol. */
-export class Register extends RegisterBase {}
+export class Register extends Context.Service<Register, RegisterService>()("@synod/synod/protocols/Register") {}

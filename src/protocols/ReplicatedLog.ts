@@ -15,12 +15,6 @@ export * from "./ReplicatedLogError.ts"
 export type * from "./ReplicatedLogService.ts"
 export { maxPartLength, type NodeFailed, type Snapshot, type SnapshotDraft }
 
-const ReplicatedLogBase: Context.ServiceClass<
-  ReplicatedLog,
-  "@synod/synod/protocols/ReplicatedLog",
-  ReplicatedLogService
-> = Context.Service<ReplicatedLog, ReplicatedLogService>()("@synod/synod/protocols/ReplicatedLog")
-
 /**
  * This node's replicated log, whatever the protocol.
  *
@@ -36,7 +30,8 @@ const ReplicatedLogBase: Context.ServiceClass<
  * }).pipe(Effect.provide(ReplicatedLog.layerMemory()))
  * ```
  */
-export class ReplicatedLog extends ReplicatedLogBase {
+export class ReplicatedLog
+  extends Context.Service<ReplicatedLog, ReplicatedLogService>()("@synod/synod/protocols/ReplicatedLog") {
   /** The log with commands of one type. They are sent and stored as the JSON of its Schema. */
   static readonly over = <A>(
     type: Schema.Codec<A, unknown>,

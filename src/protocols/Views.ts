@@ -25,10 +25,5 @@ export interface ViewsService {
   readonly warnings?: Effect.Effect<ReadonlyArray<string>>
 }
 
-const ViewsBase: Context.ServiceClass<Views, "@synod/synod/protocols/Views", ViewsService> = Context.Service<
-  Views,
-  ViewsService
->()("@synod/synod/protocols/Views")
-
 /** The views of this node's cluster. */
-export class Views extends ViewsBase {}
+export class Views extends Context.Service<Views, ViewsService>()("@synod/synod/protocols/Views") {}

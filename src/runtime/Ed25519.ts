@@ -6,18 +6,14 @@
 import type { KeyObject } from "node:crypto"
 import { Effect, Redacted, Schema } from "effect"
 import { builtin } from "../internal/builtin.ts"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import type { Keyring, Keys, Verifier } from "../model/Keys.ts"
 import type { NodeId } from "../model/NodeId.ts"
 
 const { Buffer } = builtin("node:buffer")
 const crypto = builtin("node:crypto")
 
-const InvalidKeysBase: TaggedErrorClass<InvalidKeys, "InvalidKeys", { readonly problem: Schema.String }> = Schema
-  .TaggedError<InvalidKeys>()("InvalidKeys", { problem: Schema.String })
-
 /** A key is malformed, or does not belong to its node. */
-export class InvalidKeys extends InvalidKeysBase {
+export class InvalidKeys extends Schema.TaggedError<InvalidKeys>()("InvalidKeys", { problem: Schema.String }) {
   override get message(): string {
     return this.problem
   }

@@ -6,7 +6,6 @@
 import { Deferred, Effect, Exit, Schema, Scope, Stream } from "effect"
 import { Keyring } from "../model/Keys.ts"
 import { NodeId } from "../model/NodeId.ts"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { Recorder } from "../model/Trace.ts"
 import { Network, type NodeIdTaken } from "../network/Network.ts"
 import type * as Message from "../role/Message.ts"
@@ -23,13 +22,11 @@ import { NodeFailed, supervise } from "./Supervisor.ts"
 
 export { NodeFailed, type Retirement }
 
-const InvalidNodeBase: TaggedErrorClass<InvalidNode, "InvalidNode", {
-  readonly node: typeof NodeId
-  readonly problem: Schema.String
-}> = Schema.TaggedError<InvalidNode>()("InvalidNode", { node: NodeId, problem: Schema.String })
-
 /** The options of a node are invalid. */
-export class InvalidNode extends InvalidNodeBase {
+export class InvalidNode extends Schema.TaggedError<InvalidNode>()("InvalidNode", {
+  node: NodeId,
+  problem: Schema.String,
+}) {
   override get message(): string {
     return `node "${this.node}": ${this.problem}`
   }

@@ -6,7 +6,6 @@
 import { Cause, Clock, Effect, Metric, Schema } from "effect"
 import * as Address from "../model/Address.ts"
 import { NodeId } from "../model/NodeId.ts"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { Recorder } from "../model/Trace.ts"
 import { messageOf } from "../internal/messageOf.ts"
 import { InvariantViolation } from "../role/invariant.ts"
@@ -18,22 +17,16 @@ import * as metrics from "./metrics.ts"
 import * as RestartPolicy from "./RestartPolicy.ts"
 import * as RoleFiber from "./RoleFiber.ts"
 
-const NodeFailedBase: TaggedErrorClass<NodeFailed, "NodeFailed", {
-  readonly node: typeof NodeId
-  readonly problem: Schema.String
-  /** The invariant that a role violated, if that stopped the node. */
-  readonly violation: Schema.optionalKey<Schema.String>
-}> = Schema.TaggedError<NodeFailed>()("NodeFailed", {
-  node: NodeId,
-  problem: Schema.String,
-  violation: Schema.optionalKey(Schema.String),
-})
-
 /**
  * A node stopped because its storage failed, a role violated an invariant, or a role crashed more often than its restart
  * policy allows.
  */
-export class NodeFailed extends NodeFailedBase {
+export class NodeFailed extends Schema.TaggedError<NodeFailed>()("NodeFailed", {
+  node: NodeId,
+  problem: Schema.String,
+  /** The invariant that a role violated, if that stopped the node. */
+  violation: Schema.optionalKey(Schema.String),
+}) {
   override get message(): string {
     return `node "${this.node}" stopped: ${this.problem}`
   }

@@ -8,7 +8,6 @@ import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { Cause, Context, Effect, Exit, Layer, Option, Predicate, Scheduler, Schema, Scope } from "effect"
 import { messageOf } from "../internal/messageOf.ts"
 import { unknownOptionIn } from "../internal/options.ts"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { bearsLies } from "../protocols/Claims.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import type { ReplicatedLog } from "../protocols/ReplicatedLog.ts"
@@ -32,11 +31,8 @@ import { gather, InvalidSetting, parse, selfOf } from "./settings/load.ts"
 import type { Member } from "./settings/Member.ts"
 import type { Settings as Checked } from "./settings/settings.ts"
 
-const ServerFailedBase: TaggedErrorClass<ServerFailed, "ServerFailed", { readonly cause: Schema.Defect }> = Schema
-  .TaggedError<ServerFailed>()("ServerFailed", { cause: Schema.Defect() })
-
 /** The node could not start, or cannot go on. The message names the fault and the cure. */
-export class ServerFailed extends ServerFailedBase {
+export class ServerFailed extends Schema.TaggedError<ServerFailed>()("ServerFailed", { cause: Schema.Defect() }) {
   override get message(): string {
     return messageOf(this.cause)
   }

@@ -5,7 +5,6 @@
  */
 import { Effect, Schema } from "effect"
 import type { NonEmptyReadonlyArray } from "effect/Array"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { majority } from "../model/Quorum.ts"
 import { bearsLies, problemWithSize } from "../protocols/Claims.ts"
 import { settle } from "../protocols/log/settings.ts"
@@ -28,12 +27,10 @@ export type Protocols = NonEmptyReadonlyArray<LogProtocol & Partial<WithViewServ
 /** The protocols that every node knows. */
 export const builtIn: Protocols = [multiPaxos, raft, viewstamped]
 
-const ProtocolsClashBase: TaggedErrorClass<ProtocolsClash, "ProtocolsClash", { readonly problem: Schema.String }> =
-  Schema
-    .TaggedError<ProtocolsClash>()("ProtocolsClash", { problem: Schema.String })
-
 /** Protocols cannot run in one node. */
-export class ProtocolsClash extends ProtocolsClashBase {
+export class ProtocolsClash extends Schema.TaggedError<ProtocolsClash>()("ProtocolsClash", {
+  problem: Schema.String,
+}) {
   override get message(): string {
     return `the protocols of a node: ${this.problem}`
   }

@@ -4,26 +4,17 @@
  * @module
  */
 import { Effect, Schema } from "effect"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import type { Fullness } from "../replicated/ReplicatedService.ts"
 import { lackOf } from "../replicated/wire/makingRoom.ts"
 
-const LimitExceededBase: TaggedErrorClass<LimitExceeded, "LimitExceeded", {
-  readonly what: Schema.String
-  readonly given: Schema.Number
-  readonly least: Schema.Number
-  readonly most: Schema.Number
-  readonly cure: Schema.String
-}> = Schema.TaggedError<LimitExceeded>()("LimitExceeded", {
+/** An argument is outside its limits. Nothing was done. */
+export class LimitExceeded extends Schema.TaggedError<LimitExceeded>()("LimitExceeded", {
   what: Schema.String,
   given: Schema.Number,
   least: Schema.Number,
   most: Schema.Number,
   cure: Schema.String,
-})
-
-/** An argument is outside its limits. Nothing was done. */
-export class LimitExceeded extends LimitExceededBase {
+}) {
   override get message(): string {
     return `${this.what} must be ${this.least} to ${this.most}, not ${this.given}: ${this.cure}`
   }

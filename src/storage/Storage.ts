@@ -9,13 +9,8 @@ import * as Memory from "./Memory.ts"
 
 export * from "./contract.ts"
 
-const StorageBase: Context.ServiceClass<Storage, "@synod/synod/storage/Storage", StorageService> = Context.Service<
-  Storage,
-  StorageService
->()("@synod/synod/storage/Storage")
-
 /** The disk of this node. */
-export class Storage extends StorageBase {
+export class Storage extends Context.Service<Storage, StorageService>()("@synod/synod/storage/Storage") {
   /**
    * A disk in memory, empty by default. When the layer's scope closes, the node counts as crashed, and its unsynced
    * writes are lost. To restart a node with its synced data, pass the same disk from `makeDisk` again.

@@ -4,7 +4,6 @@
  * @module
  */
 import { type Effect, Schema } from "effect"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import type { RowStores } from "../model/RowStore.ts"
 import type { LongText } from "../model/Text.ts"
 
@@ -30,16 +29,11 @@ export interface Contents {
   readonly logs: ReadonlyMap<string, { readonly firstIndex: number; readonly entries: ReadonlyArray<unknown> }>
 }
 
-const StorageErrorBase: TaggedErrorClass<StorageError, "StorageError", {
-  readonly operation: Schema.Literals<readonly ["load", "sync"]>
-  readonly problem: Schema.String
-}> = Schema.TaggedError<StorageError>()("StorageError", {
+/** The disk failed, or its data is damaged. Unsynced writes must be considered lost, and the node must stop. */
+export class StorageError extends Schema.TaggedError<StorageError>()("StorageError", {
   operation: Schema.Literals(["load", "sync"]),
   problem: Schema.String,
-})
-
-/** The disk failed, or its data is damaged. Unsynced writes must be considered lost, and the node must stop. */
-export class StorageError extends StorageErrorBase {
+}) {
   override get message(): string {
     return `storage could not ${this.operation}: ${this.problem}`
   }

@@ -13,16 +13,11 @@ export type Path = ReadonlyArray<string | number>
 /**
  * The new value at a path. Without a value, the field was removed; for an array element, so were all elements after it.
  */
-export interface Change {
-  readonly path: Path
-  readonly value?: Schema.Json
-}
-
-/** Decodes and checks a change. */
-export const Change: Schema.Codec<Change, unknown> = Schema.Struct({
+export const Change = Schema.Struct({
   path: Schema.Array(Schema.Union([Schema.String, Schema.Natural])),
   value: Schema.optionalKey(Schema.Json),
 })
+export type Change = typeof Change.Type
 
 type Fields = { readonly [field: string]: unknown }
 

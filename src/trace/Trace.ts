@@ -7,7 +7,6 @@ import { Effect, Schema } from "effect"
 import { counted } from "../internal/counted.ts"
 import { NodeId } from "../model/NodeId.ts"
 import { withoutTwin } from "../model/twin.ts"
-import type { TaggedErrorClass } from "../internal/TaggedError.ts"
 import { messageOf } from "../internal/messageOf.ts"
 import { Event } from "./Event.ts"
 
@@ -61,11 +60,8 @@ export interface Trace {
   readonly verdict?: Verdict
 }
 
-const InvalidTraceBase: TaggedErrorClass<InvalidTrace, "InvalidTrace", { readonly problem: Schema.String }> = Schema
-  .TaggedError<InvalidTrace>()("InvalidTrace", { problem: Schema.String })
-
 /** The text is not a valid trace. */
-export class InvalidTrace extends InvalidTraceBase {
+export class InvalidTrace extends Schema.TaggedError<InvalidTrace>()("InvalidTrace", { problem: Schema.String }) {
   override get message(): string {
     return `this trace cannot be read: ${this.problem}`
   }

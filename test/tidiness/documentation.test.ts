@@ -39,7 +39,10 @@ const sources = [
   { path: "src/model/Draw.ts", text: `export interface Options {\n` },
   { path: "src/cli/simulate.ts", text: `export interface Options {\n` },
   { path: "src/model/internal.ts", text: `export interface Internal {}\n` },
-  { path: "src/model/Taken.ts", text: `\nconst SlotBase: Class<Slot>\nconst HiddenBase: Class<Slot>\n` },
+  {
+    path: "src/model/Vote.ts",
+    text: `/** A term. */\nexport type Term\n/** A vote. */\nexport const Vote\nexport const Bare\nexport type Bare\n`,
+  },
 ]
 
 const judgeOne = (complaint: string): ReadonlyArray<string> => judge(complaint + found(1), sources).complaints
@@ -74,15 +77,25 @@ describe("documentation lint", () => {
     expect(judgeOne(missing)).toHaveLength(1)
   })
 
-  it("ignores a value that shares its name with a type of its file, which needs documentation itself", () => {
-    expect(judgeOne(missing.replace("const first", "const Slot"))).toEqual([])
-    expect(judgeOne(missing.replace("const first", "const Slo"))).toHaveLength(1)
-    expect(judgeOne(missing.replace("const first", "const Internal"))).toHaveLength(1)
+  it.each([
+    ["const Term", 0],
+    ["type Vote", 0],
+    ["const Ter", 1],
+    ["const Bare", 1],
+    ["type Bare", 1],
+    ["const Internal", 1],
+  ])("asks for documentation on either a value or the type of the same name: %s", (declaration, count) => {
+    expect(judgeOne(missing.replace("Slot.ts", "Vote.ts").replace("const first", declaration))).toHaveLength(count)
   })
 
-  it("ignores the base of a class, but no other private constant", () => {
-    expect(judgeOne(privateType(2, "const SlotBase: Class<Slot>"))).toEqual([])
-    expect(judgeOne(privateType(3, "const HiddenBase: Class<Slot>"))).toHaveLength(1)
+  it.each([
+    [`Vote = Message.make("Vote", {})`, 0],
+    ["Entry = Schema.Struct({", 0],
+    ["decode = Schema.decodeSync(Entry)", 1],
+    ["Acceptor = Role.make({", 1],
+  ])("asks for an explicit type unless the export is a message or a Schema: %s", (declaration, count) => {
+    const complaint = missing.replace("missing-jsdoc", "missing-explicit-type")
+    expect(judgeOne(complaint.replace("first: number = 1", declaration))).toHaveLength(count)
   })
 
   it("refuses a type that its own file does not export", () => {

@@ -41,9 +41,8 @@ const isPublicTypeAfterAll = (complaint: string, sources: ReadonlyArray<File>): 
   const [, line, declaration] = declarationOfPrivateType.exec(complaint) ?? []
   if (!complaint.startsWith("error[private-type-ref]") || declaration === undefined) return false
   const declaring = sources.filter((file) => file.text.split("\n")[Number(line) - 1] === declaration)
-  const [, path = ""] = /^ *--> (\S+?):\d+:\d+$/m.exec(complaint) ?? []
-  const referring = sources.find((file) => path.endsWith(file.path))
-  const named = declaring.filter((file) => referring?.text.includes(`/${posix.basename(file.path)}"`))
+  const referring = textOf(complaint, sources)
+  const named = declaring.filter((file) => referring.includes(`/${posix.basename(file.path)}"`))
   const namespaces = namespacesOf(sources)
   return (named.length > 0 ? named : declaring).every((file) =>
     declaration.startsWith("export ") && namespaces.has(file.path)
@@ -54,25 +53,24 @@ const isPublicTypeAfterAll = (complaint: string, sources: ReadonlyArray<File>): 
 const isMember = (complaint: string): boolean =>
   complaint.startsWith("error[missing-jsdoc]") && /^ *\d+ \|  +\S/m.test(complaint)
 
-/**
- * A value and a type of the same name are one thing, documented where the type is declared: a message, a branded
- * number.
- */
-const isNamesakeOfType = (complaint: string, sources: ReadonlyArray<File>): boolean => {
-  const [, path = "", name] = /^ *--> (\S+?):\d+:\d+$[^]*?^ *\d+ \| (?:export )?const (\w+)/m.exec(complaint) ?? []
-  const file = sources.find((file) => path.endsWith(file.path))
-  return complaint.startsWith("error[missing-jsdoc]") && name !== undefined && file !== undefined &&
-    new RegExp(`^(export )?(interface|type) ${name}\\b`, "m").test(file.text)
+/** The text of the file that a complaint is about. */
+const textOf = (complaint: string, sources: ReadonlyArray<File>): string => {
+  const [, path = ""] = /^ *--> (\S+?):\d+:\d+$/m.exec(complaint) ?? []
+  return sources.find((file) => path.endsWith(file.path))?.text ?? ""
 }
 
-/**
- * The base of a class is a constant in its file, so that its type is explicit. It needs no documentation of its own.
- */
-const isOwnBase = (complaint: string): boolean => {
-  const [, name] = /^error\[private-type-ref\]: public type '(\w+)'/.exec(complaint) ?? []
-  const [, , declaration = ""] = declarationOfPrivateType.exec(complaint) ?? []
-  return name !== undefined && declaration.startsWith(`const ${name}Base: `)
+/** A value and a type of the same name are one thing, such as a message. Only one of them needs documentation. */
+const hasDocumentedNamesake = (complaint: string, sources: ReadonlyArray<File>): boolean => {
+  const [, name] = /^ *\d+ \| (?:export )?(?:const|type) (\w+)/m.exec(complaint) ?? []
+  return complaint.startsWith("error[missing-jsdoc]") && name !== undefined &&
+    new RegExp(`\\*/\\n(export )?(const|interface|type) ${name}\\b`).test(textOf(complaint, sources))
 }
+
+const declarationOfSchema = /^ *\d+ \| (?:export )?const [A-Z]\w* = (?:Message\.make|Schema\.[A-Z]\w*)\(/m
+
+/** The type of a message or a record follows from its Schema. Every other export states its type. */
+const isSchema = (complaint: string): boolean =>
+  complaint.startsWith("error[missing-explicit-type]") && declarationOfSchema.test(complaint)
 
 /** The linter's own count, or undefined if it did not finish or had nothing to read. */
 const countIn = (output: string): number | undefined => {
@@ -88,7 +86,7 @@ export const judge = (output: string, sources: ReadonlyArray<File>): Verdict => 
   const all = output.split(/^(?=error)/m).filter((part) => part.startsWith("error["))
   if (countIn(output) !== all.length) return { complaints: [output], leftOut: 0 }
   const isLeftOut = (complaint: string) =>
-    isMember(complaint) || isOwnBase(complaint) || isNamesakeOfType(complaint, sources) ||
+    isMember(complaint) || isSchema(complaint) || hasDocumentedNamesake(complaint, sources) ||
     isPublicTypeAfterAll(complaint, sources)
   const complaints = all.filter((complaint) => !isLeftOut(complaint))
   return { complaints, leftOut: all.length - complaints.length }

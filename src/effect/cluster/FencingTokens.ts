@@ -12,14 +12,9 @@ export interface FencingTokensService {
   readonly of: (shard: ShardId.ShardId) => Effect.Effect<number>
 }
 
-const FencingTokensBase: Context.ServiceClass<
-  FencingTokens,
-  "@synod/synod/effect/FencingTokens",
-  FencingTokensService
-> = Context.Service<FencingTokens, FencingTokensService>()("@synod/synod/effect/FencingTokens")
-
 /** The fencing tokens of this runner. `RunnerStorage.layer` provides them. */
-export class FencingTokens extends FencingTokensBase {}
+export class FencingTokens
+  extends Context.Service<FencingTokens, FencingTokensService>()("@synod/synod/effect/FencingTokens") {}
 
 /**
  * The fencing token of the current entity. Read it once, when the entity starts, and send it with each write to another

@@ -5,18 +5,15 @@
  */
 import { type Cause, Effect, Fiber, Queue, Schema, type Scope, Stream } from "effect"
 import { ChildProcess, type ChildProcessSpawner } from "effect/process"
-import type { TaggedErrorClass } from "../TaggedError.ts"
 
 /** The service that starts processes. */
 export type Spawner = ChildProcessSpawner.ChildProcessSpawner
 
-const ProcessFailedBase: TaggedErrorClass<ProcessFailed, "ProcessFailed", {
-  readonly command: Schema.String
-  readonly problem: Schema.String
-}> = Schema.TaggedError<ProcessFailed>()("ProcessFailed", { command: Schema.String, problem: Schema.String })
-
 /** A process could not start, ended too early, or printed an unexpected line. */
-export class ProcessFailed extends ProcessFailedBase {
+export class ProcessFailed extends Schema.TaggedError<ProcessFailed>()("ProcessFailed", {
+  command: Schema.String,
+  problem: Schema.String,
+}) {
   override get message(): string {
     return `${this.command}: ${this.problem}`
   }

@@ -11,12 +11,12 @@ import { Disk, diskOf, markOf, type Membership, Source } from "./record.ts"
 
 const pasts = ["run", "new", "replaced", "restored"] as const
 
+const Past = Schema.Literals(pasts)
 /**
  * The past of a node on its disk. `"run"`: it has voted. `"new"`: it has never run. `"replaced"`: it lost another disk.
  * `"restored"`: its disk was made from a backup, and it has not met every other member yet.
  */
-export type Past = typeof pasts[number]
-const Past: Schema.Literals<typeof pasts> = Schema.Literals(pasts)
+export type Past = typeof Past.Type
 
 /** Whether a restored node still has to meet a member. Until then, other nodes may begin another group from the backup. */
 export const awaitsMembers = ({ isRestored, members, others }: Membership): boolean =>
@@ -29,43 +29,29 @@ export const pastOf = (membership: Membership, hasPromised: boolean, isReplaced:
 }
 
 /** A node introduces itself to a peer. */
-export interface Introduction {
-  readonly members: ReadonlyArray<NodeId>
-  readonly disk: Disk
-  readonly past: Past
-  /** The peer's disk, as far as this node knows. */
-  readonly yours: Disk | null
-  /** The protocol of the log. Absent in earlier versions, which know only Multi-Paxos. */
-  readonly protocol?: string
-  /** The latest view that the node knows, and its own address. Absent in earlier versions, which know only view 1. */
-  readonly view?: number
-  readonly address?: string
-  /** As its disk records them. Absent up to disk format 5. */
-  readonly cluster?: Lineage
-  readonly source?: Source
-  readonly starts?: Starts.Starts
-  /** How far the peer's disk had come, as far as this node knows. */
-  readonly yourMark?: Starts.Mark
-  /** The latest rules for applying calls that the node knows. Absent up to rules 1. */
-  readonly rules?: number
-  /** A digest of the versions of its services. Absent up to disk format 5. */
-  readonly catalog?: number
-}
-export const Introduction: Schema.Codec<Introduction, unknown> = Schema.Struct({
+export const Introduction = Schema.Struct({
   members: Schema.Array(NodeId),
   disk: Disk,
   past: Past,
+  /** The peer's disk, as far as this node knows. */
   yours: Schema.NullOr(Disk),
+  /** The protocol of the log. Absent in earlier versions, which know only Multi-Paxos. */
   protocol: Schema.optionalKey(Schema.String),
+  /** The latest view that the node knows, and its own address. Absent in earlier versions, which know only view 1. */
   view: Schema.optionalKey(Schema.Natural),
   address: Schema.optionalKey(Schema.String),
+  /** As its disk records them. Absent up to disk format 5. */
   cluster: Schema.optionalKey(Lineage),
   source: Schema.optionalKey(Source),
   starts: Schema.optionalKey(Starts.Starts),
+  /** How far the peer's disk had come, as far as this node knows. */
   yourMark: Schema.optionalKey(Starts.Mark),
+  /** The latest rules for applying calls that the node knows. Absent up to rules 1. */
   rules: Schema.optionalKey(Schema.Natural),
+  /** A digest of the versions of its services. Absent up to disk format 5. */
   catalog: Schema.optionalKey(Schema.Int),
 })
+export type Introduction = typeof Introduction.Type
 
 /** The node that meets others. */
 export interface Self {

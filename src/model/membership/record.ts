@@ -9,56 +9,31 @@ import { NodeId } from "../NodeId.ts"
 import * as Starts from "../Starts.ts"
 import { View } from "../View.ts"
 
+const disk = { number: Schema.Natural, id: Schema.String }
+
 /**
  * A member's disk. Its `id` is random, and its `number` orders the member's disks. The first disk has number 1. A
  * replacement has the time at which it was made. Number 0 means a disk of format 4, which has no identity.
  */
-export interface Disk {
-  readonly number: number
-  readonly id: string
-}
-const disk = { number: Schema.Natural, id: Schema.String }
-export const Disk: Schema.Codec<Disk, unknown> = Schema.Struct(disk)
+export const Disk = Schema.Struct(disk)
+export type Disk = typeof Disk.Type
 
 /** What a disk held when it was made from a backup: the slots below `end`, with this checksum. */
-export interface Source {
-  readonly end: number
-  readonly contents: string
-}
-export const Source: Schema.Codec<Source, unknown> = Schema.Struct({ end: Schema.Natural, contents: Schema.String })
+export const Source = Schema.Struct({ end: Schema.Natural, contents: Schema.String })
+export type Source = typeof Source.Type
 
 /** What a node's disk records. */
-export interface Membership {
+export const Membership = Schema.Struct({
   /** The members of view 1, in alphabetical order. Empty on a disk that was restored and has not run yet. */
-  readonly members: ReadonlyArray<NodeId>
-  readonly disk: Disk
-  /** The id of the cluster, once the node has learned it. */
-  readonly cluster?: Lineage
-  /** Set if the protocol bears lies. Such a cluster has no views that would name it. */
-  readonly protocol?: string
-  /** The node's latest starts on this disk. */
-  readonly starts?: Starts.Starts
-  /** The disks of the other members that this node has met. One with format 5 or less has no mark. */
-  readonly others: ReadonlyArray<Disk & { readonly node: NodeId; readonly mark?: Starts.Mark; readonly rules?: number }>
-  /** The rules for applying calls that the cluster has adopted. Those of `others` are the latest that each knows. */
-  readonly rules?: number
-  /** Whether the disk was made from a backup. */
-  readonly isRestored: boolean
-  /** The backup from which the cluster was restored. Disks of format 5 do not record it. */
-  readonly source?: Source
-  /** Why the node must not run on this disk any more. */
-  readonly conflict?: string
-  /** The invariant that the node has violated on this disk, and the version that it ran. */
-  readonly violation?: { readonly problem: string; readonly version: string }
-  /** The latest view that the node has looked up at others. It says where they are until the node has caught up. */
-  readonly lookedUp?: View
-}
-export const Membership: Schema.Codec<Membership, unknown> = Schema.Struct({
   members: Schema.Array(NodeId),
   disk: Disk,
+  /** The id of the cluster, once the node has learned it. */
   cluster: Schema.optionalKey(Lineage),
+  /** Set if the protocol bears lies. Such a cluster has no views that would name it. */
   protocol: Schema.optionalKey(Schema.String),
+  /** The node's latest starts on this disk. */
   starts: Schema.optionalKey(Starts.Starts),
+  /** The disks of the other members that this node has met. One with format 5 or less has no mark. */
   others: Schema.Array(
     Schema.Struct({
       node: NodeId,
@@ -67,13 +42,20 @@ export const Membership: Schema.Codec<Membership, unknown> = Schema.Struct({
       rules: Schema.optionalKey(Schema.Natural),
     }),
   ),
+  /** The rules for applying calls that the cluster has adopted. Those of `others` are the latest that each knows. */
   rules: Schema.optionalKey(Schema.Natural),
+  /** Whether the disk was made from a backup. */
   isRestored: Schema.Boolean,
+  /** The backup from which the cluster was restored. Disks of format 5 do not record it. */
   source: Schema.optionalKey(Source),
+  /** Why the node must not run on this disk any more. */
   conflict: Schema.optionalKey(Schema.String),
+  /** The invariant that the node has violated on this disk, and the version that it ran. */
   violation: Schema.optionalKey(Schema.Struct({ problem: Schema.String, version: Schema.String })),
+  /** The latest view that the node has looked up at others. It says where they are until the node has caught up. */
   lookedUp: Schema.optionalKey(View),
 })
+export type Membership = typeof Membership.Type
 
 /** Where to read how members are replaced, added and removed. */
 export const manual = "docs/members.md"

@@ -4,13 +4,7 @@
  * @module
  */
 import { Schema } from "effect"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { Key } from "./Key.ts"
-
-const DuplicateKeyBase: TaggedErrorClass<DuplicateKey, "DuplicateKey", {
-  readonly index: Schema.NullOr<Schema.String>
-  readonly key: typeof Key
-}> = Schema.TaggedError<DuplicateKey>()("DuplicateKey", { index: Schema.NullOr(Schema.String), key: Key })
 
 /** Describes rows that have one key in a unique index, because they were stored before it. */
 export const collision = (index: string, indexKey: Key, keys: ReadonlyArray<Key | undefined>): string =>
@@ -18,7 +12,10 @@ export const collision = (index: string, indexKey: Key, keys: ReadonlyArray<Key 
   `in the unique index "${index}"`
 
 /** Another row has the same key in a unique index, or in the table itself if `index` is `null`. */
-export class DuplicateKey extends DuplicateKeyBase {
+export class DuplicateKey extends Schema.TaggedError<DuplicateKey>()("DuplicateKey", {
+  index: Schema.NullOr(Schema.String),
+  key: Key,
+}) {
   /** The fault, without a cure. */
   get problem(): string {
     const where = this.index === null ? "" : ` in the unique index "${this.index}"`

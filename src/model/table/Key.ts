@@ -8,11 +8,11 @@ import { Formatter, Schema } from "effect"
 /** A part of a key. Strings sort by their UTF-16 code units, and `false` comes before `true`. A number must be finite. */
 export type Part = string | number | boolean
 
-/** One part, or several. Keys of several parts sort by their first part, then by their second, and so on. */
-export type Key = Part | readonly [Part, ...ReadonlyArray<Part>]
-
 const Part = Schema.Union([Schema.String, Schema.Finite, Schema.Boolean])
-export const Key: Schema.Codec<Key> = Schema.Union([Part, Schema.NonEmptyArray(Part)])
+
+/** One part, or several. Keys of several parts sort by their first part, then by their second, and so on. */
+export const Key = Schema.Union([Part, Schema.NonEmptyArray(Part)])
+export type Key = typeof Key.Type
 
 const isPart = (value: unknown): value is Part =>
   typeof value === "string" || typeof value === "boolean" || Number.isFinite(value)

@@ -18,8 +18,8 @@ export type Prefix<K> = K extends string ? string : K extends ReadonlyArray<unkn
  * The position of a row in a range. Clients can hold it between calls, and it stays valid when that row is changed or
  * removed.
  */
-export type Cursor = readonly [indexKey: Key, key: Key]
-export const Cursor: Schema.Codec<Cursor> = Schema.Tuple([Key, Key])
+export const Cursor = Schema.Tuple([Key, Key])
+export type Cursor = typeof Cursor.Type
 
 /**
  * The rows whose keys meet all of these conditions. If a bound has only the first parts of a key, the other parts do not

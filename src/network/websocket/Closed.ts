@@ -4,7 +4,6 @@
  * @module
  */
 import { Record, Schema } from "effect"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 
 /**
  * The reasons for closing a connection, with their status codes (RFC 6455, section 7.4). Codes from 4000 belong to this
@@ -61,16 +60,6 @@ const ends: ReadonlyArray<End> = ["Browser", "NoUpgrade", "Lost", ...Record.keys
 
 export const refusals: ReadonlyArray<Refusal> = ends.filter(isRefusal)
 
-const ClosedBase: TaggedErrorClass<Closed, "Closed", {
-  readonly end: Schema.Literals<ReadonlyArray<End>>
-  readonly problem: Schema.String
-  readonly isMisfit: Schema.optionalKey<Schema.Boolean>
-}> = Schema.TaggedError<Closed>()("Closed", {
-  end: Schema.Literals(ends),
-  problem: Schema.String,
-  isMisfit: Schema.optionalKey(Schema.Boolean),
-})
-
 const misfits: ReadonlyArray<Why> = ["WrongVersion", "WrongCluster", "WrongNode", "UnknownNode", "WrongProof"]
 
 /** Whether a status code says that the settings or versions of two nodes do not fit together. */
@@ -84,7 +73,11 @@ export const isMisfit = (closed: Closed): boolean =>
  * A connection has closed. `problem` names the fault, and is sent to the other side as the reason. A connection that was
  * `Lost` has `isMisfit` if the other side or TLS refused it.
  */
-export class Closed extends ClosedBase {
+export class Closed extends Schema.TaggedError<Closed>()("Closed", {
+  end: Schema.Literals(ends),
+  problem: Schema.String,
+  isMisfit: Schema.optionalKey(Schema.Boolean),
+}) {
   override get message(): string {
     return this.problem
   }

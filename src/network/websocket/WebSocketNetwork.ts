@@ -183,14 +183,9 @@ export const make: (
   },
 )
 
-const WebSocketNetworkBase: Context.ServiceClass<
-  WebSocketNetwork,
-  "@synod/synod/network/WebSocketNetwork",
-  WebSocketNetworkService
-> = Context.Service<WebSocketNetwork, WebSocketNetworkService>()("@synod/synod/network/WebSocketNetwork")
-
 /** This node's view of the network: its peers, where they are, and which of them are connected. */
-export class WebSocketNetwork extends WebSocketNetworkBase {
+export class WebSocketNetwork
+  extends Context.Service<WebSocketNetwork, WebSocketNetworkService>()("@synod/synod/network/WebSocketNetwork") {
   /** The network of a node that runs as a process of its own. */
   static readonly layer = (
     options: Options,

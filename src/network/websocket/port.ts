@@ -7,22 +7,14 @@ import { Effect, Schema, type Scope } from "effect"
 import { createServer, type Server } from "node:http"
 import { Socket } from "node:net"
 import type { Duplex } from "node:stream"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 
-const ListenFailedBase: TaggedErrorClass<ListenFailed, "ListenFailed", {
-  readonly whom: Schema.String
-  readonly hostname: Schema.String
-  readonly port: Schema.Int
-  readonly problem: Schema.String
-}> = Schema.TaggedError<ListenFailed>()("ListenFailed", {
+/** The port cannot be opened. */
+export class ListenFailed extends Schema.TaggedError<ListenFailed>()("ListenFailed", {
   whom: Schema.String,
   hostname: Schema.String,
   port: Schema.Int,
   problem: Schema.String,
-})
-
-/** The port cannot be opened. */
-export class ListenFailed extends ListenFailedBase {
+}) {
   override get message(): string {
     const { hostname, port, problem, whom } = this
     return `cannot listen for ${whom} at ${hostname}:${port} (${problem}); choose another port or address`

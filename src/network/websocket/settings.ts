@@ -7,7 +7,6 @@ import { Duration, Effect, Predicate, Redacted, Schema } from "effect"
 import type { Keys } from "../../model/Keys.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { redacted } from "../../internal/redacted.ts"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import type { Admission } from "./Admission.ts"
 import { problemWithTls } from "./problemWithTls.ts"
 
@@ -98,11 +97,10 @@ export interface Settings extends Pick<Options, "self" | "listen" | "cluster"> {
   readonly reconnectMs: readonly [first: number, most: number]
 }
 
-const InvalidNetworkBase: TaggedErrorClass<InvalidNetwork, "InvalidNetwork", { readonly problem: Schema.String }> =
-  Schema.TaggedError<InvalidNetwork>()("InvalidNetwork", { problem: Schema.String })
-
 /** The options of the network are invalid. */
-export class InvalidNetwork extends InvalidNetworkBase {
+export class InvalidNetwork extends Schema.TaggedError<InvalidNetwork>()("InvalidNetwork", {
+  problem: Schema.String,
+}) {
   override get message(): string {
     return `invalid network settings: ${this.problem}`
   }

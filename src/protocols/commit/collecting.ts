@@ -12,37 +12,16 @@ import * as Role from "../../role/Role.ts"
 import { Ended, Numbered } from "./numbers.ts"
 
 /** An initiator asks a member to finish transactions whose outcome it knows, and says which have ended everywhere. */
-export interface Finish {
-  readonly _tag: "Finish"
-  readonly transactions: ReadonlyArray<Numbered>
-  readonly ended: Ended
-}
-export const Finish: Message.Message<Finish> = Message.make("Finish", {
-  transactions: Schema.Array(Numbered),
-  ended: Ended,
-})
+export const Finish = Message.make("Finish", { transactions: Schema.Array(Numbered), ended: Ended })
+export type Finish = typeof Finish.Type
 
 /** A member has the outcomes of these transactions on its disk and in its resource. It has `ended` on its disk too. */
-export interface Finished {
-  readonly _tag: "Finished"
-  readonly transactions: ReadonlyArray<Numbered>
-  readonly ended: Ended
-}
-export const Finished: Message.Message<Finished> = Message.make("Finished", {
-  transactions: Schema.Array(Numbered),
-  ended: Ended,
-})
+export const Finished = Message.make("Finished", { transactions: Schema.Array(Numbered), ended: Ended })
+export type Finished = typeof Finished.Type
 
 /** A collector hands its courier a message for the collector of a member. */
-export interface Post {
-  readonly _tag: "Post"
-  readonly to: NodeId
-  readonly message: Finish | Finished
-}
-export const Post: Message.Message<Post> = Message.make("Post", {
-  to: NodeId,
-  message: Message.union([Finish, Finished]),
-})
+export const Post = Message.make("Post", { to: NodeId, message: Message.union([Finish, Finished]) })
+export type Post = typeof Post.Type
 
 /** A collector waits for resources, so it is no role, and only a role can send to another node. */
 export const Courier: Role.Role<object, Post> = Role.make("Courier", {

@@ -7,7 +7,6 @@ import { Effect, Schema, SubscriptionRef } from "effect"
 import { NodeId } from "../../model/NodeId.ts"
 import type { Retirement } from "../../runtime/Retirement.ts"
 import { type Contents, Storage, StorageError, type StorageService } from "../../storage/Storage.ts"
-import type { Outcome } from "../AtomicCommit.ts"
 import { Ended, hasEnded, isNewer, noneEnded, numberOf, transactionOf } from "./numbers.ts"
 
 /** A map on the disk, one cell per entry. */
@@ -44,21 +43,16 @@ export class Cells<A extends Schema.Json | object> {
   }
 }
 
-/** A transaction that this node has begun. */
-export interface Begun {
-  readonly number: number
-  readonly participants: ReadonlyArray<NodeId>
-  /** The fingerprint of its work, unless a crash has lost that. */
-  readonly work: number | null
-  /** Set once all participants have finished it. */
-  readonly outcome?: Outcome
-}
-const Begun: Schema.Codec<Begun, unknown> = Schema.Struct({
+const Begun = Schema.Struct({
   number: Schema.Natural,
   participants: Schema.Array(NodeId),
+  /** The fingerprint of its work, unless a crash has lost that. */
   work: Schema.NullOr(Schema.Natural),
+  /** Set once all participants have finished it. */
   outcome: Schema.optionalKey(Schema.Literals(["committed", "aborted"])),
 })
+/** A transaction that this node has begun. */
+export type Begun = typeof Begun.Type
 
 /** A node's own records. */
 export interface Ledger {

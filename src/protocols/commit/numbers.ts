@@ -6,11 +6,8 @@
 import { Schema } from "effect"
 
 /** A transaction of an initiator. Its name may be used again, but its number never is. */
-export interface Numbered {
-  readonly name: string
-  readonly number: number
-}
-export const Numbered: Schema.Codec<Numbered, unknown> = Schema.Struct({ name: Schema.String, number: Schema.Natural })
+export const Numbered = Schema.Struct({ name: Schema.String, number: Schema.Natural })
+export type Numbered = typeof Numbered.Type
 
 /** The instance of the roles that run a transaction: `shop#4/order-17`. */
 export const instanceOf = (initiator: string, { name, number }: Numbered): string => `${initiator}#${number}/${name}`
@@ -27,14 +24,8 @@ export const numberOf = (instance: string): { readonly initiator: string; readon
 export const transactionOf = (instance: string): string => instance.replace(numbered, "$1/")
 
 /** The transactions of one initiator that have ended at all participants: those below `below`, except some. */
-export interface Ended {
-  readonly below: number
-  readonly except: ReadonlyArray<number>
-}
-export const Ended: Schema.Codec<Ended, unknown> = Schema.Struct({
-  below: Schema.Natural,
-  except: Schema.Array(Schema.Natural),
-})
+export const Ended = Schema.Struct({ below: Schema.Natural, except: Schema.Array(Schema.Natural) })
+export type Ended = typeof Ended.Type
 
 /** No transaction has ended. */
 export const noneEnded: Ended = { below: 0, except: [] }

@@ -12,16 +12,13 @@ import type { Program, Situation } from "../../role/Step.ts"
 import { participantsOf } from "./coordinating.ts"
 import { type Abort, Aborted, type BeginCommit, type Commit, Decided, Part, Prepare, type Vote } from "./messages.ts"
 
-/** What a participant knows about its transaction. */
-export interface Transaction {
-  readonly participants: ReadonlyArray<NodeId>
-  /** Empty, except at the initiator. */
-  readonly parts: ReadonlyArray<Part>
-}
-const Transaction: Schema.Codec<Transaction, unknown> = Schema.Struct({
+const Transaction = Schema.Struct({
   participants: Schema.Array(NodeId),
+  /** Empty, except at the initiator. */
   parts: Schema.Array(Part),
 })
+/** What a participant knows about its transaction. */
+export type Transaction = typeof Transaction.Type
 
 /** The state of a participant. `status` and `transaction` are its log on disk. */
 export interface State {

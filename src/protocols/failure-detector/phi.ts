@@ -8,17 +8,13 @@ import * as Log from "../../model/Log.ts"
 import type { Criterion } from "./Criterion.ts"
 import { tail } from "./normal.ts"
 
-/** The latest intervals between heartbeats, in ticks. */
-export interface Arrivals {
-  readonly intervals: Log.Log<number>
-  readonly sum: number
-  readonly squares: number
-}
-const Arrivals: Schema.Codec<Arrivals, unknown> = Schema.Struct({
+const Arrivals = Schema.Struct({
   intervals: Log.schema(Schema.Finite),
   sum: Schema.Finite,
   squares: Schema.Finite,
 })
+/** The latest intervals between heartbeats, in ticks. */
+export type Arrivals = typeof Arrivals.Type
 
 /** Makes a window of these intervals. */
 export const arrivalsOf = (intervals: ReadonlyArray<number>): Arrivals =>

@@ -14,16 +14,8 @@ import { violated } from "../../role/invariant.ts"
 import type { ReplicaOptions } from "./ReplicaOptions.ts"
 
 /** The commands in a slot, in order, and the leadership in which they were proposed. A no-op has no commands. */
-export interface Entry {
-  readonly ballot: Ballot.Ballot
-  readonly commands: ReadonlyArray<Schema.Json>
-}
-
-/** Decodes and checks an entry. */
-export const Entry: Schema.Codec<Entry, unknown> = Schema.Struct({
-  ballot: Ballot.Ballot,
-  commands: Schema.Array(CheckedJson),
-})
+export const Entry = Schema.Struct({ ballot: Ballot.Ballot, commands: Schema.Array(CheckedJson) })
+export type Entry = typeof Entry.Type
 
 /** The entry in a slot that the log must hold. */
 export const entryAt = (log: Log.Log<Entry>, slot: number): Entry =>

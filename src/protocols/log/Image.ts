@@ -15,30 +15,21 @@ import * as Text from "../../model/Text.ts"
  * Names a snapshot. Replicas that apply the same slots make equal images, so one replica can continue a transfer that
  * another began. If the images differ after all, the checksum shows it.
  */
-export interface Image {
+export const Image = Schema.Struct({
   /** The snapshot covers all slots below this one. */
-  readonly end: Slot
-  /** The number of parts. At least 1; 0 means that there is no snapshot. */
-  readonly length: number
-  /** The CRC-32 of all parts, one after the other. */
-  readonly checksum: number
-  /** In an ordered log: the round of the last entry that the snapshot covers. */
-  readonly round?: number
-  /** On the node that has made the snapshot: a checkpoint with further parts, which `length` leaves out. */
-  readonly attachment?: Attachment
-  /** On other nodes: the checksum covers only so many parts. Those of a checkpoint have their own. */
-  readonly checked?: number
-}
-
-/** Decodes and checks an image. */
-export const Image: Schema.Codec<Image, unknown> = Schema.Struct({
   end: Slot,
+  /** The number of parts. At least 1; 0 means that there is no snapshot. */
   length: Schema.Natural,
+  /** The CRC-32 of all parts, one after the other. */
   checksum: Schema.Int,
+  /** In an ordered log: the round of the last entry that the snapshot covers. */
   round: Schema.optionalKey(Schema.Natural),
+  /** On the node that has made the snapshot: a checkpoint with further parts, which `length` leaves out. */
   attachment: Schema.optionalKey(Attachment),
+  /** On other nodes: the checksum covers only so many parts. Those of a checkpoint have their own. */
   checked: Schema.optionalKey(Schema.Natural),
 })
+export type Image = typeof Image.Type
 
 /** No snapshot yet. */
 export const none: Image = { end: Slot.make(0), length: 0, checksum: 0 }
@@ -68,23 +59,16 @@ export const equals = (a: Image, b: Image): boolean =>
   a.end === b.end && a.length === b.length && a.checksum === b.checksum
 
 /** A snapshot that is still arriving. */
-export interface Incoming {
-  readonly image: Image
-  /** The leadership that sent the last of these parts. */
-  readonly ballot: Ballot
-  /** The checksum of the parts that have arrived. */
-  readonly checksum: number
-  /** How many parts have arrived. Earlier releases did not store it: there, all parts behind the latest snapshot count. */
-  readonly arrived?: number
-}
-
-/** Decodes and checks what is known of an incoming snapshot. */
-export const Incoming: Schema.Codec<Incoming, unknown> = Schema.Struct({
+export const Incoming = Schema.Struct({
   image: Image,
+  /** The leadership that sent the last of these parts. */
   ballot: Ballot,
+  /** The checksum of the parts that have arrived. */
   checksum: Schema.Int,
+  /** How many parts have arrived. Earlier releases did not store it: there, all parts behind the latest snapshot count. */
   arrived: Schema.optionalKey(Schema.Natural),
 })
+export type Incoming = typeof Incoming.Type
 
 /** The snapshots of a replica. */
 export interface Snapshots {

@@ -5,7 +5,6 @@
  */
 import { Duration, Effect, Schema } from "effect"
 import type { Quorums } from "../../model/Quorum.ts"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import type { ReplicaOptions } from "./ReplicaOptions.ts"
 
 /** Times and sizes that replicas keep to. Safety does not depend on them. */
@@ -59,11 +58,8 @@ export interface Member {
   readonly isTold?: boolean
 }
 
-const InvalidPaceBase: TaggedErrorClass<InvalidPace, "InvalidPace", { readonly problem: Schema.String }> = Schema
-  .TaggedError<InvalidPace>()("InvalidPace", { problem: Schema.String })
-
 /** With this pace, replicas could decide nothing, or would stand for election all the time. */
-export class InvalidPace extends InvalidPaceBase {
+export class InvalidPace extends Schema.TaggedError<InvalidPace>()("InvalidPace", { problem: Schema.String }) {
   override get message(): string {
     return `the pace of the log: ${this.problem}`
   }

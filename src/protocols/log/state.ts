@@ -16,74 +16,54 @@ import { Image, Incoming, none, type Snapshots } from "./Image.ts"
 import { Placed, Propose, ReadIndex } from "./messages.ts"
 
 /** The replica follows a leader, or waits for one. */
-export interface Follower {
-  readonly _tag: "Follower"
-  readonly leader: NodeId | null
-}
-export const Follower: Message.Message<Follower> = Message.make("Follower", { leader: Schema.NullOr(NodeId) })
+export const Follower = Message.make("Follower", { leader: Schema.NullOr(NodeId) })
+export type Follower = typeof Follower.Type
 
 /** The replica wants to stand for election, and asks whether the others hear no leader either. */
-export interface PreCandidate {
-  readonly _tag: "PreCandidate"
+export const PreCandidate = Message.make("PreCandidate", {
   /** Tells answers to this question from answers to earlier ones. */
-  readonly nonce: number
-  /** The members that hear no leader, this one included, in the order of the members. */
-  readonly agreed: ReadonlyArray<NodeId>
-}
-export const PreCandidate: Message.Message<PreCandidate> = Message.make("PreCandidate", {
   nonce: Schema.Int,
+  /** The members that hear no leader, this one included, in the order of the members. */
   agreed: Schema.Array(NodeId),
 })
+export type PreCandidate = typeof PreCandidate.Type
 
 /** A client that waits for commands of one slot. */
-export interface Asker {
-  readonly client: Address
-  readonly requests: ReadonlyArray<Placed>
-}
-export const Asker: Schema.Codec<Asker, unknown> = Schema.Struct({ client: Address, requests: Schema.Array(Placed) })
+export const Asker = Schema.Struct({ client: Address, requests: Schema.Array(Placed) })
+export type Asker = typeof Asker.Type
 
 /** A leader asks all members whether it still leads. */
-export interface Round {
+export const Round = Schema.Struct({
   /** The round serves the reads below this index in the log of waiting reads. */
-  readonly end: number
-  /** The read index that they are answered with: everything decided before they were asked is below it. */
-  readonly slot: Slot
-  /** The members that have confirmed, the leader included, in the order of the members. */
-  readonly by: ReadonlyArray<NodeId>
-  /** The leader's clock showed at least this when it asked. */
-  readonly askedMs: number
-}
-export const Round: Schema.Codec<Round, unknown> = Schema.Struct({
   end: Schema.Int,
+  /** The read index that they are answered with: everything decided before they were asked is below it. */
   slot: Slot,
+  /** The members that have confirmed, the leader included, in the order of the members. */
   by: Schema.Array(NodeId),
+  /** The leader's clock showed at least this when it asked. */
   askedMs: Schema.Finite,
 })
+export type Round = typeof Round.Type
 
 /** What a leader has sent last to a follower that catches up. */
-export interface Transfer {
-  readonly node: NodeId
-  /** The end of the slots, or of the snapshot. */
-  readonly end: Slot
-  /** The index after the last of the snapshot's parts; `null` for slots. */
-  readonly parts: number | null
-  /** The first heartbeat that leaves after it. */
-  readonly beat: number
-}
-export const Transfer: Schema.Codec<Transfer, unknown> = Schema.Struct({
+export const Transfer = Schema.Struct({
   node: NodeId,
+  /** The end of the slots, or of the snapshot. */
   end: Slot,
+  /** The index after the last of the snapshot's parts; `null` for slots. */
   parts: Schema.NullOr(Schema.Natural),
+  /** The first heartbeat that leaves after it. */
   beat: Schema.Natural,
 })
+export type Transfer = typeof Transfer.Type
 
 /** A heartbeat that left behind slots in flight. Its answers show whether those were lost. */
-export interface Probe {
-  readonly beat: number
+export const Probe = Schema.Struct({
+  beat: Schema.Natural,
   /** The members that have answered it or a later one, the leader included, in the order of the members. */
-  readonly by: ReadonlyArray<NodeId>
-}
-export const Probe: Schema.Codec<Probe, unknown> = Schema.Struct({ beat: Schema.Natural, by: Schema.Array(NodeId) })
+  by: Schema.Array(NodeId),
+})
+export type Probe = typeof Probe.Type
 
 /** The state that a leader keeps in every protocol. */
 export interface Lead {

@@ -12,39 +12,30 @@ import * as Message from "../../role/Message.ts"
 import { Entry } from "../log/Entry.ts"
 import { Asker, commonFields, Follower, type Lead, leadFields, type LogState, PreCandidate } from "../log/state.ts"
 
+const Continued = Schema.Record(Schema.String, Slot)
 /** For each member whose report takes several messages: the slot from which it was asked for the rest. */
-export type Continued = { readonly [member: string]: Slot }
-const Continued: Schema.Codec<Continued, unknown> = Schema.Record(Schema.String, Slot)
+export type Continued = typeof Continued.Type
 
 /** Phase 1: the replica asks to lead in the promised ballot, which is its own. */
-export interface Candidate {
-  readonly _tag: "Candidate"
+export const Candidate = Message.make("Candidate", {
   /** Promises with another nonce do not count. Default: 0. */
-  readonly nonce?: number
-  /** The members that have promised, this one included, in the order of the members. */
-  readonly promises: ReadonlyArray<NodeId>
-  /** For each slot, the entry with the highest ballot that these members have accepted. */
-  readonly reported: Log.Log<Entry>
-  /** Default: none. */
-  readonly continued?: Continued
-}
-export const Candidate: Message.Message<Candidate> = Message.make("Candidate", {
   nonce: Schema.optionalKey(Schema.Int),
+  /** The members that have promised, this one included, in the order of the members. */
   promises: Schema.Array(NodeId),
+  /** For each slot, the entry with the highest ballot that these members have accepted. */
   reported: Log.schema(Entry),
+  /** Default: none. */
   continued: Schema.optionalKey(Continued),
 })
+export type Candidate = typeof Candidate.Type
 
 /** A slot in phase 2. */
-export interface InFlight {
+export const InFlight = Schema.Struct({
   /** The members that have accepted, the leader included, in the order of the members. */
-  readonly accepted: ReadonlyArray<NodeId>
-  readonly askers: ReadonlyArray<Asker>
-}
-export const InFlight: Schema.Codec<InFlight, unknown> = Schema.Struct({
   accepted: Schema.Array(NodeId),
   askers: Schema.Array(Asker),
 })
+export type InFlight = typeof InFlight.Type
 
 /** The replica leads in the promised ballot, which is its own. Phase 1 is done for all slots from `chosen` on. */
 export interface Leader extends Lead {
@@ -67,32 +58,23 @@ export const Leader: Message.Message<Leader> = Message.make("Leader", {
 })
 
 /** The replica's disk is empty and it has no vote. It asks all others what it may have promised and accepted. */
-export interface Rejoining {
-  readonly _tag: "Rejoining"
+export const Rejoining = Message.make("Rejoining", {
   /** The leader from which it learns. */
-  readonly leader: NodeId | null
-  /** Tells answers to this life of the replica from answers to earlier ones. */
-  readonly nonce: number
-  /** The members that have answered, in the order of the members. */
-  readonly answered: ReadonlyArray<NodeId>
-  /** The members whose disks are empty too, in the order of the members. */
-  readonly blank: ReadonlyArray<NodeId>
-  /** The highest ballot that the members in `answered` have promised. */
-  readonly promised: Ballot
-  /** For each slot, the entry with the highest ballot that they have accepted. The replica must learn all earlier slots. */
-  readonly reported: Log.Log<Entry>
-  /** Default: none. */
-  readonly continued?: Continued
-}
-export const Rejoining: Message.Message<Rejoining> = Message.make("Rejoining", {
   leader: Schema.NullOr(NodeId),
+  /** Tells answers to this life of the replica from answers to earlier ones. */
   nonce: Schema.Int,
+  /** The members that have answered, in the order of the members. */
   answered: Schema.Array(NodeId),
+  /** The members whose disks are empty too, in the order of the members. */
   blank: Schema.Array(NodeId),
+  /** The highest ballot that the members in `answered` have promised. */
   promised: Ballot,
+  /** For each slot, the entry with the highest ballot that they have accepted. The replica must learn all earlier slots. */
   reported: Log.schema(Entry),
+  /** Default: none. */
   continued: Schema.optionalKey(Continued),
 })
+export type Rejoining = typeof Rejoining.Type
 
 /** The state of a replica. */
 export interface ReplicaState extends LogState {

@@ -15,18 +15,14 @@ import { Accepted, Ask, Decided, Learn, Propose } from "./messages.ts"
 import { highest, Proposal } from "./Proposal.ts"
 import { type Rules, rulesOf } from "./rules.ts"
 
-/** The learner does not know the chosen value yet. */
-export interface Learning {
-  readonly _tag: "Learning"
+const Learning = Message.make("Learning", {
   /** The highest proposal that each acceptor has reported. */
-  readonly accepted: { readonly [acceptor: string]: Proposal }
-  /** The addresses that have asked for the value. */
-  readonly waiting: ReadonlyArray<Address.Address>
-}
-const Learning: Message.Message<Learning> = Message.make("Learning", {
   accepted: Schema.Record(Schema.String, Proposal),
+  /** The addresses that have asked for the value. */
   waiting: Schema.Array(Address.Address),
 })
+/** The learner does not know the chosen value yet. */
+export type Learning = typeof Learning.Type
 
 /**
  * A learner's state. None of it is durable: the acceptors hold the chosen value, so a restarted learner asks them

@@ -7,13 +7,8 @@ import { Schema } from "effect"
 import * as Ballot from "../../model/Ballot.ts"
 
 /** A value proposed under a ballot. Each ballot has at most one value. */
-export interface Proposal {
-  readonly ballot: Ballot.Ballot
-  readonly value: Schema.Json
-}
-
-/** Decodes and checks a proposal. */
-export const Proposal: Schema.Codec<Proposal, unknown> = Schema.Struct({ ballot: Ballot.Ballot, value: Schema.Json })
+export const Proposal = Schema.Struct({ ballot: Ballot.Ballot, value: Schema.Json })
+export type Proposal = typeof Proposal.Type
 
 /** The proposal with the highest ballot, if there is any. */
 export const highest = (proposals: Iterable<Proposal | null>): Proposal | null => {

@@ -16,32 +16,21 @@ import { Accept, Decided, Learn, Nack, Prepare, Promise, Propose } from "./messa
 import { Proposal } from "./Proposal.ts"
 import { type Rules, rulesOf } from "./rules.ts"
 
+const Idle = Message.make("Idle", {})
 /** The proposer has had no request yet. */
-export interface Idle {
-  readonly _tag: "Idle"
-}
-const Idle: Message.Message<Idle> = Message.make("Idle", {})
+export type Idle = typeof Idle.Type
 
+const Preparing = Message.make("Preparing", { promises: Schema.Record(Schema.String, Schema.NullOr(Proposal)) })
 /** Phase 1: the acceptors that have promised, each with the last proposal that it had accepted. */
-export interface Preparing {
-  readonly _tag: "Preparing"
-  readonly promises: { readonly [acceptor: string]: Proposal | null }
-}
-const Preparing: Message.Message<Preparing> = Message.make("Preparing", {
-  promises: Schema.Record(Schema.String, Schema.NullOr(Proposal)),
-})
+export type Preparing = typeof Preparing.Type
 
+const Waiting = Message.make("Waiting", {})
 /** The proposer has sent its proposal to the acceptors, or abandoned it. It waits for the decision, or to try again. */
-export interface Waiting {
-  readonly _tag: "Waiting"
-}
-const Waiting: Message.Message<Waiting> = Message.make("Waiting", {})
+export type Waiting = typeof Waiting.Type
 
+const Done = Message.make("Done", {})
 /** A value has been decided. */
-export interface Done {
-  readonly _tag: "Done"
-}
-const Done: Message.Message<Done> = Message.make("Done", {})
+export type Done = typeof Done.Type
 
 /** The state of a proposer. */
 export interface ProposerState {

@@ -11,46 +11,25 @@ import { Proposal } from "./Proposal.ts"
 export { Decided, Learn, Propose } from "../consensus/messages.ts"
 
 /** Phase 1a: a proposer asks an acceptor to reject every ballot below `ballot` from now on. */
-export interface Prepare {
-  readonly _tag: "Prepare"
-  readonly ballot: Ballot
-}
-export const Prepare: Message.Message<Prepare> = Message.make("Prepare", { ballot: Ballot })
+export const Prepare = Message.make("Prepare", { ballot: Ballot })
+export type Prepare = typeof Prepare.Type
 
 /** Phase 1b: an acceptor promises that, and reports the last proposal that it has accepted, if any. */
-export interface Promise {
-  readonly _tag: "Promise"
-  readonly ballot: Ballot
-  readonly accepted: Proposal | null
-}
-export const Promise: Message.Message<Promise> = Message.make("Promise", {
-  ballot: Ballot,
-  accepted: Schema.NullOr(Proposal),
-})
+export const Promise = Message.make("Promise", { ballot: Ballot, accepted: Schema.NullOr(Proposal) })
+export type Promise = typeof Promise.Type
 
 /** Phase 2a: a proposer asks an acceptor to accept a proposal. */
-export interface Accept {
-  readonly _tag: "Accept"
-  readonly proposal: Proposal
-}
-export const Accept: Message.Message<Accept> = Message.make("Accept", { proposal: Proposal })
+export const Accept = Message.make("Accept", { proposal: Proposal })
+export type Accept = typeof Accept.Type
 
 /** Phase 2b: an acceptor tells a learner the last proposal that it has accepted. */
-export interface Accepted {
-  readonly _tag: "Accepted"
-  readonly proposal: Proposal
-}
-export const Accepted: Message.Message<Accepted> = Message.make("Accepted", { proposal: Proposal })
+export const Accepted = Message.make("Accepted", { proposal: Proposal })
+export type Accepted = typeof Accepted.Type
 
 /** An acceptor rejects a ballot, and reports the higher one that it has promised (2.2, the end). */
-export interface Nack {
-  readonly _tag: "Nack"
-  readonly promised: Ballot
-}
-export const Nack: Message.Message<Nack> = Message.make("Nack", { promised: Ballot })
+export const Nack = Message.make("Nack", { promised: Ballot })
+export type Nack = typeof Nack.Type
 
 /** A learner asks an acceptor for the last proposal that it has accepted (2.3). */
-export interface Ask {
-  readonly _tag: "Ask"
-}
-export const Ask: Message.Message<Ask> = Message.make("Ask", {})
+export const Ask = Message.make("Ask", {})
+export type Ask = typeof Ask.Type

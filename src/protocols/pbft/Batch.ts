@@ -10,15 +10,12 @@ import { hasSameCommands } from "../log/Entry.ts"
 import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
 
 /** The commands that one node has asked for at once. A bundle for a read has none. */
-export interface Bundle {
+export const Bundle = Schema.Struct({
   /** The node finds its bundle in the log by this. Nobody else can guess it. */
-  readonly ticket: string
-  readonly commands: ReadonlyArray<Schema.Json>
-}
-export const Bundle: Schema.Codec<Bundle, unknown> = Schema.Struct({
   ticket: Schema.String.check(Schema.isMaxLength(256)),
   commands: Schema.Array(CheckedJson),
 })
+export type Bundle = typeof Bundle.Type
 
 /**
  * The index of a well-formed bundle among others, or -1. A liar may put other commands under a ticket that it has seen. It may
@@ -34,8 +31,8 @@ export const indexOf = (bundles: ReadonlyArray<Bundle>, bundle: Bundle): number 
 export const maxBundles = 64
 
 /** The bundles of one slot. The paper's null request is a batch without any. */
-export type Batch = ReadonlyArray<Bundle>
-export const Batch: Schema.Codec<Batch, unknown> = Schema.Array(Bundle).check(Schema.isMaxLength(maxBundles))
+export const Batch = Schema.Array(Bundle).check(Schema.isMaxLength(maxBundles))
+export type Batch = typeof Batch.Type
 
 /** The commands of a batch, in order. */
 export const commandsOf = (batch: Batch): ReadonlyArray<Schema.Json> => batch.flatMap(({ commands }) => commands)

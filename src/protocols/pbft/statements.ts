@@ -41,68 +41,39 @@ export interface Prepared extends Placement {
 }
 export const Prepared: Message.Message<Prepared> = Message.make("Prepared", placement)
 
+const Image = Schema.Struct({ parts: Schema.Natural, digest: Digest })
 /** Names a snapshot: the number of its parts, and the digest of the list of their digests. */
-export interface Image {
-  readonly parts: number
-  readonly digest: string
-}
+export type Image = typeof Image.Type
 
 /** The signer has decided all slots below `end`. */
-export interface Reached {
-  readonly _tag: "Reached"
-  readonly end: Slot
-  /** A chain of the digests of these slots. */
-  readonly history: string
-  /** Their weight together. */
-  readonly weight: number
-  /** The snapshot of these slots, if the signer has made one. */
-  readonly image: Image | null
-}
-export const Reached: Message.Message<Reached> = Message.make("Reached", {
+export const Reached = Message.make("Reached", {
   end: Slot,
+  /** A chain of the digests of these slots. */
   history: Digest,
+  /** Their weight together. */
   weight: Schema.Natural,
-  image: Schema.NullOr(Schema.Struct({ parts: Schema.Natural, digest: Digest })),
+  /** The snapshot of these slots, if the signer has made one. */
+  image: Schema.NullOr(Image),
 })
+export type Reached = typeof Reached.Type
 
 /** The signer has left all views before this one. */
-export interface Left {
-  readonly _tag: "Left"
-  readonly view: number
-  /** Its stable checkpoint: C in the paper. */
-  readonly stable: Certificate<Reached> | null
-  /** For each later slot, the latest batch that it has prepared: P in the paper. */
-  readonly prepared: ReadonlyArray<Certificate<Accepted>>
-}
-export const Left: Message.Message<Left> = Message.make("Left", {
+export const Left = Message.make("Left", {
   view: Schema.Natural,
+  /** Its stable checkpoint: C in the paper. */
   stable: Schema.NullOr(certificateOf(Reached)),
+  /** For each later slot, the latest batch that it has prepared: P in the paper. */
   prepared: Schema.Array(certificateOf(Accepted)),
 })
+export type Left = typeof Left.Type
 
 /** The primary begins its view with these batches in the slots from `first` on: O in the paper. */
-export interface Begun {
-  readonly _tag: "Begun"
-  readonly view: number
-  readonly first: Slot
-  readonly digests: ReadonlyArray<string>
-}
-export const Begun: Message.Message<Begun> = Message.make("Begun", {
-  view: Schema.Natural,
-  first: Slot,
-  digests: Schema.Array(Digest),
-})
+export const Begun = Message.make("Begun", { view: Schema.Natural, first: Slot, digests: Schema.Array(Digest) })
+export type Begun = typeof Begun.Type
 
 /** The signer's client has made these requests. The signature is the ticket of their bundle. */
-export interface Asked {
-  readonly _tag: "Asked"
-  readonly proposal: number | null
-  readonly read: number | null
-}
-export const Asked: Message.Message<Asked> = Message.make("Asked", {
-  proposal: Schema.NullOr(Schema.Int),
-  read: Schema.NullOr(Schema.Int),
-})
+export const Asked = Message.make("Asked", { proposal: Schema.NullOr(Schema.Int), read: Schema.NullOr(Schema.Int) })
+export type Asked = typeof Asked.Type
 
 /** The slot below which a checkpoint covers the log. */
 export const endOf = (checkpoint: Certificate<Reached> | null): Slot =>

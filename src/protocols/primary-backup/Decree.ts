@@ -13,10 +13,10 @@ import * as Message from "../../role/Message.ts"
 import { nested } from "../../role/nested.ts"
 import type { Role } from "../../role/Role.ts"
 import type { Program, Situation } from "../../role/Step.ts"
-import { Acceptor, type AcceptorState } from "../paxos/Acceptor.ts"
-import { type LearnerState, makeLearner } from "../paxos/Learner.ts"
+import { Acceptor } from "../paxos/Acceptor.ts"
+import { makeLearner } from "../paxos/Learner.ts"
 import { Accept, Accepted, Nack, Prepare, Promise, Propose } from "../paxos/messages.ts"
-import { makeProposer, type ProposerState } from "../paxos/Proposer.ts"
+import { makeProposer } from "../paxos/Proposer.ts"
 import { patience } from "../paxos/roles.ts"
 import { nodesOf, View } from "./View.ts"
 
@@ -24,12 +24,8 @@ const Phase = Message.union([Prepare, Promise, Nack, Accept, Accepted])
 const isPhase = Schema.is(Phase)
 
 /** A message of the instance that decides the view with the number `instance`. */
-export interface Paxos {
-  readonly _tag: "Paxos"
-  readonly instance: number
-  readonly message: Prepare | Promise | Nack | Accept | Accepted
-}
-export const Paxos: Message.Message<Paxos> = Message.make("Paxos", { instance: Schema.Natural, message: Phase })
+export const Paxos = Message.make("Paxos", { instance: Schema.Natural, message: Phase })
+export type Paxos = typeof Paxos.Type
 
 const proposerAmong = (acceptors: number) => makeProposer(majority(acceptors), patience)
 const learnerAmong = (acceptors: number) => makeLearner(majority(acceptors), patience.poll)
@@ -38,16 +34,8 @@ const learnerAmong = (acceptors: number) => makeLearner(majority(acceptors), pat
 const [Proposer, Learner] = [proposerAmong(1), learnerAmong(1)]
 
 /** A member's part in an instance. */
-export interface Decree {
-  readonly acceptor: AcceptorState
-  readonly proposer: ProposerState
-  readonly learner: LearnerState
-}
-export const Decree: Schema.Codec<Decree, unknown> = Schema.Struct({
-  acceptor: Acceptor.state,
-  proposer: Proposer.state,
-  learner: Learner.state,
-})
+export const Decree = Schema.Struct({ acceptor: Acceptor.state, proposer: Proposer.state, learner: Learner.state })
+export type Decree = typeof Decree.Type
 
 /** An instance in which nothing has happened. */
 export const initial = (start: Omit<Situation, "from">): Decree => ({

@@ -12,18 +12,17 @@ import { Slot } from "../../model/Slot.ts"
 import { Ping } from "./messages.ts"
 import type { ServerId } from "./View.ts"
 
-/** A server that counts as alive. */
-export interface Alive {
-  readonly ping: Ping
+const Alive = Schema.Struct({
+  ping: Ping.schema,
   /** The senders of the pings that were counted since. */
-  readonly since: ReadonlyArray<NodeId>
-}
+  since: Schema.Array(NodeId),
+})
+/** A server that counts as alive. */
+export type Alive = typeof Alive.Type
 
 /** At most one entry per node, in the order of their names. */
-export type Roster = ReadonlyArray<Alive>
-export const Roster: Schema.Codec<Roster, unknown> = Schema.Array(
-  Schema.Struct({ ping: Ping.schema, since: Schema.Array(NodeId) }),
-)
+export const Roster = Schema.Array(Alive)
+export type Roster = typeof Roster.Type
 
 /** Takes these servers for alive before they have pinged. None of them counts as in step. */
 export const presume = (servers: ReadonlyArray<ServerId>): Roster =>

@@ -20,11 +20,8 @@ import { fields as serverFields, type ServerState } from "./state.ts"
 import type { Policy } from "./succession.ts"
 
 /** The number of the sender's group; 0 asks for it. */
-interface Group {
-  readonly _tag: "Group"
-  readonly groupNumber: number
-}
-const Group: Message.Message<Group> = Message.make("Group", { groupNumber: Schema.Natural })
+const Group = Message.make("Group", { groupNumber: Schema.Natural })
+type Group = typeof Group.Type
 
 /** The state of a subscriber. */
 export interface SubscriberState extends ServerState {

@@ -8,29 +8,25 @@ import { NodeId } from "../../model/NodeId.ts"
 import { Slot } from "../../model/Slot.ts"
 
 /** A node with its disk. A node that has lost its disk is another server, so no earlier view counts on it. */
-export interface ServerId {
-  readonly node: NodeId
+export const ServerId = Schema.Struct({
+  node: NodeId,
   /** A random number, drawn when the node found its disk empty. */
-  readonly disk: number
-}
-export const ServerId: Schema.Codec<ServerId, unknown> = Schema.Struct({ node: NodeId, disk: Schema.Natural })
+  disk: Schema.Natural,
+})
+export type ServerId = typeof ServerId.Type
 
 /** Whether both name the same node on the same disk. */
 export const isSame = (one: ServerId, other: ServerId | null): boolean =>
   one.node === other?.node && one.disk === other.disk
 
 /** A view of a group. Servers that it does not name are idle. */
-export interface View {
+export const View = Schema.Struct({
   /** Views count from 1. A number names one view, for ever. */
-  readonly number: number
-  readonly primary: ServerId | null
-  readonly backups: ReadonlyArray<ServerId>
-}
-export const View: Schema.Codec<View, unknown> = Schema.Struct({
   number: Schema.Natural,
   primary: Schema.NullOr(ServerId),
   backups: Schema.Array(ServerId),
 })
+export type View = typeof View.Type
 
 /** A group before its first view. Only this view has no primary. */
 export const none: View = { number: 0, primary: null, backups: [] }
@@ -52,10 +48,10 @@ export const format = ({ backups, number, primary }: View): string =>
     : [`view ${number}: primary ${primary.node}`, ...backups.map(({ node }) => `backup ${node}`)].join(", ")
 
 /** How far a server has come. */
-export interface Viewstamp {
+export const Viewstamp = Schema.Struct({
   /** The latest view in which it was in step: it held everything that the primary held when that view began. */
-  readonly view: number
+  view: Schema.Natural,
   /** The end of its log. */
-  readonly slot: Slot
-}
-export const Viewstamp: Schema.Codec<Viewstamp, unknown> = Schema.Struct({ view: Schema.Natural, slot: Slot })
+  slot: Slot,
+})
+export type Viewstamp = typeof Viewstamp.Type

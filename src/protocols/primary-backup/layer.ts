@@ -4,7 +4,6 @@
  * @module
  */
 import { Duration, Effect, Layer, Option, Schema, Stream } from "effect"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import type { Network } from "../../network/Network.ts"
 import type { Role } from "../../role/Role.ts"
 import type { Storage } from "../../storage/Storage.ts"
@@ -38,11 +37,8 @@ export interface PaxosOptions extends Options {
   readonly rejoin?: boolean
 }
 
-const InvalidGroupBase: TaggedErrorClass<InvalidGroup, "InvalidGroup", { readonly problem: Schema.String }> = Schema
-  .TaggedError<InvalidGroup>()("InvalidGroup", { problem: Schema.String })
-
 /** No group can work with these options. */
-export class InvalidGroup extends InvalidGroupBase {
+export class InvalidGroup extends Schema.TaggedError<InvalidGroup>()("InvalidGroup", { problem: Schema.String }) {
   override get message(): string {
     return `primary/backup: ${this.problem}`
   }

@@ -17,14 +17,9 @@ export interface ViewSourceService {
   readonly ping: (ping: Ping, policy: Policy) => Effect.Effect<View, Error>
 }
 
-const ViewSourceBase: Context.ServiceClass<
-  ViewSource,
-  "@synod/synod/protocols/primary-backup/ViewSource",
-  ViewSourceService
-> = Context.Service<ViewSource, ViewSourceService>()("@synod/synod/protocols/primary-backup/ViewSource")
-
 /** The source of this server's views. `ViewService.layer` provides it. */
-export class ViewSource extends ViewSourceBase {}
+export class ViewSource
+  extends Context.Service<ViewSource, ViewSourceService>()("@synod/synod/protocols/primary-backup/ViewSource") {}
 
 const isPing = Schema.is(Ping.schema)
 

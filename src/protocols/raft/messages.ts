@@ -9,36 +9,28 @@ import { Slot } from "../../model/Slot.ts"
 import * as Message from "../../role/Message.ts"
 
 /** The sender stands for election in `term`. */
-export interface RequestVote {
-  readonly _tag: "RequestVote"
-  readonly term: number
-  /** The term of the candidate's last entry, 0 without one. */
-  readonly lastTerm: number
-  /** The end of the candidate's log: the slot after its last entry. */
-  readonly end: Slot
-  /** Names this election. A candidate that has lost its disk may stand twice in a term, and old votes must not count. */
-  readonly nonce: number
-}
-export const RequestVote: Message.Message<RequestVote> = Message.make("RequestVote", {
+export const RequestVote = Message.make("RequestVote", {
   term: Schema.Natural,
+  /** The term of the candidate's last entry, 0 without one. */
   lastTerm: Schema.Natural,
+  /** The end of the candidate's log: the slot after its last entry. */
   end: Slot,
+  /** Names this election. A candidate that has lost its disk may stand twice in a term, and old votes must not count. */
   nonce: Schema.Int,
 })
+export type RequestVote = typeof RequestVote.Type
 
 /** The sender votes for the candidate in `term`. */
-export interface Vote {
-  readonly _tag: "Vote"
-  readonly term: number
+export const Vote = Message.make("Vote", {
+  term: Schema.Natural,
   /** From the request. */
-  readonly nonce: number
-}
-export const Vote: Message.Message<Vote> = Message.make("Vote", { term: Schema.Natural, nonce: Schema.Int })
+  nonce: Schema.Int,
+})
+export type Vote = typeof Vote.Type
 
 /** The sender refuses a candidate or a leader of an earlier term. */
-export interface Outdated {
-  readonly _tag: "Outdated"
+export const Outdated = Message.make("Outdated", {
   /** The term of the sender. */
-  readonly term: number
-}
-export const Outdated: Message.Message<Outdated> = Message.make("Outdated", { term: Schema.Natural })
+  term: Schema.Natural,
+})
+export type Outdated = typeof Outdated.Type

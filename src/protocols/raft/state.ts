@@ -13,17 +13,13 @@ import type { Leader, OrderedState } from "../log/ordered/state.ts"
 import type { Follower, PreCandidate } from "../log/state.ts"
 
 /** The replica stands for election in its current term. */
-export interface Candidate {
-  readonly _tag: "Candidate"
+export const Candidate = Message.make("Candidate", {
   /** Only votes with this nonce count. */
-  readonly nonce: number
-  /** The members that have voted for it, itself included, in the order of the members. */
-  readonly votes: ReadonlyArray<NodeId>
-}
-export const Candidate: Message.Message<Candidate> = Message.make("Candidate", {
   nonce: Schema.Int,
+  /** The members that have voted for it, itself included, in the order of the members. */
   votes: Schema.Array(NodeId),
 })
+export type Candidate = typeof Candidate.Type
 
 /** The state of a replica. */
 export interface RaftState extends OrderedState {

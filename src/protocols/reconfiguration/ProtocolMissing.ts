@@ -4,21 +4,14 @@
  * @module
  */
 import { Schema } from "effect"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { NodeId } from "../../model/NodeId.ts"
 
-const ProtocolMissingBase: TaggedErrorClass<ProtocolMissing, "ProtocolMissing", {
-  readonly node: typeof NodeId
-  readonly protocol: Schema.String
-  readonly isPast: Schema.Boolean
-}> = Schema.TaggedError<ProtocolMissing>()("ProtocolMissing", {
+/** The cluster runs a protocol that the program does not have, or has run one whose state is still on the disk. */
+export class ProtocolMissing extends Schema.TaggedError<ProtocolMissing>()("ProtocolMissing", {
   node: NodeId,
   protocol: Schema.String,
   isPast: Schema.Boolean,
-})
-
-/** The cluster runs a protocol that the program does not have, or has run one whose state is still on the disk. */
-export class ProtocolMissing extends ProtocolMissingBase {
+}) {
   override get message(): string {
     const { isPast, node, protocol } = this
     return `the cluster ${isPast ? "has run" : "runs"} "${protocol}", which this program does not know. ` +

@@ -11,7 +11,6 @@ import { View } from "../../model/View.ts"
 import * as Message from "../../role/Message.ts"
 import { Entry } from "../log/Entry.ts"
 import { Image } from "../log/Image.ts"
-import type { Received } from "../log/messages.ts"
 
 /** A message between the replicas of one view. It keeps the tag of the message inside, for traces and metrics. */
 export interface InView extends Message.Any {
@@ -28,114 +27,71 @@ export const inView = (protocol: string, message: Schema.Codec<Message.Any, unkn
 export const isInView = (message: Message.Any): message is InView => "inView" in message
 
 /** The sender is in this view, and holds all slots below `chosen`. */
-export interface Announce {
-  readonly _tag: "Announce"
-  readonly view: number
-  readonly chosen: Slot
-  /** Whether the receiver is a member or a learner of that view. */
-  readonly isListed: boolean
-}
-export const Announce: Message.Message<Announce> = Message.make("Announce", {
+export const Announce = Message.make("Announce", {
   view: Schema.Natural,
   chosen: Slot,
+  /** Whether the receiver is a member or a learner of that view. */
   isListed: Schema.Boolean,
 })
+export type Announce = typeof Announce.Type
 
 /** Asks for the decided slots from `first` on, or for the rest of the snapshot that has replaced them. */
-export interface Fetch {
-  readonly _tag: "Fetch"
-  readonly first: Slot
-  readonly received: Received | null
-}
-export const Fetch: Message.Message<Fetch> = Message.make("Fetch", {
+export const Fetch = Message.make("Fetch", {
   first: Slot,
   received: Schema.NullOr(Schema.Struct({ image: Image, length: Schema.Natural })),
 })
+export type Fetch = typeof Fetch.Type
 
 /** Decided slots from `first` on. The sender is in `view`, and holds all slots below `chosen`. */
-export interface FetchedSlots {
-  readonly _tag: "FetchedSlots"
-  readonly view: View
-  readonly chosen: Slot
-  readonly first: Slot
-  readonly entries: ReadonlyArray<Entry>
-  /** The latest leadership in which the sender takes part. Absent until it holds a decided slot of `view`, and in older versions. */
-  readonly ballot?: Ballot
-}
-export const FetchedSlots: Message.Message<FetchedSlots> = Message.make("FetchedSlots", {
+export const FetchedSlots = Message.make("FetchedSlots", {
   view: View,
   chosen: Slot,
   first: Slot,
   entries: Schema.Array(Entry),
+  /** The latest leadership in which the sender takes part. Absent until it holds a decided slot of `view`, and in older versions. */
   ballot: Schema.optionalKey(Ballot),
 })
+export type FetchedSlots = typeof FetchedSlots.Type
 
 /** Parts of the sender's snapshot, from `index` on. */
-export interface FetchedParts {
-  readonly _tag: "FetchedParts"
-  readonly image: Image
-  readonly index: number
-  readonly parts: ReadonlyArray<string>
-}
-export const FetchedParts: Message.Message<FetchedParts> = Message.make("FetchedParts", {
+export const FetchedParts = Message.make("FetchedParts", {
   image: Image,
   index: Schema.Natural,
   parts: Schema.Array(Schema.String),
 })
+export type FetchedParts = typeof FetchedParts.Type
 
 /** A founder runs, and has admitted the receiver. */
-export interface Greeting {
-  readonly _tag: "Greeting"
-  readonly isAnswer: boolean
-}
-export const Greeting: Message.Message<Greeting> = Message.make("Greeting", { isAnswer: Schema.Boolean })
+export const Greeting = Message.make("Greeting", { isAnswer: Schema.Boolean })
+export type Greeting = typeof Greeting.Type
 
 /** Asks for a report to the client. The client's own node passes it on to all others of its view. */
-export interface Poll {
-  readonly _tag: "Poll"
-  readonly client: Address
-  readonly nonce: number
-}
-export const Poll: Message.Message<Poll> = Message.make("Poll", { client: Address, nonce: Schema.Natural })
+export const Poll = Message.make("Poll", { client: Address, nonce: Schema.Natural })
+export type Poll = typeof Poll.Type
 
 /** The state of a node. It holds all slots below `chosen` on its disk. */
-export interface Report {
-  readonly _tag: "Report"
-  readonly nonce: number
-  readonly view: number
-  readonly chosen: Slot
-  readonly disk: number
-  readonly votes: boolean
-  /** The address at which the node runs, by its own settings. */
-  readonly address: string
-  /** How much of a snapshot the node has copied, in percent; `null` unless it is copying one. */
-  readonly copied: number | null
-  /** The names of the protocols that the node can run. Absent if it knows only the common ones. */
-  readonly protocols?: ReadonlyArray<string>
-}
-export const Report: Message.Message<Report> = Message.make("Report", {
+export const Report = Message.make("Report", {
   nonce: Schema.Natural,
   view: Schema.Natural,
   chosen: Slot,
   disk: Schema.Natural,
   votes: Schema.Boolean,
+  /** The address at which the node runs, by its own settings. */
   address: Schema.String,
+  /** How much of a snapshot the node has copied, in percent; `null` unless it is copying one. */
   copied: Schema.NullOr(Schema.Natural),
+  /** The names of the protocols that the node can run. Absent if it knows only the common ones. */
   protocols: Schema.optionalKey(Schema.Array(Schema.String)),
 })
+export type Report = typeof Report.Type
 
 /** This node is in a view, and holds all slots before its start. Emitted after each start, too. */
-export interface Entered {
-  readonly _tag: "Entered"
-  readonly view: View
-}
-export const Entered: Message.Message<Entered> = Message.make("Entered", { view: View })
+export const Entered = Message.make("Entered", { view: View })
+export type Entered = typeof Entered.Type
 
 /** This member has lost its disk, and has no vote for the rest of the view. It follows `Entered`. */
-export interface Sidelined {
-  readonly _tag: "Sidelined"
-}
-export const Sidelined: Message.Message<Sidelined> = Message.make("Sidelined", {})
+export const Sidelined = Message.make("Sidelined", {})
+export type Sidelined = typeof Sidelined.Type
 
 /** The messages that nodes exchange across views. */
 export type Between = Announce | Fetch | FetchedSlots | FetchedParts | Greeting | Poll

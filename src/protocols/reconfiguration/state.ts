@@ -17,14 +17,11 @@ import type { Replaceable } from "../log/restore.ts"
 import type { InView } from "./messages.ts"
 
 /** The node runs no replica: it is a learner, the view does not list it, it still copies, or its disk is empty. */
-export interface Standby {
-  readonly _tag: "Standby"
+export const Standby = Message.make("Standby", {
   /** The other founders that this one has not met yet. */
-  readonly unmet?: ReadonlyArray<NodeId>
-}
-export const Standby: Message.Message<Standby> = Message.make("Standby", {
   unmet: Schema.optionalKey(Schema.Array(NodeId)),
 })
+export type Standby = typeof Standby.Type
 
 /** Decided slots on their way from another node. */
 export interface Copy {

@@ -15,17 +15,13 @@ import { Extent, type Leader, type OrderedState } from "../log/ordered/state.ts"
 import type { Follower, PreCandidate } from "../log/state.ts"
 
 /** The replica has entered a view that has not begun yet. */
-export interface Changing {
-  readonly _tag: "Changing"
+export const Changing = Message.make("Changing", {
   /** At the primary of the view: only reports with this nonce count. Elsewhere `null`. */
-  readonly nonce: number | null
-  /** At the primary of the view: where the logs of other members end. */
-  readonly reports: ReadonlyArray<{ readonly node: NodeId; readonly extent: Extent }>
-}
-export const Changing: Message.Message<Changing> = Message.make("Changing", {
   nonce: Schema.NullOr(Schema.Int),
+  /** At the primary of the view: where the logs of other members end. */
   reports: Schema.Array(Schema.Struct({ node: NodeId, extent: Extent })),
 })
+export type Changing = typeof Changing.Type
 
 /** The state of a replica. */
 export interface ViewstampedState extends OrderedState {

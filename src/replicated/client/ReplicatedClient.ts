@@ -174,14 +174,9 @@ export const make: (
   },
 )
 
-const ReplicatedClientBase: Context.ServiceClass<
-  ReplicatedClient,
-  "@synod/synod/replicated/ReplicatedClient",
-  ReplicatedClientService
-> = Context.Service<ReplicatedClient, ReplicatedClientService>()("@synod/synod/replicated/ReplicatedClient")
-
 /** The client that gives access to all services. */
-export class ReplicatedClient extends ReplicatedClientBase {
+export class ReplicatedClient
+  extends Context.Service<ReplicatedClient, ReplicatedClientService>()("@synod/synod/replicated/ReplicatedClient") {
   /** A client that reaches its nodes through these transports. */
   static readonly layer = (
     transports: ReadonlyArray<Transport>,

@@ -4,22 +4,7 @@
  * @module
  */
 import { Schema } from "effect"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { Position } from "../wire/Position.ts"
-
-const UnavailableBase: TaggedErrorClass<Unavailable, "Unavailable", {
-  readonly problem: Schema.String
-  readonly mayTakeEffect: Schema.optionalKey<Schema.Boolean>
-  /** The cluster has refused the call for now, and other nodes would too. */
-  readonly isRefused: Schema.optionalKey<Schema.Boolean>
-  /** The client's scope has closed, so only another client can try again. */
-  readonly isClosed: Schema.optionalKey<Schema.Boolean>
-}> = Schema.TaggedError<Unavailable>()("Unavailable", {
-  problem: Schema.String,
-  mayTakeEffect: Schema.optionalKey(Schema.Boolean),
-  isRefused: Schema.optionalKey(Schema.Boolean),
-  isClosed: Schema.optionalKey(Schema.Boolean),
-})
 
 /** A problem begins with the address of its node. That is no URL if the node runs in this process, as in a test. */
 const isAboutUrl = (problem: string): boolean => /^\w+:\/\//.test(problem)
@@ -30,7 +15,14 @@ const isAboutUrl = (problem: string): boolean => /^\w+:\/\//.test(problem)
  * The one exception is a change of the members or the protocol that a node may have received. Then `mayTakeEffect` is
  * true. It is safe to try that again too.
  */
-export class Unavailable extends UnavailableBase {
+export class Unavailable extends Schema.TaggedError<Unavailable>()("Unavailable", {
+  problem: Schema.String,
+  mayTakeEffect: Schema.optionalKey(Schema.Boolean),
+  /** The cluster has refused the call for now, and other nodes would too. */
+  isRefused: Schema.optionalKey(Schema.Boolean),
+  /** The client's scope has closed, so only another client can try again. */
+  isClosed: Schema.optionalKey(Schema.Boolean),
+}) {
   override get message(): string {
     if (this.mayTakeEffect === true) {
       return "the change is not confirmed, but may still take effect. Once the cluster answers, the list of members shows " +
@@ -47,56 +39,34 @@ export class Unavailable extends UnavailableBase {
 /** The error of every request after the client's scope has closed. */
 export const clientClosed: Unavailable = new Unavailable({ problem: "the client is closed", isClosed: true })
 
-const OutcomeUnknownBase: TaggedErrorClass<OutcomeUnknown, "OutcomeUnknown", {
-  readonly service: Schema.String
-  readonly procedure: Schema.String
-  readonly problem: Schema.String
-}> = Schema.TaggedError<OutcomeUnknown>()("OutcomeUnknown", {
-  service: Schema.String,
-  procedure: Schema.String,
-  problem: Schema.String,
-})
-
 /**
  * No answer came in time, and a replica may have received the call. It may have taken effect, may still do so, or may
  * never do so. Calling again could do it twice: read the state first, or make calls that may be repeated.
  */
-export class OutcomeUnknown extends OutcomeUnknownBase {
+export class OutcomeUnknown extends Schema.TaggedError<OutcomeUnknown>()("OutcomeUnknown", {
+  service: Schema.String,
+  procedure: Schema.String,
+  problem: Schema.String,
+}) {
   override get message(): string {
     return `${this.service}.${this.procedure} may or may not have taken effect, because no answer came in time: ` +
       `read the state before calling again (${this.problem})`
   }
 }
 
-const SessionExpiredBase: TaggedErrorClass<SessionExpired, "SessionExpired", {
-  readonly service: Schema.String
-  readonly procedure: Schema.String
-}> = Schema.TaggedError<SessionExpired>()("SessionExpired", { service: Schema.String, procedure: Schema.String })
-
 /**
  * The client was away for so long that its session expired, and with it the answer to a call. The call either took
  * effect before that, or never will. The next call opens a new session.
  */
-export class SessionExpired extends SessionExpiredBase {
+export class SessionExpired extends Schema.TaggedError<SessionExpired>()("SessionExpired", {
+  service: Schema.String,
+  procedure: Schema.String,
+}) {
   override get message(): string {
     return `${this.service}.${this.procedure} may or may not have taken effect, because the session expired before its answer ` +
       `came: read the state before calling again`
   }
 }
-
-const RejectedBase: TaggedErrorClass<Rejected, "Rejected", {
-  readonly service: Schema.String
-  readonly procedure: Schema.String
-  readonly problem: Schema.String
-  readonly reason: Schema.optionalKey<Schema.Literals<readonly ["KeyReused", "Aborted", "Refused"]>>
-  readonly denial: Schema.optionalKey<typeof Schema.Json>
-}> = Schema.TaggedError<Rejected>()("Rejected", {
-  service: Schema.String,
-  procedure: Schema.String,
-  problem: Schema.String,
-  reason: Schema.optionalKey(Schema.Literals(["KeyReused", "Aborted", "Refused"])),
-  denial: Schema.optionalKey(Schema.Json),
-})
 
 /**
  * The replicas refuse the request, and nothing was done. Either they run another version of the service, without this
@@ -107,36 +77,28 @@ const RejectedBase: TaggedErrorClass<Rejected, "Rejected", {
  * middleware denies a watch in JSON, `denial` is the JSON of its error; a service's own `watch` fails with that
  * error instead.
  */
-export class Rejected extends RejectedBase {
+export class Rejected extends Schema.TaggedError<Rejected>()("Rejected", {
+  service: Schema.String,
+  procedure: Schema.String,
+  problem: Schema.String,
+  reason: Schema.optionalKey(Schema.Literals(["KeyReused", "Aborted", "Refused"])),
+  denial: Schema.optionalKey(Schema.Json),
+}) {
   override get message(): string {
     return `${this.service}.${this.procedure} was rejected and not done: ${this.problem}`
   }
 }
 
-const TokenRefusedBase: TaggedErrorClass<TokenRefused, "TokenRefused", {
-  readonly address: Schema.String
-  readonly isShown: Schema.Boolean
-}> = Schema.TaggedError<TokenRefused>()("TokenRefused", { address: Schema.String, isShown: Schema.Boolean })
-
 /** Every node that is up requires a token, and the client showed none or a wrong one. Nothing was done. */
-export class TokenRefused extends TokenRefusedBase {
+export class TokenRefused extends Schema.TaggedError<TokenRefused>()("TokenRefused", {
+  address: Schema.String,
+  isShown: Schema.Boolean,
+}) {
   override get message(): string {
     const fault = this.isShown ? "does not take the token that it was shown" : "wants a token, and was shown none"
     return `${this.address} ${fault}: give the nodes' token (option "token"; synod: SYNOD_TOKEN or --token)`
   }
 }
-
-const ChangesCompactedBase: TaggedErrorClass<ChangesCompacted, "ChangesCompacted", {
-  readonly service: Schema.String
-  readonly first: Schema.Natural
-  readonly isVoid: Schema.optional<typeof Schema.Boolean>
-  readonly end: Schema.optional<typeof Position>
-}> = Schema.TaggedError<ChangesCompacted>()("ChangesCompacted", {
-  service: Schema.String,
-  first: Schema.Natural,
-  isVoid: Schema.optional(Schema.Boolean),
-  end: Schema.optional(Position),
-})
 
 /**
  * A watch cannot continue: read the state again, then watch from there. Either the nodes have dropped changes that the watch
@@ -144,7 +106,12 @@ const ChangesCompactedBase: TaggedErrorClass<ChangesCompacted, "ChangesCompacted
  * the watch received before; then `isVoid` is true. If you read the state after this error, you can continue after `end`,
  * which a watch with `progress` receives.
  */
-export class ChangesCompacted extends ChangesCompactedBase {
+export class ChangesCompacted extends Schema.TaggedError<ChangesCompacted>()("ChangesCompacted", {
+  service: Schema.String,
+  first: Schema.Natural,
+  isVoid: Schema.optional(Schema.Boolean),
+  end: Schema.optional(Position),
+}) {
   override get message(): string {
     const cure = "read the state, then watch from there"
     return this.isVoid === true

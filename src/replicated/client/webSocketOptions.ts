@@ -4,7 +4,6 @@
  * @module
  */
 import { type Redacted, Schema } from "effect"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import type { Options as ClientOptions } from "./ReplicatedClient.ts"
 
 /** TLS settings of a client. */
@@ -42,11 +41,8 @@ export interface Options extends ClientOptions {
   readonly tls?: Tls
 }
 
-const InvalidUrlsBase: TaggedErrorClass<InvalidUrls, "InvalidUrls", { readonly problem: Schema.String }> = Schema
-  .TaggedError<InvalidUrls>()("InvalidUrls", { problem: Schema.String })
-
 /** The options of a client are invalid: no URL, a wrong one, or a token, key or certificate that cannot be used. */
-export class InvalidUrls extends InvalidUrlsBase {
+export class InvalidUrls extends Schema.TaggedError<InvalidUrls>()("InvalidUrls", { problem: Schema.String }) {
   override get message(): string {
     return `the nodes of a client: ${this.problem}`
   }

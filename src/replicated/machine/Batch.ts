@@ -65,36 +65,20 @@ export const Call: Message.Message<Omit<Call, typeof decoded>> = Message.make("C
 })
 
 /** Gives a read a place in the queue for these locks. Only the replica that holds the read back knows its name. */
-export interface AwaitLocks {
-  readonly _tag: "AwaitLocks"
-  readonly name: string
-  readonly locks: ReadonlyArray<Lock>
-}
-export const AwaitLocks: Message.Message<AwaitLocks> = Message.make("AwaitLocks", {
-  name: Schema.String,
-  locks: Schema.Array(Lock),
-})
+export const AwaitLocks = Message.make("AwaitLocks", { name: Schema.String, locks: Schema.Array(Lock) })
+export type AwaitLocks = typeof AwaitLocks.Type
 
 /** Keeps a session from expiring. */
-export interface KeepAlive {
-  readonly _tag: "KeepAlive"
-  readonly session: string
-}
-export const KeepAlive: Message.Message<KeepAlive> = Message.make("KeepAlive", { session: Schema.String })
+export const KeepAlive = Message.make("KeepAlive", { session: Schema.String })
+export type KeepAlive = typeof KeepAlive.Type
 
 /** Ends a session. */
-export interface Close {
-  readonly _tag: "Close"
-  readonly session: string
-}
-export const Close: Message.Message<Close> = Message.make("Close", { session: Schema.String })
+export const Close = Message.make("Close", { session: Schema.String })
+export type Close = typeof Close.Type
 
 /** Sets the limits. */
-export interface Configure {
-  readonly _tag: "Configure"
-  readonly limits: Limits
-}
-export const Configure: Message.Message<Configure> = Message.make("Configure", { limits: Limits })
+export const Configure = Message.make("Configure", { limits: Limits })
+export type Configure = typeof Configure.Type
 
 /** An entry. The state machine applies each entry as a whole, and answers it. */
 export type Entry = Open | Call | AwaitLocks | KeepAlive | Close | Configure
@@ -106,8 +90,8 @@ export interface Founding {
 }
 
 /** Names an index of some table in the state of a service. */
-export type IndexName = readonly [service: string, index: string]
-export const IndexName: Schema.Codec<IndexName> = Schema.Tuple([Schema.String, Schema.String])
+export const IndexName = Schema.Tuple([Schema.String, Schema.String])
+export type IndexName = typeof IndexName.Type
 
 /**
  * Entries that are evaluated together. A batch without any is a tick: it advances the service's time, and runs what is due.

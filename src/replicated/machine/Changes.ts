@@ -19,16 +19,12 @@ export type Changes = ReadonlyArray<Schema.Json>
  * The part of a snapshot for the changes of a service: the index of the first call kept, the changes of each call from there
  * on, and their epochs. Nodes that know only rules 0 neither write nor read the epochs.
  */
-export interface Image {
-  readonly first: number
-  readonly kept: ReadonlyArray<Changes>
-  readonly epochs?: typeof EpochsImage.Type | undefined
-}
-export const Image: Schema.Codec<Image, unknown> = Schema.Struct({
+export const Image = Schema.Struct({
   first: Schema.Natural,
   kept: Schema.Array(Schema.Array(Schema.Json)),
   epochs: Schema.optional(EpochsImage),
 })
+export type Image = typeof Image.Type
 
 /** The changes of one call that concern a watch, and the position of the watch after them. */
 export interface Indexed extends Position {

@@ -112,14 +112,8 @@ export class DueRow {
 }
 
 /** After a defect: the last row that failed in each index, and when to try them again. */
-export interface Skipped {
-  readonly untilMs: number
-  readonly after: { readonly [name: string]: Cursor }
-}
-export const Skipped: Schema.Codec<Skipped, unknown> = Schema.Struct({
-  untilMs: Schema.Natural,
-  after: Schema.Record(Schema.String, Cursor),
-})
+export const Skipped = Schema.Struct({ untilMs: Schema.Natural, after: Schema.Record(Schema.String, Cursor) })
+export type Skipped = typeof Skipped.Type
 
 /** How long rows are skipped after the first defect. Old entries depend on it, so only new rules can change it. */
 const skippedMs = 10_000

@@ -38,18 +38,8 @@ export interface DueImage {
 const time = Schema.NullOr(Schema.Finite)
 
 /** When a service next runs without a call: by its time, and by the date. The rest is for the next leader. */
-export interface Due {
-  readonly atMs: number | null
-  readonly dateMs: number | null
-  readonly deadlineMs: number | null
-  readonly skipped?: Skipped
-}
-export const Due: Schema.Codec<Due, unknown> = Schema.Struct({
-  atMs: time,
-  dateMs: time,
-  deadlineMs: time,
-  skipped: Schema.optionalKey(Skipped),
-})
+export const Due = Schema.Struct({ atMs: time, dateMs: time, deadlineMs: time, skipped: Schema.optionalKey(Skipped) })
+export type Due = typeof Due.Type
 
 /** Nothing is due. */
 export const never: Due = { atMs: null, dateMs: null, deadlineMs: null }

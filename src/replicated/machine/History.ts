@@ -8,22 +8,16 @@ import { chain, ofNumber } from "../../model/digest/hash.ts"
 import type { Head } from "./Batch.ts"
 
 /** The history of a cluster that has an id. */
-export interface History {
-  readonly id: string
-  /** The checksum of the backup from which the cluster was restored, and the ids of the clusters before it. */
-  readonly source: string | null
-  readonly ancestors: ReadonlyArray<string>
-  /** How many batches came before the one that brought the id. */
-  readonly since: number
-  readonly digest: number
-}
-export const History: Schema.Codec<History, unknown> = Schema.Struct({
+export const History = Schema.Struct({
   id: Schema.String,
+  /** The checksum of the backup from which the cluster was restored, and the ids of the clusters before it. */
   source: Schema.NullOr(Schema.String),
   ancestors: Schema.Array(Schema.String),
+  /** How many batches came before the one that brought the id. */
   since: Schema.Natural,
   digest: Schema.Int,
 })
+export type History = typeof History.Type
 
 /** A client that has run through more restores than this does not follow the last one. */
 const mostAncestors = 4

@@ -9,35 +9,26 @@ import { Schema } from "effect"
 const Positive = Schema.Int.check(Schema.isGreaterThan(0))
 
 /** The limits that all replicas apply. */
-export interface Limits {
+export const Limits = Schema.Struct({
   /** How long an unused session lives, in milliseconds of the service's time. Default: 60,000. */
-  readonly sessionTimeToLiveMs: number
+  sessionTimeToLiveMs: Positive,
   /** The most open sessions. Default: 65,536. */
-  readonly sessions: number
+  sessions: Positive,
   /** The most answers that are kept of a session until its client settles them. Default: 1,024. */
-  readonly answersPerSession: number
+  answersPerSession: Positive,
   /**
    * The total length of all kept answers, and the most that a single one may have, in UTF-16 units of JSON. A session
    * cannot make further calls while its answers take as much room as is still free. Default: 67,108,864.
    */
-  readonly answersLength: number
-  /** The most calls per service whose changes are kept for watches. Default: 16,384. */
-  readonly historyCalls: number
-  /** The total length of these changes per service, in UTF-16 units of JSON, roughly. Default: 4,194,304. */
-  readonly historyLength: number
-  /** The setting `quota` of a deployed node; see `Call.quota`. */
-  readonly quota?: number
-}
-
-export const Limits: Schema.Codec<Limits, unknown> = Schema.Struct({
-  sessionTimeToLiveMs: Positive,
-  sessions: Positive,
-  answersPerSession: Positive,
   answersLength: Positive,
+  /** The most calls per service whose changes are kept for watches. Default: 16,384. */
   historyCalls: Positive,
+  /** The total length of these changes per service, in UTF-16 units of JSON, roughly. Default: 4,194,304. */
   historyLength: Positive,
+  /** The setting `quota` of a deployed node; see `Call.quota`. */
   quota: Schema.optionalKey(Positive),
 })
+export type Limits = typeof Limits.Type
 
 /** The limits that apply until a leader sets others. */
 export const standard: Limits = {

@@ -27,10 +27,8 @@ export type Schemas<Rpcs> =
   }
 
 /** Provided services in the JSON of their Schemas, by their keys. */
-export interface Values {
-  readonly [key: string]: Schema.Json
-}
-export const Values: Schema.Codec<Values, unknown> = Schema.Record(Schema.String, CheckedJson)
+export const Values = Schema.Record(Schema.String, CheckedJson)
+export type Values = typeof Values.Type
 
 type Codec = Schema.Codec<unknown, unknown>
 

@@ -25,20 +25,17 @@ const minuteMs = 60_000
 /** The most old answers that one batch drops. That is twice what a batch can add. */
 const droppedAtOnce = 1024
 
-/** The key of a call. Its parts are digests, so they are short, and the log does not show what a client chose. */
-export interface Key {
-  readonly name: string
-  /** A repeated call must have this payload. If absent, any will do. */
-  readonly payload?: string
-  /** The address of the guest who calls. */
-  readonly guest?: string
-}
 const keyFields = {
   name: Schema.String,
+  /** A repeated call must have this payload. If absent, any will do. */
   payload: Schema.optionalKey(Schema.String),
+  /** The address of the guest who calls. */
   guest: Schema.optionalKey(Schema.String),
 }
-export const Key: Schema.Codec<Key, unknown> = Schema.Struct(keyFields)
+
+/** The key of a call. Its parts are digests, so they are short, and the log does not show what a client chose. */
+export const Key = Schema.Struct(keyFields)
+export type Key = typeof Key.Type
 
 /** The first 128 bits of the SHA-256 of a value. */
 export const digestOf = (json: Schema.Json): string => {

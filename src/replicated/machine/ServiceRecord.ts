@@ -17,20 +17,14 @@ import { Due, never } from "./DueWork.ts"
 import type { ServiceWrite } from "./WriteSet.ts"
 
 /** The part of a snapshot for a service, under rules with write sets. */
-export interface RecordImage {
-  readonly name: string
-  readonly state?: StoredImage
-  readonly migrations: ReadonlyArray<string>
-  readonly due: Due
-  readonly changes: ChangesImage
-}
-export const RecordImage: Schema.Codec<RecordImage, unknown> = Schema.Struct({
+export const RecordImage = Schema.Struct({
   name: Schema.String,
   state: Schema.optionalKey(StoredImage),
   migrations: Schema.Array(Schema.String),
   due: Due,
   changes: ChangesImage,
 })
+export type RecordImage = typeof RecordImage.Type
 
 /** Stands in for a digest of the Schemas. Raise it with every change to the way in which stored states are digested. */
 const digestMethod = 1

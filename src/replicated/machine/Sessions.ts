@@ -35,20 +35,14 @@ interface Session {
 type KeptImage = readonly [request: number, exit: Exit, owner?: string]
 
 /** The part of a snapshot for a session. */
-export interface SessionImage {
-  readonly id: string
-  readonly guest?: string
-  readonly settled: number
-  readonly usedMs: number
-  readonly answers: ReadonlyArray<KeptImage>
-}
-export const SessionImage: Schema.Codec<SessionImage, unknown> = Schema.Struct({
+export const SessionImage = Schema.Struct({
   id: Schema.String,
   guest: Schema.optionalKey(Schema.String),
   settled: Schema.Natural,
   usedMs: Schema.Natural,
   answers: Schema.Array(Schema.Tuple([Schema.Natural, Exit, Schema.optionalKey(Schema.String)])),
 })
+export type SessionImage = typeof SessionImage.Type
 
 /** The owner of the answer to a call. */
 export const ownerOf = ({ procedure, provided, service }: Call): string | undefined =>

@@ -4,21 +4,15 @@
  * @module
  */
 import { Schema } from "effect"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
-
-const UnsupportedEntryBase: TaggedErrorClass<UnsupportedEntry, "StrangeEntry", {
-  readonly problem: Schema.String
-  readonly cure: Schema.optionalKey<Schema.String>
-}> = Schema.TaggedError<UnsupportedEntry>()("StrangeEntry", {
-  problem: Schema.String,
-  cure: Schema.optionalKey(Schema.String),
-})
 
 /**
  * The log requires something that this replica cannot do and others can. It must stop, or it would differ from them.
  * Its tag is "StrangeEntry".
  */
-export class UnsupportedEntry extends UnsupportedEntryBase {
+export class UnsupportedEntry extends Schema.TaggedError<UnsupportedEntry>()("StrangeEntry", {
+  problem: Schema.String,
+  cure: Schema.optionalKey(Schema.String),
+}) {
   override get message(): string {
     const { cure = "start this node with the same services, in the same versions, as the nodes that have led" } = this
     return `${this.problem}; ${cure}`

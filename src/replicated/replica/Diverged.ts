@@ -4,7 +4,6 @@
  * @module
  */
 import { Schema } from "effect"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import type { Divergence } from "../wire/Digests.ts"
 
@@ -26,22 +25,14 @@ export const warningOf = (divergence: Divergence): string =>
   }. A node that differs from ` +
   "a majority stops by itself; otherwise see docs/divergence.md"
 
-const DivergedBase: TaggedErrorClass<Diverged, "Diverged", {
-  readonly node: typeof NodeId
-  readonly majority: Schema.$Array<typeof NodeId>
-  readonly service: Schema.NullOr<Schema.String>
-  readonly from: Schema.Natural
-  readonly end: Schema.Natural
-}> = Schema.TaggedError<Diverged>()("Diverged", {
+/** This replica differs from a majority: in a service, or in its log (`null`). The cause lies in the slots from `from` up to `end`. */
+export class Diverged extends Schema.TaggedError<Diverged>()("Diverged", {
   node: NodeId,
   majority: Schema.Array(NodeId),
   service: Schema.NullOr(Schema.String),
   from: Schema.Natural,
   end: Schema.Natural,
-})
-
-/** This replica differs from a majority: in a service, or in its log (`null`). The cause lies in the slots from `from` up to `end`. */
-export class Diverged extends DivergedBase {
+}) {
   override get message(): string {
     return `${this.node} differs from the majority (${this.majority.join(", ")}) ${where(this)}. ${
       causeOf(this.service)

@@ -9,13 +9,8 @@ import type { InvalidImage } from "../machine/snapshot/Image.ts"
 import { make, type RunningReplica } from "./make.ts"
 import type { InvalidReplica, Options } from "./options.ts"
 
-const ReplicaBase: Context.ServiceClass<Replica, "@synod/synod/replicated/Replica", RunningReplica> = Context.Service<
-  Replica,
-  RunningReplica
->()("@synod/synod/replicated/Replica")
-
 /** The replica of this node. */
-export class Replica extends ReplicaBase {
+export class Replica extends Context.Service<Replica, RunningReplica>()("@synod/synod/replicated/Replica") {
   /**
    * A replica on the node's replicated log. It starts from the latest snapshot, and stops with its scope. A service
    * that the snapshot lacks starts with its initial state. A snapshot that is damaged, or contains a service that this

@@ -5,7 +5,6 @@
  */
 import { Effect, Result, Schema } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import type { RowStores } from "../../model/RowStore.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import type { ResultLog } from "../machine/commands/results.ts"
@@ -69,13 +68,11 @@ export interface Options {
   readonly warnings?: Effect.Effect<ReadonlyArray<string>>
 }
 
-const InvalidReplicaBase: TaggedErrorClass<InvalidReplica, "InvalidReplica", {
-  readonly node: typeof NodeId
-  readonly problem: Schema.String
-}> = Schema.TaggedError<InvalidReplica>()("InvalidReplica", { node: NodeId, problem: Schema.String })
-
 /** The options of a replica are invalid. */
-export class InvalidReplica extends InvalidReplicaBase {
+export class InvalidReplica extends Schema.TaggedError<InvalidReplica>()("InvalidReplica", {
+  node: NodeId,
+  problem: Schema.String,
+}) {
   override get message(): string {
     return `the replica of node "${this.node}": ${this.problem}`
   }

@@ -61,14 +61,8 @@ export const checkPayload = (
 }
 
 /** Why a call must not grow the state. It has an `error` if its procedure names one. */
-export interface Growth {
-  readonly why: string
-  readonly error?: Schema.Json
-}
-export const Growth: Schema.Codec<Growth, unknown> = Schema.Struct({
-  why: Schema.String,
-  error: Schema.optionalKey(CheckedJson),
-})
+export const Growth = Schema.Struct({ why: Schema.String, error: Schema.optionalKey(CheckedJson) })
+export type Growth = typeof Growth.Type
 
 /** Refuses a call for which a full node has no room; `undefined` if it needs none. */
 export const refusalOfGrowth = ({ located: { procedure }, payload }: Accepted, full: Fullness): Growth | undefined => {

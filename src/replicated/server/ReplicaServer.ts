@@ -82,14 +82,9 @@ export const make: (
   },
 )
 
-const ReplicaServerBase: Context.ServiceClass<
-  ReplicaServer,
-  "@synod/synod/replicated/ReplicaServer",
-  ReplicaServerService
-> = Context.Service<ReplicaServer, ReplicaServerService>()("@synod/synod/replicated/ReplicaServer")
-
 /** The node's port for clients. */
-export class ReplicaServer extends ReplicaServerBase {
+export class ReplicaServer
+  extends Context.Service<ReplicaServer, ReplicaServerService>()("@synod/synod/replicated/ReplicaServer") {
   /** Serves the node's replica to clients. */
   static readonly layer = (options: Options): Layer.Layer<ReplicaServer, InvalidServer | ListenFailed, Replica> =>
     Layer.effect(ReplicaServer, make(options))

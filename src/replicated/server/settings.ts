@@ -5,7 +5,6 @@
  */
 import { Duration, Effect, Redacted, Schema } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { problemWithTls } from "../../network/websocket/problemWithTls.ts"
 import { frameLength } from "../wire/frames.ts"
 import { redacted } from "../../internal/redacted.ts"
@@ -113,11 +112,8 @@ export interface Settings extends Pick<Options, "node" | "listen"> {
   readonly handshakeMs: number
 }
 
-const InvalidServerBase: TaggedErrorClass<InvalidServer, "InvalidServer", { readonly problem: Schema.String }> = Schema
-  .TaggedError<InvalidServer>()("InvalidServer", { problem: Schema.String })
-
 /** The settings of a server for clients are invalid, or contradict each other. */
-export class InvalidServer extends InvalidServerBase {
+export class InvalidServer extends Schema.TaggedError<InvalidServer>()("InvalidServer", { problem: Schema.String }) {
   override get message(): string {
     return `the server for clients: ${this.problem}`
   }

@@ -32,11 +32,8 @@ export const fields: { readonly [Field in keyof Caller]-?: Schema.Codec<Caller[F
 export const maxHeadersLength = 16_384
 
 /** A guest that opens a session. `secret` becomes part of the session's name, so that no other guest can guess that. */
-export interface Guest {
-  readonly address: string
-  readonly secret: string
-}
-export const Guest: Schema.Codec<Guest, unknown> = Schema.Struct({ address: Name, secret: Name })
+export const Guest = Schema.Struct({ address: Name, secret: Name })
+export type Guest = typeof Guest.Type
 
 /** The end of the name of a guest's session. */
 export const nonceOf = ({ secret }: Guest): string => `guest-${secret}`

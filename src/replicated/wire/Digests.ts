@@ -26,37 +26,28 @@ export interface Checkpoint {
   readonly services: ReadonlyArray<ServiceDigest>
 }
 
-/** The latest checkpoints of a run of a replica, oldest first. */
-export interface Digests {
-  readonly run: string
-  readonly checkpoints: ReadonlyArray<Checkpoint>
-}
-export const Digests: Schema.Codec<Digests, unknown> = Schema.Struct({
-  run: Schema.String,
-  checkpoints: Schema.Array(Schema.Struct({
-    from: Schema.Natural,
-    end: Schema.Natural,
-    log: Schema.NullOr(Schema.Struct({ since: Schema.Natural, digest: Schema.Int })),
-    services: Schema.Array(Schema.Struct({
-      name: Schema.String,
-      schemas: Schema.Int,
-      state: Schema.NullOr(Schema.Int),
-      outputs: Schema.Int,
-    })),
+const Checkpoint: Schema.Codec<Checkpoint, unknown> = Schema.Struct({
+  from: Schema.Natural,
+  end: Schema.Natural,
+  log: Schema.NullOr(Schema.Struct({ since: Schema.Natural, digest: Schema.Int })),
+  services: Schema.Array(Schema.Struct({
+    name: Schema.String,
+    schemas: Schema.Int,
+    state: Schema.NullOr(Schema.Int),
+    outputs: Schema.Int,
   })),
 })
 
+/** The latest checkpoints of a run of a replica, oldest first. */
+export const Digests = Schema.Struct({ run: Schema.String, checkpoints: Schema.Array(Checkpoint) })
+export type Digests = typeof Digests.Type
+
 /** Two replicas differ. The cause lies in the slots from `from` up to `end`, which is not one of them. */
-export interface Divergence {
-  readonly nodes: readonly [NodeId, NodeId]
-  /** The service that differs; `null` if the logs do, or the snapshots of nodes that may lie. */
-  readonly service: string | null
-  readonly from: number
-  readonly end: number
-}
-export const Divergence: Schema.Codec<Divergence, unknown> = Schema.Struct({
+export const Divergence = Schema.Struct({
   nodes: Schema.Tuple([NodeId, NodeId]),
+  /** The service that differs; `null` if the logs do, or the snapshots of nodes that may lie. */
   service: Schema.NullOr(Schema.String),
   from: Schema.Natural,
   end: Schema.Natural,
 })
+export type Divergence = typeof Divergence.Type

@@ -9,11 +9,5 @@ import { Schema } from "effect"
  * A watch has received all changes up to this index. The epoch is that of the last change, if known. After a restore
  * from a backup the cluster uses the index again, but with another epoch.
  */
-export interface Position {
-  readonly index: number
-  readonly epoch?: number | undefined
-}
-export const Position: Schema.Codec<Position, unknown> = Schema.Struct({
-  index: Schema.Natural,
-  epoch: Schema.optional(Schema.Natural),
-})
+export const Position = Schema.Struct({ index: Schema.Natural, epoch: Schema.optional(Schema.Natural) })
+export type Position = typeof Position.Type

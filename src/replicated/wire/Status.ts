@@ -14,119 +14,83 @@ import { Digests, Divergence } from "./Digests.ts"
 
 const Count: Schema.Natural = Schema.Natural
 
-/** The size of a table in the state of a service. */
-export interface TableSize {
-  readonly service: string
-  /** Its place, as in "state.entries". */
-  readonly table: string
-  readonly rows: number
-  readonly weight: number
-}
+const zero = Count.pipe(Schema.withDecodingDefaultKey(Effect.succeed(0)))
 
-/** Work on the rows of a table after a deploy. */
-export interface Progress {
-  readonly service: string
-  readonly table: string
+const Progress = Schema.Struct({
+  service: Schema.String,
+  table: Schema.String,
   /** As in `the migration "split names"`, or `the index "email"`. */
-  readonly work: string
-  readonly done: number
-  readonly rows: number
-}
+  work: Schema.String,
+  done: Count,
+  rows: Count,
+})
+/** Work on the rows of a table after a deploy. */
+export type Progress = typeof Progress.Type
+
+const TableSize = Schema.Struct({
+  service: Schema.String,
+  /** Its place, as in "state.entries". */
+  table: Schema.String,
+  rows: Count,
+  weight: Schema.Number,
+})
+/** The size of a table in the state of a service. */
+export type TableSize = typeof TableSize.Type
 
 /** The status of a node. */
-export interface Status {
-  readonly _tag: "Status"
-  readonly id: number
-  readonly node: NodeId
-  readonly leader: NodeId | null
-  /** Identifies the leadership in the protocol's words: a ballot, a term or a view. Released programs use this name. */
-  readonly reign: string
-  /** Whether the node votes. It does not while it recovers from a lost disk. */
-  readonly votes: boolean
-  /**
-   * Slots: the first one in the log, and the ends of the applied part, of the decided part, and of the latest snapshot.
-   */
-  readonly first: number
-  readonly applied: number
-  readonly decided: number
-  readonly snapshotEnd: number
-  readonly sessions: number
-  /** The service's time, in milliseconds since 1970. */
-  readonly timeMs: number
-  /** The node's wall clock, if its cluster needs the clocks to agree. */
-  readonly clockMs?: number | undefined
-  /** The length of the latest snapshot, and the size of the disk's contents; 0 if unknown. */
-  readonly snapshotLength: number
-  readonly diskBytes: number
-  /** The size of those contents at which writes are refused, if it is known. */
-  readonly mostDiskBytes?: number | undefined
-  /** The data that the node keeps in memory, and the most that it has room for; 0 if unknown or without a limit. */
-  readonly keptBytes: number
-  readonly mostBytes: number
-  /** The version of the node's program; empty if unknown, as for older nodes. */
-  readonly version: string
-  /** The latest rules for applying batches that the node knows. */
-  readonly rules: number
-  /** The latest formats of disks and images that the node reads; 0 if unknown. Older nodes do not send them. */
-  readonly formats?: { readonly disk: number; readonly image: number } | undefined
-  /** What the node's operator should know. */
-  readonly warnings: ReadonlyArray<string>
-  /** The view that the node is in. Absent if its members are fixed. */
-  readonly view?: View | undefined
-  /** The node's cluster. Absent if it is not a deployed node, or has disk format 5 or less. */
-  readonly cluster?: Identity | undefined
-  /** The differences that the node has found between replicas. Absent if it does not compare them. */
-  readonly divergences?: ReadonlyArray<Divergence> | undefined
-  /** The versions of its services. Older nodes do not send them. */
-  readonly services?: Catalog | undefined
-  /** The services whose stored data its program cannot serve. Absent until the log holds write sets. */
-  readonly unserved?: ReadonlyArray<string> | undefined
-  /** The migrations that are under way and, at the leader, the indexes that are being built. */
-  readonly progress?: ReadonlyArray<Progress> | undefined
-  /** On request: the quota that the log has set, if any, and the sizes of tables. */
-  readonly quota?: number | undefined
-  readonly tables?: ReadonlyArray<TableSize> | undefined
-  /** For peers only: what the node has computed, and how far its disk has come. */
-  readonly digests?: Digests | undefined
-  readonly disk?: { readonly id: string; readonly mark: Mark } | undefined
-}
-const zero = Count.pipe(Schema.withDecodingDefaultKey(Effect.succeed(0)))
-export const Status: Message.Message<Status> = Message.make("Status", {
+export const Status = Message.make("Status", {
   id: Count,
   node: NodeId,
   leader: Schema.NullOr(NodeId),
+  /** Identifies the leadership in the protocol's words: a ballot, a term or a view. Released programs use this name. */
   reign: Schema.String,
+  /** Whether the node votes. It does not while it recovers from a lost disk. */
   votes: Schema.Boolean,
+  /**
+   * Slots: the first one in the log, and the ends of the applied part, of the decided part, and of the latest snapshot.
+   */
   first: Count,
   applied: Count,
   decided: Count,
   snapshotEnd: Count,
   sessions: Count,
+  /** The service's time, in milliseconds since 1970. */
   timeMs: Count,
+  /** The node's wall clock, if its cluster needs the clocks to agree. */
   clockMs: Schema.optional(Count),
+  /** The length of the latest snapshot, and the size of the disk's contents; 0 if unknown. */
   snapshotLength: Count,
   diskBytes: Count,
+  /** The size of those contents at which writes are refused, if it is known. */
   mostDiskBytes: Schema.optional(Count),
+  /** The data that the node keeps in memory, and the most that it has room for; 0 if unknown or without a limit. */
   keptBytes: zero,
   mostBytes: zero,
+  /** The version of the node's program; empty if unknown, as for older nodes. */
   version: Schema.String.pipe(Schema.withDecodingDefaultKey(Effect.succeed(""))),
+  /** The latest rules for applying batches that the node knows. */
   rules: zero,
+  /** The latest formats of disks and images that the node reads; 0 if unknown. Older nodes do not send them. */
   formats: Schema.optional(Schema.Struct({ disk: Count, image: Count })),
+  /** What the node's operator should know. */
   warnings: Schema.Array(Schema.String).pipe(Schema.withDecodingDefaultKey(Effect.succeed([]))),
+  /** The view that the node is in. Absent if its members are fixed. */
   view: Schema.optional(View),
+  /** The node's cluster. Absent if it is not a deployed node, or has disk format 5 or less. */
   cluster: Schema.optional(Identity),
+  /** The differences that the node has found between replicas. Absent if it does not compare them. */
   divergences: Schema.optional(Schema.Array(Divergence)),
+  /** The versions of its services. Older nodes do not send them. */
   services: Schema.optional(Catalog),
+  /** The services whose stored data its program cannot serve. Absent until the log holds write sets. */
   unserved: Schema.optional(Schema.Array(Schema.String)),
-  progress: Schema.optional(
-    Schema.Array(
-      Schema.Struct({ service: Schema.String, table: Schema.String, work: Schema.String, done: Count, rows: Count }),
-    ),
-  ),
+  /** The migrations that are under way and, at the leader, the indexes that are being built. */
+  progress: Schema.optional(Schema.Array(Progress)),
+  /** On request: the quota that the log has set, if any, and the sizes of tables. */
   quota: Schema.optional(Count),
-  tables: Schema.optional(
-    Schema.Array(Schema.Struct({ service: Schema.String, table: Schema.String, rows: Count, weight: Schema.Number })),
-  ),
+  tables: Schema.optional(Schema.Array(TableSize)),
+  /** For peers only: what the node has computed, and how far its disk has come. */
   digests: Schema.optional(Digests),
   disk: Schema.optional(Schema.Struct({ id: Schema.String, mark: Mark })),
 })
+export type Status = typeof Status.Type

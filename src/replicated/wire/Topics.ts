@@ -5,23 +5,20 @@
  */
 import { Schema } from "effect"
 
+const TopicRange = Schema.Struct({
+  prefix: Schema.optional(Schema.String),
+  from: Schema.optional(Schema.String),
+  to: Schema.optional(Schema.String),
+})
 /** The topics that begin with `prefix`, from `from` on, before `to`, in the order of their UTF-16 code units. */
-export interface TopicRange {
-  readonly prefix?: string | undefined
-  readonly from?: string | undefined
-  readonly to?: string | undefined
-}
+export type TopicRange = typeof TopicRange.Type
 
 /** The topics that a watch asks for: one, or a range. */
-export type Topics = string | TopicRange
-export const Topics: Schema.Codec<Topics, unknown> = Schema.Union([
+export const Topics = Schema.Union([
   Schema.String,
-  Schema.Struct({
-    prefix: Schema.optional(Schema.String),
-    from: Schema.optional(Schema.String),
-    to: Schema.optional(Schema.String),
-  }),
+  TopicRange,
 ])
+export type Topics = typeof Topics.Type
 
 /** Whether a range holds a topic. */
 export const isWithin = ({ from = "", prefix = "", to }: TopicRange, topic: string): boolean =>

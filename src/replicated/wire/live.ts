@@ -11,11 +11,8 @@ import { Schema } from "effect"
 import * as Message from "../../role/Message.ts"
 
 /** Ends a live query: the replica would now give another answer. */
-export interface Outdated {
-  readonly _tag: "Outdated"
-  readonly id: number
-}
-export const Outdated: Message.Message<Outdated> = Message.make("Outdated", { id: Schema.Natural })
+export const Outdated = Message.make("Outdated", { id: Schema.Natural })
+export type Outdated = typeof Outdated.Type
 
 /** Whether a response is the answer to a live query, so that `Outdated` will follow. */
 export const isLive = (response: { readonly _tag: string; readonly isLive?: boolean | undefined }): boolean =>

@@ -22,12 +22,8 @@ const Count: Schema.Natural = Schema.Natural
 const added = { count: Schema.optional(Count), flag: Schema.optional(Schema.Boolean), topics: Schema.optional(Topics) }
 
 /** Opens a session. */
-export interface Open {
-  readonly _tag: "Open"
-  readonly id: number
-  readonly guest?: Guest | undefined
-}
-export const Open: Message.Message<Open> = Message.make("Open", { id: Count, guest: Schema.optional(Guest) })
+export const Open = Message.make("Open", { id: Count, guest: Schema.optional(Guest) })
+export type Open = typeof Open.Type
 
 /**
  * A command. It takes effect once, however often the client sends it. `request` numbers the commands of the session.
@@ -84,20 +80,12 @@ export const Query: Message.Message<Query> = Message.make("Query", {
 })
 
 /** Keeps a session from expiring. */
-export interface KeepAlive {
-  readonly _tag: "KeepAlive"
-  readonly id: number
-  readonly session: string
-}
-export const KeepAlive: Message.Message<KeepAlive> = Message.make("KeepAlive", { id: Count, session: Schema.String })
+export const KeepAlive = Message.make("KeepAlive", { id: Count, session: Schema.String })
+export type KeepAlive = typeof KeepAlive.Type
 
 /** Ends a session. */
-export interface Close {
-  readonly _tag: "Close"
-  readonly id: number
-  readonly session: string
-}
-export const Close: Message.Message<Close> = Message.make("Close", { id: Count, session: Schema.String })
+export const Close = Message.make("Close", { id: Count, session: Schema.String })
+export type Close = typeof Close.Type
 
 /**
  * Asks for the changes of a service from an index on, or only for new ones (`null`). With `topics`, a node sends only
@@ -124,46 +112,28 @@ export const Watch: Message.Message<Watch> = Message.make("Watch", {
 })
 
 /** Ends a watch, or a live query (`live.ts`). */
-export interface Unwatch {
-  readonly _tag: "Unwatch"
-  readonly id: number
-}
-export const Unwatch: Message.Message<Unwatch> = Message.make("Unwatch", { id: Count })
+export const Unwatch = Message.make("Unwatch", { id: Count })
+export type Unwatch = typeof Unwatch.Type
 
 /** Asks for the leader. The answer comes as soon as the replica knows a leader other than `other`. */
-export interface AwaitLeader {
-  readonly _tag: "AwaitLeader"
-  readonly id: number
-  readonly other: NodeId | null
-}
-export const AwaitLeader: Message.Message<AwaitLeader> = Message.make("AwaitLeader", {
-  id: Count,
-  other: Schema.NullOr(NodeId),
-})
+export const AwaitLeader = Message.make("AwaitLeader", { id: Count, other: Schema.NullOr(NodeId) })
+export type AwaitLeader = typeof AwaitLeader.Type
 
 /**
  * Asks for the status of the node. With `afterView`, a node with views answers once it is in a later one. With
  * `onceIdentified`, it answers once it knows its cluster's id. With `isPeer`, it adds what nodes compare. With
  * `withTables`, it adds the sizes of its tables.
  */
-export interface AskStatus {
-  readonly _tag: "AskStatus"
-  readonly id: number
-  readonly afterView?: number | undefined
-  readonly onceIdentified?: boolean | undefined
-  readonly isPeer?: boolean | undefined
-  readonly withTables?: boolean | undefined
-  /** The digest of a peer's catalog. If the node has another, its answer describes the payloads too. */
-  readonly catalog?: number | undefined
-}
-export const AskStatus: Message.Message<AskStatus> = Message.make("AskStatus", {
+export const AskStatus = Message.make("AskStatus", {
   id: Count,
   afterView: added.count,
   onceIdentified: added.flag,
   isPeer: added.flag,
   withTables: added.flag,
+  /** The digest of a peer's catalog. If the node has another, its answer describes the payloads too. */
   catalog: Schema.optional(Schema.Int),
 })
+export type AskStatus = typeof AskStatus.Type
 
 /** A request of a client. */
 export type Request =
@@ -180,163 +150,89 @@ export type Request =
   | Relay
 
 /** The session is open. It expires if it is not used for `timeToLiveMs` of the service's time. */
-export interface Opened {
-  readonly _tag: "Opened"
-  readonly id: number
-  readonly session: string
-  readonly timeToLiveMs: number
-}
-export const Opened: Message.Message<Opened> = Message.make("Opened", {
-  id: Count,
-  session: Schema.String,
-  timeToLiveMs: Count,
-})
+export const Opened = Message.make("Opened", { id: Count, session: Schema.String, timeToLiveMs: Count })
+export type Opened = typeof Opened.Type
 
 /**
  * The outcome of a call or a query; also answers KeepAlive and Close, with null. For a stale query, `ageMs` bounds the
  * age of the answer: it was current at some time within that many milliseconds. `ageMs` is 2^53 - 1 if the replica has
  * not learned the age since it started, and 0 for all other requests.
  */
-export interface Answered {
-  readonly _tag: "Answered"
-  readonly id: number
-  readonly exit: Exit
-  readonly ageMs: number
-  readonly isLive?: boolean | undefined
-}
-export const Answered: Message.Message<Answered> = Message.make("Answered", {
-  id: Count,
-  exit: Exit,
-  ageMs: Count,
-  isLive: added.flag,
-})
+export const Answered = Message.make("Answered", { id: Count, exit: Exit, ageMs: Count, isLive: added.flag })
+export type Answered = typeof Answered.Type
 
 /**
  * Tells a watch that it has received all changes below `next`. The last of them belongs to `epoch`. This is the first
  * response to a watch. A watch of some topics receives it again from time to time, so that it knows its position even
  * if only other topics change.
  */
-export interface Watching {
-  readonly _tag: "Watching"
-  readonly id: number
-  readonly next: number
-  readonly epoch?: number | undefined
-}
-export const Watching: Message.Message<Watching> = Message.make("Watching", {
-  id: Count,
-  next: Count,
-  epoch: added.count,
-})
+export const Watching = Message.make("Watching", { id: Count, next: Count, epoch: added.count })
+export type Watching = typeof Watching.Type
 
 /** Sends a watch the changes of one call that concern it, with their index and epoch. */
-export interface Changed {
-  readonly _tag: "Changed"
-  readonly id: number
-  readonly index: number
-  readonly epoch?: number | undefined
-  readonly changes: ReadonlyArray<Schema.Json>
-}
-export const Changed: Message.Message<Changed> = Message.make("Changed", {
+export const Changed = Message.make("Changed", {
   id: Count,
   index: Count,
   epoch: added.count,
   changes: Schema.Array(CheckedJson),
 })
+export type Changed = typeof Changed.Type
 
 /**
  * Ends a watch. Either the replica no longer keeps the changes below `first`; or, with `isVoid`, this cluster never had
  * the changes before the requested ones, as after a restore. After reading the state, a client can continue from
  * `next`.
  */
-export interface ChangesCompacted {
-  readonly _tag: "ChangesCompacted"
-  readonly id: number
-  readonly first: number
-  readonly isVoid?: boolean | undefined
-  readonly next?: number | undefined
-  readonly epoch?: number | undefined
-}
-export const ChangesCompacted: Message.Message<ChangesCompacted> = Message.make("ChangesCompacted", {
+export const ChangesCompacted = Message.make("ChangesCompacted", {
   id: Count,
   first: Count,
   isVoid: added.flag,
   next: added.count,
   epoch: added.count,
 })
+export type ChangesCompacted = typeof ChangesCompacted.Type
 
 /** This replica does not lead, and nothing was done. Ask the leader, if it is known. */
-export interface NotLeader {
-  readonly _tag: "NotLeader"
-  readonly id: number
-  readonly leader: NodeId | null
-}
-export const NotLeader: Message.Message<NotLeader> = Message.make("NotLeader", {
-  id: Count,
-  leader: Schema.NullOr(NodeId),
-})
+export const NotLeader = Message.make("NotLeader", { id: Count, leader: Schema.NullOr(NodeId) })
+export type NotLeader = typeof NotLeader.Type
 
 /** Answers AwaitLeader: this node leads, as far as the replica knows. */
-export interface Leads {
-  readonly _tag: "Leads"
-  readonly id: number
-  readonly leader: NodeId
-}
-export const Leads: Message.Message<Leads> = Message.make("Leads", { id: Count, leader: NodeId })
+export const Leads = Message.make("Leads", { id: Count, leader: NodeId })
+export type Leads = typeof Leads.Type
 
 /**
  * Nothing was done, for the reason in `why`. This ends a watch. The client tries again, here or at another node, unless
  * `isFinal` says that this would not help.
  */
-export interface Unavailable {
-  readonly _tag: "Unavailable"
-  readonly id: number
-  readonly why: string
-  readonly isFinal?: boolean | undefined
-}
-export const Unavailable: Message.Message<Unavailable> = Message.make("Unavailable", {
-  id: Count,
-  why: Schema.String,
-  isFinal: added.flag,
-})
+export const Unavailable = Message.make("Unavailable", { id: Count, why: Schema.String, isFinal: added.flag })
+export type Unavailable = typeof Unavailable.Type
 
 /** The request may have taken effect, or may do so later. To find out, send it again in the same session. */
-export interface Unknown {
-  readonly _tag: "Unknown"
-  readonly id: number
-  /** Default: the leader has changed. */
-  readonly why?: string | undefined
-}
-export const Unknown: Message.Message<Unknown> = Message.make("Unknown", {
+export const Unknown = Message.make("Unknown", {
   id: Count,
+  /** Default: the leader has changed. */
   why: Schema.optional(Schema.String),
 })
+export type Unknown = typeof Unknown.Type
 
 /**
  * The session does not exist, or no longer does. This request was not done, but earlier ones of the session may have
  * been.
  */
-export interface NoSession {
-  readonly _tag: "NoSession"
-  readonly id: number
-}
-export const NoSession: Message.Message<NoSession> = Message.make("NoSession", { id: Count })
+export const NoSession = Message.make("NoSession", { id: Count })
+export type NoSession = typeof NoSession.Type
 
 /**
  * The replica cannot understand the request: it has no such service or procedure, or the payload does not match its
  * Schema. Or the request needs the node's token, or its key belongs to another payload, or its transaction is aborted:
  * then `reason` says so. It is "Refused" if nodes that may lie do not let the request into their log.
  */
-export interface Invalid {
-  readonly _tag: "Invalid"
-  readonly id: number
-  readonly problem: string
-  readonly reason?: "Token" | "KeyReused" | "Aborted" | "Refused" | undefined
-}
-export const Invalid: Message.Message<Invalid> = Message.make("Invalid", {
+export const Invalid = Message.make("Invalid", {
   id: Count,
   problem: Schema.String,
   reason: Schema.optional(Schema.Literals(["Token", "KeyReused", "Aborted", "Refused"])),
 })
+export type Invalid = typeof Invalid.Type
 
 /** Refuses a guest. It does not say whether there is such a service. */
 export const needsToken = (id: number): Invalid =>

@@ -11,14 +11,8 @@ import * as Message from "../../role/Message.ts"
 import type { Topics } from "./Topics.ts"
 
 /** Requests that a client has signed together. `text` is the JSON of its name and its `requests`. */
-export interface Bundle {
-  readonly text: string
-  readonly signature: string
-}
-export const Bundle: Schema.Codec<Bundle, unknown> = Schema.Struct({
-  text: Schema.String,
-  signature: Schema.String.check(Schema.isMaxLength(128)),
-})
+export const Bundle = Schema.Struct({ text: Schema.String, signature: Schema.String.check(Schema.isMaxLength(128)) })
+export type Bundle = typeof Bundle.Type
 
 /** Names a bundle. It takes effect at most once, and never after one of the same client with a higher number. */
 export interface BundleName {
@@ -44,42 +38,26 @@ export const fits = (text: string): boolean =>
   text.length <= safeLength || new TextEncoder().encode(JSON.stringify(text)).length <= maxBundleBytes
 
 /** Asks for the responses to a bundle. They come together, once the node has applied it. */
-export interface Submit {
-  readonly _tag: "Submit"
-  readonly id: number
-  readonly bundle: Bundle
-}
-export const Submit: Message.Message<Submit> = Message.make("Submit", { id: Schema.Natural, bundle: Bundle })
+export const Submit = Message.make("Submit", { id: Schema.Natural, bundle: Bundle })
+export type Submit = typeof Submit.Type
 
 /** A node passes on bundles that the primary has not ordered yet. It will suspect the primary if that lasts. */
-export interface Relay {
-  readonly _tag: "Relay"
-  readonly id: number
-  readonly from: NodeId
-  readonly bundles: ReadonlyArray<Bundle>
-  readonly signature: string
-}
-export const Relay: Message.Message<Relay> = Message.make("Relay", {
+export const Relay = Message.make("Relay", {
   id: Schema.Natural,
   from: NodeId,
   bundles: Schema.Array(Bundle),
   signature: Schema.String,
 })
+export type Relay = typeof Relay.Type
 
 /** Responses that a node has signed. `text` is their JSON, as in a frame. Those to a watch have `isLive` until it ends. */
-export interface Attested {
-  readonly _tag: "Attested"
-  readonly id: number
-  readonly text: string
-  readonly signature: string
-  readonly isLive?: boolean | undefined
-}
-export const Attested: Message.Message<Attested> = Message.make("Attested", {
+export const Attested = Message.make("Attested", {
   id: Schema.Natural,
   text: Schema.String,
   signature: Schema.String,
   isLive: Schema.optional(Schema.Boolean),
 })
+export type Attested = typeof Attested.Type
 
 /** What a watch asks for. */
 interface Watched {

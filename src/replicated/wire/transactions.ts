@@ -20,45 +20,35 @@ export type Procedure = "Call" | "Order" | "Identify" | "List" | "End"
 export const mostTimeoutMs = 60_000
 
 /** A cluster. Replicas without a deployed node have an empty name and id. */
-export interface Cluster {
-  readonly name: string
-  readonly id: string
-}
-export const Cluster: Schema.Codec<Cluster, unknown> = Schema.Struct({ name: Schema.String, id: Name })
+export const Cluster = Schema.Struct({ name: Schema.String, id: Name })
+export type Cluster = typeof Cluster.Type
 
-/** One attempt of a transaction. */
-export interface Attempt {
-  /** The same for all attempts. */
-  readonly id: string
-  /** Counts the attempts from 1. */
-  readonly number: number
-  /** When the attempt ends at the latest, by the service's time of its home. */
-  readonly deadlineMs: number
-}
 const attemptFields = {
+  /** The same for all attempts. */
   id: Schema.String.check(Schema.isPattern(/^\w{1,32}$/)),
+  /** Counts the attempts from 1. */
   number: Schema.Natural,
+  /** When the attempt ends at the latest, by the service's time of its home. */
   deadlineMs: Schema.Natural,
 }
-export const Attempt: Schema.Codec<Attempt, unknown> = Schema.Struct(attemptFields)
+
+/** One attempt of a transaction. */
+export const Attempt = Schema.Struct(attemptFields)
+export type Attempt = typeof Attempt.Type
 
 /** Names an attempt among all others. */
 export const nameOf = ({ id, number }: Attempt): string => `${id}.${number}`
 
 /** Goes with each call of an attempt. */
-export interface Ticket extends Attempt {
-  /** The client's date when the first attempt began. The older of two transactions wins a conflict. */
-  readonly beganMs: number
-  readonly timeoutMs: number
-  /** The cluster that decides; `null` if it is the one that gets the call. */
-  readonly home: Cluster | null
-}
-export const Ticket: Schema.Codec<Ticket, unknown> = Schema.Struct({
+export const Ticket = Schema.Struct({
   ...attemptFields,
+  /** The client's date when the first attempt began. The older of two transactions wins a conflict. */
   beganMs: Schema.Int,
   timeoutMs: Schema.Natural.check(Schema.isLessThanOrEqualTo(mostTimeoutMs)),
+  /** The cluster that decides; `null` if it is the one that gets the call. */
   home: Schema.NullOr(Cluster),
 })
+export type Ticket = typeof Ticket.Type
 
 /** A call of a procedure within a transaction. It is answered like the procedure. `to` is the id of the cluster. */
 export interface Call {
@@ -69,42 +59,29 @@ export interface Call {
   readonly payload: Schema.Json
 }
 
-/** To the home: commits an attempt if it is open, and tells the other clusters that take part. */
-export interface Commit {
-  readonly _tag: "Commit"
-  readonly attempt: Attempt
-  readonly others: ReadonlyArray<Cluster>
-}
-
-/** To the home: asks about attempts, and aborts those that are marked, if they are open. */
-export interface Ask {
-  readonly _tag: "Ask"
-  readonly attempts: ReadonlyArray<{ readonly attempt: Attempt; readonly aborts: boolean }>
-}
-
-/** To any other cluster: the names of attempts that have ended. */
-export interface Finish {
-  readonly _tag: "Finish"
-  readonly committed: ReadonlyArray<string>
-  readonly aborted: ReadonlyArray<string>
-}
-
-/** To the home: the cluster with this id has finished these attempts. */
-export interface Forget {
-  readonly _tag: "Forget"
-  readonly cluster: string
-  readonly names: ReadonlyArray<string>
-}
-
-/** A step of two-phase commit. Each is an entry of the log. */
-export type Order = Commit | Ask | Finish | Forget
 const Names = Schema.Array(Name)
-const Order: Schema.Codec<Order, unknown> = Schema.Union([
-  Schema.TaggedStruct("Commit", { attempt: Attempt, others: Schema.Array(Cluster) }),
-  Schema.TaggedStruct("Ask", { attempts: Schema.Array(Schema.Struct({ attempt: Attempt, aborts: Schema.Boolean })) }),
-  Schema.TaggedStruct("Finish", { committed: Names, aborted: Names }),
-  Schema.TaggedStruct("Forget", { cluster: Name, names: Names }),
-])
+
+const Commit = Schema.TaggedStruct("Commit", { attempt: Attempt, others: Schema.Array(Cluster) })
+/** To the home: commits an attempt if it is open, and tells the other clusters that take part. */
+export type Commit = typeof Commit.Type
+
+const Ask = Schema.TaggedStruct("Ask", {
+  attempts: Schema.Array(Schema.Struct({ attempt: Attempt, aborts: Schema.Boolean })),
+})
+/** To the home: asks about attempts, and aborts those that are marked, if they are open. */
+export type Ask = typeof Ask.Type
+
+const Finish = Schema.TaggedStruct("Finish", { committed: Names, aborted: Names })
+/** To any other cluster: the names of attempts that have ended. */
+export type Finish = typeof Finish.Type
+
+const Forget = Schema.TaggedStruct("Forget", { cluster: Name, names: Names })
+/** To the home: the cluster with this id has finished these attempts. */
+export type Forget = typeof Forget.Type
+
+const Order = Schema.Union([Commit, Ask, Finish, Forget])
+/** A step of two-phase commit. Each is an entry of the log. */
+export type Order = typeof Order.Type
 
 /** An order, and the id of the cluster that it is meant for. */
 export interface Addressed {
@@ -129,36 +106,26 @@ export interface Identified {
   readonly prefix: string
 }
 
-/** A transaction of which a cluster keeps a record. */
-export interface Listed {
-  readonly name: string
-  /** "committed" while its home has not told all other clusters. */
-  readonly state: "open" | "committed"
-  /** The cluster that decides; `null` if it is this one. */
-  readonly home: Cluster | null
-  /** How long this cluster has had it in this state. */
-  readonly ageMs: number
-  /** The services in which it holds locks, and the number of those locks. */
-  readonly services: ReadonlyArray<string>
-  readonly locks: number
-  /** The transactions or plain calls behind which its calls wait. */
-  readonly waitsFor: ReadonlyArray<string>
-  /** The clusters that have not finished it yet. */
-  readonly untold: ReadonlyArray<Cluster>
-  /** Why its home, or a cluster that has not finished it, cannot be reached; `null` if nothing has failed. */
-  readonly problem: string | null
-}
-const Listed: Schema.Codec<Listed, unknown> = Schema.Struct({
+const Listed = Schema.Struct({
   name: Schema.String,
+  /** "committed" while its home has not told all other clusters. */
   state: Schema.Literals(["open", "committed"]),
+  /** The cluster that decides; `null` if it is this one. */
   home: Schema.NullOr(Cluster),
+  /** How long this cluster has had it in this state. */
   ageMs: Schema.Natural,
+  /** The services in which it holds locks, and the number of those locks. */
   services: Schema.Array(Schema.String),
   locks: Schema.Natural,
+  /** The transactions or plain calls behind which its calls wait. */
   waitsFor: Schema.Array(Schema.String),
+  /** The clusters that have not finished it yet. */
   untold: Schema.Array(Cluster),
+  /** Why its home, or a cluster that has not finished it, cannot be reached; `null` if nothing has failed. */
   problem: Schema.NullOr(Schema.String),
 })
+/** A transaction of which a cluster keeps a record. */
+export type Listed = typeof Listed.Type
 
 /** An operator's wish for a transaction. */
 export interface End {

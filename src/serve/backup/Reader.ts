@@ -6,7 +6,6 @@
 import { Buffer } from "node:buffer"
 import { createHash } from "node:crypto"
 import { Effect, Option, Schema, Stream } from "effect"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { CheckedJson } from "../../model/CheckedJson.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import * as Text from "../../model/Text.ts"
@@ -14,13 +13,11 @@ import { Spool } from "./Spool.ts"
 import type { Decided } from "../../protocols/log/restore.ts"
 import { Header, magic, trailerOf, version } from "./format.ts"
 
-const InvalidBackupBase: TaggedErrorClass<InvalidBackup, "InvalidBackup", {
-  readonly problem: Schema.String
-  readonly cure: Schema.String
-}> = Schema.TaggedError<InvalidBackup>()("InvalidBackup", { problem: Schema.String, cure: Schema.String })
-
 /** A file is cut, damaged, of a newer format, or no backup at all. */
-export class InvalidBackup extends InvalidBackupBase {
+export class InvalidBackup extends Schema.TaggedError<InvalidBackup>()("InvalidBackup", {
+  problem: Schema.String,
+  cure: Schema.String,
+}) {
   override get message(): string {
     return `${this.problem}; ${this.cure}`
   }

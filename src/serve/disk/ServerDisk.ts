@@ -8,11 +8,8 @@ import { Context, Layer } from "effect"
 import type { ServerDiskService } from "./contract.ts"
 import * as Sqlite from "./sqlite.ts"
 
-const ServerDiskBase: Context.ServiceClass<ServerDisk, "@synod/synod/serve/ServerDisk", ServerDiskService> = Context
-  .Service<ServerDisk, ServerDiskService>()("@synod/synod/serve/ServerDisk")
-
 /** Where a server keeps its data. Only Synod's own layers implement it. */
-export class ServerDisk extends ServerDiskBase {
+export class ServerDisk extends Context.Service<ServerDisk, ServerDiskService>()("@synod/synod/serve/ServerDisk") {
   /** Files in the directory that the settings name. */
   static readonly layerSqlite: Layer.Layer<ServerDisk> = Layer.provide(
     Layer.effect(ServerDisk, Sqlite.make),

@@ -56,11 +56,6 @@ export interface Dependencies {
   readonly catalog: number
 }
 
-const MembersBase: Context.ServiceClass<Members, "@synod/synod/serve/Members", MembersService> = Context.Service<
-  Members,
-  MembersService
->()("@synod/synod/serve/Members")
-
 /** The warning of a node that was removed. */
 export const removal =
   "this node was removed from the cluster, and no longer votes. Once the command is done, stop it and delete its directory"
@@ -161,7 +156,7 @@ const make = Effect.fnUntraced(function* (settings: Settings, dependencies: Depe
 })
 
 /** The members of this node's cluster. */
-export class Members extends MembersBase {
+export class Members extends Context.Service<Members, MembersService>()("@synod/synod/serve/Members") {
   /** Reads them from the disk of the node that these settings describe. */
   static readonly layer = (
     settings: Settings,

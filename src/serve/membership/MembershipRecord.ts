@@ -4,18 +4,14 @@
  * @module
  */
 import { Deferred, Effect, Schema, Semaphore } from "effect"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { ofText } from "../../model/digest/hash.ts"
 import type { Membership } from "../../model/Membership.ts"
 import * as Starts from "../../model/Starts.ts"
 import type { StorageError } from "../../storage/contract.ts"
 import type { SqliteDiskService } from "../../storage/sqlite/mod.ts"
 
-const DiskRetiredBase: TaggedErrorClass<DiskRetired, "DiskRetired", { readonly problem: Schema.String }> = Schema
-  .TaggedError<DiskRetired>()("DiskRetired", { problem: Schema.String })
-
 /** The node has learned that it must never run on its disk again. The data stays as it is. */
-export class DiskRetired extends DiskRetiredBase {
+export class DiskRetired extends Schema.TaggedError<DiskRetired>()("DiskRetired", { problem: Schema.String }) {
   override get message(): string {
     return `this node must not run on its disk any more: ${this.problem}`
   }

@@ -23,10 +23,5 @@ export interface SeatService {
   readonly noteViolation: (problem: string) => Effect.Effect<void>
 }
 
-const SeatBase: Context.ServiceClass<Seat, "@synod/synod/serve/Seat", SeatService> = Context.Service<
-  Seat,
-  SeatService
->()("@synod/synod/serve/Seat")
-
 /** The place of this node. */
-export class Seat extends SeatBase {}
+export class Seat extends Context.Service<Seat, SeatService>()("@synod/synod/serve/Seat") {}

@@ -7,7 +7,6 @@
  * @module
  */
 import { Effect, FileSystem, Schema } from "effect"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 
 /**
  * Linux has the limit here, on the line "Max open files", the one in force first (proc(5)). Other systems lack this
@@ -21,13 +20,10 @@ const reserve = 256
 /** A node with room for fewer clients does not start. */
 const leastClients = 64
 
-const TooFewFilesBase: TaggedErrorClass<TooFewFiles, "TooFewFiles", { readonly files: Schema.Natural }> = Schema
-  .TaggedError<TooFewFiles>()("TooFewFiles", { files: Schema.Natural })
-
 const cure = "raise that limit (ulimit -n; LimitNOFILE of systemd)"
 
 /** The process may open too few files to serve clients. */
-export class TooFewFiles extends TooFewFilesBase {
+export class TooFewFiles extends Schema.TaggedError<TooFewFiles>()("TooFewFiles", { files: Schema.Natural }) {
   override get message(): string {
     return `the process may open ${this.files} files, and a node needs at least ${reserve + leastClients}: ${cure}`
   }

@@ -6,13 +6,9 @@
  */
 import { Effect, FileSystem, Schema } from "effect"
 import { isUtf8 } from "node:buffer"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
-
-const NotUtf8Base: TaggedErrorClass<NotUtf8, "NotUtf8", { readonly variable: Schema.String }> = Schema
-  .TaggedError<NotUtf8>()("NotUtf8", { variable: Schema.String })
 
 /** A variable of this program is not in UTF-8. */
-export class NotUtf8 extends NotUtf8Base {
+export class NotUtf8 extends Schema.TaggedError<NotUtf8>()("NotUtf8", { variable: Schema.String }) {
   override get message(): string {
     return `the environment variable ${this.variable} is not in UTF-8 but in another encoding, perhaps Windows-1252: ` +
       "save the file that sets it as UTF-8"

@@ -7,18 +7,15 @@
  */
 import { Effect, type FileSystem, Result, Schema } from "effect"
 import * as Toml from "effect/encoding/Toml"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { problemOf } from "../../internal/files.ts"
 import { settings } from "./settings.ts"
 import { lineAt, notUtf8, oddCharacterIn, readText, type Text } from "../../internal/text.ts"
 
-const InvalidFileBase: TaggedErrorClass<InvalidFile, "InvalidFile", {
-  readonly file: Schema.String
-  readonly problem: Schema.String
-}> = Schema.TaggedError<InvalidFile>()("InvalidFile", { file: Schema.String, problem: Schema.String })
-
 /** The settings file cannot be read, is not TOML, or contains anything but settings with one value each. */
-export class InvalidFile extends InvalidFileBase {
+export class InvalidFile extends Schema.TaggedError<InvalidFile>()("InvalidFile", {
+  file: Schema.String,
+  problem: Schema.String,
+}) {
   override get message(): string {
     return `the settings file ${this.file}: ${this.problem}`
   }

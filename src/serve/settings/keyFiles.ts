@@ -7,17 +7,14 @@
  */
 import { Effect, type FileSystem, Redacted, Schema } from "effect"
 import { problemOf } from "../../internal/files.ts"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { oddCharacterIn, readText } from "../../internal/text.ts"
 import * as Signatories from "../../replicated/wire/Signatories.ts"
 
-const InvalidKeyFileBase: TaggedErrorClass<InvalidKeyFile, "InvalidKeyFile", {
-  readonly file: Schema.String
-  readonly problem: Schema.String
-}> = Schema.TaggedError<InvalidKeyFile>()("InvalidKeyFile", { file: Schema.String, problem: Schema.String })
-
 /** A file of keys cannot be read, or holds something else. */
-export class InvalidKeyFile extends InvalidKeyFileBase {
+export class InvalidKeyFile extends Schema.TaggedError<InvalidKeyFile>()("InvalidKeyFile", {
+  file: Schema.String,
+  problem: Schema.String,
+}) {
   override get message(): string {
     return `the keys in ${this.file}: ${this.problem}`
   }

@@ -4,7 +4,6 @@
  * @module
  */
 import { ConfigProvider, Effect, type FileSystem, Record, Redacted, Schema, Struct } from "effect"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { type InvalidFile, readSettings } from "./file.ts"
 import type { Member } from "./Member.ts"
 import { quotaWithKeys, type Settings, settings } from "./settings.ts"
@@ -18,13 +17,11 @@ export const flagOf = (name: string): string => words(name)
 /** The setting's environment variable, such as `SYNOD_ELECTION_TIMEOUT_MIN`. */
 export const variableOf = (name: string): string => `SYNOD_${words(name).replaceAll("-", "_").toUpperCase()}`
 
-const InvalidSettingBase: TaggedErrorClass<InvalidSetting, "InvalidSetting", {
-  readonly setting: Schema.String
-  readonly problem: Schema.String
-}> = Schema.TaggedError<InvalidSetting>()("InvalidSetting", { setting: Schema.String, problem: Schema.String })
-
 /** A setting is missing, or its value cannot be used. */
-export class InvalidSetting extends InvalidSettingBase {
+export class InvalidSetting extends Schema.TaggedError<InvalidSetting>()("InvalidSetting", {
+  setting: Schema.String,
+  problem: Schema.String,
+}) {
   override get message(): string {
     const { problem, setting } = this
     if (!Object.hasOwn(settings, setting)) return problem

@@ -75,14 +75,8 @@ export const Holder: Schema.Codec<Holder, unknown> = Schema.Struct({
 }).annotate({ identifier: "Holder" })
 
 /** A thing has a new holder, or none. */
-export interface Change {
-  readonly name: string
-  readonly holder: Holder | null
-}
-export const Change: Schema.Codec<Change, unknown> = Schema.Struct({
-  name: Schema.String,
-  holder: Schema.NullOr(Holder),
-})
+export const Change = Schema.Struct({ name: Schema.String, holder: Schema.NullOr(Holder) })
+export type Change = typeof Change.Type
 
 /** The topic of changes to a thing's holder. */
 export const ofThing = (name: string): string => `thing ${name}`
@@ -95,21 +89,16 @@ export const topicsOf = ({ holder, name }: Change): ReadonlyArray<string> =>
   holder === null ? [ofThing(name)] : [ofThing(name), ofClaim(holder.claim)]
 
 /** The current position of a claim. */
-export interface Standing {
-  readonly claim: string
-  /** The fencing token if the claim holds the thing, or `null` while it waits. */
-  readonly token: number | null
-  /** The number of claims ahead of it. */
-  readonly ahead: number
-  /** Watch from this index to see all later changes. */
-  readonly next: number
-}
-export const Standing: Schema.Codec<Standing, unknown> = Schema.Struct({
+export const Standing = Schema.Struct({
   claim: Schema.String,
+  /** The fencing token if the claim holds the thing, or `null` while it waits. */
   token: Schema.NullOr(Schema.Natural),
+  /** The number of claims ahead of it. */
   ahead: Schema.Natural,
+  /** Watch from this index to see all later changes. */
   next: Schema.Natural,
 }).annotate({ identifier: "Standing" })
+export type Standing = typeof Standing.Type
 
 /** The claims after an event, with the changes. */
 export type Settled = readonly [claims: Claims, changes: ReadonlyArray<Change>]

@@ -5,22 +5,19 @@
  */
 import { Clock, Schema } from "effect"
 import * as Table from "../../model/Table.ts"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import type { Deadlines, OnDue, Outcome, Program } from "../../replicated/ReplicatedService.ts"
 import { freshId } from "../Leases.ts"
 import { check, type Limit, type LimitExceeded, nameLength, timeToLive } from "../LimitExceeded.ts"
 import * as Claims from "./Claims.ts"
 
-const LeaseLostBase: TaggedErrorClass<LeaseLost, "LeaseLost", {
-  readonly on: Schema.String
-  readonly claim: Schema.String
-}> = Schema.TaggedError<LeaseLost>()("LeaseLost", { on: Schema.String, claim: Schema.String })
-
 /**
  * A claim has ended, because its lease expired or it was given up. Or the cluster could not confirm in time that it
  * still holds.
  */
-export class LeaseLost extends LeaseLostBase {
+export class LeaseLost extends Schema.TaggedError<LeaseLost>()("LeaseLost", {
+  on: Schema.String,
+  claim: Schema.String,
+}) {
   override get message(): string {
     return `the claim on "${this.on}" has ended or was not confirmed in time: stop the work that depends on it, and claim again`
   }

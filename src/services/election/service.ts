@@ -30,13 +30,6 @@ export interface Candidate {
   readonly claim: string
 }
 
-/** The master and its term. */
-export interface Master {
-  readonly candidate: string
-  /** Rises with each new master. It is a fencing token. */
-  readonly term: number
-}
-
 /** The current master, and the index from which to watch later changes. */
 export interface Observed {
   readonly master: Master | null
@@ -79,10 +72,13 @@ export const Resign: Of<"Resign"> = Rpc.make("Resign", {
   error: LeaseLost,
 })
 
-export const Master: Schema.Codec<Master, unknown> = Schema.Struct({
+/** The master and its term. */
+export const Master = Schema.Struct({
   candidate: Schema.String,
+  /** Rises with each new master. It is a fencing token. */
   term: Schema.Natural,
 }).annotate({ identifier: "Master" })
+export type Master = typeof Master.Type
 
 /** Returns the current master. */
 export const Observe: Of<"Observe"> = Rpc.make("Observe", {

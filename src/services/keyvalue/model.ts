@@ -8,26 +8,19 @@ import { Schema } from "effect"
 import type { PayloadSchema } from "../Procedure.ts"
 
 /** A key with its value and history. */
-export interface Entry {
-  readonly key: string
-  readonly value: string
-  /** The revision that created the key. If the key was deleted since, the latest creation counts. */
-  readonly createRevision: number
-  /** The revision that last wrote the key. */
-  readonly modRevision: number
-  /** How often the key was written since it was created, including the first time. */
-  readonly version: number
-  /** The lease with which the key ends, if any. */
-  readonly lease: string | null
-}
-export const Entry: Schema.Codec<Entry, unknown> = Schema.Struct({
+export const Entry = Schema.Struct({
   key: Schema.String,
   value: Schema.String,
+  /** The revision that created the key. If the key was deleted since, the latest creation counts. */
   createRevision: Schema.Natural,
+  /** The revision that last wrote the key. */
   modRevision: Schema.Natural,
+  /** How often the key was written since it was created, including the first time. */
   version: Schema.Natural,
+  /** The lease with which the key ends, if any. */
   lease: Schema.NullOr(Schema.String),
 }).annotate({ identifier: "Entry" })
+export type Entry = typeof Entry.Type
 
 /** The writes within `Transaction.run` count their revisions from here. They get the real one when that commits. */
 export const uncommitted: number = 2 ** 52
@@ -39,18 +32,6 @@ export const committedAt = (entry: Entry, revision: number): Entry => ({
   modRevision: revision,
 })
 
-/**
- * An expectation of a key: whether it exists, its value, or the revision that last wrote it. A `modRevision` of 0 means
- * that the key does not exist.
- */
-export type Expectation =
-  | { readonly exists: boolean; readonly value?: never; readonly modRevision?: never }
-  | { readonly value: string; readonly exists?: never; readonly modRevision?: never }
-  | { readonly modRevision: number; readonly exists?: never; readonly value?: never }
-
-/** An expectation of the key that it names. */
-export type Condition = { readonly key: string } & Expectation
-
 const none = Schema.optionalKey(Schema.Never)
 const expectations = <Fields extends Schema.Struct.Fields>(fields: Fields) =>
   [
@@ -58,10 +39,17 @@ const expectations = <Fields extends Schema.Struct.Fields>(fields: Fields) =>
     Schema.Struct({ ...fields, value: Schema.String, exists: none, modRevision: none }),
     Schema.Struct({ ...fields, modRevision: Schema.Natural, exists: none, value: none }),
   ] as const
-export const Expectation: PayloadSchema<Expectation> = Schema.Union(expectations({}))
-  .annotate({ identifier: "Expectation" })
-export const Condition: PayloadSchema<Condition> = Schema.Union(expectations({ key: Schema.String }))
-  .annotate({ identifier: "Condition" })
+
+/**
+ * An expectation of a key: whether it exists, its value, or the revision that last wrote it. A `modRevision` of 0 means
+ * that the key does not exist.
+ */
+export const Expectation = Schema.Union(expectations({})).annotate({ identifier: "Expectation" })
+export type Expectation = typeof Expectation.Type
+
+/** An expectation of the key that it names. */
+export const Condition = Schema.Union(expectations({ key: Schema.String })).annotate({ identifier: "Condition" })
+export type Condition = typeof Condition.Type
 
 /** Writes a value. With a lease, the key ends when the lease does; otherwise it stays until it is deleted. */
 export interface Put {
@@ -84,14 +72,11 @@ export const Write: PayloadSchema<Write> = Schema.Union([
 ]).annotate({ identifier: "Write" })
 
 /** A change that a watch delivers: the entry as it was written, or a key that was deleted or whose lease ended. */
-export type Change = { readonly _tag: "Put"; readonly entry: Entry } | {
-  readonly _tag: "Deleted"
-  readonly key: string
-}
-export const Change: Schema.Codec<Change, unknown> = Schema.Union([
+export const Change = Schema.Union([
   Schema.TaggedStruct("Put", { entry: Entry }),
   Schema.TaggedStruct("Deleted", { key: Schema.String }),
 ]).annotate({ identifier: "Change" })
+export type Change = typeof Change.Type
 
 /** The key that changed. */
 export const keyOf = (change: Change): string => change._tag === "Put" ? change.entry.key : change.key

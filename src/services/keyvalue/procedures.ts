@@ -13,11 +13,9 @@ import type { WriteRefused } from "./limits.ts"
 import { Condition, Entry, Expectation, type Put as PutPayload, putFields, Write } from "./model.ts"
 import { Range as RangeResult, rangeFields, type RangeOf } from "./range.ts"
 
+const Written = Schema.Struct({ revision: Schema.Natural })
 /** The revision of the store after a write. */
-export interface Written {
-  readonly revision: number
-}
-const Written: Schema.Codec<Written, unknown> = Schema.Struct({ revision: Schema.Natural })
+export type Written = typeof Written.Type
 
 const WriteRefused: Schema.Codec<WriteRefused, unknown> = Schema.Union([LimitExceeded, LeaseNotFound, KeyWrittenTwice])
 
@@ -48,12 +46,6 @@ export interface Transacted extends Written {
   readonly succeeded: boolean
   /** If a condition did not hold, the entries of all conditions' keys, in order. Otherwise empty. */
   readonly found: ReadonlyArray<Entry | null>
-}
-
-/** A lease that was granted or kept alive. */
-export interface Granted {
-  readonly lease: string
-  readonly timeToLiveMs: number
 }
 
 /** The procedures of the key-value store. */
@@ -118,10 +110,9 @@ export const Transact: Of<"Transact"> = Rpc.make("Transact", {
   error: WriteRefused,
 })
 
-const Granted: Schema.Codec<Granted, unknown> = Schema.Struct({
-  lease: Schema.String,
-  timeToLiveMs: Schema.Natural,
-})
+const Granted = Schema.Struct({ lease: Schema.String, timeToLiveMs: Schema.Natural })
+/** A lease that was granted or kept alive. */
+export type Granted = typeof Granted.Type
 
 /** Grants a lease. Keys that are written with it end when it does. */
 export const Grant: Of<"Grant"> = Rpc.make("Grant", {

@@ -37,18 +37,14 @@ export const rangeFields: {
 }
 
 /** The entries of a range, in the order of their keys. */
-export interface Range {
-  readonly entries: ReadonlyArray<Entry>
-  /** The key from which to continue, or `null` if this is all. */
-  readonly next: string | null
-  /** The revision of the store at the time of the read. Watch from the next revision to miss nothing. */
-  readonly revision: number
-}
-export const Range: Schema.Codec<Range, unknown> = Schema.Struct({
+export const Range = Schema.Struct({
   entries: Schema.Array(Entry),
+  /** The key from which to continue, or `null` if this is all. */
   next: Schema.NullOr(Schema.String),
+  /** The revision of the store at the time of the read. Watch from the next revision to miss nothing. */
   revision: Schema.Natural,
 }).annotate({ identifier: "Range" })
+export type Range = typeof Range.Type
 
 /** Reads a range. The result ends early at its limit, or when its values together are too long. */
 export const range = (

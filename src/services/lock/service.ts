@@ -6,7 +6,6 @@
 import { Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { NonTransactional } from "../../replicated/machine/NonTransactional.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import * as Claims from "../claims/Claims.ts"
@@ -14,11 +13,8 @@ import { deadlines, enter, giveUp, LeaseLost, onDue, renew } from "../claims/han
 import { LimitExceeded, noRoom } from "../LimitExceeded.ts"
 import type { Procedure } from "../Procedure.ts"
 
-const LockBusyBase: TaggedErrorClass<LockBusy, "LockBusy", { readonly lock: Schema.String }> = Schema
-  .TaggedError<LockBusy>()("LockBusy", { lock: Schema.String })
-
 /** Others held the lock for as long as the caller was willing to wait. */
-export class LockBusy extends LockBusyBase {
+export class LockBusy extends Schema.TaggedError<LockBusy>()("LockBusy", { lock: Schema.String }) {
   override get message(): string {
     return `somebody else holds the lock "${this.lock}": wait longer, or try again later`
   }

@@ -7,7 +7,6 @@ import { Option, Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Table from "../../model/Table.ts"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { Ping } from "../../protocols/primary-backup/messages.ts"
 import * as Roster from "../../protocols/primary-backup/Roster.ts"
 import { maxMissedPings, nextView, type Policy } from "../../protocols/primary-backup/succession.ts"
@@ -16,28 +15,15 @@ import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import { check, type Limit, LimitExceeded, nameLength, noRoom } from "../LimitExceeded.ts"
 import type { PayloadSchema, Procedure } from "../Procedure.ts"
 
-const UnknownViewBase: TaggedErrorClass<UnknownView, "UnknownView", {
-  readonly group: Schema.String
-  readonly view: Schema.Int
-}> = Schema.TaggedError<UnknownView>()("UnknownView", { group: Schema.String, view: Schema.Int })
-
 /** A server is in a view that this service has not decided. The ping was not counted. */
-export class UnknownView extends UnknownViewBase {
+export class UnknownView extends Schema.TaggedError<UnknownView>()("UnknownView", {
+  group: Schema.String,
+  view: Schema.Int,
+}) {
   override get message(): string {
     return `this view service has not decided view ${this.view} of the group "${this.group}": ` +
       "give the server the group name and the view service that it had before"
   }
-}
-
-/** A group has a new view. */
-export interface Change {
-  readonly group: string
-  readonly view: View
-}
-
-/** What the service knows about a group. */
-export interface Group extends Change {
-  readonly roster: Roster.Roster
 }
 
 /** The procedures of the view service. */
@@ -63,8 +49,13 @@ const Get: Extract<Procedures, { readonly _tag: "Get" }> = Rpc.make("Get", {
 
 const missed: Limit = { what: "missedPings", least: 1, most: maxMissedPings, cure: "change the ping interval instead" }
 
-const Change: Schema.Codec<Change, unknown> = Schema.Struct({ group: Schema.String, view: View })
-const Group: Schema.Codec<Group, unknown> = Schema.Struct({ group: Schema.String, view: View, roster: Roster.Roster })
+const Change = Schema.Struct({ group: Schema.String, view: View })
+/** A group has a new view. */
+export type Change = typeof Change.Type
+
+const Group = Schema.Struct({ group: Schema.String, view: View, roster: Roster.Roster })
+/** What the service knows about a group. */
+export type Group = typeof Group.Type
 const Groups = Table.schema(Group, { key: ({ group }) => group })
 
 /** The replicated service behind `ViewService`. */

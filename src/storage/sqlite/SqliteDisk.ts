@@ -26,8 +26,5 @@ export interface SqliteDiskService {
   readonly sizeBytes: Effect.Effect<number, StorageError>
 }
 
-const SqliteDiskBase: Context.ServiceClass<SqliteDisk, "@synod/synod/storage/SqliteDisk", SqliteDiskService> = Context
-  .Service<SqliteDisk, SqliteDiskService>()("@synod/synod/storage/SqliteDisk")
-
 /** The disk of this node. */
-export class SqliteDisk extends SqliteDiskBase {}
+export class SqliteDisk extends Context.Service<SqliteDisk, SqliteDiskService>()("@synod/synod/storage/SqliteDisk") {}

@@ -6,16 +6,12 @@
 import { Option, Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import * as Table from "../../model/Table.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import type { Procedure } from "../../services/Procedure.ts"
 
-const OverdrawnBase: TaggedErrorClass<Overdrawn, "Overdrawn", { readonly account: Schema.String }> = Schema
-  .TaggedError<Overdrawn>()("Overdrawn", { account: Schema.String })
-
 /** An account does not exist, or holds less than was asked for. */
-export class Overdrawn extends OverdrawnBase {}
+export class Overdrawn extends Schema.TaggedError<Overdrawn>()("Overdrawn", { account: Schema.String }) {}
 
 /** A row of the bank. */
 export interface Account {

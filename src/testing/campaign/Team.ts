@@ -4,7 +4,6 @@
  * @module
  */
 import { Console, Effect, Exit, Queue, Schema, type Scope, Stream } from "effect"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { Schedule } from "../faults/Schedule.ts"
 import { live } from "./Day.ts"
 import { withLiars, type WrongLiars } from "./liars.ts"
@@ -15,36 +14,25 @@ import type { Subject } from "./Subject.ts"
 import { Verdict } from "./Verdict.ts"
 
 /** A day to simulate. */
-export interface Task {
-  readonly subject: string
-  readonly seed: number
-  /** How long faults strike, in virtual milliseconds. */
-  readonly durationMs: number
-  /** The faults, instead of those that the seed draws. */
-  readonly schedule?: Schedule
-  /** The number of nodes, instead of the one that the seed draws. */
-  readonly nodes?: number
-  /** The number of liars, instead of the one that the seed draws. */
-  readonly liars?: number
-}
-
-/** The Schema of a task. */
-export const Task: Schema.Codec<Task, unknown> = Schema.Struct({
+export const Task = Schema.Struct({
   subject: Schema.String,
   seed: Schema.Int,
+  /** How long faults strike, in virtual milliseconds. */
   durationMs: Schema.Finite,
+  /** The faults, instead of those that the seed draws. */
   schedule: Schema.optionalKey(Schedule),
+  /** The number of nodes, instead of the one that the seed draws. */
   nodes: Schema.optionalKey(Schema.Int),
+  /** The number of liars, instead of the one that the seed draws. */
   liars: Schema.optionalKey(Schema.Int),
 })
-
-const NoSubjectBase: TaggedErrorClass<NoSubject, "NoSubject", {
-  readonly name: Schema.String
-  readonly known: Schema.$Array<typeof Schema.String>
-}> = Schema.TaggedError<NoSubject>()("NoSubject", { name: Schema.String, known: Schema.Array(Schema.String) })
+export type Task = typeof Task.Type
 
 /** There is no subject with this name. */
-export class NoSubject extends NoSubjectBase {
+export class NoSubject extends Schema.TaggedError<NoSubject>()("NoSubject", {
+  name: Schema.String,
+  known: Schema.Array(Schema.String),
+}) {
   override get message(): string {
     return `there is no "${this.name}" to simulate; choose one of ${this.known.join(", ")}`
   }
@@ -58,20 +46,14 @@ export const find = (subjects: ReadonlyArray<Subject>, name: string): Effect.Eff
     : Effect.succeed(found)
 }
 
-const DayUnfinishedBase: TaggedErrorClass<DayUnfinished, "DayUnfinished", {
-  readonly subject: Schema.String
-  readonly seed: Schema.Int
-  readonly limitMs: Schema.Finite
-}> = Schema.TaggedError<DayUnfinished>()("DayUnfinished", {
-  subject: Schema.String,
-  seed: Schema.Int,
-  limitMs: Schema.Finite,
-})
-
 const inMinutes = (ms: number): string => `${Math.round(ms / 60_000)} minutes`
 
 /** A day was given up, because it took too much real time. */
-export class DayUnfinished extends DayUnfinishedBase {
+export class DayUnfinished extends Schema.TaggedError<DayUnfinished>()("DayUnfinished", {
+  subject: Schema.String,
+  seed: Schema.Int,
+  limitMs: Schema.Finite,
+}) {
   override get message(): string {
     return `${this.subject}, seed ${this.seed}, did not end within ${inMinutes(this.limitMs)} of real time. ` +
       `Look for a handler or a workload that loops for ever. To repeat the day, pass --from ${this.seed} --seeds 1`

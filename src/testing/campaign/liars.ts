@@ -5,23 +5,16 @@
  */
 import { Effect, Schema } from "effect"
 import { counted } from "../../internal/counted.ts"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { nearestSize } from "../../protocols/Claims.ts"
 import { maxNodes, withNodeCount, type WrongNodeCount } from "./nodeCount.ts"
 import type { Subject } from "./Subject.ts"
 
-const WrongLiarsBase: TaggedErrorClass<WrongLiars, "WrongLiars", {
-  readonly subject: Schema.String
-  readonly liars: Schema.Number
-  readonly problem: Schema.String
-}> = Schema.TaggedError<WrongLiars>()("WrongLiars", {
+/** A subject cannot run with this number of liars. */
+export class WrongLiars extends Schema.TaggedError<WrongLiars>()("WrongLiars", {
   subject: Schema.String,
   liars: Schema.Number,
   problem: Schema.String,
-})
-
-/** A subject cannot run with this number of liars. */
-export class WrongLiars extends WrongLiarsBase {
+}) {
   override get message(): string {
     return `${this.subject} cannot run with ${counted(this.liars, "liar")}: ${this.problem}`
   }

@@ -5,7 +5,6 @@
  */
 import { Context, Effect, Random, Schema } from "effect"
 import { counted } from "../../internal/counted.ts"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { type Claims, formatSizes, nearestSize } from "../../protocols/Claims.ts"
 import { oneOf } from "./chance.ts"
 import type { Subject } from "./Subject.ts"
@@ -61,18 +60,12 @@ export const drawNodeCountWithin = (
       ),
   )
 
-const WrongNodeCountBase: TaggedErrorClass<WrongNodeCount, "WrongNodeCount", {
-  readonly subject: Schema.String
-  readonly nodes: Schema.Number
-  readonly problem: Schema.String
-}> = Schema.TaggedError<WrongNodeCount>()("WrongNodeCount", {
+/** A subject cannot run with this number of nodes. */
+export class WrongNodeCount extends Schema.TaggedError<WrongNodeCount>()("WrongNodeCount", {
   subject: Schema.String,
   nodes: Schema.Number,
   problem: Schema.String,
-})
-
-/** A subject cannot run with this number of nodes. */
-export class WrongNodeCount extends WrongNodeCountBase {
+}) {
   override get message(): string {
     return `${this.subject} cannot run with ${counted(this.nodes, "node")}: ${this.problem}`
   }

@@ -5,15 +5,9 @@
  */
 import { Effect, Schema } from "effect"
 import { Fault, type Schedule } from "../faults/mod.ts"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
-
-const NotLiveBase: TaggedErrorClass<NotLive, "NotLive", {
-  readonly fault: typeof Fault.Fault
-  readonly why: Schema.String
-}> = Schema.TaggedError<NotLive>()("NotLive", { fault: Fault.Fault, why: Schema.String })
 
 /** A live cluster cannot have this fault. `why` also says what to do instead. */
-export class NotLive extends NotLiveBase {
+export class NotLive extends Schema.TaggedError<NotLive>()("NotLive", { fault: Fault.Fault, why: Schema.String }) {
   override get message(): string {
     return `a live cluster cannot have "${Fault.format(this.fault)}": ${this.why}`
   }

@@ -6,7 +6,6 @@
 import { randomInt } from "node:crypto"
 import { createServer } from "node:net"
 import { Effect, Option, Schema } from "effect"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { hostname } from "./links/Proxy.ts"
 
 /** The system does not assign these ports by itself; programs must ask for them by number. */
@@ -40,14 +39,12 @@ export const freePorts: (count: number) => Effect.Effect<number> = Effect.fnUntr
   }
 })
 
-const PortTakenBase: TaggedErrorClass<PortTaken, "PortTaken", {
-  readonly port: Schema.Int
-  readonly first: Schema.Int
-  readonly count: Schema.Int
-}> = Schema.TaggedError<PortTaken>()("PortTaken", { port: Schema.Int, first: Schema.Int, count: Schema.Int })
-
 /** One of the ports that were asked for cannot be used. */
-export class PortTaken extends PortTakenBase {
+export class PortTaken extends Schema.TaggedError<PortTaken>()("PortTaken", {
+  port: Schema.Int,
+  first: Schema.Int,
+  count: Schema.Int,
+}) {
   override get message(): string {
     const { count, first, port } = this
     return `this run needs the ports ${first} to ${

@@ -6,7 +6,7 @@
  * @module
  */
 import { Array, Schema } from "effect"
-import { type Budget, Meter, type Spent } from "./Budget.ts"
+import { type Budget, Meter } from "./Budget.ts"
 import { explain } from "./explain.ts"
 import type { Model } from "./Model.ts"
 import { Likeliest } from "./search/Likeliest.ts"
@@ -17,30 +17,24 @@ import * as Transactions from "./Transactions.ts"
 /** The property that was checked. */
 export type Criterion = "serializable" | "strictly serializable"
 
-/** The result of a check. A transaction's id is the index of its invocation in the history. */
-export type Verdict =
-  | { readonly _tag: "Serializable"; readonly criterion: Criterion; readonly order: ReadonlyArray<number> }
-  | {
-    readonly _tag: "NotSerializable"
-    readonly criterion: Criterion
-    /** The first transaction that no order explains together with all that ended before it. */
-    readonly transaction: number
-    readonly explanation: string
-  }
-  | { readonly _tag: "Undecided"; readonly criterion: Criterion; readonly spent: Spent; readonly steps: number }
-
 const criterion = Schema.Literals(["serializable", "strictly serializable"])
 
-/** The JSON form of a verdict. */
-export const Verdict: Schema.Codec<Verdict, unknown> = Schema.Union([
+/** The result of a check. A transaction's id is the index of its invocation in the history. */
+export const Verdict = Schema.Union([
   Schema.TaggedStruct("Serializable", { criterion, order: Schema.Array(Schema.Natural) }),
-  Schema.TaggedStruct("NotSerializable", { criterion, transaction: Schema.Natural, explanation: Schema.String }),
+  Schema.TaggedStruct("NotSerializable", {
+    criterion,
+    /** The first transaction that no order explains together with all that ended before it. */
+    transaction: Schema.Natural,
+    explanation: Schema.String,
+  }),
   Schema.TaggedStruct("Undecided", {
     criterion,
     spent: Schema.Literals(["steps", "memory", "time"]),
     steps: Schema.Natural,
   }),
 ])
+export type Verdict = typeof Verdict.Type
 
 const decide = <S, I, O>(
   model: Model<S, I, O>,

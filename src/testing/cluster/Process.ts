@@ -65,13 +65,8 @@ export interface ProcessService {
   readonly run: <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E | NodeDown, Exclude<R, Services>>
 }
 
-const ProcessBase: Context.ServiceClass<Process, "@synod/synod/testing/Process", ProcessService> = Context.Service<
-  Process,
-  ProcessService
->()("@synod/synod/testing/Process")
-
 /** The process of this machine. */
-export class Process extends ProcessBase {}
+export class Process extends Context.Service<Process, ProcessService>()("@synod/synod/testing/Process") {}
 
 /** The room of a node with the default heap. It is fixed, so that a test does the same on every machine. */
 const mostBytes = 800 * 2 ** 20

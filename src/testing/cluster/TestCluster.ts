@@ -212,11 +212,9 @@ const make = Effect.fnUntraced(function* (given: TestClusterOptions) {
   return Context.merge(cluster, Context.pick(Clock.Clock, Scheduler.Scheduler, Random.Random, Entropy)(world))
 })
 
-const TestClusterBase: Context.ServiceClass<TestCluster, "@synod/synod/testing/TestCluster", TestClusterService> =
-  Context.Service<TestCluster, TestClusterService>()("@synod/synod/testing/TestCluster")
-
 /** Three nodes in this process, or four if their protocol bears lies. */
-export class TestCluster extends TestClusterBase {
+export class TestCluster
+  extends Context.Service<TestCluster, TestClusterService>()("@synod/synod/testing/TestCluster") {
   /**
    * Starts the nodes, and provides a client that follows their restarts. If a node fails by itself, or the replicas have
    * differed, the layer dies with that error when its scope closes.

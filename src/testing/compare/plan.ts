@@ -4,7 +4,6 @@
  * @module
  */
 import { Effect, Schema } from "effect"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { bearsLies } from "../../protocols/Claims.ts"
 import type { Protocol } from "../../protocols/Protocol.ts"
 import { at } from "./at.ts"
@@ -29,12 +28,10 @@ export interface Options {
   readonly onStep?: ((step: string) => Effect.Effect<void>) | undefined
 }
 
-const InvalidComparisonBase: TaggedErrorClass<InvalidComparison, "InvalidComparison", {
-  readonly problem: Schema.String
-}> = Schema.TaggedError<InvalidComparison>()("InvalidComparison", { problem: Schema.String })
-
 /** The options ask for something impossible. */
-export class InvalidComparison extends InvalidComparisonBase {
+export class InvalidComparison extends Schema.TaggedError<InvalidComparison>()("InvalidComparison", {
+  problem: Schema.String,
+}) {
   override get message(): string {
     return `cannot compare: ${this.problem}`
   }

@@ -4,17 +4,14 @@
  * @module
  */
 import { Schema } from "effect"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
-
-const InvalidModelBase: TaggedErrorClass<InvalidModel, "InvalidModel", {
-  readonly model: Schema.String
-  readonly problem: Schema.String
-}> = Schema.TaggedError<InvalidModel>()("InvalidModel", { model: Schema.String, problem: Schema.String })
 
 /**
  * The model is inconsistent, or asks for something that the explorer cannot enumerate. `problem` says how to fix it.
  */
-export class InvalidModel extends InvalidModelBase {
+export class InvalidModel extends Schema.TaggedError<InvalidModel>()("InvalidModel", {
+  model: Schema.String,
+  problem: Schema.String,
+}) {
   /** The model's name and its problem. */
   override get message(): string {
     return `model "${this.model}": ${this.problem}`

@@ -8,25 +8,17 @@ import { Schema } from "effect"
 import { NodeId } from "../../model/NodeId.ts"
 import { Fault, format as formatFault, nodesOf } from "./Fault.ts"
 
+const Milliseconds = Schema.Finite.check(Schema.isGreaterThanOrEqualTo(0))
+
 /**
  * One fault, and when it occurs, in milliseconds since the run began. It is transient if it ends, intermittent if it
  * also repeats, and permanent if it never ends.
  */
-export interface Strike {
-  readonly atMs: number
-  /** How long it lasts. If absent, it never ends. */
-  readonly forMs?: number
-  /** Repeats it `times` more times, `everyMs` from one beginning to the next. Only a fault that ends can repeat. */
-  readonly again?: { readonly times: number; readonly everyMs: number }
-  readonly fault: Fault
-}
-
-const Milliseconds = Schema.Finite.check(Schema.isGreaterThanOrEqualTo(0))
-
-/** The Schema of a strike. */
-export const Strike: Schema.Codec<Strike, unknown> = Schema.Struct({
+export const Strike = Schema.Struct({
   atMs: Milliseconds,
+  /** How long it lasts. If absent, it never ends. */
   forMs: Schema.optionalKey(Milliseconds),
+  /** Repeats it `times` more times, `everyMs` from one beginning to the next. Only a fault that ends can repeat. */
   again: Schema.optionalKey(Schema.Struct({ times: Schema.Natural, everyMs: Milliseconds })),
   fault: Fault,
 }).check(
@@ -34,25 +26,20 @@ export const Strike: Schema.Codec<Strike, unknown> = Schema.Struct({
     again === undefined || forMs !== undefined ? undefined : "a fault that never ends cannot repeat: add `forMs`"
   ),
 )
+export type Strike = typeof Strike.Type
 
 /** Everything that goes wrong in a run. */
-export interface Schedule {
+export const Schedule = Schema.Struct({
   /**
    * The nodes that may suffer what only a minority may: lost or damaged disks, wrong answers, lies, permanent faults.
    */
-  readonly faulty: ReadonlyArray<NodeId>
-  /** Those of them that lie. No check judges them, and no client asks them. Default: none. */
-  readonly liars?: ReadonlyArray<NodeId>
-  /** In the order in which they begin. */
-  readonly strikes: ReadonlyArray<Strike>
-}
-
-/** The Schema of a schedule. */
-export const Schedule: Schema.Codec<Schedule, unknown> = Schema.Struct({
   faulty: Schema.Array(NodeId),
+  /** Those of them that lie. No check judges them, and no client asks them. Default: none. */
   liars: Schema.optionalKey(Schema.Array(NodeId)),
+  /** In the order in which they begin. */
   strikes: Schema.Array(Strike),
 })
+export type Schedule = typeof Schedule.Type
 
 /** The liars of a schedule. A node with a twin is one, even if the schedule does not name it. */
 export const liarsOf = ({ liars = [], strikes }: Schedule): ReadonlyArray<NodeId> => [

@@ -5,18 +5,13 @@
  */
 import { Clock, Context, Deferred, Effect, Exit, Layer, Schema, Scope } from "effect"
 import { NodeId } from "../../model/NodeId.ts"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { Network, type NetworkService } from "../../network/Network.ts"
 import { Storage, type StorageService } from "../../storage/Storage.ts"
 import type { Gate } from "./Gate.ts"
 import type { Hardware } from "./Hardware.ts"
 
-const NodeDownBase: TaggedErrorClass<NodeDown, "NodeDown", { readonly node: typeof NodeId }> = Schema.TaggedError<
-  NodeDown
->()("NodeDown", { node: NodeId })
-
 /** The node is down, or went down before the effect was done. The effect may have been applied, or may still be. */
-export class NodeDown extends NodeDownBase {
+export class NodeDown extends Schema.TaggedError<NodeDown>()("NodeDown", { node: NodeId }) {
   override get message(): string {
     return `node "${this.node}" is down; restart it`
   }

@@ -4,7 +4,6 @@
  * @module
  */
 import { Console, Effect, Schema, type Scope, Semaphore } from "effect"
-import type { TaggedErrorClass } from "../../internal/TaggedError.ts"
 import { InvalidModel } from "../explore/InvalidModel.ts"
 import * as Layout from "../explore/Layout.ts"
 import type { History, Model } from "../explore/Model.ts"
@@ -32,11 +31,8 @@ export interface Options {
   readonly maxStates?: number
 }
 
-const NotServedBase: TaggedErrorClass<NotServed, "NotServed", { readonly problem: Schema.String }> = Schema
-  .TaggedError<NotServed>()("NotServed", { problem: Schema.String })
-
 /** The page cannot be served with these models and options. `problem` says how to fix it. */
-export class NotServed extends NotServedBase {
+export class NotServed extends Schema.TaggedError<NotServed>()("NotServed", { problem: Schema.String }) {
   /** The problem. */
   override get message(): string {
     return `cannot serve the page: ${this.problem}`

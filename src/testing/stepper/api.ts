@@ -10,21 +10,15 @@ import type { Trace } from "../../trace/Trace.ts"
 export const maxSteps = 1000
 
 /** A place in a walk. A link holds the same. */
-export interface Position {
+export const Position = Schema.Struct({
   /** The model's name. */
-  readonly model: string
-  /** The keys of the start and of the steps after it. With none, the model starts in its first way. */
-  readonly steps: ReadonlyArray<string>
-  /** The step that the reader looks at. The start is 0. */
-  readonly at: number
-}
-
-/** Decodes and checks a position. */
-export const Position: Schema.Codec<Position, unknown> = Schema.Struct({
   model: Schema.String,
+  /** The keys of the start and of the steps after it. With none, the model starts in its first way. */
   steps: Schema.Array(Schema.String).check(Schema.isMaxLength(maxSteps, { expected: `at most ${maxSteps} steps` })),
+  /** The step that the reader looks at. The start is 0. */
   at: Schema.Natural,
 })
+export type Position = typeof Position.Type
 
 /** A button that takes a step. */
 export interface Offer {

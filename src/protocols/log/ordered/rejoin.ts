@@ -36,39 +36,27 @@ import { addOwnEntry } from "./replicating.ts"
 import { emptyExtent, Extent, extentOf, isAtLeast, type Leader, type OrderedRules, type OrderedState } from "./state.ts"
 
 /** A member without a vote asks what it may have voted for, and how up-to-date the other logs are. */
-export interface Rejoin {
-  readonly _tag: "Rejoin"
+export const Rejoin = Message.make("Rejoin", {
   /** Belongs to this life of the replica only. */
-  readonly nonce: number
-  /** The most up-to-date log among the answers so far, if the sender's log is behind it. */
-  readonly needs?: Extent
-}
-export const Rejoin: Message.Message<Rejoin> = Message.make("Rejoin", {
   nonce: Schema.Int,
+  /** The most up-to-date log among the answers so far, if the sender's log is behind it. */
   needs: Schema.optionalKey(Extent),
 })
+export type Rejoin = typeof Rejoin.Type
 
 /** The sender's disk is whole. */
-export interface Rejoined {
-  readonly _tag: "Rejoined"
-  readonly nonce: number
-  /** The latest round in which the sender takes part. */
-  readonly latest: number
-  /** How up-to-date its log is. */
-  readonly extent: Extent
-}
-export const Rejoined: Message.Message<Rejoined> = Message.make("Rejoined", {
+export const Rejoined = Message.make("Rejoined", {
   nonce: Schema.Int,
+  /** The latest round in which the sender takes part. */
   latest: Schema.Natural,
+  /** How up-to-date its log is. */
   extent: Extent,
 })
+export type Rejoined = typeof Rejoined.Type
 
 /** The sender's disk is empty too. It is a first member of a new cluster, and has never voted. */
-export interface Blank {
-  readonly _tag: "Blank"
-  readonly nonce: number
-}
-export const Blank: Message.Message<Blank> = Message.make("Blank", { nonce: Schema.Int })
+export const Blank = Message.make("Blank", { nonce: Schema.Int })
+export type Blank = typeof Blank.Type
 
 /** The messages of members that rejoin. */
 export type Rejoins = Rejoin | Rejoined | Blank
@@ -77,28 +65,20 @@ export type Rejoins = Rejoin | Rejoined | Blank
 export const received = [Rejoin, Rejoined, Blank] as const
 
 /** The replica has no vote yet. It follows the leader, and asks all others what it may have forgotten. */
-export interface Rejoining {
-  readonly _tag: "Rejoining"
-  readonly leader: NodeId | null
-  /** Tells answers to this life of the replica from answers to earlier ones. */
-  readonly nonce: number
-  /** The members that have answered, in the order of the members. */
-  readonly answered: ReadonlyArray<NodeId>
-  /** The members whose disks are empty too, in the order of the members. */
-  readonly blank: ReadonlyArray<NodeId>
-  /** The latest round in which one of `answered` takes part. */
-  readonly latest: number
-  /** The most up-to-date of their logs, when each answered first. */
-  readonly extent: Extent
-}
-export const Rejoining: Message.Message<Rejoining> = Message.make("Rejoining", {
+export const Rejoining = Message.make("Rejoining", {
   leader: Schema.NullOr(NodeId),
+  /** Tells answers to this life of the replica from answers to earlier ones. */
   nonce: Schema.Int,
+  /** The members that have answered, in the order of the members. */
   answered: Schema.Array(NodeId),
+  /** The members whose disks are empty too, in the order of the members. */
   blank: Schema.Array(NodeId),
+  /** The latest round in which one of `answered` takes part. */
   latest: Schema.Natural,
+  /** The most up-to-date of their logs, when each answered first. */
   extent: Extent,
 })
+export type Rejoining = typeof Rejoining.Type
 
 /** A replica that can lose its disk. */
 export interface Replaceable extends OrderedState {

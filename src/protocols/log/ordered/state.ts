@@ -92,11 +92,8 @@ export const roundBefore = ({ log, snapshot }: LogState, slot: number): number =
   Log.get(log, slot - 1)?.ballot.round ?? (slot === snapshot.end ? snapshot.round : undefined) ?? 0
 
 /** How up-to-date a log is: the round of its last entry, and the slot after that (Ongaro and Ousterhout 2014, section 5.4.1). */
-export interface Extent {
-  readonly round: number
-  readonly end: Slot
-}
-export const Extent: Schema.Codec<Extent, unknown> = Schema.Struct({ round: Schema.Natural, end: Slot })
+export const Extent = Schema.Struct({ round: Schema.Natural, end: Slot })
+export type Extent = typeof Extent.Type
 
 /** The extent of an empty log. */
 export const emptyExtent: Extent = { round: 0, end: Slot.make(0) }

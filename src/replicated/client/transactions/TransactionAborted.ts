@@ -4,15 +4,6 @@
  * @module
  */
 import { Schema } from "effect"
-import type { TaggedErrorClass } from "../../../internal/TaggedError.ts"
-
-const TransactionAbortedBase: TaggedErrorClass<TransactionAborted, "TransactionAborted", {
-  readonly reason: Schema.Literals<readonly ["TooLong", "GaveUp", "Incomplete"]>
-  readonly problem: Schema.String
-}> = Schema.TaggedError<TransactionAborted>()("TransactionAborted", {
-  reason: Schema.Literals(["TooLong", "GaveUp", "Incomplete"]),
-  problem: Schema.String,
-})
 
 /**
  * A transaction has had no effect, and never will.
@@ -22,7 +13,10 @@ const TransactionAbortedBase: TaggedErrorClass<TransactionAborted, "TransactionA
  * - "Incomplete": it went on after one of its calls was interrupted, a nested transaction had failed, or a client had
  *   closed.
  */
-export class TransactionAborted extends TransactionAbortedBase {
+export class TransactionAborted extends Schema.TaggedError<TransactionAborted>()("TransactionAborted", {
+  reason: Schema.Literals(["TooLong", "GaveUp", "Incomplete"]),
+  problem: Schema.String,
+}) {
   override get message(): string {
     return `the transaction was rolled back, because ${this.problem}`
   }

@@ -20,14 +20,11 @@ export interface Part {
 }
 
 /** The last write set that has counted, and the first parts of one that may follow it. */
-export interface Chain {
-  readonly last: string
-  readonly partial?: { readonly id: string; readonly texts: ReadonlyArray<string> }
-}
-export const Chain: Schema.Codec<Chain, unknown> = Schema.Struct({
+export const Chain = Schema.Struct({
   last: Schema.String,
   partial: Schema.optionalKey(Schema.Struct({ id: Schema.String, texts: Schema.Array(Schema.String) })),
 })
+export type Chain = typeof Chain.Type
 
 /** The chain of an empty log. */
 export const empty: Chain = { last: "-" }

@@ -7,7 +7,6 @@
  * @module
  */
 import { Cause, Exit, Option, Schema } from "effect"
-import type { TaggedErrorClass } from "../../../internal/TaggedError.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
 import { maxPartLength } from "../../../protocols/ReplicatedLog.ts"
 import * as Edge from "../../../runtime/Edge.ts"
@@ -17,11 +16,8 @@ import { cut, LazyJson, listed, piecesOf } from "./JsonWriter.ts"
 import { StateMachineImage } from "./StateMachineImage.ts"
 import { finish, type Work } from "./Work.ts"
 
-const InvalidImageBase: TaggedErrorClass<InvalidImage, "InvalidImage", { readonly problem: Schema.String }> = Schema
-  .TaggedError<InvalidImage>()("InvalidImage", { problem: Schema.String })
-
 /** A snapshot that this replica cannot start from: it is damaged, has another format, or belongs to other services. */
-export class InvalidImage extends InvalidImageBase {
+export class InvalidImage extends Schema.TaggedError<InvalidImage>()("InvalidImage", { problem: Schema.String }) {
   override get message(): string {
     return `the snapshot of the services cannot be used: ${this.problem}`
   }

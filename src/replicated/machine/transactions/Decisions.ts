@@ -11,23 +11,18 @@ import { Schema } from "effect"
 import { type Attempt, Cluster, type Fate, nameOf } from "../../wire/transactions.ts"
 import { onGrid } from "./limits.ts"
 
+const Untold = Schema.Struct({ sinceMs: Schema.Natural, clusters: Schema.Array(Cluster) })
 /** A commit that other clusters have yet to finish. */
-export interface Untold {
-  readonly sinceMs: number
-  readonly clusters: ReadonlyArray<Cluster>
-}
+export type Untold = typeof Untold.Type
 
 /** The part of a snapshot for the decisions. */
-export interface DecisionsImage {
-  readonly aborted: ReadonlyArray<readonly [name: string, untilMs: number]>
-  readonly committed: ReadonlyArray<readonly [name: string, untold: Untold]>
-}
-export const DecisionsImage: Schema.Codec<DecisionsImage, unknown> = Schema.Struct({
+export const DecisionsImage = Schema.Struct({
   aborted: Schema.Array(Schema.Tuple([Schema.String, Schema.Natural])),
   committed: Schema.Array(
-    Schema.Tuple([Schema.String, Schema.Struct({ sinceMs: Schema.Natural, clusters: Schema.Array(Cluster) })]),
+    Schema.Tuple([Schema.String, Untold]),
   ),
 })
+export type DecisionsImage = typeof DecisionsImage.Type
 
 /** The decisions of one cluster. */
 export class Decisions {

@@ -7,11 +7,8 @@ import { Schema } from "effect"
 import type { Footprint } from "./Footprint.ts"
 
 /** The place of a transaction, or of a plain call, in the order of age. The same name means the same owner. */
-export interface Rank {
-  readonly beganMs: number
-  readonly name: string
-}
-export const Rank: Schema.Codec<Rank, unknown> = Schema.Struct({ beganMs: Schema.Int, name: Schema.String })
+export const Rank = Schema.Struct({ beganMs: Schema.Int, name: Schema.String })
+export type Rank = typeof Rank.Type
 
 /** Negative if `a` is older. */
 export const byAge = (a: Rank, b: Rank): number =>

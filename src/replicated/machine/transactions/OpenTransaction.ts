@@ -11,15 +11,7 @@ import type { Claim, Rank } from "./LockTable.ts"
 import { Shadow, ShadowImage } from "./Shadow.ts"
 
 /** The part of a snapshot for an open transaction. */
-export interface OpenImage {
-  readonly ticket: Ticket
-  readonly sinceMs: number
-  readonly calls: number
-  readonly isWounded: boolean
-  readonly locks: ReadonlyArray<Lock>
-  readonly shadows: ReadonlyArray<ShadowImage>
-}
-export const OpenImage: Schema.Codec<OpenImage, unknown> = Schema.Struct({
+export const OpenImage = Schema.Struct({
   ticket: Ticket,
   sinceMs: Schema.Natural,
   calls: Schema.Natural,
@@ -27,6 +19,7 @@ export const OpenImage: Schema.Codec<OpenImage, unknown> = Schema.Struct({
   locks: Schema.Array(Lock),
   shadows: Schema.Array(ShadowImage),
 })
+export type OpenImage = typeof OpenImage.Type
 
 /** The locks that a call needs, and its changes. */
 export interface Grant {

@@ -14,16 +14,12 @@ import { Shadow, ShadowImage } from "./Shadow.ts"
 import { Waiter, WaiterImage, Waiters } from "./Waiters.ts"
 
 /** The part of a snapshot for transactions. */
-export interface TransactionsImage {
-  readonly open: ReadonlyArray<OpenImage>
-  readonly waiters: ReadonlyArray<WaiterImage>
-  readonly decisions: DecisionsImage
-}
-export const TransactionsImage: Schema.Codec<TransactionsImage, unknown> = Schema.Struct({
+export const TransactionsImage = Schema.Struct({
   open: Schema.Array(OpenImage),
   waiters: Schema.Array(WaiterImage),
   decisions: DecisionsImage,
 })
+export type TransactionsImage = typeof TransactionsImage.Type
 
 const name = Schema.String
 

@@ -4,7 +4,6 @@
  * @module
  */
 import { Schema } from "effect"
-import type { TaggedErrorClass } from "../../../internal/TaggedError.ts"
 import type * as Table from "../../../model/Table.ts"
 import type { Procedure } from "../../Procedure.ts"
 
@@ -15,29 +14,25 @@ export const underWay = ["delayed", "ready", "running"] as const
 export const endings = ["completed", "failed"] as const
 
 /** The state of a job. */
-export type JobState = (typeof underWay | typeof endings)[number]
-export const JobState: Schema.Literals<ReadonlyArray<JobState>> = Schema.Literals([...underWay, ...endings])
-
-const JobNotFoundBase: TaggedErrorClass<JobNotFound, "JobNotFound", {
-  readonly queue: Schema.String
-  readonly id: Schema.String
-}> = Schema.TaggedError<JobNotFound>()("JobNotFound", { queue: Schema.String, id: Schema.String })
+export const JobState = Schema.Literals([...underWay, ...endings])
+export type JobState = typeof JobState.Type
 
 /** A queue has no job with this id. */
-export class JobNotFound extends JobNotFoundBase {
+export class JobNotFound extends Schema.TaggedError<JobNotFound>()("JobNotFound", {
+  queue: Schema.String,
+  id: Schema.String,
+}) {
   override get message(): string {
     return `queue "${this.queue}" has no job "${this.id}"; it may have been completed or purged`
   }
 }
 
-const WrongJobStateBase: TaggedErrorClass<WrongJobState, "WrongJobState", {
-  readonly queue: Schema.String
-  readonly id: Schema.String
-  readonly state: typeof JobState
-}> = Schema.TaggedError<WrongJobState>()("WrongJobState", { queue: Schema.String, id: Schema.String, state: JobState })
-
 /** The state of a job does not allow what was asked. */
-export class WrongJobState extends WrongJobStateBase {
+export class WrongJobState extends Schema.TaggedError<WrongJobState>()("WrongJobState", {
+  queue: Schema.String,
+  id: Schema.String,
+  state: JobState,
+}) {
   override get message(): string {
     const cure = this.state === "running"
       ? "wait for the attempt to end, or cancel it"

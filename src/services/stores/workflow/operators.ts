@@ -4,7 +4,6 @@
  * @module
  */
 import { Schema } from "effect"
-import type { TaggedErrorClass } from "../../../internal/TaggedError.ts"
 import type * as Table from "../../../model/Table.ts"
 import type { Procedure } from "../../Procedure.ts"
 
@@ -15,36 +14,27 @@ export const underWay = ["ready", "running", "retrying", "suspended", "stuck"] a
 export const endings = ["completed", "failed", "cancelled"] as const
 
 /** The state of an execution. */
-export type Status = (typeof underWay | typeof endings)[number]
-export const Status: Schema.Literals<ReadonlyArray<Status>> = Schema.Literals([...underWay, ...endings])
-
-const ExecutionNotFoundBase: TaggedErrorClass<ExecutionNotFound, "ExecutionNotFound", {
-  readonly workflow: Schema.String
-  readonly id: Schema.String
-}> = Schema.TaggedError<ExecutionNotFound>()("ExecutionNotFound", { workflow: Schema.String, id: Schema.String })
+export const Status = Schema.Literals([...underWay, ...endings])
+export type Status = typeof Status.Type
 
 /** The group has no such execution. It has never started, or its result is no longer kept. */
-export class ExecutionNotFound extends ExecutionNotFoundBase {
+export class ExecutionNotFound extends Schema.TaggedError<ExecutionNotFound>()("ExecutionNotFound", {
+  workflow: Schema.String,
+  id: Schema.String,
+}) {
   override get message(): string {
     const [id, workflow] = [this.id, this.workflow].map((text) => JSON.stringify(text))
     return `there is no execution ${id} of ${workflow}: list the executions to find its id`
   }
 }
 
-const WrongExecutionStateBase: TaggedErrorClass<WrongExecutionState, "WrongExecutionState", {
-  readonly workflow: Schema.String
-  readonly id: Schema.String
-  readonly state: typeof Status
-  readonly problem: Schema.String
-}> = Schema.TaggedError<WrongExecutionState>()("WrongExecutionState", {
+/** The execution is in a state in which this cannot be done. Nothing was done. */
+export class WrongExecutionState extends Schema.TaggedError<WrongExecutionState>()("WrongExecutionState", {
   workflow: Schema.String,
   id: Schema.String,
   state: Status,
   problem: Schema.String,
-})
-
-/** The execution is in a state in which this cannot be done. Nothing was done. */
-export class WrongExecutionState extends WrongExecutionStateBase {
+}) {
   override get message(): string {
     return `execution ${JSON.stringify(this.id)} of ${JSON.stringify(this.workflow)} is ${this.state}: ${this.problem}`
   }

@@ -8,19 +8,14 @@ import { Schema } from "effect"
 import * as JsonText from "../../../model/JsonText.ts"
 import type { Write } from "../../contract.ts"
 
-/** What a record is about. The bounds of a log drop the entries outside them. */
-export type Subject =
-  | readonly [kind: "meta"]
-  | readonly [kind: "cell" | "no cell", name: string]
-  | readonly [kind: "bounds", log: string, firstIndex: number, endIndex: number]
-  | readonly [kind: "entry", log: string, index: number]
-
-const Subject: Schema.Codec<Subject> = Schema.Union([
+const Subject = Schema.Union([
   Schema.Tuple([Schema.Literal("meta")]),
   Schema.Tuple([Schema.Literals(["cell", "no cell"]), Schema.String]),
   Schema.Tuple([Schema.Literal("bounds"), Schema.String, Schema.Natural, Schema.Natural]),
   Schema.Tuple([Schema.Literal("entry"), Schema.String, Schema.Natural]),
 ])
+/** What a record is about. The bounds of a log drop the entries outside them. */
+export type Subject = typeof Subject.Type
 
 const decodeSubject = Schema.decodeUnknownSync(Subject)
 

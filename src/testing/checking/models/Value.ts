@@ -6,10 +6,8 @@
 import { Schema } from "effect"
 
 /** A string or a number; `null` means that there is no value. */
-export type Value = string | number | null
-
-/** The JSON form of a value. */
-export const Value: Schema.Codec<Value, unknown> = Schema.Union([Schema.String, Schema.Finite, Schema.Null])
+export const Value = Schema.Union([Schema.String, Schema.Finite, Schema.Null])
+export type Value = typeof Value.Type
 
 /** Describes a value. */
 export const show = (value: Value): string => value === null ? "nothing" : JSON.stringify(value)

@@ -4,25 +4,19 @@
  * @module
  */
 import { Array, Effect, Result, Schema } from "effect"
-import type { TaggedErrorClass } from "../../../internal/TaggedError.ts"
 import { at } from "../at.ts"
 import { mean } from "../report/mean.ts"
 import { isBlank, isFigure, type Mark, markIn, readFigure } from "./figure.ts"
 import { type Cell, findSheet, keyIn, placeOf, regionIn, type Sheet } from "./Sheet.ts"
 import { problemWithCount, type Topology } from "./Topology.ts"
 
-const InvalidRegionsBase: TaggedErrorClass<InvalidRegions, "InvalidRegions", {
-  readonly file: Schema.String
-  readonly problems: Schema.$Array<Schema.String>
-}> = Schema.TaggedError<InvalidRegions>()("InvalidRegions", {
-  file: Schema.String,
-  problems: Schema.Array(Schema.String),
-})
-
 const mostShown = 10
 
 /** A file is not a table of round trips, or leaves a doubt. Each problem names its place and its cure. */
-export class InvalidRegions extends InvalidRegionsBase {
+export class InvalidRegions extends Schema.TaggedError<InvalidRegions>()("InvalidRegions", {
+  file: Schema.String,
+  problems: Schema.Array(Schema.String),
+}) {
   override get message(): string {
     const { file, problems } = this
     if (problems.length === 1) return `cannot read the regions in ${file}: ${problems.join()}`

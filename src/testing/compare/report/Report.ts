@@ -8,28 +8,20 @@ import { Schema } from "effect"
 /** Raise it when the shape below changes so that an older program would misread the JSON. */
 export const formatVersion = 1
 
-/** A column. All its cells are in `unit`. */
-export interface Column {
-  readonly title: string
-  readonly unit?: string
-  /** The number of decimals. By default, it depends on each figure. */
-  readonly digits?: number
-}
-const Column: Schema.Codec<Column> = Schema.Struct({
+const Column = Schema.Struct({
   title: Schema.String,
   unit: Schema.optionalKey(Schema.String),
+  /** The number of decimals. By default, it depends on each figure. */
   digits: Schema.optionalKey(Schema.Natural),
 })
+/** A column. All its cells are in `unit`. */
+export type Column = typeof Column.Type
 
 /** A label, a figure in the unit of its column, or `null` if nothing was measured. */
 export type Cell = string | number | null
 
 /** Rows and columns. Each row has one cell per column. */
-export interface Table {
-  readonly columns: ReadonlyArray<Column>
-  readonly rows: ReadonlyArray<ReadonlyArray<Cell>>
-}
-export const Table: Schema.Codec<Table> = Schema.Struct({
+export const Table = Schema.Struct({
   columns: Schema.Array(Column),
   rows: Schema.Array(Schema.Array(Schema.Union([Schema.String, Schema.Finite, Schema.Null]))),
 }).check(
@@ -37,95 +29,65 @@ export const Table: Schema.Codec<Table> = Schema.Struct({
     expected: "a table whose rows have one cell per column",
   }),
 )
+export type Table = typeof Table.Type
 
-/** An axis. On a `category` axis, the `x` of the points are labels, in order of appearance. */
-export interface Axis {
-  readonly label: string
-  readonly scale: "category" | "linear" | "log2" | "log10"
-}
-const Axis: Schema.Codec<Axis> = Schema.Struct({
+const Axis = Schema.Struct({
   label: Schema.String,
   scale: Schema.Literals(["category", "linear", "log2", "log10"]),
 })
+/** An axis. On a `category` axis, the `x` of the points are labels, in order of appearance. */
+export type Axis = typeof Axis.Type
 
-/** A named series of points, with at most one per `x`. */
-export interface Series {
-  readonly name: string
-  /** The name whose colour it has in all plots of its suite. Default: its own. */
-  readonly colorOf?: string
-  readonly points: ReadonlyArray<{ readonly x: number | string; readonly y: number }>
-}
-const Series: Schema.Codec<Series> = Schema.Struct({
+const Series = Schema.Struct({
   name: Schema.String,
+  /** The name whose colour it has in all plots of its suite. Default: its own. */
   colorOf: Schema.optionalKey(Schema.String),
   points: Schema.Array(Schema.Struct({ x: Schema.Union([Schema.Finite, Schema.String]), y: Schema.Finite })),
 })
+/** A named series of points, with at most one per `x`. */
+export type Series = typeof Series.Type
 
-/** A plot. Bars need a category axis and start at zero. Lines take any axes. */
-export interface Plot {
-  readonly kind: "bars" | "lines"
-  readonly title: string
-  readonly x: Axis
-  readonly y: Axis
-  readonly series: ReadonlyArray<Series>
-}
-const Plot: Schema.Codec<Plot> = Schema.Struct({
+const Plot = Schema.Struct({
   kind: Schema.Literals(["bars", "lines"]),
   title: Schema.String,
   x: Axis,
   y: Axis,
   series: Schema.Array(Series),
 })
+/** A plot. Bars need a category axis and start at zero. Lines take any axes. */
+export type Plot = typeof Plot.Type
 
 /** A table, with the text that explains it. */
-export interface Section {
-  readonly title: string
-  /** Explains the figures: the quantity, real or virtual time, the number of samples, and the statistic. */
-  readonly measured: string
-  readonly table: Table
-  readonly plots?: ReadonlyArray<Plot>
-  readonly notes?: ReadonlyArray<string>
-}
-export const Section: Schema.Codec<Section> = Schema.Struct({
+export const Section = Schema.Struct({
   title: Schema.String,
+  /** Explains the figures: the quantity, real or virtual time, the number of samples, and the statistic. */
   measured: Schema.String,
   table: Table,
   plots: Schema.optionalKey(Schema.Array(Plot)),
   notes: Schema.optionalKey(Schema.Array(Schema.String)),
 })
+export type Section = typeof Section.Type
 
 /** The results of a suite. */
-export interface SuiteReport {
-  readonly sections: ReadonlyArray<Section>
-  readonly notes?: ReadonlyArray<string>
-}
-export const SuiteReport: Schema.Codec<SuiteReport> = Schema.Struct({
+export const SuiteReport = Schema.Struct({
   sections: Schema.Array(Section),
   notes: Schema.optionalKey(Schema.Array(Schema.String)),
 })
+export type SuiteReport = typeof SuiteReport.Type
 
 /** The machine of a run. Memory is in GiB (2^30 bytes), and cores are logical. */
-export interface Machine {
-  readonly cpu: string
-  readonly cores: number
-  readonly memoryGiB: number
-  readonly os: string
-  /** The version of the runtime, which is either Deno or Node. */
-  readonly deno?: string
-  readonly node?: string
-  readonly v8: string
-  readonly effect: string
-}
-export const Machine: Schema.Codec<Machine> = Schema.Struct({
+export const Machine = Schema.Struct({
   cpu: Schema.String,
   cores: Schema.Natural,
   memoryGiB: Schema.Finite,
   os: Schema.String,
+  /** The version of the runtime, which is either Deno or Node. */
   deno: Schema.optionalKey(Schema.String),
   node: Schema.optionalKey(Schema.String),
   v8: Schema.String,
   effect: Schema.String,
 })
+export type Machine = typeof Machine.Type
 
 const Described = { name: Schema.String, title: Schema.String, description: Schema.String, elapsedMs: Schema.Finite }
 

@@ -5,7 +5,6 @@
  */
 import { Effect, Schema } from "effect"
 import { messageOf } from "../../../internal/messageOf.ts"
-import type { TaggedErrorClass } from "../../../internal/TaggedError.ts"
 import { bearsLies, nearestSize, problemWithSize } from "../../../protocols/Claims.ts"
 import type { Protocol } from "../../../protocols/Protocol.ts"
 import { type Cast, castOf, names, type Size, type StandardWorld, type Worlds } from "./Cast.ts"
@@ -14,13 +13,11 @@ import { ofLiars } from "./liars.ts"
 import { ofLog } from "./log.ts"
 import { ofRegister } from "./register.ts"
 
-const NotExplorableBase: TaggedErrorClass<NotExplorable, "NotExplorable", {
-  readonly protocol: Schema.String
-  readonly problem: Schema.String
-}> = Schema.TaggedError<NotExplorable>()("NotExplorable", { protocol: Schema.String, problem: Schema.String })
-
 /** The protocol has no standard world like the one that was asked for. */
-export class NotExplorable extends NotExplorableBase {
+export class NotExplorable extends Schema.TaggedError<NotExplorable>()("NotExplorable", {
+  protocol: Schema.String,
+  problem: Schema.String,
+}) {
   override get message(): string {
     return `cannot explore ${this.protocol}: ${this.problem}`
   }
