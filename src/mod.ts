@@ -9,9 +9,9 @@ export * as ReplicatedService from "./replicated/ReplicatedService.ts"
 export * as Invariant from "./replicated/Invariant.ts"
 export * as Table from "./model/Table.ts"
 export type { TaggedErrorClass } from "./internal/TaggedError.ts"
-export { NonTransactional } from "./replicated/machine/NonTransactional.ts"
+export { NonTransactional } from "./replicated/machine/annotations.ts"
 export * as Migration from "./replicated/machine/deploy/Migration.ts"
-export { TimeLimit } from "./replicated/machine/TimeLimit.ts"
+export { TimeLimit } from "./replicated/machine/annotations.ts"
 export { ReadOnly } from "./replicated/machine/ReadOnly.ts"
 
 // Calling services
@@ -26,8 +26,8 @@ export type {
   TypedClient,
   WatchOptions,
 } from "./replicated/client/TypedClient.ts"
-export type { Position } from "./replicated/wire/Position.ts"
-export type { Topics } from "./replicated/wire/Topics.ts"
+export type { Position } from "./replicated/wire/watches.ts"
+export type { Topics } from "./replicated/wire/watches.ts"
 export {
   type CallError,
   ChangesCompacted,
@@ -40,7 +40,7 @@ export {
   type WatchError,
 } from "./replicated/client/errors.ts"
 export * as Transaction from "./replicated/client/transactions/Transaction.ts"
-export { TransactionAborted } from "./replicated/client/transactions/TransactionAborted.ts"
+export { TransactionAborted } from "./replicated/client/transactions/Attempt.ts"
 export { leaveAsyncContext } from "./runtime/AsyncContext.ts"
 
 // The cluster

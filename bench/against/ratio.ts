@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { mean } from "../../src/testing/compare/report/mean.ts"
+import { mean } from "../../src/testing/compare/report/Report.ts"
 import type { Sides } from "./Sides.ts"
 
 /** The two-sided 99 % quantiles of Student's t distribution, for 1 to 9 degrees of freedom. */

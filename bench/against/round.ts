@@ -5,7 +5,7 @@
  */
 import { Effect, type FileSystem, type PlatformError } from "effect"
 import type { ProcessFailed, Spawner } from "../../src/internal/process/Process.ts"
-import { mean } from "../../src/testing/compare/report/mean.ts"
+import { mean } from "../../src/testing/compare/report/Report.ts"
 import { Effort } from "../harness/Effort.ts"
 import type { Program } from "./Program.ts"
 import * as SideCluster from "./SideCluster.ts"

@@ -12,8 +12,8 @@ import {
   Models,
   Recorder,
 } from "../../src/testing/checking/mod.ts"
-import { etcdHistories, keyValueHistories } from "../../test/testing/checking/recorded.ts"
 import type { Section } from "../../src/testing/compare/report/Report.ts"
+import { etcdHistories, keyValueHistories } from "../../test/testing/checking/recorded.ts"
 import { measure } from "../harness/measure.ts"
 import { progress } from "../harness/Progress.ts"
 

@@ -4,8 +4,7 @@
  * @module
  */
 import { Effect } from "effect"
-import { formatNumber } from "../../src/testing/compare/report/figure.ts"
-import type { Section } from "../../src/testing/compare/report/Report.ts"
+import { formatNumber, type Section } from "../../src/testing/compare/report/Report.ts"
 import { progress } from "../harness/Progress.ts"
 import { type LogCost, measureLog } from "./log.ts"
 

@@ -4,8 +4,8 @@
  * @module
  */
 import { Effect } from "effect"
-import * as Image from "../../src/replicated/machine/snapshot/Image.ts"
 import { standard } from "../../src/replicated/machine/Limits.ts"
+import * as Image from "../../src/replicated/machine/snapshot/Image.ts"
 import type { Section } from "../../src/testing/compare/report/Report.ts"
 import { measure, measureEffect } from "../harness/measure.ts"
 import { progress } from "../harness/Progress.ts"

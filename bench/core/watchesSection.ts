@@ -4,9 +4,9 @@
  * @module
  */
 import { Effect } from "effect"
-import * as messages from "../../src/replicated/wire/messages.ts"
 import { Replica } from "../../src/replicated/mod.ts"
-import type { Topics } from "../../src/replicated/wire/Topics.ts"
+import * as messages from "../../src/replicated/wire/messages.ts"
+import type { Topics } from "../../src/replicated/wire/watches.ts"
 import type { Section } from "../../src/testing/compare/report/Report.ts"
 import { measureEffect } from "../harness/measure.ts"
 import { progress } from "../harness/Progress.ts"

@@ -4,8 +4,8 @@
  * @module
  */
 import { Effect, Schema } from "effect"
-import type { Section } from "../../src/testing/compare/report/Report.ts"
 import { type ProcessFailed, type Spawner, start } from "../../src/internal/process/Process.ts"
+import type { Section } from "../../src/testing/compare/report/Report.ts"
 import { Effort } from "../harness/Effort.ts"
 import { progress } from "../harness/Progress.ts"
 import type { Load } from "./closedLoop.ts"

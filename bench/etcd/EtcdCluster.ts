@@ -6,7 +6,7 @@
 import { Effect, FileSystem, Option, type PlatformError, Schema, type Scope } from "effect"
 import { output, ProcessFailed, type Spawner, start } from "../../src/internal/process/Process.ts"
 import type { NodeId } from "../../src/model/NodeId.ts"
-import { membersOf } from "../../src/testing/compare/cluster/machines.ts"
+import { membersOf } from "../../src/testing/compare/cluster.ts"
 import { temporaryDirectory } from "../harness/temporaryDirectory.ts"
 import { type Site, startLoader } from "../live/LoadedCluster.ts"
 import { freePorts, hostname } from "../live/ports.ts"

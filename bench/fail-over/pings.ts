@@ -4,15 +4,15 @@
  * @module
  */
 import { Duration, Effect, Layer, Option, Random, References, Stream } from "effect"
-import { lost, viewsOver } from "../../src/testing/campaign/primary-backup/viewCluster.ts"
 import { NodeId } from "../../src/model/NodeId.ts"
 import { Link } from "../../src/network/mod.ts"
 import { ReplicatedLog } from "../../src/protocols/mod.ts"
 import * as PrimaryBackup from "../../src/protocols/primary-backup/mod.ts"
 import { Replica, ReplicatedClient } from "../../src/replicated/mod.ts"
 import { ViewService } from "../../src/services/view/mod.ts"
+import { lostViewService, viewsOver } from "../../src/testing/campaign/primaryBackup.ts"
+import { membersOf } from "../../src/testing/compare/cluster.ts"
 import { Cluster, Simulation } from "../../src/testing/simulation/mod.ts"
-import { membersOf } from "../../src/testing/compare/cluster/machines.ts"
 
 /** What to measure. */
 export interface Trial {
@@ -39,7 +39,8 @@ const group = "group"
 
 const measuring = Effect.fnUntraced(function* ({ kills, link, missedPings, pingInterval, quiet }: Trial) {
   const random = yield* Random.Random
-  const travel = () => random.nextDoubleUnsafe() < link.loss ? lost : Effect.sleep(Link.draw(link.delay, random))
+  const travel = () =>
+    random.nextDoubleUnsafe() < link.loss ? lostViewService : Effect.sleep(Link.draw(link.delay, random))
   const views = yield* Replica
   const client = () => ReplicatedClient.layerMemory({ views })
   const servers = yield* Cluster.make({

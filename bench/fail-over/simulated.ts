@@ -6,11 +6,11 @@
 import { Clock, Effect, Option, Random, References } from "effect"
 import type { NodeId } from "../../src/model/NodeId.ts"
 import { Link } from "../../src/network/mod.ts"
-import type { LogProtocol } from "../../src/protocols/log/LogProtocol.ts"
 import type { Refused } from "../../src/protocols/log/layer.ts"
+import type { LogProtocol } from "../../src/protocols/log/LogProtocol.ts"
 import { ReplicatedLog } from "../../src/protocols/mod.ts"
+import { membersOf } from "../../src/testing/compare/cluster.ts"
 import { Cluster, Simulation } from "../../src/testing/simulation/mod.ts"
-import { membersOf } from "../../src/testing/compare/cluster/machines.ts"
 
 /** A leader crashes, or it hands over and stops. */
 export type End = "kill" | "stop"

@@ -5,10 +5,10 @@
  */
 import { Clock, Effect, Option, Random, type Scope, Stream } from "effect"
 import type { NodeId } from "../../src/model/NodeId.ts"
-import * as MultiPaxos from "../../src/protocols/multipaxos/mod.ts"
 import { ReplicatedLog } from "../../src/protocols/mod.ts"
+import * as MultiPaxos from "../../src/protocols/multipaxos/mod.ts"
+import { membersOf } from "../../src/testing/compare/cluster.ts"
 import { Cluster, Simulation } from "../../src/testing/simulation/mod.ts"
-import { membersOf } from "../../src/testing/compare/cluster/machines.ts"
 import { everyMs, type Links } from "./candidates.ts"
 import type { Sample } from "./quality.ts"
 

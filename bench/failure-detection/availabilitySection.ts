@@ -5,8 +5,7 @@
  */
 import { Effect } from "effect"
 import type * as MultiPaxos from "../../src/protocols/multipaxos/mod.ts"
-import { mean } from "../../src/testing/compare/report/mean.ts"
-import type { Plot, Section } from "../../src/testing/compare/report/Report.ts"
+import { mean, type Plot, type Section } from "../../src/testing/compare/report/Report.ts"
 import { Effort } from "../harness/Effort.ts"
 import { progress } from "../harness/Progress.ts"
 import { type Availability, availabilityOf, type Options } from "./availability.ts"

@@ -5,11 +5,11 @@
  * @module
  */
 import { Clock, Effect, Option, Random, type Scope, Stream } from "effect"
-import { FailureDetector } from "../../src/protocols/mod.ts"
-import * as FailureDetection from "../../src/protocols/failure-detector/mod.ts"
 import type { NodeId } from "../../src/model/NodeId.ts"
+import * as FailureDetection from "../../src/protocols/failure-detector/mod.ts"
+import { FailureDetector } from "../../src/protocols/mod.ts"
+import { membersOf } from "../../src/testing/compare/cluster.ts"
 import { Cluster, Simulation } from "../../src/testing/simulation/mod.ts"
-import { membersOf } from "../../src/testing/compare/cluster/machines.ts"
 import { type Candidate, everyMs, type Links } from "./candidates.ts"
 
 /** The time without crashes, and the number of crashes after it. */

@@ -4,8 +4,7 @@
  * @module
  */
 import { Effect } from "effect"
-import { mean } from "../../src/testing/compare/report/mean.ts"
-import type { Plot, Section } from "../../src/testing/compare/report/Report.ts"
+import { mean, type Plot, type Section } from "../../src/testing/compare/report/Report.ts"
 import { Effort } from "../harness/Effort.ts"
 import { progress } from "../harness/Progress.ts"
 import { type Candidate, candidates, everyMs, kinds, type Links, links } from "./candidates.ts"

@@ -9,9 +9,9 @@ import { ProcessGroup } from "../../src/mod.ts"
 import * as Latency from "../../src/testing/compare/report/Latency.ts"
 import type { Section } from "../../src/testing/compare/report/Report.ts"
 import { Effort } from "../harness/Effort.ts"
+import { numbered } from "../harness/numbered.ts"
 import { progress } from "../harness/Progress.ts"
 import type { Cluster } from "./Cluster.ts"
-import { numbered } from "../harness/numbered.ts"
 
 const efforts = {
   full: { warmUpMs: 2000, loadMs: 5000 },

@@ -3,8 +3,13 @@
  *
  * @module
  */
-import { formatNumber } from "../../src/testing/compare/report/figure.ts"
-import type { Column, Plot, Section, SuiteReport } from "../../src/testing/compare/report/Report.ts"
+import {
+  type Column,
+  formatNumber,
+  type Plot,
+  type Section,
+  type SuiteReport,
+} from "../../src/testing/compare/report/Report.ts"
 import { rateOf, type Refusal } from "../live/Load.ts"
 import { type Figures, type Loads, steadyClients } from "./measureSize.ts"
 

@@ -4,8 +4,8 @@
  * @module
  */
 import { Effect, type FileSystem, type PlatformError, Schema, type Scope } from "effect"
-import { membersOf } from "../../src/testing/compare/cluster/machines.ts"
 import { type ProcessFailed, type Spawner, start } from "../../src/internal/process/Process.ts"
+import { membersOf } from "../../src/testing/compare/cluster.ts"
 import { temporaryDirectory } from "../harness/temporaryDirectory.ts"
 import { Bare } from "./Bare.ts"
 import { Ready } from "./Load.ts"

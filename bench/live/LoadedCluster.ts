@@ -4,7 +4,6 @@
  * @module
  */
 import { Effect, type Scope } from "effect"
-import { median } from "../../src/testing/compare/report/median.ts"
 import {
   type Options,
   type Process,
@@ -13,6 +12,7 @@ import {
   start,
 } from "../../src/internal/process/Process.ts"
 import type { NodeId } from "../../src/model/NodeId.ts"
+import { median } from "../../src/testing/compare/report/Report.ts"
 import { type Order, Outcome, rateOf, Ready } from "./Load.ts"
 import { usages } from "./Usage.ts"
 

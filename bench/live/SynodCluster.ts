@@ -5,14 +5,14 @@
  */
 import { Effect, type FileSystem, Path, type PlatformError, type Scope } from "effect"
 import * as Keys from "../../src/cli/keys.ts"
+import { type Process, type ProcessFailed, type Spawner, start } from "../../src/internal/process/Process.ts"
+import type { NodeId } from "../../src/model/NodeId.ts"
 import { bearsLies, nearestSize } from "../../src/protocols/Claims.ts"
 import { privateNameOf, publicName } from "../../src/serve/settings/keyFiles.ts"
 import { variableOf } from "../../src/serve/settings/load.ts"
-import type { NodeId } from "../../src/model/NodeId.ts"
-import { membersOf } from "../../src/testing/compare/cluster/machines.ts"
-import { type Process, type ProcessFailed, type Spawner, start } from "../../src/internal/process/Process.ts"
-import { ChosenLogs, type ReplicatedLog } from "../protocols.ts"
+import { membersOf } from "../../src/testing/compare/cluster.ts"
 import { temporaryDirectory } from "../harness/temporaryDirectory.ts"
+import { ChosenLogs, type ReplicatedLog } from "../protocols.ts"
 import { type LoadedCluster, type Site, startLoaded, startLoader } from "./LoadedCluster.ts"
 import { freePorts, hostname } from "./ports.ts"
 

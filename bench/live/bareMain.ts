@@ -10,11 +10,11 @@ import { NodeId } from "../../src/model/NodeId.ts"
 import { WebSocketNetwork } from "../../src/network/websocket/mod.ts"
 import { leaveAsyncContext } from "../../src/runtime/AsyncContext.ts"
 import { SqliteStorage } from "../../src/storage/sqlite/mod.ts"
-import { startNode } from "../../src/testing/compare/cluster/start.ts"
+import { startNode } from "../../src/testing/compare/cluster.ts"
 import { protocols } from "../protocols.ts"
+import { Bare } from "./Bare.ts"
 import * as delayed from "./delayed.ts"
 import { serveOrders } from "./orders.ts"
-import { Bare } from "./Bare.ts"
 
 const main = Effect.gen(function* () {
   const settings = yield* Schema.decodeUnknownEffect(Schema.fromJsonString(Bare))(Deno.args[0])

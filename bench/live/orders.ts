@@ -4,7 +4,7 @@
  * @module
  */
 import { Console, Effect, Schema, Stream } from "effect"
-import { load } from "../../src/testing/compare/cluster/load.ts"
+import { load } from "../../src/testing/compare/cluster.ts"
 import * as Latency from "../../src/testing/compare/report/Latency.ts"
 import { Gaps } from "./Gaps.ts"
 import { keyBytes, Order, type Outcome, rangeKeys } from "./Load.ts"

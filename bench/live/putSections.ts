@@ -4,13 +4,13 @@
  * @module
  */
 import { Effect, type FileSystem, type PlatformError } from "effect"
-import type { Section } from "../../src/testing/compare/report/Report.ts"
 import type { ProcessFailed, Spawner } from "../../src/internal/process/Process.ts"
 import { bearsLies } from "../../src/protocols/Claims.ts"
+import type { Section } from "../../src/testing/compare/report/Report.ts"
 import { allLogs, ChosenLogs, logs as usual } from "../protocols.ts"
+import { sectionsOf } from "./callTables.ts"
 import { mixes } from "./Load.ts"
 import { measureCalls } from "./measureCalls.ts"
-import { sectionsOf } from "./callTables.ts"
 import { startSynod } from "./SynodCluster.ts"
 
 /** The protocols differ less than a machine's speed does from second to second, so they take many short turns. */

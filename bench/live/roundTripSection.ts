@@ -4,11 +4,11 @@
  * @module
  */
 import { Effect, type FileSystem, type PlatformError } from "effect"
-import type { Section } from "../../src/testing/compare/report/Report.ts"
 import type { ProcessFailed, Spawner } from "../../src/internal/process/Process.ts"
-import { protocols, type Titled } from "../protocols.ts"
+import type { Section } from "../../src/testing/compare/report/Report.ts"
 import { Effort } from "../harness/Effort.ts"
 import { progress } from "../harness/Progress.ts"
+import { protocols, type Titled } from "../protocols.ts"
 import { startBare } from "./BareCluster.ts"
 import { mixes, timed } from "./Load.ts"
 import { order } from "./LoadedCluster.ts"

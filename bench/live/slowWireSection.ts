@@ -4,13 +4,13 @@
  * @module
  */
 import { Effect, type FileSystem, type PlatformError } from "effect"
-import type { Section } from "../../src/testing/compare/report/Report.ts"
 import type { ProcessFailed, Spawner } from "../../src/internal/process/Process.ts"
+import type { Section } from "../../src/testing/compare/report/Report.ts"
 import type { Effort } from "../harness/Effort.ts"
 import { progress } from "../harness/Progress.ts"
+import { plotsOf } from "./callTables.ts"
 import { mixes } from "./Load.ts"
 import { measureCalls, type Rounds } from "./measureCalls.ts"
-import { plotsOf } from "./callTables.ts"
 import { startSynod } from "./SynodCluster.ts"
 
 /** The delay that is added to each round trip between nodes, in milliseconds. */

@@ -4,8 +4,7 @@
  * @module
  */
 import { Effect } from "effect"
-import { formatColumn } from "../../src/testing/compare/report/figure.ts"
-import type { Section } from "../../src/testing/compare/report/Report.ts"
+import { formatColumn, type Section } from "../../src/testing/compare/report/Report.ts"
 import type { Excerpt } from "./contents.ts"
 import { commandOf, PageRefused } from "./PageRefused.ts"
 import type { Completed } from "./Recording.ts"

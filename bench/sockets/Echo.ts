@@ -8,8 +8,7 @@ import { Cause, Effect, type Scope } from "effect"
 import type { Writable } from "node:stream"
 import { Worker } from "node:worker_threads"
 import { WebSocket as NpmWebSocket } from "ws"
-import { withoutMask } from "../../src/network/websocket/Connection.ts"
-import { textFrame } from "../../src/network/websocket/textFrame.ts"
+import { textFrame, withoutMask } from "../../src/network/websocket/Connection.ts"
 
 /** The implementation of an end. "synod" is ws, but writes its frames by itself. */
 export type Kind = "deno" | "ws" | "synod"

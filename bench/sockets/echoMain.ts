@@ -8,7 +8,7 @@ import type { AddressInfo } from "node:net"
 import type { Writable } from "node:stream"
 import { parentPort, workerData } from "node:worker_threads"
 import { type WebSocket, WebSocketServer } from "ws"
-import { textFrame } from "../../src/network/websocket/textFrame.ts"
+import { textFrame } from "../../src/network/websocket/Connection.ts"
 import type { Kind } from "./Echo.ts"
 
 const hostname = "127.0.0.1"

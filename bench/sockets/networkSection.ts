@@ -6,7 +6,7 @@
 import { Clock, Effect, References } from "effect"
 import * as Address from "../../src/model/Address.ts"
 import { NodeId } from "../../src/model/NodeId.ts"
-import { connectedNetworks } from "../../src/testing/compare/cluster/machines.ts"
+import { connectedNetworks } from "../../src/testing/compare/cluster.ts"
 import * as Latency from "../../src/testing/compare/report/Latency.ts"
 import type { Section } from "../../src/testing/compare/report/Report.ts"
 import { Effort } from "../harness/Effort.ts"

@@ -4,15 +4,15 @@
  * @module
  */
 import { Effect } from "effect"
-import { election, keyValue, lockServer, ofProtocol, paxos } from "../../src/testing/campaign/mod.ts"
 import { defaultName } from "../../src/serve/protocols.ts"
+import { election, keyValue, lockServer, ofProtocol, paxos } from "../../src/testing/campaign/mod.ts"
 import type { Section } from "../../src/testing/compare/report/Report.ts"
 import { cores, type Days, measureDays } from "../campaign/measureDays.ts"
-import { ChosenLogs } from "../protocols.ts"
 import { Effort } from "../harness/Effort.ts"
 import { platform } from "../harness/platform.ts"
 import { progress } from "../harness/Progress.ts"
 import type { Suite } from "../harness/Suite.ts"
+import { ChosenLogs } from "../protocols.ts"
 
 /** How many days to simulate per subject. */
 const counts = { full: 200, quick: 10 } as const satisfies Record<Effort, number>

@@ -4,8 +4,7 @@
  * @module
  */
 import { Effect, FileSystem } from "effect"
-import { suite } from "../../src/testing/compare/Comparison.ts"
-import { run } from "../../src/testing/compare/run.ts"
+import { run, suite } from "../../src/testing/compare/run.ts"
 import { Effort } from "../harness/Effort.ts"
 import { platform } from "../harness/platform.ts"
 import { Progress } from "../harness/Progress.ts"

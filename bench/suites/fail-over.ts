@@ -5,7 +5,6 @@
  */
 import { Effect } from "effect"
 import type { Section } from "../../src/testing/compare/report/Report.ts"
-import { ChosenLogs } from "../protocols.ts"
 import { cells, columns } from "../fail-over/distribution.ts"
 import { type End, simulatedGaps } from "../fail-over/simulated.ts"
 import { Effort } from "../harness/Effort.ts"
@@ -13,6 +12,7 @@ import { platform } from "../harness/platform.ts"
 import { progress } from "../harness/Progress.ts"
 import type { Suite } from "../harness/Suite.ts"
 import { failOver, type FailOvers } from "../live/failOver.ts"
+import { ChosenLogs } from "../protocols.ts"
 
 /** How many leaders end in each way. */
 const times = {

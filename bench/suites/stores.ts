@@ -5,8 +5,7 @@
  */
 import { Effect, Schema } from "effect"
 import { start } from "../../src/internal/process/Process.ts"
-import { median } from "../../src/testing/compare/report/median.ts"
-import type { Section } from "../../src/testing/compare/report/Report.ts"
+import { median, type Section } from "../../src/testing/compare/report/Report.ts"
 import { Effort } from "../harness/Effort.ts"
 import { platform } from "../harness/platform.ts"
 import { progress } from "../harness/Progress.ts"

@@ -5,8 +5,8 @@
  */
 import { Effect } from "effect"
 import type { Plot, Section } from "../../src/testing/compare/report/Report.ts"
-import { ChosenLogs } from "../protocols.ts"
 import type { Suite } from "../harness/Suite.ts"
+import { ChosenLogs } from "../protocols.ts"
 import { concurrencies, type Group, measureGroups, type Throughput } from "../throughput/measureGroups.ts"
 
 const nameOf = ({ edge, log, nodes }: Group): string =>

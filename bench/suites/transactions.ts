@@ -4,8 +4,7 @@
  * @module
  */
 import { Effect, Record } from "effect"
-import { median } from "../../src/testing/compare/report/median.ts"
-import type { Section } from "../../src/testing/compare/report/Report.ts"
+import { median, type Section } from "../../src/testing/compare/report/Report.ts"
 import { Effort } from "../harness/Effort.ts"
 import { platform } from "../harness/platform.ts"
 import { progress } from "../harness/Progress.ts"

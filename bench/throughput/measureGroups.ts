@@ -5,13 +5,11 @@
  */
 import { Effect } from "effect"
 import process from "node:process"
-import { load } from "../../src/testing/compare/cluster/load.ts"
-import { type Edge, start } from "../../src/testing/compare/cluster/start.ts"
-import { inMemory } from "../../src/testing/compare/cluster/machines.ts"
+import { type Edge, inMemory, load, start } from "../../src/testing/compare/cluster.ts"
 import * as Latency from "../../src/testing/compare/report/Latency.ts"
-import type { ReplicatedLog } from "../protocols.ts"
 import { Effort } from "../harness/Effort.ts"
 import { progress } from "../harness/Progress.ts"
+import type { ReplicatedLog } from "../protocols.ts"
 
 /** How many clients propose at the same time. The lowest number shows the latency of the code, the highest its capacity. */
 export const concurrencies: ReadonlyArray<number> = [1, 16, 64, 256]

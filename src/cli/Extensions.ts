@@ -6,7 +6,7 @@
 import { Context } from "effect"
 import type { Protocol } from "../protocols/Protocol.ts"
 import type { Invariant } from "../replicated/Invariant.ts"
-import type { Application } from "../serve/application/Application.ts"
+import type { Application } from "../serve/Application.ts"
 import type { Services } from "../serve/services.ts"
 import type { Subject } from "../testing/campaign/Subject.ts"
 

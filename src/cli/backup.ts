@@ -3,21 +3,244 @@
  *
  * @module
  */
-import { Array, Clock, Duration, Effect, Order, Result, Schema, Stream } from "effect"
+import { Buffer } from "node:buffer"
+import * as http from "node:http"
+import * as https from "node:https"
+import * as NodeStream from "@effect/platform-node-shared/NodeStream"
+import {
+  Array,
+  Clock,
+  Data,
+  Duration,
+  Effect,
+  FileSystem,
+  Option,
+  Order,
+  Path,
+  type PlatformError,
+  Predicate,
+  Redacted,
+  Result,
+  Schema,
+  Stdio,
+  Stream,
+} from "effect"
 import { counted } from "../internal/counted.ts"
+import { NotWritten, problemOf } from "../internal/files.ts"
+import { messageOf } from "../internal/messageOf.ts"
 import { monotonicMs } from "../internal/time/monotonicMs.ts"
 import * as Identity from "../model/Identity.ts"
 import * as View from "../model/View.ts"
+import { secured } from "../network/websocket/tls.ts"
 import { withoutSecrets } from "../replicated/client/inClear.ts"
 import * as Members from "../replicated/client/Members.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import type { Status } from "../replicated/wire/messages.ts"
-import { Reader, type Summary } from "../serve/backup/Reader.ts"
-import { download, NoBackup, type Options } from "./backup/download.ts"
-import { progressOf, sizeOf } from "./backup/progress.ts"
-import { checkSameCluster, replace, targetOf } from "./backup/replace.ts"
+import * as Token from "../replicated/wire/token.ts"
+import { magic, path } from "../serve/backup/format.ts"
+import { Reader, startsLikeBackup, type Summary } from "../serve/backup/Reader.ts"
 import { type Reach, readAuthority } from "./cluster.ts"
 import { print, printError } from "./output.ts"
+import { show } from "./progress.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Asks one node for a backup, or to take a snapshot.
+
+/** A node gave no backup. `status` is that of its answer, if it refused. */
+class NoBackup extends Data.TaggedError("NoBackup")<{ readonly problem: string; readonly status?: number }> {}
+
+/** How to ask a node. */
+export interface DownloadOptions {
+  readonly token: Option.Option<Redacted.Redacted>
+  /** The trusted authorities, as PEM text. */
+  readonly authority: Option.Option<string>
+  /** How long the node may be silent. */
+  readonly timeout: Duration.Duration
+}
+
+const broken = (cause: unknown) => new NoBackup({ problem: `the connection failed (${messageOf(cause)})` })
+
+/** An operator's request, and what a node that does not know it cannot do. */
+export interface Route {
+  readonly method: "GET" | "POST"
+  readonly path: string
+  readonly lack: string
+}
+
+const ofBackups: Route = { method: "GET", path, lack: "makes no backups" }
+
+/** Sends the request. The connection ends with the scope. */
+const ask = Effect.fnUntraced(
+  function* (address: string, { method, path }: Route, { authority, token: given }: DownloadOptions) {
+    const url = new URL(path, address.replace(/^ws/i, "http"))
+    const isSecure = url.protocol === "https:"
+    const token = Option.filter(Option.map(given, Token.trimmed), (token) => Redacted.value(token) !== "")
+    const signal = yield* Effect.abortSignal
+    return yield* Effect.callback<http.IncomingMessage, NoBackup>((resume) => {
+      const options = {
+        method,
+        agent: false,
+        signal,
+        headers: Option.isSome(token) ? { authorization: Token.headerOf(token.value) } : {},
+        ...Option.isSome(authority) ? secured({ authority: authority.value }) : {},
+      }
+      const request = (isSecure ? https : http).get(url, options, (response) => resume(Effect.succeed(response)))
+      request.on("error", (failure) => resume(broken(failure)))
+    })
+  },
+)
+
+const decodeProblem = Schema.decodeOption(Schema.fromJsonString(Schema.Struct({ detail: Schema.String })))
+
+/** Why a node refused. Nodes send a short problem (RFC 9457); a proxy in between may send anything. */
+const refusalOf = Effect.fnUntraced(
+  function* (status: number, { lack }: Route, body: Stream.Stream<Uint8Array, NoBackup>) {
+    if (status === 404) return new NoBackup({ status, problem: `it runs a version that ${lack}: upgrade it` })
+    const text = Buffer.concat(yield* Stream.runCollect(Stream.take(body, 8))).toString()
+    const problem = Option.match(decodeProblem(text), {
+      onNone: () => `it answered ${status}`,
+      onSome: ({ detail }) => detail,
+    })
+    return new NoBackup({ status, problem })
+  },
+)
+
+/** The bytes of the answer from the node at this URL, unchecked. By default that is a backup. */
+export const download = (
+  address: string,
+  options: DownloadOptions,
+  route: Route = ofBackups,
+): Stream.Stream<Uint8Array, NoBackup> =>
+  Stream.unwrap(Effect.map(ask(address, route, options), (response) => {
+    const { statusCode = 0 } = response
+    const body = NodeStream.fromReadable({ evaluate: () => response, onError: broken })
+    return statusCode === 200
+      ? body
+      : Stream.fromEffect(Effect.flatMap(refusalOf(statusCode, route, body), Effect.fail))
+  })).pipe(
+    Stream.timeoutOrElse({
+      duration: options.timeout,
+      orElse: () => Stream.fail(new NoBackup({ problem: `it was silent for ${Duration.format(options.timeout)}` })),
+    }),
+  )
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Shows how far a backup has come.
+
+/** A size for people. */
+const sizeOf = (bytes: number): string =>
+  bytes < 2 ** 20 ? `${Math.ceil(bytes / 2 ** 10)} KiB` : `${(bytes / 2 ** 20).toFixed(1)} MiB`
+
+const percent = (done: number, all: number): string => `${all === 0 ? 100 : Math.floor(100 * done / all)} %`
+
+/**
+ * Makes an effect that reports the progress of a reader on standard error. A terminal shows it in one line, until the
+ * scope closes. Anything else gets a line at the start, and then one every two seconds.
+ */
+const progressOf = Effect.fnUntraced(function* (reader: Reader) {
+  const clock = yield* Clock.Clock
+  const isTerminal = yield* (yield* Stdio.Stdio).stderrIsTerminal
+  const [say, everyMs] = isTerminal ? [show, 100] : [printError, 2000]
+  yield* Effect.addFinalizer(() => show(""))
+  let dueMs = -Infinity
+  return Effect.suspend(() => {
+    const { bytes, header, parts, slots } = reader
+    if (header === undefined || monotonicMs(clock) < dueMs) return Effect.void
+    dueMs = monotonicMs(clock) + everyMs
+    const { end, node, snapshotEnd, snapshotParts } = header
+    const snapshot = snapshotParts === 0 ? "" : `snapshot ${percent(parts, snapshotParts)}, `
+    return say(`copying from node ${node}: ${sizeOf(bytes)}, ${snapshot}log ${percent(slots, end - snapshotEnd)}`)
+  })
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Puts a new backup in the place of a file, completely or not at all.
+
+const isFull = ({ reason: { cause } }: PlatformError.PlatformError): boolean =>
+  Predicate.hasProperty(cause, "code") && (cause.code === "ENOSPC" || cause.code === "EDQUOT")
+
+const explain = (error: PlatformError.PlatformError): string => {
+  if (isFull(error)) return "its disk is full"
+  return error.reason._tag === "Unknown" ? messageOf(error.reason.cause) : problemOf(error)
+}
+
+const notWritten = (file: string) => (error: PlatformError.PlatformError) =>
+  new NotWritten({ file, problem: explain(error) })
+
+/** The path to replace: that of the file, or of the file that it links to. Refuses anything but an earlier backup. */
+const targetOf = Effect.fnUntraced(
+  function* (file: string) {
+    const files = yield* FileSystem.FileSystem
+    const { dirname } = yield* Path.Path
+    const refuse = (problem: string) => new NotWritten({ file, problem })
+    if (!(yield* files.exists(file))) {
+      if (file.endsWith("/")) return yield* refuse("it is not the name of a file")
+      yield* files.access(dirname(file), { writable: true })
+      return file
+    }
+    const { type } = yield* files.stat(file)
+    if (type !== "File") return yield* refuse(type === "Directory" ? "it is a directory" : "it is not a regular file")
+    const start = yield* (yield* files.open(file)).readAlloc(magic.length)
+    if (!Option.isNone(start) && !startsLikeBackup(start.value)) return yield* refuse("it exists, and is not a backup")
+    return yield* files.realPath(file)
+  },
+  Effect.scoped,
+  (effect, file) => Effect.catchTag(effect, "PlatformError", notWritten(file)),
+)
+
+/** More than the first line of any backup. */
+const headerBytes = 4096
+
+/** Refuses to replace the backup of another cluster, which may be the only one. */
+const checkSameCluster = Effect.fnUntraced(
+  function* (target: string, cluster: Identity.Identity) {
+    const files = yield* FileSystem.FileSystem
+    if (!(yield* files.exists(target))) return
+    const start = yield* (yield* files.open(target)).readAlloc(headerBytes)
+    const reader = new Reader()
+    // A backup whose first line is damaged is of no use to any cluster.
+    if (Option.isSome(start)) yield* Effect.ignore(reader.push(start.value))
+    const earlier = reader.header?.cluster
+    if (earlier === undefined || Identity.mayBeSame(earlier, cluster)) return
+    const problem = `it holds a backup of ${Identity.describe(earlier)}, and this one is of ${
+      Identity.describe(cluster)
+    }`
+    return yield* new NotWritten({ file: target, problem })
+  },
+  Effect.scoped,
+  (effect, target) => Effect.catchTag(effect, "PlatformError", notWritten(target)),
+)
+
+/** Appends bytes to the new file. */
+type Append = (bytes: Uint8Array) => Effect.Effect<void, NotWritten>
+
+/**
+ * Lets `fill` write a temporary file beside the target, which only its owner can read. If that succeeds, the file is
+ * synced and takes the target's name. Otherwise it is removed, also after an interruption.
+ */
+export const replace = <A, E, R>(
+  target: string,
+  fill: (append: Append) => Effect.Effect<A, E, R>,
+): Effect.Effect<A, E | NotWritten, R | FileSystem.FileSystem | Path.Path> =>
+  Effect.gen(function* () {
+    const files = yield* FileSystem.FileSystem
+    const { dirname, join } = yield* Path.Path
+    const explained = Effect.mapError(notWritten(target))
+    const temporary = join(dirname(target), `synod-${crypto.randomUUID().slice(0, 8)}.partial`)
+    const file = yield* Effect.acquireRelease(
+      explained(files.open(temporary, { flag: "wx", mode: 0o600 })),
+      () => Effect.orDie(files.remove(temporary, { force: true })),
+    )
+    const result = yield* fill((bytes) => explained(file.writeAll(bytes)))
+    yield* explained(file.sync)
+    yield* explained(files.rename(temporary, target))
+    // The new name survives a crash only once the directory is synced.
+    yield* explained(Effect.flatMap(files.open(dirname(target)), (directory) => directory.sync))
+    return result
+  }).pipe(Effect.scoped)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Writes a backup of a running cluster to a file.
 
 /** No node gave a backup. */
 export class NotBackedUp extends Schema.TaggedError<NotBackedUp>()("NotBackedUp", {
@@ -79,7 +302,7 @@ export const withSecrets = (address: string, nodes: string): string =>
   nodes.split(",").map((url) => url.trim()).find((url) => withoutSecrets(url) === address) ?? address
 
 /** Copies the backup of one node, and checks it on the way. */
-const copy = (target: string, { status, url }: Source, options: Options) =>
+const copy = (target: string, { status, url }: Source, options: DownloadOptions) =>
   replace(target, (append) =>
     Effect.gen(function* () {
       if (status.cluster !== undefined) yield* checkSameCluster(target, status.cluster)
@@ -108,7 +331,7 @@ const warnOfDifferences = (status: Status) =>
 const cure = "Try again when synod status shows a leader. If it never does, copy a stopped node (docs/backup.md)"
 
 /** Asks one node after the other, and all of them again while the timeout lasts. */
-const copyFromAny = Effect.fnUntraced(function* (file: string, target: string, reach: Reach, options: Options) {
+const copyFromAny = Effect.fnUntraced(function* (file: string, target: string, reach: Reach, options: DownloadOptions) {
   const clock = yield* Clock.Clock
   const deadlineMs = monotonicMs(clock) + Duration.toMillis(reach.timeout)
   const said = new Set<string>()

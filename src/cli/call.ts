@@ -4,16 +4,16 @@
  * @module
  */
 import { Effect, Result } from "effect"
-import type { Procedure } from "../replicated/client/Command.ts"
+import type { Procedure } from "../replicated/client/calls.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
-import * as Rules from "../replicated/machine/Rules.ts"
+import * as ClusterVersion from "../replicated/machine/ClusterVersion.ts"
 import { saysItWrites } from "../replicated/wire/wording.ts"
 import { escapeLines, print, printError } from "./output.ts"
 
 /** A leader of an older version would ignore the key, and carry the call out again. */
 const checkTakesKeys = Effect.gen(function* () {
   const nodes = yield* (yield* ReplicatedClient).status
-  const old = nodes.find(({ status }) => Result.isSuccess(status) && status.success.rules < Rules.withCallers)
+  const old = nodes.find(({ status }) => Result.isSuccess(status) && status.success.rules < ClusterVersion.withCallers)
   if (old === undefined) return
   return yield* Effect.fail(new Error(`${old.address} is too old for --idempotency-key: upgrade every node first`))
 })

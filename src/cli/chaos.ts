@@ -4,17 +4,16 @@
  * @module
  */
 import { Console, Effect, FileSystem, Option, Random, Schema } from "effect"
-import { type Options as Chaos, run } from "../testing/chaos/Chaos.ts"
-import { namesOf } from "../testing/chaos/Addresses.ts"
-import { format } from "../testing/chaos/report.ts"
 import { counted } from "../internal/counted.ts"
-import { bearsLies, mostLiars } from "../protocols/Claims.ts"
+import { bearsLies, maxLiars } from "../protocols/Claims.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
-import { publicName, readPublic } from "../serve/settings/keyFiles.ts"
-import * as Keys from "./keys.ts"
-import { Json, print } from "./output.ts"
 import { builtIn } from "../serve/protocols.ts"
+import { publicName, readPublic } from "../serve/settings/keyFiles.ts"
+import { namesOf } from "../testing/chaos/Addresses.ts"
+import { format, type Options as Chaos, run } from "../testing/chaos/Chaos.ts"
+import * as Keys from "./keys.ts"
 import { type ClusterFlags, clusterOf, logNamed, NotDeployable } from "./logs.ts"
+import { Json, print } from "./output.ts"
 import * as Self from "./self.ts"
 
 /** What to run, and for how long. */
@@ -67,13 +66,13 @@ const directoryFor = Effect.fnUntraced(function* (keepData: Options["keepData"],
 })
 
 /** The most nodes of a cluster. */
-const mostNodes = 7
+const maxNodes = 7
 
 /** The flags of the cluster. Without `--nodes`, it is large enough for its liars, if any size is. */
 const sized = Effect.fnUntraced(function* ({ liars, nodes, protocol, viewService }: Options) {
   const enough = Option.map(
     Option.filter(liars, (count) => count > 1),
-    (count) => Math.min(3 * count + 1, mostNodes),
+    (count) => Math.min(3 * count + 1, maxNodes),
   )
   return {
     protocol,
@@ -121,7 +120,7 @@ export const chaos = Effect.fnUntraced(function* (options: Options) {
   const { keepData, seconds, seed: given, service } = options
   const { nodes, protocol: claims } = yield* clusterOf(yield* sized(options))
   const protocol = claims.name
-  const liars = Option.getOrElse(options.liars, () => bearsLies(claims) ? mostLiars(nodes) : 0)
+  const liars = Option.getOrElse(options.liars, () => bearsLies(claims) ? maxLiars(nodes) : 0)
   const problem = problemWith(options, claims, nodes, liars)
   if (problem !== undefined) return yield* new NotDeployable({ problem })
   const console = yield* Console.Console

@@ -4,8 +4,8 @@
  * @module
  */
 import { Effect, Layer, Logger, Struct } from "effect"
-import { ServerDisk } from "../serve/disk/ServerDisk.ts"
 import * as Server from "../serve/Server.ts"
+import { ServerDisk } from "../serve/ServerDisk.ts"
 import * as LyingNetwork from "../testing/chaos/lies/network.ts"
 import { Extensions } from "./Extensions.ts"
 import { Logs } from "./logs.ts"

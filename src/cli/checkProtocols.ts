@@ -6,8 +6,8 @@
  */
 import { Array as Arr, Effect, Predicate, Result, Schema } from "effect"
 import { messageOf } from "../internal/messageOf.ts"
-import { majority } from "../model/Quorum.ts"
 import { NodeId } from "../model/NodeId.ts"
+import { majority } from "../model/Quorum.ts"
 import { names as claims, namesOfLog, namesOfRegister, nearestSize } from "../protocols/Claims.ts"
 import { Learn, Propose } from "../protocols/consensus/messages.ts"
 import { settle } from "../protocols/log/settings.ts"
@@ -15,7 +15,7 @@ import type { Protocol } from "../protocols/Protocol.ts"
 import { Change } from "../protocols/register/messages.ts"
 import { patience, receiverOf } from "../protocols/Roles.ts"
 import type { Role } from "../role/Role.ts"
-import { disjointQuorums, impossibleQuorums, miscountedQuorums } from "../serve/quorumSets.ts"
+import { disjointQuorums, impossibleQuorums, miscountedQuorums } from "../serve/protocols.ts"
 import { Extensions } from "./Extensions.ts"
 import { Protocols } from "./protocols.ts"
 

@@ -5,12 +5,12 @@
  */
 import process from "node:process"
 import { Config, type Duration, Effect, type FileSystem, Layer, Option, type Redacted, Schema } from "effect"
-import type { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
+import { problemOf } from "../internal/files.ts"
+import { readText } from "../internal/text.ts"
 import { withoutSecrets } from "../replicated/client/inClear.ts"
 import * as WebSocketClient from "../replicated/client/mod.ts"
-import { problemOf } from "../internal/files.ts"
+import type { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import { type InvalidKeyFile, pemOf, readPrivate, readPublic } from "../serve/settings/keyFiles.ts"
-import { readText } from "../internal/text.ts"
 
 /** The addresses of a cluster, and how to connect to it. */
 export interface Reach {

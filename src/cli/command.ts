@@ -5,25 +5,25 @@
  */
 import { Console, Effect } from "effect"
 import { CliError, CliOutput, Command } from "effect/cli"
+import { release } from "../serve/version.ts"
 import { backupCommand, preflightCommand, restoreCommand, snapshotCommand } from "./command/backups.ts"
-import { callCommand } from "./command/call.ts"
-import { chaosCommand, depotCommand, liarCommand } from "./command/chaos.ts"
-import { benchCommand, lockCommand, statusCommand } from "./command/clients.ts"
-import { compareCommand } from "./command/compare.ts"
-import { exploreCommand } from "./command/explore.ts"
-import { switches } from "./command/flags.ts"
-import { initCommand } from "./command/init.ts"
-import { keysCommand } from "./command/keys.ts"
+import { benchCommand, callCommand, lockCommand, statusCommand, transactionsCommand } from "./command/clients.ts"
+import { formatter, refuse } from "./command/ending.ts"
+import { isUnclear, joinValues, markValue, pathOf, switches } from "./command/flags.ts"
 import { kvCommand } from "./command/kv.ts"
 import { membersCommand, protocolCommand } from "./command/members.ts"
-import { serveCommand, startCommand } from "./command/nodes.ts"
-import { simulateCommand, workerCommand } from "./command/simulate.ts"
-import { traceCommand } from "./command/trace.ts"
-import { transactionsCommand } from "./command/transactions.ts"
+import { initCommand, keysCommand, serveCommand, startCommand } from "./command/nodes.ts"
+import {
+  chaosCommand,
+  compareCommand,
+  depotCommand,
+  exploreCommand,
+  liarCommand,
+  simulateCommand,
+  traceCommand,
+  workerCommand,
+} from "./command/tools.ts"
 import { queuesCommand, workflowsCommand } from "./command/work.ts"
-import { formatter, refuse } from "./command/ending.ts"
-import { isUnclear, joinValues, markValue, pathOf } from "./command/words.ts"
-import { release } from "../serve/version.ts"
 
 /** The command line. */
 export const synod = Command.make("synod").pipe(

@@ -5,8 +5,8 @@
  */
 import { Array as Arr, Clock, Effect } from "effect"
 import { build } from "hdr-histogram-js"
-import { KeyValue } from "../services/keyvalue/mod.ts"
 import { monotonicMs } from "../internal/time/monotonicMs.ts"
+import { KeyValue } from "../services/keyvalue/mod.ts"
 import { removeKeys } from "./kv.ts"
 import { print, printError } from "./output.ts"
 
@@ -19,7 +19,7 @@ export interface Options {
 }
 
 /** The number of keys, which are written in turn. */
-const mostKeys = 10_000
+const maxKeys = 10_000
 
 /** Deletes the keys. If that fails, prints the command that does it later. */
 const cleanUp = (prefix: string, keys: number) =>
@@ -46,11 +46,11 @@ export const measure = Effect.fnUntraced(function* ({ clients, seconds, valueByt
   let count = 0
   const caller = Effect.gen(function* () {
     for (let sentMs = nowMs(); sentMs < endMs; sentMs = nowMs()) {
-      yield* store.Put({ key: `${prefix}${count++ % mostKeys}`, value: Arr.getUnsafe(values, count % values.length) })
+      yield* store.Put({ key: `${prefix}${count++ % maxKeys}`, value: Arr.getUnsafe(values, count % values.length) })
       microseconds.recordValue(Math.round((nowMs() - sentMs) * 1000))
     }
   })
-  yield* Effect.addFinalizer(() => cleanUp(prefix, Math.min(count, mostKeys)))
+  yield* Effect.addFinalizer(() => cleanUp(prefix, Math.min(count, maxKeys)))
   yield* Effect.all(Array.from({ length: clients }, () => caller), { concurrency: "unbounded", discard: true })
   const ms = (percentile: number) => microseconds.getValueAtPercentile(percentile) / 1000
   const data = {

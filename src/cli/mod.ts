@@ -4,5 +4,5 @@
  * @module
  */
 export { main, type Options } from "./program.ts"
-export type { Application, Routes, RouteServices, Run, Singleton } from "../serve/application/Application.ts"
+export type { Application, Routes, RouteServices, Run, Singleton } from "../serve/Application.ts"
 export type { Services } from "../serve/services.ts"

@@ -14,17 +14,44 @@ import { Console, Effect, Layer } from "effect"
 import { unknownOptionIn } from "../internal/options.ts"
 import type { Protocol } from "../protocols/Protocol.ts"
 import type { Invariant } from "../replicated/Invariant.ts"
-import type { Subject } from "../testing/campaign/mod.ts"
 import { leaveAsyncContext } from "../runtime/AsyncContext.ts"
+import type { Application } from "../serve/Application.ts"
+import type { Services } from "../serve/services.ts"
+import type { Subject } from "../testing/campaign/mod.ts"
 import { problemWithArguments } from "./arguments.ts"
-import { run } from "./command.ts"
+import { run, synod } from "./command.ts"
 import { refuse, skipTeardown } from "./command/ending.ts"
 import { checkProtocols } from "./command/modules.ts"
-import { stopAtHangup } from "./hangup.ts"
-import { isInvoked } from "./invocation.ts"
-import type { Application } from "../serve/application/Application.ts"
-import type { Services } from "../serve/services.ts"
 import { Extensions } from "./Extensions.ts"
+import { stopAtHangup } from "./hangup.ts"
+import * as Self from "./self.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Whether this process was started to run the command line.
+
+/** Flags that may come before a command, or replace it. */
+const globalFlags = ["--help", "-h", "--version", "-v", "--completions", "--log-level"]
+
+const isCommand = (word: string): boolean =>
+  globalFlags.includes(word) || synod.subcommands.some(({ commands }) => commands.some(({ name }) => name === word))
+
+/** Whether the main module is among the callers of this function. */
+const isCalledByMainModule = (): boolean => {
+  const { stackTraceLimit } = Error
+  Error.stackTraceLimit = Infinity
+  const { stack = "" } = new Error()
+  Error.stackTraceLimit = stackTraceLimit
+  return stack.includes(`${Self.url()}:`)
+}
+
+/**
+ * True if the main module starts the command line, or the first argument is one of its commands. False in a test or a
+ * client that imports a program only for its services.
+ */
+const isInvoked = (): boolean => isCalledByMainModule() || isCommand(process.argv.slice(2)[0] ?? "")
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The program `synod`, and programs like it that run services of their own.
 
 /** Files, paths, standard streams, terminal and processes, by Node's modules, which Deno has too. */
 const platform = Layer.provideMerge(

@@ -5,6 +5,9 @@
  */
 import { availableParallelism } from "node:os"
 import { Effect, Option, Schema, Stdio } from "effect"
+import { counted } from "../internal/counted.ts"
+import { write } from "../internal/files.ts"
+import * as Claims from "../protocols/Claims.ts"
 import {
   Campaign,
   Coverage,
@@ -16,18 +19,14 @@ import {
   withLiars,
   withNodeCount,
 } from "../testing/campaign/mod.ts"
-import type { Subject } from "../testing/campaign/Subject.ts"
 import { endOf, isIdle } from "../testing/campaign/shrink.ts"
+import type { Subject } from "../testing/campaign/Subject.ts"
 import { Schedule } from "../testing/faults/Schedule.ts"
-import { counted } from "../internal/counted.ts"
-import { write } from "../internal/files.ts"
-import * as Claims from "../protocols/Claims.ts"
 import { Extensions } from "./Extensions.ts"
 import { print } from "./output.ts"
 import * as Progress from "./progress.ts"
 import * as Self from "./self.ts"
-import { named, type Names } from "./namedSubjects.ts"
-import { problemWithInvariants, Subjects } from "./subjects.ts"
+import { named, type Names, problemWithInvariants, Subjects } from "./subjects.ts"
 
 /** How long to search for the smallest schedule. A day may take many seconds, and the search tries some hundreds. */
 const searchMs = 180_000

@@ -6,8 +6,7 @@
 import { Duration, Effect, Result, Schema, Stream } from "effect"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
 import { snapshotPath } from "../serve/backup/format.ts"
-import { withSecrets } from "./backup.ts"
-import { download, type Options, type Route } from "./backup/download.ts"
+import { download, type DownloadOptions, type Route, withSecrets } from "./backup.ts"
 import { type Reach, readAuthority } from "./cluster.ts"
 import { print } from "./output.ts"
 
@@ -20,7 +19,7 @@ const decode = Schema.decodeEffect(Schema.fromJsonString(Schema.Struct({ snapsho
 
 type Taken = { readonly snapshotEnd: number } | { readonly problem: string }
 
-const takeAt = (url: string, options: Options): Effect.Effect<Taken> =>
+const takeAt = (url: string, options: DownloadOptions): Effect.Effect<Taken> =>
   download(url, options, route).pipe(
     Stream.decodeText(),
     Stream.mkString,

@@ -14,6 +14,7 @@ import {
   Path,
   type PlatformError,
   Redacted,
+  Result,
   Schedule,
   Schema,
   type Stdio,
@@ -21,22 +22,121 @@ import {
 } from "effect"
 import { ChildProcess } from "effect/process"
 import { counted } from "../internal/counted.ts"
-import { NodeId } from "../model/NodeId.ts"
-import { bearsLies } from "../protocols/Claims.ts"
-import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
-import { filesOf } from "../storage/sqlite/files.ts"
-import { type DisksLost, disksOf } from "./disks.ts"
-import * as FirstFlags from "./firstFlags.ts"
 import { makeDataDirectory, NotWritten, problemOf, write } from "../internal/files.ts"
-import type { Member } from "../serve/settings/Member.ts"
-import { variableOf } from "../serve/settings/load.ts"
-import { printWords } from "./output.ts"
+import { NodeId } from "../model/NodeId.ts"
+import { bearsLies, maxLiars } from "../protocols/Claims.ts"
+import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
 import { builtIn } from "../serve/protocols.ts"
 import { privateNameOf, publicName } from "../serve/settings/keyFiles.ts"
+import { variableOf } from "../serve/settings/load.ts"
+import type { Member } from "../serve/settings/Member.ts"
+import type { Settings } from "../serve/settings/settings.ts"
+import { filesOf } from "../storage/sqlite/files.ts"
 import * as Keys from "./keys.ts"
 import { type ClusterFlags, clusterOf } from "./logs.ts"
+import { printWords } from "./output.ts"
 import * as Self from "./self.ts"
-import type { Settings } from "../serve/settings/settings.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Decides how `synod start` opens the disks of its nodes.
+
+/** More disks are missing than the cluster can recover. */
+class DisksLost extends Schema.TaggedError<DisksLost>()("DisksLost", {
+  directory: Schema.String,
+  nodes: Schema.Array(NodeId),
+  most: Schema.Int,
+  hasBackups: Schema.Boolean,
+}) {
+  override get message(): string {
+    const limit = this.most === 0 ? "the protocol can replace none" : `only ${this.most} at a time can be replaced`
+    const restore = this.hasBackups ? " restore a backup (docs/backup.md)," : ""
+    return `the disks of ${this.nodes.join(", ")} are not in "${this.directory}", and ${limit}` +
+      `: put them back,${restore} or remove the directory to start with an empty cluster`
+  }
+}
+
+/**
+ * Decides for each node whether its disk is new, existing or replaced. A node that lost its disk has forgotten what it
+ * promised, and must not start as a new one. So disks are new only if all of them are missing.
+ *
+ * Until `isBegun` says that all disks have been made, no node has promised anything. So a node without a disk still counts
+ * as new then.
+ */
+export const disksOf = (
+  directory: string,
+  isThere: ReadonlyMap<NodeId, boolean>,
+  isBegun: boolean,
+  protocol: Pick<LogProtocol, "disksThatMayBeLost"> & Partial<Pick<LogProtocol, "bears">>,
+): Result.Result<ReadonlyMap<NodeId, Settings["disk"]>, DisksLost> => {
+  const gone = [...isThere.keys()].filter((node) => isThere.get(node) === false)
+  const areNew = !isBegun || gone.length === isThere.size
+  const mayLie = bearsLies(protocol)
+  // A node that has forgotten its votes does no worse than a liar.
+  const most = Math.max(protocol.disksThatMayBeLost(isThere.size), mayLie ? maxLiars(isThere.size) : 0)
+  if (!areNew && gone.length > most) {
+    return Result.fail(new DisksLost({ directory, nodes: gone, most, hasBackups: !mayLie }))
+  }
+  const absent = areNew ? "new" : "replaced"
+  return Result.succeed(new Map(Array.from(isThere, ([node, isThere]) => [node, isThere ? "existing" : absent])))
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The flags with which `synod start` has founded the cluster in a directory. Without them, a forgotten flag looks like a
+// lost disk.
+
+const Flags = Schema.Struct({
+  protocol: Schema.String,
+  nodes: Schema.Natural,
+  viewService: Schema.optional(Schema.String),
+})
+/** The flags that shape a cluster. */
+type Flags = typeof Flags.Type
+
+/** The file beside the disks that holds them. */
+const fileName = "flags.json"
+
+/** The directory holds a cluster that was founded with other flags. */
+class OtherFlags extends Schema.TaggedError<OtherFlags>()("OtherFlags", {
+  directory: Schema.String,
+  first: Flags,
+  /** Whether the cluster has keys, so that it can change neither its members nor its protocol. */
+  isFixed: Schema.Boolean,
+}) {
+  override get message(): string {
+    const { nodes, protocol, viewService } = this.first
+    return `"${this.directory}" holds a cluster that began with --protocol ${protocol} --nodes ${nodes}` +
+      `${viewService === undefined ? "" : ` --view-service ${viewService}`}: start it with those flags. ` +
+      (this.isFixed ? "" : "Change it with synod protocol or synod members add while it serves. ") +
+      "For a new cluster, name another --directory"
+  }
+}
+
+/**
+ * Records the flags of a cluster that has no disks yet. Later, it refuses flags that leave out the view service, or that
+ * differ and would replace a disk or change a cluster with keys. Earlier versions have recorded nothing.
+ */
+export const keepOrCheck = Effect.fnUntraced(
+  function* (directory: string, given: Flags, hasDisks: ReadonlyArray<boolean>) {
+    const { join } = yield* Path.Path
+    const file = join(directory, fileName)
+    if (!hasDisks.includes(true)) return yield* write(file, JSON.stringify(given))
+    const { exists, readFileString } = yield* FileSystem.FileSystem
+    if (!(yield* exists(file))) return
+    // A crash during the first start may have cut the file short.
+    const recorded = Schema.decodeUnknownOption(Schema.fromJsonString(Flags))(yield* readFileString(file))
+    if (Option.isNone(recorded)) return
+    const first = recorded.value
+    const lacksService = first.viewService !== undefined && given.viewService === undefined
+    const differs = first.protocol !== given.protocol || first.nodes !== given.nodes
+    const isFixed = yield* exists(join(directory, publicName))
+    if (lacksService || (differs && (isFixed || hasDisks.includes(false)))) {
+      return yield* new OtherFlags({ directory, first, isFixed })
+    }
+  },
+)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Runs a cluster on this machine: one process per node, each with its own disk.
 
 /** The cluster to start. */
 export interface Options extends ClusterFlags {
@@ -55,7 +155,7 @@ interface Cluster {
   readonly members: ReadonlyArray<Member>
   readonly protocol: LogProtocol
   /** The flags that describe it, unless they are always the same. */
-  readonly flags?: FirstFlags.Flags
+  readonly flags?: Flags
   /** Further settings of each node, by their variables. */
   readonly env: { readonly [variable: string]: string }
 }
@@ -156,7 +256,7 @@ const prepare = Effect.fnUntraced(function* ({ directory, env, flags, members, p
   const files = yield* FileSystem.FileSystem
   const { join } = yield* Path.Path
   const isData = (name: string) =>
-    ["secret", "unfinished", "views", FirstFlags.fileName, publicName].includes(name) || /^[a-z](\.key)?$/.test(name)
+    ["secret", "unfinished", "views", fileName, publicName].includes(name) || /^[a-z](\.key)?$/.test(name)
   const notWritten = (error: PlatformError.PlatformError) =>
     new NotWritten({ file: directory, problem: problemOf(error) })
   yield* Effect.mapError(makeDataDirectory(directory, isData), notWritten)
@@ -173,7 +273,7 @@ const prepare = Effect.fnUntraced(function* ({ directory, env, flags, members, p
   const disks = yield* Effect.fromResult(disksOf(directory, isThere, yield* isBegun, protocol)).pipe(
     Effect.mapError((lost) => explain(lost, members)),
   )
-  if (flags !== undefined) yield* FirstFlags.keepOrCheck(directory, flags, [...isThere.values()])
+  if (flags !== undefined) yield* keepOrCheck(directory, flags, [...isThere.values()])
   const isNew = ![...isThere.values()].includes(true)
   const credentialsOf = bearsLies(protocol)
     ? yield* keysIn(directory, members, isNew)

@@ -3,16 +3,114 @@
  *
  * @module
  */
-import { Console, Effect, Result, Schema, Struct } from "effect"
+import { Array, Console, Effect, Result, Schema, Struct } from "effect"
 import { markdownTable } from "markdown-table"
+import { majority } from "../model/Quorum.ts"
 import * as View from "../model/View.ts"
-import type { NodeStatus } from "../replicated/client/ReplicatedClientService.ts"
 import { ReplicatedClient } from "../replicated/client/ReplicatedClient.ts"
-import { lackOf } from "../replicated/wire/makingRoom.ts"
-import { warningOfClocks } from "./clocks.ts"
+import type { NodeStatus } from "../replicated/client/ReplicatedClientService.ts"
+import type { Status } from "../replicated/wire/messages.ts"
+import { maxAheadMs } from "../replicated/wire/signed.ts"
+import { lackOf } from "../replicated/wire/wording.ts"
 import { print } from "./output.ts"
-import { rowsOfProgress, rowsOfVersions, warningsOfVersions } from "./serviceVersions.ts"
-import { adviceOnVotes } from "./votes.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Finds clocks that are too far apart for a cluster whose nodes may lie.
+
+/** The warning about the two clocks that are furthest apart. A slow answer causes none. */
+export const warningOfClocks = (nodes: ReadonlyArray<NodeStatus>): string | undefined => {
+  const clocks = nodes.flatMap(({ aheadMs, status }) =>
+    aheadMs !== undefined && Result.isSuccess(status) ? [{ node: status.success.node, ...aheadMs }] : []
+  )
+  const [fast] = clocks.toSorted((one, other) => other.least - one.least)
+  const [slow] = clocks.toSorted((one, other) => one.most - other.most)
+  if (fast === undefined || slow === undefined || fast.least - slow.most <= maxAheadMs) return undefined
+  return `the clock of ${fast.node} is at least ${Math.floor(fast.least - slow.most)} ms ahead of that of ` +
+    `${slow.node}, and nodes refuse batches that are over ${maxAheadMs} ms ahead: set the clocks, for example with NTP`
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Shows which nodes run which version of each service.
+
+/** The rows of a table, with its head. Nodes that are too old to name their services share the last one. */
+export const rowsOfVersions = (
+  nodes: ReadonlyArray<Pick<Status, "node" | "services">>,
+): ReadonlyArray<ReadonlyArray<string>> => {
+  const names = Array.dedupe(nodes.flatMap(({ services = [] }) => services.map(({ name }) => name))).sort()
+  const rows = names.flatMap((service) => {
+    const running = nodes.flatMap(({ node, services }) =>
+      services === undefined
+        ? []
+        : [{ node, version: services.find(({ name }) => name === service)?.version ?? "not installed" }]
+    )
+    return Array.dedupe(running.map(({ version }) => version)).map((version) => [
+      service,
+      version,
+      running.flatMap((one) => one.version === version ? [one.node] : []).join(", "),
+    ])
+  })
+  const older = nodes.flatMap(({ node, services }) => services === undefined ? [node] : [])
+  const unknown = older.length === 0 ? [] : [["(all)", "unknown", older.join(", ")]]
+  return rows.length === 0 ? [] : [["service", "version", "nodes"], ...rows, ...unknown]
+}
+
+/** The rows of a table of migrations and index builds, with its head. Each is shown as far as any node has seen it come. */
+export const rowsOfProgress = (
+  nodes: ReadonlyArray<Pick<Status, "progress">>,
+): ReadonlyArray<ReadonlyArray<string>> => {
+  const all = nodes.flatMap(({ progress = [] }) => progress).toSorted((a, b) => b.done - a.done)
+  const rows = Array.dedupeWith(all, (a, b) => a.service === b.service && a.table === b.table && a.work === b.work)
+    .map(({ done, rows, service, table, work }) => [service, table, work, `${done} of ${rows}`])
+  return rows.length === 0 ? [] : [["service", "table", "under way", "rows done"], ...rows]
+}
+
+/** A warning for each service that the nodes run in different versions, given the rows of their table. */
+export const warningsOfVersions = ([_head, ...rows]: ReadonlyArray<ReadonlyArray<string>>): ReadonlyArray<string> => {
+  const names = rows.map(([service]) => service)
+  return Array.dedupe(names.filter((name, at) => names.indexOf(name) < at)).map((name) =>
+    `The nodes run different versions of service "${name}". Calls get the leader's version until you finish the deploy.`
+  )
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Says what members without a vote wait for, and how to end the wait.
+
+/** The advice for the members among these nodes that have no vote; `undefined` if there is none to give. */
+export const adviceOnVotes = (
+  answers: ReadonlyArray<Pick<Status, "decided" | "node" | "view" | "votes" | "warnings">>,
+): string | undefined => {
+  // A node on an empty disk may know only the first view.
+  const [latest] = answers.flatMap(({ view }) => view === undefined ? [] : [view]).toSorted((a, b) =>
+    b.number - a.number
+  )
+  if (latest === undefined) return undefined
+  const members = View.namesOf(latest.members)
+  // A member that its peers refuse has no vote either. Its warning names the cure for that.
+  if (answers.some(({ node, votes, warnings }) => members.includes(node) && !votes && warnings.length > 0)) {
+    return undefined
+  }
+  const waiting = members.filter((member) => answers.some(({ node, votes }) => node === member && !votes))
+  const names = waiting.join(", ")
+  if (waiting.length === 0) return undefined
+  if (waiting.length === 1) {
+    return `${names} has no vote until every other member has answered it, and it has caught up. ` +
+      "Start the members that are down."
+  }
+  const wait = `${names} have no vote until every other member has answered them. Start the members that are down.`
+  // Then there is no survivor to recover from, unless it is one of those that do not answer.
+  if (answers.every(({ decided }) => decided === 0)) {
+    if (!members.every((member) => answers.some(({ node }) => node === member))) return wait
+    return `${names} have no vote, and no member holds any data. If this lasts, a disk was lost before the cluster ` +
+      "began: start all nodes on empty directories with --disk new. If it has served before, restore a backup instead."
+  }
+  const cure = members.length - waiting.length >= majority(members.length).phase2
+    ? "run synod members replace NAME NAME=ADDRESS for each"
+    : "see synod members recover --help"
+  return `${wait} If all run and this lasts, these wait for each other, because each may have lost its disk: ${cure}.`
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Shows the status of every node of a cluster.
 
 /** None of the nodes reported its status. The `refused` ones run, but are of another cluster or do not take the token. */
 export class NoNodeAnswers extends Schema.TaggedError<NoNodeAnswers>()("NoNodeAnswers", {

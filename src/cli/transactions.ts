@@ -7,7 +7,7 @@ import { Effect } from "effect"
 import { counted } from "../internal/counted.ts"
 import * as Transaction from "../replicated/client/transactions/Transaction.ts"
 import { escape, Json, print } from "./output.ts"
-import { ageOf, tableOf } from "./work/words.ts"
+import { ageOf, tableOf } from "./work/Store.ts"
 
 const head = ["transaction", "state", "home", "age", "locks", "waits for"]
 

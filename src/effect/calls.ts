@@ -3,10 +3,11 @@
  *
  * @module
  */
-import { Clock, Effect, Predicate, Schedule, type Scope } from "effect"
+import { Array as Arr, Clock, Effect, Predicate, Schedule, type Scope } from "effect"
+import { monotonicMs } from "../internal/time/monotonicMs.ts"
 import { Rejected, ReplicatedClient, Unavailable } from "../replicated/mod.ts"
 import { saysNoProcedure } from "../replicated/wire/wording.ts"
-import { monotonicMs } from "../internal/time/monotonicMs.ts"
+import { sweptRows } from "../services/stores/rows.ts"
 
 /** Whether a call was refused because some node runs an older version of Synod. */
 const isTooNew = (error: unknown): boolean =>
@@ -66,4 +67,20 @@ export const insist = <A, E extends Error, R>(
         warn(message),
         Effect.retry(call, { schedule: pause, while: (error) => isOutage(error) && isWanted() }),
       ),
+  )
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Keeps the leases of a process alive.
+
+/** Renews the tickets that are held, five times per lease, until the scope closes. A failed renewal waits for the next. */
+export const keepRenewing = <Ticket>(
+  leaseMs: number,
+  held: () => Iterable<Ticket>,
+  renew: (tickets: ReadonlyArray<Ticket>) => Effect.Effect<unknown, Error>,
+): Effect.Effect<void, never, Scope.Scope> =>
+  Effect.suspend(() => Effect.forEach(Arr.chunksOf(held(), sweptRows), renew, { discard: true })).pipe(
+    Effect.catch(({ message }) => Effect.logWarning(`cannot renew the leases of this process: ${message}`)),
+    Effect.schedule(Schedule.spaced(leaseMs / 5)),
+    Effect.forkScoped,
+    Effect.asVoid,
   )

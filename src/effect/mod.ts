@@ -4,16 +4,16 @@
  *
  * @module
  */
-export * as CircuitBreakerStore from "./circuit-breaker/CircuitBreakerStore.ts"
+export * as CircuitBreakerStore from "./CircuitBreakerStore.ts"
 export { fencingToken, FencingTokens, type FencingTokensService } from "./cluster/FencingTokens.ts"
 export * as MessageStorage from "./cluster/MessageStorage.ts"
 export * as RunnerStorage from "./cluster/RunnerStorage.ts"
 export { subjects } from "./simulation/subjects.ts"
 export * as Group from "./Group.ts"
-export * as KeyValueStore from "./key-value/KeyValueStore.ts"
+export * as KeyValueStore from "./KeyValueStore.ts"
 export * as PersistedQueueStore from "./queue/PersistedQueueStore.ts"
 export * as Queues from "./queue/Queues.ts"
-export * as RateLimiterStore from "./rate-limiter/RateLimiterStore.ts"
+export * as RateLimiterStore from "./RateLimiterStore.ts"
 export { services } from "../services/stores/services.ts"
 export * as WorkflowEngine from "./workflow/WorkflowEngine.ts"
 export * as Workflows from "./workflow/Workflows.ts"

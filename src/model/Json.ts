@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Schema } from "effect"
+import { Schema } from "effect"
 
 /** Whether JSON is an array rather than an object. The type of `Array.isArray` does not recognize a read-only array. */
 export const isArray: (json: Schema.JsonArray | Schema.JsonObject) => json is Schema.JsonArray = Array.isArray
@@ -51,3 +51,17 @@ export const copyOf = (json: unknown): unknown => {
   for (const key in copy) if (typeof copy[key] === "object") copy[key] = copyOf(copy[key])
   return copy
 }
+
+// ---------------------------------------------------------------------------------------------------------------------
+// JSON that was checked before.
+
+/**
+ * A value that is known to be JSON, because it was checked where it was made or parsed from JSON text. Two costs go
+ * away:
+ *
+ * - `Schema.Json` walks through the whole value at every edge. That took an eighth of a put's CPU time when many run at
+ *   once.
+ * - `Schema.Json` is a declaration. Effect does not compile a declaration or any Schema that contains one, and a
+ *   compiled codec is several times as fast.
+ */
+export const CheckedJson: Schema.Codec<Schema.Json> = Schema.Any

@@ -21,7 +21,7 @@ const known = new InFlight<unknown, Known>()
 const leastLength = 16_384
 
 /** How deep a command may lie in a message. One that lies deeper is written again. */
-const mostDepth = 6
+const maxDepth = 6
 
 /** Remembers a command of this `JsonLength` until `forget` is called. It must not change meanwhile. */
 export const remember = (command: Schema.Json, length: number): void => {
@@ -60,4 +60,4 @@ const around = (value: unknown, depth: number): string | undefined => {
 
 /** Returns what `JSON.stringify` does, but reuses the texts of known commands. */
 export const stringify = (value: unknown): string =>
-  (known.size === 0 ? undefined : around(value, mostDepth)) ?? JSON.stringify(value)
+  (known.size === 0 ? undefined : around(value, maxDepth)) ?? JSON.stringify(value)

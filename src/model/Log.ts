@@ -21,9 +21,8 @@ import {
   SchemaParser,
   SchemaTransformation,
 } from "effect"
-import * as Compare from "./log/compare.ts"
 import * as Tree from "./log/tree.ts"
-import { isLogValue, LogValue } from "./log/value.ts"
+import { forEachChanged, isLogValue, LogValue } from "./log/value.ts"
 
 /**
  * Entries at consecutive indices [firstIndex, endIndex), which are safe integers from 0.
@@ -185,7 +184,7 @@ export const diff = <A>(before: Log<A>, after: Log<A>): LogChange<A> | undefined
   const from = Math.max(firstIndex, before.firstIndex)
   const to = Math.min(endIndex, before.endIndex)
   Tree.forEach(after, firstIndex, from, write)
-  Compare.forEachChanged(before, after, from, to, write)
+  forEachChanged(before, after, from, to, write)
   Tree.forEach(after, to, endIndex, write)
   const sameRange = firstIndex === before.firstIndex && endIndex === before.endIndex
   return sameRange && writes.length === 0 ? undefined : { firstIndex, endIndex, writes }

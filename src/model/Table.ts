@@ -22,8 +22,8 @@
  */
 export * from "./table/type.ts"
 export type { Key, Part } from "./table/Key.ts"
-export { type Bound, Cursor, type Prefix, type Range } from "./table/Range.ts"
-export { DuplicateKey } from "./table/DuplicateKey.ts"
+export { type Bound, Cursor, type Prefix, type Range } from "./table/Key.ts"
+export { DuplicateKey } from "./table/Definition.ts"
 export {
   type IndexesOf,
   type IndexFunctions,

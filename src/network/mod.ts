@@ -4,5 +4,5 @@
  * @module
  */
 export * as Link from "./Link.ts"
-export type { Links, MemoryNetworkService } from "./Memory.ts"
-export * from "./Network.ts"
+export type { Links, MemoryNetworkService } from "./Network.ts"
+export { type Envelope, MemoryNetwork, Network, type NetworkService, NodeIdTaken } from "./Network.ts"

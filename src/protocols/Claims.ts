@@ -89,7 +89,7 @@ export const bearsLies = ({ bears = usual.bears }: Partial<Pick<Claims, "bears">
   bears.includes("arbitrary")
 
 /** How many of this many members may lie: fewer than a third. */
-export const mostLiars = (members: number): number => Math.floor((members - 1) / 3)
+export const maxLiars = (members: number): number => Math.floor((members - 1) / 3)
 
 /** The sizes as they follow "works with": "3 to 5 members". */
 export const formatSizes = ({ least, most }: Sizes): string =>

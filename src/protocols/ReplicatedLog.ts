@@ -8,11 +8,16 @@ import { NodeId } from "../model/NodeId.ts"
 import type { NodeFailed } from "../runtime/Node.ts"
 import * as memory from "./log/client/memory.ts"
 import { maxPartLength, type Snapshot, type SnapshotDraft } from "./log/client/Snapshot.ts"
-import { ForeignCommand } from "./ReplicatedLogError.ts"
-import type { Decided, DecidedSlot, ReplicatedLogService, TypedReplicatedLog } from "./ReplicatedLogService.ts"
+import {
+  type Decided,
+  type DecidedSlot,
+  ForeignCommand,
+  type ReplicatedLogService,
+  type TypedReplicatedLog,
+} from "./ReplicatedLogService.ts"
 
-export * from "./ReplicatedLogError.ts"
-export type * from "./ReplicatedLogService.ts"
+export * from "./ReplicatedLogService.ts"
+
 export { maxPartLength, type NodeFailed, type Snapshot, type SnapshotDraft }
 
 /**

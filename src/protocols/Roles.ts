@@ -5,8 +5,9 @@
  */
 import { type Duration, Effect, Schema, type Scope } from "effect"
 import { messageOf } from "../internal/messageOf.ts"
-import type * as Configuration from "../model/Configuration.ts"
-import type { InvalidQuorums, Quorums, Sets } from "../model/Quorum.ts"
+import * as Configuration from "../model/Configuration.ts"
+import type { NodeId } from "../model/NodeId.ts"
+import { InvalidQuorums, majority, type Quorums, type Sets } from "../model/Quorum.ts"
 import type { Network, NodeIdTaken } from "../network/Network.ts"
 import { invariant } from "../role/invariant.ts"
 import type * as Message from "../role/Message.ts"
@@ -14,9 +15,35 @@ import { throwFirst } from "../role/mistakes.ts"
 import type { Role } from "../role/Role.ts"
 import * as Node from "../runtime/Node.ts"
 import type { Storage } from "../storage/Storage.ts"
-import type { Claims } from "./Claims.ts"
-import { configure } from "./configure.ts"
+import { type Claims, problemWithSize, usual } from "./Claims.ts"
 import { type Patience, patience } from "./Patience.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The members and quorums of a node, checked against the claims of its protocol.
+
+/** The configuration of a node, if the protocol claims to work with it. */
+export const configure: (
+  protocol: Partial<Claims> & { readonly name: string },
+  members: ReadonlyArray<NodeId>,
+  quorums: Quorums | undefined,
+) => Effect.Effect<Configuration.Configuration, Configuration.InvalidConfiguration | InvalidQuorums> = Effect
+  .fnUntraced(
+    function* ({ flexibleQuorums = usual.flexibleQuorums, name, sizes = usual.sizes }, members, quorums) {
+      const misfit = members.length === 0 ? undefined : problemWithSize({ name, sizes }, members.length)
+      if (misfit !== undefined) return yield* new Configuration.InvalidConfiguration({ members, problem: misfit })
+      // An even group is usually told to drop a member. At the least size of its protocol, it cannot.
+      const usualQuorums = members.length === sizes.least ? majority(members.length) : undefined
+      const configuration = yield* Configuration.make(members, quorums ?? usualQuorums)
+      const { phase1, phase2 } = configuration.quorums
+      const { phase1: size } = majority(members.length)
+      if (flexibleQuorums || (phase1 === size && phase2 === size)) return configuration
+      const problem = `${name} works only with majorities; make both ${size}`
+      return yield* new InvalidQuorums({ acceptors: members.length, phase1, phase2, problem })
+    },
+  )
+
+// ---------------------------------------------------------------------------------------------------------------------
+// What the protocols without a log share: each member runs the same roles, once per instance.
 
 export { type Patience, patience }
 

@@ -6,7 +6,7 @@
 import { Context, type Effect, type Stream } from "effect"
 import type { Change, ChangeRefused, Progress, Roster } from "../model/Reconfiguration.ts"
 import type { View } from "../model/View.ts"
-import type { NotConfirmed } from "./ReplicatedLogError.ts"
+import type { NotConfirmed } from "./ReplicatedLogService.ts"
 
 /** Reads and changes the views of a cluster, at one of its nodes. */
 export interface ViewsService {

@@ -9,9 +9,9 @@
 import { Schema } from "effect"
 import type { Address } from "../model/Address.ts"
 import type { NodeId } from "../model/NodeId.ts"
-import { isUnchecked } from "./isUnchecked.ts"
 import * as Message from "./Message.ts"
 import * as Mistakes from "./mistakes.ts"
+import { isUnchecked } from "./mistakes.ts"
 import type { AnyProgram, Program, Situation } from "./Step.ts"
 
 /** The address of a role that starts, and the members of its cluster. */

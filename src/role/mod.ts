@@ -4,12 +4,12 @@
  * @module
  */
 export * from "./Command.ts"
-export { decline } from "./decline.ts"
+export { decline } from "./runStep.ts"
 export * from "./invariant.ts"
 export * as Message from "./Message.ts"
-export type { Overrides, Replaced } from "./override.ts"
+export type { Overrides, Replaced } from "./variants.ts"
 export * as Role from "./Role.ts"
-export * from "./runStep.ts"
+export { changedInPlace, RoleDefect, runStep } from "./runStep.ts"
 export * from "./signing.ts"
 export * from "./Step.ts"
 

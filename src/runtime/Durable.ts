@@ -4,15 +4,14 @@
  * @module
  */
 import { Effect, Exit, Schema } from "effect"
-import { freeze, isSolid } from "../model/storable/freeze.ts"
-import * as Storable from "../model/storable/Storable.ts"
-import { NotStorable } from "../model/storable/NotStorable.ts"
 import * as Log from "../model/Log.ts"
+import { freeze, isSolid, NotStorable } from "../model/storable/freeze.ts"
+import * as Storable from "../model/storable/Storable.ts"
 import * as Text from "../model/Text.ts"
-import { isUnchecked } from "../role/isUnchecked.ts"
+import { isUnchecked } from "../role/mistakes.ts"
 import type { Role } from "../role/Role.ts"
 import { type Contents, StorageError, type TextStorage, type Write } from "../storage/Storage.ts"
-import * as Edge from "./Edge.ts"
+import * as SchemaCodec from "./SchemaCodec.ts"
 
 type State = { readonly [field: string]: unknown }
 
@@ -74,7 +73,7 @@ interface Part {
   /** Encodes a value that replaces `before`. For a log, it encodes a single entry, so the cost follows the change. */
   readonly encode: (value: unknown, before?: unknown) => unknown
   /** Decodes the whole field, even for a log. */
-  readonly decode: Edge.Edge<unknown>["decode"]
+  readonly decode: SchemaCodec.SchemaCodec<unknown>["decode"]
 }
 
 type Encode = (value: unknown, before?: unknown) => unknown
@@ -82,7 +81,7 @@ type Encode = (value: unknown, before?: unknown) => unknown
 /** Freezes and encodes a value. Throws if the Schema would lose part of it. */
 const keeping = (schema: Schema.Codec<unknown, unknown>): Encode => {
   const keep = Storable.make(schema)
-  const { encode } = Edge.make(schema, { disableChecks: true })
+  const { encode } = SchemaCodec.make(schema, { disableChecks: true })
   return (value, before) => encode(keep(value, before))
 }
 
@@ -94,8 +93,8 @@ const partOf = (role: Role, field: string, initial: unknown): Part => {
   if (written === undefined) {
     throw new Error(`${role.name} cannot store its "${field}" entry by entry: define the field with \`Log.schema\``)
   }
-  const { decode } = Edge.make(schema, { disableChecks: !isUnchecked(role) })
-  const encode: Encode = isUnchecked(role) ? Edge.make(written).encode : keeping(written)
+  const { decode } = SchemaCodec.make(schema, { disableChecks: !isUnchecked(role) })
+  const encode: Encode = isUnchecked(role) ? SchemaCodec.make(written).encode : keeping(written)
   return {
     field,
     isLog,

@@ -15,9 +15,9 @@ import { Storage } from "../storage/Storage.ts"
 import * as Durable from "./Durable.ts"
 import * as GroupCommit from "./GroupCommit.ts"
 import { Mailbox } from "./Mailbox.ts"
-import * as Router from "./Router.ts"
 import * as RestartPolicy from "./RestartPolicy.ts"
 import type { Retirement } from "./Retirement.ts"
+import * as Router from "./Router.ts"
 import { NodeFailed, supervise } from "./Supervisor.ts"
 
 export { NodeFailed, type Retirement }

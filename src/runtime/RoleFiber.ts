@@ -3,27 +3,194 @@
  *
  * @module
  */
-import { Context, Effect, Random } from "effect"
+import { Context, Effect, Random, type Schema } from "effect"
 import { bindMetric } from "../internal/bindMetric.ts"
+import { Timers } from "../internal/time/Timers.ts"
 import * as Address from "../model/Address.ts"
 import { ChangesInPlace } from "../model/ChangesInPlace.ts"
 import type { Keys } from "../model/Keys.ts"
 import type { NodeId } from "../model/NodeId.ts"
+import { freeze, isChangeInPlace } from "../model/storable/freeze.ts"
 import { Recorder } from "../model/Trace.ts"
-import { isUnchecked } from "../role/isUnchecked.ts"
 import type * as Message from "../role/Message.ts"
+import { isUnchecked } from "../role/mistakes.ts"
 import type { Role, Stimulus } from "../role/Role.ts"
-import { type RoleDefect, runStep } from "../role/runStep.ts"
-import type { Output } from "../role/Step.ts"
+import { RoleDefect, runStep } from "../role/runStep.ts"
+import type { Output, Step } from "../role/Step.ts"
 import type { Contents, StorageError, TextStorage, Write } from "../storage/Storage.ts"
-import { Timers } from "../internal/time/Timers.ts"
-import { RoleInstance } from "./RoleInstance.ts"
 import * as Durable from "./Durable.ts"
 import type { Commit } from "./GroupCommit.ts"
-import { guarded, type Run } from "./guarded.ts"
 import type { Item, Mailbox } from "./Mailbox.ts"
 import * as metrics from "./metrics.ts"
-import { RoleTimers } from "./RoleTimers.ts"
+import * as SchemaCodec from "./SchemaCodec.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The named timers of one instance of a role.
+
+interface Armed {
+  readonly id: number
+  readonly cancel: () => void
+}
+
+/**
+ * Named one-shot timers that can be restarted. If a timer is restarted or cancelled after it rang but before the role
+ * saw it, that ring is ignored.
+ */
+class RoleTimers {
+  private readonly armed = new Map<string, Armed>()
+  private lastId = 0
+  private readonly timers: Timers
+  private readonly ring: (name: string, id: number) => void
+
+  constructor(timers: Timers, ring: (name: string, id: number) => void) {
+    this.timers = timers
+    this.ring = ring
+  }
+
+  set(name: string, delayMs: number): void {
+    const before = this.armed.get(name)
+    const id = ++this.lastId
+    this.armed.set(name, { id, cancel: this.timers.after(delayMs, () => this.ring(name, id)) })
+    before?.cancel()
+  }
+
+  cancel(name: string): void {
+    this.armed.get(name)?.cancel()
+    this.armed.delete(name)
+  }
+
+  /** Whether this ring is from the timer's latest start. If so, the timer is now off. */
+  take(name: string, id: number): boolean {
+    return this.armed.get(name)?.id === id && this.armed.delete(name)
+  }
+
+  cancelAll(): void {
+    for (const { cancel } of this.armed.values()) cancel()
+    this.armed.clear()
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Protects the stored state from handlers that mutate it.
+
+/** A step that can be run again: its outputs can be discarded. */
+type Redoable = { -readonly [K in keyof Step]: Step[K] }
+
+/** Runs the handler for a stimulus and returns the next state. */
+type Run = (state: object, stimulus: Stimulus, step: Redoable) => object
+
+/**
+ * Runs steps on frozen states and messages, so that no handler can change in place what the disk holds. If a handler
+ * tries, it runs again on copies, which gives the result that its author expected. `onCopy` is called first, and may
+ * throw to reject this.
+ */
+const guarded = (role: Role, onCopy: (defect: RoleDefect) => void): Run => {
+  const copier = <A>(schema: Schema.Codec<A, unknown>) => {
+    let edge: SchemaCodec.JsonEdge<A> | undefined
+    return (value: A) => SchemaCodec.copy(edge ??= SchemaCodec.make(schema, { disableChecks: true }), value)
+  }
+  const [copyState, copyMessage] = [copier(role.state), copier(role.receives)]
+  const run: Run = (state, stimulus, step) => {
+    freeze(state)
+    if (stimulus._tag === "Message") freeze(stimulus.message)
+    const next = runStep(role, state, stimulus, step)
+    freeze(next, state)
+    return next
+  }
+  return (state, stimulus, step) => {
+    try {
+      return run(state, stimulus, step)
+    } catch (defect) {
+      if (!(defect instanceof RoleDefect) || !isChangeInPlace(defect.cause)) throw defect
+      onCopy(defect)
+      step.outputs = []
+      const again = stimulus._tag === "Message" ? { ...stimulus, message: copyMessage(stimulus.message) } : stimulus
+      return runStep(role, copyState(state), again, step)
+    }
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// One instance of a role: its state, its timers and its steps.
+
+/** One instance of a role. The outputs of its last step are in `step.outputs`. */
+class RoleInstance {
+  readonly timers: RoleTimers
+  /** Whether it has taken part in the current batch. */
+  isTouched = false
+  private readonly run: Run
+  private readonly durable: Durable.Durable
+  private readonly step: Redoable
+  private state: object
+  private stored: object
+  /** The state before the last step. */
+  private before: object
+
+  constructor(
+    role: Role,
+    run: Run,
+    durable: Durable.Durable,
+    self: Address.Address,
+    recovered: object | undefined,
+    timers: RoleTimers,
+    { keys, members, randomInt }: Pick<Step, "keys" | "members" | "randomInt">,
+  ) {
+    const initial = role.initial({ self, members })
+    this.run = run
+    this.durable = durable
+    this.timers = timers
+    this.stored = durable.held(self.instance, initial, recovered)
+    this.state = { ...initial, ...recovered }
+    this.before = this.state
+    this.step = { self, members, from: self, outputs: [], randomInt, keys }
+  }
+
+  get self(): Address.Address {
+    return this.step.self
+  }
+
+  /** Runs the handler for a stimulus and returns its outputs. */
+  handle(stimulus: Stimulus, from: Address.Address): ReadonlyArray<Output> {
+    const { step } = this
+    step.outputs = []
+    step.from = from
+    this.before = this.state
+    this.state = this.run(this.state, stimulus, step)
+    return step.outputs
+  }
+
+  /** The state after the last step. */
+  get current(): object {
+    return this.state
+  }
+
+  /** Whether the last step changed the state. */
+  get hasChanged(): boolean {
+    return this.before !== this.state
+  }
+
+  /** Whether the disk holds everything that was durable before the last step. */
+  get hadSynced(): boolean {
+    return this.before === this.stored || this.durable.isHeld(this.stored, this.before)
+  }
+
+  /** The writes that bring the disk up to date. The caller must perform them. */
+  takeChanges(): ReadonlyArray<Write> {
+    if (this.state === this.stored) return []
+    const writes = this.durable.changes(this.step.self.instance, this.stored, this.state)
+    // Lazy fields that were not written stay pending, since they still differ from `stored`.
+    if (writes.length > 0) this.stored = this.state
+    return writes
+  }
+
+  /** The writes that bring the disk up to date, including lazy fields. Call it last. */
+  lastChanges(): ReadonlyArray<Write> {
+    return this.durable.allChanges(this.step.self.instance, this.stored, this.state)
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Runs a role: one fiber drains the mailbox, batch by batch, for all instances of the role.
 
 /** An output that leaves the role once its durable state is synced. */
 export type Leaving = Extract<Output, { readonly _tag: "Send" | "Broadcast" | "Emit" }>

@@ -4,8 +4,9 @@
  *
  * @module
  */
-import { Cause, Effect, Exit, Formatter, type Schema, type Scope } from "effect"
+import { Cause, Effect, Exit, Formatter, Metric, type Schema, type Scope } from "effect"
 import { bindMetric, type Update } from "../internal/bindMetric.ts"
+import * as ThrottledLog from "../internal/time/ThrottledLog.ts"
 import * as Address from "../model/Address.ts"
 import type { NodeId } from "../model/NodeId.ts"
 import { Recorder } from "../model/Trace.ts"
@@ -13,11 +14,48 @@ import type { Envelope, NetworkService } from "../network/Network.ts"
 import * as Message from "../role/Message.ts"
 import type { Role } from "../role/Role.ts"
 import type { Output } from "../role/Step.ts"
-import * as Edge from "./Edge.ts"
 import type { Mailbox } from "./Mailbox.ts"
 import * as metrics from "./metrics.ts"
 import type { Host } from "./RoleFiber.ts"
-import * as Undeliverable from "./Undeliverable.ts"
+import * as SchemaCodec from "./SchemaCodec.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Logs and counts the messages that a node cannot deliver.
+
+/** Handles the messages that a node cannot deliver. */
+interface Undeliverable {
+  /** Drops a message: records it, counts it, and logs the first one in each second. */
+  readonly drop: (from: Address.Address, to: Address.Address, message: unknown, why: string) => void
+  /**
+   * From now on, only records. A stopping node stops its roles one by one, so messages to those already gone are no
+   * fault.
+   */
+  readonly close: () => void
+}
+
+/** Makes the handler for a node's undeliverable messages. */
+const makeUndeliverable: (node: NodeId) => Effect.Effect<Undeliverable> = Effect.fnUntraced(function* (node) {
+  const recorder = yield* Recorder
+  const context = yield* Effect.context<never>()
+  const log = yield* ThrottledLog.make
+  const dropped = metrics.undeliverable(node)
+  yield* Metric.update(dropped, 0)
+  let isOpen = true
+  return {
+    drop: (from, to, message, why) => {
+      recorder?.({ _tag: "Lost", from, to, message, why: isOpen ? why : "the node is stopping" })
+      if (!isOpen) return
+      dropped.updateUnsafe(1, context)
+      log("", Effect.logWarning(`dropped a message from ${Address.format(from)} to ${Address.format(to)}: ${why}`))
+    },
+    close: () => {
+      isOpen = false
+    },
+  }
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Routes a node's messages.
 
 /** The options of an endpoint. */
 export interface EndpointOptions<Kinds extends ReadonlyArray<Message.Kind>> {
@@ -55,7 +93,7 @@ export interface Router {
 
 /** A role or endpoint that receives messages on this node. */
 interface Recipient {
-  readonly edge: Edge.Edge<Message.Any>
+  readonly edge: SchemaCodec.SchemaCodec<Message.Any>
   /** Returns false if there was no room. */
   readonly accept: (message: Message.Any, from: Address.Address, instance: string) => boolean
 }
@@ -63,7 +101,7 @@ interface Recipient {
 /** Called at once with each event that a role emits. It must not block. */
 export type Listener = (event: Message.Any, instance: string) => void
 
-const unchecked: Edge.Edge<Message.Any> = {
+const unchecked: SchemaCodec.SchemaCodec<Message.Any> = {
   admits: () => true,
   encode: (message) => message,
   // Unchecked messages are passed by reference, so the input is the sender's message itself.
@@ -83,10 +121,10 @@ export const make: (options: {
   const runFork = Effect.runForkWith(context)
   const recipients = new Map<string, Recipient>()
   const listeners = new Map<string, Set<Listener>>()
-  const edgeOf = (schema: Schema.Codec<Message.Any, unknown>): Edge.Edge<Message.Any> =>
-    edge === "checked" ? Edge.make(schema) : unchecked
+  const edgeOf = (schema: Schema.Codec<Message.Any, unknown>): SchemaCodec.SchemaCodec<Message.Any> =>
+    edge === "checked" ? SchemaCodec.make(schema) : unchecked
 
-  const { close: closeComplaints, drop } = yield* Undeliverable.make(node)
+  const { close: closeComplaints, drop } = yield* makeUndeliverable(node)
   const accept = (message: Message.Any, from: Address.Address, to: Address.Address): boolean => {
     const recipient = recipients.get(to.role)
     if (recipient !== undefined) return recipient.accept(message, from, to.instance)

@@ -4,10 +4,10 @@
  * @module
  */
 import { Cause, Clock, Effect, Metric, Schema } from "effect"
+import { messageOf } from "../internal/messageOf.ts"
 import * as Address from "../model/Address.ts"
 import { NodeId } from "../model/NodeId.ts"
 import { Recorder } from "../model/Trace.ts"
-import { messageOf } from "../internal/messageOf.ts"
 import { InvariantViolation } from "../role/invariant.ts"
 import type { Role } from "../role/Role.ts"
 import { RoleDefect } from "../role/runStep.ts"

@@ -5,31 +5,71 @@
  */
 import process from "node:process"
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
-import { Cause, Context, Effect, Exit, Layer, Option, Predicate, Scheduler, Schema, Scope } from "effect"
+import { Cause, Context, Effect, Exit, Layer, Option, Predicate, Scheduler, Schema, Scope, Stream } from "effect"
 import { messageOf } from "../internal/messageOf.ts"
 import { unknownOptionIn } from "../internal/options.ts"
 import { bearsLies } from "../protocols/Claims.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
-import type { ReplicatedLog } from "../protocols/ReplicatedLog.ts"
-import { type Replica, ReplicatedClient, type ReplicatedService } from "../replicated/mod.ts"
+import { ReplicatedLog } from "../protocols/ReplicatedLog.ts"
+import { Replica, ReplicatedClient, type ReplicatedService } from "../replicated/mod.ts"
 import { check as checkServices } from "../replicated/replica/options.ts"
 import { ViewService } from "../services/view/mod.ts"
-import * as Application from "./application/Application.ts"
-import type { ServerDisk } from "./disk/ServerDisk.ts"
-import { Seat } from "./membership/Seat.ts"
+import * as Application from "./Application.ts"
+import { ByzantineModule } from "./byzantine/module.ts"
+import { NodeIdentity } from "./membership/Members.ts"
 import { ServerNetwork } from "./network/ServerNetwork.ts"
 import * as Node from "./node.ts"
+import { ServeParts } from "./node.ts"
 import { withFormat } from "./observability/logging.ts"
-import { ByzantineModule } from "./byzantine/module.ts"
-import { Parts } from "./Parts.ts"
 import * as Protocols from "./protocols.ts"
-import { run } from "./running.ts"
+import type { ServerDisk } from "./ServerDisk.ts"
 import * as Services from "./services.ts"
-import { cautionsOf } from "./settings/cautions.ts"
-import { checkEnvironment } from "./settings/environment.ts"
-import { gather, InvalidSetting, parse, selfOf } from "./settings/load.ts"
+import { checkEnvironment, gather, InvalidSetting, parse, selfOf } from "./settings/load.ts"
 import type { Member } from "./settings/Member.ts"
-import type { Settings as Checked } from "./settings/settings.ts"
+import { cautionsOf, type Settings as Checked } from "./settings/settings.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Watches a started node until it fails or is stopped.
+
+/** Logs the leader, and each change. */
+const logLeaders = Effect.fnUntraced(function* ({ node }: Checked) {
+  const log = yield* ReplicatedLog
+  yield* Stream.runForEach(
+    log.leaderChanges,
+    (leader) =>
+      Effect.flatMap(log.status, ({ reign }) =>
+        Effect.logInfo(Option.match(leader, {
+          onNone: () => "no leader",
+          onSome: (leader) => leader === node ? `leads, ${reign}` : `follows ${leader}, ${reign}`,
+        }))),
+  )
+})
+
+/** Logs what a started node does, until it fails. When interrupted, a leader hands over first, if its protocol can. */
+const run = Effect.fnUntraced(function* (settings: Checked, protocols: Protocols.Protocols) {
+  const { failure } = yield* Replica
+  const { book, conflict, noteViolation } = yield* NodeIdentity
+  const { leader, resign } = yield* ReplicatedLog
+  // A leader that is stopped hands over before it disconnects its clients.
+  const handOver = Effect.gen(function* () {
+    const { members, protocol } = book.view
+    if (!protocols.some(({ handOver, name }) => name === protocol && handOver)) return
+    if (members.length === 1 || !Option.contains(yield* leader, settings.node)) return
+    // Logging fails if the terminal has been closed.
+    yield* Effect.ignoreCause(Effect.logInfo("stops, and hands over to another leader"))
+    yield* resign
+  })
+  return yield* Effect.raceAllFirst([failure, conflict, logLeaders(settings)]).pipe(
+    Effect.tapErrorTag(
+      "NodeFailed",
+      ({ violation }) => violation === undefined ? Effect.void : noteViolation(violation),
+    ),
+    Effect.onInterrupt(() => handOver),
+  )
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A node of a cluster as one Layer.
 
 /** The node could not start, or cannot go on. The message names the fault and the cure. */
 export class ServerFailed extends Schema.TaggedError<ServerFailed>()("ServerFailed", { cause: Schema.Defect() }) {
@@ -68,7 +108,11 @@ const failed = (cause: unknown) => new ServerFailed({ cause })
 
 const exit = ({ message }: ServerFailed) => Effect.andThen(Effect.logFatal(message), Effect.sync(() => process.exit(1)))
 
-type Running = Layer.Layer<Seat | Replica | ReplicatedClient | ReplicatedLog, unknown, ServerNetwork | ServerDisk>
+type Running = Layer.Layer<
+  NodeIdentity | Replica | ReplicatedClient | ReplicatedLog,
+  unknown,
+  ServerNetwork | ServerDisk
+>
 
 /** `wary` is the node's protocol, if that bears lies. */
 const start = Effect.fnUntraced(
@@ -90,8 +134,8 @@ const start = Effect.fnUntraced(
     const { scheduler = yield* Scheduler.Scheduler } = yield* ServerNetwork
     const node = yield* Effect.provideService(build, Scheduler.Scheduler, scheduler)
     // A node that joins has only now learned its address.
-    if (isJoining) yield* warn(Context.get(node, Seat).self)
-    yield* run(settings, wary === undefined ? (yield* Parts).protocols(options.protocols) : [wary]).pipe(
+    if (isJoining) yield* warn(Context.get(node, NodeIdentity).self)
+    yield* run(settings, wary === undefined ? (yield* ServeParts).protocols(options.protocols) : [wary]).pipe(
       Effect.provideContext(node),
       Effect.catchDefect((defect) => Effect.andThen(Effect.logError(Cause.die(defect)), Effect.fail(defect))),
       Effect.catch((cause) => Effect.andThen(Scope.close(scope, Exit.void), () => onFailure(failed(cause)))),

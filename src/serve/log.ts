@@ -3,26 +3,110 @@
  *
  * @module
  */
-import { Effect, Layer, Option } from "effect"
+import { Effect, Layer, Option, Schedule, Schema, type Scope } from "effect"
 import * as Location from "../model/Location.ts"
 import type { NodeId } from "../model/NodeId.ts"
 import { majority } from "../model/Quorum.ts"
+import type { Contact } from "../model/View.ts"
+import type { Network } from "../network/Network.ts"
+import { problemWithSize } from "../protocols/Claims.ts"
 import type { Options as LogOptions } from "../protocols/log/layer.ts"
 import type { LogProtocol } from "../protocols/log/LogProtocol.ts"
-import { problemWithSize } from "../protocols/Claims.ts"
 import { settle } from "../protocols/log/settings.ts"
+import { relay } from "../protocols/primary-backup/layer.ts"
+import { GroupPing, NewView } from "../protocols/primary-backup/messages.ts"
+import { ProtocolMissing } from "../protocols/reconfiguration/claims.ts"
 import * as Reconfiguration from "../protocols/reconfiguration/mod.ts"
-import { ProtocolMissing } from "../protocols/reconfiguration/ProtocolMissing.ts"
-import { SqliteDisk } from "../storage/sqlite/SqliteDisk.ts"
+import { ReplicatedClient } from "../replicated/mod.ts"
+import { violated } from "../role/invariant.ts"
+import { ViewService } from "../services/view/mod.ts"
+import { SqliteDisk } from "../storage/sqlite/serve.ts"
 import * as CheckedViews from "./membership/checkedViews.ts"
-import * as Learners from "./membership/learners.ts"
-import type { Reach } from "./membership/lookUp.ts"
+import { obstacleOf as learnersObstacleOf } from "./membership/checkedViews.ts"
+import { askStatus, type Reach, withinCluster } from "./membership/lookUp.ts"
 import { Members } from "./membership/Members.ts"
-import { withinCluster } from "./membership/withinCluster.ts"
 import { builtIn, needsViewService, problemWithDeploying, problemWithFounders, type Protocols } from "./protocols.ts"
 import { InvalidSetting } from "./settings/load.ts"
 import type { Settings } from "./settings/settings.ts"
-import * as ViewService from "./viewService.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Connects the replica of a node to the cluster that runs its view service, and tells whether that answers.
+
+const isPing = Schema.is(Schema.Struct({ inView: Schema.Natural, protocol: Schema.String, message: GroupPing.schema }))
+
+/** A node's connection to its view service. */
+interface Connection {
+  /** The node's network, on which the address of the view service leads to the cluster that the settings name. */
+  readonly network: Layer.Layer<never, never, Network>
+  /** What is wrong with the service, with the cure; `undefined` if it answers. */
+  readonly warning: Effect.Effect<string | undefined>
+}
+
+/** The warning of a node begins with this while the service is silent. */
+const silent = "gets no answer from the view service"
+
+const forgotten =
+  'the view service does not know this group, so it cannot fail over. If the setting "viewService" is right, the service ' +
+  "has lost its disks: run synod protocol primary-backup, and then change back"
+
+/** Connects. A node that does not ping the service asks it once per second, so that a wrong address shows early. */
+const connectViewService: (settings: Settings, reach: Reach) => Effect.Effect<Connection, never, Scope.Scope> = Effect
+  .fnUntraced(function* ({ cluster, viewService }, reach) {
+    if (viewService.length === 0) return { network: Layer.empty, warning: Effect.undefined }
+    const client = yield* Layer.build(ReplicatedClient.layer(viewService.map(reach), { timeout: "2 seconds" }))
+    const { Get, Ping } = yield* Effect.provideContext(ViewService.client, client)
+    const silence = (why: string) =>
+      `${silent} at ${viewService.join(",")} (${why}). Start that service, or correct the setting "viewService"`
+    let warning: string | undefined = silence("none has come yet")
+    let hasPinged = false
+
+    const noted = <A, E extends Error & { readonly _tag: string }>(call: Effect.Effect<A, E>) =>
+      call.pipe(
+        Effect.mapError((error) => {
+          warning = error._tag === "UnknownView"
+            ? forgotten
+            : silence("problem" in error ? `${error.problem}` : error.message)
+          return new Error(warning)
+        }),
+        Effect.tap(Effect.sync(() => warning = undefined)),
+      )
+
+    /** A replica's message for the view service is a ping, stamped with the view of the cluster. So is the answer. */
+    const ask = Effect.fnUntraced(function* (stamped: unknown) {
+      if (!isPing(stamped)) return violated("only pings go to the view service")
+      const { backups, groupNumber, missedPings, ping } = stamped.message
+      hasPinged = true
+      const view = yield* noted(Ping({ group: `${cluster}/${groupNumber}`, ping, backups, missedPings }))
+      return view.number > ping.view ? { ...stamped, _tag: NewView.tag, message: NewView({ view }) } : undefined
+    })
+
+    const probe = Effect.suspend(() => {
+      const isDue = !hasPinged
+      hasPinged = false
+      return isDue ? Effect.ignore(noted(Get({ group: cluster }))) : Effect.void
+    })
+    yield* Effect.forkScoped(Effect.repeat(probe, Schedule.spaced("1 second")))
+    const isLast = (stamped: unknown) => isPing(stamped) && stamped.message.ping.leaves === true
+    return { network: relay(ask, isLast), warning: Effect.sync(() => warning) }
+  })
+
+/** Asks these members whether they reach the view service. Returns the first obstacle; `undefined` if all do. */
+const obstacleAmong = (members: ReadonlyArray<Contact>, reach: Reach): Effect.Effect<string | undefined> =>
+  Effect.map(
+    Effect.forEach(members, (member) =>
+      Effect.match(askStatus(member, reach), {
+        onFailure: (problem) =>
+          `${member.node} does not say whether it reaches the view service: it is silent at its port for clients (${problem})`,
+        onSuccess: ({ warnings }) => {
+          const warning = warnings.find((warning) => warning.startsWith(silent))
+          return warning && `${member.node} ${warning}`
+        },
+      }), { concurrency: "unbounded" }),
+    (obstacles) => obstacles.find((obstacle) => obstacle !== undefined),
+  )
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A node's replicated log: its protocols, one view after the other.
 
 /**
  * The options of the node's log. With an empty disk, it has no vote until every other member has taken part. This holds
@@ -120,8 +204,8 @@ export const layer = (settings: Settings, protocols: Protocols, spans: boolean, 
     )
     const options = optionsOf(settings, first.founders, yield* isReplaced)
     const reachOwn = withinCluster(reach, identity)
-    const obstacleOf = Learners.obstacleOf(reachOwn)
-    const { network, warning } = yield* ViewService.connect(settings, reach)
+    const obstacleOf = learnersObstacleOf(reachOwn)
+    const { network, warning } = yield* connectViewService(settings, reach)
     const address = Location.format(self)
     const log = Reconfiguration.layer({
       ...{ ...options, first, protocols, address, spans, obstacleOf, warning },
@@ -129,7 +213,7 @@ export const layer = (settings: Settings, protocols: Protocols, spans: boolean, 
       problemWith: (name) => problems.get(name),
       // Each view of the cluster is a new group, which cannot begin without the service.
       objectionTo: ({ members, protocol }) =>
-        needsViewService(protocols, protocol) ? ViewService.obstacleAmong(members, reachOwn) : Effect.undefined,
+        needsViewService(protocols, protocol) ? obstacleAmong(members, reachOwn) : Effect.undefined,
     })
     return Layer.provideMerge(CheckedViews.layer, Layer.provide(log, network))
   }))

@@ -17,13 +17,13 @@ const baseBytes = 192 * 2 ** 20
 const heapPerByte = 4
 
 /** The most bytes of data for which a heap has room. */
-export const mostBytesIn = (heapBytes: number): number => Math.max(0, Math.floor((heapBytes - baseBytes) / heapPerByte))
+export const maxBytesIn = (heapBytes: number): number => Math.max(0, Math.floor((heapBytes - baseBytes) / heapPerByte))
 
 /** The most bytes of data for which this process has room: its heap has a limit, and so may its container. */
-export const mostBytes = (): number => {
+export const maxBytes = (): number => {
   // A system that knows no limit reports 0.
   const containerBytes = process.constrainedMemory() || Infinity
-  return mostBytesIn(Math.min(getHeapStatistics().heap_size_limit, containerBytes))
+  return maxBytesIn(Math.min(getHeapStatistics().heap_size_limit, containerBytes))
 }
 
 /**
@@ -36,5 +36,5 @@ export const HeapShare: Context.Reference<number> = Context.Reference("@synod/sy
 
 /** The most bytes of data that a node holds. Default: as many as this process has room for. */
 export const MostBytes: Context.Reference<number> = Context.Reference("@synod/synod/serve/MostBytes", {
-  defaultValue: mostBytes,
+  defaultValue: maxBytes,
 })

@@ -6,8 +6,8 @@
 
 // The node of `synod serve`
 export * as Server from "./Server.ts"
-export type { Application, Routes, RouteServices, Run, Singleton } from "./application/Application.ts"
-export { ServerDisk } from "./disk/ServerDisk.ts"
+export type { Application, Routes, RouteServices, Run, Singleton } from "./Application.ts"
+export { ServerDisk } from "./ServerDisk.ts"
 export { ServerNetwork } from "./network/ServerNetwork.ts"
 export { Version } from "./version.ts"
 

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Effect, Layer } from "effect"
+import { Context, Effect, Layer } from "effect"
 import { Timers } from "../internal/time/Timers.ts"
 import { ReplicatedLog } from "../protocols/ReplicatedLog.ts"
 import { Views } from "../protocols/Views.ts"
@@ -11,33 +11,51 @@ import { atClientPort } from "../replicated/client/Discovery.ts"
 import * as Transport from "../replicated/client/Transport.ts"
 import * as Catalogs from "../replicated/machine/catalog.ts"
 import { Replica, ReplicatedClient } from "../replicated/mod.ts"
-import { SqliteDisk } from "../storage/sqlite/SqliteDisk.ts"
-import type { Application } from "./application/Application.ts"
-import * as LaterClient from "./application/LaterClient.ts"
-import * as Middleware from "./application/middleware.ts"
-import * as Router from "./application/router.ts"
-import * as Singletons from "./application/singletons.ts"
+import { SqliteDisk } from "../storage/sqlite/serve.ts"
+import { Storage } from "../storage/Storage.ts"
+import {
+  type Application,
+  buildMiddleware,
+  type LaterClient,
+  makeLaterClient,
+  makeRouter,
+  runSingletons,
+} from "./Application.ts"
 import * as Clusters from "./clusters.ts"
-import { ServerDisk } from "./disk/ServerDisk.ts"
 import * as Log from "./log.ts"
 import { AddressBook } from "./membership/AddressBook.ts"
-import { awaitInvitation, type Reach } from "./membership/lookUp.ts"
+import { awaitInvitation, type Reach, withinCluster } from "./membership/lookUp.ts"
 import { Members, type MembersService } from "./membership/Members.ts"
-import { withinCluster } from "./membership/withinCluster.ts"
-import { Storage } from "../storage/Storage.ts"
-import { mostDiskBytes } from "./disk/room.ts"
 import { HeapShare, MostBytes } from "./memory.ts"
 import type { Ports } from "./network/contract.ts"
-import { reconnectMs } from "./network/peers.ts"
 import { OwnRoutes } from "./network/routes.ts"
-import { ServerNetwork } from "./network/ServerNetwork.ts"
-import { Parts } from "./Parts.ts"
+import { reconnectMs, ServerNetwork } from "./network/ServerNetwork.ts"
 import * as PeerStatus from "./peerStatus.ts"
 import type { Protocols } from "./protocols.ts"
+import { maxDiskBytes, ServerDisk } from "./ServerDisk.ts"
 import { NodeServices, type Services } from "./services.ts"
 import { selfOf } from "./settings/load.ts"
 import type { Settings } from "./settings/settings.ts"
 import { Version } from "./version.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The parts of a node that a simulation varies beyond its settings: to reach rare paths soon, and to plant bugs.
+
+/** The parts of a node that can be replaced. */
+export interface ServeParts {
+  /** The protocols to run, given those that the node knows. */
+  readonly protocols: (known: Protocols) => Protocols
+  /** Makes the replica of the node's services. */
+  readonly replica: typeof Replica.layer
+}
+
+/** The parts of this node. Default: those of a deployed node. */
+export const ServeParts: Context.Reference<ServeParts> = Context.Reference<ServeParts>("@synod/synod/serve/Parts", {
+  defaultValue: () => ({ protocols: (known) => known, replica: Replica.layer }),
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Puts a node together, from its disk up to its port for clients and its author's background work.
 
 /** Everything that a node runs. */
 export interface Options extends Application {
@@ -68,7 +86,7 @@ const clientOf = ({ node }: Settings, reachAny: Reach) =>
 const replicaOf = (
   { services, settings }: Options,
   reach: Reach,
-  later: LaterClient.LaterClient,
+  later: LaterClient,
   listed: Clusters.Listed,
 ) =>
   Layer.unwrap(Effect.gen(function* () {
@@ -86,7 +104,7 @@ const replicaOf = (
       withinCluster(reach, members.identity),
       Catalogs.of(services),
     )
-    return (yield* Parts).replica({
+    return (yield* ServeParts).replica({
       id: settings.node,
       services,
       compactAfterLength: settings.snapshotBytes,
@@ -96,7 +114,7 @@ const replicaOf = (
       clusters: yield* Clusters.make({ identity: members.identity, own: later.client, listed }),
       rows: stores && { stores, heapLength },
       diskBytes,
-      mostDiskBytes: Effect.zipWith(diskBytes, (yield* ServerDisk).freeBytes(settings), mostDiskBytes),
+      mostDiskBytes: Effect.zipWith(diskBytes, (yield* ServerDisk).freeBytes(settings), maxDiskBytes),
       diskFormat: (yield* ServerDisk).format,
       results: yield* (yield* ServerDisk).results(settings),
       version: yield* Version,
@@ -134,25 +152,25 @@ const awaitOldPeers = ({ disk, join, members }: Settings) =>
   }))
 
 /** The author's routes. */
-const routesOf = (options: Options, later: LaterClient.LaterClient) =>
-  (options.routes ?? options.openRoutes) === undefined ? Effect.service(OwnRoutes) : Router.make(options, later)
+const routesOf = (options: Options, later: LaterClient) =>
+  (options.routes ?? options.openRoutes) === undefined ? Effect.service(OwnRoutes) : makeRouter(options, later)
 
 /** The author's background work. It starts last, and stops first. */
 const singletonsOf = ({ settings, singletons }: Options) =>
-  singletons === undefined ? Layer.empty : Layer.effectDiscard(Singletons.run(singletons, settings.node))
+  singletons === undefined ? Layer.empty : Layer.effectDiscard(runSingletons(singletons, settings.node))
 
 /** Starts a node. All settings are checked before the disk is created, because a disk is new only once. */
 export const layer = (options: Options) =>
   Layer.unwrap(Effect.gen(function* () {
     const { settings, spans } = options
-    const protocols = (yield* Parts).protocols(options.protocols)
+    const protocols = (yield* ServeParts).protocols(options.protocols)
     const { newId: newDiskId } = yield* ServerDisk
     const ports = yield* (yield* ServerNetwork).portsOf(settings)
     const { clients, peers, reach } = ports
     yield* Log.check(settings, protocols)
     const listed = yield* Clusters.listedIn(settings, ports)
-    const later = yield* LaterClient.make
-    const services = yield* Middleware.build(settings.node, options.services, later)
+    const later = yield* makeLaterClient
+    const services = yield* buildMiddleware(settings.node, options.services, later)
     const routes = yield* routesOf(options, later)
     return singletonsOf(options).pipe(
       Layer.provide(clients),

@@ -3,18 +3,50 @@
  *
  * @module
  */
-import { Clock, Effect, type Scope } from "effect"
+import { Clock, Effect, Record, type Scope } from "effect"
 import { Deadlines } from "../internal/time/Deadlines.ts"
 import { monotonicMs } from "../internal/time/monotonicMs.ts"
 import { Timers } from "../internal/time/Timers.ts"
-import { Link } from "../replicated/client/Link.ts"
-import { askOnce, probe } from "../replicated/client/probe.ts"
-import { expireAll } from "../replicated/client/Turns.ts"
+import { askOnce, probe } from "../replicated/client/Discovery.ts"
+import { Unavailable } from "../replicated/client/errors.ts"
+import { expireAll } from "../replicated/client/PendingRequest.ts"
+import { Link } from "../replicated/client/Route.ts"
 import * as Catalogs from "../replicated/machine/catalog.ts"
-import type { Catalog } from "../replicated/wire/Catalog.ts"
-import type { Status } from "../replicated/wire/messages.ts"
+import { Query, type Request, type Response, type Status } from "../replicated/wire/messages.ts"
+import type { Catalog, ServiceVersion } from "../replicated/wire/Status.ts"
+import { saysItWrites, saysNoService } from "../replicated/wire/wording.ts"
 import type { Reach } from "./membership/lookUp.ts"
-import { olderCatalog } from "./olderCatalog.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Finds out which procedures a node has that is too old to describe its services.
+
+/** Sends a request to the node. */
+type Ask = (request: (id: number) => Request) => Effect.Effect<Response, Unavailable>
+
+const all = { concurrency: "unbounded" } as const
+
+/** The node's objection to a query of the procedure; "" if it has none. A query changes nothing. */
+const objectionTo = (ask: Ask, service: string, procedure: string): Effect.Effect<string, Unavailable> =>
+  Effect.flatMap(
+    ask((id) => Query({ id, service, procedure, payload: null, consistency: "stale" })),
+    (response) =>
+      response._tag === "Unavailable"
+        ? new Unavailable({ problem: response.why })
+        : Effect.succeed(response._tag === "Invalid" ? response.problem : ""),
+  )
+
+const serviceAt = Effect.fnUntraced(function* (ask: Ask, { name, payloads = {} }: ServiceVersion) {
+  const objections = yield* Effect.all(Record.map(payloads, (_, procedure) => objectionTo(ask, name, procedure)), all)
+  if (Record.some(objections, saysNoService)) return []
+  return [{ name, version: "unknown", payloads: Record.map(Record.filter(objections, saysItWrites), () => null) }]
+})
+
+/** The part of a catalog that the node has too. Its payloads stay unknown. */
+const olderCatalog = (ask: Ask, own: Catalog): Effect.Effect<Catalog, Unavailable> =>
+  Effect.map(Effect.forEach(own, (service) => serviceAt(ask, service), all), (services) => services.flat())
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Asks the other nodes for their status, at their ports for clients.
 
 const timeoutMs = 2000
 

@@ -6,7 +6,7 @@
 import { Context } from "effect"
 import type { ReplicatedService } from "../replicated/mod.ts"
 import { Election } from "../services/election/mod.ts"
-import { ProcessGroups } from "../services/groups/service/ProcessGroups.ts"
+import { ProcessGroups } from "../services/groups/service.ts"
 import { KeyValue } from "../services/keyvalue/mod.ts"
 import { LockServer } from "../services/lock/mod.ts"
 import { services as ofStores } from "../services/stores/services.ts"

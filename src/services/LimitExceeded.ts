@@ -5,7 +5,7 @@
  */
 import { Effect, Schema } from "effect"
 import type { Fullness } from "../replicated/ReplicatedService.ts"
-import { lackOf } from "../replicated/wire/makingRoom.ts"
+import { lackOf } from "../replicated/wire/wording.ts"
 
 /** An argument is outside its limits. Nothing was done. */
 export class LimitExceeded extends Schema.TaggedError<LimitExceeded>()("LimitExceeded", {

@@ -3,5 +3,5 @@
  *
  * @module
  */
-export { makeDisk, type MemoryDisk } from "./Memory.ts"
-export * from "./Storage.ts"
+export { makeDisk, type MemoryDisk } from "./Storage.ts"
+export { type Contents, Storage, StorageError, type StorageService, type TextStorage, type Write } from "./Storage.ts"

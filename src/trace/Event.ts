@@ -5,7 +5,7 @@
  */
 import { Schema } from "effect"
 import { NodeId } from "../model/NodeId.ts"
-import { Change } from "./Change.ts"
+import { Change } from "./json.ts"
 
 /** A role on a node, written `Role@node` or `Role/instance@node`. */
 export const Place: Schema.String = Schema.String.check(Schema.isPattern(/^[^@]+@[A-Za-z0-9._-]{1,64}$/, {

@@ -6,9 +6,8 @@
 import type { Schema } from "effect"
 import * as Address from "../model/Address.ts"
 import type { TraceEvent } from "../model/Trace.ts"
-import { diff } from "./Change.ts"
 import type { Changed, Event, Lost, Received, Sent, State } from "./Event.ts"
-import { toJson } from "./json.ts"
+import { diff, toJson } from "./json.ts"
 import { nodeOf } from "./Trace.ts"
 
 /** An event that is not yet matched with its message. It contains the message instead of an `id`. */

@@ -4,9 +4,52 @@
  *
  * @module
  */
-import { scriptOf } from "./page/script.ts"
+import * as around from "./page/around.ts"
+import * as aside from "./page/aside.ts"
+import * as diagram from "./page/diagram.ts"
+import * as main from "./page/main.ts"
+import * as paint from "./page/paint.ts"
+import * as panel from "./page/panel.ts"
+import * as picture from "./page/picture.ts"
+import * as scene from "./page/scene.ts"
+import * as state from "./page/state.ts"
 import { style } from "./page/style.ts"
+import * as view from "./page/view.ts"
+import * as tell from "./tell.ts"
 import { type Operation, sizeOf, type Trace } from "./Trace.ts"
+import * as words from "./words.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Builds the page's script from functions of this program, as text. So the script is type-checked and published with
+// everything else, and needs no bundler. All parts share one scope, so whatever a part uses must be exported by a part.
+
+const parts: ReadonlyArray<object> = [
+  words,
+  tell,
+  state,
+  picture,
+  view,
+  scene,
+  paint,
+  around,
+  diagram,
+  panel,
+  aside,
+  main,
+]
+
+const declared = ([name, value]: readonly [string, unknown]): string =>
+  `const ${name} = ${typeof value === "function" ? String(value) : JSON.stringify(value)}`
+
+/** The script that declares the page's parts and some more, and then runs the statement `start`. */
+const scriptOf = (more: ReadonlyArray<object>, start: string): string =>
+  `"use strict"
+${[...parts, ...more].flatMap((part) => Object.entries(part)).map(declared).join("\n")}
+${start}
+`
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Renders a trace as one HTML page.
 
 const entities: Record<string, string> = { "&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&quot;", "'": "&#39;" }
 

@@ -4,11 +4,11 @@
  * @module
  */
 export { Recorder, type TraceEvent } from "../model/Trace.ts"
-export type { Change, Path } from "./Change.ts"
+export type { Change, Path } from "./json.ts"
 export type * from "./Event.ts"
 export { html } from "./html.ts"
 export * as Lines from "./lines.ts"
-export { merge } from "./merge.ts"
+export { merge } from "./record.ts"
 export { type Note, Notes } from "./Notes.ts"
 export { type About, type Entry, fromEntries } from "./record.ts"
 export * as ShiViz from "./shiviz.ts"

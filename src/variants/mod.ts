@@ -3,6 +3,6 @@
  *
  * @module
  */
-export { casPaxos } from "./caspaxos/protocol.ts"
-export { chain } from "./chain/protocol.ts"
-export { fastPaxos } from "./fast-paxos/protocol.ts"
+export { casPaxos } from "./caspaxos.ts"
+export { chain } from "./chain.ts"
+export { fastPaxos } from "./fastPaxos.ts"

@@ -4,8 +4,8 @@ import { runCommand } from "../../bench/harness/command.ts"
 import { Effort } from "../../bench/harness/Effort.ts"
 import { platform } from "../../bench/harness/platform.ts"
 import { Progress } from "../../bench/harness/Progress.ts"
-import { BenchReportJson } from "../../src/testing/compare/report/Report.ts"
 import type { Suites } from "../../bench/harness/Suite.ts"
+import { BenchReportJson } from "../../src/testing/compare/report/Report.ts"
 import { section } from "../testing/compare/fixture.ts"
 
 const suites: Suites = [

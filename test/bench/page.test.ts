@@ -1,9 +1,9 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, FileSystem, Schema } from "effect"
 import { platform } from "../../bench/harness/platform.ts"
-import { type BenchReport, BenchReportJson, type SuiteResult } from "../../src/testing/compare/report/Report.ts"
 import type { Excerpt } from "../../bench/page/contents.ts"
 import { type Page, writePage } from "../../bench/page/page.ts"
+import { type BenchReport, BenchReportJson, type SuiteResult } from "../../src/testing/compare/report/Report.ts"
 import { report, section } from "../testing/compare/fixture.ts"
 
 const { title } = section

@@ -1,6 +1,6 @@
 /** Disks that do not store writes as they were given. */
-import type { Tampering } from "../../src/testing/campaign/mod.ts"
 import type { Write } from "../../src/storage/Storage.ts"
+import type { Tampering } from "../../src/testing/campaign/mod.ts"
 
 const isAppend = ({ _tag }: Write): boolean => _tag === "ChangeLog"
 

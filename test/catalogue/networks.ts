@@ -1,8 +1,8 @@
 /** Networks that forge messages: bugs of a protocol, planted where its messages pass. */
-import type { Tampering } from "../../src/testing/campaign/mod.ts"
 import type { Address } from "../../src/model/Address.ts"
 import type { NodeId } from "../../src/model/NodeId.ts"
 import type { Envelope, NetworkService } from "../../src/network/Network.ts"
+import type { Tampering } from "../../src/testing/campaign/mod.ts"
 
 /** The fields of a message that matter here. */
 interface Message {

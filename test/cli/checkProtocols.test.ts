@@ -5,7 +5,7 @@ import { ConsensusProtocol, LogProtocol, Paxos, Raft, Viewstamped } from "@synod
 import { problemWithProtocols } from "../../src/cli/checkProtocols.ts"
 import { Extensions } from "../../src/cli/Extensions.ts"
 import { protocolNamed } from "../../src/cli/protocols.ts"
-import { typed } from "../../src/protocols/raft/Replica.ts"
+import { typed } from "../../src/protocols/raft/layer.ts"
 import { abd } from "../protocols/abd.ts"
 
 const { rulesOf } = typed

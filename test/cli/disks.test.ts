@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest"
 import { Result } from "effect"
-import { disksOf } from "../../src/cli/disks.ts"
+import { disksOf } from "../../src/cli/start.ts"
 import { NodeId } from "../../src/model/NodeId.ts"
 import { pbft } from "../../src/protocols/pbft/pbftProtocol.ts"
 

@@ -3,7 +3,7 @@ import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { expect, it } from "@effect/vitest"
 import { Effect, Path } from "effect"
 import { writeFileSync } from "node:fs"
-import { keepOrCheck } from "../../src/cli/firstFlags.ts"
+import { keepOrCheck } from "../../src/cli/start.ts"
 import { temporaryDirectory } from "./program.ts"
 
 it.effect("a cluster with keys is refused other flags, even if their nodes all have disks", () =>

@@ -5,9 +5,9 @@ import process from "node:process"
 import { expect, it } from "vitest"
 import { Result, Schema } from "effect"
 import * as Yaml from "effect/encoding/Yaml"
-import { Amount } from "../../src/serve/settings/amount.ts"
 import { variableOf } from "../../src/serve/settings/load.ts"
 import { settings } from "../../src/serve/settings/settings.ts"
+import { Amount } from "../../src/serve/settings/units.ts"
 import { follow, freePorts, temporaryDirectory } from "./program.ts"
 
 /** A variable in the environment of a pod. */

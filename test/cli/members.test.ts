@@ -5,9 +5,9 @@ import { TestConsole } from "effect/testing"
 import * as Members from "../../src/cli/members.ts"
 import { MemoryNetwork } from "../../src/network/mod.ts"
 import { ReplicatedLog, Views } from "../../src/protocols/mod.ts"
-import { ReplicatedClient } from "../../src/replicated/mod.ts"
 import type { Transport } from "../../src/replicated/client/Transport.ts"
-import * as Replica from "../../src/replicated/replica/make.ts"
+import { ReplicatedClient } from "../../src/replicated/mod.ts"
+import { makeReplica } from "../../src/replicated/replica/Replica.ts"
 import { id } from "../protocols/log/machines.ts"
 import { cluster, contact } from "../protocols/reconfiguration/cluster.ts"
 import { simulate } from "../support/simulate.ts"
@@ -20,7 +20,7 @@ const split = Effect.fnUntraced(function* (...groups: ReadonlyArray<string>) {
     Effect.fnUntraced(function* (name) {
       const { log, views } = yield* start(name)
       const parts = Layer.merge(Layer.succeed(ReplicatedLog, log), Layer.succeed(Views, views))
-      return [name, yield* Effect.provide(Replica.make({ id: id(name), services: [] }), parts)] as const
+      return [name, yield* Effect.provide(makeReplica({ id: id(name), services: [] }), parts)] as const
     }),
   )
   yield* Effect.sleep("2 seconds")

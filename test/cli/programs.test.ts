@@ -1,7 +1,7 @@
 /** Checks whether a program can be run, before it is run. */
 import { writeFileSync } from "node:fs"
 import { expect, it } from "vitest"
-import { faultOf } from "../../src/cli/programs.ts"
+import { faultOf } from "../../src/cli/lock.ts"
 import { temporaryDirectory } from "./program.ts"
 
 it("a program is found by its name on the PATH or by its path, and must be executable", () => {

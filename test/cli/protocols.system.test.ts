@@ -3,17 +3,17 @@ import process from "node:process"
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { Effect, FileSystem } from "effect"
 import { describe, expect, it } from "vitest"
-import * as Disk from "../../src/serve/disk/sqlite.ts"
-import { load } from "../../src/serve/settings/load.ts"
-import { Members } from "../../src/serve/membership/Members.ts"
 import * as Membership from "../../src/model/Membership.ts"
 import { NodeId } from "../../src/model/NodeId.ts"
+import { Members } from "../../src/serve/membership/Members.ts"
+import { sqliteLayer } from "../../src/serve/ServerDisk.ts"
+import { load } from "../../src/serve/settings/load.ts"
 import { Storage, type Write } from "../../src/storage/mod.ts"
+import { membersOf } from "../serve/fixture.ts"
+import { serveThree } from "../serve/served.ts"
 import { change, set } from "../storage/model.ts"
 import { command } from "./inProcess.ts"
 import { addressesAt, freePorts, run, temporaryDirectory } from "./program.ts"
-import { serveThree } from "../serve/served.ts"
-import { membersOf } from "../serve/fixture.ts"
 
 /** Asks until it is done, as a leader may have to be elected first. */
 const ask = async (method: string, url: string, body: object): Promise<void> => {
@@ -93,7 +93,7 @@ const started = <A>(
       write(writes)
       yield* sync
       return yield* Effect.provide(Effect.flatMap(Members, use), membersOf(settings))
-    }).pipe(Effect.provide(Disk.layer(settings)))
+    }).pipe(Effect.provide(sqliteLayer(settings)))
   }).pipe(
     Effect.match({
       onFailure: (error) => typeof error === "string" ? error : error.message,

@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from "node:fs"
 import { writeFile } from "node:fs/promises"
 import { expect, it } from "@effect/vitest"
 import { Effect, Stdio, Stream } from "effect"
-import { readValue } from "../../src/cli/readValue.ts"
+import { readValue } from "../../src/cli/kv.ts"
 import { command, platform } from "./inProcess.ts"
 import { temporaryDirectory } from "./program.ts"
 

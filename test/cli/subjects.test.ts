@@ -3,10 +3,9 @@ import { expect, it } from "@effect/vitest"
 import { Effect, Layer, Option } from "effect"
 import { Invariant, KeyValue } from "@synod/synod"
 import { Raft } from "@synod/synod/protocols"
-import { named } from "../../src/cli/namedSubjects.ts"
 import { Extensions } from "../../src/cli/Extensions.ts"
+import { named, nameOn, problemWithInvariants, subjectName, Subjects } from "../../src/cli/subjects.ts"
 import { Day, ofService, Plan, Team, withNodeCount } from "../../src/testing/campaign/mod.ts"
-import { nameOn, problemWithInvariants, subjectName, Subjects } from "../../src/cli/subjects.ts"
 import { Tally } from "./tally.ts"
 
 it.effect.each(

@@ -1,6 +1,6 @@
 /** What `synod status` says about members without a vote. */
 import { expect, it } from "vitest"
-import { adviceOnVotes } from "../../src/cli/votes.ts"
+import { adviceOnVotes } from "../../src/cli/status.ts"
 import { Slot } from "../../src/model/Slot.ts"
 import * as View from "../../src/model/View.ts"
 import { id } from "../protocols/log/Replicas.ts"

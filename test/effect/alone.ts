@@ -2,8 +2,8 @@
 import { Clock, Effect, type Scope } from "effect"
 import { services } from "../../src/effect/mod.ts"
 import * as memory from "../../src/protocols/log/client/memory.ts"
+import * as ClusterVersion from "../../src/replicated/machine/ClusterVersion.ts"
 import { toCommand } from "../../src/replicated/machine/commands/packing.ts"
-import * as Rules from "../../src/replicated/machine/Rules.ts"
 import { ReplicatedClient } from "../../src/replicated/mod.ts"
 import type { Options } from "../../src/replicated/replica/options.ts"
 import { batch } from "../replicated/Bench.ts"
@@ -13,7 +13,7 @@ import { live } from "../support/seeds.ts"
 /** Runs a test with a client of the replica. The service's time is a day ahead of the date, so they cannot be confused. */
 export const alone = (
   test: () => Effect.gen.Return<void, unknown, ReplicatedClient | Scope.Scope>,
-  { rules = Rules.latest, seed = 1, ...options }: Partial<Options> & { rules?: number; seed?: number } = {},
+  { rules = ClusterVersion.latest, seed = 1, ...options }: Partial<Options> & { rules?: number; seed?: number } = {},
 ) =>
 (): Effect.Effect<void> =>
   live(

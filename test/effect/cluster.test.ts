@@ -13,12 +13,12 @@ import {
   Singleton,
 } from "effect/cluster"
 import { Rpc } from "effect/rpc"
+import * as Synod from "../../src/effect/mod.ts"
+import { spawn } from "../../src/effect/simulation/Process.ts"
+import { runner } from "../../src/effect/simulation/shards.ts"
+import { OutcomeUnknown, ReplicatedClient } from "../../src/replicated/mod.ts"
 import { type Envelope, exitSequence } from "../../src/services/stores/cluster/Mail.ts"
 import { Shards } from "../../src/services/stores/cluster/service.ts"
-import { spawn } from "../../src/effect/simulation/Process.ts"
-import { runner } from "../../src/effect/simulation/runner.ts"
-import * as Synod from "../../src/effect/mod.ts"
-import { OutcomeUnknown, ReplicatedClient } from "../../src/replicated/mod.ts"
 import { counted, inGroup, lacking, open } from "./group.ts"
 
 const quick = {

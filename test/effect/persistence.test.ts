@@ -8,11 +8,11 @@ import {
   Persistence,
   RateLimiter,
 } from "effect/persistence"
-import { spawn } from "../../src/effect/simulation/Process.ts"
 import * as Synod from "../../src/effect/mod.ts"
+import { spawn } from "../../src/effect/simulation/Process.ts"
 import { Rejected, ReplicatedClient } from "../../src/replicated/mod.ts"
-import { Circuits } from "../../src/services/stores/circuit-breaker/service.ts"
-import { RateLimits } from "../../src/services/stores/rate-limiter/service.ts"
+import { Circuits } from "../../src/services/stores/circuitBreaker.ts"
+import { RateLimits } from "../../src/services/stores/rateLimiter.ts"
 import { TestCluster } from "../../src/testing/cluster/TestCluster.ts"
 import { replicaOn, self, world } from "../replicated/fixture.ts"
 import { alone } from "./alone.ts"

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Cause, Clock, Duration, Effect, Fiber, Layer, Option, Schedule, Schema, Stream } from "effect"
 import { PersistedQueue } from "effect/persistence"
-import { spawn } from "../../src/effect/simulation/Process.ts"
 import { PersistedQueueStore } from "../../src/effect/mod.ts"
+import { spawn } from "../../src/effect/simulation/Process.ts"
 import { Queues } from "../../src/services/stores/queue/service.ts"
 import { counted, inGroup, lacking, open } from "./group.ts"
 

@@ -1,9 +1,9 @@
 import { expect, it } from "@effect/vitest"
 import { Exit, Schema } from "effect"
-import { CheckedJson } from "../../src/model/CheckedJson.ts"
-import * as Edge from "../../src/runtime/Edge.ts"
+import { CheckedJson } from "../../src/model/Json.ts"
+import * as SchemaCodec from "../../src/runtime/SchemaCodec.ts"
 
-const edge = Edge.make(Schema.Struct({ json: CheckedJson }))
+const edge = SchemaCodec.make(Schema.Struct({ json: CheckedJson }))
 
 it("CheckedJson: a value passes an edge unchanged and uncopied", () => {
   for (const json of [null, true, 1.5, "x", [1, [2]], { a: { b: null } }]) {

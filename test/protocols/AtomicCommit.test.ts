@@ -1,6 +1,12 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Layer, Option } from "effect"
 import { costOf } from "../../bench/atomic-commit/cost.ts"
+import { Link, Network } from "../../src/network/mod.ts"
+import type { FaultTolerantOptions } from "../../src/protocols/commit/mod.ts"
+import { AtomicCommit, ReplicatedLog, Resource } from "../../src/protocols/mod.ts"
+import { raft } from "../../src/protocols/raft/mod.ts"
+import { ReplicatedDisk } from "../../src/protocols/two-phase-commit/replicatedLayer.ts"
+import { makeDisk, Storage, type StorageService } from "../../src/storage/mod.ts"
 import {
   all,
   type CommitProtocol,
@@ -9,14 +15,7 @@ import {
   twoPhase,
   twoPhaseOn,
 } from "../../src/testing/campaign/commit/protocols.ts"
-import { workOf } from "../../src/testing/campaign/commit/Resources.ts"
-import { ofCommit } from "../../src/testing/campaign/commit/subject.ts"
-import { Link, Network } from "../../src/network/mod.ts"
-import type { FaultTolerantOptions } from "../../src/protocols/commit/mod.ts"
-import { AtomicCommit, ReplicatedLog, Resource } from "../../src/protocols/mod.ts"
-import { raft } from "../../src/protocols/raft/mod.ts"
-import { ReplicatedDisk } from "../../src/protocols/two-phase-commit/diskLayer.ts"
-import { makeDisk, Storage, type StorageService } from "../../src/storage/mod.ts"
+import { ofCommit, workOf } from "../../src/testing/campaign/commit/subject.ts"
 import { meet, node, run } from "../network/websocket/nodes.ts"
 import { complaintsOf } from "../support/days.ts"
 import { losing } from "../support/tampering.ts"

@@ -12,8 +12,8 @@ import {
   type Replaceable,
   type ReplicaOptions,
 } from "../../src/protocols/log/mod.ts"
-import * as Paxos from "../../src/protocols/paxos/mod.ts"
 import * as PaxosCommit from "../../src/protocols/paxos-commit/mod.ts"
+import * as Paxos from "../../src/protocols/paxos/mod.ts"
 import { NewView, Ping } from "../../src/protocols/primary-backup/messages.ts"
 import * as Roster from "../../src/protocols/primary-backup/Roster.ts"
 import { makeServer } from "../../src/protocols/primary-backup/Server.ts"

@@ -8,7 +8,7 @@ import { Explore, PaxosWorlds } from "@synod/synod/testing"
 import { sequencer } from "../../examples/fixed-sequencer.ts"
 import { eagerRaft, hastyPaxos, quietMultiPaxos, reversedViewstamped, unanimousRaft } from "../../examples/one-rule.ts"
 import { ReadIndex } from "../../src/protocols/log/mod.ts"
-import { clashAmong } from "../../src/protocols/reconfiguration/clashes.ts"
+import { clashAmong } from "../../src/protocols/reconfiguration/claims.ts"
 import { chain } from "../../src/variants/mod.ts"
 import { ballot, clientOf, id, options, Replicas, slot } from "./log/Replicas.ts"
 

@@ -5,10 +5,10 @@
 import { readFileSync } from "node:fs"
 import { gunzipSync } from "node:zlib"
 import { describe, expect, it } from "vitest"
-import { services as ofEffect } from "../../src/services/stores/services.ts"
 import { Election, KeyValue, LockServer, ViewService } from "../../src/mod.ts"
 import type { Batch } from "../../src/replicated/machine/Batch.ts"
 import * as Image from "../../src/replicated/machine/snapshot/Image.ts"
+import { services as ofEffect } from "../../src/services/stores/services.ts"
 import { Bench } from "../replicated/Bench.ts"
 
 interface Step {

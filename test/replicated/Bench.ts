@@ -1,17 +1,17 @@
 /** A state machine for tests. They apply batches by hand, and it records changes and defects. */
 import { Effect, type Schema } from "effect"
 import { type Batch, Call, Close, type Entry, KeepAlive, Open } from "../../src/replicated/machine/Batch.ts"
-import { toCommands, toPart, toWriteSet } from "../../src/replicated/machine/chain/format.ts"
+import { toCommands, toPart, toWriteSet } from "../../src/replicated/machine/chain/Chain.ts"
+import type { Changes } from "../../src/replicated/machine/Changes.ts"
+import * as ClusterVersion from "../../src/replicated/machine/ClusterVersion.ts"
 import type { Evaluation } from "../../src/replicated/machine/Evaluator.ts"
 import type { LeaderEvaluator } from "../../src/replicated/machine/LeaderEvaluator.ts"
-import { finish } from "../../src/replicated/machine/snapshot/Work.ts"
-import type { Changes } from "../../src/replicated/machine/Changes.ts"
-import * as Image from "../../src/replicated/machine/snapshot/Image.ts"
-import { type Answer, StateMachine } from "../../src/replicated/machine/StateMachine.ts"
-import type * as messages from "../../src/replicated/wire/messages.ts"
 import { compile } from "../../src/replicated/machine/Procedure.ts"
-import * as Rules from "../../src/replicated/machine/Rules.ts"
+import * as Image from "../../src/replicated/machine/snapshot/Image.ts"
+import { finish } from "../../src/replicated/machine/snapshot/json.ts"
+import { type Answer, StateMachine } from "../../src/replicated/machine/StateMachine.ts"
 import type * as ReplicatedService from "../../src/replicated/ReplicatedService.ts"
+import type * as messages from "../../src/replicated/wire/messages.ts"
 
 export const batch = (nowMs: number, entries: ReadonlyArray<Entry>, seed = nowMs): Batch => ({
   origin: "test",
@@ -19,7 +19,7 @@ export const batch = (nowMs: number, entries: ReadonlyArray<Entry>, seed = nowMs
   seen: 0,
   nowMs,
   seed,
-  rules: Rules.withCommands,
+  rules: ClusterVersion.withCommands,
   length: 0,
   entries,
 })
@@ -48,7 +48,7 @@ export class Driver {
 
   apply(batch: Batch): Evaluation | undefined {
     const { machine } = this
-    if (batch.rules !== Rules.withWriteSets) return machine.apply(batch)
+    if (batch.rules !== ClusterVersion.withWriteSets) return machine.apply(batch)
     if (machine.commands !== undefined) finish(machine.converting())
     if (machine.chain !== this.chain) this.evaluator = undefined
     this.evaluator ??= machine.fork({ overrunOf: () => undefined, isDeploying: () => false })
@@ -77,7 +77,7 @@ export class Bench {
   /** How far the date of its batches is ahead of their time. */
   dateOffsetMs = 0
   /** The version of the rules that its batches name. */
-  rules: number | undefined = Rules.latest
+  rules: number | undefined = ClusterVersion.latest
   readonly machine: StateMachine
   readonly defects: Array<readonly [where: string, defect: unknown]> = []
   readonly changes: Array<readonly [service: string, index: number, changes: Changes]> = []
@@ -97,7 +97,7 @@ export class Bench {
 
   /** One whose log holds commands, as under PBFT. */
   static ofCommands(...services: ReadonlyArray<ReplicatedService.Any>): Bench {
-    return Object.assign(new Bench(...services), { rules: Rules.withCommands })
+    return Object.assign(new Bench(...services), { rules: ClusterVersion.withCommands })
   }
 
   apply(...entries: ReadonlyArray<Entry>): ReadonlyArray<Answer> {

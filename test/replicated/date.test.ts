@@ -6,8 +6,8 @@ import { TestClock } from "effect/testing"
 import * as Table from "../../src/model/Table.ts"
 import * as memory from "../../src/protocols/log/client/memory.ts"
 import type { ReplicatedLogService } from "../../src/protocols/ReplicatedLog.ts"
+import * as ClusterVersion from "../../src/replicated/machine/ClusterVersion.ts"
 import { toCommand } from "../../src/replicated/machine/commands/packing.ts"
-import * as Rules from "../../src/replicated/machine/Rules.ts"
 import * as Image from "../../src/replicated/machine/snapshot/Image.ts"
 import * as ReplicatedService from "../../src/replicated/ReplicatedService.ts"
 import { TestCluster } from "../../src/testing/cluster/TestCluster.ts"
@@ -107,7 +107,7 @@ describe("A state machine with a date", () => {
 
   it("has no date under older rules, and lets the service's time stand in for it", () => {
     const bench = new Bench(Planner)
-    bench.rules = Rules.assumed
+    bench.rules = ClusterVersion.assumed
     const session = bench.open()
     bench.call(session, "Planner.Plan", { name: "a", startsAtMs: 100 })
     expect(exitOf(bench.call(session, "Planner.Stamp"))).toMatchObject({ value: { dateMs: null } })

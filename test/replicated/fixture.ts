@@ -1,12 +1,12 @@
 /** Replicas on a log in memory, in a simulated world. */
 import { it } from "@effect/vitest"
 import { Deferred, Effect, type Scope, Stream } from "effect"
-import { toPart, toWriteSet } from "../../src/replicated/machine/chain/format.ts"
 import { NodeId } from "../../src/model/NodeId.ts"
 import * as memory from "../../src/protocols/log/client/memory.ts"
 import { ReplicatedLog, type ReplicatedLogService } from "../../src/protocols/ReplicatedLog.ts"
-import { make } from "../../src/replicated/replica/make.ts"
+import { toPart, toWriteSet } from "../../src/replicated/machine/chain/Chain.ts"
 import type { Options } from "../../src/replicated/replica/options.ts"
+import { makeReplica } from "../../src/replicated/replica/Replica.ts"
 import { live } from "../support/seeds.ts"
 import { Patron } from "./Patron.ts"
 import { Counter, Leases, Misfit } from "./services.ts"
@@ -17,7 +17,7 @@ export const other: NodeId = NodeId.make("b")
 
 /** A replica on a log, until the scope closes. */
 export const replicaOn = (log: ReplicatedLogService, options: Partial<Options> = {}) =>
-  Effect.provideService(make({ id: self, services: [Counter, Leases, Misfit], ...options }), ReplicatedLog, log)
+  Effect.provideService(makeReplica({ id: self, services: [Counter, Leases, Misfit], ...options }), ReplicatedLog, log)
 
 /** A client of such a replica. */
 export const patronOn = (log: ReplicatedLogService, options?: Partial<Options>) =>

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Exit, Random, Result, Schema } from "effect"
-import * as Edge from "../../src/runtime/Edge.ts"
-import { Copier } from "../../src/runtime/plain/Copier.ts"
+import { Copier } from "../../src/runtime/plain.ts"
+import * as SchemaCodec from "../../src/runtime/SchemaCodec.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
 
@@ -86,7 +86,7 @@ describe("Edge: the short way for plain values", () => {
       const { schema, value } = next()
       const options = round % 4 === 0 ? { onExcessProperty: "error" } as const : { disableChecks: round % 4 === 1 }
       const [edge, plain, json] = [
-        Edge.make(schema, options),
+        SchemaCodec.make(schema, options),
         new Copier(schema.ast, options),
         Schema.toCodecJson(schema),
       ]
@@ -106,7 +106,7 @@ describe("Edge: the short way for plain values", () => {
   it("takes numbers and optional fields, whose JSON has transformations for other values", () => {
     expect(new Copier(Order.ast).copy({ note: "ripe", price: 2.5 })).toEqual({ price: 2.5, note: "ripe" })
     expect(new Copier(Order.ast).copy({ price: NaN })).toBeUndefined()
-    expect(Edge.make(Order).encode({ price: NaN, note: undefined })).toEqual({ price: "NaN", note: null })
+    expect(SchemaCodec.make(Order).encode({ price: NaN, note: undefined })).toEqual({ price: "NaN", note: null })
   })
 
   it("takes a plain member of a union whose other members are not plain", () => {
@@ -115,6 +115,8 @@ describe("Edge: the short way for plain values", () => {
       Schema.Union([Schema.TaggedStruct("Big", { size: Schema.BigInt }), Schema.TaggedStruct("Ping", {})]),
     ])
     expect(new Copier(Message.ast).copy({ _tag: "Ping" })).toEqual({ _tag: "Ping" })
-    expect(Edge.make(Message).decode({ _tag: "Ping", inner: "7" })).toEqual(Exit.succeed({ _tag: "Ping", inner: 7n }))
+    expect(SchemaCodec.make(Message).decode({ _tag: "Ping", inner: "7" })).toEqual(
+      Exit.succeed({ _tag: "Ping", inner: 7n }),
+    )
   })
 })

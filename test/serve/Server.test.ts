@@ -7,7 +7,7 @@ import { Deferred, Effect, FileSystem, Layer, Redacted, References, Schema } fro
 import { Rpc, RpcGroup } from "effect/rpc"
 import { KeyValue, ReplicatedClient, ReplicatedService } from "../../src/mod.ts"
 import type { Server } from "../../src/serve/mod.ts"
-import * as Disk from "../../src/serve/disk/sqlite.ts"
+import { sqliteLayer } from "../../src/serve/ServerDisk.ts"
 import { load } from "../../src/serve/settings/load.ts"
 import { Tally } from "../cli/tally.ts"
 import { definition } from "../replicated/gate/till.ts"
@@ -85,7 +85,7 @@ it.effect("If a node already runs on the disk, the error names that, and not the
     const port = yield* taken
     const flags = { ...right, directory: yield* makeTempDirectoryScoped(), members: `a=127.0.0.1:${port}:0` }
     const settings = yield* load({ flags, environment: {} })
-    yield* Layer.build(Disk.layer(settings))
+    yield* Layer.build(sqliteLayer(settings))
     const { message } = yield* Effect.flip(Layer.build(deployed(flags)))
     expect(message).toContain("uses it; end that process, or give this node a directory of its own")
   }).pipe(Effect.provide(NodeFileSystem.layer)))

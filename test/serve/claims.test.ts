@@ -5,8 +5,7 @@ import { type LogProtocol, Raft } from "@synod/synod/protocols"
 import { summaryOf } from "../../src/cli/members.ts"
 import type { Change } from "../../src/model/Reconfiguration.ts"
 import { Members } from "../../src/replicated/mod.ts"
-import type { Program } from "../../src/testing/cluster/Process.ts"
-import { addressOf } from "../../src/testing/cluster/Site.ts"
+import { addressOf, type Program } from "../../src/testing/cluster/Site.ts"
 import { founder, id, machines, simulate } from "./simulated.ts"
 
 /** Raft that votes at once, whatever its disk has lost. */

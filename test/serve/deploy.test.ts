@@ -3,14 +3,14 @@ import { describe, expect, it } from "@effect/vitest"
 import { Context, Effect, Layer, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { ReadOnly, ReplicatedService, Transaction } from "@synod/synod"
-import { rowsOfVersions, warningsOfVersions } from "../../src/cli/serviceVersions.ts"
+import { rowsOfVersions, warningsOfVersions } from "../../src/cli/status.ts"
 import * as View from "../../src/model/View.ts"
 import { Call } from "../../src/replicated/machine/Batch.ts"
-import { CommonServices } from "../../src/replicated/replica/CommonServices.ts"
 import * as Catalogs from "../../src/replicated/machine/catalog.ts"
 import { Replica } from "../../src/replicated/mod.ts"
-import { Parts } from "../../src/serve/Parts.ts"
-import type { Program } from "../../src/testing/cluster/Process.ts"
+import { CommonServices } from "../../src/replicated/replica/versions.ts"
+import { ServeParts } from "../../src/serve/node.ts"
+import type { Program } from "../../src/testing/cluster/Site.ts"
 import { founderOfCommands as founder, id, ids, machines, simulate } from "./simulated.ts"
 
 const success = Schema.Int
@@ -52,11 +52,11 @@ const reticent = (node: string): Program => {
     connect: (respond) =>
       replica.connect((said) => respond(said._tag === "Status" ? { ...said, services: undefined } : said)),
   })
-  const replica: Parts["replica"] = (options) =>
+  const replica: ServeParts["replica"] = (options) =>
     Layer.provide(Layer.effect(Replica, Effect.map(Replica, withoutServices)), Replica.layer({ ...options, rules: 2 }))
   return {
     ...old(node),
-    references: Context.make(Parts, { protocols: (known) => known, replica }),
+    references: Context.make(ServeParts, { protocols: (known) => known, replica }),
     admission: ({ introduce, meet }) => ({
       meet,
       introduce: (peer) => Effect.map(introduce(peer), ({ catalog: _, ...rest }) => rest),

@@ -1,7 +1,7 @@
 import { Effect, Layer } from "effect"
 import { Members } from "../../src/serve/membership/Members.ts"
 import { Server, ServerDisk, ServerNetwork } from "../../src/serve/mod.ts"
-import { reachOf } from "../../src/serve/network/sockets.ts"
+import { reachOf } from "../../src/serve/network/ServerNetwork.ts"
 import { builtIn } from "../../src/serve/protocols.ts"
 import type { Settings } from "../../src/serve/settings/settings.ts"
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import process from "node:process"
 import { onTestFinished, vi } from "vitest"
-import { mostBytes, mostBytesIn } from "../../src/serve/memory.ts"
+import { maxBytes, maxBytesIn } from "../../src/serve/memory.ts"
 
 const mebibyte = 2 ** 20
 
@@ -16,27 +16,27 @@ describe("The memory for data", () => {
     ) => [Number(heap), Number(room)])
     expect(rows).toHaveLength(4)
     for (const [heap = 0, room] of rows) {
-      expect(Math.floor(mostBytesIn((heap + youngMebibytes) * mebibyte) / mebibyte)).toBe(room)
+      expect(Math.floor(maxBytesIn((heap + youngMebibytes) * mebibyte) / mebibyte)).toBe(room)
     }
   })
 
   it("is 0 if the heap is too small even for the program", () => {
-    expect(mostBytesIn(100 * mebibyte)).toBe(0)
+    expect(maxBytesIn(100 * mebibyte)).toBe(0)
   })
 
   it("is known for this process", () => {
-    expect(mostBytes()).toBeGreaterThan(0)
-    expect(mostBytes()).toBeLessThan(Infinity)
+    expect(maxBytes()).toBeGreaterThan(0)
+    expect(maxBytes()).toBeLessThan(Infinity)
   })
 
   it("follows the limit of a container, and the heap's on a system that reports no limit", () => {
     const limit = vi.spyOn(process, "constrainedMemory")
     onTestFinished(() => limit.mockRestore())
     limit.mockReturnValue(Number.MAX_SAFE_INTEGER)
-    const unlimited = mostBytes()
+    const unlimited = maxBytes()
     limit.mockReturnValue(292 * mebibyte)
-    expect(mostBytes()).toBe(25 * mebibyte)
+    expect(maxBytes()).toBe(25 * mebibyte)
     limit.mockReturnValue(0)
-    expect(mostBytes()).toBe(unlimited)
+    expect(maxBytes()).toBe(unlimited)
   })
 })

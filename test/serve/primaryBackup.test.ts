@@ -8,10 +8,9 @@ import type { Change } from "../../src/model/Reconfiguration.ts"
 import { settle } from "../../src/protocols/log/settings.ts"
 import { ReplicatedLog } from "../../src/protocols/ReplicatedLog.ts"
 import { Members } from "../../src/replicated/mod.ts"
-import { isUnchecked } from "../../src/role/isUnchecked.ts"
+import { isUnchecked } from "../../src/role/mistakes.ts"
 import { including } from "../../src/serve/protocols.ts"
-import type { Program } from "../../src/testing/cluster/Process.ts"
-import { addressOf, clientPortOf, membersOf } from "../../src/testing/cluster/Site.ts"
+import { addressOf, clientPortOf, membersOf, type Program } from "../../src/testing/cluster/Site.ts"
 import { founder, id, ids, joiner, machines, simulate } from "./simulated.ts"
 
 const protocols = [PrimaryBackup.primaryBackup]

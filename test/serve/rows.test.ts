@@ -4,8 +4,8 @@ import { Effect, Option, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Migration, ReadOnly, ReplicatedService, Table } from "@synod/synod"
 import { onTestFinished, vi } from "vitest"
-import { Replica } from "../../src/replicated/mod.ts"
 import { Rows as StoredRows } from "../../src/model/table/Rows.ts"
+import { Replica } from "../../src/replicated/mod.ts"
 import { founder, machines, simulate } from "./simulated.ts"
 
 const Note = Schema.Struct({ id: Schema.Int, bytes: Schema.Uint8Array })

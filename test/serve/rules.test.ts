@@ -3,16 +3,15 @@ import { describe, expect, it } from "@effect/vitest"
 import { Context, Effect } from "effect"
 import { Members } from "@synod/synod"
 import { Replica } from "../../src/replicated/mod.ts"
-import { Parts } from "../../src/serve/Parts.ts"
-import type { Program } from "../../src/testing/cluster/Process.ts"
-import { addressOf, clientPortOf } from "../../src/testing/cluster/Site.ts"
+import { ServeParts } from "../../src/serve/node.ts"
+import { addressOf, clientPortOf, type Program } from "../../src/testing/cluster/Site.ts"
 import { founder, id, joiner, machines, simulate } from "./simulated.ts"
 
 /** The same node in a version that knows only rules 1. */
 const older = (program: Program): Program => ({
   ...program,
-  references: Context.add(program.references, Parts, {
-    ...Parts.defaultValue(),
+  references: Context.add(program.references, ServeParts, {
+    ...ServeParts.defaultValue(),
     replica: ({ host, ...options }) =>
       Replica.layer({ ...options, ...host && { host: { ...host, commonRules: () => 1 } } }),
   }),

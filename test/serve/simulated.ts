@@ -3,9 +3,9 @@ import { Context, Effect, Option, References, Result, type Scope } from "effect"
 import { KeyValue, ReplicatedClient } from "../../src/mod.ts"
 import { NodeId } from "../../src/model/NodeId.ts"
 import { Replica } from "../../src/replicated/mod.ts"
-import { Parts } from "../../src/serve/Parts.ts"
-import type { Program } from "../../src/testing/cluster/Process.ts"
+import { ServeParts } from "../../src/serve/node.ts"
 import * as Site from "../../src/testing/cluster/Site.ts"
+import type { Program } from "../../src/testing/cluster/Site.ts"
 import { Simulation } from "../../src/testing/mod.ts"
 
 export const id = (name: string) => NodeId.make(name)
@@ -69,8 +69,8 @@ export const clustersSeen = Effect.map(
 )
 
 /** Keeps a node to the rules under which the log holds commands, as a member of an older version would. */
-export const withCommands = Context.make(Parts, {
-  ...Parts.defaultValue(),
+export const withCommands = Context.make(ServeParts, {
+  ...ServeParts.defaultValue(),
   replica: (options) => Replica.layer({ ...options, rules: 2 }),
 })
 

@@ -1,14 +1,14 @@
 /** A cluster gets other versions of its service, node by node or all at once. */
 import { describe, expect, it } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer, Option, Schema, type Scope } from "effect"
+import { rowsOfProgress } from "../../src/cli/status.ts"
+import { StateMachine } from "../../src/replicated/machine/StateMachine.ts"
 import { Replica } from "../../src/replicated/mod.ts"
+import { Machine } from "../../src/replicated/replica/core.ts"
+import { founder, founderOfCommands, id, machines, simulate } from "./simulated.ts"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Migration, ReadOnly, ReplicatedService, Table, Transaction } from "@synod/synod"
 import { PrimaryBackup } from "@synod/synod/protocols"
-import { rowsOfProgress } from "../../src/cli/serviceVersions.ts"
-import { StateMachine } from "../../src/replicated/machine/StateMachine.ts"
-import { Machine } from "../../src/replicated/replica/Machine.ts"
-import { founder, founderOfCommands, id, machines, simulate } from "./simulated.ts"
 
 const Order = Schema.Struct({ name: Schema.String, cents: Schema.Int, receipt: Schema.optionalKey(Schema.String) })
 

@@ -1,14 +1,14 @@
 /** A single machine behind typed clients, without a log. It shows what a service does, apart from replication. */
 import { Clock, Effect } from "effect"
-import type { Batch, Entry } from "../../src/replicated/machine/Batch.ts"
-import { StateMachine, type StateMachineImage } from "../../src/replicated/machine/StateMachine.ts"
-import * as messages from "../../src/replicated/wire/messages.ts"
-import { compile } from "../../src/replicated/machine/Procedure.ts"
-import type { Connection, ReplicaService } from "../../src/replicated/wire/Connection.ts"
-import type * as ReplicatedService from "../../src/replicated/ReplicatedService.ts"
-import { type Options as ClientOptions, ReplicatedClient } from "../../src/replicated/client/ReplicatedClient.ts"
-import { type Watch, Watches } from "../../src/replicated/replica/Watches.ts"
 import { Timers } from "../../src/internal/time/Timers.ts"
+import { type Options as ClientOptions, ReplicatedClient } from "../../src/replicated/client/ReplicatedClient.ts"
+import type { Batch, Entry } from "../../src/replicated/machine/Batch.ts"
+import { compile } from "../../src/replicated/machine/Procedure.ts"
+import { StateMachine, type StateMachineImage } from "../../src/replicated/machine/StateMachine.ts"
+import { type Watcher, Watches } from "../../src/replicated/replica/Watches.ts"
+import type * as ReplicatedService from "../../src/replicated/ReplicatedService.ts"
+import type { Connection, ReplicaService } from "../../src/replicated/wire/Connection.ts"
+import * as messages from "../../src/replicated/wire/messages.ts"
 
 type Respond = (response: messages.Response) => void
 
@@ -23,7 +23,7 @@ export class LocalReplica implements ReplicaService {
   /** Requests that arrive while it is disconnected. */
   private waiting: Array<() => void> | undefined
   private watches: Watches
-  private readonly own = new Map<number, Watch>()
+  private readonly own = new Map<number, Watcher>()
   private readonly clock: Clock.Clock
   private readonly after: Timers["after"]
   private batches = 0
@@ -117,7 +117,7 @@ export class LocalReplica implements ReplicaService {
         const { epoch, from, service, topics } = request
         const { history } = this.machine.records.get(service) ?? {}
         if (history === undefined) return respond(messages.Invalid({ id, problem: "no such service" }))
-        const watch: Watch = { id, service, topics, respond, onEnd: () => this.own.delete(id) }
+        const watch: Watcher = { id, service, topics, respond, onEnd: () => this.own.delete(id) }
         this.own.set(id, watch)
         return this.watches.begin(watch, from === null ? null : { index: Math.max(from, 1) - 1, epoch }, history)
       }

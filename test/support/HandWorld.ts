@@ -3,8 +3,8 @@
  * only when a test lets it, and a test can wait until nothing more happens by itself.
  */
 import { Clock, Context, Duration, Effect, Logger, Metric, Random, Scheduler, type Scope } from "effect"
-import { Recorder, type TraceEvent } from "../../src/model/Trace.ts"
 import { Timers } from "../../src/internal/time/Timers.ts"
+import { Recorder, type TraceEvent } from "../../src/model/Trace.ts"
 
 interface Timer {
   readonly atMs: number

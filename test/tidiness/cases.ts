@@ -165,10 +165,15 @@ const strictnessCases: ReadonlyArray<Case> = [
   about(strictness, "test/runtime/Node.test.ts")(`const x: any = 1`),
 ]
 
+const sized = about(size, "src/model/Log.ts")
+
 const sizeCases: ReadonlyArray<Case> = [
-  about(size, "src/model/Log.ts")("x\n".repeat(400)),
-  about(size, "src/model/Log.ts")("x\n".repeat(401), "401: has 401 lines"),
-  about(size, "src/model/Log.ts")("x\n".repeat(400) + "x", "401: has 401 lines"),
+  sized("x\n".repeat(1000)),
+  sized("x\n".repeat(1001), "1001: has 1001 lines"),
+  sized("x\n".repeat(1000) + "x", "1001: has 1001 lines"),
+  sized(`/**\n * Words.\n */\nfunction f() {\n${"x\n".repeat(68)}}`),
+  sized(`\nconst f = () => {\n${"x\n".repeat(69)}}`, "2: has a function of 71 lines"),
+  sized(`class C {\n*m() {\n${"x\n".repeat(69)}}\n}`, "2: has a function of 71 lines"),
 ]
 
 const honestyCases: ReadonlyArray<Case> = [
@@ -206,15 +211,15 @@ const entriesCases: ReadonlyArray<Case> = [
 ]
 
 const exported = { path: "deno.json", text: `{ "exports": { "./role": "./src/role/mod.ts" } }` }
-const variant = about(variants, "src/variants/chain/Link.ts")
+const variant = about(variants, "src/variants/chain.ts")
 
 const variantsCases: ReadonlyArray<Case> = [
-  variant(`import "effect"\nimport "effect/Schema"\nimport "../../role/mod.ts"\nimport "./parts/messages.ts"`),
-  variant(`\nimport type { Role } from "../../role/Role.ts"`, "2: imports src/role/Role.ts, which is no public entry"),
-  variant(`export * from "../../internal/mod.ts"`, "1: imports src/internal/mod.ts, which is no public entry"),
-  variant(`import "../caspaxos/Acceptor.ts"`, "1: imports src/variants/caspaxos/Acceptor.ts, which is no public entry"),
+  variant(`import "effect"\nimport "effect/Schema"\nimport "../role/mod.ts"`),
+  variant(`\nimport type { Role } from "../role/Role.ts"`, "2: imports src/role/Role.ts, which is no public entry"),
+  variant(`export * from "../internal/mod.ts"`, "1: imports src/internal/mod.ts, which is no public entry"),
+  variant(`import "./caspaxos.ts"`, "1: imports src/variants/caspaxos.ts, which is no public entry"),
   variant(`import "sorted-btree"`, "1: imports sorted-btree, which is no public entry"),
-  about(variants, "src/variants/mod.ts")(`export * from "./chain/Link.ts"`),
+  about(variants, "src/variants/mod.ts")(`export * from "./chain.ts"`),
 ].map((one) => ({ ...one, others: [exported] }))
 
 const root = {

@@ -25,12 +25,12 @@ const room = (
 export const rooms: ReadonlyArray<Room> = [
   room("pure helpers", [], {
     files:
-      /^src\/internal\/(rows\/|(bindMetric|counted|InFlight|lazy|memoizeLast|messageOf|once|options|redacted|TaggedError)\.ts$)/,
+      /^src\/internal\/(rows\/|(bindMetric|counted|InFlight|lazy|memoize|messageOf|options|redacted|TaggedError)\.ts$)/,
     pure: true,
   }),
   room("modules of Node", [], { files: /^src\/internal\/builtin\.ts$/ }),
   room("internal/time", ["modules of Node"]),
-  room("encodings", ["modules of Node"], { files: /^src\/internal\/(crc32|sha256|structuredText)\.ts$/ }),
+  room("encodings", ["modules of Node"], { files: /^src\/internal\/(hashes|structuredText)\.ts$/ }),
   room("internal", []),
   room("model", [], { pure: true }),
   room("role", ["model"], { pure: true }),
@@ -40,8 +40,7 @@ export const rooms: ReadonlyArray<Room> = [
   room("runtime", ["role", "model", "network", "storage", "internal/time", "modules of Node"]),
   // With the files that put a protocol's value together.
   room("protocol layers", protocols, {
-    files:
-      /^src\/protocols\/(.+\/)?(layer|\w+Layer|\w*Protocol|mod|Changeable|make|variant|(raft|viewstamped)\/Replica)\.ts$/,
+    files: /^src\/protocols\/(.+\/)?(layer|\w+Layer|\w*Protocol|mod|Changeable|make|variant)\.ts$/,
   }),
   // With the claims and timeouts of protocols, which roles and interfaces both need.
   room("detector role", ["role", "model"], {

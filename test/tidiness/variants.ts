@@ -4,20 +4,20 @@ import { isSource, perFile, type Rule } from "./rule.ts"
 import { importedBy, lineOf, nodesOf, parse } from "./syntax.ts"
 
 /** The folder of a variant. */
-const folderOf = (path: string): string | undefined => /^src\/variants\/[^/]+\//.exec(path)?.[0]
+const isVariant = (path: string): boolean => /^src\/variants\/(?!mod\.ts$)/.test(path)
 
 /** A variant has no privileges: a user could have written it in a project of their own. */
 export const variants: Rule = {
-  name: "a variant imports only Effect, its own folder and public entries",
+  name: "a variant imports only Effect and public entries",
   check: (tree) => {
     const entries = exportedBy(tree)
-    const covers = (path: string) => isSource(path) && folderOf(path) !== undefined
+    const covers = (path: string) => isSource(path) && isVariant(path)
     return perFile(variants.name, covers, function* (file) {
       for (const node of nodesOf(parse(file))) {
         const specifier = importedBy(node)
         if (specifier === undefined || /^effect(\/|$)/.test(specifier)) continue
         const target = specifier.startsWith(".") ? posix.join(posix.dirname(file.path), specifier) : specifier
-        if (entries.has(target) || folderOf(target) === folderOf(file.path)) continue
+        if (entries.has(target)) continue
         yield {
           line: lineOf(node),
           fault: `imports ${target}, which is no public entry`,

@@ -1,8 +1,7 @@
 import type { Schema } from "effect"
 import { describe, expect, it } from "vitest"
 import * as Log from "../../src/model/Log.ts"
-import { type Change, diff } from "../../src/trace/Change.ts"
-import { toJson } from "../../src/trace/json.ts"
+import { type Change, diff, toJson } from "../../src/trace/json.ts"
 import { changed, nextVersion, pathInWords } from "../../src/trace/page/state.ts"
 
 const apply = (before: unknown, changes: ReadonlyArray<Change>) =>

@@ -3,9 +3,9 @@ import { describe, expect, it } from "@effect/vitest"
 import { Effect, Result } from "effect"
 import * as Address from "../../src/model/Address.ts"
 import { NodeId } from "../../src/model/NodeId.ts"
+import { toJson } from "../../src/trace/json.ts"
 import { fromEntries, ShiViz, Trace } from "../../src/trace/mod.ts"
 import { pictureOf } from "../../src/trace/page/picture.ts"
-import { toJson } from "../../src/trace/json.ts"
 import { badDay } from "./days.ts"
 
 const seeds = [1, 2, 3, 4, 5]

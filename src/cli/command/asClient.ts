@@ -5,17 +5,16 @@
  */
 import { Config, Effect, type FileSystem, Logger, Option, type Redacted } from "effect"
 import { CliError, Flag } from "effect/cli"
+import { messageOf } from "../../internal/messageOf.ts"
 import * as Location from "../../model/Location.ts"
 import { TokenRefused } from "../../replicated/client/errors.ts"
 import { withoutSecrets } from "../../replicated/client/inClear.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
-import { messageOf } from "../../internal/messageOf.ts"
 import { variableOf } from "../../serve/settings/load.ts"
 import * as Cluster from "../cluster.ts"
 import { escape } from "../output.ts"
 import { runCommand } from "./ending.ts"
-import { duration, text } from "./flags.ts"
-import { json } from "./json.ts"
+import { duration, json, text } from "./flags.ts"
 
 /** The flags of every command that is a client of the cluster. */
 export const client = {

@@ -8,8 +8,7 @@ import { Argument, Command, Flag } from "effect/cli"
 import { NodeId } from "../../model/NodeId.ts"
 import { asClient, client, reachOf } from "./asClient.ts"
 import { exitWith, runCommand } from "./ending.ts"
-import { text } from "./flags.ts"
-import { json, withJson } from "./json.ts"
+import { json, text, withJson } from "./flags.ts"
 import * as Modules from "./modules.ts"
 
 export const backupCommand = Command.make(

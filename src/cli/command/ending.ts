@@ -6,7 +6,7 @@
 import process from "node:process"
 import { Console, Effect, type FileSystem } from "effect"
 import { CliError, CliOutput } from "effect/cli"
-import { checkEnvironment } from "../../serve/settings/environment.ts"
+import { checkEnvironment } from "../../serve/settings/load.ts"
 import { escapeLines } from "../output.ts"
 
 const escaped = ({ message }: CliError.CliError) => new CliError.ValidationError({ message: escapeLines(message) })

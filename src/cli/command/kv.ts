@@ -7,11 +7,10 @@ import { Effect, Option } from "effect"
 import { Argument, CliError, Command, Flag } from "effect/cli"
 import type { Expectation } from "../../services/keyvalue/mod.ts"
 import * as Kv from "../kv.ts"
-import { readValue } from "../readValue.ts"
+import { readValue } from "../kv.ts"
 import { asClient, client } from "./asClient.ts"
 import { runCommand, usageError } from "./ending.ts"
-import { count, text } from "./flags.ts"
-import { withJson } from "./json.ts"
+import { count, text, withJson } from "./flags.ts"
 
 const key = Argument.String("key").pipe(Argument.withDescription('The key. Put one that begins with "-" after --'))
 const value = {

@@ -11,8 +11,7 @@ import type { Change } from "../../model/Reconfiguration.ts"
 import { contactOf, Members } from "../../serve/settings/Member.ts"
 import { asClient, client } from "./asClient.ts"
 import { runCommand } from "./ending.ts"
-import { boolean, text } from "./flags.ts"
-import { json, withJson } from "./json.ts"
+import { boolean, json, text, withJson } from "./flags.ts"
 import * as Modules from "./modules.ts"
 
 const list = Effect.flatMap(Modules.members, ({ list }) => list)

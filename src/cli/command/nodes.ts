@@ -5,7 +5,7 @@
  */
 import process from "node:process"
 import { Effect, Option } from "effect"
-import { Command, Flag } from "effect/cli"
+import { Argument, Command, Flag } from "effect/cli"
 import { flagOf } from "../../serve/settings/load.ts"
 import { type Setting, settings } from "../../serve/settings/settings.ts"
 import { runCommand } from "./ending.ts"
@@ -69,3 +69,38 @@ export const startCommand = Command.make(
 ).pipe(
   Command.withDescription("Starts a cluster on this machine, with one process per node, and shows the nodes' output"),
 )
+
+// ---------------------------------------------------------------------------------------------------------------------
+// `synod keys`: makes the keys of nodes that do not trust each other.
+
+export const keysCommand = Command.make(
+  "keys",
+  {
+    directory: text("directory", "PATH", withOtherwise("Where to write the files", "keys")).pipe(
+      Flag.filter((path) => path !== "", () => "a path"),
+      Flag.withDefault("keys"),
+    ),
+    nodes: Argument.String("node").pipe(
+      Argument.withDescription("The names of the nodes, as in their setting members, or of clients"),
+      Argument.variadic({ min: 1 }),
+    ),
+  },
+  ({ directory, nodes }) => runCommand(Effect.flatMap(Modules.keys, ({ keys }) => keys(directory, nodes))),
+).pipe(
+  Command.withDescription(
+    "Makes a private key for each node, and the file of public keys, for a protocol such as pbft",
+  ),
+  Command.withExamples([{
+    command: "synod keys a b c d",
+    description: "The keys of four nodes, in the directory keys",
+  }]),
+)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// `synod init`: writes a new project.
+
+export const initCommand = Command.make(
+  "init",
+  { directory: Argument.String("directory").pipe(Argument.withDescription("A new directory, or an empty one")) },
+  ({ directory }) => runCommand(Effect.flatMap(Modules.init, ({ init }) => init(directory))),
+).pipe(Command.withDescription("Writes a small project with a service, a client and a test"))

@@ -9,13 +9,13 @@
 import { type ChildProcess, spawn } from "node:child_process"
 import { constants } from "node:os"
 import process from "node:process"
-import { signal } from "../../internal/process/signal.ts"
+import { signal } from "../../internal/process/program.ts"
 import { variable } from "./garbled.ts"
 
-const [mostSilence = "", outlives = "", ...command] = process.argv.slice(2)
+const [maxSilence = "", outlives = "", ...command] = process.argv.slice(2)
 
 /** The longest time between two checks whether the command may continue. */
-const mostPauseMs = 500
+const maxPauseMs = 500
 
 /** How long the rest of the group may take to end after SIGTERM, and again after SIGKILL. */
 const patienceMs = 1000
@@ -29,11 +29,11 @@ export const mustEnd = async (uptimeMs: () => number, onCheck?: () => void): Pro
   let heardMs = uptimeMs()
   const check = () => {
     onCheck?.()
-    if (uptimeMs() - heardMs <= Number(mostSilence)) return
+    if (uptimeMs() - heardMs <= Number(maxSilence)) return
     console.error("synod lock was paused, or the machine slept, so the lock may be lost: ending its command")
     over.resolve()
   }
-  const checking = setInterval(check, Math.min(mostPauseMs, Number(mostSilence) / 10))
+  const checking = setInterval(check, Math.min(maxPauseMs, Number(maxSilence) / 10))
   process.on("disconnect", over.resolve)
   process.on("message", () => {
     check()

@@ -7,8 +7,17 @@ import { Array as Arr, Effect } from "effect"
 import { counted } from "../../internal/counted.ts"
 import type { Cursor } from "../../model/Table.ts"
 import { Json, print, printError, printWords } from "../output.ts"
-import type { Asking, Doomed, Filter, Kind, Listed, Store, Tally } from "./Store.ts"
-import { ageOf, tableOf } from "./words.ts"
+import {
+  ageOf,
+  type Asking,
+  type Doomed,
+  type Filter,
+  type Kind,
+  type Listed,
+  type Store,
+  tableOf,
+  type Tally,
+} from "./Store.ts"
 
 const talliesOf = Effect.fnUntraced(
   function* <State extends string>({ count }: Store<State>, filter: Partial<Doomed<State>>) {

@@ -7,8 +7,7 @@ import { Effect } from "effect"
 import type { Job, JobState } from "../../services/stores/queue/operators.ts"
 import { Queues } from "../../services/stores/queue/service.ts"
 import { print } from "../output.ts"
-import type { Filter, Store } from "./Store.ts"
-import { ageOf, fieldsOf, startOf } from "./words.ts"
+import { ageOf, fieldsOf, type Filter, startOf, type Store } from "./Store.ts"
 
 const withQueue = <F extends Filter<JobState>>({ name, ...rest }: F) => ({
   ...rest,

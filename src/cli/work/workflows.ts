@@ -8,8 +8,7 @@ import { counted } from "../../internal/counted.ts"
 import type { Details, Named, Status, Summary } from "../../services/stores/workflow/operators.ts"
 import { Workflows } from "../../services/stores/workflow/service.ts"
 import { print } from "../output.ts"
-import type { Filter, Store } from "./Store.ts"
-import { ageOf, fieldsOf, startOf, tableOf } from "./words.ts"
+import { ageOf, fieldsOf, type Filter, startOf, type Store, tableOf } from "./Store.ts"
 
 const withWorkflow = <F extends Filter<Status>>({ name, ...rest }: F) => ({
   ...rest,

@@ -8,10 +8,44 @@ import { ClusterError, RunnerStorage, ShardingConfig } from "effect/cluster"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
 import { Shards } from "../../services/stores/cluster/service.ts"
-import { leaseMsOf } from "../../services/stores/time.ts"
+import { leaseMsOf } from "../../services/stores/rows.ts"
 import { FencingTokens } from "./FencingTokens.ts"
-import { RecentLocks } from "./RecentLocks.ts"
 import { ThisProcess } from "./ThisProcess.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The locks that this process has acquired, and that Effect has not refreshed yet. If the group is slow, Effect starts to
+// refresh a lock too late to notice its loss within the lease. So other refreshes take it along, for the length of one lease.
+
+class RecentLocks {
+  readonly #leaseMs: number
+  readonly #acquiredAtMs = new Map<string, number>()
+  #refreshedAtMs = -Infinity
+
+  constructor(leaseMs: number) {
+    this.#leaseMs = leaseMs
+  }
+
+  add(shard: string, nowMs: number): void {
+    this.#acquiredAtMs.set(shard, nowMs)
+  }
+
+  /** The locks to refresh along with these. Mostly there are none, since Effect refreshes a lock before every reply. */
+  due(asked: ReadonlySet<string>, nowMs: number): ReadonlyArray<string> {
+    for (const shard of asked) this.#acquiredAtMs.delete(shard)
+    if (nowMs < this.#refreshedAtMs + this.#leaseMs / 10) return []
+    this.#refreshedAtMs = nowMs
+    for (const [shard, atMs] of this.#acquiredAtMs) if (nowMs > atMs + this.#leaseMs) this.#acquiredAtMs.delete(shard)
+    return Array.from(this.#acquiredAtMs.keys())
+  }
+
+  /** A refresh has failed, so the next one must take the locks along. */
+  failed(): void {
+    this.#refreshedAtMs = -Infinity
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The `RunnerStorage` of Effect Cluster on a Synod group.
 
 const { refail } = ClusterError.PersistenceError
 

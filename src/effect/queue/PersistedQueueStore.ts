@@ -9,14 +9,11 @@ import { messageOf } from "../../internal/messageOf.ts"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
 import { type Failure, isDurable, nameOf, type Outcome, reasonLength } from "../../services/stores/queue/procedures.ts"
 import { Queues } from "../../services/stores/queue/service.ts"
-import { sweptRows } from "../../services/stores/rows.ts"
-import { leaseMsOf, toMs } from "../../services/stores/time.ts"
-import { insist, orOlder, untilClosed } from "../calls.ts"
-import { keepRenewing } from "../renewing.ts"
+import { leaseMsOf, sweptRows, toMs } from "../../services/stores/rows.ts"
+import { insist, keepRenewing, orOlder, untilClosed } from "../calls.ts"
 import * as Signals from "../Signals.ts"
-import { offerFor } from "../workflow/jobs.ts"
 import { withinLimit } from "../workflow/json.ts"
-import { currentRun } from "../workflow/Run.ts"
+import { currentRun, offerFor } from "../workflow/Run.ts"
 
 /** The options of the store. */
 export interface Options {

@@ -4,9 +4,10 @@
  * @module
  */
 import { type Duration, Effect, Latch, Layer, Random, type Scope, Stream } from "effect"
-import { oneOf } from "../../testing/campaign/chance.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { ReplicatedClient, Unavailable } from "../../replicated/mod.ts"
+import { oneOf } from "../../testing/campaign/chance.ts"
+import type { Stage } from "../../testing/campaign/mod.ts"
 import { Cluster } from "../../testing/simulation/mod.ts"
 import { type Fate, fates } from "./situations.ts"
 
@@ -68,3 +69,16 @@ export const strike = Effect.fnUntraced(
     yield* Effect.sleep(leaseMs / 3)
   },
 )
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Facts that every observer must see alike, such as the result of an execution.
+
+/** Returns a function that notes a fact, and reports a violation if it was different before. */
+export const factsOf = ({ violated }: Stage): (fact: string, value: string) => void => {
+  const known = new Map<string, string>()
+  return (fact, value) => {
+    const first = known.get(fact) ?? value
+    known.set(fact, first)
+    if (first !== value) violated(`${fact} was ${first}, and is now ${value}`)
+  }
+}

@@ -3,16 +3,39 @@
  *
  * @module
  */
-import { Effect, Layer, Schedule, Schema } from "effect"
-import { ClusterSchema, Entity, ShardId, Sharding } from "effect/cluster"
+import { Effect, Layer, Option, Schedule, Schema } from "effect"
+import {
+  ClusterSchema,
+  Entity,
+  RunnerAddress,
+  RunnerHealth,
+  Runners,
+  ShardId,
+  Sharding,
+  ShardingConfig,
+} from "effect/cluster"
 import { Rpc } from "effect/rpc"
+import { Shards } from "../../services/stores/cluster/service.ts"
 import { type MakeWorkload, ofService, type Subject } from "../../testing/campaign/mod.ts"
 import { fencingToken } from "../cluster/FencingTokens.ts"
-import { Shards } from "../../services/stores/cluster/service.ts"
-import { factsOf } from "./facts.ts"
-import { spawn, strike } from "./Process.ts"
+import * as MessageStorage from "../cluster/MessageStorage.ts"
+import * as RunnerStorage from "../cluster/RunnerStorage.ts"
+import { factsOf, spawn, strike } from "./Process.ts"
 import { moved, ofShards } from "./situations.ts"
-import { runner } from "./runner.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A simulated runner of Effect Cluster.
+
+/** Effect's own `Sharding` on the group. Runners have no connections to each other, so all messages go by the storage. */
+export const runner = (host: string, config: Partial<ShardingConfig.ShardingConfig["Service"]>) =>
+  Sharding.layer.pipe(
+    Layer.provide([Runners.layerNoop, RunnerHealth.layerNoop]),
+    Layer.provideMerge([RunnerStorage.layer, MessageStorage.layer]),
+    Layer.provide(ShardingConfig.layer({ ...config, runnerAddress: Option.some(RunnerAddress.make(host, 1)) })),
+  )
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Days of Effect Cluster: runners come and go, while the nodes of their group fail too.
 
 const leaseMs = 1500
 const shardIds = [1, 2, 3, 4].map((id) => ShardId.make("default", id))

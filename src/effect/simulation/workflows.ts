@@ -5,11 +5,10 @@
  */
 import { Effect, Layer, Schedule, Schema } from "effect"
 import { Activity, DurableClock, Workflow, WorkflowEngine } from "effect/workflow"
-import { type MakeWorkload, ofService, type Subject } from "../../testing/campaign/mod.ts"
 import { Workflows } from "../../services/stores/workflow/service.ts"
+import { type MakeWorkload, ofService, type Subject } from "../../testing/campaign/mod.ts"
 import { layer } from "../workflow/WorkflowEngine.ts"
-import { factsOf } from "./facts.ts"
-import { spawn, strike } from "./Process.ts"
+import { factsOf, spawn, strike } from "./Process.ts"
 import { ofWorkflows, repeated } from "./situations.ts"
 
 const leaseMs = 1500

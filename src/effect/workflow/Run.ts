@@ -6,12 +6,218 @@
  */
 import { type Cause, Context, Effect, Exit, Fiber, Latch, Scope } from "effect"
 import { type Activity, Workflow, WorkflowEngine } from "effect/workflow"
-import { stepName } from "../../services/stores/workflow/Execution.ts"
-import { RunLost } from "../../services/stores/workflow/procedures.ts"
-import { Awaited } from "./Awaited.ts"
+import { type Interruption, stepName } from "../../services/stores/workflow/Execution.ts"
+import { type Assignment, type News, type Page, RunLost } from "../../services/stores/workflow/procedures.ts"
+import type { Group } from "../../services/stores/workflow/service.ts"
+import { insist } from "../calls.ts"
 import * as Json from "./json.ts"
-import type { Lease } from "./Lease.ts"
-import { Replay } from "./Replay.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// This process's hold on an execution, and what it knows of the execution's steps.
+
+export class Lease {
+  readonly group: Group
+  readonly ticket: string
+  readonly key: string
+  readonly id: string
+  /** The steps that this process knows of, by name. */
+  readonly steps: Map<string, string> = new Map()
+  /** Opens when the lease is lost, or when this process gives it up. */
+  readonly over: Latch.Latch = Latch.makeUnsafe()
+  /** Whether the group no longer counts the execution as this runner's, so that there is nothing to give back. */
+  isVoid = false
+  /** Whether the runner is stopping. Then activities may finish, but no new ones start. */
+  isRetiring = false
+  interruption: Interruption
+  /** How many events the group has reported. */
+  events: number
+  /** Called when any of the above has changed. */
+  onChange: () => void = () => {}
+
+  constructor(group: Group, { id, key, news, ticket }: Assignment) {
+    this.group = group
+    this.ticket = ticket
+    this.key = key
+    this.id = id
+    this.interruption = news.interruption
+    this.events = news.events
+  }
+
+  /** Makes a call through any outage, until the lease is over. */
+  call<A, E extends Error>(call: Effect.Effect<A, E>): Effect.Effect<A, RunLost> {
+    return Effect.suspend(() =>
+      this.over.isOpen() ? new RunLost() : Effect.catch(insist(call, () => !this.over.isOpen()), (error) => {
+        if (error instanceof RunLost) this.hear(null)
+        return this.over.isOpen() ? new RunLost() : Effect.die(error)
+      })
+    )
+  }
+
+  /** Learns the steps of a page, and of all pages after it. */
+  load(first: Page): Effect.Effect<void, RunLost> {
+    return Effect.gen({ self: this }, function* () {
+      for (let page = first;;) {
+        for (const { json, name } of page.steps) this.steps.set(name, json)
+        if (!page.hasMore) return
+        const last = page.steps.at(-1)
+        page = yield* this.call(this.group.ReadSteps({ execution: this.key, ...last && { after: last.name } }))
+      }
+    })
+  }
+
+  /** Asks the group for a step that somebody else may have taken. */
+  lookUp(name: string): Effect.Effect<void, RunLost> {
+    return Effect.map(this.call(this.group.ReadStep({ execution: this.key, name })), (json) => {
+      if (json !== null) this.steps.set(name, json)
+    })
+  }
+
+  /** Saves a step, so that no later run takes it again. Returns the first step of its name. */
+  save(name: string, json: string): Effect.Effect<string, RunLost> {
+    // Its caller is uninterruptible, and must not hold up a runner that stops during an outage.
+    const lost = Effect.andThen(this.over.await, () => new RunLost())
+    return Effect.map(
+      Effect.raceFirst(this.call(this.group.Save({ ticket: this.ticket, name, json })), lost),
+      ({ earlier, news }) => {
+        this.steps.set(name, earlier ?? json)
+        this.hear(news)
+        return earlier ?? json
+      },
+    )
+  }
+
+  /** Takes the group's answer. `null` means that the lease is lost. Answers may overtake each other. */
+  hear(news: News | null): void {
+    if (news === null) {
+      this.isVoid = true
+      return this.end()
+    }
+    if (news.events <= this.events) return
+    this.events = news.events
+    this.interruption = news.interruption
+    this.onChange()
+  }
+
+  retire(): void {
+    this.isRetiring = true
+    this.onChange()
+  }
+
+  end(): void {
+    if (this.over.openUnsafe()) this.onChange()
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The deferreds and children that a run has found unfinished. The branches that need them have stopped, and only the next run
+// can continue them.
+
+class Awaited {
+  /** The run has taken so many of the lease's events into account. */
+  seen: number
+  readonly #lease: Lease
+  readonly #deferreds = new Set<string>()
+  readonly #children = new Set<string>()
+  /** The number of events before the run asked for the first child that was suspended. */
+  #childSince = Infinity
+
+  constructor(lease: Lease) {
+    this.#lease = lease
+    this.seen = lease.events
+  }
+
+  /** The result of a deferred, or `null` if it has none yet. */
+  deferred(name: string): Effect.Effect<string | null, RunLost> {
+    const lease = this.#lease
+    return Effect.gen({ self: this }, function* () {
+      // An event during the read may have made its answer outdated.
+      for (let events = -1; !lease.steps.has(name) && events !== lease.events;) {
+        events = lease.events
+        yield* lease.lookUp(name)
+      }
+      const json = lease.steps.get(name)
+      if (json === undefined) this.#deferreds.add(name)
+      return json ?? null
+    })
+  }
+
+  /** Notes a child that was suspended when the run asked for it, after so many events. */
+  child(name: string, events: number): void {
+    this.#children.add(name)
+    this.#childSince = Math.min(this.#childSince, events)
+  }
+
+  /** Finds out what the latest events have completed. */
+  readonly review: Effect.Effect<void, RunLost> = Effect.suspend(() => {
+    const lease = this.#lease
+    const { events, steps } = lease
+    if (events === this.seen) return Effect.void
+    const open = Array.from(this.#deferreds).filter((name) => !steps.has(name))
+    return Effect.map(Effect.forEach(open, (name) => lease.lookUp(name), { concurrency: 16, discard: true }), () => {
+      this.seen = Math.max(this.seen, events)
+    })
+  })
+
+  /** Whether one of these deferreds was found incomplete, and is complete by now. */
+  hasCome(deferreds: Iterable<string>): boolean {
+    return Array.from(deferreds, stepName.deferred).some((name) =>
+      this.#deferreds.has(name) && this.#lease.steps.has(name)
+    )
+  }
+
+  /** For operators: the first few of the children, and of these deferreds if they are incomplete. */
+  names(deferreds: Iterable<string>): ReadonlyArray<string> {
+    const open = Array.from(deferreds, stepName.deferred).filter((name) => !this.#lease.steps.has(name))
+    return [...open, ...this.#children].slice(0, 10).map((name) => name.slice(0, 200))
+  }
+
+  /** Any event may be the end of a child. */
+  get mayChildHaveEnded(): boolean {
+    return this.#lease.events > this.#childSince
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Holds back new activities while other branches of a run repeat their steps. Those may end a race or fail a parallel
+// block, and an activity that lost once must not start again in every later run.
+
+class Replay {
+  /** How many steps have begun. */
+  #begun = 0
+  /** How many had begun when the other branches last had time to go on. */
+  #followed: number
+  #underWay = 0
+  readonly #quiet = Latch.makeUnsafe(true)
+
+  /** A run that has saved steps may come to a new activity before it comes to the first of them. */
+  constructor(hasSavedSteps: boolean) {
+    this.#followed = hasSavedSteps ? -1 : 0
+  }
+
+  /** Takes a step that does none of the workflow's own work: it reads a result, or completes a deferred. */
+  step<A, E>(step: Effect.Effect<A, E>): Effect.Effect<A, E> {
+    const begin = Effect.sync(() => {
+      this.#begun++
+      this.#underWay++
+      this.#quiet.closeUnsafe()
+    })
+    const end = Effect.sync(() => --this.#underWay === 0 && this.#quiet.openUnsafe())
+    return Effect.acquireUseRelease(begin, () => step, () => end)
+  }
+
+  /** Gives the other branches a turn. If they take such steps, waits until they have paused for a millisecond. */
+  readonly caughtUp: Effect.Effect<void> = Effect.gen({ self: this }, function* () {
+    yield* Effect.yieldNow
+    while (this.#followed < this.#begun) {
+      const begun = this.#begun
+      yield* this.#quiet.whenOpen(Effect.sleep(1))
+      this.#followed = Math.max(this.#followed, begun)
+    }
+  })
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// One run of an execution's code in this process, from its start until it ends, suspends or is abandoned.
 
 const { WorkflowInstance } = WorkflowEngine
 type Instance = WorkflowEngine.WorkflowInstance
@@ -256,3 +462,26 @@ export class Run {
 
 const completeWith = (json: string): Effect.Effect<Result> =>
   Effect.map(Json.ofActivities.read(json), (exit) => new Workflow.Complete({ exit }))
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The jobs that workflows offer with `DurableQueue`.
+
+/**
+ * Offers a job for a run. `add` says whether the job was completed before.
+ *
+ * A worker completes the job's deferred first. So if only the job is completed, it belongs to an earlier start of the
+ * execution, which was retried or purged since. Then it must run again, or the execution would wait for ever.
+ */
+export const offerFor = <E extends Error>(
+  run: Run,
+  { id, queue }: { readonly queue: string; readonly id: string },
+  add: (replacesEnded: boolean) => Effect.Effect<boolean, E>,
+): Effect.Effect<void> =>
+  run.unlessLost(Effect.gen(function* () {
+    const [{ lease }, deferred] = [run, stepName.deferred(`${queue}/${id}`)]
+    if (lease.steps.has(deferred)) return
+    const wasCompleted = yield* lease.call(add(false))
+    if (!wasCompleted) return
+    yield* lease.lookUp(deferred)
+    if (!lease.steps.has(deferred)) yield* lease.call(add(true))
+  }))

@@ -5,9 +5,9 @@
  */
 import { type Duration, Effect, Formatter, type Scope } from "effect"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
-import { leaseMsOf, msOf } from "../../services/stores/time.ts"
-import { usualKeptMs } from "../../services/stores/workflow/endings.ts"
+import { leaseMsOf, msOf } from "../../services/stores/rows.ts"
 import { type Group, Workflows } from "../../services/stores/workflow/service.ts"
+import { usualKeptMs } from "../../services/stores/workflow/transitions.ts"
 import { untilClosed } from "../calls.ts"
 import * as Signals from "../Signals.ts"
 

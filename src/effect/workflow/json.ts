@@ -7,7 +7,7 @@ import { Cause, Effect, Exit, Schema } from "effect"
 import { Workflow } from "effect/workflow"
 import * as JsonLength from "../../model/JsonLength.ts"
 import { exceeding } from "../../services/LimitExceeded.ts"
-import { Embedded } from "../../services/stores/Embedded.ts"
+import { Embedded } from "../../services/stores/rows.ts"
 
 /** Where a value goes: its name for a defect, and the other texts in its call. */
 export interface Place {

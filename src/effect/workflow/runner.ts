@@ -3,15 +3,162 @@
  *
  * @module
  */
-import { Array as Arr, Effect, Fiber, FiberSet, Schedule } from "effect"
+import { Array as Arr, Cause, Effect, Exit, Fiber, FiberSet, type Latch, Schedule, Tracer } from "effect"
+import { Workflow, type WorkflowEngine } from "effect/workflow"
 import { signal } from "../../services/stores/workflow/Execution.ts"
 import { endings } from "../../services/stores/workflow/operators.ts"
-import type { Assignment } from "../../services/stores/workflow/procedures.ts"
-import { insist } from "../calls.ts"
-import { keepRenewing } from "../renewing.ts"
+import { type Assignment, type News, RunLost } from "../../services/stores/workflow/procedures.ts"
+import { insist, keepRenewing } from "../calls.ts"
 import { longestSilence } from "../Signals.ts"
+import * as Json from "./json.ts"
+import { Lease, Run } from "./Run.ts"
 import type { Shared } from "./Shared.ts"
-import { type Registration, Work } from "./Work.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// All that a runner does for one execution: it runs the code until it ends or has to wait, and tells the group.
+
+/** A workflow and its code. */
+type Registration = Parameters<WorkflowEngine.Encoded["register"]>
+
+type Result = Workflow.Result<unknown, unknown>
+
+/** A runner that cannot reach its group stops all the same. The lease then lapses. */
+const longestRelease = "2 seconds"
+
+const problemOf = (result: Result): string | null => {
+  if (result._tag === "Complete") return Exit.isFailure(result.exit) ? Json.describe(result.exit.cause) : null
+  return result.failed === true ? Json.describe(result.cause ?? Cause.empty) : null
+}
+
+class Work {
+  readonly lease: Lease
+  /** Opens when the group may have news of the execution. */
+  #news: Latch.Latch | undefined
+  #run: Run | undefined
+  /** Whether the runner has begun to report a result. The lease ends with that, and is not lost. */
+  #isReporting = false
+  readonly #shared: Shared
+  readonly #registration: Registration
+  readonly #assignment: Assignment
+  readonly #onRoom: () => void
+
+  constructor(shared: Shared, registration: Registration, assignment: Assignment, onRoom: () => void) {
+    this.lease = new Lease(shared.group, assignment)
+    this.#shared = shared
+    this.#registration = registration
+    this.#assignment = assignment
+    this.#onRoom = onRoom
+  }
+
+  /** Whether a child may take the execution's room in the runner. */
+  get makesRoom(): boolean {
+    return this.#run?.makesRoom === true
+  }
+
+  /** Takes the answer to a renewal, and makes sure that the run learns of its events. */
+  noteRenewal(news: News | null): void {
+    this.lease.hear(news)
+    if (this.#run !== undefined && this.#run.awaited.seen < this.lease.events) this.#news?.openUnsafe()
+  }
+
+  /** Ends when the execution has ended, is suspended, or is no longer this runner's. */
+  readonly perform = Effect.suspend(() => {
+    const [{ _tag }] = this.#registration
+    const { id: executionId, trace } = this.#assignment
+    const span = { attributes: { executionId }, ...trace ? { parent: Tracer.externalSpan(trace) } : { root: true } }
+    return this.#untilDone.pipe(
+      Effect.scoped,
+      Effect.withSpan(`${_tag}.run`, span, { captureStackTrace: false }),
+      Effect.onError((cause) => this.#giveBack(cause)),
+      Effect.exit,
+    )
+  })
+
+  readonly #untilDone = Effect.gen({ self: this }, function* () {
+    const [{ lease }, [workflow, code]] = [this, this.#registration]
+    if (lease.isRetiring) return yield* new RunLost()
+    const news = this.#news = yield* this.#shared.signals.latch(signal.news(lease.ticket))
+    yield* Effect.forkScoped(Effect.forever(Effect.all([news.await, news.close, Effect.ignore(this.#catchUp)])))
+    const json = Json.ofWorkflow(workflow)
+    const payload = yield* json.payload.read(this.#assignment.payload)
+    yield* lease.load(this.#assignment.first)
+    const write = (result: Result) =>
+      json.result.write(result, { what: `the result of workflow "${workflow._tag}"`, beside: [problemOf(result)] })
+    while (true) {
+      const run = this.#run = new Run(lease, workflow, this.#onRoom)
+      let success: string | undefined
+      // A success that cannot be saved is a failure, and must be one before the compensations are skipped.
+      const result = yield* run.perform(Effect.tap(
+        code(payload, lease.id),
+        (value) => Effect.map(write(new Workflow.Complete({ exit: Exit.succeed(value) })), (text) => success = text),
+      ))
+      const problem = problemOf(result)
+      const text = result._tag === "Complete" && problem === null && success !== undefined
+        ? success
+        : yield* Effect.catchDefect(write(result), (defect) => write(failedWith(result, defect)))
+      if (yield* this.#report(run, result, text, problem)) return
+    }
+  })
+
+  readonly #catchUp = Effect.gen({ self: this }, function* () {
+    const { lease } = this
+    for (const news of yield* lease.call(this.#shared.group.Extend({ tickets: [lease.ticket] }))) lease.hear(news)
+    if (this.#run !== undefined) yield* this.#run.review
+  })
+
+  /** Saves the result of a run. Returns false if the execution need not suspend after all. */
+  #report(run: Run, { _tag }: Result, result: string, problem: string | null): Effect.Effect<boolean, RunLost> {
+    const [{ lease }, { group, keptMs }] = [this, this.#shared]
+    const [{ ticket }, { awaited }] = [lease, run]
+    return Effect.gen({ self: this }, function* () {
+      this.#isReporting = true
+      if (_tag === "Complete") {
+        return yield* Effect.as(lease.call(group.Finish({ ticket, result, problem, keptMs })), true)
+      }
+      while (true) {
+        yield* awaited.review
+        if (lease.interruption !== "none" || (problem === null && run.isOvertaken)) {
+          this.#isReporting = false
+          return false
+        }
+        const news = yield* lease.call(
+          group.Pause({ ticket, seen: awaited.seen, result, problem, awaited: run.waitsFor }),
+        )
+        if (news === null) return true
+        lease.hear(news)
+      }
+    })
+  }
+
+  /** Lets another runner have an execution that this one cannot go on with. */
+  #giveBack(cause: Cause.Cause<RunLost>): Effect.Effect<void> {
+    const { id, isRetiring, isVoid, ticket } = this.lease
+    const name = `execution ${id} of ${this.#registration[0]._tag}`
+    if (isVoid) {
+      const reason = "another runner has taken it because this one was silent, or an operator has ended it"
+      return this.#isReporting ? Effect.void : Effect.logWarning(`${name} has lost its lease: ${reason}`)
+    }
+    const isOrderly = isRetiring && !Cause.hasDies(cause)
+    const release = insist(this.#shared.group.Release({ ticket, problem: isOrderly ? null : Json.describe(cause) }))
+    return Effect.andThen(
+      isOrderly ? Effect.void : Effect.logError(`${name} cannot go on here, and is tried again later`, cause),
+      Effect.catch(
+        Effect.timeout(release, longestRelease),
+        () =>
+          Effect.logWarning(`the Synod group did not confirm that ${name} is free, so it waits for its lease to lapse`),
+      ),
+    )
+  }
+}
+
+/** Stands for a failure whose error cannot be saved. */
+const failedWith = (result: Result, defect: unknown): Result =>
+  result._tag === "Complete"
+    ? new Workflow.Complete({ exit: Exit.die(defect) })
+    : new Workflow.Suspended({ cause: Cause.die(defect), failed: true })
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Takes the executions of a workflow that are ready, and runs them in this process.
 
 /** A runner takes few executions at a time, so that the others get their share. */
 const takenAtOnce = 32

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { ChildProcess } from "node:child_process"
 import { readFileSync } from "node:fs"
 import { resolve } from "node:path"
 import process from "node:process"
@@ -40,3 +41,21 @@ export const argumentsFor = (program: string): ReadonlyArray<string> =>
   process.versions.deno === undefined
     ? [...process.execArgv, program]
     : ["run", "-A", ...keepsPackages, ...importFlags(), program]
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Signals to processes that may be gone.
+
+/** Signals a process, or with a negative number a process group. With 0 it only looks. Returns false if there is none. */
+export const signal = (pid: number, name: NodeJS.Signals | 0): boolean => {
+  try {
+    return process.kill(pid, name)
+  } catch {
+    return false
+  }
+}
+
+/** Signals a child, unless it has ended. On Deno 2.9.6, the child's own `kill` works only once. */
+export const signalChild = ({ exitCode, pid, signalCode }: ChildProcess, name: NodeJS.Signals): void => {
+  // The system may have given the number of a child that has ended to another process.
+  if (pid !== undefined && exitCode === null && signalCode === null) signal(pid, name)
+}

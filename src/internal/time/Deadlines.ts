@@ -6,7 +6,7 @@
 import { InFlight } from "../InFlight.ts"
 
 /** Tells the time and sets timers. */
-export interface Watch {
+export interface Stopwatch {
   readonly nowMs: () => number
   /** Calls back once, unless the returned function is called first. */
   readonly after: (delayMs: number, callback: () => void) => () => void
@@ -20,11 +20,11 @@ export class Deadlines<Key> {
   private readonly running = new InFlight<Key, number>()
   private disarm: (() => void) | undefined
   private readonly allowedMs: number
-  private readonly watch: Watch
+  private readonly watch: Stopwatch
   private readonly onExpired: (expired: ReadonlyArray<Key>) => void
 
   /** `onExpired` receives all keys that expire together, the oldest first. */
-  constructor(allowedMs: number, watch: Watch, onExpired: (expired: ReadonlyArray<Key>) => void) {
+  constructor(allowedMs: number, watch: Stopwatch, onExpired: (expired: ReadonlyArray<Key>) => void) {
     this.allowedMs = allowedMs
     this.watch = watch
     this.onExpired = onExpired

@@ -8,16 +8,124 @@
  * @module
  */
 import { Cause, Equal, Exit, Formatter, Option, Schema, SchemaAST } from "effect"
-import { once } from "../../internal/once.ts"
+import { once } from "../../internal/memoize.ts"
 import { type Definition, definitionOf } from "../table/Definition.ts"
+import { compare } from "../table/Key.ts"
 import { TableValue } from "../table/value.ts"
-import { kindOf } from "./collections.ts"
-import { isObject, isPlain, type Keep, keepElements, keepParts, keepProperties, type Properties } from "./containers.ts"
-import { fitsOf } from "./fits.ts"
-import { freeze } from "./freeze.ts"
-import { isAnyJson } from "./names.ts"
-import { NotStorable } from "./NotStorable.ts"
-import { keepRows, tablesIn } from "./tables.ts"
+import { isAnyJson, kindOf } from "./collections.ts"
+import {
+  freeze,
+  isData,
+  isObject,
+  isPlain,
+  type Keep,
+  keepElements,
+  keepParts,
+  keepProperties,
+  NotStorable,
+  type Properties,
+} from "./freeze.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Quickly finds which member of a union a value may match.
+
+/** Returns false only if the value cannot match the Schema. */
+type Fits = (value: unknown) => boolean
+
+/** The literal properties, such as a tag, that distinguish a struct from others. */
+const tagsOf = (ast: SchemaAST.Objects): ReadonlyArray<readonly [name: PropertyKey, literal: unknown]> =>
+  ast.propertySignatures.flatMap(({ name, type }) =>
+    SchemaAST.isLiteral(type) && type.encoding === undefined && !SchemaAST.isOptional(type)
+      ? [[name, type.literal]]
+      : []
+  )
+
+/** Makes a quick test of whether a value may match a Schema. */
+export const fitsOf = (ast: SchemaAST.AST): Fits => {
+  if (ast.encoding !== undefined) return () => true
+  switch (ast._tag) {
+    case "Null":
+      return (value) => value === null
+    case "Undefined":
+      return (value) => value === undefined
+    case "Literal":
+      return (value) => value === ast.literal
+    case "String":
+    case "TemplateLiteral":
+      return (value) => typeof value === "string"
+    case "Number":
+      return (value) => typeof value === "number"
+    case "Boolean":
+      return (value) => typeof value === "boolean"
+    case "Arrays":
+      return Array.isArray
+    case "Objects": {
+      const tags = tagsOf(ast)
+      return (value) => isObject(value) && tags.every(([name, literal]) => Reflect.get(value, name) === literal)
+    }
+    case "Union": {
+      const members = ast.types.map(fitsOf)
+      return (value) => members.some((fits) => fits(value))
+    }
+    default:
+      return () => true
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Checks and freezes the new rows of a table, and finds the tables in a state.
+
+const kept = new WeakSet<TableValue>()
+
+/** Notes that all rows of a table have passed their check. */
+export const noteKept = (table: TableValue): void => void kept.add(table)
+
+/**
+ * Checks the new rows that differ from those of the previous version. Rows from a replica's store are checked when they are
+ * read. A handler that runs on a copy of the state can change a row in place, and then its keys may no longer match.
+ */
+const keepRows = (now: TableValue, before: unknown, keep: Keep): void => {
+  const { definition, rows } = now
+  const known = before instanceof TableValue && before.definition === definition ? before : undefined
+  if (rows.isStored || (known === undefined && kept.has(now))) return
+  let isInOrder = known === undefined || !now.wasChangedInPlace
+  rows.visitDifferences(rows.ifNear(known?.rows), (key, row, last) => {
+    if (row === undefined || row.data !== undefined || row.value === last?.value) return
+    try {
+      keep(row.value, last?.value)
+    } catch (error) {
+      throw error instanceof NotStorable ? error.within(key) : error
+    }
+    isInOrder &&= known === undefined ||
+      (compare(definition.keyOf(row.value), key) === 0 && definition.mismatchesOf(row, row.value).length === 0)
+  })
+  if (isInOrder) return
+  throw new NotStorable("has a row that was changed in place, which its indexes cannot follow; set a new row instead")
+}
+
+/** The tables in a value and in the structs and classes within it, each with the names that lead to it. */
+export function* tablesIn(
+  value: unknown,
+  path: ReadonlyArray<string> = [],
+  seen: Set<object> = new Set(),
+): Generator<readonly [path: ReadonlyArray<string>, table: TableValue]> {
+  if (value instanceof TableValue) yield [path, value]
+  else if (isObject(value) && (isPlain(value) || isData(value)) && !seen.has(value)) {
+    // An instance of a class may refer to itself in properties that are not stored.
+    seen.add(value)
+    for (const [name, part] of Object.entries(value)) if (isObject(part)) yield* tablesIn(part, [...path, name], seen)
+  }
+}
+
+/** The part of a state to which these names lead, or `undefined`. */
+export const partAt = (state: unknown, path: ReadonlyArray<string>): unknown => {
+  let part = state
+  for (const name of path) part = isObject(part) ? part[name] : undefined
+  return part
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Checks and freezes states that are stored.
 
 const schemaOf = (ast: SchemaAST.AST): Schema.Codec<unknown, unknown> => Schema.make(ast)
 

@@ -3,10 +3,152 @@
  *
  * @module
  */
-import { Equal } from "effect"
+import { Equal, Formatter } from "effect"
 import { type Kind, kinds } from "./collections.ts"
-import { isPlain } from "./containers.ts"
-import { freezeBuiltIn } from "./inPlace.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Makes frozen collections reject changes, and recognizes the resulting errors.
+
+/** Thrown when code tries to change a frozen Map, Set or Date. */
+class Frozen extends TypeError {}
+
+/** Replacements for the mutating methods, which `Object.freeze` does not disable. Each throws. */
+const refusing = (methods: ReadonlyArray<string>): PropertyDescriptorMap =>
+  Object.fromEntries(methods.map((method) => {
+    const value = () => {
+      throw new Frozen(`Cannot ${method}: the object is frozen`)
+    }
+    return [method, { value }]
+  }))
+
+const guards: ReadonlyArray<readonly [kind: typeof Map | typeof Set | typeof Date, methods: PropertyDescriptorMap]> = [
+  [Map, refusing(["set", "delete", "clear", "getOrInsert", "getOrInsertComputed"])],
+  [Set, refusing(["add", "delete", "clear"])],
+  [Date, refusing(Object.getOwnPropertyNames(Date.prototype).filter((name) => name.startsWith("set")))],
+]
+
+/** Freezes a Map, Set or Date: its mutating methods throw from now on. */
+const freezeBuiltIn = (value: object): void => {
+  if (Object.isFrozen(value)) return
+  const guard = guards.find(([kind]) => value instanceof kind)
+  if (guard !== undefined) Object.freeze(Object.defineProperties(value, guard[1]))
+}
+
+const refusal = /^Cannot (add|assign to read only|define|delete|redefine) property|is not extensible$/
+
+/** Whether an error comes from an attempt to change a frozen value. */
+export const isChangeInPlace = (error: unknown): error is TypeError =>
+  error instanceof Frozen || (error instanceof TypeError && refusal.test(error.message))
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The error for a value that its Schema cannot store without loss.
+
+const isName = (key: unknown): key is string => typeof key === "string" && /^[\p{L}_$][\p{L}\p{N}_$]*$/u.test(key)
+
+const step = (key: unknown): string => isName(key) ? `.${key}` : `[${Formatter.format(key)}]`
+
+/** The Schema would reject or lose part of a state when storing it. */
+export class NotStorable extends Error {
+  override readonly name = "NotStorable"
+  /** The keys and indices that lead to that part. */
+  readonly path: ReadonlyArray<unknown>
+  /** What is wrong with it, as in "is not in the Schema". */
+  readonly problem: string
+
+  constructor(problem: string, path: ReadonlyArray<unknown> = []) {
+    super(`state${path.map(step).join("")} ${problem}`)
+    this.path = path
+    this.problem = problem
+  }
+
+  /** Adds the key of the surrounding value to the path. */
+  within(key: unknown): NotStorable {
+    return new NotStorable(this.problem, [key, ...this.path])
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Checks and freezes the new parts of an object, an array or a collection. A later attempt to mutate them throws an
+// exception at that very place.
+
+/**
+ * Checks and freezes a value that replaces `before`. Parts that both share were checked before. Returns the value, or
+ * an equivalent that its Schema prefers. Throws `NotStorable` if it cannot be stored without loss.
+ */
+export type Keep = (now: unknown, before: unknown) => unknown
+
+/** The properties of an object. */
+export type Properties = { readonly [name: string]: unknown }
+
+const nothing: Properties = Object.freeze({})
+
+/** Whether a value is an object and not an array. */
+export const isObject = (value: unknown): value is Properties =>
+  typeof value === "object" && value !== null && !Array.isArray(value)
+
+/** Whether an object has no class. */
+export const isPlain = (value: object): boolean => {
+  const prototype: unknown = Object.getPrototypeOf(value)
+  return prototype === Object.prototype || prototype === null
+}
+
+/** Whether a part is unchanged. A part that is undefined may be new: before, it may have been absent. */
+const isKnown = (now: unknown, before: unknown): boolean => Object.is(now, before) && now !== undefined
+
+/** Checks the part at `key`, and adds the key to the path of any error. */
+const keepPart = (container: object, key: string | number, now: unknown, before: unknown, keep: Keep): void => {
+  try {
+    const kept = keep(now, before)
+    if (!Object.is(kept, now)) Reflect.set(container, key, kept)
+  } catch (error) {
+    throw error instanceof NotStorable ? error.within(key) : error
+  }
+}
+
+/** Checks the properties of an object. `keepOf` returns the check for each name. */
+export const keepProperties = (now: Properties, before: unknown, keepOf: (name: string) => Keep): void => {
+  const known = isObject(before) ? before : nothing
+  const inherits = !isPlain(now)
+  // This loop takes half the time of one over an array of the names, and a record may have very many.
+  for (const name in now) {
+    const part = now[name]
+    const last = known[name]
+    if (isKnown(part, last) || (inherits && !Object.hasOwn(now, name))) continue
+    keepPart(now, name, part, last, keepOf(name))
+  }
+  Object.freeze(now)
+}
+
+/** Checks the elements of an array. Elements that only moved, after a removal or a sort, are skipped. */
+export const keepElements = (now: ReadonlyArray<unknown>, before: unknown, keep: Keep): void => {
+  const known: ReadonlyArray<unknown> = Array.isArray(before) ? before : []
+  const longer = now.length - known.length
+  let start = 0
+  while (start < now.length && start < known.length && Object.is(now[start], known[start])) start++
+  let end = now.length
+  while (end > start && end - longer > start && Object.is(now[end - 1], known[end - 1 - longer])) end--
+  const moved = new Set(end - start > 1 ? known.slice(start, end - longer) : [])
+  for (let index = start; index < end; index++) {
+    const value = now[index]
+    if (!moved.has(value) && !isKnown(value, known[index])) keepPart(now, index, value, known[index], keep)
+  }
+  Object.freeze(now)
+}
+
+/** Checks the keys and values of a collection. */
+export const keepParts = (now: object, before: unknown, kind: Kind, keepKey: Keep, keepValue: Keep): void => {
+  for (const { at, before: known, isKey, value } of kind.news(now, before)) {
+    try {
+      void (isKey ? keepKey : keepValue)(value, known)
+    } catch (error) {
+      throw error instanceof NotStorable ? error.within(at) : error
+    }
+  }
+  freezeBuiltIn(now)
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Freezes values without looking at their Schema.
 
 /** Classes with this symbol of Immer's, such as those that `Schema.Class` makes, are plain data. */
 export const isData = (value: object): boolean =>

@@ -4,13 +4,97 @@
  *
  * @module
  */
-import { Edit, type Unmarked, visitSince } from "./Edit.ts"
-import type { Contents } from "./Contents.ts"
-import { InHeap } from "./InHeap.ts"
-import { compare, type Key } from "./Key.ts"
-import { merged } from "./merging.ts"
-import { all } from "./Range.ts"
+import { type Contents, InHeap } from "./Contents.ts"
+import { all, compare, type Key } from "./Key.ts"
 import type { Visit } from "./tree.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The latest changes that have led to a version of a table. Where they reach back to an earlier version, nobody needs to
+// compare the trees, which costs about as much as making the changes did.
+
+/** A chain breaks after so many edits without a mark. */
+const maxLinked = 4096
+
+/** How many edits all versions of a table have made since one was marked. */
+interface Unmarked {
+  count: number
+}
+
+/** The change of one row. If it were a literal, V8 might see many survive a batch, and make all later ones in its old space. */
+class Edit<Row> {
+  readonly key: Key
+  readonly row: Row | undefined
+  readonly before: Row | undefined
+  /** Stand for the versions before and after it, without keeping those alive. */
+  readonly from: object | undefined
+  readonly to: object = {}
+  /** It keeps old rows alive, so only a table that is asked to has it. */
+  previous: Edit<Row> | undefined
+
+  constructor(
+    last: Edit<Row> | undefined,
+    unmarked: Unmarked | undefined,
+    key: Key,
+    row: Row | undefined,
+    before: Row | undefined,
+  ) {
+    this.key = key
+    this.row = row
+    this.before = before
+    this.from = last?.to
+    this.previous = unmarked !== undefined && ++unmarked.count % maxLinked > 0 ? last : undefined
+  }
+}
+
+/** Visits the rows that have changed since an earlier edit, in order. Visits none and returns false if the chain is too short. */
+const visitSince = <Row>(latest: Edit<Row>, { to }: Edit<Row>, visit: Visit<Key, Row>): boolean => {
+  if (latest.to === to) return true
+  if (latest.from === to) {
+    visit(latest.key, latest.row, latest.before)
+    return true
+  }
+  const edits = [latest]
+  for (let edit = latest; edit.from !== to; edits.push(edit = edit.previous)) {
+    if (edit.previous === undefined) return false
+  }
+  // The sort is stable, so the last edit of each row stays ahead of its others.
+  edits.sort((a, b) => compare(a.key, b.key))
+  let last: Edit<Row> | undefined
+  edits.forEach((edit, at) => {
+    const { row } = last ??= edit
+    const next = edits[at + 1]
+    if (next !== undefined && compare(next.key, edit.key) === 0) return
+    last = undefined
+    if (row !== edit.before) visit(edit.key, row, edit.before)
+  })
+  return true
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Walks two sorted sequences side by side.
+
+/** Yields the lower of the two next items, and which of the sequences have it. It reads no further than it must. */
+export function* merged<A extends object, B extends object>(
+  left: Iterable<A>,
+  right: Iterable<B>,
+  order: (a: NoInfer<A>, b: NoInfer<B>) => number,
+): Generator<readonly [item: A | B, left: A | undefined, right: B | undefined]> {
+  const [lefts, rights]: readonly [Iterator<A, undefined>, Iterator<B, undefined>] = [
+    left[Symbol.iterator](),
+    right[Symbol.iterator](),
+  ]
+  for (let a = lefts.next().value, b = rights.next().value;;) {
+    const side = a === undefined ? 1 : b === undefined ? -1 : order(a, b)
+    const item = side > 0 ? b : a
+    if (item === undefined) return
+    yield [item, side <= 0 ? a : undefined, side >= 0 ? b : undefined]
+    if (side <= 0) a = lefts.next().value
+    if (side >= 0) b = rights.next().value
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The contents of a table, apart from any Schema.
 
 /** A value as replicas hold it: JSON, in which the collections that grow are `Rows`. */
 export type Stored = null | boolean | number | string | Rows | ReadonlyArray<Stored> | StoredFields

@@ -4,8 +4,7 @@
  * @module
  */
 import { Function, Iterable, Option } from "effect"
-import { checked, type Key } from "./Key.ts"
-import { type AnyRange, type Cursor, type Range, spanOf } from "./Range.ts"
+import { type AnyRange, checked, type Cursor, type Key, type Range, spanOf } from "./Key.ts"
 import { open, typed } from "./opening.ts"
 import { type Indexes, isTable, type Table } from "./type.ts"
 

@@ -5,13 +5,44 @@
  * @module
  */
 import { Equal, Formatter, Hash, Inspectable, Iterable, Pipeable } from "effect"
-import { type Definition, type IndexDefinition, weights } from "./Definition.ts"
-import { collision, DuplicateKey } from "./DuplicateKey.ts"
-import { duplicatesIn, type Entry } from "./Index.ts"
-import { compare, isSame, type Key } from "./Key.ts"
-import { type Observer, scanning } from "./Observer.ts"
-import { type AnyRange, type Cursor, type Span, spanAt, spanOf } from "./Range.ts"
+import { duplicatesIn, type Entry } from "./Contents.ts"
+import { collision, type Definition, DuplicateKey, type IndexDefinition, weights } from "./Definition.ts"
+import { type AnyRange, compare, type Cursor, isSame, type Key, type Span, spanAt, spanOf } from "./Key.ts"
 import { keptTooLong, type Row, Rows } from "./Rows.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Hears what a handler reads of a table, so that a transaction can lock just that.
+
+/** A range that is being read. */
+export interface Scan {
+  readonly range: AnyRange
+  /** The last position that was read, unless the reader has come to the end of the range. */
+  last: Cursor | undefined
+}
+
+/** Observes a table, and all versions that are made from it. */
+export interface Observer {
+  readonly read: (key: Key) => void
+  readonly scanned: (scan: Scan) => void
+}
+
+/** Passes rows on, and tells the observer how far they have been read. */
+function* scanning<Placed extends readonly [position: Cursor, row: unknown]>(
+  observer: Observer,
+  range: AnyRange,
+  rows: Iterable<Placed>,
+): Generator<Placed> {
+  const scan: Scan = { range: { ...range }, last: undefined }
+  observer.scanned(scan)
+  for (const placed of rows) {
+    scan.last = placed[0]
+    yield placed
+  }
+  scan.last = undefined
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The class behind Table: `Rows`, as one Schema sees them.
 
 /** Receives a row that differs between two versions of a table. It is `undefined` in the one that lacks it. */
 export type Visit = (key: Key, now: unknown, before: unknown) => void

@@ -4,10 +4,10 @@
  * @module
  */
 import { Function, Iterable, Result, type Schema } from "effect"
-import { DuplicateKey } from "./DuplicateKey.ts"
+import { DuplicateKey } from "./Definition.ts"
 import { checked, compare, type Key } from "./Key.ts"
-import { definedBy } from "./schema.ts"
 import { open, typed } from "./opening.ts"
+import { definedBy } from "./schema.ts"
 import type { Indexes, Table } from "./type.ts"
 import { TableValue } from "./value.ts"
 

@@ -3,17 +3,138 @@
  *
  * @module
  */
-import { Deferred, Effect } from "effect"
 import type { Buffer } from "node:buffer"
 import type { X509Certificate } from "node:crypto"
 import type { Writable } from "node:stream"
-// @ts-types="@types/ws"
+import { Deferred, Effect, Scheduler } from "effect"
 import type { WebSocket } from "ws"
 import { builtin } from "../../internal/builtin.ts"
 import { Closed, codes, type End, isMisfitCode, reasonOf } from "./Closed.ts"
 import type { Dialogue } from "./Handshake.ts"
-import { pacer } from "./Pacer.ts"
-import { type Side, textFrame } from "./textFrame.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Encodes a text as a WebSocket frame (RFC 6455, section 5.2).
+//
+// ws could do that too, by more function calls and two writes. A busy sender does not notice the difference. But one
+// write of a single client waits for four frames, each made with cold caches, and took 5 % longer with ws. `deno task
+// bench sockets` compares the two with warm caches.
+//
+// ws still reads frames, and sends the control frames and the closing handshake. Its frames and these keep their order
+// as long as ws writes at once. It does so without permessage-deflate (`socketOptions`) and without Blobs.
+
+const { Buffer: TextFrameBuffer } = builtin("node:buffer")
+
+/** Which side of a connection this is. */
+type Side = "connecting" | "accepting"
+
+const wholeText = 0x81
+const masked = 0x80
+
+const encoder = new TextEncoder()
+
+/**
+ * Encodes a text as a single frame. The connecting side must mask it, and uses a mask of zeros, which changes nothing.
+ */
+export const textFrame = (text: string, side: Side, length: number = TextFrameBuffer.byteLength(text)): Uint8Array => {
+  const lengthBytes = length < 126 ? 0 : length < 2 ** 16 ? 2 : 8
+  const maskBytes = side === "connecting" ? 4 : 0
+  const head = 2 + lengthBytes + maskBytes
+  const frame = TextFrameBuffer.allocUnsafe(head + length)
+  frame[0] = wholeText
+  frame[1] = (maskBytes > 0 ? masked : 0) | (lengthBytes === 0 ? length : lengthBytes === 2 ? 126 : 127)
+  if (lengthBytes === 2) {
+    frame[2] = length >> 8
+    frame[3] = length & 255
+  }
+  if (lengthBytes === 8) frame.writeBigUInt64BE(BigInt(length), 2)
+  for (let at = head - maskBytes; at < head; at++) frame[at] = 0
+  // `frame.write` takes four times as long when caches are cold.
+  encoder.encodeInto(text, new Uint8Array(frame.buffer, frame.byteOffset + head, length))
+  return frame
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Decides when the work for an incoming frame runs.
+//
+// Roles put their work off until the event loop has read all sockets, so that several frames share one sync. While frames
+// come one at a time, that wait only costs time.
+
+/** Runs a task later, and returns a function that cancels it. */
+type Defer = (task: () => void) => () => void
+
+const { clearImmediate, setImmediate } = builtin("node:timers")
+
+const afterInput: Defer = (task) => {
+  const handle = setImmediate(task)
+  return () => clearImmediate(handle)
+}
+
+/** Takes two microtasks, because outgoing frames leave after one. */
+const afterOutput: Defer = (task) => {
+  let isWanted = true
+  void Promise.resolve().then().then(() => isWanted && task())
+  return () => isWanted = false
+}
+
+/** The wait is skipped from this score on. A frame that comes alone adds 1, and each frame that joins another takes 4. */
+const enoughScore = 8
+const penalty = 4
+
+/** Every so often a frame still waits, to find out whether others would join it. */
+const framesPerProbe = 16
+
+/** The most waits that one frame may skip. So a fiber that yields again and again cannot starve the sockets. */
+const skipsPerFrame = 6
+
+/** Puts tasks off until all input is read, unless frames have lately come one at a time. */
+export class Pacer {
+  private score = 0
+  private received = 0
+  /** The frames that wait for the end of this turn. */
+  private waiting = 0
+  private skips = 0
+  private readonly wait: Defer
+
+  constructor(wait: Defer = afterInput) {
+    this.wait = wait
+  }
+
+  /** Call it for each incoming frame. */
+  noteFrame(): void {
+    const isAlone = this.score >= enoughScore && this.waiting === 0 && ++this.received % framesPerProbe !== 0
+    this.skips = isAlone ? skipsPerFrame : 0
+    if (!isAlone) this.waiting++
+  }
+
+  readonly defer: Defer = (task) => {
+    if (this.skips > 0) {
+      this.skips--
+      return afterOutput(task)
+    }
+    return this.wait(() => {
+      this.endTurn()
+      task()
+    })
+  }
+
+  private endTurn(): void {
+    if (this.waiting === 0) return
+    const change = this.waiting === 1 ? 1 : -penalty * (this.waiting - 1)
+    this.score = Math.max(0, Math.min(this.score + change, 2 * enoughScore))
+    this.waiting = 0
+  }
+}
+
+/** A process has one event loop, and so one pacer. */
+const pacer: Pacer = new Pacer()
+
+/** Effect's scheduler, with the pacer's waits. */
+export const scheduler: Scheduler.Scheduler = new Scheduler.MixedScheduler("async", pacer.defer)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A WebSocket between two nodes.
+
+// @ts-types="@types/ws"
 
 const { isUtf8 } = builtin("node:buffer")
 const { TLSSocket } = builtin("node:tls")

@@ -16,8 +16,8 @@ import { createHmac, randomBytes, timingSafeEqual } from "node:crypto"
 import type { Keys } from "../../model/Keys.ts"
 import { Introduction } from "../../model/Membership.ts"
 import { NodeId } from "../../model/NodeId.ts"
-import type { Admission } from "./Admission.ts"
 import { Closed, type Why } from "./Closed.ts"
+import type { Admission } from "./settings.ts"
 import type { Versions } from "./Wire.ts"
 
 /** What a node needs for a handshake. */

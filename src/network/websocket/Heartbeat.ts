@@ -6,7 +6,7 @@
 import type { Timers } from "../../internal/time/Timers.ts"
 
 /** The other side counts as gone after this many heartbeats without a sign of life. */
-const mostSilentBeats = 3
+const maxSilentBeats = 3
 
 /** A heartbeat that runs until it is stopped. */
 export interface Heartbeat {
@@ -28,7 +28,7 @@ export const start = (
   let silentBeats = 0
   let stop = () => {}
   const beat = () => {
-    if (silentBeats === mostSilentBeats) return on.silence()
+    if (silentBeats === maxSilentBeats) return on.silence()
     stop = after(intervalMs, beat)
     on.beat(silentBeats++)
   }

@@ -3,21 +3,220 @@
  *
  * @module
  */
-import { type Context, Effect } from "effect"
 import { Buffer } from "node:buffer"
+import { type Context, Effect } from "effect"
 import { bindMetric } from "../../internal/bindMetric.ts"
+import type { Timers } from "../../internal/time/Timers.ts"
+import * as Address from "../../model/Address.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import type { Recorder } from "../../model/Trace.ts"
-import type { Timers } from "../../internal/time/Timers.ts"
-import type { Envelope } from "../contract.ts"
-import { CoalescingDelay } from "./CoalescingDelay.ts"
+import type { Envelope } from "../Network.ts"
 import type { Connection } from "./Connection.ts"
-import { haveSameRoute, IdleSend } from "./IdleSend.ts"
 import * as metrics from "./metrics.ts"
-import { Queue, type Waiting } from "./Queue.ts"
 import type { Settings } from "./settings.ts"
 import type { Warn } from "./throttledWarnings.ts"
-import { type Encoder, overhead } from "./Wire.ts"
+import { type Encoder, join, overhead } from "./Wire.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The queue of datagrams for a peer.
+
+/** A queued datagram: its addresses, its JSON, and the size of that in bytes. */
+interface Waiting {
+  readonly from: Address.Address
+  readonly to: Address.Address
+  readonly text: string
+  readonly bytes: number
+}
+
+/** A frame and its size. */
+interface Frame {
+  readonly text: string
+  readonly bytes: number
+}
+
+/**
+ * A bounded queue, oldest first. When it is full, it drops the oldest datagrams. The latest message of a node matters
+ * most (a current heartbeat, the highest ballot), and the oldest one has most likely been repeated since.
+ */
+export class Queue {
+  private items: Array<Waiting | undefined> = []
+  private first = 0
+  private waitingBytes = 0
+  private readonly maxBytes: number
+  private readonly maxDatagrams: number
+
+  constructor(maxBytes: number, maxDatagrams: number) {
+    this.maxBytes = maxBytes
+    this.maxDatagrams = maxDatagrams
+  }
+
+  get length(): number {
+    return this.items.length - this.first
+  }
+
+  /** The size of the queued datagrams in bytes, without the overhead of a frame. */
+  get bytes(): number {
+    return this.waitingBytes
+  }
+
+  /** Appends a datagram, and returns the oldest ones that had to be dropped for it. */
+  push(datagram: Waiting): ReadonlyArray<Waiting> {
+    this.items.push(datagram)
+    this.waitingBytes += datagram.bytes
+    const gone: Array<Waiting> = []
+    while (this.waitingBytes > this.maxBytes || this.length > this.maxDatagrams) {
+      const oldest = this.shift()
+      if (oldest === undefined) break
+      gone.push(oldest)
+    }
+    return gone
+  }
+
+  /**
+   * Takes the oldest datagrams that fit into a frame of `maxBytes`, but at least one; `undefined` if the queue is
+   * empty.
+   */
+  takeFrame(maxBytes: number): Frame | undefined {
+    const texts: Array<string> = []
+    let bytes = overhead.frame
+    for (let next = this.shift(); next !== undefined; next = this.shift()) {
+      texts.push(next.text)
+      bytes += next.bytes
+      if (bytes + overhead.datagram + (this.items[this.first]?.bytes ?? 0) > maxBytes) break
+      if (this.length > 0) bytes += overhead.datagram
+    }
+    return texts.length > 0 ? { text: join(texts), bytes } : undefined
+  }
+
+  /** Empties the queue, and returns its datagrams. */
+  clear(): ReadonlyArray<Waiting> {
+    const gone: Array<Waiting> = []
+    for (let next = this.shift(); next !== undefined; next = this.shift()) gone.push(next)
+    return gone
+  }
+
+  private shift(): Waiting | undefined {
+    const oldest = this.items[this.first]
+    if (oldest === undefined) return undefined
+    this.items[this.first++] = undefined
+    this.waitingBytes -= oldest.bytes
+    // Free the used slots once they are half of the array. So a removal moves one item on average, at most.
+    if (this.first * 2 >= this.items.length) {
+      this.items = this.items.slice(this.first)
+      this.first = 0
+    }
+    return oldest
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Delays low-priority messages so that they can share a frame. Nagle's algorithm does the same for the small segments
+// of a terminal session (RFC 896, 1984).
+
+/** The longest delay: enough for several commits on a local network. */
+const maxDelayMs = 25
+
+/** A queue of this size need not wait: the cost of its frame is small beside that of its messages. */
+const enoughBytes = 65_536
+
+/** One delay at a time. `onEnd` runs when it is over. */
+class CoalescingDelay {
+  private stopTimer: (() => void) | undefined
+  private readonly enough: Pick<Queue, "bytes" | "length">
+  private readonly timers: Timers
+  private readonly onEnd: () => void
+
+  constructor(
+    { queuedBytes, queuedDatagrams }: Pick<Settings, "queuedBytes" | "queuedDatagrams">,
+    timers: Timers,
+    onEnd: () => void,
+  ) {
+    // At most half the queue, so that no message is dropped because it waited.
+    this.enough = { bytes: Math.min(enoughBytes, queuedBytes / 2), length: queuedDatagrams / 2 }
+    this.timers = timers
+    this.onEnd = onEnd
+  }
+
+  /** Starts the delay unless it is running. Returns false if the queue is long enough to be sent at once. */
+  start({ bytes, length }: Pick<Queue, "bytes" | "length">): boolean {
+    if (bytes >= this.enough.bytes || length >= this.enough.length) return false
+    this.stopTimer ??= this.timers.after(maxDelayMs, () => {
+      this.stopTimer = undefined
+      this.onEnd()
+    })
+    return true
+  }
+
+  /** Ends the delay without a call to `onEnd`. */
+  cancel(): void {
+    this.stopTimer?.()
+    this.stopTimer = undefined
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Holds back a message, and sends it only if no other goes the same way within a moment.
+
+/**
+ * How long to wait: several round trips on a local network. When writes stop, followers learn this much later that the
+ * last slot is decided, and so do the clients that watch there.
+ */
+const idleMs = 10
+
+/**
+ * The wait after a long datagram, beside which one more costs little. Followers would otherwise learn of a long entry's decision
+ * just ahead of the next entry, and apply one before they store the other.
+ */
+const [longBytes, afterLongMs] = [65_536, 3]
+
+/** Holds one datagram, and passes it to `send` when the time is over. */
+class IdleSend {
+  private held: Envelope | undefined
+  private waitMs = idleMs
+  private stopTimer = () => {}
+  private readonly timers: Timers
+  private readonly send: (envelope: Envelope) => void
+
+  constructor(timers: Timers, send: (envelope: Envelope) => void) {
+    this.timers = timers
+    this.send = send
+  }
+
+  /** Notes the size of a datagram that leaves. */
+  sent(bytes: number): void {
+    this.waitMs = bytes < longBytes ? idleMs : afterLongMs
+  }
+
+  /** Holds a datagram, and returns the one that it replaces. The timer of that one goes on for the new one. */
+  hold(envelope: Envelope): Envelope | undefined {
+    const { held } = this
+    this.held = envelope
+    if (held === undefined) this.stopTimer = this.timers.after(this.waitMs, this.end)
+    return held
+  }
+
+  /** Returns the datagram, and holds it no longer. */
+  take(): Envelope | undefined {
+    const { held } = this
+    if (held === undefined) return undefined
+    this.held = undefined
+    this.stopTimer()
+    return held
+  }
+
+  private readonly end = () => {
+    const { held } = this
+    this.held = undefined
+    if (held !== undefined) this.send(held)
+  }
+}
+
+/** Whether two datagrams go from the same role to the same role. */
+const haveSameRoute = (a: Envelope, b: Envelope): boolean =>
+  Address.equals(a.from, b.from) && Address.equals(a.to, b.to)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Sends messages to one peer.
 
 /** What all peers of a node share. */
 export interface Shared {

@@ -5,25 +5,114 @@
  */
 import { randomUUID } from "node:crypto"
 import { Cause, Clock, Context, Effect, FiberMap, FiberSet, Layer, Metric, type Scope } from "effect"
+import { bindMetric } from "../../internal/bindMetric.ts"
+import { monotonicMs } from "../../internal/time/monotonicMs.ts"
+import { Timers } from "../../internal/time/Timers.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { Recorder } from "../../model/Trace.ts"
-import { Timers } from "../../internal/time/Timers.ts"
 import { type Envelope, Network, type NetworkService, NodeIdTaken } from "../Network.ts"
-import type { Admission } from "./Admission.ts"
 import { Closed, isRefusal, refusals } from "./Closed.ts"
-import * as ThrottledWarnings from "./throttledWarnings.ts"
 import type { Connection } from "./Connection.ts"
-import { dial } from "./dial.ts"
+import { dial, identify } from "./dial.ts"
 import * as Handshake from "./Handshake.ts"
-import { identify } from "./identify.ts"
+import * as Heartbeat from "./Heartbeat.ts"
 import { listen } from "./listener.ts"
 import * as metrics from "./metrics.ts"
-import { DuplicateNames } from "./DuplicateNames.ts"
 import { Peer } from "./Peer.ts"
 import type { ListenFailed } from "./port.ts"
-import { receive } from "./receive.ts"
-import { checkUrl, type InvalidNetwork, type Options, resolveOptions } from "./settings.ts"
+import {
+  type Admission,
+  checkUrl,
+  type InvalidNetwork,
+  type Options,
+  resolveOptions,
+  type Settings,
+} from "./settings.ts"
+import * as ThrottledWarnings from "./throttledWarnings.ts"
+import { limiter } from "./throttledWarnings.ts"
 import * as Wire from "./Wire.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Detects two processes that use the name of one node at the same time.
+
+/** A process: the random text that identifies it, and the address from which it connects. */
+interface Process {
+  readonly life: string
+  readonly address: string
+}
+
+/** The last two processes of each peer. */
+class DuplicateNames {
+  private readonly last = new Map<NodeId, readonly [current: Process, former?: Process]>()
+
+  /**
+   * Records that a process has connected as this peer. If the former process connects again after another one has, both
+   * are running. Then it returns their addresses.
+   */
+  connected(peer: NodeId, process: Process): string | undefined {
+    const [current, former] = this.last.get(peer) ?? []
+    if (current?.life === process.life) return undefined
+    this.last.set(peer, current === undefined ? [process] : [process, current])
+    return current !== undefined && former?.life === process.life
+      ? `${process.address} and ${current.address}`
+      : undefined
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Receives the frames of a peer after the handshake.
+
+/** What all connections of a node share. */
+interface Shared {
+  readonly settings: Settings
+  readonly context: Context.Context<never>
+  readonly timers: Timers
+  readonly clock: Clock.Clock
+}
+
+const malformed = new Closed({
+  end: "Malformed",
+  problem: "the frame is not a JSON array of [from role, from instance, to role, to instance, message]",
+})
+
+/**
+ * Passes the peer's datagrams to `deliver` until the connection ends. It ends when the peer closes it, sends something
+ * that is not a frame, sends frames too fast, or falls silent. Fails with that reason.
+ */
+const receive = (
+  connection: Connection,
+  peer: NodeId,
+  { clock, context, settings, timers }: Shared,
+  deliver: (envelope: Envelope) => void,
+): Effect.Effect<never, Closed> =>
+  Effect.suspend(() => {
+    const countFrames = bindMetric(metrics.frames(peer, "in"), context)
+    const countBytes = bindMetric(metrics.bytes(peer, "in"), context)
+    const isWithinRate = limiter(settings.framesPerSecond, () => monotonicMs(clock))
+    const problem = `more than ${settings.framesPerSecond} frames within a second`
+    const heartbeat = Heartbeat.start(timers, settings.heartbeatMs, {
+      // The connecting side pings, so this side hears from it without asking.
+      beat: () => {},
+      silence: () => connection.close(new Closed({ end: "Silent", problem: "nothing was heard for three heartbeats" })),
+    })
+    connection.listen({
+      sign: () => {
+        heartbeat.heard()
+        if (!isWithinRate()) connection.close(new Closed({ end: "TooFast", problem }))
+      },
+      text: (text, size) => {
+        countFrames(1)
+        countBytes(size)
+        const datagrams = Wire.decode(text)
+        if (datagrams === undefined) return connection.close(malformed)
+        for (const datagram of datagrams) deliver(Wire.open(datagram, peer, settings.self))
+      },
+    })
+    return Effect.ensuring(connection.ended, Effect.sync(heartbeat.stop))
+  })
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The network of nodes that run as separate processes.
 
 /** How often the log repeats why a member is refused. */
 const wrongMembersMs = 60_000

@@ -7,19 +7,46 @@
  *
  * @module
  */
-import { Effect, type Scope } from "effect"
 import type { Buffer } from "node:buffer"
 import * as http from "node:http"
 import * as https from "node:https"
 import type { Socket } from "node:net"
-// @ts-types="@types/ws"
+import { Effect, type Scope } from "effect"
 import type { WebSocket, WebSocketServer } from "ws"
-import { allowPlaintext } from "./allowPlaintext.ts"
 import { Closed } from "./Closed.ts"
 import { Connection, socketOptions } from "./Connection.ts"
-import { secured, type Tls } from "./pem.ts"
 import * as Port from "./port.ts"
+import { secured, type Tls } from "./tls.ts"
 import { ws } from "./ws.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Accepts connections with and without TLS on one port, while a cluster turns TLS on or off.
+
+/**
+ * The first byte of a TLS connection, which begins with a handshake record (RFC 8446, 5.1). HTTP never begins with it.
+ */
+const handshake = 0x16
+
+/** Makes an HTTPS server accept connections without TLS too. */
+const allowPlaintext = (server: https.Server): https.Server => {
+  const secure = server.listeners("connection")
+  server.removeAllListeners("connection")
+  return server.on("connection", (socket: Socket) => {
+    socket.once("readable", () => {
+      const first: Uint8Array | null = socket.read()
+      if (first === null) return socket.destroy()
+      socket.unshift(first)
+      // The server reads HTTP once a connection is secure. Here it does so at once.
+      if (first[0] !== handshake) return server.emit("secureConnection", socket)
+      for (const listener of secure) Reflect.apply(listener, server, [socket])
+    })
+  })
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A port that accepts WebSockets.
+
+// @ts-types="@types/ws"
 
 /** How long this side waits for the other's close frame, and for its last bytes. */
 export const closeTimeoutMs = 500

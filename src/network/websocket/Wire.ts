@@ -11,7 +11,7 @@ import { Schema } from "effect"
 import type * as Address from "../../model/Address.ts"
 import * as JsonText from "../../model/JsonText.ts"
 import type { NodeId } from "../../model/NodeId.ts"
-import type { Envelope } from "../contract.ts"
+import type { Envelope } from "../Network.ts"
 
 /** A range of protocol versions, including both ends. The handshake is part of the protocol. */
 export interface Versions {

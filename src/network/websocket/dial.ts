@@ -6,21 +6,42 @@
  *
  * @module
  */
+import { checkServerIdentity } from "node:tls"
 import { Clock, Effect, Metric, Schedule, type Scope } from "effect"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
+import type { NodeId } from "../../model/NodeId.ts"
 import { Closed, isMisfit, isRefusal } from "./Closed.ts"
 import { Connection, socketOptions, withoutMask } from "./Connection.ts"
-import { type Failure, isOfTls, isPlain, problemOf } from "./tlsFailures.ts"
 import * as Handshake from "./Handshake.ts"
-import { identify } from "./identify.ts"
-import { closeTimeoutMs } from "./WebSocketPort.ts"
+import * as Heartbeat from "./Heartbeat.ts"
 import * as metrics from "./metrics.ts"
 import type { Peer } from "./Peer.ts"
-import { secured } from "./pem.ts"
-import * as Heartbeat from "./Heartbeat.ts"
 import type { Settings } from "./settings.ts"
+import { type Failure, isOfTls, isPlain, problemOf, secured } from "./tls.ts"
+import { closeTimeoutMs } from "./WebSocketPort.ts"
 import { ws } from "./ws.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Checks that a certificate belongs to the peer that shows it. Otherwise any node could use its own to pass for
+// another.
+
+/** Fails if the other side's certificate is not the peer's. */
+export const identify = (
+  peer: NodeId,
+  { certificate }: Pick<Connection, "certificate">,
+  { tls }: Settings,
+): Effect.Effect<void, Closed> => {
+  const name = tls?.names?.(peer)
+  if (name === undefined || certificate === undefined) return Effect.void
+  if (checkServerIdentity(name, certificate.toLegacyObject()) === undefined) return Effect.void
+  const names = certificate.subjectAltName ?? "no name"
+  const problem = `the certificate of "${peer}" must be for ${name}, but it is for ${names}`
+  return Effect.fail(new Closed({ end: "WrongProof", problem }))
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Keeps this node connected to a peer.
 
 /** The longest message that a peer may send back on this connection. It sends only its part of the handshake. */
 const answerBytes = 4096

@@ -3,13 +3,61 @@
  *
  * @module
  */
-import { Schema } from "effect"
+import { Predicate, Schema } from "effect"
 import * as Address from "../../model/Address.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { send } from "../../role/Command.ts"
 import * as Message from "../../role/Message.ts"
 import * as Role from "../../role/Role.ts"
-import { Ended, Numbered } from "./numbers.ts"
+import type { Part } from "./messages.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Each initiator numbers its transactions. So a few numbers can say which of them have ended, in place of their records.
+
+/** A transaction of an initiator. Its name may be used again, but its number never is. */
+export const Numbered = Schema.Struct({ name: Schema.String, number: Schema.Natural })
+export type Numbered = typeof Numbered.Type
+
+/** The instance of the roles that run a transaction: `shop#4/order-17`. */
+export const instanceOf = (initiator: string, { name, number }: Numbered): string => `${initiator}#${number}/${name}`
+
+const numbered = /^([^#/]+)#(\d+)\//
+
+/** The initiator and the number in an instance. Transactions of older versions have no number. */
+export const numberOf = (instance: string): { readonly initiator: string; readonly number: number } | undefined => {
+  const [, initiator, digits] = numbered.exec(instance) ?? []
+  return initiator === undefined ? undefined : { initiator, number: Number(digits) }
+}
+
+/** The transaction of an instance, as resources know it: `shop/order-17`. */
+export const transactionOf = (instance: string): string => instance.replace(numbered, "$1/")
+
+/** The transactions of one initiator that have ended at all participants: those below `below`, except some. */
+export const Ended = Schema.Struct({ below: Schema.Natural, except: Schema.Array(Schema.Natural) })
+export type Ended = typeof Ended.Type
+
+/** No transaction has ended. */
+export const noneEnded: Ended = { below: 0, except: [] }
+
+/** The most transactions that one message lists. */
+export const maxListed = 4096
+
+/** All below `next` that are not `open`, as far as one message can say it. `open` must ascend. */
+export const endedOf = (next: number, open: ReadonlyArray<number>): Ended => ({
+  below: open[maxListed] ?? next,
+  except: open.slice(0, maxListed),
+})
+
+/** Whether the transaction with this number is among them. */
+export const hasEnded = ({ below, except }: Ended, number: number): boolean =>
+  number < below && !except.includes(number)
+
+/** Whether one set is newer than another of the same initiator. These sets only grow. */
+export const isNewer = (one: Ended, other: Ended): boolean =>
+  one.below - one.except.length > other.below - other.except.length
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The messages by which nodes find out which records they may delete, and the role that carries them.
 
 /** An initiator asks a member to finish transactions whose outcome it knows, and says which have ended everywhere. */
 export const Finish = Message.make("Finish", { transactions: Schema.Array(Numbered), ended: Ended })
@@ -36,3 +84,17 @@ export const Courier: Role.Role<object, Post> = Role.make("Courier", {
     },
   },
 })
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Tells the work of two calls apart, without keeping it.
+
+const withSortedKeys = (_: string, value: unknown): unknown =>
+  Predicate.isObject(value) ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => a < b ? -1 : 1)) : value
+
+/** The 32-bit FNV-1a hash of the parts' JSON, whatever the order of their keys. Disks hold it, so it must never change. */
+export const fingerprintOf = (parts: ReadonlyArray<Part>): number => {
+  const text = JSON.stringify(parts, withSortedKeys)
+  let hash = 0x811c9dc5
+  for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193)
+  return hash >>> 0
+}

@@ -7,7 +7,7 @@ import { Effect, Schema, SubscriptionRef } from "effect"
 import { NodeId } from "../../model/NodeId.ts"
 import type { Retirement } from "../../runtime/Retirement.ts"
 import { type Contents, Storage, StorageError, type StorageService } from "../../storage/Storage.ts"
-import { Ended, hasEnded, isNewer, noneEnded, numberOf, transactionOf } from "./numbers.ts"
+import { Ended, hasEnded, isNewer, noneEnded, numberOf, transactionOf } from "./collecting.ts"
 
 /** A map on the disk, one cell per entry. */
 export class Cells<A extends Schema.Json | object> {

@@ -3,11 +3,12 @@
  *
  * @module
  */
-import { Clock, Effect, Equal, FiberSet, Schema, type Scope } from "effect"
+import { Clock, Deferred, Effect, Equal, Fiber, FiberMap, FiberSet, Option, Schedule, Schema, type Scope } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
 import type { Network, NodeIdTaken } from "../../network/Network.ts"
+import * as GroupCommit from "../../runtime/GroupCommit.ts"
 import * as Node from "../../runtime/Node.ts"
-import { Storage, type StorageError } from "../../storage/Storage.ts"
+import { Storage, type StorageError, type StorageService } from "../../storage/Storage.ts"
 import {
   type AtomicCommitService,
   InDoubt,
@@ -16,16 +17,313 @@ import {
   Resource,
   type Work,
 } from "../AtomicCommit.ts"
-import { Courier } from "./collecting.ts"
-import { collect } from "./collectorLayer.ts"
+import {
+  Courier,
+  type Ended,
+  endedOf,
+  fingerprintOf,
+  Finish,
+  Finished,
+  hasEnded,
+  instanceOf,
+  isNewer,
+  maxListed,
+  noneEnded,
+  type Numbered,
+  Post,
+  transactionOf,
+} from "./collecting.ts"
 import { participantsOf } from "./coordinating.ts"
-import { fingerprintOf } from "./fingerprint.ts"
-import { Initiator } from "./initiatorLayer.ts"
 import * as Ledger from "./ledgerLayer.ts"
-import { BeginCommit, type Decided, type Part } from "./messages.ts"
-import { instanceOf, transactionOf } from "./numbers.ts"
-import { type Recovered, serve } from "./resourceLayer.ts"
-import { sharedDisk } from "./sharedDiskLayer.ts"
+import type { Begun } from "./ledgerLayer.ts"
+import { BeginCommit, Decided, type Part, Prepare, Vote } from "./messages.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Follows the transactions that a node has begun: until they have an outcome, until all participants have finished
+// them, and until their outcomes expire.
+
+interface Open {
+  readonly name: string
+  readonly begun: Begun
+  readonly decided: Deferred.Deferred<Outcome>
+  outcome?: Outcome
+  /** The participants that have not finished it. */
+  readonly missing: Set<NodeId>
+}
+
+/** The initiator's side of the collection of records. */
+class Initiator {
+  readonly #ledger: Ledger.Ledger
+  readonly #keepMs: number
+  readonly #clock: Clock.Clock
+  /** By number. */
+  readonly #open = new Map<number, Open>()
+  /** The transactions whose outcomes will expire, by name, the oldest first. */
+  readonly #expiring = new Map<string, { readonly begun: Begun; readonly atMs: number }>()
+  /** What each member has retired. */
+  readonly #confirmed = new Map<NodeId, Ended>()
+  #isDirty = false
+
+  constructor(ledger: Ledger.Ledger, keepMs: number, clock: Clock.Clock) {
+    this.#ledger = ledger
+    this.#keepMs = keepMs
+    this.#clock = clock
+    for (const [name, begun] of ledger.begun.all) if (begun.outcome !== undefined) this.#expireLater(name, begun)
+  }
+
+  /** Opens a transaction. The returned function reports its outcome, once this node's resource has applied it. */
+  follow(name: string, begun: Begun): (outcome: Outcome) => Effect.Effect<unknown> {
+    const open: Open = { name, begun, decided: Deferred.makeUnsafe(), missing: new Set(begun.participants) }
+    this.#open.set(begun.number, open)
+    return (outcome) => Deferred.succeed(open.decided, open.outcome = outcome)
+  }
+
+  /** Waits for the outcome of a transaction that the ledger holds at this moment. */
+  outcomeOf({ number, outcome }: Begun): Effect.Effect<Outcome> {
+    if (outcome !== undefined) return Effect.succeed(outcome)
+    const open = this.#open.get(number)
+    return open === undefined
+      ? Effect.die(new Error(`nobody follows transaction ${number}`))
+      : Deferred.await(open.decided)
+  }
+
+  /** Takes a member's answer. */
+  finished(member: NodeId, { ended, transactions }: Finished): void {
+    if (isNewer(ended, this.#confirmedBy(member))) this.#confirmed.set(member, ended)
+    for (const { number } of transactions) {
+      const open = this.#open.get(number)
+      open?.missing.delete(member)
+      if (open?.outcome === undefined || open.missing.size > 0) continue
+      this.#open.delete(number)
+      this.#ledger.begun.set(open.name, { ...open.begun, outcome: open.outcome })
+      this.#expireLater(open.name, open.begun)
+      this.#isDirty = true
+    }
+  }
+
+  /** Drops the outcomes that have expired, and returns the request for each member that needs one. */
+  round(members: ReadonlyArray<NodeId>): Effect.Effect<ReadonlyArray<readonly [NodeId, Finish]>, StorageError> {
+    const open = [...this.#open.values()]
+    const ended = endedOf(this.#ledger.next(), [...this.#open.keys()].sort((a, b) => a - b))
+    const requests = members.flatMap((member) => {
+      const transactions = open.filter(({ missing, outcome }) => outcome !== undefined && missing.has(member))
+        .slice(0, maxListed).map(({ begun, name }): Numbered => ({ name, number: begun.number }))
+      const hasNews = transactions.length > 0 || isNewer(ended, this.#confirmedBy(member))
+      return hasNews ? [[member, Finish({ transactions, ended })] as const] : []
+    })
+    // The members delete their records on this word, so the outcomes must be on this disk first.
+    const sync = this.#isDirty ? this.#ledger.sync : Effect.void
+    this.#isDirty = false
+    return sync.pipe(Effect.andThen(this.#ledger.begun.delete(this.#takeExpired())), Effect.as(requests))
+  }
+
+  /** A name is free again only when no participant has a record under it, which it could take for the next one's. */
+  #takeExpired(): ReadonlyArray<string> {
+    const names: Array<string> = []
+    for (const [name, { atMs, begun: { number, participants } }] of this.#expiring) {
+      if (atMs > this.#nowMs) break
+      if (!participants.every((member) => hasEnded(this.#confirmedBy(member), number))) continue
+      this.#expiring.delete(name)
+      names.push(name)
+    }
+    return names
+  }
+
+  #expireLater(name: string, begun: Begun): void {
+    if (this.#keepMs < Infinity) this.#expiring.set(name, { begun, atMs: this.#nowMs + this.#keepMs })
+  }
+
+  #confirmedBy(member: NodeId): Ended {
+    return this.#confirmed.get(member) ?? noneEnded
+  }
+
+  /** A wall clock could jump, and end a promise early. */
+  get #nowMs(): number {
+    return Number(this.#clock.monotonicTimeNanosUnsafe()) / 1e6
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Connects a node's participant, which is a pure role, to its resource, whose calls take time and may fail.
+
+/** A node's participant and its resource. Both calls wait until the resource has applied the outcome. */
+interface Served {
+  /** Begins a transaction unless it has begun. */
+  readonly begin: (instance: string, request: BeginCommit) => Effect.Effect<Decided>
+  /** Aborts a transaction unless the participant has voted yes. */
+  readonly finish: (instance: string) => Effect.Effect<Decided>
+}
+
+/** The work that the resource had prepared before the node started, by the names under which it holds that. */
+interface Recovered {
+  /** The instances whose participant knows the outcome, or must find it out. */
+  readonly instances: ReadonlyMap<string, string>
+  /** The outcomes of the other transactions. */
+  readonly outcomes: ReadonlyMap<string, Outcome>
+}
+
+/** Serves the participant of a node, with one fiber per open transaction. */
+const serve: (
+  node: Node.Node,
+  ledger: Ledger.Ledger,
+  recovered: Recovered,
+  stepTimeoutMs: number,
+) => Effect.Effect<Served, Node.InvalidNode, Resource | Scope.Scope> = Effect.fnUntraced(
+  function* (node, ledger, recovered, stepTimeoutMs) {
+    const resource = yield* Resource
+    const open = yield* FiberMap.make<string>()
+    const fork = yield* FiberMap.runtime(open)()
+    const waiting = new Map<string, Set<(decided: Effect.Effect<Decided>) => void>>()
+
+    /** Repeats a message until the participant answers with the outcome. A role that crashes loses its mailbox. */
+    const ask = (instance: string, message: BeginCommit | Vote): Effect.Effect<Decided> =>
+      Effect.callback<Decided>((resume) => {
+        const askers = waiting.get(instance) ?? new Set()
+        waiting.set(instance, askers.add(resume))
+        endpoint.send("Participant", instance, message)
+        return Effect.sync(() => {
+          askers.delete(resume)
+          if (waiting.get(instance)?.size === 0) waiting.delete(instance)
+        })
+      }).pipe(Effect.timeout(stepTimeoutMs), Effect.eventually)
+
+    const prepare = (transaction: string, work: Schema.Json): Effect.Effect<Vote["vote"]> =>
+      Effect.suspend(() => resource.prepare(transaction, work)).pipe(
+        Effect.timeout(stepTimeoutMs),
+        Effect.tapCause((cause) =>
+          Effect.logWarning(`${node.id} could not prepare ${transaction}, and votes no`, cause)
+        ),
+        Effect.catchCause(() => Effect.succeed("no" as const)),
+      )
+
+    const apply = (transaction: string, outcome: Outcome) => {
+      const action = outcome === "committed" ? "commit" : "abort"
+      return Effect.suspend(() => resource[action](transaction)).pipe(
+        Effect.tapCause((cause) =>
+          Effect.logWarning(`${node.id} could not ${action} ${transaction}, and will try again`, cause)
+        ),
+        Effect.sandbox,
+        Effect.retry(Schedule.spaced(stepTimeoutMs)),
+      )
+    }
+
+    const takePart = Effect.fnUntraced(function* (instance: string, name: string, voting: Effect.Effect<Vote["vote"]>) {
+      // The resource must not run within the participant's step.
+      yield* Effect.yieldNow
+      const { outcome } = yield* ask(instance, Vote({ vote: yield* voting }))
+      yield* apply(name, outcome)
+    })
+
+    const endpoint = yield* node.endpoint({
+      name: "Resource",
+      receives: [Prepare, Decided],
+      onMessage: (message, { instance }) => {
+        const transaction = transactionOf(instance)
+        if (message._tag === "Decided") {
+          const askers = waiting.get(instance) ?? []
+          waiting.delete(instance)
+          for (const resume of askers) resume(Effect.succeed(message))
+        } else if (ledger.orphans.all.has(transaction)) endpoint.send("Participant", instance, Vote({ vote: "no" }))
+        else {
+          fork(transaction, takePart(instance, transaction, prepare(transaction, message.work)), {
+            onlyIfMissing: true,
+          })
+        }
+      },
+    })
+    // The participant ignores this vote if its yes reached the disk before the crash.
+    for (const [name, instance] of recovered.instances) {
+      fork(transactionOf(name), takePart(instance, name, Effect.succeed("no")))
+    }
+    for (const [name, outcome] of recovered.outcomes) fork(transactionOf(name), apply(name, outcome))
+
+    const applied = Effect.fnUntraced(function* (instance: string, message: BeginCommit | Vote) {
+      const decided = yield* ask(instance, message)
+      yield* Fiber.awaitAll(Option.toArray(yield* FiberMap.get(open, transactionOf(instance))))
+      return decided
+    })
+    return { begin: applied, finish: (instance) => applied(instance, Vote({ vote: "no" })) }
+  },
+)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Deletes the records of transactions that have ended at all their participants.
+
+/** The parts of a node that its collector works with. */
+interface CollectorParts {
+  readonly node: Node.Node
+  readonly ledger: Ledger.Ledger
+  readonly initiator: Initiator
+  readonly served: Served
+}
+
+/** Asks the members once per `stepMs`, and answers them. The returned effect fails when the disk does. */
+const collect: (
+  parts: CollectorParts,
+  members: ReadonlyArray<NodeId>,
+  stepMs: number,
+) => Effect.Effect<Effect.Effect<never, StorageError>, Node.InvalidNode, Scope.Scope> = Effect.fnUntraced(
+  function* ({ initiator, ledger, node, served }, members, stepMs) {
+    const fibers = yield* FiberMap.make<NodeId | null, void, StorageError>()
+    const fork = yield* FiberMap.runtime(fibers)()
+    const post = (to: NodeId, message: Finish | Finished) => endpoint.send("Courier", "", Post({ to, message }))
+
+    /** Returns whether to report the transaction. One that is still in doubt is asked for again; a retired one is not. */
+    const finish = Effect.fnUntraced(function* (from: NodeId, transaction: Numbered) {
+      const instance = instanceOf(from, transaction)
+      if (ledger.retirement.isRetired(instance)) return false
+      return Option.isSome(yield* Effect.timeoutOption(served.finish(instance), stepMs))
+    })
+
+    const answer = Effect.fnUntraced(function* (from: NodeId, { ended, transactions: asked }: Finish) {
+      yield* ledger.retire(from, ended)
+      const transactions = yield* Effect.filter(asked, (one) => finish(from, one), { concurrency: "unbounded" })
+      // The participant's record now keeps an orphan from being prepared again.
+      const orphans = transactions.map(({ name }) => `${from}/${name}`).filter((id) => ledger.orphans.all.has(id))
+      yield* ledger.orphans.delete(orphans)
+      post(from, Finished({ transactions, ended }))
+    })
+
+    const endpoint = yield* node.endpoint({
+      name: "Collector",
+      receives: [Finish, Finished],
+      onMessage: (message, { node: from }) => {
+        if (message._tag === "Finished") initiator.finished(from, message)
+        else fork(from, answer(from, message), { onlyIfMissing: true })
+      },
+    })
+
+    const ask = Effect.gen(function* () {
+      yield* Effect.sleep(stepMs)
+      for (const [member, request] of yield* initiator.round(members)) post(member, request)
+    })
+    fork(null, Effect.forever(ask))
+    return Effect.andThen(FiberMap.join(fibers), Effect.never)
+  },
+)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// One disk for several parts of a node.
+
+/**
+ * The node's disk, with one sync at a time and none after a failure: a sync that fails for one part may have lost the
+ * writes of another. It names each member, because a spread would miss those of a class.
+ */
+export const sharedDisk: Effect.Effect<StorageService, never, Storage> = Effect.gen(function* () {
+  const storage = yield* Storage
+  const commit = yield* GroupCommit.make(storage)
+  const { deletesCells = false, texts } = storage
+  return {
+    load: Effect.suspend(() => storage.load),
+    write: (writes) => storage.write(writes),
+    sync: commit([]),
+    deletesCells,
+    ...texts && { texts },
+  }
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Puts a node of a commit protocol together: its roles, its resource, its ledger and its collector.
 
 /** The options of a node, checked. */
 export interface Settings {

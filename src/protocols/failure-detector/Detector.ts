@@ -6,9 +6,26 @@
 import { type Duration, Schema } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
 import { broadcastToPeers, emit, reply, setTimer } from "../../role/Command.ts"
+import * as Message from "../../role/Message.ts"
 import * as Role from "../../role/Role.ts"
+import { Suspecting } from "../DetectorRole.ts"
 import type { Criterion } from "./Criterion.ts"
-import { Alive, AreYouAlive, Suspecting } from "./messages.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The messages and events of failure detectors.
+
+export { Suspecting } from "../DetectorRole.ts"
+
+/** A heartbeat: the sender is up. Sent regularly (push), or as an answer (pull). */
+export const Alive = Message.make("Alive", {})
+export type Alive = typeof Alive.Type
+
+/** A member asks another whether it is up. */
+export const AreYouAlive = Message.make("AreYouAlive", {})
+export type AreYouAlive = typeof AreYouAlive.Type
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The failure detector: listens to all other members, and suspects those that are silent for too long.
 
 /** A detector's record of one member. */
 export interface Watch<Memory> {

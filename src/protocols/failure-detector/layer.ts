@@ -7,8 +7,8 @@ import { Effect, Layer, type Scope } from "effect"
 import type { Network, NodeIdTaken } from "../../network/Network.ts"
 import * as Node from "../../runtime/Node.ts"
 import type { Storage } from "../../storage/Storage.ts"
-import { FailureDetector, type FailureDetectorService } from "../FailureDetector.ts"
 import type { Detector, InvalidDetector } from "../DetectorRole.ts"
+import { FailureDetector, type FailureDetectorService } from "../FailureDetector.ts"
 import { observe } from "../Suspicions.ts"
 
 export { observe }

@@ -3,9 +3,9 @@
  *
  * @module
  */
-export * from "./Criterion.ts"
+export { type Criterion } from "./Criterion.ts"
 export * from "./Detector.ts"
 export * from "./layer.ts"
-export * from "./messages.ts"
+
 export * as Phi from "./phi.ts"
 export * from "./settings.ts"

@@ -6,7 +6,38 @@
 import { Schema } from "effect"
 import * as Log from "../../model/Log.ts"
 import type { Criterion } from "./Criterion.ts"
-import { tail } from "./normal.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The upper tail of the standard normal distribution.
+
+/** From this many deviations on, the continued fraction converges quickly, and the series loses precision. */
+const far = 3
+
+const density = (deviations: number): number => Math.exp(-deviations * deviations / 2) / Math.sqrt(2 * Math.PI)
+
+/** One half minus the integral of the density, as a series (Abramowitz and Stegun 1964, 26.2.11). */
+const near = (deviations: number): number => {
+  let sum = 0
+  let term = deviations
+  for (let odd = 3; Math.abs(term) > Number.EPSILON; odd += 2) {
+    sum += term
+    term *= deviations * deviations / odd
+  }
+  return 1 / 2 - density(deviations) * sum
+}
+
+/** Laplace's continued fraction (Abramowitz and Stegun 1964, 26.2.14). */
+const beyond = (deviations: number): number => {
+  let fraction = deviations
+  for (let depth = 100; depth > 0; depth--) fraction = deviations + depth / fraction
+  return density(deviations) / fraction
+}
+
+/** The probability that a normal variable is at least this many standard deviations above its mean. For 0 and above. */
+const tail = (deviations: number): number => deviations < far ? near(deviations) : beyond(deviations)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The criterion of phi accrual (Hayashibara, Défago, Yared and Katayama, "The φ accrual failure detector", SRDS 2004).
 
 const Arrivals = Schema.Struct({
   intervals: Log.schema(Schema.Finite),
@@ -47,14 +78,14 @@ export const phi = (deviations: number): number => -Math.log10(tail(deviations))
 export const maxThreshold = 300
 
 /** The φ of this many deviations is above the highest. */
-const mostDeviations = 37.2
+const maxDeviations = 37.2
 
 /**
  * How many standard deviations late a heartbeat is at a given φ. A heartbeat that is exactly on time has a φ of log 2,
  * so φ must be higher.
  */
 export const deviationsAt = (threshold: number): number => {
-  let [low, high] = [0, mostDeviations]
+  let [low, high] = [0, maxDeviations]
   while (high - low > 1e-9) {
     const middle = (low + high) / 2
     if (phi(middle) < threshold) low = middle

@@ -5,9 +5,9 @@
  */
 import { Duration, Effect } from "effect"
 import { type Detector, InvalidDetector } from "../DetectorRole.ts"
+import { timeout as timeoutCriterion } from "./Criterion.ts"
 import { makeDetector } from "./Detector.ts"
 import { maxThreshold, phiAccrual as phiCriterion } from "./phi.ts"
-import { timeout as timeoutCriterion } from "./timeout.ts"
 
 export { type Detector, InvalidDetector }
 

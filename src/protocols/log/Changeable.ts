@@ -5,14 +5,13 @@
  */
 import type * as Message from "../../role/Message.ts"
 import { throwFirst, unknownOptions } from "../../role/mistakes.ts"
-import { override, type Overrides } from "../../role/override.ts"
 import type { Role } from "../../role/Role.ts"
-import { changeRules, type RuleChange } from "../../role/changeRules.ts"
+import { changeRules, override, type Overrides, type RuleChange } from "../../role/variants.ts"
 import { type LogClaims, namesOfLog } from "../Claims.ts"
 import type { Handling, Rules as LogRules } from "./Action.ts"
+import type { Replaceable } from "./Engine.ts"
 import * as LogProtocol from "./LogProtocol.ts"
 import type { ReplicaOptions } from "./ReplicaOptions.ts"
-import type { Replaceable } from "./restore.ts"
 
 /** How a variant differs from its original. It keeps every claim that it does not state. */
 export interface Changes<State, Receives extends Message.Any, Rules>

@@ -5,7 +5,7 @@
  */
 import { Schema } from "effect"
 import * as Ballot from "../../model/Ballot.ts"
-import { CheckedJson } from "../../model/CheckedJson.ts"
+import { CheckedJson } from "../../model/Json.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import * as JsonText from "../../model/JsonText.ts"
 import * as Log from "../../model/Log.ts"

@@ -11,10 +11,9 @@ import type { Storage } from "../../storage/Storage.ts"
 import { type LogClaims, usualOfLog } from "../Claims.ts"
 import { ReplicatedLog, type ReplicatedLogService } from "../ReplicatedLog.ts"
 import type { Rules } from "./Action.ts"
-import type { Engine } from "./Engine.ts"
+import type { Engine, Replaceable } from "./Engine.ts"
 import { check, type Invalid, make as makeNode, type Options, type Protocol, type Refused } from "./layer.ts"
 import type { ReplicaOptions } from "./ReplicaOptions.ts"
-import type { Replaceable } from "./restore.ts"
 
 /** A protocol for a replicated log. */
 export interface LogProtocol extends Protocol, LogClaims {

@@ -13,9 +13,9 @@ import { follow } from "./following.ts"
 import type { Image } from "./Image.ts"
 import { CatchUp, Part } from "./messages.ts"
 import type { ReplicaOptions } from "./ReplicaOptions.ts"
-import { noteSent } from "./resending.ts"
 import type { Leads, LogState } from "./state.ts"
 import * as Transfer from "./transfer.ts"
+import { noteSent } from "./transfer.ts"
 
 /** Sends a follower the next parts of the snapshot. */
 export function* sendParts<State extends LogState, Leading extends State & Leads>(

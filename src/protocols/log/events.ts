@@ -5,7 +5,7 @@
  */
 import { Schema } from "effect"
 import { Ballot } from "../../model/Ballot.ts"
-import { CheckedJson } from "../../model/CheckedJson.ts"
+import { CheckedJson } from "../../model/Json.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { Attachment } from "../../model/RowStore.ts"
 import { Slot } from "../../model/Slot.ts"

@@ -8,15 +8,15 @@ import { ignore } from "../../role/Role.ts"
 import type { Situation } from "../../role/Step.ts"
 import type { Action, Common, Rules } from "./Action.ts"
 import { takePart } from "./catchUp.ts"
-import { compact, tellAgain } from "./compacting.ts"
 import * as Event from "./events.ts"
-import { takeOver } from "./handover.ts"
 import { heartbeat } from "./heartbeat.ts"
-import { bind, release } from "./lease.ts"
 import * as Message from "./messages.ts"
 import * as PreVoting from "./prevote.ts"
+import { takeOver } from "./prevote.ts"
 import { propose, withdraw } from "./proposals.ts"
 import * as Reading from "./reading.ts"
+import { bindToLease, releaseLease } from "./reading.ts"
+import { compact, tellAgain } from "./snapshots.ts"
 import type { Leads, LogState, PreCandidate } from "./state.ts"
 
 /** The kinds of messages that every replica receives. */
@@ -100,7 +100,7 @@ export const handlersOf = <State extends LogState, Own>(rules: Rules<State, Own>
   onTimer: {
     Election: (state, situation) => PreVoting.miss(state, situation, rules),
     Heartbeat: ignore,
-    Lease: (state) => release(state),
+    Lease: (state) => releaseLease(state),
   },
   onOfPreCandidate: {
     PreVoted: (state, message, situation) => PreVoting.agreed(state, message, situation, rules),
@@ -116,5 +116,5 @@ export const handlersOf = <State extends LogState, Own>(rules: Rules<State, Own>
 export function* start<State extends LogState>(state: State, rules: Rules<State>): Action<State> {
   yield* setTimer("Election", rules.electionTimeout)
   yield* emit(Event.Leaderless({}))
-  return yield* tellAgain(yield* bind(state, rules))
+  return yield* tellAgain(yield* bindToLease(state, rules))
 }

@@ -16,9 +16,8 @@ import { follow } from "./following.ts"
 import { CatchUp, Confirm, type Heartbeat } from "./messages.ts"
 import { chooses, type Counting } from "./quorums.ts"
 import type { ReplicaOptions } from "./ReplicaOptions.ts"
-import { nextBeat, numbered } from "./resending.ts"
 import { include, type Lead, type Leads, type LogState } from "./state.ts"
-import { received } from "./transfer.ts"
+import { nextBeat, numbered, received } from "./transfer.ts"
 
 /** Follows the leader, and asks it for what is chosen and missing here. */
 export function* heartbeat<State extends LogState, Own>(

@@ -4,25 +4,28 @@
  * @module
  */
 import { Clock, Duration, Effect, Option, Random, type Schema, type Scope, Stream } from "effect"
+import { monotonicMs } from "../../internal/time/monotonicMs.ts"
+import { longRest } from "../../internal/time/rest.ts"
+import { Timers } from "../../internal/time/Timers.ts"
 import * as Ballot from "../../model/Ballot.ts"
 import * as Configuration from "../../model/Configuration.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import * as JsonText from "../../model/JsonText.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { InvalidQuorums, type Quorums } from "../../model/Quorum.ts"
+import type { Slot } from "../../model/Slot.ts"
+import * as Text from "../../model/Text.ts"
 import type { Network, NodeIdTaken } from "../../network/Network.ts"
 import * as Message from "../../role/Message.ts"
 import type { Role } from "../../role/Role.ts"
 import * as Node from "../../runtime/Node.ts"
+import type { NodeFailed } from "../../runtime/Node.ts"
 import { type Contents, Storage, StorageError, type StorageService } from "../../storage/Storage.ts"
-import { monotonicMs } from "../../internal/time/monotonicMs.ts"
-import { Timers } from "../../internal/time/Timers.ts"
-import { configure } from "../configure.ts"
-import * as Detection from "../Suspicions.ts"
 import type { Detector, InvalidDetector } from "../DetectorRole.ts"
 import {
   type CommandCheck,
   CommandTooLong,
+  type CompactOptions,
   LeaderChanged,
   NoLeader,
   NotConfirmed,
@@ -32,19 +35,77 @@ import {
   type ProposeError,
   type ReplicatedLogService,
 } from "../ReplicatedLog.ts"
+import { configure } from "../Roles.ts"
+import * as Detection from "../Suspicions.ts"
 import type { Event } from "./Action.ts"
-import * as Command from "./client/Command.ts"
-import { Feed } from "./client/Feed.ts"
-import { OpenReads } from "./client/OpenReads.ts"
-import { Receivers } from "./client/Receivers.ts"
-import { Requests } from "./client/Requests.ts"
+import { Feed, Receivers } from "./client/Feed.ts"
+import { checkCommand, OpenReads, Requests } from "./client/Requests.ts"
+import { check as checkSnapshot, type Snapshot, type SnapshotDraft } from "./client/Snapshot.ts"
 import { Served } from "./events.ts"
 import { answers } from "./handlers.ts"
-import { Propose, ReadIndex, Resign, Suspect, Withdraw } from "./messages.ts"
+import { type Compact, Propose, ReadIndex, Resign, Suspect, Withdraw } from "./messages.ts"
 import type { ReplicaOptions } from "./ReplicaOptions.ts"
 import { type InvalidPace, type LeaseOptions, type Pace, settle } from "./settings.ts"
-import * as Snapshots from "./snapshotLayer.ts"
+import { Draft } from "./snapshots.ts"
 import { maxWait } from "./transfer.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The side of a log that takes the snapshots of its service.
+
+/** A replica that crashes may forget the request. So the node repeats it until the replica has kept the snapshot. */
+const compactAgain = Duration.seconds(1)
+
+/** Takes the parts of a snapshot that was made without a draft, with pauses for the replica to write them. */
+const fill = Effect.fnUntraced(function* (draft: Draft, [first = "", ...others]: Snapshot["parts"]) {
+  draft.begin(first)
+  for (const part of others) if (draft.add(part)) yield* longRest
+  return draft
+})
+
+/** `send` gives a message to the replica of this node. */
+const makeSnapshot = (
+  feed: Feed<NodeFailed>,
+  receivers: Receivers<NodeFailed>,
+  send: (message: Compact) => void,
+): Required<Pick<ReplicatedLogService, "compact" | "draft">> => {
+  const drafts = new WeakMap<Snapshot, Draft>()
+  const keep: (draft: Draft, options?: CompactOptions) => Effect.Effect<void, NodeFailed> = Effect.fnUntraced(
+    function* (draft, options) {
+      for (const message of draft.repeats()) {
+        send(message)
+        yield* longRest
+      }
+      yield* receivers.letFinish(draft.end)
+      send(options?.dropsAll === true ? { ...draft.whole, dropsAll: true } : draft.whole)
+      yield* Effect.timeoutOrElse(feed.kept(draft.end), { duration: compactAgain, orElse: () => keep(draft, options) })
+    },
+  )
+  return {
+    draft: (end: Slot): SnapshotDraft => {
+      const draft = new Draft(end, send)
+      return {
+        add: (part) => void draft.add(part),
+        finish: (first, attachment) => {
+          draft.begin(first, attachment)
+          const snapshot = { end, parts: Text.lazily(draft.parts), ...attachment && { attachment } }
+          drafts.set(snapshot, draft)
+          return snapshot
+        },
+      }
+    },
+    compact: (snapshot, options) =>
+      Effect.suspend(() => {
+        const draft = drafts.get(snapshot)
+        checkSnapshot(draft ?? snapshot, feed.decidedEnd)
+        return draft === undefined
+          ? Effect.flatMap(fill(new Draft(snapshot.end, send), snapshot.parts), (filled) => keep(filled, options))
+          : keep(draft, options)
+      }),
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A replica on a node, behind the `ReplicatedLog` interface, whatever its protocol.
 
 /** The replicas of a protocol, as a node runs them. */
 export interface Protocol {
@@ -330,7 +391,7 @@ export const run: (
     /** Asks the replica of this node. The answer comes from the replica that decides the command. */
     const propose = (command: Schema.Json): Effect.Effect<Position, ProposeError> =>
       Effect.callback((resume) => {
-        Command.check(command)
+        checkCommand(command)
         const length = JsonLength.of(command)
         if (length > maxLength) return resume(Effect.fail(new CommandTooLong({ length, maxLength })))
         JsonText.remember(command, length)
@@ -360,7 +421,7 @@ export const run: (
       readIndex: Effect.callback((resume) => Effect.sync(reads.open(resume))),
       // A node that has failed has no snapshot to show.
       snapshot: Effect.catch(feed.snapshot, () => Effect.succeedNone),
-      ...Snapshots.make(feed, receivers, (message) => client.send(replica.name, "", message)),
+      ...makeSnapshot(feed, receivers, (message) => client.send(replica.name, "", message)),
       status: Effect.map(Effect.ignore(feed.snapshot), () => feed.status),
       leader: Effect.sync(() => feed.leader),
       leaderChanges: feed.leaderChanges,

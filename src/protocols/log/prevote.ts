@@ -9,13 +9,15 @@
  *
  * @module
  */
-import { broadcastToPeers, emit, randomInt, reply, setTimer } from "../../role/Command.ts"
+import type { NodeId } from "../../model/NodeId.ts"
+import { broadcastToPeers, cancelTimer, emit, randomInt, reply, setTimer } from "../../role/Command.ts"
 import type { Situation } from "../../role/Step.ts"
 import type { Action, Rules } from "./Action.ts"
 import { Leaderless } from "./events.ts"
-import { PreVote, PreVoted, type Suspect } from "./messages.ts"
+import { stepDownAndWait } from "./following.ts"
+import { Handover, PreVote, PreVoted, type Suspect } from "./messages.ts"
 import { elects, needsVotes } from "./quorums.ts"
-import { Follower, followsAny, include, leaderOf, type LogState, PreCandidate } from "./state.ts"
+import { Follower, followsAny, include, leaderOf, type Leads, type LogState, PreCandidate } from "./state.ts"
 
 /** The election timer fired: a follower gives up its silent leader, and a replica without a leader asks for pre-votes. */
 export function* miss<State extends LogState, Own>(
@@ -105,4 +107,44 @@ function* standIfAgreed<State extends LogState, Own>(
   rules: Rules<State, Own>,
 ): Action<State, Own> {
   return areEnough(state, mode, situation, rules) ? yield* rules.stand(state, situation) : state
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Leadership transfer: a leader whose node is about to stop asks another replica to stand at once. So nobody has to wait
+// until the old leader has been silent for long enough ("Consensus: Bridging Theory and Practice", Ongaro 2014, section
+// 3.10).
+//
+// The successor skips the pre-vote: replicas that have not heard of the hand-over yet would refuse it.
+
+/** Steps down, and tells all others that the first other member among `successors` is to stand; without one, any member. */
+export function* resign<State extends LogState>(
+  state: State & Leads,
+  successors: ReadonlyArray<NodeId>,
+  situation: Situation,
+  rules: Rules<State>,
+): Action<State> {
+  const { members, self } = situation
+  const to = [...successors, ...members].find((member) => member !== self.node)
+  // The only member has nobody to hand over to.
+  if (to === undefined) return state
+  const ballot = rules.ballotOf(state, situation)
+  yield* broadcastToPeers(self.role, Handover({ ballot, to }))
+  return yield* stepDownAndWait<State>(state, ballot, rules)
+}
+
+/**
+ * Gives up the leader that handed over. It never leads in that ballot again, so its lease binds nobody any more. The
+ * successor stands at once. The others wait, in case it cannot.
+ */
+export function* takeOver<State extends LogState, Own>(
+  state: State,
+  { ballot, to }: Handover,
+  situation: Situation,
+  rules: Rules<State, Own>,
+): Action<State, Own> {
+  if (rules.compare(ballot, state) !== 0) return state
+  if (state.bound) yield* cancelTimer("Lease")
+  const free: State = { ...state, bound: false }
+  const leaderless = leaderOf(free) === null ? free : yield* giveUp(free, rules)
+  return to === situation.self.node ? yield* rules.stand(leaderless, situation) : leaderless
 }

@@ -3,24 +3,31 @@
  *
  * @module
  */
-import type { NodeId } from "../../model/NodeId.ts"
 import * as Address from "../../model/Address.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import * as JsonText from "../../model/JsonText.ts"
 import * as Log from "../../model/Log.ts"
-import { send } from "../../role/Command.ts"
+import type { NodeId } from "../../model/NodeId.ts"
+import * as Slot from "../../model/Slot.ts"
+import { broadcastToPeers, emit, send } from "../../role/Command.ts"
+import { invariant } from "../../role/invariant.ts"
 import type { Situation } from "../../role/Step.ts"
-import type { Action } from "./Action.ts"
+import type { Action, Rules } from "./Action.ts"
+import { entryAt } from "./Entry.ts"
+import { Decided } from "./events.ts"
 import {
+  Heartbeat,
   type Placed,
   ProposalRefused,
+  ProposalsDecided,
   ProposalsUnresolved,
   type Propose,
   type ReadIndex,
   type Withdraw,
 } from "./messages.ts"
 import type { ReplicaOptions } from "./ReplicaOptions.ts"
-import { type Asker, leaderOf, type LogState } from "./state.ts"
+import { type Asker, leaderOf, type Leads, type LogState } from "./state.ts"
+import { numbered } from "./transfer.ts"
 
 /**
  * Passes a request on to the leader. Each hop leads to a later leadership, so requests cannot loop. But a replica that
@@ -119,4 +126,36 @@ export const askersOf = (proposals: ReadonlyArray<Propose | ReadIndex>): Readonl
     requests.push({ request, index })
   }
   return askers
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// How a leader decides slots.
+
+/** Decides all slots below `end`, which a quorum holds, and tells their clients. `mode` takes the place of the leader's mode. */
+export function* decide<State extends LogState, Leading extends State & Leads>(
+  state: Leading,
+  mode: Leading["mode"],
+  end: Slot.Slot,
+  situation: Situation,
+  rules: Rules<State>,
+): Action<Leading> {
+  const { log, pending } = state
+  let slot = state.chosen
+  invariant(
+    Log.firstIndex(mode.inFlight) === slot && end <= Log.endIndex(mode.inFlight),
+    () => `the leader decides the slots from ${slot} to ${end}, but not all of them are in flight`,
+  )
+  for (const { askers } of mode.inFlight) {
+    if (slot >= end) break
+    yield* emit(Decided({ slot, commands: entryAt(log, slot).commands }))
+    for (const { client, requests } of askers) yield* send(client, ProposalsDecided({ slot, requests }))
+    slot = Slot.advance(slot)
+  }
+  const inFlight = Log.dropBefore(mode.inFlight, slot)
+  // Otherwise the next entry tells the followers at once.
+  if (Log.isEmpty(inFlight) && Log.isEmpty(pending)) {
+    const heartbeat = Heartbeat({ ballot: rules.ballotOf(state, situation), chosen: slot, ...numbered(mode.beats) })
+    yield* broadcastToPeers(situation.self.role, heartbeat, { whenQuiet: true })
+  }
+  return { ...state, chosen: slot, mode: { ...mode, inFlight } }
 }

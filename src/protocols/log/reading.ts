@@ -4,20 +4,68 @@
  *
  * @module
  */
+import * as Address from "../../model/Address.ts"
 import * as Log from "../../model/Log.ts"
 import * as Slot from "../../model/Slot.ts"
-import { broadcastToPeers, reply, send } from "../../role/Command.ts"
+import { broadcastToPeers, reply, send, setTimer } from "../../role/Command.ts"
 import { violated } from "../../role/invariant.ts"
 import type { Situation } from "../../role/Step.ts"
 import type { Action, Rules } from "./Action.ts"
 import { hear, heartbeat } from "./heartbeat.ts"
-import * as Lease from "./lease.ts"
 import { Confirm, Confirmed, ReadAt, type ReadIndex, ReadRefused } from "./messages.ts"
 import { askersOf, passOn } from "./proposals.ts"
 import { chooses } from "./quorums.ts"
-import type { ReplicaOptions } from "./ReplicaOptions.ts"
-import { noteAnswer, numbered } from "./resending.ts"
-import { include, leaderOf, type Leads, type LogState } from "./state.ts"
+import type { Lease, ReplicaOptions } from "./ReplicaOptions.ts"
+import { include, type Lead, leaderOf, type Leads, type LogState, type Round } from "./state.ts"
+import { noteAnswer, numbered } from "./transfer.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Leader leases: the members of a quorum that has confirmed a leader vote for nobody else for a while. Until then the leader
+// answers reads without asking again ("Consensus: Bridging Theory and Practice", Ongaro 2014, section 6.4.1).
+//
+// A role has no clock. It learns about time from its own timers, and from reads: a client of the same process reads the clock
+// when it asks.
+
+/** Votes for nobody else from now on. For a replica that confirms a leader, or may have done so before it crashed. */
+export function* bindToLease<State extends LogState>(state: State, { lease }: ReplicaOptions): Action<State> {
+  if (lease === null) return state
+  yield* setTimer("Lease", lease.durationMs)
+  return state.bound ? state : { ...state, bound: true }
+}
+
+/** The lease is over by this replica's clock. It may vote again. */
+export function* releaseLease<State extends LogState>(state: State): Action<State> {
+  return { ...state, bound: false }
+}
+
+/** Notes what the clock of this process showed. Clients on other nodes read other clocks, so their times do not count. */
+const noteTime = <Leading extends Leads>(
+  state: Leading,
+  { askedMs, client }: ReadIndex,
+  from: Address.Address,
+  { lease }: ReplicaOptions,
+): Leading => {
+  if (lease === null || !Address.equals(client, from) || askedMs <= state.mode.clockMs) return state
+  return { ...state, mode: { ...state.mode, clockMs: askedMs } }
+}
+
+/** Whether the leader held its lease when the client asked. Its log then has everything decided before, however late it answers. */
+const leaseCovers = ({ mode }: Leads, { askedMs, client }: ReadIndex, from: Address.Address): boolean =>
+  askedMs < mode.leaseEndMs && Address.equals(client, from)
+
+/** When the lease ends that this round gives, once a quorum has confirmed it. Counted from before the leader asked. */
+const endOf = ({ askedMs }: Round, lease: Lease): number => askedMs + lengthOf(lease)
+
+/** Whether the leader should renew its lease: more than half of it is over, and no round is under way. */
+const isDue = ({ clockMs, leaseEndMs, rounds }: Lead, lease: Lease | null): boolean =>
+  lease !== null && Log.isEmpty(rounds) && clockMs < leaseEndMs && clockMs > leaseEndMs - lengthOf(lease) / 2
+
+/** Shorter than the time for which the others are bound, so that the lease ends first on any of their clocks. */
+const lengthOf = ({ durationMs, maxClockDrift }: Lease): number => durationMs * (1 - maxClockDrift)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Linearizable reads without a log entry ("Consensus: Bridging Theory and Practice", Ongaro 2014, section 6.4): once a
+// quorum has confirmed the leader, the leader knows everything that was decided before it asked.
 
 /** Passes a read on to the leader. Without a leader, or at the leader itself, the read waits. */
 export function* read<State extends LogState>(
@@ -45,9 +93,9 @@ export function* readOfLeader<Leading extends Leads>(
   situation: Situation,
   options: ReplicaOptions,
 ): Action<Leading> {
-  const leading = Lease.noteTime(state, asked, situation.from, options)
+  const leading = noteTime(state, asked, situation.from, options)
   const { chosen } = leading
-  if (!Lease.covers(leading, asked, situation.from) || readSlot(leading) > chosen) {
+  if (!leaseCovers(leading, asked, situation.from) || readSlot(leading) > chosen) {
     return yield* read(leading, asked, situation, options)
   }
   yield* send(asked.client, ReadAt({ slot: chosen, requests: [asked.request] }))
@@ -65,7 +113,7 @@ export function* confirm<State extends LogState, Own>(
   const follower = yield* heartbeat(state, message, situation, rules)
   if (rules.compare(ballot, follower) !== 0) return follower
   yield* reply(Confirmed({ ballot, round, ...numbered(beat) }))
-  return yield* Lease.bind(follower, rules)
+  return yield* bindToLease(follower, rules)
 }
 
 /** Counts a confirmation, which also shows that the member hears the leader. A round that a quorum has confirmed confirms all earlier ones. */
@@ -87,7 +135,7 @@ export function* confirmed<State extends LogState, Leading extends State & Leads
   const rounds = Log.set(mode.rounds, round, { ...asked, by })
   if (!chooses(by, situation, rules)) return { ...heard, mode: { ...mode, rounds } }
   const confirmed = Math.max(mode.confirmed, round + 1)
-  const leaseEndMs = lease === null ? 0 : Math.max(mode.leaseEndMs, Lease.endOf(asked, lease))
+  const leaseEndMs = lease === null ? 0 : Math.max(mode.leaseEndMs, endOf(asked, lease))
   // A small world has no numbers for heartbeats, and no priorities. There this would only add states.
   const spare = mode.beats === 0 ? mode.spare : members.filter((member) => !by.includes(member))
   return { ...heard, mode: { ...mode, rounds, confirmed, spare, leaseEndMs } }
@@ -113,7 +161,7 @@ function* ask<State extends LogState, Leading extends State & Leads>(
   const { chosen, mode, reads } = state
   const end = Log.endIndex(reads)
   const asked = Log.last(mode.rounds)?.end ?? Log.firstIndex(reads)
-  const isAsked = asked < end || Lease.isDue(mode, lease)
+  const isAsked = asked < end || isDue(mode, lease)
   const round = Log.endIndex(mode.rounds)
   if (!isAsked || round - mode.confirmed >= window) return state
   const needsOthers = !chooses([self.node], situation, rules)

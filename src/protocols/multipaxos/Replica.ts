@@ -5,24 +5,65 @@
  * @module
  */
 import * as Ballot from "../../model/Ballot.ts"
+import * as Command from "../../role/Command.ts"
 import { emit } from "../../role/Command.ts"
 import * as Role from "../../role/Role.ts"
 import * as Event from "../log/events.ts"
 import * as Shared from "../log/handlers.ts"
-import { resign } from "../log/handover.ts"
-import { isPair } from "../log/pair.ts"
+import { resign } from "../log/prevote.ts"
+import { bySize, isPair } from "../log/quorums.ts"
 import { serveReads } from "../log/reading.ts"
 import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
-import { Follower, followsAny, nothing } from "../log/state.ts"
+import { Follower, followsAny, nothing, type PreCandidate } from "../log/state.ts"
 import * as Acceptor from "./acceptor.ts"
-import type { Internal, Rules } from "./Action.ts"
-import * as Election from "./election.ts"
-import * as Leadership from "./leading.ts"
+import { lags, learn, refuse } from "./acceptor.ts"
+import * as Leadership from "./leader.ts"
+import { answerCatchUp, beat, promised, refused, stand } from "./leader.ts"
 import { Accept, Accepted, Blank, Learn, Nack, Prepare, Promise, Rejoin, Rejoined } from "./messages.ts"
 import * as Rejoining from "./rejoin.ts"
-import { rulesOf } from "./rules.ts"
-import { fields, type ReplicaState } from "./state.ts"
-import * as Upkeep from "./upkeep.ts"
+import {
+  fields,
+  type Internal,
+  isHigher,
+  type MultiPaxosRules,
+  Rejoining as MultipaxosRejoining,
+  type ReplicaState,
+} from "./state.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Multi-Paxos as the shared actions of all logs see it. A leadership is a ballot, and to take part in it is to promise it.
+
+/** A replica that rejoins follows a leader like any other, but stays in its mode: it has no vote yet. */
+const become = (state: ReplicaState, mode: Follower | PreCandidate): ReturnType<MultiPaxosRules["become"]> =>
+  state.mode._tag === "Rejoining" && mode._tag === "Follower"
+    ? Command.become(state, MultipaxosRejoining({ ...state.mode, leader: mode.leader }))
+    : Command.become(state, mode)
+
+/** An acceptor takes part in a ballot unless it has promised a higher one (PMS 2.2, P1a). */
+const isCurrent = ({ promised }: ReplicaState, ballot: Ballot.Ballot): boolean => !Ballot.isLessThan(ballot, promised)
+
+/** The rules of a replica with these settings. `final` has the changes of a variant. */
+export const rulesOf = (options: ReplicaOptions, final: () => MultiPaxosRules): MultiPaxosRules => ({
+  ...options,
+  ...bySize(final),
+  isOrdered: false,
+  compare: (ballot, { promised }) => Ballot.compare(ballot, promised),
+  ballotOf: ({ promised }) => promised,
+  enter: (state, promised) => ({ ...state, promised }),
+  become,
+  refuse,
+  learn,
+  question: ({ chosen }) => ({ first: chosen }),
+  wouldVote: (state, { first }) => !lags(state, first, final()),
+  stand: (state, situation) => stand(state, situation, final()),
+  promises: isCurrent,
+  accepts: isCurrent,
+  prefers: isHigher,
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The replica of Multi-Paxos: proposer, acceptor and learner of every slot in one ("Paxos Made Simple", Lamport 2001,
+// section 3).
 
 export type { ReplicaOptions }
 
@@ -40,7 +81,7 @@ const received = [
 ] as const
 const sent = [...received, ...Shared.answers] as const
 
-export const replicaOf = (rules: Rules): Role.Role<ReplicaState, Internal> => {
+export const replicaOf = (rules: MultiPaxosRules): Role.Role<ReplicaState, Internal> => {
   const shared = Shared.handlersOf(rules)
   return Role.make("Replica", {
     receives: received,
@@ -98,21 +139,21 @@ export const replicaOf = (rules: Rules): Role.Role<ReplicaState, Internal> => {
       PreCandidate: { on: shared.onOfPreCandidate },
       Candidate: {
         on: {
-          Promise: (state, message, situation) => Election.promised(state, message, situation, rules),
-          Nack: (state, message) => Election.refused(state, message, rules),
+          Promise: (state, message, situation) => promised(state, message, situation, rules),
+          Nack: (state, message) => refused(state, message, rules),
         },
       },
       Leader: {
         on: {
           ...shared.onOfLeader,
           Accepted: (state, message, situation) => Leadership.accepted(state, message, situation, rules),
-          Nack: (state, message) => Election.refused(state, message, rules),
-          CatchUp: (state, message, situation) => Upkeep.answerCatchUp(state, message, situation, rules),
+          Nack: (state, message) => refused(state, message, rules),
+          CatchUp: (state, message, situation) => answerCatchUp(state, message, situation, rules),
           // The successor should know what was decided last.
           Resign: (state, { to }, situation) => resign(state, to ? [to] : state.mode.quorum, situation, rules),
         },
         onTimer: {
-          Heartbeat: (state, situation) => Upkeep.beat(state, situation, rules),
+          Heartbeat: (state, situation) => beat(state, situation, rules),
         },
         *onDrained(state, situation) {
           const leading = yield* Leadership.fillSlots(state, situation, rules)
@@ -125,6 +166,6 @@ export const replicaOf = (rules: Rules): Role.Role<ReplicaState, Internal> => {
 
 /** A replica. Replicas of the same instance on all members agree on one log. */
 export const makeReplica = (options: ReplicaOptions): Role.Role<ReplicaState, Internal> => {
-  const rules: Rules = rulesOf(options, () => rules)
+  const rules: MultiPaxosRules = rulesOf(options, () => rules)
   return replicaOf(rules)
 }

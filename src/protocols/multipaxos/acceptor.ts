@@ -15,10 +15,8 @@ import { follow, stepDown, stepDownAndWait } from "../log/following.ts"
 import { CatchUp } from "../log/messages.ts"
 import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
 import { received } from "../log/transfer.ts"
-import { withAccepted } from "./accepted.ts"
-import type { Action, Rules } from "./Action.ts"
 import * as Message from "./messages.ts"
-import type { Continued, ReplicaState } from "./state.ts"
+import { type Action, type Continued, type MultiPaxosRules, type ReplicaState, withAccepted } from "./state.ts"
 
 /** Whether this replica knows more slots from `first` on to be chosen than one message holds, or has dropped some of them. */
 export const lags = ({ chosen, log }: ReplicaState, first: Slot.Slot, options: ReplicaOptions): boolean =>
@@ -45,7 +43,11 @@ export function* refuse(state: ReplicaState): Action {
 }
 
 /** Phase 1b (PMS 2.2, and section 3 for many slots at once). */
-export function* prepare(state: ReplicaState, { ballot, first, nonce }: Message.Prepare, rules: Rules): Action {
+export function* prepare(
+  state: ReplicaState,
+  { ballot, first, nonce }: Message.Prepare,
+  rules: MultiPaxosRules,
+): Action {
   if (!rules.promises(state, ballot)) return yield* rules.refuse(state)
   // A leader may hold a lease that depends on this replica promising nobody else. That includes the ballot which it has
   // promised already: after a lost disk it has that from the others, and the candidate has not counted it.
@@ -66,7 +68,7 @@ export function* prepare(state: ReplicaState, { ballot, first, nonce }: Message.
  * Notes a higher ballot that gets no promise, so that the next leader goes above it. The candidate gets no time to lead:
  * otherwise replicas that lag could keep all others from standing, again and again.
  */
-const note = (state: ReplicaState, ballot: Ballot.Ballot, rules: Rules): Action =>
+const note = (state: ReplicaState, ballot: Ballot.Ballot, rules: MultiPaxosRules): Action =>
   state.mode._tag === "Leader" ? stepDownAndWait(state, ballot, rules) : stepDown(state, ballot, rules)
 
 /** Phase 2b (PMS 2.2). The slots may come in any order. */
@@ -74,7 +76,7 @@ export function* accept(
   state: ReplicaState,
   { ballot, chosen, commands, slot }: Message.Accept,
   situation: Situation,
-  rules: Rules,
+  rules: MultiPaxosRules,
 ): Action {
   if (!rules.accepts(state, ballot)) return yield* rules.refuse(state)
   const follower = yield* follow(state, ballot, situation, rules)
@@ -104,7 +106,7 @@ export function* catchUp(
   state: ReplicaState,
   { ballot, chosen, first, slots }: Message.Learn,
   situation: Situation,
-  rules: Rules,
+  rules: MultiPaxosRules,
 ): Action {
   if (Ballot.isLessThan(ballot, state.promised)) return state
   const follower = yield* follow(state, ballot, situation, rules)

@@ -5,15 +5,13 @@
  */
 import * as Changeable from "../log/Changeable.ts"
 import type { LogProtocol } from "../log/LogProtocol.ts"
-import type { Internal, Rules } from "./Action.ts"
-import { replicaOf } from "./Replica.ts"
-import { rulesOf } from "./rules.ts"
-import type { ReplicaState } from "./state.ts"
+import { replicaOf, rulesOf } from "./Replica.ts"
+import type { Internal, MultiPaxosRules, ReplicaState } from "./state.ts"
 
 export type { Options, Refused } from "../log/layer.ts"
 
 /** Multi-Paxos, with the types of its state and its rules. */
-const typed: Changeable.Changeable<ReplicaState, Internal, Rules> = Changeable.make({
+const typed: Changeable.Changeable<ReplicaState, Internal, MultiPaxosRules> = Changeable.make({
   name: "multi-paxos",
   latest: "Replica.promised/",
   rulesOf,
@@ -26,7 +24,7 @@ const typed: Changeable.Changeable<ReplicaState, Internal, Rules> = Changeable.m
 export const multiPaxos: LogProtocol = typed
 
 /** A protocol that differs from Multi-Paxos in some rules or handlers. */
-export const variant: Changeable.Changeable<ReplicaState, Internal, Rules>["variant"] = typed.variant
+export const variant: Changeable.Changeable<ReplicaState, Internal, MultiPaxosRules>["variant"] = typed.variant
 
 /** Checks the options and starts nothing. Call it before you create something that only a running node needs. */
 export const check: LogProtocol["check"] = multiPaxos.check

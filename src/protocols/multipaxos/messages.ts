@@ -5,7 +5,7 @@
  */
 import { Schema } from "effect"
 import { Ballot } from "../../model/Ballot.ts"
-import { CheckedJson } from "../../model/CheckedJson.ts"
+import { CheckedJson } from "../../model/Json.ts"
 import { Slot } from "../../model/Slot.ts"
 import * as Message from "../../role/Message.ts"
 import { Entry } from "../log/Entry.ts"

@@ -25,8 +25,17 @@ export {
   PreCandidate,
   Round,
 } from "../log/state.ts"
-export type { Action, Internal, Rules } from "./Action.ts"
+export type { Action, Internal, MultiPaxosRules as Rules } from "./state.ts"
 export * from "./layer.ts"
 export * from "./messages.ts"
 export { makeReplica, type ReplicaOptions } from "./Replica.ts"
-export * from "./state.ts"
+export {
+  Candidate,
+  type Continued,
+  fields,
+  InFlight,
+  type InMode,
+  Leader,
+  Rejoining,
+  type ReplicaState,
+} from "./state.ts"

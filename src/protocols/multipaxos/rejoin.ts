@@ -15,20 +15,26 @@ import * as Slot from "../../model/Slot.ts"
 import { become, cancelTimer, emit, randomInt, reply, send, setTimer } from "../../role/Command.ts"
 import { invariant } from "../../role/invariant.ts"
 import type { Situation } from "../../role/Step.ts"
-import { askAgainAfter } from "../log/emptyDisk.ts"
+import { askAgainAfter } from "../log/Engine.ts"
 import { Leaderless, VoteRegained } from "../log/events.ts"
 import { stepDownAndWait } from "../log/following.ts"
 import { heartbeat } from "../log/heartbeat.ts"
 import type { Confirm } from "../log/messages.ts"
-import { isPair } from "../log/pair.ts"
+import { isPair } from "../log/quorums.ts"
 import { confirm } from "../log/reading.ts"
 import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
 import { Follower, hasAllOthers, include } from "../log/state.ts"
-import { putHighest } from "./accepted.ts"
 import { lags, report, restOf } from "./acceptor.ts"
-import type { Action, Internal, Rules } from "./Action.ts"
 import { Blank, Rejoin, Rejoined } from "./messages.ts"
-import { type InMode, Rejoining, type ReplicaState } from "./state.ts"
+import {
+  type Action,
+  type InMode,
+  type Internal,
+  type MultiPaxosRules,
+  putHighest,
+  Rejoining,
+  type ReplicaState,
+} from "./state.ts"
 
 /** These actions also set the timer `Rejoin`. */
 type Rejoins = Action<ReplicaState, "Rejoin">
@@ -91,7 +97,7 @@ export function* answered(
   state: InMode<Rejoining>,
   { entries, first, hasMore, nonce, promised }: Rejoined,
   situation: Situation,
-  rules: Rules,
+  rules: MultiPaxosRules,
 ): Rejoins {
   const { continued = {} } = state.mode
   const { members, from: { node } } = situation
@@ -120,7 +126,7 @@ export function* answeredBlank(
   state: InMode<Rejoining>,
   { nonce }: Blank,
   situation: Situation,
-  rules: Rules,
+  rules: MultiPaxosRules,
 ): Rejoins {
   const { mode } = state
   const { members, from: { node } } = situation
@@ -130,7 +136,7 @@ export function* answeredBlank(
 }
 
 /** After the last answer the replica is whole: its promise and its log take the highest ballots from the answers. */
-function* voteIfAllHaveAnswered(state: InMode<Rejoining>, situation: Situation, rules: Rules): Rejoins {
+function* voteIfAllHaveAnswered(state: InMode<Rejoining>, situation: Situation, rules: MultiPaxosRules): Rejoins {
   const { mode } = state
   if (!hasAllOthers([...mode.answered, ...mode.blank], situation) || mustLearn(state)) return state
   const isFirst = hasPromisedNothing(state) && Ballot.equals(mode.promised, Ballot.zero)
@@ -148,7 +154,12 @@ function* voteIfAllHaveAnswered(state: InMode<Rejoining>, situation: Situation, 
 }
 
 /** Hears a heartbeat. The replica must not confirm the leader, since it may have promised a later one, except in a pair. */
-export function* hearLeader(state: InMode<Rejoining>, message: Confirm, situation: Situation, rules: Rules): Rejoins {
+export function* hearLeader(
+  state: InMode<Rejoining>,
+  message: Confirm,
+  situation: Situation,
+  rules: MultiPaxosRules,
+): Rejoins {
   const follower = yield* (isPair(situation, rules) ? confirm : heartbeat)<ReplicaState, Internal>(
     state,
     message,

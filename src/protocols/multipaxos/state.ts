@@ -4,15 +4,20 @@
  * @module
  */
 import { Schema } from "effect"
-import { Ballot } from "../../model/Ballot.ts"
+import * as Ballot from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
 import { NodeId } from "../../model/NodeId.ts"
-import { Slot } from "../../model/Slot.ts"
+import type { Sets } from "../../model/Quorum.ts"
+import * as Slot from "../../model/Slot.ts"
+import { invariant } from "../../role/invariant.ts"
 import * as Message from "../../role/Message.ts"
-import { Entry } from "../log/Entry.ts"
+import type { Program } from "../../role/Step.ts"
+import type { Answer, Common, Event, Rules as LogRules } from "../log/Action.ts"
+import { Entry, hasSameCommands } from "../log/Entry.ts"
 import { Asker, commonFields, Follower, type Lead, leadFields, type LogState, PreCandidate } from "../log/state.ts"
+import type { Accept, Accepted, Blank, Learn, Nack, Prepare, Promise, Rejoin, Rejoined } from "./messages.ts"
 
-const Continued = Schema.Record(Schema.String, Slot)
+const Continued = Schema.Record(Schema.String, Slot.Slot)
 /** For each member whose report takes several messages: the slot from which it was asked for the rest. */
 export type Continued = typeof Continued.Type
 
@@ -48,12 +53,12 @@ export interface Leader extends Lead {
    */
   readonly quorum: ReadonlyArray<NodeId>
   /** Slots below this one were sent before the heartbeat of the probe. */
-  readonly overdue: Slot
+  readonly overdue: Slot.Slot
 }
 export const Leader: Message.Message<Leader> = Message.make("Leader", {
   inFlight: Log.schema(InFlight),
   quorum: Schema.Array(NodeId),
-  overdue: Slot,
+  overdue: Slot.Slot,
   ...leadFields,
 })
 
@@ -68,7 +73,7 @@ export const Rejoining = Message.make("Rejoining", {
   /** The members whose disks are empty too, in the order of the members. */
   blank: Schema.Array(NodeId),
   /** The highest ballot that the members in `answered` have promised. */
-  promised: Ballot,
+  promised: Ballot.Ballot,
   /** For each slot, the entry with the highest ballot that they have accepted. The replica must learn all earlier slots. */
   reported: Log.schema(Entry),
   /** Default: none. */
@@ -79,7 +84,7 @@ export type Rejoining = typeof Rejoining.Type
 /** The state of a replica. */
 export interface ReplicaState extends LogState {
   /** The replica accepts nothing below this ballot. Durable. */
-  readonly promised: Ballot
+  readonly promised: Ballot.Ballot
   /** Whether the disk holds everything that the replica has promised and accepted. Durable. */
   readonly whole: boolean
   readonly mode: Follower | PreCandidate | Candidate | Leader | Rejoining
@@ -92,8 +97,90 @@ export type InMode<Mode extends ReplicaState["mode"]> = ReplicaState & { readonl
 export const fields: {
   readonly [K in keyof ReplicaState]: Schema.Codec<ReplicaState[K], unknown>
 } = {
-  promised: Ballot,
+  promised: Ballot.Ballot,
   ...commonFields,
   whole: Schema.Boolean,
   mode: Message.union([Follower, PreCandidate, Candidate, Leader, Rejoining]),
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The type of a Multi-Paxos action.
+
+/** The messages that replicas receive. */
+export type Internal = Common | Prepare | Promise | Nack | Accept | Accepted | Learn | Rejoin | Rejoined | Blank
+
+/** An action of a replica. `Timer` are timers besides the common ones. */
+export type Action<State = ReplicaState, Timer extends string = never> = Program<
+  State,
+  Internal | Answer,
+  "Election" | "Heartbeat" | "Lease" | Timer,
+  Event
+>
+
+/** The settings of a replica, and the rules of Multi-Paxos. A variant may change each. */
+export interface MultiPaxosRules extends Omit<LogRules<ReplicaState, Internal>, keyof Sets>, Sets {
+  /** Phase 1b: whether an acceptor may promise this ballot. */
+  readonly promises: (state: ReplicaState, ballot: Ballot.Ballot) => boolean
+  /** Phase 2b: whether an acceptor may accept an entry in this ballot. */
+  readonly accepts: (state: ReplicaState, ballot: Ballot.Ballot) => boolean
+  /** Phase 2a: whether a new leader proposes a reported entry again, rather than the one that it has for that slot. */
+  readonly prefers: (reported: Entry, held: Entry) => boolean
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The entries that a replica has accepted. Slots may be accepted in any order, so a log may have holes.
+
+/** Stands in a slot in which nothing was accepted, below one in which something was. */
+export const hole: Entry = { ballot: Ballot.zero, commands: [] }
+
+/** The log with `entry` at `slot`, and with holes in the slots between its old end and there. */
+export const put = (log: Log.Log<Entry>, slot: Slot.Slot, entry: Entry): Log.Log<Entry> => {
+  if (slot < Log.endIndex(log)) return Log.set(log, slot, entry)
+  let filled = log
+  while (Log.endIndex(filled) < slot) filled = Log.append(filled, hole)
+  return Log.append(filled, entry)
+}
+
+/**
+ * The log after the replica has accepted an entry. A ballot proposes one thing per slot, and every ballot proposes again what is
+ * chosen (PMS 2.2, P2b). That includes the slots which a snapshot has replaced.
+ */
+export const withAccepted = (
+  { chosen, log }: Pick<LogState, "chosen" | "log">,
+  slot: Slot.Slot,
+  entry: Entry,
+): Log.Log<Entry> => {
+  if (slot < Log.firstIndex(log)) return log
+  const held = Log.get(log, slot)
+  if (held === undefined) return put(log, slot, entry)
+  const proposes = () => `ballot ${Ballot.format(entry.ballot)} proposes`
+  if (Ballot.equals(held.ballot, entry.ballot)) {
+    invariant(hasSameCommands(held, entry), () => `${proposes()} two different things for slot ${slot}`)
+    return log
+  }
+  invariant(
+    slot >= chosen || hasSameCommands(held, entry),
+    () => `slot ${slot} is decided, but ${proposes()} something else`,
+  )
+  return put(log, slot, entry)
+}
+
+/** Whether one entry was accepted in a higher ballot than another. */
+export const isHigher = (one: Entry, other: Entry): boolean => Ballot.isLessThan(other.ballot, one.ballot)
+
+/** The log with each of these entries, the first at slot `first`, that outranks the entry there. */
+export const putHighest = (
+  log: Log.Log<Entry>,
+  first: Slot.Slot,
+  entries: ReadonlyArray<Entry>,
+  outranks: typeof isHigher = isHigher,
+): Log.Log<Entry> => {
+  let highest = log
+  for (const [offset, entry] of entries.entries()) {
+    const slot = Slot.advance(first, offset)
+    if (slot < Log.firstIndex(log)) continue
+    const held = Log.get(highest, slot)
+    if (held === undefined || outranks(entry, held)) highest = put(highest, slot, entry)
+  }
+  return highest
 }

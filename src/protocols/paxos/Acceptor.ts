@@ -8,8 +8,7 @@ import * as Ballot from "../../model/Ballot.ts"
 import { broadcast, reply } from "../../role/Command.ts"
 import { invariant } from "../../role/invariant.ts"
 import * as Role from "../../role/Role.ts"
-import { Accept, Accepted, Ask, Nack, Prepare, Promise } from "./messages.ts"
-import { Proposal } from "./Proposal.ts"
+import { Accept, Accepted, Ask, Nack, Prepare, Promise, Proposal } from "./messages.ts"
 import { type AcceptorRules, acceptorRules } from "./rules.ts"
 
 /** The state that an acceptor must never forget. */

@@ -11,8 +11,7 @@ import type { Quorums } from "../../model/Quorum.ts"
 import { become, broadcast, cancelTimer, emit, reply, send, setTimer } from "../../role/Command.ts"
 import * as Message from "../../role/Message.ts"
 import * as Role from "../../role/Role.ts"
-import { Accepted, Ask, Decided, Learn, Propose } from "./messages.ts"
-import { highest, Proposal } from "./Proposal.ts"
+import { Accepted, Ask, Decided, highest, Learn, Proposal, Propose } from "./messages.ts"
 import { type Rules, rulesOf } from "./rules.ts"
 
 const Learning = Message.make("Learning", {

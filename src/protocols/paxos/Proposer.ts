@@ -12,8 +12,7 @@ import { become, between, broadcast, cancelTimer, send, setTimer } from "../../r
 import * as Message from "../../role/Message.ts"
 import * as Role from "../../role/Role.ts"
 import type { Program } from "../../role/Step.ts"
-import { Accept, Decided, Learn, Nack, Prepare, Promise, Propose } from "./messages.ts"
-import { Proposal } from "./Proposal.ts"
+import { Accept, Decided, Learn, Nack, Prepare, Promise, Proposal, Propose } from "./messages.ts"
 import { type Rules, rulesOf } from "./rules.ts"
 
 const Idle = Message.make("Idle", {})

@@ -6,7 +6,7 @@
  */
 import { Equal, type Schema } from "effect"
 import * as Ballot from "../../model/Ballot.ts"
-import type { Proposal } from "./Proposal.ts"
+import type { Proposal } from "./messages.ts"
 
 /**
  * The values that each acceptor has ever accepted, by ballot: `{ a1: { "1.p": ["x"] } }`. In a correct run, each ballot

@@ -6,7 +6,7 @@
 import type { Schema } from "effect"
 import * as Ballot from "../../model/Ballot.ts"
 import type { Quorums, Sets } from "../../model/Quorum.ts"
-import { highest, type Proposal } from "./Proposal.ts"
+import { highest, type Proposal } from "./messages.ts"
 
 /** The rules of an acceptor. `promised` is the highest ballot that it has promised. */
 export interface AcceptorRules {

@@ -8,20 +8,50 @@
  */
 import * as Address from "../../model/Address.ts"
 import * as Log from "../../model/Log.ts"
+import type { NodeId } from "../../model/NodeId.ts"
+import * as Slot from "../../model/Slot.ts"
 import * as Text from "../../model/Text.ts"
-import { randomInt, send } from "../../role/Command.ts"
-import { digest } from "../../role/signing.ts"
-import { type Action, type Context, patienceOf, role } from "./Action.ts"
-import { isWellFormed, weightOf } from "./Batch.ts"
-import { isProven } from "./certificates.ts"
-import { decide, proceed } from "./deciding.ts"
-import { type Committed, Fetch, Manifest, Parts, Slots, Stable } from "./messages.ts"
-import { caught, mayServe, peerOf, serve } from "./peers.ts"
-import { abandon } from "./requests.ts"
-import { nextOf, promote, staged } from "./snapshots.ts"
-import { at, isActive, type State } from "./state.ts"
-import { endOf } from "./statements.ts"
-import { wait } from "./suspecting.ts"
+import { randomInt, send, setTimer } from "../../role/Command.ts"
+import { digest, sign } from "../../role/signing.ts"
+import {
+  type Action,
+  caught,
+  type Context,
+  isAlike,
+  isProven,
+  leads,
+  mayServe,
+  noted,
+  patienceOf,
+  peerOf,
+  primaryOf,
+  reachableOf,
+  refreshed,
+  role,
+  serve,
+  tallied,
+} from "./Action.ts"
+import { checkpoint, isBeyond, nextOf, promote, staged, tellOfSnapshot, vouch } from "./checkpoints.ts"
+import {
+  Checkpoint,
+  Commit,
+  type Committed,
+  Fetch,
+  isWellFormed,
+  Manifest,
+  Parts,
+  Prepare,
+  PrePrepare,
+  Slots,
+  Stable,
+  type Status,
+  weightOf,
+} from "./messages.ts"
+import { decide, isPrepared, proceed, restOf, tellOfSlot } from "./ordering.ts"
+import { abandon, bide, insist, suspect, tellStatus, wait } from "./requests.ts"
+import { at, begunOf, hasOpenSlot, isActive, type State } from "./state.ts"
+import { Accepted, endOf, Prepared } from "./statements.ts"
+import { fetchBatches, report, tellOfLeader } from "./viewChange.ts"
 
 /** Asks the replica's source for what it lacks. */
 function* ask(state: State): Action {
@@ -55,11 +85,11 @@ export function* catchUp(state: State, context: Context): Action {
 }
 
 /** The most slots in one answer, and the weight at which it is full. Checking it must not stop the receiver for long. */
-const [mostSlots, fullWeight] = [64, 2 ** 18]
+const [maxSlots, fullWeight] = [64, 2 ** 18]
 
 function* serveSlots(state: State, first: number, context: Context): Action {
   const { chosen, log, proofs, stable } = state
-  const end = Math.min(chosen, first + Math.min(mostSlots, context.rules.maxTransfer))
+  const end = Math.min(chosen, first + Math.min(maxSlots, context.rules.maxTransfer))
   const slots: Array<Committed> = []
   let weight = 0
   for (let slot = first; slot < end; slot++) {
@@ -93,7 +123,7 @@ export function* onFetch(state: State, { first, receiving }: Fetch, context: Con
 /** Decides the slots that come with their proofs. */
 export function* onSlots(state: State, { chosen, slots }: Slots, context: Context): Action {
   let next = state
-  for (const committed of slots.slice(0, mostSlots)) {
+  for (const committed of slots.slice(0, maxSlots)) {
     const { batch, commits } = committed
     const [{ statement }] = commits
     if (statement.slot !== next.chosen) continue
@@ -146,4 +176,101 @@ export function* onParts(state: State, { end, index, parts }: Parts, context: Co
   next = { ...next, incoming: { manifest, arrived }, idle: 0 }
   // A replica that is this far behind cannot judge the primary.
   return yield* ask(isActive(next) ? yield* wait(next, context) : next)
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Repeats what the network has lost, and what a restart has forgotten. The paper leaves both out.
+
+/** Signs the votes on the disk again. They are the same statements, so the replica does not contradict itself. */
+function* recall(state: State): Action {
+  let { commits, prepares } = state
+  for (let slot = state.chosen; slot < Log.endIndex(state.votes); slot = Slot.advance(slot)) {
+    const vote = Log.get(state.votes, slot)
+    if (vote?.view !== state.view) continue
+    const placement = { view: vote.view, slot, digest: vote.digest }
+    prepares = tallied(prepares, yield* sign(Accepted(placement)))
+    if (isPrepared(state, slot)) commits = tallied(commits, yield* sign(Prepared(placement)))
+  }
+  return { ...state, prepares, commits }
+}
+
+/** Reports what the disk holds, and goes on from there. */
+export function* onStart(state: State, context: Context): Action {
+  yield* tellOfSnapshot(state)
+  for (let slot = Slot.Slot.make(Log.firstIndex(state.log)); slot < state.chosen; slot = Slot.advance(slot)) {
+    yield* tellOfSlot(state, slot)
+  }
+  yield* setTimer("Heartbeat", context.rules.heartbeatMs)
+  const waiting = yield* wait(yield* tellOfLeader(yield* recall(state), context), context)
+  const next = yield* checkpoint(waiting, endOf(state.stable), context)
+  return next.tentative === null ? next : yield* vouch(next, next.tentative.statement, context)
+}
+
+/** Whether to send batches again. They may be long and still on their way, so the pauses grow. */
+const isTimeForBatches = ({ stalled }: State): boolean => stalled % 8 === 0 || stalled === 2 || stalled === 4
+
+/** Sends a member the replica's votes for the open slots again. The primary adds the batches for which it has not voted. */
+function* repeatVotes(state: State, node: NodeId, context: Context): Action<void> {
+  const [to, { self }] = [Address.make(node, role), context]
+  for (const vote of state.prepares.filter(({ signer }) => signer === self)) {
+    yield* send(to, Prepare({ vote }))
+    if (!leads(state, context) || !isTimeForBatches(state)) continue
+    const hasVoted = state.prepares.some((other) => other.signer === node && isAlike(other.statement, vote.statement))
+    if (!hasVoted) yield* send(to, PrePrepare({ vote, batch: at(state.log, vote.statement.slot) }))
+  }
+  for (const vote of state.commits) {
+    if (vote.signer === self && vote.statement.view === state.view) yield* send(to, Commit({ vote }))
+  }
+}
+
+/** The work of every heartbeat. */
+export function* onHeartbeat(state: State, context: Context): Action {
+  yield* setTimer("Heartbeat", context.rules.heartbeatMs)
+  const told = yield* tellStatus(yield* bide(refreshed(state, context), context))
+  const next = yield* catchUp(yield* insist(told, context), context)
+  const counted = { ...next, idle: next.idle + 1, stalled: hasOpenSlot(next) ? next.stalled + 1 : 0 }
+  const [reachable, primary] = [reachableOf(counted, context), primaryOf(counted.view, context)]
+  if (isActive(counted)) {
+    for (const node of counted.stalled < 2 ? [] : reachable) yield* repeatVotes(counted, node, context)
+    return counted
+  }
+  for (const change of counted.changes) if (reachable.includes(change.signer)) yield* fetchBatches(counted, change)
+  return primary === context.self || reachable.includes(primary) ? yield* report(counted, context) : counted
+}
+
+/** Sends a member the view and the checkpoints that its status lacks. */
+function* fillIn(state: State, status: Status, context: Context): Action {
+  const { checkpoints, newView, snapshot, stable } = state
+  let next = state
+  if (newView !== null && status.begun < begunOf(state)) {
+    next = yield* serve(next, context, newView, 2 ** 18)
+  }
+  for (const certificate of new Set([stable, snapshot])) {
+    if (certificate !== null && endOf(certificate) <= status.chosen && isBeyond(certificate[0].statement, status)) {
+      next = yield* serve(next, context, Stable({ certificate }))
+    }
+  }
+  for (const vote of checkpoints) {
+    if (vote.signer === context.self && isBeyond(vote.statement, status)) {
+      next = yield* serve(next, context, Checkpoint({ vote }))
+    }
+  }
+  return next
+}
+
+/** A backup trusts a primary that is heard, as long as it owes no slot. */
+function* hearPrimary(state: State, { begun, wish }: Status, context: Context): Action {
+  if (wish > state.view) return yield* suspect(state, context, "it has resigned")
+  const owesNothing = begun === state.view && isActive(state) && !hasOpenSlot(state) && state.idle < 2 * restOf(context)
+  return owesNothing ? yield* wait(state, context) : state
+}
+
+/** Notes where another member stands. */
+export function* onStatus(state: State, status: Status, context: Context): Action {
+  const { from } = context
+  const { chosen, suspects } = status
+  const wish = Math.max(status.wish, peerOf(state, from, context).wish)
+  const known = noted(state, context, { wish, isHeard: true, silence: 0, suspects, chosen })
+  const next = mayServe(known, context) ? yield* fillIn(known, status, context) : known
+  return from === primaryOf(next.view, context) ? yield* hearPrimary(next, status, context) : next
 }

@@ -7,23 +7,85 @@ import { Cause, Effect, Queue, type Schema, type Scope } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
 import * as ThrottledLog from "../../internal/time/ThrottledLog.ts"
 import { InvalidConfiguration } from "../../model/Configuration.ts"
+import * as JsonLength from "../../model/JsonLength.ts"
+import type { NodeId } from "../../model/NodeId.ts"
 import { InvalidQuorums, majority } from "../../model/Quorum.ts"
-import { Network } from "../../network/Network.ts"
+import { type Envelope, Network, type NetworkService } from "../../network/Network.ts"
 import * as Message from "../../role/Message.ts"
 import type { Role } from "../../role/Role.ts"
 import type { Storage } from "../../storage/Storage.ts"
-import { type LogClaims, mostLiars } from "../Claims.ts"
-import { configure } from "../configure.ts"
-import * as Command from "../log/client/Command.ts"
+import { type LogClaims, maxLiars } from "../Claims.ts"
+import { checkCommand } from "../log/client/Requests.ts"
 import { Snapshotted } from "../log/events.ts"
 import { type Invalid, type Options, type Refused, run } from "../log/layer.ts"
 import { settle } from "../log/settings.ts"
 import type { CommandCheck, Dissent, ReplicatedLogService } from "../ReplicatedLog.ts"
+import { configure } from "../Roles.ts"
 import type { Settings } from "./Action.ts"
-import { isCanonical, maxDepth } from "./Batch.ts"
-import { gated } from "./gateLayer.ts"
-import { Caught, Checked, Distrust, Milestone, Outvoted, Reconciled, Suspected, Unchecked } from "./messages.ts"
-import { quorum } from "./rules.ts"
+import {
+  Caught,
+  Checked,
+  Distrust,
+  isCanonical,
+  maxDepth,
+  Milestone,
+  Outvoted,
+  Reconciled,
+  Suspected,
+  Unchecked,
+} from "./messages.ts"
+import { quorum } from "./replica.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Stands between the network and a replica whose peers may lie.
+//
+// A node would pass a message to any of its endpoints, start an instance of a role for any name, and let one sender fill
+// a mailbox. The gate allows none of that.
+
+/** How many messages of one member may wait for the replica. */
+const maxMessages = 2048
+
+/** How long they may be together, in messages of the greatest length. The last one may exceed it. */
+const maxFullMessages = 8
+
+/** The levels of a message around a command. */
+const envelopeDepth = 16
+
+/** The replica and the network as its node must use them. */
+export const gated = (
+  replica: Role,
+  network: NetworkService,
+  maxMessageLength: number,
+): { readonly replica: Role; readonly network: NetworkService } => {
+  const mostLength = maxFullMessages * Math.max(maxMessageLength, 2 ** 20)
+  const waiting = new Map<NodeId, { readonly count: number; readonly length: number }>()
+  const admits = ({ from, message, to }: Envelope): boolean => {
+    if (from.node === to.node || [from, to].some(({ instance, role }) => role !== replica.name || instance !== "")) {
+      return false
+    }
+    const { count, length } = waiting.get(from.node) ?? { count: 0, length: 0 }
+    if (count >= maxMessages || length >= mostLength || !isCanonical(message, maxDepth + envelopeDepth)) return false
+    waiting.set(from.node, { count: count + 1, length: length + JsonLength.of(message) })
+    return true
+  }
+  return {
+    replica: {
+      ...replica,
+      handle(state, stimulus, situation) {
+        if (stimulus._tag === "Drained") waiting.clear()
+        return replica.handle(state, stimulus, situation)
+      },
+    },
+    network: {
+      send: (envelope) => network.send(envelope),
+      flush: () => network.flush?.(),
+      attach: (node, deliver) => network.attach(node, (envelope) => void (admits(envelope) && deliver(envelope))),
+    },
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A replica of PBFT on a node, behind the `ReplicatedLog` interface.
 
 /** PBFT, or a variant of it. */
 export interface Protocol extends Pick<LogClaims, "sizes"> {
@@ -61,7 +123,7 @@ export const settled: (protocol: Protocol, options: Options) => Effect.Effect<Se
 
 /** The command as the other replicas will read it. Throws if they would refuse it. */
 const canonical = (command: Schema.Json): Schema.Json => {
-  Command.check(command)
+  checkCommand(command)
   if (isCanonical(command, maxDepth)) return command
   const copy: unknown = JSON.parse(JSON.stringify(command))
   if (isCanonical(copy, maxDepth)) return copy
@@ -76,7 +138,7 @@ const verdictOn = ({ commands, ...placement }: Unchecked, check: CommandCheck): 
   })
 
 /** More than the watermarks let wait. If a slow check falls further behind, the oldest slots are decided or given up. */
-const mostUnchecked = 128
+const maxUnchecked = 128
 
 /** A liar must not fill the disk with warnings about it. */
 const warnAgainMs = 60_000
@@ -101,7 +163,7 @@ export const make: (
     const throttled = yield* ThrottledLog.make
     const warn = (kind: string, text: string) =>
       throttled(kind, Effect.logWarning(`${protocol.name} at ${id}: ${text}`), warnAgainMs)
-    const unchecked = yield* Queue.sliding<Unchecked>(mostUnchecked)
+    const unchecked = yield* Queue.sliding<Unchecked>(maxUnchecked)
     const spacings = new Map<number, number>()
     let dissent: Dissent | undefined
     const onEvent = (event: Message.Any) => {
@@ -142,7 +204,7 @@ export const make: (
       ...log,
       propose: (command) => Effect.suspend(() => log.propose(canonical(command))),
       byzantine: {
-        faulty: mostLiars(members.length),
+        faulty: maxLiars(members.length),
         suspect: (reason) => tell(Distrust({ reason })),
         dissent: () => dissent,
         isSnapshotDue: (end, length) => {

@@ -5,26 +5,128 @@
  */
 import * as Log from "../../model/Log.ts"
 import type { Signed } from "../../model/Signed.ts"
-import { Slot } from "../../model/Slot.ts"
+import * as Slot from "../../model/Slot.ts"
 import { broadcastToPeers, emit } from "../../role/Command.ts"
 import { digest, sign, verify } from "../../role/signing.ts"
-import { type Action, type Context, leads, patienceOf, pipelineOf, primaryOf, quorumOf, role } from "./Action.ts"
-import { type Batch, commandsOf, fits, isWellFormed } from "./Batch.ts"
-import { certify, isAlike, isNews, tallied } from "./certificates.ts"
-import { isInWindow } from "./checkpoints.ts"
-import { proceed } from "./deciding.ts"
-import { type Checked, Commit, Prepare, PrePrepare, Unchecked } from "./messages.ts"
-import { caught } from "./peers.ts"
-import { firstFree, hasOpenSlot, isActive, put, type State } from "./state.ts"
-import { Accepted, type Placement, Prepared } from "./statements.ts"
-import { suspect } from "./suspecting.ts"
+import { Decided } from "../log/events.ts"
+import {
+  type Action,
+  caught,
+  certify,
+  type Context,
+  isAlike,
+  isNews,
+  leads,
+  patienceOf,
+  pipelineOf,
+  primaryOf,
+  quorumOf,
+  role,
+  tallied,
+} from "./Action.ts"
+import { checkpoint, isInWindow, summaryOf } from "./checkpoints.ts"
+import {
+  type Batch,
+  type Checked,
+  commandsOf,
+  Commit,
+  type Committed,
+  fits,
+  isWellFormed,
+  Milestone,
+  Prepare,
+  PrePrepare,
+  Unchecked,
+  weightOf,
+} from "./messages.ts"
+import { answer, suspect, wait } from "./requests.ts"
+import { at, firstFree, hasOpenSlot, isActive, put, type State } from "./state.ts"
+import { Accepted, endOf, type Placement, Prepared } from "./statements.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Decides slots in order. The paper says that a replica executes them (section 4.2).
+
+/** Milestones are at least this far apart. */
+const leastSpacing = 4096
+
+/** The greatest power of two that has a multiple in (before, after]. */
+const spacingOf = (before: number, after: number): number => {
+  let spacing = 1
+  while (Math.floor(after / (2 * spacing)) > Math.floor(before / (2 * spacing))) spacing *= 2
+  return spacing
+}
+
+/** Reports a decided slot. */
+export function* tellOfSlot({ log, proofs }: State, slot: Slot.Slot): Action<void> {
+  const { spacing } = at(proofs, slot)
+  if (spacing >= leastSpacing) yield* emit(Milestone({ end: Slot.advance(slot), spacing }))
+  yield* emit(Decided({ slot, commands: commandsOf(at(log, slot)) }))
+}
+
+/** Decides the next slot. */
+export function* decide(state: State, { batch, commits }: Committed): Action {
+  const { chosen: slot, votes } = state
+  const [{ statement }] = commits
+  const before = summaryOf(state, slot)
+  const weight = before.weight + weightOf(batch)
+  const history = yield* digest([before.history, statement.digest])
+  const vote = Log.get(votes, slot)
+  const isHeld = vote?.digest === statement.digest
+  const next: State = {
+    ...state,
+    chosen: Slot.advance(slot),
+    log: isHeld ? state.log : put(state.log, slot, batch, []),
+    proofs: Log.append(state.proofs, { commits, history, weight, spacing: spacingOf(before.weight, weight) }),
+    // A vote for another batch has lost for good.
+    votes: isHeld || vote === undefined ? votes : Log.set(votes, slot, null),
+  }
+  yield* tellOfSlot(next, slot)
+  return yield* answer(next, slot, batch)
+}
+
+/** The next slot, if a quorum has prepared a batch that the replica holds: committed-local in the paper. */
+const nextCommitted = (state: State, context: Context): Committed | undefined => {
+  const { chosen, log, unchecked, votes } = state
+  const cast = state.commits.filter(({ statement }) => statement.slot === chosen)
+  for (const { statement } of cast) {
+    const commits = certify(cast.filter((other) => isAlike(other.statement, statement)), context)
+    if (commits === undefined) continue
+    const batch = Log.get(votes, chosen)?.digest === statement.digest
+      ? at(log, chosen)
+      : unchecked.find(({ vote }) => isAlike(vote.statement, statement))?.batch
+    return batch && { batch, commits }
+  }
+}
+
+/** Decides every slot that it can. If the replica is then beyond slot `since`, the primary has done its job. */
+export function* proceed(state: State, since: Slot.Slot, context: Context): Action {
+  let next = state
+  for (let committed; (committed = nextCommitted(next, context)) !== undefined;) next = yield* decide(next, committed)
+  const { chosen, incoming } = next
+  if (chosen === since) return next
+  next = {
+    ...next,
+    prepares: next.prepares.filter(({ statement }) => statement.slot >= chosen),
+    commits: next.commits.filter(({ statement }) => statement.slot >= chosen),
+    unchecked: next.unchecked.filter(({ vote }) => vote.statement.slot >= chosen),
+    incoming: incoming !== null && endOf(incoming.manifest.certificate) > chosen ? incoming : null,
+    idle: 0,
+    stalled: 0,
+  }
+  // Slots of earlier views say nothing for a primary whose view has not begun.
+  if (isActive(next)) next = yield* wait({ ...next, failures: 0 }, context)
+  return yield* checkpoint(next, since, context)
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The normal case: pre-prepare, prepare and commit (section 4.2).
 
 /** Whether the replica has prepared a batch for the slot in its view. */
-export const isPrepared = ({ view, votes }: State, slot: Slot): boolean =>
+export const isPrepared = ({ view, votes }: State, slot: Slot.Slot): boolean =>
   Log.get(votes, slot)?.prepared?.[0].statement.view === view
 
 /** Sends a commit once a quorum has accepted the same batch as this replica. */
-function* commitIfPrepared(state: State, slot: Slot, context: Context): Action {
+function* commitIfPrepared(state: State, slot: Slot.Slot, context: Context): Action {
   const own = Log.get(state.votes, slot)
   if (own?.view !== state.view || isPrepared(state, slot)) return state
   const placement = { view: own.view, slot, digest: own.digest }
@@ -51,7 +153,7 @@ function* accept(state: State, vote: Signed<Accepted>, batch: Batch, context: Co
 }
 
 /** The primary assigns a batch to a slot. */
-export function* prePrepare(state: State, slot: Slot, batch: Batch, context: Context): Action {
+export function* prePrepare(state: State, slot: Slot.Slot, batch: Batch, context: Context): Action {
   const vote = yield* sign(Accepted({ view: state.view, slot, digest: yield* digest(batch) }))
   yield* broadcastToPeers(role, PrePrepare({ vote, batch }))
   return yield* accept(state, vote, batch, context)
@@ -71,7 +173,7 @@ export function* order(state: State, context: Context): Action {
   let count = 1
   while (count < bundles.length && fits(bundles.slice(0, count + 1), context.rules)) count++
   const rest = { ...state, queue: queue.slice(count) }
-  return yield* order(yield* prePrepare(rest, Slot.make(slot), bundles.slice(0, count), context), context)
+  return yield* order(yield* prePrepare(rest, Slot.Slot.make(slot), bundles.slice(0, count), context), context)
 }
 
 /** A backup votes for a pre-prepare that it has checked. */

@@ -4,33 +4,31 @@
  * @module
  */
 import { Effect, Layer } from "effect"
-import { changeRules, type RuleChange } from "../../role/changeRules.ts"
 import { throwFirst, unknownOptions } from "../../role/mistakes.ts"
-import { override, type Overrides } from "../../role/override.ts"
 import type { Role } from "../../role/Role.ts"
-import { type LogClaims, mostLiars, namesOfLog, usualOfLog } from "../Claims.ts"
+import { changeRules, override, type Overrides, type RuleChange } from "../../role/variants.ts"
+import { type LogClaims, maxLiars, namesOfLog, usualOfLog } from "../Claims.ts"
 import type { LogProtocol } from "../log/LogProtocol.ts"
 import { ReplicatedLog } from "../ReplicatedLog.ts"
-import { type Action, type Between, type Local, role, type Rules, type Settings } from "./Action.ts"
+import { type Action, type Between, type Local, type PbftRules, role, type Settings } from "./Action.ts"
 import { make, settled } from "./layer.ts"
-import { replicaOf } from "./replica.ts"
-import { rulesOf } from "./rules.ts"
+import { replicaOf, rulesOf } from "./replica.ts"
 import type { State } from "./state.ts"
 
 /** How a variant differs from its original. It keeps every claim that it does not state. */
 export interface Changes extends Partial<LogClaims> {
   readonly name: string
   /** Takes the rules of the original, and returns those that differ. */
-  readonly rules?: RuleChange<Rules>
+  readonly rules?: RuleChange<PbftRules>
   /** Handlers that replace those of the original. They also get the messages of members that the replica ignores. */
-  readonly on?: Overrides<State, Between | Local, Action, Rules>
+  readonly on?: Overrides<State, Between | Local, Action, PbftRules>
 }
 
 /** PBFT, or a variant of it. */
 export interface Pbft extends LogProtocol {
   readonly makeReplica: (settings: Settings) => Role<State, Between | Local>
   /** The rules of a replica with these settings. */
-  readonly rulesOf: (settings: Settings) => Rules
+  readonly rulesOf: (settings: Settings) => PbftRules
   /** Another protocol, with these changes. */
   readonly variant: (changes: Changes) => Pbft
 }
@@ -38,7 +36,7 @@ export interface Pbft extends LogProtocol {
 const protocolOf = (
   claims: LogClaims & { readonly name: string },
   rulesOf: Pbft["rulesOf"],
-  replicaOf: (rules: Rules) => Role<State, Between | Local>,
+  replicaOf: (rules: PbftRules) => Role<State, Between | Local>,
 ): Pbft => {
   const makeReplica = (settings: Settings) => replicaOf(rulesOf(settings))
   const protocol = { ...claims, makeReplica }
@@ -72,7 +70,7 @@ export const pbft: Pbft = protocolOf(
     name: "pbft",
     sizes: { least: 4, most: Infinity },
     bears: ["crash", "omission", "timing", "response", "arbitrary"],
-    nodesThatMayFail: mostLiars,
+    nodesThatMayFail: maxLiars,
     flexibleQuorums: false,
     firstLeader: 0,
     reads: "custom",

@@ -5,19 +5,38 @@
  */
 import * as Role from "../../role/Role.ts"
 import type { Situation } from "../../role/Step.ts"
+import { maxLiars } from "../Claims.ts"
 import * as Events from "../log/events.ts"
 import * as Clients from "../log/messages.ts"
-import { type Action, type Between, type Context, leads, type Local, role, type Rules } from "./Action.ts"
-import { onFetch, onManifest, onParts, onSlots } from "./catchUp.ts"
+import {
+  type Action,
+  type Between,
+  certifies,
+  type Context,
+  leads,
+  type Local,
+  type PbftRules,
+  peerOf,
+  role,
+  type Settings,
+} from "./Action.ts"
+import { onFetch, onHeartbeat, onManifest, onParts, onSlots, onStart, onStatus } from "./catchUp.ts"
 import { onCheckpoint, onCompact, onStable } from "./checkpoints.ts"
-import { onHeartbeat, onStart, onStatus } from "./heartbeat.ts"
 import * as M from "./messages.ts"
 import { onChecked, onCommit, onPrepare, onPrePrepare, order } from "./ordering.ts"
-import { peerOf } from "./peers.ts"
-import { bundle, onPropose, onRequest, withdrawn } from "./requests.ts"
+import { bundle, join, onPropose, onRequest, suspect, tellStatus, withdrawn } from "./requests.ts"
 import { durable, fields, initial, isActive, type State } from "./state.ts"
-import { join, suspect, tellStatus } from "./suspecting.ts"
-import { announce, changeView, onFetchBatch, onFetchedBatch, onNewView, onViewChange } from "./viewChange.ts"
+import {
+  announce,
+  brings,
+  changeView,
+  isSound,
+  onFetchBatch,
+  onFetchedBatch,
+  onNewView,
+  onViewChange,
+  plan,
+} from "./viewChange.ts"
 
 const between = [
   ...[M.Request, M.PrePrepare, M.Prepare, M.Commit, M.Checkpoint, M.Stable],
@@ -49,7 +68,7 @@ function* onDrained(state: State, context: Context): Action {
 }
 
 /** A replica that follows these rules. */
-export const replicaOf = (rules: Rules): Role.Role<State, Between | Local> => {
+export const replicaOf = (rules: PbftRules): Role.Role<State, Between | Local> => {
   const contextOf = ({ from, members, self }: Situation): Context => ({
     self: self.node,
     from: from.node,
@@ -114,3 +133,24 @@ export const replicaOf = (rules: Rules): Role.Role<State, Between | Local> => {
     },
   })
 }
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The rules of PBFT. A variant replaces some of them.
+
+/** The least number of members such that any two such sets share f + 1. Of 3f + 1 members, that is 2f + 1. */
+export const quorum = (members: number): number => Math.ceil((members + maxLiars(members) + 1) / 2)
+
+/** The rules of a replica with these settings. */
+export const rulesOf = ({ checks = false, ...options }: Settings): PbftRules => ({
+  ...options,
+  checks,
+  checkpointInterval: 16,
+  span: 64,
+  quorum,
+  joinAt: (members) => maxLiars(members) + 1,
+  leaveAt: quorum,
+  certifies,
+  brings,
+  isSound,
+  plan,
+})

@@ -12,8 +12,7 @@ import * as Text from "../../model/Text.ts"
 import { violated } from "../../role/invariant.ts"
 import type { Start } from "../../role/Role.ts"
 import { Propose, ReadIndex } from "../log/messages.ts"
-import { Batch, Bundle } from "./Batch.ts"
-import { Manifest, NewView, PrePrepare } from "./messages.ts"
+import { Batch, Bundle, Manifest, NewView, PrePrepare } from "./messages.ts"
 import { Accepted, type Certificate, certificateOf, Left, Prepared, Reached } from "./statements.ts"
 
 /** The latest pre-prepare that the replica has accepted for a slot. */

@@ -10,18 +10,68 @@ import * as Slot from "../../model/Slot.ts"
 import { broadcastToPeers, emit, send } from "../../role/Command.ts"
 import { digest, sign, verify } from "../../role/signing.ts"
 import { Following, Leaderless, Leading } from "../log/events.ts"
-import { type Action, type Context, primaryOf, quorumOf, role } from "./Action.ts"
-import { type Batch, isWellFormed, weightOf } from "./Batch.ts"
-import { areSame, bySigner, isQuorum } from "./certificates.ts"
+import {
+  type Action,
+  areSame,
+  bySigner,
+  caught,
+  type Context,
+  isProven,
+  isQuorum,
+  mayServe,
+  primaryOf,
+  quorumOf,
+  role,
+  serve,
+} from "./Action.ts"
 import { stabilize } from "./checkpoints.ts"
-import { FetchBatch, FetchedBatch, NewView, ViewChange } from "./messages.ts"
+import { type Batch, FetchBatch, FetchedBatch, isWellFormed, NewView, ViewChange, weightOf } from "./messages.ts"
 import { prePrepare } from "./ordering.ts"
-import { caught, mayServe, serve } from "./peers.ts"
-import { claimsOf, stableOf } from "./plan.ts"
-import { abandon } from "./requests.ts"
+import { abandon, wait, wishOf } from "./requests.ts"
 import { at, begunOf, firstFree, isActive, type State } from "./state.ts"
-import { type Accepted, endOf, Left } from "./statements.ts"
-import { wait, wishOf } from "./suspecting.ts"
+import { type Accepted, Begun, endOf, Left } from "./statements.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// What a new view must take over from the earlier ones (section 4.4). The primary computes it, and each backup does so again.
+
+/** The certificates of everything that a replica has prepared since its stable checkpoint. */
+export const brings = ({ votes }: State): Left["prepared"] =>
+  Array.from(votes).flatMap((vote) => vote === null || vote.prepared === null ? [] : [vote.prepared])
+
+/** What a view change claims to be prepared. */
+const claimsOf = ({ prepared }: Left): ReadonlyArray<Accepted> => prepared.map(([{ statement }]) => statement)
+
+/**
+ * Whether every certificate in a view change is valid. If not, its sender lies, and the whole view change does not count.
+ * So an invalid certificate never competes with a valid one.
+ */
+export function* isSound(change: Left, context: Context): Action<boolean> {
+  const { prepared, stable, view } = change
+  const [low, { span }] = [endOf(stable), context.rules]
+  const fits = ({ slot, view: earlier }: Accepted) => earlier < view && slot >= low && slot < low + span
+  if (prepared.length > span || !claimsOf(change).every(fits)) return false
+  for (const certificate of stable === null ? prepared : [stable, ...prepared]) {
+    if (!(yield* isProven(certificate, context))) return false
+  }
+  return true
+}
+
+/** The latest of the stable checkpoints: min-s in the paper. */
+const stableOf = (changes: ReadonlyArray<Left>): Left["stable"] =>
+  changes.reduce((latest: Left["stable"], { stable }) => endOf(stable) > endOf(latest) ? stable : latest, null)
+
+/** Each slot after that checkpoint gets the batch that was prepared in the latest view, or else a null request. */
+export function* plan(view: number, changes: ReadonlyArray<Left>): Action<Begun> {
+  const first = endOf(stableOf(changes))
+  const claims = changes.flatMap(claimsOf).sort((one, other) => other.view - one.view)
+  const end = Math.max(first, ...claims.map(({ slot }) => slot + 1))
+  const none = yield* digest([])
+  const digestAt = (slot: number) => claims.find((claim) => claim.slot === slot)?.digest ?? none
+  return Begun({ view, first, digests: Array.from({ length: end - first }, (_, offset) => digestAt(first + offset)) })
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// View changes (section 4.4).
 
 /** Reports who leads, if anybody does. */
 export function* tellOfLeader(state: State, context: Context): Action {

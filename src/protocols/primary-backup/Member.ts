@@ -15,11 +15,18 @@ import { answers } from "../log/handlers.ts"
 import * as Decree from "./Decree.ts"
 import { NewView, type Ping } from "./messages.ts"
 import * as Roster from "./Roster.ts"
-import type { Own } from "./rules.ts"
-import { makeServer, received, type ServerOptions } from "./Server.ts"
-import { fields as serverFields, idOf, type ServerState } from "./state.ts"
+import {
+  fields as serverFields,
+  idOf,
+  makeServer,
+  type Own,
+  pingOf,
+  received,
+  type ServerOptions,
+  type ServerState,
+} from "./Server.ts"
 import { nextView, type Policy } from "./succession.ts"
-import { includes, serversOf, type View } from "./View.ts"
+import { includes, isSame, serversOf, type View } from "./View.ts"
 
 /** The state of a member. */
 export interface MemberState extends ServerState {
@@ -123,5 +130,25 @@ export const makeMember = (
         }
       }
     },
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A member that also takes its primary for dead when it has missed its heartbeats, as the followers of other logs do.
+
+/** At its election timeout, this member proposes the next view at once, if it is to be its primary. */
+export const watchful = (member: Role<MemberState>): Role<MemberState> => {
+  function* timeOut(state: MemberState, situation: Situation): AnyProgram<MemberState> {
+    const waiting = yield* member.handle(state, { _tag: "Timer", name: "Election" }, situation) ?? ignore(state)
+    const roster = waiting.roster.filter(({ ping }) => !isSame(ping.server, waiting.view.primary))
+    const ping = { _tag: "Message", message: pingOf(waiting, situation) } as const
+    return yield* member.handle({ ...waiting, roster }, ping, situation) ?? ignore(waiting)
+  }
+  return {
+    ...member,
+    handle: (state, stimulus, situation) =>
+      stimulus._tag === "Timer" && stimulus.name === "Election"
+        ? timeOut(state, situation)
+        : member.handle(state, stimulus, situation),
   }
 }

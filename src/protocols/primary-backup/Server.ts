@@ -3,30 +3,216 @@
  *
  * @module
  */
+import { Schema } from "effect"
+import type { Ballot } from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
 import { Slot } from "../../model/Slot.ts"
-import { broadcast, randomInt, send, setTimer } from "../../role/Command.ts"
+import { become, broadcast, broadcastToPeers, randomInt, reply, send, setTimer } from "../../role/Command.ts"
+import { violated } from "../../role/invariant.ts"
+import * as Message from "../../role/Message.ts"
 import * as Role from "../../role/Role.ts"
+import { ignore } from "../../role/Role.ts"
 import type { Situation } from "../../role/Step.ts"
-import type { Common } from "../log/Action.ts"
+import type { Action as LogAction, Common } from "../log/Action.ts"
 import { takePart } from "../log/catchUp.ts"
 import * as Event from "../log/events.ts"
+import { stepDown } from "../log/following.ts"
 import * as Shared from "../log/handlers.ts"
 import { heartbeat } from "../log/heartbeat.ts"
-import { append } from "../log/ordered/appending.ts"
-import * as Ordered from "../log/ordered/handlers.ts"
-import { answerCatchUp, appended, beat, fillSlots } from "../log/ordered/replicating.ts"
-import { noMatch } from "../log/ordered/state.ts"
+import { type Confirm, ProposalsDecided } from "../log/messages.ts"
+import { received as handlersReceived } from "../log/ordered/replica.ts"
+import { answerCatchUp, append, appended, beat, fillSlots, lead, learn } from "../log/ordered/replication.ts"
+import {
+  type Append,
+  type Appended,
+  Leader,
+  type Leading,
+  matchFields,
+  noMatch,
+  type OrderedRules,
+  type OrderedState,
+} from "../log/ordered/state.ts"
+import { decide } from "../log/proposals.ts"
+import * as Reading from "../log/reading.ts"
 import { confirmed, serveReads } from "../log/reading.ts"
 import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
-import { Follower, nothing } from "../log/state.ts"
-import { confirm, fromPrimary } from "./backup.ts"
+import { commonFields, Follower, nothing } from "../log/state.ts"
 import { NewView, Ping, StartView, viewService, WrongView } from "./messages.ts"
-import { acknowledgeEarly, withinView } from "./primary.ts"
-import { type Action, type Own, rulesOf } from "./rules.ts"
-import { fields, idOf, type ServerState } from "./state.ts"
-import { none } from "./View.ts"
-import { enter, refused, standBy, started } from "./viewChange.ts"
+import { includes, isSame, nodesOf, none, type ServerId, View } from "./View.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The state of a server. The primary is in the mode `Leader`; backups and idle servers are in the mode `Follower`.
+
+/** The state of a server. The fields that it adds to those of an ordered log are durable. */
+export interface ServerState extends OrderedState {
+  /** The number of its disk, from 1. It is 0 until the first start. */
+  readonly disk: number
+  /** The latest view that it has heard of. It takes part in no earlier one. */
+  readonly view: View
+  /** Where the primary's log ended when `view` began. `null` at the primary, and until the primary has said it. */
+  readonly start: Slot | null
+  /** The latest view in which it has held the primary's log up to the start. */
+  readonly inStep: number
+  readonly mode: Follower | Leader
+}
+
+/** The Schema of each part of the state. */
+export const fields: { readonly [K in keyof ServerState]: Schema.Codec<ServerState[K], unknown> } = {
+  disk: Schema.Natural,
+  view: View,
+  start: Schema.NullOr(Slot),
+  inStep: Schema.Natural,
+  ...commonFields,
+  ...matchFields,
+  mode: Message.union([Follower, Leader]),
+}
+
+/** This server, as views name it. */
+export const idOf = ({ disk }: ServerState, { self }: Situation): ServerId => ({ node: self.node, disk })
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Primary/backup as the shared actions of all logs see it: an ordered log whose quorum is the whole view, and which
+// holds no elections.
+
+/** The messages of a server that are not common to all logs. */
+export type Own = Append | Appended | Ping | NewView | StartView | WrongView
+
+/** An action of a server. */
+type Action<State = ServerState> = LogAction<State, Own>
+
+/** The settings of a server, and the rules of the protocol. */
+type PrimaryBackupRules = OrderedRules<ServerState, Own>
+
+/** The rules of a server with these settings. The primary sets the quorum for its view. */
+const rulesOf = (options: ReplicaOptions): PrimaryBackupRules => ({
+  ...options,
+  isOrdered: true,
+  compare: ({ round }, { view }) => round - view.number,
+  ballotOf: ({ view }, { self }) => ({ round: view.number, node: self.node }),
+  // A ballot does not name the backups, so it never moves a server to another view.
+  enter: (state) => ({ ...state, ...noMatch }),
+  become: (state, mode) => become(state, mode._tag === "PreCandidate" ? state.mode : mode),
+  *refuse(state) {
+    yield* reply(WrongView({ view: state.view }))
+    return state
+  },
+  learn: (state, _, chosen) => learn(state, chosen),
+  question: ({ chosen }) => ({ first: chosen }),
+  wouldVote: () => false,
+  stand: ignore,
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A backup takes what the primary of its view forwards. An idle server does the same, but nobody waits for it.
+
+/** Notes that the server has the whole state of its view, as soon as it does. */
+const noteProgress = (state: ServerState): ServerState =>
+  state.start !== null && state.inStep < state.view.number && Math.max(state.matched, state.chosen) >= state.start
+    ? { ...state, inStep: state.view.number }
+    : state
+
+/** Handles a forwarded message only if it comes from the primary of this server's view. A primary refuses them all. */
+const fromPrimary = <Forwarded extends { readonly ballot: Ballot }>(
+  take: (state: ServerState, message: Forwarded, situation: Situation, rules: PrimaryBackupRules) => Action,
+  rules: PrimaryBackupRules,
+) =>
+  function* (state: ServerState, message: Forwarded, situation: Situation): Action {
+    const { start, view } = state
+    if (start === null || message.ballot.round !== view.number) return yield* rules.refuse(state)
+    // The view counts on a disk that this node has lost. An answer would pass for one from that disk.
+    if (nodesOf(view).includes(situation.self.node) && !includes(view, idOf(state, situation))) return state
+    return noteProgress(yield* take(state, message, situation, rules))
+  }
+
+/** Answers a heartbeat. While the backup still copies, its answer confirms no round of reads. */
+const confirm = (state: ServerState, message: Confirm, situation: Situation, rules: PrimaryBackupRules): Action =>
+  Reading.confirm(state, state.inStep === state.view.number ? message : { ...message, round: -1 }, situation, rules)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The primary orders commands, forwards them, and answers when every backup has them.
+
+/** The state of a primary. */
+type Primary = Leading<ServerState>
+
+/**
+ * The last arguments of a leader's shared actions: only the servers of the view count, and all of them are needed. Entries
+ * may leave before the sync (`phase1` above 1), since a primary that crashes never serves in its view again.
+ */
+const withinView = (
+  { view }: ServerState,
+  situation: Situation,
+  rules: PrimaryBackupRules,
+): readonly [Situation, PrimaryBackupRules] => {
+  const members = nodesOf(view)
+  const quorums = { phase1: members.length, phase2: members.length }
+  return [{ self: situation.self, from: situation.from, members }, { ...rules, quorums }]
+}
+
+/** Begins to serve in `state.view`, and so acknowledges it. A primary that goes on keeps the clients that wait. */
+function* begin(state: ServerState, situation: Situation, rules: PrimaryBackupRules): Action {
+  const { log, mode: before, view } = state
+  yield* broadcastToPeers(situation.self.role, StartView({ view, start: Slot.make(Log.endIndex(log)) }))
+  const [within] = withinView(state, situation, rules)
+  // With these quorums nothing leaves before the view is on disk, and nothing is decided without its clients.
+  const held = { ...rules, quorums: { phase1: 1, phase2: Infinity } }
+  const begun = yield* lead<ServerState>({ ...state, inStep: view.number }, within, held)
+  if (begun.mode._tag !== "Leader") return begun
+  const waiting = before._tag === "Leader" ? before.inFlight : begun.mode.inFlight
+  const end = Slot.make(Log.endIndex(begun.log))
+  const inFlight = Log.appendAll(waiting, Log.slice(begun.mode.inFlight, Log.endIndex(waiting), end))
+  const primary = { ...begun, mode: { ...begun.mode, inFlight } }
+  return view.backups.length > 0 ? primary : yield* decide(primary, primary.mode, end, within, rules)
+}
+
+/** Answers the clients of all slots in flight, although no backup may have them. The slots are decided as late as ever. */
+function* acknowledgeEarly(state: Primary): Action<Primary> {
+  let { inFlight } = state.mode
+  for (let slot: number = state.chosen; slot < Log.endIndex(inFlight); slot++) {
+    const { askers } = Log.get(inFlight, slot) ?? violated(`slot ${slot} is neither decided nor in flight`)
+    for (const { client, requests } of askers) {
+      yield* send(client, ProposalsDecided({ slot: Slot.make(slot), requests }))
+      inFlight = Log.set(inFlight, slot, { askers: [] })
+    }
+  }
+  return { ...state, mode: { ...state.mode, inFlight } }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// How a server moves to a later view. That ends the view before: its primary needs every server for each write and
+// each read, and this one no longer helps.
+
+/** Stops serving as primary, or stops passing requests on to one. */
+const standBy = (state: ServerState, situation: Situation, rules: PrimaryBackupRules): Action =>
+  stepDown(state, rules.ballotOf(state, situation), rules)
+
+/** Enters a view if it is a later one. The view is durable, so no primary begins it twice. */
+function* enter(state: ServerState, view: View, situation: Situation, rules: PrimaryBackupRules): Action {
+  if (view.number <= state.view.number) return state
+  const act = isSame(idOf(state, situation), view.primary) ? begin : standBy
+  return yield* act({ ...state, view, start: null }, situation, rules)
+}
+
+/** Learns from the primary how much of the log makes the whole state. */
+function* started(
+  state: ServerState,
+  { start, view }: StartView,
+  situation: Situation,
+  rules: PrimaryBackupRules,
+): Action {
+  const entered = yield* enter(state, view, situation, rules)
+  return view.number === entered.view.number ? noteProgress({ ...entered, start }) : entered
+}
+
+/** After a refusal, the server in the earlier view learns the later one. */
+function* refused(state: ServerState, { view }: WrongView, situation: Situation, rules: PrimaryBackupRules): Action {
+  const { mode } = state
+  if (view.number > state.view.number) return yield* enter(state, view, situation, rules)
+  if (mode._tag === "Leader") yield* reply(StartView({ view: state.view, start: mode.from }))
+  return state
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A server: primary, backup or idle, as its view says.
 
 /** The settings of a server. */
 export interface ServerOptions extends ReplicaOptions {
@@ -39,7 +225,7 @@ export interface ServerOptions extends ReplicaOptions {
 }
 
 /** The kinds of messages that a server receives. */
-export const received = [...Shared.received, ...Ordered.received, Ping, NewView, StartView, WrongView] as const
+export const received = [...Shared.received, ...handlersReceived, Ping, NewView, StartView, WrongView] as const
 const sent = [...received, ...Shared.answers] as const
 
 /** The ping of a server in this state. */

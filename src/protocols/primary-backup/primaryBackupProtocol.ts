@@ -11,11 +11,9 @@ import type { Options } from "../log/layer.ts"
 import * as LogProtocol from "../log/LogProtocol.ts"
 import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
 import { ReplicatedLog } from "../ReplicatedLog.ts"
-import { makeMember } from "./Member.ts"
-import { replicaOf, type ReplicaState, rules, serverOf, serverOptionsOf } from "./Replica.ts"
-import { makeSubscriber } from "./Subscriber.ts"
+import { makeMember, watchful } from "./Member.ts"
+import { makeSubscriber, replicaOf, type ReplicaState, rules, serverOf, serverOptionsOf } from "./Replica.ts"
 import type { View } from "./View.ts"
-import { watchful } from "./watchful.ts"
 
 const refuseRejoin = ({ members, rejoin }: Options): Effect.Effect<void, InvalidConfiguration> =>
   rejoin !== true ? Effect.void : new InvalidConfiguration({

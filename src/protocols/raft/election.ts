@@ -11,11 +11,10 @@ import type { Situation } from "../../role/Step.ts"
 import type { Action as LogAction } from "../log/Action.ts"
 import { stepDown, stepDownAndWait } from "../log/following.ts"
 import type * as Ordered from "../log/ordered/Definition.ts"
-import { lead } from "../log/ordered/replicating.ts"
+import { lead } from "../log/ordered/replication.ts"
 import { type Extent, extentOf, isAtLeast, noMatch } from "../log/ordered/state.ts"
 import { include } from "../log/state.ts"
-import { Outdated, RequestVote, Vote } from "./messages.ts"
-import { Candidate, type RaftState } from "./state.ts"
+import { Candidate, Outdated, type RaftState, RequestVote, Vote } from "./state.ts"
 
 /** The kinds of messages in an election. */
 export const messages = [RequestVote, Vote, Outdated] as const

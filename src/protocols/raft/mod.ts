@@ -5,7 +5,6 @@
  */
 export * as Election from "./election.ts"
 export type { Internal, Rules } from "./election.ts"
-export * from "./layer.ts"
-export * from "./messages.ts"
-export { makeReplica } from "./Replica.ts"
+export { layer, type Options, raft, type Refused, variant } from "./layer.ts"
 export * from "./state.ts"
+export { makeReplica } from "./layer.ts"

@@ -6,9 +6,10 @@
  */
 import { Schema } from "effect"
 import { NodeId } from "../../model/NodeId.ts"
+import { Slot } from "../../model/Slot.ts"
 import * as Message from "../../role/Message.ts"
-import { fieldsWith } from "../log/ordered/replica.ts"
 import type { Rejoining } from "../log/ordered/rejoin.ts"
+import { fieldsWith } from "../log/ordered/replica.ts"
 import type { Leader, OrderedState } from "../log/ordered/state.ts"
 import type { Follower, PreCandidate } from "../log/state.ts"
 
@@ -43,3 +44,34 @@ export const fields: { readonly [K in keyof RaftState]: Schema.Codec<RaftState[K
   ...ownFields,
   ...fieldsWith([Candidate]),
 }
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The messages of Raft that are not common to all ordered logs: those of an election (Figure 2, RequestVote). Entries and
+// heartbeats travel in the common messages `Append`, `Heartbeat` and `Confirm`.
+
+/** The sender stands for election in `term`. */
+export const RequestVote = Message.make("RequestVote", {
+  term: Schema.Natural,
+  /** The term of the candidate's last entry, 0 without one. */
+  lastTerm: Schema.Natural,
+  /** The end of the candidate's log: the slot after its last entry. */
+  end: Slot,
+  /** Names this election. A candidate that has lost its disk may stand twice in a term, and old votes must not count. */
+  nonce: Schema.Int,
+})
+export type RequestVote = typeof RequestVote.Type
+
+/** The sender votes for the candidate in `term`. */
+export const Vote = Message.make("Vote", {
+  term: Schema.Natural,
+  /** From the request. */
+  nonce: Schema.Int,
+})
+export type Vote = typeof Vote.Type
+
+/** The sender refuses a candidate or a leader of an earlier term. */
+export const Outdated = Message.make("Outdated", {
+  /** The term of the sender. */
+  term: Schema.Natural,
+})
+export type Outdated = typeof Outdated.Type

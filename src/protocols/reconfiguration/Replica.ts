@@ -6,16 +6,15 @@
  */
 import { Schema } from "effect"
 import * as Address from "../../model/Address.ts"
-import { isUnchecked } from "../../role/isUnchecked.ts"
 import { send } from "../../role/Command.ts"
 import * as Message from "../../role/Message.ts"
+import { isUnchecked } from "../../role/mistakes.ts"
 import type { Fields, Role } from "../../role/Role.ts"
 import type { Situation } from "../../role/Step.ts"
 import { Compact, ProposalRefused, ProposalsUnresolved, Propose, ReadIndex, ReadRefused } from "../log/messages.ts"
 import { Notice } from "../log/Notice.ts"
 import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
 import * as Copying from "./copying.ts"
-import * as EmptyDisk from "./emptyDisk.ts"
 import { announce, gossip, report } from "./gossip.ts"
 import {
   Announce,
@@ -32,10 +31,9 @@ import {
   Report,
   Sidelined,
 } from "./messages.ts"
-import { isOfClient } from "./outputs.ts"
 import * as Setup from "./Setup.ts"
 import { type Action, durable, fieldsOf, initial, Standby, type State } from "./state.ts"
-import { deliver, run, start, startReplica } from "./succession.ts"
+import { deliver, greet, isOfClient, meet, run, start, startReplica, unmetBy } from "./succession.ts"
 
 /** How many messages of later views a node keeps. They save the first election of a view from a timeout. */
 const maxEarly = 16
@@ -80,7 +78,7 @@ const receive = (state: State, message: Message.Any, situation: Situation, setup
   if (Message.is(FetchedSlots, message)) return Copying.takeSlots(state, message, situation, setup)
   if (Message.is(Poll, message)) return report(state, message, situation, setup)
   if (Message.is(Greeting, message)) {
-    return EmptyDisk.meet(state, message, situation, (met) => startReplica(met, situation, setup))
+    return meet(state, message, situation, (met) => startReplica(met, situation, setup))
   }
   // Any other message belongs to view 1.
   return omitsViewNumber ? deliver(state, message, situation, setup) : announce(state, [situation.from.node], situation)
@@ -145,8 +143,8 @@ export const makeReplica = (cluster: Setup.Cluster, options: ReplicaOptions): Ro
         case "Timer":
           if (stimulus.name === "Fetch") return Copying.timeOut(state, situation, setup)
           if (stimulus.name !== "Gossip") return run(state, stimulus, situation, setup)
-          return EmptyDisk.unmetBy(state).length > 0
-            ? EmptyDisk.greet(state, situation, setup)
+          return unmetBy(state).length > 0
+            ? greet(state, situation, setup)
             : gossip(state, state.mode._tag === "Leader", situation, setup)
         case "Drained":
           return actsWhenDrained(state, situation, setup) ? run(state, stimulus, situation, setup) : undefined

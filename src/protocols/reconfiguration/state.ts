@@ -12,8 +12,8 @@ import { View } from "../../model/View.ts"
 import * as Message from "../../role/Message.ts"
 import type { Fields } from "../../role/Role.ts"
 import type { AnyProgram } from "../../role/Step.ts"
+import type { Replaceable } from "../log/Engine.ts"
 import { Entry } from "../log/Entry.ts"
-import type { Replaceable } from "../log/restore.ts"
 import type { InView } from "./messages.ts"
 
 /** The node runs no replica: it is a learner, the view does not list it, it still copies, or its disk is empty. */

@@ -8,25 +8,184 @@
  */
 import * as Ballot from "../../model/Ballot.ts"
 import * as Log from "../../model/Log.ts"
+import type { NodeId } from "../../model/NodeId.ts"
 import * as Slot from "../../model/Slot.ts"
 import * as View from "../../model/View.ts"
-import { become, cancelTimer, emit, randomInt, send } from "../../role/Command.ts"
+import { become, cancelTimer, emit, randomInt, reply, send, setTimer } from "../../role/Command.ts"
 import { invariant } from "../../role/invariant.ts"
 import * as Message from "../../role/Message.ts"
 import { nested, type Outcome, release } from "../../role/nested.ts"
 import { ignore, type Stimulus } from "../../role/Role.ts"
 import type { Output, Situation } from "../../role/Step.ts"
-import { tellOfSnapshot } from "../log/compacting.ts"
-import { Decided, Leaderless, Snapshotted, VoteRegained } from "../log/events.ts"
-import { Handover, Heartbeat, ProposalsUnresolved } from "../log/messages.ts"
-import type { Replaceable } from "../log/restore.ts"
-import { holdBack } from "./emptyDisk.ts"
-import { announce, gossip } from "./gossip.ts"
-import { Entered } from "./messages.ts"
-import * as Outputs from "./outputs.ts"
+import { type Replaceable, votesAtOnce } from "../log/Engine.ts"
+import { Decided, Leaderless, Snapshotted, VoteLost, VoteRegained } from "../log/events.ts"
+import { answers } from "../log/handlers.ts"
+import {
+  Compact,
+  Handover,
+  Heartbeat,
+  ProposalsDecided,
+  ProposalsUnresolved,
+  Propose,
+  ReadAt,
+  ReadIndex,
+  Resign,
+  Withdraw,
+} from "../log/messages.ts"
+import { tellOfSnapshot } from "../log/snapshots.ts"
+import type { Asker, LogState } from "../log/state.ts"
+import { takesNoneBack } from "./claims.ts"
+import { announce, gossip, sendTo } from "./gossip.ts"
+import { Entered, Greeting, type InView, Sidelined } from "./messages.ts"
 import * as Seal from "./seal.ts"
-import type { Setup } from "./Setup.ts"
+import type { Setup, Stage } from "./Setup.ts"
 import { type Action, Standby, type State } from "./state.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Translates the outputs of a view's replica into those of the node.
+
+const ofClients = new Set<string>([Propose, Withdraw, ReadIndex, Compact, Resign, ...answers].map(({ tag }) => tag))
+
+/** Whether a message comes from a client or goes to one. Clients know no views, so any view may take it. */
+export const isOfClient = ({ _tag }: Message.Any): boolean => ofClients.has(_tag)
+
+const stamp = (message: Message.Any, { omitsViewNumber, view }: Stage): Message.Any | InView =>
+  omitsViewNumber || isOfClient(message)
+    ? message
+    : { _tag: message._tag, inView: view.number, protocol: view.protocol, message }
+
+/** Readers do not see seals, so the commands behind one in the same slot move up. */
+const renumber = (answer: ProposalsDecided, state: LogState): ProposalsDecided => {
+  const { requests, slot } = answer
+  const commands = Seal.commandsAt(state, slot)
+  if (!commands.some(Seal.is)) return answer
+  return ProposalsDecided({
+    slot,
+    requests: requests.map(({ index, request }) => ({ request, index: Seal.hide(commands.slice(0, index)).length })),
+  })
+}
+
+/** Stamps messages with their view, sends broadcasts to its members, and hides seals. */
+const translateOutputs = ({ outputs, state }: Outcome<LogState>, stage: Stage): ReadonlyArray<Output> =>
+  outputs.map((output) => {
+    switch (output._tag) {
+      case "Send": {
+        const sent = output.message
+        const message = Message.is(ProposalsDecided, sent) ? renumber(sent, state) : stamp(sent, stage)
+        return message === sent ? output : { ...output, message }
+      }
+      case "Broadcast":
+        return { ...output, message: stamp(output.message, stage), among: stage.members }
+      case "Emit": {
+        const { event } = output
+        if (!Message.is(Decided, event) || !event.commands.some(Seal.is)) return output
+        return { _tag: "Emit", event: Decided({ slot: event.slot, commands: Seal.hide(event.commands) }) }
+      }
+      default:
+        return output
+    }
+  })
+
+/**
+ * The outputs that still hold if the step has decided a seal, and the next view starts at `end`: decisions below it,
+ * and their answers. No read index does, because the next view may have decided more already.
+ */
+export const before = (end: Slot.Slot, outputs: ReadonlyArray<Output>): ReadonlyArray<Output> =>
+  outputs.filter((output) => {
+    if (output._tag === "Emit") return !Message.is(Decided, output.event) || output.event.slot < end
+    if (output._tag !== "Send") return false
+    const { message } = output
+    return Message.is(ProposalsDecided, message)
+      ? message.slot < end
+      : isOfClient(message) && !Message.is(ReadAt, message)
+  })
+
+/** The proposals that a leader has put into the void slots from `end` on, in order. */
+const voided = (end: Slot.Slot, { outputs, state }: Outcome<LogState>): ReadonlyArray<Propose> => {
+  const proposalsOf = (slot: number, { client, requests }: Asker): ReadonlyArray<Propose> =>
+    slot < end ? [] : requests.map(({ index, request }) => {
+      const command = Seal.commandsAt(state, slot)[index]
+      invariant(command !== undefined, () => `slot ${slot} lacks the command of request ${request}`)
+      return Propose({ client, request, command })
+    })
+  const decided = outputs.flatMap((output) =>
+    output._tag === "Send" && Message.is(ProposalsDecided, output.message)
+      ? proposalsOf(output.message.slot, { client: output.to, requests: output.message.requests })
+      : []
+  )
+  const { inFlight = Log.empty() } = state.mode
+  const undecided = Array.from(inFlight).flatMap(({ askers }, offset) =>
+    askers.flatMap((asker) => proposalsOf(Log.firstIndex(inFlight) + offset, asker))
+  )
+  return [...decided, ...undecided]
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Holds back a replica that would vote on an empty disk, if its protocol has no rules of its own for that.
+//
+// A founder waits until it has met all others. A deployed node records the disk of each peer that it meets, and from then
+// on refuses a peer that claims to be new. A member that has lost its disk waits for the next view, in which nobody has voted.
+
+/** Whether the protocol of the view gives a member its vote back after a lost disk. */
+const recovers = (state: State, { self }: Situation, setup: Setup): boolean => {
+  const { members, options, protocol } = setup.stageOf(state)
+  if (takesNoneBack(protocol, members.length)) return false
+  return !votesAtOnce(protocol.engineOf({ ...options, founds: false, rejoin: true }), members, self.node)
+}
+
+/** The action that holds a member back; `undefined` if its replica may start. */
+const holdBack = (state: State, situation: Situation, setup: Setup): Action | undefined => {
+  const { engine, members, view } = setup.stageOf(state)
+  const { node } = situation.self
+  const isEmpty = view.number === 1 && !state.hasRejoined && engine.ballotOf(state, situation).round === 0
+  const isLost = view.number === 1 ? isEmpty && (setup.rejoin || state.disk !== 0) : !state.whole
+  if (isLost) return recovers(state, situation, setup) ? undefined : sideline(state)
+  const others = members.filter((member) => member !== node)
+  const waits = isEmpty && setup.founds && others.length > 0 && votesAtOnce(engine, members, node)
+  return waits ? awaitFounders(state, others, situation, setup) : undefined
+}
+
+function* sideline(state: State): Action {
+  yield* emit(Sidelined({}))
+  return yield* become({ ...state, whole: false }, Standby({}))
+}
+
+function* awaitFounders(state: State, unmet: ReadonlyArray<NodeId>, situation: Situation, setup: Setup): Action {
+  yield* emit(VoteLost({}))
+  return yield* greet(yield* become({ ...state, whole: false }, Standby({ unmet })), situation, setup)
+}
+
+const isStandby = (mode: State["mode"]): mode is Standby => mode._tag === "Standby"
+
+/** The founders that this node still waits for. */
+export const unmetBy = ({ mode }: State): ReadonlyArray<NodeId> => isStandby(mode) && mode.unmet || []
+
+/** Greets them, and does so again after a heartbeat. */
+export function* greet(state: State, situation: Situation, setup: Setup): Action {
+  yield* setTimer("Gossip", setup.heartbeatMs)
+  for (const node of unmetBy(state)) yield* sendTo(node, Greeting({ isAnswer: false }), situation)
+  return state
+}
+
+/** Meets a founder. After the last one, it calls `start`, unless the node has heard of a later view. */
+export function* meet(
+  state: State,
+  { isAnswer }: Greeting,
+  situation: Situation,
+  start: (state: State) => Action,
+): Action {
+  const { node } = situation.from
+  if (state.current !== null) return yield* announce(state, [node], situation)
+  if (!isAnswer) yield* reply(Greeting({ isAnswer: true }))
+  if (!unmetBy(state).includes(node) || state.copy !== null) return state
+  const unmet = unmetBy(state).filter((other) => other !== node)
+  if (unmet.length > 0) return { ...state, mode: Standby({ unmet }) }
+  yield* emit(VoteRegained({}))
+  return yield* start({ ...state, whole: true, hasRejoined: true })
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Runs the replica of a view until it decides a seal, and then starts the replica of the next view.
 
 /** A handler that spreads its state keeps the fields that it does not know. That saves a slow merge in every step. */
 const hasOwnFields = (state: Replaceable): state is State => "current" in state
@@ -38,7 +197,7 @@ export function* run(state: State, stimulus: Stimulus, situation: Situation, set
   const outcome = yield* nested(stage.engine.role, state, stimulus, { self, from, members: stage.members })
   const next = Seal.successorOf(stage.view, outcome.state, state.chosen)
   if (next !== undefined) return yield* leave(state, outcome, next, situation, setup)
-  if (outcome.outputs.length > 0) yield* release(Outputs.translate(outcome, stage))
+  if (outcome.outputs.length > 0) yield* release(translateOutputs(outcome, stage))
   return hasOwnFields(outcome.state) ? outcome.state : { ...state, ...outcome.state }
 }
 
@@ -86,9 +245,9 @@ function* leave(
       beforeSync: true,
       whenQuiet: false,
     }))
-  const outputs = [...Outputs.before(next.start, outcome.outputs), ...farewell]
-  yield* release(Outputs.translate({ state, outputs }, stage))
-  const pending = Log.fromIterable([...Outputs.voided(next.start, outcome), ...state.pending])
+  const outputs = [...before(next.start, outcome.outputs), ...farewell]
+  yield* release(translateOutputs({ state, outputs }, stage))
+  const pending = Log.fromIterable([...voided(next.start, outcome), ...state.pending])
   return yield* enter({ ...sealed(state, next), pending }, next, situation, setup)
 }
 
@@ -180,7 +339,7 @@ export function* startReplica(state: State, situation: Situation, setup: Setup):
   const outcome = { state: { ...state, ...started.state, log: whole }, outputs }
   const next = Seal.successorOf(view, outcome.state, chosen)
   if (next !== undefined) return yield* leave(state, outcome, next, situation, setup)
-  yield* release(Outputs.translate(outcome, stage))
+  yield* release(translateOutputs(outcome, stage))
   return outcome.state
 }
 

@@ -3,13 +3,83 @@
  *
  * @module
  */
-import { type Effect, Layer, type Scope } from "effect"
+import { Effect, Equal, Formatter, Layer, Option, Random, Schema, type Scope } from "effect"
 import type { Network } from "../../network/Network.ts"
 import type { Storage } from "../../storage/Storage.ts"
 import { type RegisterClaims, usualOfRegister } from "../Claims.ts"
-import { Register, type RegisterService } from "../Register.ts"
-import type { Definition as Common, Options, Refused, Roles } from "../Roles.ts"
-import { make as makeNode } from "./layer.ts"
+import { Register, type RegisterService, UnknownOutcome } from "../Register.ts"
+import {
+  type Definition as Common,
+  type Dialogue,
+  type Options,
+  receiverOf,
+  type Refused,
+  type Roles,
+  start,
+} from "../Roles.ts"
+import { Abandoned, Change, Changed, type Operation } from "./messages.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The roles of a protocol on a node, behind the `Register` interface.
+
+const read = Change({ request: 0, operation: { _tag: "Read" } })
+const dialogue: Dialogue = { requests: [read], answer: Changed({ request: 0, before: null }) }
+
+const isJson = Schema.is(Schema.Json)
+
+/** A copy, so that a caller and the roles never share an object. Throws if the value is not JSON. */
+const copyOf = (value: Schema.Json): Schema.Json => {
+  if (isJson(value)) return structuredClone(value)
+  throw new TypeError(`a register holds only JSON, and ${Formatter.format(value)} is not: encode it first`)
+}
+
+/** Starts a node and returns its `Register`. The node stops when the scope closes. */
+const makeRegister: (
+  protocol: Roles & RegisterClaims,
+  options: Options,
+) => Effect.Effect<RegisterService, Refused, Network | Storage | Scope.Scope> = Effect.fnUntraced(
+  function* (protocol, options) {
+    const { timeout = "5 seconds" } = options
+    const { node, roles } = yield* start(protocol, dialogue, options)
+    const proposer = receiverOf(roles, read).name
+    const waiting = new Map<number, (before: Option.Option<Schema.Json>) => void>()
+    // Answers to the requests of an earlier run may still arrive.
+    let last = yield* Random.nextIntBetween(0, 2 ** 52)
+    const client = yield* node.endpoint({
+      name: "Register",
+      receives: [Changed, Abandoned],
+      onMessage: (answer) =>
+        waiting.get(answer.request)?.(answer._tag === "Changed" ? Option.some(answer.before) : Option.none()),
+    })
+
+    /** Returns the value that the operation found. */
+    const change = (key: string, operation: Operation): Effect.Effect<Schema.Json, UnknownOutcome> =>
+      Effect.suspend(() => {
+        const request = ++last
+        const unknown = () => Effect.fail(new UnknownOutcome({ key }))
+        return Effect.callback<Schema.Json, UnknownOutcome>((resume) => {
+          waiting.set(request, (before) => resume(Option.match(before, { onNone: unknown, onSome: Effect.succeed })))
+          client.send(proposer, key, Change({ request, operation }))
+        }).pipe(
+          Effect.timeoutOrElse({ duration: timeout, orElse: unknown }),
+          Effect.ensuring(Effect.sync(() => waiting.delete(request))),
+        )
+      })
+    return {
+      read: (key) => Effect.map(change(key, { _tag: "Read" }), copyOf),
+      write: (key, value) => Effect.suspend(() => Effect.asVoid(change(key, { _tag: "Write", value: copyOf(value) }))),
+      compareAndSwap: (key, expected, value) =>
+        Effect.suspend(() => {
+          if (!protocol.swaps) throw new TypeError(`${protocol.name} has no compare-and-swap: use read and write`)
+          const swap = { _tag: "CompareAndSwap", expected: copyOf(expected), value: copyOf(value) } as const
+          return Effect.map(change(key, swap), Equal.equals(swap.expected))
+        }),
+    }
+  },
+)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A protocol for registers as a value.
 
 export type { Options, Patience, Refused, RoleOptions } from "../Roles.ts"
 export * from "./messages.ts"
@@ -35,7 +105,7 @@ export const make = (definition: Definition): RegisterProtocol => {
     ...roles,
     kind: "register",
     madeOf: roles.makeRoles,
-    make: (options) => makeNode(roles, options),
-    layer: (options) => Layer.effect(Register, makeNode(roles, options)),
+    make: (options) => makeRegister(roles, options),
+    layer: (options) => Layer.effect(Register, makeRegister(roles, options)),
   }
 }

@@ -8,6 +8,7 @@ import { type Duration, Schema } from "effect"
 import type { Address } from "../../model/Address.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { reply, setTimer } from "../../role/Command.ts"
+import * as Message from "../../role/Message.ts"
 import * as Role from "../../role/Role.ts"
 import type { Program, Situation } from "../../role/Step.ts"
 import { askForVotes, tell, without } from "../commit/coordinating.ts"
@@ -24,7 +25,32 @@ import {
   Vote,
 } from "../commit/messages.ts"
 import { decide, fields, handlers, initial, isInitiator, type Receives, type State } from "../commit/participating.ts"
-import { Operational, Poll, PreAbort, PreCommit, Recovered } from "./messages.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The messages that three-phase commit adds to those of every commit protocol.
+
+/** A coordinator moves a site to the buffer state, "prepared to commit": all sites have voted yes. */
+export const PreCommit = Message.make("PreCommit", {})
+export type PreCommit = typeof PreCommit.Type
+
+/** A backup coordinator moves a site out of the buffer state, before it aborts. */
+export const PreAbort = Message.make("PreAbort", {})
+export type PreAbort = typeof PreAbort.Type
+
+/** A site that has waited too long asks who is still there. */
+export const Poll = Message.make("Poll", {})
+export type Poll = typeof Poll.Type
+
+/** Answers a poll: the site is in doubt, and has not crashed since it voted. */
+export const Operational = Message.make("Operational", {})
+export type Operational = typeof Operational.Type
+
+/** Answers a poll: the site is in doubt, and has crashed since it voted. */
+export const Recovered = Message.make("Recovered", {})
+export type Recovered = typeof Recovered.Type
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A site of three-phase commit (Skeen 1981).
 
 /** The state of a site. What it adds to a participant's state matters only while it is in doubt, and is not durable. */
 export interface SiteState extends State {

@@ -4,5 +4,4 @@
  * @module
  */
 export * from "./layer.ts"
-export * from "./messages.ts"
 export * from "./Site.ts"

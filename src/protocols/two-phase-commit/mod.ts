@@ -6,4 +6,4 @@
 export * from "./Coordinator.ts"
 export * from "./layer.ts"
 export * from "./Participant.ts"
-export * from "./replicatedLayer.ts"
+export { layerReplicated, type ReplicatedOptions } from "./replicatedLayer.ts"

@@ -4,22 +4,186 @@
  *
  * @module
  */
-import { Effect, Fiber, Layer, Option, Stream } from "effect"
-import { Network } from "../../network/Network.ts"
+import { Effect, Equal, Fiber, Layer, Option, Schema, type Scope, Stream } from "effect"
+import { NodeId } from "../../model/NodeId.ts"
+import { advance, Slot } from "../../model/Slot.ts"
+import { type Envelope, Network, type NetworkService, type NodeIdTaken } from "../../network/Network.ts"
 import * as Node from "../../runtime/Node.ts"
-import { Storage } from "../../storage/Storage.ts"
+import { Storage, StorageError, type StorageService, type Write } from "../../storage/Storage.ts"
 import { AtomicCommit } from "../AtomicCommit.ts"
 import * as Commit from "../commit/layer.ts"
-import { startNode } from "../commit/nodeLayer.ts"
-import { sharedDisk } from "../commit/sharedDiskLayer.ts"
+import { sharedDisk, startNode } from "../commit/nodeLayer.ts"
 import type { Refused } from "../log/layer.ts"
 import type { LogProtocol } from "../log/LogProtocol.ts"
 import type { Pace } from "../log/settings.ts"
-import type { ReplicatedLogService } from "../ReplicatedLog.ts"
+import { type DecidedSlot, maxPartLength, type NodeFailed, type ReplicatedLogService } from "../ReplicatedLog.ts"
+import { Signal } from "../Signal.ts"
 import { makeCoordinator } from "./Coordinator.ts"
-import { ReplicatedDisk } from "./diskLayer.ts"
-import { coordinator, shareNetwork } from "./networkLayer.ts"
 import { makeParticipant } from "./Participant.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The coordinator's disk, kept in a replicated log.
+//
+// A sync is one command. It names the version of the disk that it builds on, and has no effect on any other version. So
+// a deposed coordinator cannot overwrite a decision that it has not seen, and a duplicate in the log does no harm.
+
+/** Cells at a version: in a command those that change, in a snapshot all. A cell that is set to `null` is dropped. */
+const Cells = Schema.Struct({
+  version: Schema.Natural,
+  cells: Schema.Array(Schema.Tuple([Schema.String, Schema.Json])),
+})
+type Cells = typeof Cells.Type
+const decode = Schema.decodeUnknownEffect(Cells)
+const decodeSnapshot = Schema.decodeEffect(Schema.fromJsonString(Cells))
+
+/** The fewest slots between two snapshots. */
+const snapshotEvery = 256
+
+const failing = (operation: StorageError["operation"]) => ({ message }: Error) =>
+  new StorageError({ operation, problem: message })
+
+/** One node's replica of the disk. It holds cells, but no logs. */
+export class ReplicatedDisk {
+  readonly #log: ReplicatedLogService
+  readonly #applied = new Signal<never>()
+  #cells = new Map<string, Schema.Json>()
+  #version = 0
+  /** The command that made this version, if it is known. */
+  #last: Cells | undefined
+  #next = Slot.make(0)
+  #snapshotEnd = this.#next
+
+  constructor(log: ReplicatedLogService) {
+    this.#log = log
+  }
+
+  /** Applies the log until the node stops. */
+  get follow(): Effect.Effect<never, NodeFailed | Schema.SchemaError> {
+    return Effect.suspend(() => Stream.runForEach(this.#log.decidedSlots(this.#next), (slot) => this.#apply(slot)))
+      .pipe(
+        Effect.catchTag("Compacted", () => this.#restore()),
+        Effect.forever,
+      )
+  }
+
+  /** The disk for one life of a coordinator. A sync fails if another coordinator has written since the load. */
+  open(): StorageService {
+    let version = 0
+    const pending: Array<Write> = []
+    return {
+      load: Effect.gen({ self: this }, function* () {
+        yield* this.#reach(yield* Effect.mapError(this.#log.readIndex, failing("load")))
+        version = this.#version
+        return { cells: new Map(this.#cells), logs: new Map() }
+      }),
+      write: (writes) => {
+        for (const write of writes) pending.push(write)
+      },
+      sync: Effect.gen({ self: this }, function* () {
+        const cells = pending.splice(0).map((write) =>
+          write._tag === "SetCell" ? [write.cell, write.value ?? null] : write
+        )
+        const command = yield* Effect.orDie(decode({ version: version++, cells }))
+        const { slot } = yield* Effect.mapError(this.#log.propose(command), failing("sync"))
+        yield* this.#reach(advance(slot))
+        if (Equal.equals(this.#last, command)) return
+        return yield* new StorageError({ operation: "sync", problem: "another coordinator has taken over" })
+      }),
+      deletesCells: true,
+    }
+  }
+
+  #reach(slot: Slot): Effect.Effect<void> {
+    return this.#applied.until(() => this.#next >= slot)
+  }
+
+  #apply({ commands, slot }: DecidedSlot<Schema.Json>): Effect.Effect<void, NodeFailed | Schema.SchemaError> {
+    return Effect.gen({ self: this }, function* () {
+      for (const json of commands) {
+        const command = yield* decode(json)
+        if (command.version !== this.#version) continue
+        for (const [cell, value] of command.cells) {
+          if (value === null) this.#cells.delete(cell)
+          else this.#cells.set(cell, value)
+        }
+        this.#version++
+        this.#last = command
+      }
+      this.#next = advance(slot)
+      this.#applied.notify()
+      if (this.#next - this.#snapshotEnd >= Math.max(snapshotEvery, this.#cells.size)) yield* this.#compact()
+    })
+  }
+
+  #compact(): Effect.Effect<void, NodeFailed> {
+    const text = JSON.stringify({ version: this.#version, cells: [...this.#cells] } satisfies Cells)
+    const parts: Array<string> = []
+    for (let at = 0; at < text.length; at += maxPartLength) parts.push(text.slice(at, at + maxPartLength))
+    this.#snapshotEnd = this.#next
+    return this.#log.compact({ end: this.#next, parts })
+  }
+
+  #restore(): Effect.Effect<void, Schema.SchemaError> {
+    return Effect.gen({ self: this }, function* () {
+      // A log drops slots only after it has a snapshot of them.
+      const { end, parts } = Option.getOrThrow(yield* this.#log.snapshot)
+      const { cells, version } = yield* decodeSnapshot(parts.join(""))
+      this.#cells = new Map(cells)
+      this.#version = version
+      this.#last = undefined
+      this.#next = this.#snapshotEnd = end
+      this.#applied.notify()
+    })
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The network of a node with a replicated coordinator. Participants see one coordinator, wherever it runs.
+
+/** The node that participants take for their coordinator. No machine has this name. */
+const coordinator: NodeId = NodeId.make("replicated-coordinator")
+
+/** The users of a machine's network. Each runs as a node of its own. */
+type User = "Participant" | "Coordinator" | "log"
+
+/** Attaches a machine, and returns the network of each user. A message to the coordinator goes to all its replicas. */
+const shareNetwork: (
+  id: NodeId,
+  replicas: ReadonlyArray<NodeId>,
+) => Effect.Effect<(user: User) => NetworkService, NodeIdTaken, Network | Scope.Scope> = Effect.fnUntraced(
+  function* (id, replicas) {
+    const network = yield* Network
+    const attached = new Map<User, (envelope: Envelope) => void>()
+    const deliver = (envelope: Envelope) => {
+      const { from, to } = envelope
+      if (to.role === "Coordinator") attached.get(to.role)?.({ ...envelope, to: { ...to, node: coordinator } })
+      else if (to.role === "Collector") attached.get("Participant")?.(envelope)
+      else if (to.role !== "Participant") attached.get("log")?.(envelope)
+      else if (replicas.includes(from.node)) {
+        attached.get(to.role)?.({ ...envelope, from: { ...from, node: coordinator } })
+      }
+    }
+    const send = ({ from, to, ...rest }: Envelope) => {
+      for (const node of to.node === coordinator ? replicas : [to.node]) {
+        const envelope = { ...rest, from: { ...from, node: id }, to: { ...to, node } }
+        if (node === id) deliver(envelope)
+        else network.send(envelope)
+      }
+    }
+    yield* network.attach(id, deliver)
+    return (user) => ({
+      send,
+      attach: (_, take) =>
+        Effect.acquireRelease(
+          Effect.sync(() => void attached.set(user, take)),
+          () => Effect.sync(() => attached.delete(user)),
+        ),
+    })
+  },
+)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Two-phase commit with a replicated coordinator.
 
 /** The options of a node of two-phase commit with a replicated coordinator. */
 export interface ReplicatedOptions extends Commit.FaultTolerantOptions {

@@ -3,11 +3,52 @@
  *
  * @module
  */
+import { ignore, type Role } from "../../role/Role.ts"
 import type { Changeable } from "../log/Changeable.ts"
 import type { LogProtocol } from "../log/LogProtocol.ts"
+import { make } from "../log/ordered/make.ts"
+import type { ReplicaOptions } from "../log/ReplicaOptions.ts"
+import { Changing, DoViewChange, GetState, NewState, StartViewChange, type ViewstampedState } from "./state.ts"
+import * as ViewChange from "./viewChange.ts"
 import type { Internal, Rules } from "./viewChange.ts"
-import { typed } from "./Replica.ts"
-import type { ViewstampedState } from "./state.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A replica of Viewstamped Replication: backup and primary in one role ("Viewstamped Replication Revisited", Liskov and Cowling
+// 2012, Figures 2 and 3). It is an ordered log with view changes.
+
+/** Viewstamped Replication, with the types of its state and its rules. */
+const typed: Changeable<ViewstampedState, ViewChange.Internal, ViewChange.Rules> = make({
+  name: "viewstamped",
+  // The first change of view leads to view 1.
+  firstLeader: 1,
+  round: "view",
+  messages: [StartViewChange, DoViewChange, GetState, NewState],
+  ownModes: [Changing],
+  ownRules: { primaryOf: ViewChange.primaryOf },
+  unchecked: true,
+  rules: () => ({
+    refuse: ViewChange.refuse,
+    // The view decides who becomes the primary, not the log of the replica that asks.
+    question: ({ chosen }) => ({ first: chosen }),
+    wouldVote: () => true,
+  }),
+  stand: ViewChange.stand,
+  on: {
+    StartViewChange: ViewChange.started,
+    GetState: (state, message, _, rules) => ViewChange.tell(state, message, rules),
+  },
+  modes: {
+    Changing: { on: { DoViewChange: ViewChange.reported, NewState: ViewChange.takeOver } },
+    // Even in a pair: the primary has all that is chosen.
+    Rejoining: { on: { GetState: ignore } },
+  },
+})
+
+/** A replica. Replicas of the same instance on all members agree on one log. */
+export const makeReplica: (options: ReplicaOptions) => Role<ViewstampedState, ViewChange.Internal> = typed.makeReplica
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Viewstamped Replication on a node, behind the `ReplicatedLog` interface.
 
 export type { Options, Refused } from "../log/layer.ts"
 

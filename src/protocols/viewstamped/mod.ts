@@ -3,8 +3,8 @@
  *
  * @module
  */
-export * from "./layer.ts"
-export * from "./messages.ts"
-export { makeReplica } from "./Replica.ts"
+export { layer, type Options, type Refused, variant, viewstamped } from "./layer.ts"
 export * from "./state.ts"
+export { makeReplica } from "./layer.ts"
+
 export type { Internal, Own, Rules } from "./viewChange.ts"

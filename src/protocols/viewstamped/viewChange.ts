@@ -9,20 +9,18 @@
  */
 import { Equal } from "effect"
 import * as Address from "../../model/Address.ts"
-import type { NodeId } from "../../model/NodeId.ts"
 import * as Log from "../../model/Log.ts"
+import type { NodeId } from "../../model/NodeId.ts"
 import * as Slot from "../../model/Slot.ts"
 import { become, broadcastToPeers, randomInt, reply, send, setTimer } from "../../role/Command.ts"
 import type { Situation } from "../../role/Step.ts"
 import type { Action as LogAction } from "../log/Action.ts"
 import { fitting } from "../log/Entry.ts"
 import { stepDownAndWait } from "../log/following.ts"
-import { matchedEnd, put } from "../log/ordered/appending.ts"
 import type * as Ordered from "../log/ordered/Definition.ts"
-import { lead } from "../log/ordered/replicating.ts"
+import { lead, matchedEnd, put } from "../log/ordered/replication.ts"
 import { extentOf, isAtLeast } from "../log/ordered/state.ts"
-import { DoViewChange, GetState, NewState, StartViewChange } from "./messages.ts"
-import { Changing, type ViewstampedState } from "./state.ts"
+import { Changing, DoViewChange, GetState, NewState, StartViewChange, type ViewstampedState } from "./state.ts"
 
 /** The messages of a view change. */
 export type Own = StartViewChange | DoViewChange | GetState | NewState

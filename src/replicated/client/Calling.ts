@@ -8,7 +8,7 @@ import * as Headers from "effect/http/Headers"
 import type * as Rpc from "effect/rpc/Rpc"
 import type { Request, RequestId } from "effect/rpc/RpcMessage"
 import { attributesOf, isTraced } from "../machine/annotations.ts"
-import type { Caller } from "../wire/Caller.ts"
+import type { Caller } from "../wire/calls.ts"
 
 /** Options of a read, as in Effect's `RpcClient`. */
 export interface ReadOptions {

@@ -12,7 +12,7 @@ import {
   quorumOf,
   type Roster,
 } from "../../model/Reconfiguration.ts"
-import type { Edge } from "../../runtime/Edge.ts"
+import type { SchemaCodec } from "../../runtime/SchemaCodec.ts"
 import * as Wire from "../wire/members.ts"
 import { type QueryError, Rejected, Unavailable } from "./errors.ts"
 import { ReplicatedClient } from "./ReplicatedClient.ts"
@@ -29,10 +29,10 @@ const explain = (error: QueryError): QueryError =>
     })
     : error
 
-const ask = Effect.fnUntraced(function* <A>(procedure: Wire.Procedure, payload: Schema.Json, success: Edge<A>) {
+const ask = Effect.fnUntraced(function* <A>(procedure: Wire.Procedure, payload: Schema.Json, success: SchemaCodec<A>) {
   const client = yield* ReplicatedClient
   const { exit } = yield* Effect.mapError(client.query({ service, procedure, payload }, "linearizable"), explain)
-  const read = <B>({ decode }: Edge<B>, json: Schema.Json) =>
+  const read = <B>({ decode }: SchemaCodec<B>, json: Schema.Json) =>
     Effect.mapError(decode(json), ({ message }) => new Rejected({ service, procedure, problem: message }))
   if (exit._tag === "Died") return yield* Effect.die(new Error(exit.defect))
   return exit._tag === "Success" ? yield* read(success, exit.value) : yield* (yield* read(Wire.refusal, exit.error))

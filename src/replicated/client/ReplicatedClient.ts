@@ -8,8 +8,10 @@ import {
   Context,
   Duration,
   Effect,
+  Exit,
   Formatter,
   Layer,
+  Metric,
   Option,
   PubSub,
   Random,
@@ -17,31 +19,140 @@ import {
   Stream,
   SubscriptionRef,
 } from "effect"
-import * as JsonLength from "../../model/JsonLength.ts"
-import { NodeId } from "../../model/NodeId.ts"
 import { Deadlines } from "../../internal/time/Deadlines.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
+import * as JsonLength from "../../model/JsonLength.ts"
+import { NodeId } from "../../model/NodeId.ts"
 import { releaseAsyncResources } from "../../runtime/AsyncContext.ts"
 import type { ReplicaService } from "../wire/Connection.ts"
+import type * as messages from "../wire/messages.ts"
 import * as Transactions from "../wire/transactions.ts"
+import { Command, Lanes, type Procedure, Query, Sessions } from "./calls.ts"
 import { ClusterGuard } from "./ClusterGuard.ts"
-import { Command, type Procedure } from "./Command.ts"
-import { Discovery, type TransportTo } from "./Discovery.ts"
-import { clientClosed } from "./errors.ts"
-import { Lanes } from "./Lanes.ts"
-import { Link } from "./Link.ts"
-import { live, type Reading } from "./LiveQuery.ts"
-import { measured } from "./metrics.ts"
-import { Outage } from "./Outage.ts"
-import { probe, probeAll } from "./probe.ts"
-import { Query } from "./Query.ts"
+import { Discovery, probe, probeAll, type TransportTo } from "./Discovery.ts"
+import { clientClosed, type TokenRefused } from "./errors.ts"
+import { expireAll, InFlightLimiter } from "./PendingRequest.ts"
 import type { ReplicatedClientService } from "./ReplicatedClientService.ts"
-import { Route } from "./Route.ts"
-import { Sessions } from "./Sessions.ts"
+import { type Asker, Link, Route } from "./Route.ts"
 import { memory, type Transport } from "./Transport.ts"
-import { expireAll, Turns } from "./Turns.ts"
-import { watch } from "./Watching.ts"
+import { live, type Reading, watch } from "./watches.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Reports when the client can reach no node.
+
+/**
+ * Listens to all links. Calls with a deadline fail with the reason, but a watch may wait for ever, and only this
+ * explains why.
+ */
+class Outage implements Asker {
+  /** The reason why each unreachable node is unreachable, since the client last reached one. */
+  private readonly problems = new Map<Link, string>()
+  private told: string | undefined
+  private readonly links: ReadonlyArray<Link>
+  private readonly tell: (problem: string | undefined) => void
+
+  /** `tell` receives the reason when no node can be reached, and `undefined` when one can be reached again. */
+  constructor(links: ReadonlyArray<Link>, tell: (problem: string | undefined) => void) {
+    this.links = links
+    this.tell = tell
+    for (const link of links) link.tell(this)
+  }
+
+  opened(): void {
+    this.problems.clear()
+    this.say(undefined)
+  }
+
+  lost(link: Link, problem: string | TokenRefused): void {
+    // A node that refuses the client can be reached.
+    if (typeof problem !== "string") return void this.problems.delete(link)
+    this.problems.set(link, problem)
+    if (!this.links.every((link) => this.problems.has(link))) return
+    this.say(this.links.map((link) => `${link.address}: ${this.problems.get(link)}`).join("; "))
+  }
+
+  slow(): void {}
+
+  silent(): void {}
+
+  take(): void {}
+
+  retry(): void {}
+
+  private say(problem: string | undefined): void {
+    if (problem === this.told) return
+    this.told = problem
+    this.tell(problem)
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Metrics of a client's calls. They are optional.
+
+/** Counts calls and queries by outcome: `Success`, `Failure`, `Died`, or the error. */
+const counted = ({ procedure, service }: Procedure, outcome: string): Metric.Counter<number> =>
+  Metric.counter("synod_calls_total", {
+    description: "calls and queries of a client, by how they ended",
+    incremental: true,
+    attributes: { service, procedure, outcome },
+  })
+
+/** Times calls and queries, including all attempts. */
+const timed = ({ procedure, service }: Procedure): Metric.Histogram<number> =>
+  Metric.histogram("synod_call_seconds", {
+    description: "time of a client's calls and queries in seconds",
+    boundaries: Metric.exponentialBoundaries({ start: 1e-4, factor: 2, count: 18 }),
+    attributes: { service, procedure },
+  })
+
+const outcomeOf = <E extends { readonly _tag: string }>(
+  exit: Exit.Exit<messages.Exit | messages.Answered, E>,
+): string => {
+  if (Exit.isSuccess(exit)) return exit.value._tag === "Answered" ? exit.value.exit._tag : exit.value._tag
+  return Option.match(Exit.findErrorOption(exit), { onNone: () => "Interrupted", onSome: ({ _tag }) => _tag })
+}
+
+/** Remembers the result of a function for each procedure and outcome. */
+const remembered = <A>(make: (procedure: Procedure, outcome: string) => A): typeof make => {
+  const made = new Map<string, A>()
+  return (procedure, outcome) => {
+    const name = `${procedure.service} ${procedure.procedure} ${outcome}`
+    const known = made.get(name) ?? make(procedure, outcome)
+    made.set(name, known)
+    return known
+  }
+}
+
+/** Adds metrics to a client. */
+const measured: (client: ReplicatedClientService) => Effect.Effect<ReplicatedClientService> = Effect.fnUntraced(
+  function* ({ call, query, ...client }) {
+    const context = yield* Effect.context<never>()
+    const clock = yield* Clock.Clock
+    const counter = remembered(counted)
+    const timer = remembered(timed)
+    const observe = <A extends messages.Exit | messages.Answered, E extends { readonly _tag: string }>(
+      procedure: Procedure,
+      effect: Effect.Effect<A, E>,
+    ): Effect.Effect<A, E> =>
+      Effect.suspend(() => {
+        const startedAt = clock.monotonicTimeNanosUnsafe()
+        return Effect.onExit(effect, (exit) => {
+          timer(procedure, "").updateUnsafe(Number(clock.monotonicTimeNanosUnsafe() - startedAt) / 1e9, context)
+          counter(procedure, outcomeOf(exit)).updateUnsafe(1, context)
+          return Effect.void
+        })
+      })
+    return {
+      ...client,
+      call: (procedure) => observe(procedure, call(procedure)),
+      query: (procedure, consistency) => observe(procedure, query(procedure, consistency)),
+    }
+  },
+)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A client of replicated services.
 
 /** Settings of a client. */
 export interface Options {
@@ -101,7 +212,7 @@ export const make: (
     const deadlines = new Deadlines(Duration.toMillis(timeout), { after, nowMs: () => monotonicMs(clock) }, expireAll)
     // Separate limits: reads continue while no leader takes calls, and stale reads continue while no leader confirms a
     // read.
-    const makeLane = () => ({ turns: new Turns(deadlines), sessions: new Sessions(leader, after) })
+    const makeLane = () => ({ turns: new InFlightLimiter(deadlines), sessions: new Sessions(leader, after) })
     const [calls, queries, staleQueries] = [new Lanes(makeLane), new Lanes(makeLane), new Lanes(makeLane)]
     // A node passes on the requests of its guests. They must not hold up its other ones, or fill their session.
     const guests = makeLane()

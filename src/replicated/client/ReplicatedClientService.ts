@@ -5,10 +5,9 @@
  */
 import type { Effect, Result, Stream } from "effect"
 import type { Answered, Changed, Exit, Status } from "../wire/messages.ts"
-import type { Procedure } from "./Command.ts"
+import type { Consistency, Procedure } from "./calls.ts"
 import type { CallError, QueryError, Unavailable, WatchError } from "./errors.ts"
-import type { Consistency } from "./Query.ts"
-import type { WatchOptions } from "./Watching.ts"
+import type { WatchOptions } from "./watches.ts"
 
 /** The status of a node, or the reason why it does not report one. */
 export interface NodeStatus {

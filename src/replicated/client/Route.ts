@@ -3,15 +3,293 @@
  *
  * @module
  */
-import { Effect, type Fiber } from "effect"
+import { type Duration, Effect, type Fiber, type Pull, Schedule } from "effect"
+import { InFlight } from "../../internal/InFlight.ts"
+import type { Timers } from "../../internal/time/Timers.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import * as View from "../../model/View.ts"
-import type { Response } from "../wire/messages.ts"
+import { AwaitLeader, type Request, type Response, Unwatch } from "../wire/messages.ts"
+import { isLast, isLive } from "../wire/watches.ts"
 import { TokenRefused } from "./errors.ts"
-import type { Inquiry } from "./Inquiry.ts"
-import type { Asker, Link } from "./Link.ts"
-import { LeaderWatch } from "./LeaderWatch.ts"
-import { Pauses } from "./Pauses.ts"
+import { type PendingRequest, Question } from "./PendingRequest.ts"
+import type { Transport } from "./Transport.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The client's link to one node: at most one connection, and the inquiries on it.
+
+/**
+ * A link that takes longer to open counts as slow. That is enough for the four round trips of TCP, TLS and WebSocket
+ * within a continent. If it is not enough, the client merely connects to another node as well.
+ */
+const slowMs = 250
+
+/** A user of links. */
+export interface Asker {
+  readonly opened: (link: Link) => void
+  /** The link takes long to open, and may still open. Called once. */
+  readonly slow: (link: Link) => void
+  /** The link is open, but the node sends nothing. It may still be well. Called again while that lasts. */
+  readonly silent: (link: Link) => void
+  /** The link is lost. Inquiries on it get no answer. */
+  readonly lost: (link: Link, problem: string | TokenRefused) => void
+  /** A response to an inquiry has come. */
+  readonly take: (link: Link, inquiry: PendingRequest, response: Response) => void
+  /** An inquiry was on a link that is lost. */
+  readonly retry: (inquiry: PendingRequest) => void
+}
+
+interface Asked {
+  readonly inquiry: PendingRequest
+  readonly asker: Asker
+}
+
+/** A link to a node. It stays closed until the client needs it. */
+export class Link {
+  readonly address: string
+  /** The node's name; `undefined` until the first connection. */
+  node: NodeId | undefined
+  /** Whether the link is opening, and takes long. */
+  isSlow = false
+  /** Why the latest attempt to connect has failed after it was slow. */
+  lastProblem: string | undefined
+  private readonly transport: Transport
+  private readonly after: Timers["after"]
+  private readonly askers = new Set<Asker>()
+  private send: ((request: Request) => void) | undefined
+  private disconnect: (() => void) | undefined
+  private cancelSlow: () => void = () => {}
+  private asked = new InFlight<number, Asked>()
+  private lastId = 0
+
+  constructor(transport: Transport, after: Timers["after"]) {
+    this.address = transport.address
+    this.transport = transport
+    this.after = after
+  }
+
+  get isOpen(): boolean {
+    return this.send !== undefined
+  }
+
+  /** Another link to the same address, which nobody listens to yet. */
+  twin(): Link {
+    return new Link(this.transport, this.after)
+  }
+
+  /** Reports the state of the link to an asker, until the returned function is called. */
+  tell(asker: Asker): () => void {
+    this.askers.add(asker)
+    return () => this.askers.delete(asker)
+  }
+
+  /** Opens the link, unless it is open or opening. The askers learn how that ends. */
+  open(): void {
+    if (this.disconnect !== undefined) return
+    // A connection may end before `connect` has returned. Later events of that connection do not count.
+    let isCurrent = true
+    this.disconnect = () => void (isCurrent = false)
+    const disconnect = this.transport.connect({
+      opened: (node, send) => {
+        if (!isCurrent) return
+        this.node = node
+        this.send = send
+        this.settle()
+        for (const asker of this.askers) asker.opened(this)
+      },
+      responded: (response) => {
+        if (isCurrent) this.take(response)
+      },
+      silent: () => {
+        if (isCurrent && this.isOpen) { for (const asker of this.askers) asker.silent(this) }
+      },
+      lost: (problem) => {
+        if (!isCurrent) return
+        isCurrent = false
+        this.lose(problem)
+      },
+    })
+    if (isCurrent) {
+      this.disconnect = () => {
+        isCurrent = false
+        disconnect()
+      }
+      if (!this.isOpen) this.cancelSlow = this.after(slowMs, () => this.linger())
+    }
+  }
+
+  /** Sends an inquiry on the open link. The asker receives the response. */
+  ask(inquiry: PendingRequest, asker: Asker): void {
+    const id = ++this.lastId
+    inquiry.at = { link: this, id }
+    this.asked.set(id, { inquiry, asker })
+    this.send?.(inquiry.request(id))
+  }
+
+  /** Drops the answer to an inquiry. */
+  forget(inquiry: PendingRequest): void {
+    if (inquiry.at === undefined) return
+    const { id } = inquiry.at
+    inquiry.at = undefined
+    if (!this.asked.delete(id)) return
+    const farewell = inquiry.farewell?.(id)
+    if (farewell !== undefined) this.send?.(farewell)
+  }
+
+  /** Drops the answers to all inquiries of an asker, and returns the inquiries. */
+  recall(by: Asker): ReadonlyArray<PendingRequest> {
+    const inquiries = [...this.asked.values()].flatMap(({ asker, inquiry }) => asker === by ? [inquiry] : [])
+    for (const inquiry of inquiries) this.forget(inquiry)
+    return inquiries
+  }
+
+  /** Closes the link, and forgets the inquiries on it. */
+  close(): void {
+    this.asked.clear()
+    this.send = undefined
+    this.settle()
+    this.disconnect?.()
+    this.disconnect = undefined
+  }
+
+  /** Closes the link. Its askers send their inquiries elsewhere. */
+  drop(problem: string): void {
+    this.disconnect?.()
+    this.lose(problem)
+  }
+
+  private linger(): void {
+    this.isSlow = true
+    for (const asker of this.askers) asker.slow(this)
+  }
+
+  /** The link no longer opens: it is open, or has failed. */
+  private settle(): void {
+    this.cancelSlow()
+    this.isSlow = false
+  }
+
+  private take(response: Response): void {
+    const asked = this.asked.get(response.id)
+    // The caller has given up.
+    if (asked === undefined) return isLive(response) ? this.send?.(Unwatch({ id: response.id })) : undefined
+    const { inquiry, asker } = asked
+    if (isLast(response)) {
+      this.asked.delete(response.id)
+      inquiry.at = undefined
+    }
+    asker.take(this, inquiry, response)
+  }
+
+  private lose(problem: string | TokenRefused): void {
+    const { asked } = this
+    this.asked = new InFlight()
+    this.send = undefined
+    this.lastProblem = this.isSlow && typeof problem === "string" ? problem : undefined
+    this.settle()
+    this.disconnect = undefined
+    for (const asker of this.askers) asker.lost(this, problem)
+    for (const { inquiry, asker } of asked.values()) {
+      inquiry.at = undefined
+      asker.retry(inquiry)
+    }
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Watches for a new leader while the current one does not answer.
+
+/**
+ * Asks every connected node to report the leader as soon as it knows another one. During a search, a node does not
+ * report again the leader that it named last. Otherwise two nodes that name each other would send the client back and
+ * forth.
+ */
+class LeaderWatch implements Asker {
+  /** The node that did not answer as a leader. It is set during a search. */
+  private left: Link | undefined
+  /** The nodes with an open question, perhaps from an earlier search. */
+  private readonly posted = new Set<Link>()
+  /** The leader that each node has named in this search. */
+  private readonly named = new Map<Link, NodeId>()
+  private readonly links: ReadonlyArray<Link>
+  private readonly found: (leader: NodeId) => void
+
+  constructor(links: ReadonlyArray<Link>, found: (leader: NodeId) => void) {
+    this.links = links
+    this.found = found
+  }
+
+  /** Searches for a leader other than this node, unless the node itself says that it leads. */
+  look(left: Link): void {
+    this.left = left
+    for (const link of this.links) if (link.isOpen) this.post(link)
+  }
+
+  /** Ends the search. */
+  end(): void {
+    if (this.left === undefined) return
+    this.left = undefined
+    this.named.clear()
+  }
+
+  opened(link: Link): void {
+    if (this.left !== undefined) this.post(link)
+  }
+
+  lost(link: Link): void {
+    this.posted.delete(link)
+  }
+
+  take(link: Link, _question: PendingRequest, response: Response): void {
+    this.posted.delete(link)
+    if (response._tag !== "Leads" || this.left === undefined) return
+    this.named.set(link, response.leader)
+    this.found(response.leader)
+  }
+
+  slow(): void {}
+
+  silent(): void {}
+
+  retry(): void {}
+
+  private post(link: Link): void {
+    if (this.posted.has(link)) return
+    this.posted.add(link)
+    const other = this.named.get(link) ?? (link === this.left ? null : this.left?.node ?? null)
+    link.ask(new Question((id) => AwaitLeader({ id, other }), () => {}), this)
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Pauses between attempts.
+
+/**
+ * From 10 ms to 200 ms, each varied by up to a fifth, so that clients which lost the same node do not all return at
+ * once.
+ */
+const schedule = Schedule.jittered(Schedule.min([Schedule.exponential("10 millis"), Schedule.spaced("200 millis")]))
+
+/** Pauses that grow up to a limit. */
+class Pauses {
+  private step: ((input: unknown) => Pull.Pull<Duration.Duration, never, Duration.Duration>) | undefined
+
+  /** Waits for the next pause. */
+  readonly next: Effect.Effect<void> = Effect.suspend(() => {
+    if (this.step !== undefined) return Effect.ignore(this.step(undefined))
+    return Effect.flatMap(Schedule.toStepWithSleep(schedule), (step) => {
+      this.step = step
+      return Effect.ignore(step(undefined))
+    })
+  })
+
+  /** Starts again with the shortest pause. */
+  reset(): void {
+    this.step = undefined
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Chooses the node that the client asks, and moves on when another one is better.
 
 /** The reason given at a timeout when the client noticed no other problem. */
 const unexplained = "no answer came in time; the node may be busy, or wait for the locks of a transaction"
@@ -37,7 +315,7 @@ export class Route implements Asker {
   private referral: { readonly by: Link; readonly leader: NodeId } | undefined
   private readonly links: ReadonlyArray<Link>
   private here: Link | undefined
-  private waiting: Array<Inquiry> = []
+  private waiting: Array<PendingRequest> = []
   private pausing: Fiber.Fiber<void> | undefined
   private readonly pauses = new Pauses()
   /**
@@ -117,7 +395,7 @@ export class Route implements Asker {
   }
 
   /** Sends an inquiry now, or as soon as a node is connected. */
-  ask(inquiry: Inquiry): void {
+  ask(inquiry: PendingRequest): void {
     if (inquiry.isOver) return
     const { here } = this
     if (this.isOpen) return here?.ask(inquiry, this)
@@ -128,13 +406,13 @@ export class Route implements Asker {
   }
 
   /** Sends an inquiry again after an attempt without an answer. */
-  retry(inquiry: Inquiry): void {
+  retry(inquiry: PendingRequest): void {
     inquiry.doubt()
     this.ask(inquiry)
   }
 
   /** Handles a response to an inquiry of this route. */
-  take(link: Link, inquiry: Inquiry, response: Response): void {
+  take(link: Link, inquiry: PendingRequest, response: Response): void {
     switch (response._tag) {
       case "NotLeader":
         this.referral = response.leader === null ? undefined : { by: link, leader: response.leader }

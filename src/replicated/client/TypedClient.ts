@@ -3,20 +3,125 @@
  *
  * @module
  */
-import { Context, Duration, Effect, Schema, Stream } from "effect"
+import { Cause, Context, Duration, Effect, Exit, Schema, SchemaIssue, Stream } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import type * as RpcGroup from "effect/rpc/RpcGroup"
-import * as Edge from "../../runtime/Edge.ts"
-import type { Exit } from "../wire/messages.ts"
-import type { Position } from "../wire/Position.ts"
+import { messageOf } from "../../internal/messageOf.ts"
+import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
+import { defectSchemaOf, NonTransactional, parseOptionsOf } from "../machine/annotations.ts"
 import * as Middleware from "../machine/Middleware.ts"
-import { concern, type Topics } from "../wire/Topics.ts"
+import { errorOf, propsOf } from "../machine/Middleware.ts"
+import { ReadOnly } from "../machine/ReadOnly.ts"
+import type * as messages from "../wire/messages.ts"
+import type { Exit as WireExit } from "../wire/messages.ts"
+import { concern, type Position, type Topics } from "../wire/watches.ts"
+import * as Calling from "./Calling.ts"
 import type { CallOptions, ReadOptions } from "./Calling.ts"
+import type { Procedure } from "./calls.ts"
 import type { CallError, QueryError, WatchError } from "./errors.ts"
-import type { Procedure } from "./Command.ts"
 import { ReplicatedClient } from "./ReplicatedClient.ts"
 import type { ReplicatedClientService } from "./ReplicatedClientService.ts"
-import * as Stub from "./Stub.ts"
+import { Current, type Enclosing } from "./transactions/Current.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A procedure as a client calls it: its Schemas are compiled, and its types erased.
+
+/** Sends a request, given the transaction that its caller runs in. */
+type Ask<A> = (procedure: Procedure, transaction: Enclosing | undefined) => Effect.Effect<A, unknown>
+
+/** Makes a request, sends it through the client's middleware, and passes it to `ask`. */
+type Send = <A>(
+  payload: unknown,
+  options: Calling.ReadOptions | undefined,
+  ask: Ask<A>,
+) => Effect.Effect<A, unknown>
+
+/** A procedure of a service. */
+interface Stub {
+  readonly name: string
+  readonly isReadOnly: boolean
+  /** Takes the client's middleware from a context. Throws if that lacks a required one. */
+  readonly bind: (context: Context.Context<never>) => Send
+  readonly decode: (exit: messages.Exit) => Effect.Effect<unknown, unknown>
+  /** The same without the handler's result or error. */
+  readonly discard: (exit: messages.Exit) => Effect.Effect<unknown, unknown>
+}
+
+/** A Schema's `make` throws an error that has its details only in its cause. */
+const detailOf = (error: unknown): string =>
+  error instanceof Error && SchemaIssue.isIssue(error.cause)
+    ? SchemaIssue.makeFormatterDefault()(error.cause)
+    : messageOf(error)
+
+/** Compiles a procedure. */
+const makeStub = (service: string, rpc: Rpc.Any): Stub => {
+  const { _tag: procedure, annotations, payloadSchema, successSchema } = propsOf(rpc)
+  const edge = (schema: Schema.Top) => SchemaCodec.make(schema as Schema.Codec<unknown, unknown>, parseOptionsOf(rpc))
+  const [payloads, successes, errors] = [edge(payloadSchema), edge(successSchema), edge(errorOf(rpc))]
+  const defectSchema = defectSchemaOf(rpc)
+  const defects = defectSchema && edge(defectSchema)
+  const isTransactional = !Context.get(annotations, NonTransactional)
+  const callingIn = Calling.make(service, propsOf(rpc))
+  const checked = <A>(use: (payload: unknown) => A) => (payload: unknown): A => {
+    try {
+      return use(payload)
+    } catch (cause) {
+      const problem = `${service}.${procedure} was called with a payload that does not match its Schema`
+      throw new Error(`${problem}: ${detailOf(cause)}`)
+    }
+  }
+  const [construct, encode] = [checked((payload) => payloadSchema.make(payload)), checked(payloads.encode)]
+  const decode = (exit: messages.Exit): Effect.Effect<unknown, unknown> => {
+    switch (exit._tag) {
+      case "Success":
+        return understand(service, procedure, successes.decode(exit.value))
+      case "Failure":
+        return Effect.flatMap(understand(service, procedure, errors.decode(exit.error)), Effect.fail)
+      case "Died":
+        return defects === undefined || exit.value === undefined
+          ? Effect.die(new Error(`${service}.${procedure} died at the replicas: ${exit.defect}`))
+          : Effect.flatMap(understand(service, procedure, defects.decode(exit.value)), Effect.die)
+    }
+  }
+  return {
+    name: procedure,
+    isReadOnly: Context.get(annotations, ReadOnly),
+    bind: (context) => {
+      const calling = callingIn(context)
+      return (payload, options, ask) =>
+        Effect.withFiber((fiber) =>
+          calling(
+            construct(payload),
+            options,
+            (made, caller) =>
+              ask(
+                { service, procedure, payload: encode(made), ...caller },
+                isTransactional ? fiber.getRef(Current) : undefined,
+              ),
+          )
+        )
+    },
+    decode,
+    discard: (exit) => exit._tag === "Died" || (exit._tag === "Failure" && exit.isDenial) ? decode(exit) : Effect.void,
+  }
+}
+
+/** An answer that does not match its Schema is a defect: the call took effect, and repeating it would not help. */
+const understand = <A>(
+  service: string,
+  procedure: string,
+  decoded: Exit.Exit<A, Schema.SchemaError>,
+): Effect.Effect<A> =>
+  Exit.isSuccess(decoded) ? Effect.succeed(decoded.value) : Effect.die(
+    new Error(
+      `${service}.${procedure} was answered, but the answer does not match the Schema here: ` +
+        `give clients and replicas the same version of the service`,
+      { cause: Cause.squash(decoded.cause) },
+    ),
+  )
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The typed client of a service.
 
 /**
  * One function per procedure. A read-only procedure sees everything that was acknowledged before it began, and fails
@@ -133,8 +238,8 @@ export interface Clients<Rpcs extends Rpc.Any, Change> {
 /** Makes the clients of a service. */
 export const make = <Rpcs extends Rpc.Any, Change>(definition: Definition<Rpcs, Change>): Clients<Rpcs, Change> => {
   const { name: service, rpcs } = definition
-  const procedures = Array.from(rpcs.requests.values(), (rpc) => Stub.make(service, rpc))
-  const each = (of: (procedure: Stub.Stub) => (payload: unknown, options?: CallOptions) => unknown): object =>
+  const procedures = Array.from(rpcs.requests.values(), (rpc) => makeStub(service, rpc))
+  const each = (of: (procedure: Stub) => (payload: unknown, options?: CallOptions) => unknown): object =>
     Object.fromEntries(procedures.map((procedure) => [procedure.name, of(procedure)]))
   const notReadOnly = (name: string, kind: string) =>
     new Error(`${service}.${name} has no ${kind} answer: it is not annotated as ReadOnly`)
@@ -144,15 +249,14 @@ export const make = <Rpcs extends Rpc.Any, Change>(definition: Definition<Rpcs, 
     client: withClient((client, context) =>
       each(({ bind, decode, discard, isReadOnly }) => {
         const send = bind(context)
-        const ask: Stub.Ask<Exit> = (procedure, transaction) =>
+        const ask: Ask<WireExit> = (procedure, transaction) =>
           transaction !== undefined
             ? transaction.call(client, procedure)
             : isReadOnly
             ? Effect.map(client.query(procedure, "linearizable"), ({ exit }) => exit)
             : client.call(procedure)
-        const answered: Stub.Ask<unknown> = (procedure, transaction) =>
-          Effect.flatMap(ask(procedure, transaction), decode)
-        const done: Stub.Ask<unknown> = (procedure, transaction) => Effect.flatMap(ask(procedure, transaction), discard)
+        const answered: Ask<unknown> = (procedure, transaction) => Effect.flatMap(ask(procedure, transaction), decode)
+        const done: Ask<unknown> = (procedure, transaction) => Effect.flatMap(ask(procedure, transaction), discard)
         return (payload, options) => send(payload, options, options?.discard === true ? done : answered)
       }) as TypedClient<Rpcs>
     ),
@@ -186,7 +290,7 @@ const withClient = <A>(
 
 /** A stream of responses. The client's middleware runs once, before it begins. */
 const opened = <A, E>(
-  { bind }: Stub.Stub,
+  { bind }: Stub,
   payload: unknown,
   options: ReadOptions | undefined,
   open: (client: ReplicatedClientService, procedure: Procedure) => Stream.Stream<A, E>,
@@ -199,8 +303,8 @@ const opened = <A, E>(
 
 const watching = <Rpcs extends Rpc.Any, Change>(definition: Definition<Rpcs, Change>) => {
   const { changes, name: service, topics: topicsOf } = definition
-  const stub = Stub.make(service, Middleware.watchOf(definition))
-  const several = Edge.make(Schema.Array(changes))
+  const stub = makeStub(service, Middleware.watchOf(definition))
+  const several = SchemaCodec.make(Schema.Array(changes))
   const typed = (error: WatchError): Effect.Effect<unknown, unknown> =>
     error._tag === "Rejected" && error.denial !== undefined
       ? Effect.flip(stub.decode({ _tag: "Failure", error: error.denial }))
@@ -218,7 +322,7 @@ const watching = <Rpcs extends Rpc.Any, Change>(definition: Definition<Rpcs, Cha
       )).pipe(
         Stream.mapEffect(({ changes, epoch, index }) =>
           Effect.map(
-            Stub.understand(service, "watch", several.decode(changes)),
+            understand(service, "watch", several.decode(changes)),
             (all) => ({ index, ...progress ? { epoch } : {}, changes: all.filter(concerns) }),
           )
         ),

@@ -11,12 +11,50 @@ import { Timers } from "../../internal/time/Timers.ts"
 import { path } from "../wire/frames.ts"
 import { AskStatus } from "../wire/messages.ts"
 import * as Token from "../wire/token.ts"
-import * as Dialogue from "./Dialogue.ts"
 import { TokenRefused } from "./errors.ts"
 import { withoutSecrets } from "./inClear.ts"
-import { Backoff } from "./Backoff.ts"
+import * as SocketProtocol from "./SocketProtocol.ts"
 import type { Listener, Transport } from "./Transport.ts"
 import { InvalidUrls, type Tls } from "./webSocketOptions.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Timers for a heartbeat that cannot tell a long answer from silence.
+
+/** The most that delays are multiplied by. */
+const maxFactor = 16
+
+/** How long after its last growth the factor returns to 1. */
+const memoryMs = 60_000
+
+/**
+ * Timers whose delays double after each timeout that may have come too early. Otherwise a client on a slow link would
+ * ask one node after another for a long answer, and never wait for its end.
+ */
+class Backoff implements Timers {
+  private factor = 1
+  private grownMs = -Infinity
+  private readonly timers: Timers
+  private readonly nowMs: () => number
+
+  constructor(timers: Timers, nowMs: () => number) {
+    this.timers = timers
+    this.nowMs = nowMs
+  }
+
+  readonly after: Timers["after"] = (delayMs, callback) => this.timers.after(this.current * delayMs, callback)
+
+  grow(): void {
+    this.factor = Math.min(2 * this.current, maxFactor)
+    this.grownMs = this.nowMs()
+  }
+
+  private get current(): number {
+    return this.nowMs() - this.grownMs < memoryMs ? this.factor : 1
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A client's WebSockets in a browser.
 
 type Secret = Redacted.Redacted<string> | undefined
 
@@ -29,7 +67,10 @@ const normalClosure = 1000
 /** Finds out by HTTP why a node has refused a WebSocket. */
 const diagnose = async (address: string, token: Secret): Promise<string | TokenRefused> => {
   const ask = (path: string, init: RequestInit) =>
-    fetch(new URL(path, address.replace(/^ws/i, "http")), { ...init, signal: AbortSignal.timeout(Dialogue.welcomeMs) })
+    fetch(new URL(path, address.replace(/^ws/i, "http")), {
+      ...init,
+      signal: AbortSignal.timeout(SocketProtocol.welcomeMs),
+    })
   let problem = "it is down, or the browser does not let this page reach it"
   try {
     await ask("/health", { mode: "no-cors" })
@@ -40,7 +81,7 @@ const diagnose = async (address: string, token: Secret): Promise<string | TokenR
     if (answer.status === 401) return new TokenRefused({ address, isShown: token !== undefined })
     return answer.ok || answer.status === 404
       ? "it answers HTTP, but the WebSocket failed: a proxy must forward the header Upgrade"
-      : Dialogue.refusalOf(answer.status, body)
+      : SocketProtocol.refusalOf(answer.status, body)
   } catch {
     // The browser tells a page no more than that the request has failed.
     return problem
@@ -52,7 +93,7 @@ const converse = (socket: WebSocket, listener: Listener, backoff: Backoff, lose:
   /** The welcome answers the first ping. */
   let isPinged = true
   let isLate = false
-  const dialogue = Dialogue.start(backoff, {
+  const dialogue = SocketProtocol.start(backoff, {
     ...listener,
     opened: (...welcome) => {
       isPinged = false
@@ -93,7 +134,7 @@ const open = (address: string, token: Secret) =>
 
 const connect = (address: string, token: Secret, timers: Timers, backoff: Backoff, listener: Listener) => {
   const socket = open(address, token)
-  let dialogue: Dialogue.Dialogue | undefined
+  let dialogue: SocketProtocol.SocketProtocol | undefined
   let isOver = false
   const close = () => {
     isOver = true
@@ -108,7 +149,7 @@ const connect = (address: string, token: Secret, timers: Timers, backoff: Backof
     close()
     listener.lost(problem)
   }
-  const hurry = timers.after(Dialogue.welcomeMs, () => lose("no answer came in time"))
+  const hurry = timers.after(SocketProtocol.welcomeMs, () => lose("no answer came in time"))
   socket.onclose = () => {
     hurry()
     diagnose(address, token).then(lose)

@@ -4,7 +4,7 @@
  * @module
  */
 import { Schema } from "effect"
-import { Position } from "../wire/Position.ts"
+import { Position } from "../wire/watches.ts"
 
 /** A problem begins with the address of its node. That is no URL if the node runs in this process, as in a test. */
 const isAboutUrl = (problem: string): boolean => /^\w+:\/\//.test(problem)

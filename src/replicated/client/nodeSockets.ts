@@ -8,20 +8,18 @@ import type { IncomingMessage } from "node:http"
 import type { Readable } from "node:stream"
 // @ts-types="@types/ws"
 import { WebSocket } from "ws"
+import { redacted } from "../../internal/redacted.ts"
+import { Timers } from "../../internal/time/Timers.ts"
 import { Closed } from "../../network/websocket/Closed.ts"
 import { Connection, socketOptions, withoutMask } from "../../network/websocket/Connection.ts"
-import { type Failure, isPlain, problemOf } from "../../network/websocket/tlsFailures.ts"
-import { secured } from "../../network/websocket/pem.ts"
-import { problemWithTls } from "../../network/websocket/problemWithTls.ts"
-import { Timers } from "../../internal/time/Timers.ts"
-import { redacted } from "../../internal/redacted.ts"
+import { type Failure, isPlain, problemOf, problemWithTls, secured } from "../../network/websocket/tls.ts"
+import { path } from "../wire/frames.ts"
 import * as Token from "../wire/token.ts"
-import * as Dialogue from "./Dialogue.ts"
 import { TokenRefused } from "./errors.ts"
 import * as InClear from "./inClear.ts"
-import { InvalidUrls, isSecure, type Tls } from "./webSocketOptions.ts"
+import * as SocketProtocol from "./SocketProtocol.ts"
 import type { Listener, Transport } from "./Transport.ts"
-import { path } from "../wire/frames.ts"
+import { InvalidUrls, isSecure, type Tls } from "./webSocketOptions.ts"
 
 /** The longest message that a node may send, in bytes. */
 const maxPayload = 64 * 2 ** 20
@@ -49,7 +47,7 @@ export const connector: (
       ...socketOptions,
       generateMask: withoutMask,
       maxPayload,
-      handshakeTimeout: Dialogue.welcomeMs,
+      handshakeTimeout: SocketProtocol.welcomeMs,
       closeTimeout: 500,
       headers: token === undefined ? {} : { authorization: Token.headerOf(token) },
       ...secured(tls),
@@ -61,7 +59,7 @@ export const connector: (
       stream: Readable,
       listener: Listener,
     ): () => void => {
-      const dialogue = Dialogue.start(timers, listener, {
+      const dialogue = SocketProtocol.start(timers, listener, {
         send: (frame) => connection.send(frame),
         ping: () => connection.ping(),
         close: (why) => connection.close(why),
@@ -109,7 +107,7 @@ export const connector: (
       const connect = (listener: Listener, at: string): () => void => {
         const hasSecret = token !== undefined || address !== url
         if (!hasSecret || isSecure(at)) return open(listener, at)
-        let close = InClear.ask(at, Dialogue.welcomeMs, {
+        let close = InClear.ask(at, SocketProtocol.welcomeMs, {
           plain: (ends) => {
             warn(ends)
             close = open(listener, at)
@@ -135,7 +133,7 @@ export const connector: (
             listener.lost(problem)
           }
           if (response.statusCode === 401) return lose(new TokenRefused({ address, isShown: token !== undefined }))
-          textOf(response).then((text) => lose(Dialogue.refusalOf(response.statusCode, text)), failed)
+          textOf(response).then((text) => lose(SocketProtocol.refusalOf(response.statusCode, text)), failed)
         })
         socket.on("upgrade", ({ socket: stream }) => {
           socket.on("open", () => {
@@ -156,7 +154,7 @@ const textOf = async (response: IncomingMessage): Promise<string> => {
   let text = ""
   for await (const part of response) {
     text += part
-    if (text.length > Dialogue.problemLength) break
+    if (text.length > SocketProtocol.problemLength) break
   }
   return text
 }

@@ -4,13 +4,13 @@
  * @module
  */
 import { Exit, Schema } from "effect"
-import { CheckedJson } from "../../model/CheckedJson.ts"
+import { CheckedJson } from "../../model/Json.ts"
 import * as Message from "../../role/Message.ts"
 import { Ticket } from "../wire/transactions.ts"
+import { Key } from "./IdempotencyCache.ts"
 import { Limits } from "./Limits.ts"
 import * as Provided from "./Provided.ts"
-import { Key } from "./Remembered.ts"
-import { Lock } from "./transactions/Footprint.ts"
+import { Lock } from "./transactions/locks.ts"
 
 /** Opens a session. The nonce keeps its name unpredictable, and different from names in an earlier log. */
 export interface Open {

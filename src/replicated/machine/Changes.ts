@@ -3,14 +3,177 @@
  *
  * @module
  */
-import { Schema } from "effect"
+import CRC32 from "crc-32"
+import { Exit, Predicate, Schema } from "effect"
 import * as JsonLength from "../../model/JsonLength.ts"
-import { Epochs, Image as EpochsImage } from "./Epochs.ts"
-import { Latest } from "./Latest.ts"
+import { include, type Position, type Topics } from "../wire/watches.ts"
 import type { Limits } from "./Limits.ts"
-import type { Position } from "../wire/Position.ts"
-import type { Subjects, TopicsOfChanges } from "./Subjects.ts"
-import { include, type Topics } from "../wire/Topics.ts"
+import type { Compiled, OnDefect } from "./Procedure.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Epochs distinguish histories that use the same indexes.
+//
+// A cluster restored from a backup continues from an earlier state, and gives the indexes after it to other changes. So each
+// change has an epoch, which names one run of the replica that proposed it. No run spans two clusters. If two changes have the
+// same index and the same epoch, then the histories are equal up to there. Kafka validates a consumer's offset by leader
+// epochs in the same way (KIP-101, KIP-320).
+
+/** An epoch, and the index of its first change. */
+type Begun = readonly [from: number, epoch: number]
+
+/** The epochs in a snapshot. */
+const EpochsImage: Schema.Codec<ReadonlyArray<Begun>, unknown> = Schema.Array(
+  Schema.Tuple([Schema.Natural, Schema.Natural]),
+)
+
+/** How many epochs are kept. That is far more than the number of leaders during the changes that a watch may miss. */
+const most = 1024
+
+/** The epochs of the changes of a service. */
+class Epochs {
+  private begun: ReadonlyArray<Begun>
+  /** The latest run. */
+  private origin: string | undefined
+
+  constructor(image: ReadonlyArray<Begun> = []) {
+    this.begun = image
+  }
+
+  /** Notes that this run proposes the changes from the index `next` on. */
+  enter(origin: string, next: number): void {
+    if (origin === this.origin) return
+    this.origin = origin
+    const epoch = CRC32.str(origin) >>> 0
+    // An epoch in which nothing changed leaves no trace.
+    const others = this.begun.filter(([from]) => from < next)
+    this.begun = others.at(-1)?.[1] === epoch ? others : [...others, [next, epoch] as const].slice(-most)
+  }
+
+  /** The epoch of an index; `undefined` if unknown. */
+  at(index: number): number | undefined {
+    return this.begun.findLast(([from]) => from <= index)?.[1]
+  }
+
+  get image(): ReadonlyArray<Begun> {
+    return this.begun
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The latest index of each topic, for the topics that changed last.
+//
+// The topics are kept in two generations. When the newer one is full, the older one is dropped as a whole, which costs
+// nothing. Deleting the oldest entries of a Map one by one would become slower and slower.
+
+/** Roughly how many UTF-16 units a topic takes besides its name. */
+const overhead = 64
+
+/** The latest index of each topic. */
+class Latest {
+  /** All topics that changed at this index or later are known. */
+  since: number
+  private newerSince: number
+  private newer = new Map<string, number>()
+  private older: ReadonlyMap<string, number> = new Map()
+  /** The length of the newer generation, in UTF-16 units. */
+  private length = 0
+
+  constructor(next: number) {
+    this.since = next
+    this.newerSince = next
+  }
+
+  /** The latest index of a topic. If that is unknown, this is `since - 1`, an upper bound. */
+  of(topic: string): number {
+    return this.newer.get(topic) ?? this.older.get(topic) ?? this.since - 1
+  }
+
+  /**
+   * Notes that a topic changes, and returns its previous index as `of` does. Both generations together take at most
+   * `maxLength` UTF-16 units.
+   */
+  replace(topic: string, index: number, maxLength: number): number {
+    const known = this.newer.get(topic)
+    this.newer.set(topic, index)
+    if (known !== undefined) return known
+    const before = this.older.get(topic) ?? this.since - 1
+    this.length += topic.length + overhead
+    if (2 * this.length > maxLength) this.turn(index + 1)
+    return before
+  }
+
+  /** Forgets everything, because the topics of this index are unknown. */
+  forget(index: number): void {
+    this.since = index + 1
+    this.newerSince = index + 1
+    if (this.newer.size + this.older.size === 0) return
+    this.newer = new Map()
+    this.older = new Map()
+    this.length = 0
+  }
+
+  /** Whether the latest change of any of these topics is within these bounds. */
+  isAnyWithin(topics: Topics, from: number, to: number): boolean {
+    for (const generation of [this.older, this.newer]) {
+      for (const [topic, index] of generation) if (index >= from && index < to && include(topics, topic)) return true
+    }
+    return false
+  }
+
+  /** The newer generation becomes the older one. */
+  private turn(next: number): void {
+    this.older = this.newer
+    this.since = this.newerSince
+    this.newer = new Map()
+    this.newerSince = next
+    this.length = 0
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Finds the topics of changes.
+
+/** The topics of each change of a call. The list is empty if they are unknown. */
+type TopicsOfChanges = ReadonlyArray<ReadonlyArray<string>>
+
+/** Finds the topics of changes, given as the service's own values or as JSON. */
+export interface Subjects {
+  readonly of: (changes: ReadonlyArray<unknown>) => TopicsOfChanges
+  readonly ofJson: (changes: ReadonlyArray<Schema.Json>) => TopicsOfChanges
+}
+
+/** For a service without topics, or one that this node lacks. */
+export const noTopics: Subjects = { of: () => [], ofJson: () => [] }
+
+/**
+ * Finds topics with the service's own function. If that function throws, the change concerns every watch. Replicas need
+ * not agree on topics, so the bug does no further harm.
+ */
+export const makeSubjects = ({ change: edge, name, topics }: Compiled, onDefect: OnDefect): Subjects => {
+  if (topics === undefined) return noTopics
+  const of: Subjects["of"] = (changes) => {
+    try {
+      // Untyped code can return anything, and every follower would refuse the write set.
+      return changes.map((change) => {
+        const found = topics(change)
+        return Array.isArray(found) && found.every(Predicate.isString) ? found : Array.from(found, String)
+      })
+    } catch (defect) {
+      onDefect(`${name}, the topics of a change`, defect)
+      return []
+    }
+  }
+  return {
+    of,
+    ofJson: (changes) => {
+      const decoded = changes.map((change) => edge.decode(change))
+      return decoded.every(Exit.isSuccess) ? of(decoded.map(({ value }) => value)) : []
+    },
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The history of a service's changes.
 
 /** The changes of one call. */
 export type Changes = ReadonlyArray<Schema.Json>

@@ -4,14 +4,13 @@
  * @module
  */
 import { Predicate, Schema } from "effect"
-import { isObject } from "../../model/storable/containers.ts"
-import { partAt, tablesIn } from "../../model/storable/tables.ts"
+import { isObject } from "../../model/storable/freeze.ts"
+import { partAt, tablesIn } from "../../model/storable/Storable.ts"
 import type { DueIndex } from "../../model/table/Definition.ts"
-import type { Key } from "../../model/table/Key.ts"
-import { Cursor, spanOf } from "../../model/table/Range.ts"
+import { Cursor, type Key, spanOf } from "../../model/table/Key.ts"
 import { TableValue } from "../../model/table/value.ts"
-import { type Moment, timeOf } from "./Moment.ts"
 import type { Any, Body, Call, DueHandler, DueOutcome } from "./Service.ts"
+import { timeOf, type Timestamp } from "./Timestamp.ts"
 
 /** A table of a state, and the handler of its due rows. */
 export interface DueTable {
@@ -61,7 +60,7 @@ export const dueTablesOf = (
 }
 
 /** The service's time of a key in one of the two indexes. */
-const timeIn = (index: DueIndex, key: Key, moment: Moment): number =>
+const timeIn = (index: DueIndex, key: Key, moment: Timestamp): number =>
   index === "due" ? Number(key) : timeOf(Number(key), moment)
 
 /** The name of a table's index in `Skipped`. */
@@ -99,7 +98,7 @@ export class DueRow {
   }
 
   /** Whether a new state has this row, as overdue as before. If it was overdue in both ways, a handler may mend either. */
-  isLeftIn(state: unknown, before: unknown, moment: Moment): boolean {
+  isLeftIn(state: unknown, before: unknown, moment: Timestamp): boolean {
     const [rows, oldRows] = [partAt(state, this.table.path), partAt(before, this.table.path)]
     if (!hasDueRows(rows) || !hasDueRows(oldRows)) return false
     return oldRows.definition.dueIndexes.every((name) => {
@@ -149,7 +148,7 @@ export class DueRows {
   }
 
   /** The row that is most overdue, if any. Skipped rows have their next turn only when no other row is due. */
-  firstAt(moment: Moment): DueRow | undefined {
+  firstAt(moment: Timestamp): DueRow | undefined {
     const { due, dueDate } = this.first
     const [byTimeMs, byDateMs] = [due?.atMs ?? Infinity, timeOf(dueDate?.atMs ?? Infinity, moment)]
     if (Math.min(byTimeMs, byDateMs) <= moment.nowMs) return byTimeMs <= byDateMs ? due : dueDate

@@ -5,13 +5,12 @@
  */
 import { Cause, Exit, Schema } from "effect"
 import type { Key } from "../../model/table/Key.ts"
-import { described } from "./described.ts"
+import * as ClusterVersion from "./ClusterVersion.ts"
 import { type DueRow, DueRows, Skipped } from "./DueRows.ts"
-import { type Moment, timeOf } from "./Moment.ts"
 import type { Compiled, OnDefect } from "./Procedure.ts"
-import * as Rules from "./Rules.ts"
 import type { Body, Call, DueOutcome } from "./Service.ts"
-import type { Handled, OnCopy, State } from "./State.ts"
+import { described, type Handled, type OnCopy, type State } from "./State.ts"
+import { timeOf, type Timestamp } from "./Timestamp.ts"
 
 /** The running service. `Frame` stands for the surroundings of one run of a handler. */
 export interface Worker<Frame> {
@@ -106,7 +105,7 @@ export class DueWork<Frame> {
   }
 
   /** The service's time at which it next runs without a call, for either reason, as seen from this moment. */
-  nextMs(from: Moment): number {
+  nextMs(from: Timestamp): number {
     return Math.min(this.due, timeOf(this.dueDate, from))
   }
 
@@ -135,8 +134,8 @@ export class DueWork<Frame> {
 
   /** Follows these rules from now on. */
   follow(rules: number): void {
-    this.runsDeadlines = rules < Rules.dueInPortions || !this.isReplaced
-    this.runsRows = rules >= Rules.dueInPortions || !this.isReplaced
+    this.runsDeadlines = rules < ClusterVersion.dueInPortions || !this.isReplaced
+    this.runsRows = rules >= ClusterVersion.dueInPortions || !this.isReplaced
   }
 
   /** Notes a change of the worker's state. */
@@ -156,7 +155,7 @@ export class DueWork<Frame> {
   }
 
   /** Runs all overdue deadlines, and handles as many due rows as the batch may. */
-  run(moment: Moment, next: Next<Frame>): void {
+  run(moment: Timestamp, next: Next<Frame>): void {
     this.runDeadlines(moment.nowMs, next)
     while (this.runsRows && this.handledRows < rowsPerBatch) {
       const row = this.rows.firstAt(moment)
@@ -213,7 +212,7 @@ export class DueWork<Frame> {
     }
   }
 
-  private runRow(row: DueRow, moment: Moment, frame: Frame): void {
+  private runRow(row: DueRow, moment: Timestamp, frame: Frame): void {
     const [state, where] = [this.worker.state(), `${this.service.name}.${row.table.name}`]
     try {
       const [returned, changes = []] = this.handle(where, frame, (value, call) => row.handle(value, call))

@@ -4,16 +4,79 @@
  * @module
  */
 import { Clock, ConfigProvider, Context, Duration, Effect, Exit, Metric, Random } from "effect"
-import { complete, forbidden, sealed } from "../../role/complete.ts"
-import { Chance } from "./Chance.ts"
+import { complete, forbidden, sealed } from "../../role/runStep.ts"
+import * as ClusterVersion from "./ClusterVersion.ts"
+import { digestOf } from "./IdempotencyCache.ts"
 import { Dispatch } from "./Local.ts"
-import type { Moment } from "./Moment.ts"
-import type { Outlet } from "./Outlet.ts"
-import { programOf } from "./programOf.ts"
-import { digestOf } from "./Remembered.ts"
-import * as Rules from "./Rules.ts"
-import type { Body } from "./Service.ts"
-import { standIns, type Tell, WriteOnlyMetrics } from "./telemetry.ts"
+import type { Body, Program } from "./Service.ts"
+import { standIns, type TelemetrySink, type Tell, WriteOnlyMetrics } from "./telemetry.ts"
+import type { Timestamp } from "./Timestamp.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Random numbers for handlers. All replicas of all versions must draw the same ones, so they do not depend on a
+// library.
+//
+// The generator is sfc32 (C. Doty-Humphrey, PractRand). It has 128 bits of state; 32 of them are a counter, which rules
+// out short cycles.
+
+const warmUp = 12
+
+/** Draws the same numbers after each `reseed` with the same arguments. */
+export class SeededRandom {
+  private a = 0
+  private b = 0
+  private c = 0
+  private counter = 0
+
+  /**
+   * Starts again. `seed` is any safe integer. Each call of a log has another `ordinal`, so no two calls draw the same
+   * numbers by accident.
+   */
+  reseed(seed: number, ordinal: number): void {
+    this.a = seed | 0
+    this.b = Math.floor(seed / 2 ** 32) | 0
+    this.c = ordinal | 0
+    this.counter = 1
+    for (let i = 0; i < warmUp; i++) this.next()
+  }
+
+  /** A number from 0 inclusive to 1 exclusive, in steps of 2^-53. */
+  nextDouble(): number {
+    const high = this.next() >>> 5
+    const low = this.next() >>> 6
+    return (high * 2 ** 26 + low) / 2 ** 53
+  }
+
+  private next(): number {
+    const sum = (this.a + this.b + this.counter) | 0
+    this.counter = (this.counter + 1) | 0
+    this.a = this.b ^ (this.b >>> 9)
+    this.b = (this.c + (this.c << 3)) | 0
+    this.c = ((this.c << 21) | (this.c >>> 11)) + sum | 0
+    return sum
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Brings both forms of a handler's body into one.
+
+const isEffect = <A, E, R>(body: Body<A, E, R>): body is Effect.Effect<A, E, R> => Effect.isEffect(body)
+
+function* performing<A, E, R>(effect: Effect.Effect<A, E, R>): Program<A, E, R> {
+  return yield* effect
+}
+
+/** A body as a generator. Throws if a handler has returned something else, which only untyped code can do. */
+export const programOf = <A, E, R>(body: Body<A, E, R>): Program<A, E, R> => {
+  if (isEffect(body)) return performing(body)
+  if (typeof body?.next === "function" && Symbol.iterator in body) return body
+  throw new Error(
+    "it returned neither a generator nor an Effect; write it with function* or Effect.fn, and without async",
+  )
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Runs handlers with the time and the random numbers of a log entry.
 
 const waits =
   "it suspended; a handler runs to completion by itself and waits for nothing, so leave that to a due row or a singleton"
@@ -30,7 +93,7 @@ const perform = <A, E>(effect: Effect.Effect<A, E>, services: Context.Context<ne
   Exit.isExit(effect) ? effect as Exit.Exit<A, E> : complete(effect, services) ?? Exit.die(new Error(waits))
 
 /** The environment, as the entries of older versions have read it. Warns the first time. */
-const environment = (outlet: Outlet | undefined): ConfigProvider.ConfigProvider => {
+const environment = (outlet: TelemetrySink | undefined): ConfigProvider.ConfigProvider => {
   let hasWarned = false
   return ConfigProvider.make((path) => {
     const warning = `a handler reads ${
@@ -64,11 +127,11 @@ export class EntryContext {
   private world: Context.Context<never>
   private readonly sealedWorld: Context.Context<never>
   private readonly olderWorld: Context.Context<never>
-  private readonly chance = new Chance()
-  private readonly outlet: Outlet | undefined
+  private readonly chance = new SeededRandom()
+  private readonly outlet: TelemetrySink | undefined
 
   /** Without an outlet, the logs, spans and metrics of handlers are dropped. */
-  constructor(outlet?: Outlet) {
+  constructor(outlet?: TelemetrySink) {
     this.outlet = outlet
     const tell: Tell = (effect) => {
       if (this.isOwnBatch || this.isReading) outlet?.run(effect)
@@ -88,12 +151,12 @@ export class EntryContext {
   /** Begins a batch. Unless it or its rules are sealed, handlers see the environment and the metrics of their process. */
   enter(origin: string, rules: number, isSealed: boolean): void {
     this.isOwnBatch = origin === this.outlet?.origin
-    this.mayRetry = rules >= Rules.withRetries
-    this.world = isSealed || rules >= Rules.sealed ? this.sealedWorld : this.olderWorld
+    this.mayRetry = rules >= ClusterVersion.withRetries
+    this.world = isSealed || rules >= ClusterVersion.sealed ? this.sealedWorld : this.olderWorld
   }
 
   /** Sets the time and the seed. See `Chance.reseed`. `provided` comes from middleware. */
-  set({ dateMs, nowMs }: Moment, seed: number, ordinal: number, provided?: Context.Context<never>): void {
+  set({ dateMs, nowMs }: Timestamp, seed: number, ordinal: number, provided?: Context.Context<never>): void {
     this.nowMs = nowMs
     this.dateMs = dateMs
     this.seed = seed
@@ -104,7 +167,7 @@ export class EntryContext {
   }
 
   /** The same for a read, which only this node runs. */
-  setForRead(moment: Moment, seed: number, ordinal: number, provided?: Context.Context<never>): void {
+  setForRead(moment: Timestamp, seed: number, ordinal: number, provided?: Context.Context<never>): void {
     this.set(moment, seed, ordinal, provided)
     this.isReading = true
   }

@@ -8,21 +8,54 @@ import { Cause, type Context, Exit, Option } from "effect"
 import type { Key } from "../../model/table/Key.ts"
 import type * as messages from "../wire/messages.ts"
 import * as TransactionWire from "../wire/transactions.ts"
-import { ActiveServices } from "./ActiveServices.ts"
+import { usualLimitMs } from "./annotations.ts"
 import { type Answer, done, refusals, tooManySessions } from "./answers.ts"
 import { type Batch, type Call, type Entry, takeDecoded } from "./Batch.ts"
 import type { Frame } from "./Frame.ts"
+import type { InnerCalls } from "./InnerCalls.ts"
 import { MachineState } from "./MachineState.ts"
 import type { Obstacle } from "./Obstacle.ts"
 import type { Result, ServiceInstance } from "./ServiceInstance.ts"
 import { type Kept, measure, measured, ownerOf } from "./Sessions.ts"
 import type { State } from "./State.ts"
-import { usualLimitMs } from "./TimeLimit.ts"
 import { type Late, Scheduler } from "./transactions/Scheduler.ts"
-import type { Shadow } from "./transactions/Shadow.ts"
+import type { SpeculativeRun } from "./transactions/SpeculativeRun.ts"
 import type { Transactions } from "./transactions/Transactions.ts"
-import type { Trial } from "./transactions/Trial.ts"
+import type { UncommittedWrites } from "./transactions/UncommittedWrites.ts"
 import type { ClientWrite, Publication, ServiceWrite, WriteSet } from "./WriteSet.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The services that a batch must look at. A node runs many services that its users never call, and those cost nothing.
+
+/** The services that have run or are due from the start, and those that they may call. */
+class ActiveServices {
+  /** In the order of all services. */
+  services: ReadonlyArray<ServiceInstance> = []
+  private readonly all: ReadonlyArray<ServiceInstance>
+  private readonly inner: InnerCalls
+
+  constructor(all: ReadonlyArray<ServiceInstance>, inner: InnerCalls) {
+    this.all = all
+    this.inner = inner
+  }
+
+  /** Call it before a handler of a service runs. */
+  add(service: ServiceInstance): void {
+    if (this.services.includes(service)) return
+    const active = new Set([...this.services, service, ...this.inner.reachOf(service)])
+    this.services = this.all.filter((one) => active.has(one))
+  }
+
+  /** Adds those that are due at some time. */
+  find(): void {
+    for (const service of this.all) {
+      if (Math.min(service.dueWork.due, service.dueWork.dueDate) < Infinity) this.add(service)
+    }
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Runs the code of services for a batch, and says what that changes.
 
 /** The outcome of a batch. Only the write set goes to other nodes. */
 export interface Evaluation {
@@ -138,7 +171,7 @@ export abstract class Evaluator extends MachineState {
     }
   }
 
-  protected commitShadow(shadow: Shadow, as: "asItIs" | "committed"): void {
+  protected commitShadow(shadow: UncommittedWrites, as: "asItIs" | "committed"): void {
     this.commit([shadow[as](this.inner.named(shadow.service))])
   }
 
@@ -224,7 +257,7 @@ export abstract class Evaluator extends MachineState {
     return measure(request, { _tag: "Success", value: TransactionWire.receipt().encode({ found, nowMs: this.nowMs }) })
   }
 
-  protected run(entry: Call, seed: number, trial?: Trial): Kept | Answer {
+  protected run(entry: Call, seed: number, trial?: SpeculativeRun): Kept | Answer {
     const { payload, procedure: name, request } = entry
     const found = this.find(entry.service, name)
     if (typeof found === "string") return this.unsupported(found)
@@ -253,7 +286,12 @@ export abstract class Evaluator extends MachineState {
   }
 
   /** Prepares the next run of a handler. The services that it may call do their due work first, each for itself. */
-  private next(run: Run, seed: number, provided?: Context.Context<never>, trial?: Trial): Frame<ServiceInstance> {
+  private next(
+    run: Run,
+    seed: number,
+    provided?: Context.Context<never>,
+    trial?: SpeculativeRun,
+  ): Frame<ServiceInstance> {
     const { service } = run
     this.active.add(service)
     for (const used of this.inner.reachOf(service)) this.runDue(used, seed)

@@ -5,13 +5,16 @@
  * @module
  */
 import { Exit, Schema, SchemaAST } from "effect"
-import { isAnyJson } from "../../model/storable/names.ts"
-import * as Edge from "../../runtime/Edge.ts"
+import { isAnyJson } from "../../model/storable/collections.ts"
+import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import { partsOf } from "./parts.ts"
 
 /** An edge whose `decode` also fails if the JSON has a property that the encoded Schema does not name. */
-export const make = <A>(schema: Schema.Codec<A, unknown>, options?: SchemaAST.ParseOptions): Edge.JsonEdge<A> => {
-  const edge = Edge.make(schema, options)
+export const make = <A>(
+  schema: Schema.Codec<A, unknown>,
+  options?: SchemaAST.ParseOptions,
+): SchemaCodec.JsonEdge<A> => {
+  const edge = SchemaCodec.make(schema, options)
   const encoded = Schema.toEncoded(Schema.toCodecJson(schema))
   const names = namesOf(encoded.ast)
   // For Effect, a struct without fields accepts any value except null.

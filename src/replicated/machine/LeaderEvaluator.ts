@@ -10,6 +10,7 @@ import * as TransactionWire from "../wire/transactions.ts"
 import type { Answer } from "./answers.ts"
 import type { Batch } from "./Batch.ts"
 import { storedStateOf, Upkeep } from "./deploy/Upkeep.ts"
+import { type Due, never } from "./DueWork.ts"
 import { Evaluator, type Run } from "./Evaluator.ts"
 import type { Frame } from "./Frame.ts"
 import type { MachineState } from "./MachineState.ts"
@@ -18,8 +19,7 @@ import type { ServiceInstance } from "./ServiceInstance.ts"
 import type { ServiceRecord } from "./ServiceRecord.ts"
 import { diff } from "./stored/Patch.ts"
 import { type Data, readerOf, StoredState, unused } from "./StoredState.ts"
-import type { Shadow } from "./transactions/Shadow.ts"
-import { type Due, never } from "./DueWork.ts"
+import type { UncommittedWrites } from "./transactions/UncommittedWrites.ts"
 import type { ServiceWrite } from "./WriteSet.ts"
 
 /** What an evaluator needs to know from its node. */
@@ -104,7 +104,7 @@ export class LeaderEvaluator extends Evaluator {
   }
 
   /** A transaction has promised to commit. If this version cannot read its rows, they are stored as they are. */
-  protected override commitShadow(shadow: Shadow, as: "asItIs" | "committed"): void {
+  protected override commitShadow(shadow: UncommittedWrites, as: "asItIs" | "committed"): void {
     const { service: name } = shadow
     const service = this.services.get(name)
     const result = service && Result.getOrUndefined(Result.try(() => shadow[as](service)))

@@ -5,7 +5,7 @@
  */
 import { Context, Effect, type Exit, type Schema, SchemaIssue } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
-import * as Edge from "../../runtime/Edge.ts"
+import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import type * as messages from "../wire/messages.ts"
 import type { Any, Provided, Uses } from "./Service.ts"
 
@@ -49,8 +49,8 @@ const functionOf = (service: string, rpc: Rpc.Any): (payload: unknown) => Effect
   // Every procedure of an RpcGroup has these properties.
   const { _tag: procedure, errorSchema, payloadSchema, successSchema } = rpc as Rpc.AnyWithProps
   const edge = (schema: Schema.Top) => {
-    let made: Edge.JsonEdge<unknown> | undefined
-    return () => made ??= Edge.make(schema as Schema.Codec<unknown, unknown>)
+    let made: SchemaCodec.JsonEdge<unknown> | undefined
+    return () => made ??= SchemaCodec.make(schema as Schema.Codec<unknown, unknown>)
   }
   const [payloads, successes, errors] = [edge(payloadSchema), edge(successSchema), edge(errorSchema)]
   const die = (problem: string) => Effect.die(new Error(`${service}.${procedure} ${problem}`))

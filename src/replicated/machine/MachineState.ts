@@ -6,19 +6,19 @@
 import type { Context } from "effect"
 import type * as messages from "../wire/messages.ts"
 import type { Head } from "./Batch.ts"
+import * as ClusterVersion from "./ClusterVersion.ts"
 import { EntryContext } from "./EntryContext.ts"
+import { IdempotencyCache } from "./IdempotencyCache.ts"
 import { InnerCalls } from "./InnerCalls.ts"
 import { type Limits, standard } from "./Limits.ts"
-import type { Moment } from "./Moment.ts"
 import type { Obstacle } from "./Obstacle.ts"
 import type { Compiled, Procedure } from "./Procedure.ts"
-import { Remembered } from "./Remembered.ts"
-import * as Rules from "./Rules.ts"
 import { type Result, ServiceInstance, type Surroundings } from "./ServiceInstance.ts"
 import { Sessions } from "./Sessions.ts"
 import type { State } from "./State.ts"
-import type { TransactionRecords } from "./transactions/TransactionRecords.ts"
-import type { Trial } from "./transactions/Trial.ts"
+import type { Timestamp } from "./Timestamp.ts"
+import type { SpeculativeRun } from "./transactions/SpeculativeRun.ts"
+import type { TransactionRecords } from "./transactions/Transactions.ts"
 import type { ClientWrite } from "./WriteSet.ts"
 
 /** A procedure, and the running service that it belongs to. */
@@ -30,7 +30,7 @@ export interface Located {
 const list = (names: Iterable<string>): string => Array.from(names).join(", ") || "none"
 
 /** The state after some batches. */
-export abstract class MachineState implements Moment {
+export abstract class MachineState implements Timestamp {
   /** The service's time. It never goes back. */
   nowMs = 0
   /** The date of the latest batch. It follows each leader's wall clock, also backwards. */
@@ -41,7 +41,7 @@ export abstract class MachineState implements Moment {
   ordinal = 0
   limits: Limits = standard
   sessions: Sessions = new Sessions()
-  remembered: Remembered = new Remembered()
+  remembered: IdempotencyCache = new IdempotencyCache()
   abstract readonly transactions: TransactionRecords
   /** The services that this node has the code of, by name, and sorted by name. */
   readonly services: ReadonlyMap<string, ServiceInstance>
@@ -101,8 +101,8 @@ export abstract class MachineState implements Moment {
     payload: unknown,
     seed: number,
     provided?: Context.Context<never>,
-    moment: Moment = this,
-    trial?: Trial,
+    moment: Timestamp = this,
+    trial?: SpeculativeRun,
   ): messages.Exit {
     this.surroundings.obstacles.met = undefined
     this.context.setForRead(moment, seed, this.ordinal, provided)
@@ -126,10 +126,10 @@ export abstract class MachineState implements Moment {
   }
 
   /** Begins a batch: time passes, and sessions and remembered answers expire. */
-  protected enter({ dateOffsetMs = 0, isSealed = false, nowMs, origin, rules = Rules.first }: Head): void {
+  protected enter({ dateOffsetMs = 0, isSealed = false, nowMs, origin, rules = ClusterVersion.first }: Head): void {
     this.batches++
     this.nowMs = Math.max(this.nowMs, nowMs)
-    this.dateMs = rules < Rules.withDates ? undefined : nowMs + dateOffsetMs
+    this.dateMs = rules < ClusterVersion.withDates ? undefined : nowMs + dateOffsetMs
     this.context.enter(origin, rules, isSealed)
     this.sessions.expire(this.nowMs, this.limits)
     this.remembered.expire(this.nowMs)

@@ -6,7 +6,7 @@
 import { Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
-import { Topics } from "../wire/Topics.ts"
+import { Topics } from "../wire/watches.ts"
 import { ReadOnly } from "./ReadOnly.ts"
 
 /** The classes of the middleware of these procedures. */

@@ -3,25 +3,24 @@
  *
  * @module
  */
-import { Context, Duration, Option, Result, Schema, type SchemaAST } from "effect"
+import { Context, Duration, Option, Result, Schema, SchemaAST } from "effect"
 import { memoize } from "effect/Function"
 import type * as Rpc from "effect/rpc/Rpc"
 import { isStreamSchema } from "effect/rpc/RpcSchema"
-import { copyOf } from "../../model/Json.ts"
-import * as Storable from "../../model/storable/Storable.ts"
-import { isAnyJson } from "../../model/storable/names.ts"
-import type { IndexDefinition } from "../../model/table/Definition.ts"
-import { once } from "../../internal/once.ts"
+import { once } from "../../internal/memoize.ts"
 import { messageOf } from "../../internal/messageOf.ts"
-import * as Edge from "../../runtime/Edge.ts"
-import { defectSchemaOf, parseOptionsOf } from "./annotations.ts"
-import { isAmbiguous } from "./Ambiguous.ts"
-import type { Difference } from "./digest/differences.ts"
-import { differenceOf } from "./commands/Digest.ts"
-import { shapeOf } from "./commands/shape.ts"
+import { copyOf } from "../../model/Json.ts"
+import { isAnyJson } from "../../model/storable/collections.ts"
+import * as Storable from "../../model/storable/Storable.ts"
+import type { IndexDefinition } from "../../model/table/Definition.ts"
+import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
+import { defectSchemaOf, parseOptionsOf, TimeLimit } from "./annotations.ts"
 import { Codecs } from "./codec/Codecs.ts"
+import { differenceOf, shapeOf } from "./commands/Digest.ts"
+import { StateReader, StateWriter } from "./commands/stateCodec.ts"
+import { uniqueIndexesIn } from "./commands/UniqueIndexes.ts"
 import { Migrations } from "./deploy/Migrations.ts"
-import { TimeLimit } from "./TimeLimit.ts"
+import type { Difference } from "./differences.ts"
 import { type DueTable, dueTablesOf } from "./DueRows.ts"
 import * as Exact from "./Exact.ts"
 import { errorOf, watchOf } from "./Middleware.ts"
@@ -29,11 +28,37 @@ import { partsOf } from "./parts.ts"
 import { Provided } from "./Provided.ts"
 import { ReadOnly } from "./ReadOnly.ts"
 import type { Any, Call, Deadlines, Fullness, Gauges, Outcome, Program } from "./Service.ts"
-import { StateReader } from "./commands/StateReader.ts"
-import { StateWriter } from "./commands/StateWriter.ts"
 import { Layout } from "./transactions/Layout.ts"
-import { isUnchecked } from "./Unchecked.ts"
-import { uniqueIndexesIn } from "./commands/UniqueIndexes.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Finds Schemas with different values that have the same JSON.
+
+/**
+ * Whether some part of a Schema may be both null and undefined. JSON has null for either, so a replica that starts from
+ * a snapshot could hold null where others hold undefined.
+ */
+const isAmbiguous = (schema: Schema.Codec<unknown, unknown>): boolean =>
+  partsOf(schema.ast).some((part) => {
+    if (!SchemaAST.isUnion(part)) return false
+    const choices = choicesOf(part)
+    return choices.some(SchemaAST.isNull) && choices.some((one) => SchemaAST.isUndefined(one) || SchemaAST.isVoid(one))
+  })
+
+const choicesOf = ({ types }: SchemaAST.Union): ReadonlyArray<SchemaAST.AST> =>
+  types.flatMap((type) => SchemaAST.isUnion(type) ? choicesOf(type) : [type])
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Finds Schemas that accept values without checking them.
+
+/**
+ * Whether the JSON form of a Schema contains `Schema.Any`. Effect passes such values through unchecked: `undefined`, a
+ * Date or a function would be lost or changed in a snapshot, and replicas would differ.
+ */
+const isUnchecked = (schema: Schema.Codec<unknown, unknown>): boolean =>
+  partsOf(Schema.toCodecJson(schema).ast).some(SchemaAST.isAny)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A service in the form that replicas run: its Schemas are compiled, and its types erased.
 
 type Handle = (
   state: unknown,
@@ -49,10 +74,10 @@ export interface Procedure {
   readonly fullName: string
   readonly isReadOnly: boolean
   readonly timeLimitMs: number
-  readonly payload: Edge.JsonEdge<unknown>
-  readonly success: Edge.JsonEdge<unknown>
+  readonly payload: SchemaCodec.JsonEdge<unknown>
+  readonly success: SchemaCodec.JsonEdge<unknown>
   /** Includes the errors of its middleware. */
-  readonly error: Edge.JsonEdge<unknown>
+  readonly error: SchemaCodec.JsonEdge<unknown>
   /** Encodes a defect, if the procedure has a Schema for that, and the defect matches it. */
   readonly defect: (defect: unknown) => { readonly value: Schema.Json } | undefined
   readonly handle: Handle
@@ -69,8 +94,8 @@ export interface Compiled {
   readonly uses: ReadonlyMap<string, ReadonlyArray<string>>
   readonly provided: Provided
   /** The errors of the middleware that guards its watches. */
-  readonly watchError: Edge.JsonEdge<unknown>
-  readonly state: Edge.JsonEdge<unknown>
+  readonly watchError: SchemaCodec.JsonEdge<unknown>
+  readonly state: SchemaCodec.JsonEdge<unknown>
   /** Convert the state to its stored form, and back. */
   readonly codecs: () => Codecs
   readonly migrations: Migrations
@@ -92,7 +117,7 @@ export interface Compiled {
   readonly layout: () => Layout
   readonly stamp: { readonly rows: unknown; readonly change: (change: unknown, index: number) => unknown } | undefined
   readonly initial: unknown
-  readonly change: Edge.JsonEdge<unknown>
+  readonly change: SchemaCodec.JsonEdge<unknown>
   readonly topics: ((change: unknown) => ReadonlyArray<string>) | undefined
   readonly gauges: Gauges<unknown>
   /** What runs without a call; `undefined` if nothing does. */
@@ -110,14 +135,14 @@ export type OnDefect = (where: string, defect: unknown) => void
 
 type Refuse = (problem: string) => Error
 
-type MakeEdge = (schema: Schema.Codec<unknown, unknown>) => Edge.JsonEdge<unknown>
+type MakeEdge = (schema: Schema.Codec<unknown, unknown>) => SchemaCodec.JsonEdge<unknown>
 
 const edgeOf = (
   schema: Schema.Codec<unknown, unknown>,
   what: string,
   refuse: Refuse,
-  make: MakeEdge = Edge.make,
-): Edge.JsonEdge<unknown> => {
+  make: MakeEdge = SchemaCodec.make,
+): SchemaCodec.JsonEdge<unknown> => {
   if (isUnchecked(schema)) {
     throw refuse(
       `${what} contains Schema.Any, which also accepts values without JSON; use Schema.Unknown`,
@@ -130,7 +155,10 @@ const edgeOf = (
  * Gives each handler its own copy of the payload. Without that, a Schema that accepts any JSON would share the payload
  * with the log.
  */
-const unshared = (schema: Schema.Codec<unknown, unknown>, options?: SchemaAST.ParseOptions): Edge.JsonEdge<unknown> => {
+const unshared = (
+  schema: Schema.Codec<unknown, unknown>,
+  options?: SchemaAST.ParseOptions,
+): SchemaCodec.JsonEdge<unknown> => {
   // No other option may loosen the checks, or change how old entries are read.
   const edge = Exact.make(schema, options?.errors && { errors: options.errors })
   const isShared = partsOf(Schema.toCodecJson(schema).ast).some(isAnyJson)
@@ -139,7 +167,7 @@ const unshared = (schema: Schema.Codec<unknown, unknown>, options?: SchemaAST.Pa
 
 const defectOf = (rpc: Rpc.Any): Procedure["defect"] => {
   const schema = defectSchemaOf(rpc)
-  const edge = schema && Edge.make(schema)
+  const edge = schema && SchemaCodec.make(schema)
   return (defect) => edge && Result.getOrUndefined(Result.try(() => ({ value: edge.encode(defect) })))
 }
 
@@ -202,7 +230,7 @@ const compiled = (service: Any): Compiled => {
     )
   }
   try {
-    Edge.make(service.state).encode(initial)
+    SchemaCodec.make(service.state).encode(initial)
   } catch (error) {
     const fault = messageOf(error)
     throw refuse(`its initial state does not match its Schema, or has no JSON: ${fault}; give it a valid one`)
@@ -214,7 +242,7 @@ const compiled = (service: Any): Compiled => {
     procedures,
     uses: usesOf(service, refuse),
     provided: new Provided(service.provided ?? {}, (schema, what) => edgeOf(schema, what, refuse, unshared), refuse),
-    watchError: Edge.make(errorOf(watchOf(service))),
+    watchError: SchemaCodec.make(errorOf(watchOf(service))),
     state,
     codecs,
     migrations: new Migrations(name, migrations, () => codecs().tables.map(({ codec }) => codec.name), refuse),
@@ -222,7 +250,7 @@ const compiled = (service: Any): Compiled => {
     reader: new StateReader(service.state, state.decode),
     keep: Storable.make(service.state, { bareRecords: true }),
     keepOfCommands: once(() => Storable.make(service.state, { bareRecords: true, refusesNone: true })),
-    release: Storable.isUnchecked(service.state) ? (kept) => kept : (kept) => Edge.copy(state, kept),
+    release: Storable.isUnchecked(service.state) ? (kept) => kept : (kept) => SchemaCodec.copy(state, kept),
     difference: differenceOf(service.state),
     schemas: shapeOf([service.state, changes, ...answers]),
     unique: uniqueIndexesIn(service.state),

@@ -7,8 +7,8 @@ import { Cause, Context, Exit, Schema } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
 import { messageOf } from "../../internal/messageOf.ts"
-import { CheckedJson } from "../../model/CheckedJson.ts"
-import type * as Edge from "../../runtime/Edge.ts"
+import { CheckedJson } from "../../model/Json.ts"
+import type * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import { reachableFrom } from "./parts.ts"
 
 /**
@@ -37,12 +37,12 @@ const hasSecret = (schema: Codec): boolean =>
 
 /** Converts the provided services of one service. */
 export class Provided {
-  private readonly edges = new Map<string, Edge.JsonEdge<unknown>>()
+  private readonly edges = new Map<string, SchemaCodec.JsonEdge<unknown>>()
 
   /** Throws what `refuse` makes if a Schema is not fit for the log. */
   constructor(
     schemas: object,
-    edgeOf: (schema: Codec, what: string) => Edge.JsonEdge<unknown>,
+    edgeOf: (schema: Codec, what: string) => SchemaCodec.JsonEdge<unknown>,
     refuse: (problem: string) => Error,
   ) {
     for (const [key, schema] of Object.entries(schemas)) {

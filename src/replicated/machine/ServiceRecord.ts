@@ -4,16 +4,14 @@
  * @module
  */
 import { Schema } from "effect"
-import type { ServiceDigest } from "../wire/Digests.ts"
-import { ChangeHistory, Image as ChangesImage } from "./Changes.ts"
-import type { Work } from "./snapshot/Work.ts"
-import { difference } from "./stored/digest.ts"
+import type { ServiceDigest } from "../wire/Status.ts"
+import { ChangeHistory, Image as ChangesImage, type Subjects } from "./Changes.ts"
+import { Due, never } from "./DueWork.ts"
+import type { Work } from "./snapshot/json.ts"
 import { imageOf, restoring, StoredImage } from "./stored/image.ts"
 import { apply } from "./stored/Patch.ts"
-import type { Stored } from "./stored/Stored.ts"
+import { difference, type Stored } from "./stored/Stored.ts"
 import { type Data, rawIn, unused } from "./StoredState.ts"
-import type { Subjects } from "./Subjects.ts"
-import { Due, never } from "./DueWork.ts"
 import type { ServiceWrite } from "./WriteSet.ts"
 
 /** The part of a snapshot for a service, under rules with write sets. */

@@ -4,46 +4,44 @@
  *
  * @module
  */
-import type { ServiceDigest } from "../wire/Digests.ts"
 import type * as messages from "../wire/messages.ts"
+import type { ServiceDigest } from "../wire/Status.ts"
 import type { Answer } from "./answers.ts"
 import type { Batch, Head, IndexName } from "./Batch.ts"
 import * as Chain from "./chain/Chain.ts"
-import { idOf } from "./chain/format.ts"
-import { ChangeHistory } from "./Changes.ts"
-import { CommandEvaluator } from "./commands/CommandEvaluator.ts"
+import { idOf } from "./chain/Chain.ts"
+import { ChangeHistory, noTopics } from "./Changes.ts"
+import * as ClusterVersion from "./ClusterVersion.ts"
+import { CommandEvaluator, DecodedState } from "./commands/CommandEvaluator.ts"
 import { converting } from "./commands/conversion.ts"
-import { DecodedState } from "./commands/DecodedState.ts"
 import * as CommandSnapshots from "./commands/snapshots.ts"
+import { never } from "./DueWork.ts"
 import type { Evaluation } from "./Evaluator.ts"
-import * as History from "./History.ts"
+import { IdempotencyCache } from "./IdempotencyCache.ts"
 import { LeaderEvaluator, type Policy } from "./LeaderEvaluator.ts"
+import * as LogDigest from "./LogDigest.ts"
 import { type Located, MachineState } from "./MachineState.ts"
-import { type Moment, timeOf } from "./Moment.ts"
-import type { Outlet } from "./Outlet.ts"
 import type { Compiled, OnDefect } from "./Procedure.ts"
-import { Remembered } from "./Remembered.ts"
 import type { StoredTables } from "./rows/StoredTables.ts"
-import type { Stored } from "./stored/Stored.ts"
-import * as Rules from "./Rules.ts"
 import type { OnChanges, OnSlowState, ServiceInstance } from "./ServiceInstance.ts"
 import { ServiceRecord } from "./ServiceRecord.ts"
 import { Sessions } from "./Sessions.ts"
-import type { StateMachineImage } from "./snapshot/StateMachineImage.ts"
-import { finish, type Work } from "./snapshot/Work.ts"
+import type { StateMachineImage } from "./snapshot/Image.ts"
+import { finish, type Work } from "./snapshot/json.ts"
 import type { OnCopy, State } from "./State.ts"
+import type { Stored } from "./stored/Stored.ts"
 import { type Data, readerOf, StoredState } from "./StoredState.ts"
-import * as Subjects from "./Subjects.ts"
-import { TransactionRecords } from "./transactions/TransactionRecords.ts"
+import type { TelemetrySink } from "./telemetry.ts"
+import { timeOf, type Timestamp } from "./Timestamp.ts"
+import { TransactionRecords } from "./transactions/Transactions.ts"
 import { UnsupportedEntry } from "./UnsupportedEntry.ts"
-import { never } from "./DueWork.ts"
 import type { ServiceWrite, WriteSet } from "./WriteSet.ts"
 
 export type { Answer, Located, StateMachineImage }
 export { StrangeEntry, UnsupportedEntry } from "./UnsupportedEntry.ts"
 
 const refuseLater = (rules: number, what: string): void => {
-  if (rules <= Rules.latest) return
+  if (rules <= ClusterVersion.latest) return
   throw new UnsupportedEntry({ problem: `${what} follows rules ${rules}, which this version does not know` })
 }
 
@@ -52,7 +50,7 @@ export class StateMachine extends MachineState {
   /** The run that proposed the latest batch. */
   origin = ""
   /** `undefined` until the cluster has an id. */
-  history: History.History | undefined
+  history: LogDigest.LogDigest | undefined
   /** The latest rules that any batch has named, if they are later than `Rules.assumed`. */
   adoptedRules: number | undefined
   /** When one of this node's services is next due, for example because a lease expires; `Infinity` if none is. */
@@ -79,7 +77,7 @@ export class StateMachine extends MachineState {
     onChanges: OnChanges,
     onCopy: OnCopy = onDefect,
     onSlowState: OnSlowState = () => {},
-    outlet?: Outlet,
+    outlet?: TelemetrySink,
   ) {
     const states = services.map((service) => [service, finish(DecodedState.restoring(service, undefined))] as const)
     super(states, { onDefect, onCopy, onSlowState, outlet, obstacles: { met: undefined } })
@@ -96,7 +94,7 @@ export class StateMachine extends MachineState {
   }
 
   /** The service's time at which a service, or one that it can reach, next runs without a call, as seen from this moment. */
-  dueOf(service: ServiceInstance, from: Moment): number {
+  dueOf(service: ServiceInstance, from: Timestamp): number {
     let next = this.nextMsOf(service, from)
     for (const used of this.inner.reachOf(service)) next = Math.min(next, this.nextMsOf(used, from))
     return next
@@ -112,7 +110,7 @@ export class StateMachine extends MachineState {
   recordOf(name: string): ServiceRecord {
     const known = this.records.get(name)
     if (known !== undefined) return known
-    const record = new ServiceRecord(name, new ChangeHistory(Subjects.none))
+    const record = new ServiceRecord(name, new ChangeHistory(noTopics))
     if (this.epoch !== undefined) record.history.enter(this.epoch)
     this.records.set(name, record)
     return record
@@ -141,7 +139,7 @@ export class StateMachine extends MachineState {
 
   /** Installs a write set. `own` is its evaluation, if that was made here. No watch hears of it before all is in place. */
   install({ clients, entries, head, ordinal, published, services, transactions }: WriteSet, own?: Evaluation): void {
-    this.history = History.after(this.history, head, entries, this.batches)
+    this.history = LogDigest.after(this.history, head, entries, this.batches)
     this.enter(head)
     this.ordinal = ordinal
     for (const write of clients) this.write(write)
@@ -169,7 +167,7 @@ export class StateMachine extends MachineState {
     const { commands } = this
     if (commands === undefined || this.mustConvert) return undefined
     if (batch.seen < (batch.origin === this.origin ? this.since : this.batches)) return undefined
-    refuseLater(batch.rules ?? Rules.first, "a batch")
+    refuseLater(batch.rules ?? ClusterVersion.first, "a batch")
     const evaluation = commands.evaluate(batch)
     for (const { hasRun, service } of commands.active.services) if (hasRun) CommandSnapshots.refuseMigrations(service)
     check?.(evaluation, commands)
@@ -182,7 +180,8 @@ export class StateMachine extends MachineState {
 
   /** Whether the last batch of commands has been applied. Then `converting` comes before the next slot. */
   get mustConvert(): boolean {
-    return this.commands !== undefined && this.adoptedRules !== undefined && this.adoptedRules >= Rules.withWriteSets
+    return this.commands !== undefined && this.adoptedRules !== undefined &&
+      this.adoptedRules >= ClusterVersion.withWriteSets
   }
 
   /** Goes over to stored states. Nothing changes before the last step. */
@@ -262,12 +261,12 @@ export class StateMachine extends MachineState {
   /** The same in steps, with the store that the image needs. Nothing changes before the last one. */
   *restoring(image: StateMachineImage, tables?: StoredTables): Work<void> {
     const { adoptedRules, stored, unique = [] } = image
-    refuseLater(adoptedRules ?? Rules.first, "the snapshot")
-    const remembered = yield* Remembered.restoring(image.remembered)
+    refuseLater(adoptedRules ?? ClusterVersion.first, "the snapshot")
+    const remembered = yield* IdempotencyCache.restoring(image.remembered)
     const decoded = stored === undefined ? yield* CommandSnapshots.restoring(image, this.services) : []
     const records = decoded.map(([record]) => record)
     for (const one of stored === undefined ? [] : stored.records) {
-      records.push(yield* ServiceRecord.restoring(one, this.services.get(one.name)?.subjects ?? Subjects.none))
+      records.push(yield* ServiceRecord.restoring(one, this.services.get(one.name)?.subjects ?? noTopics))
     }
     if (image.store !== undefined) {
       if (tables === undefined) {
@@ -308,8 +307,8 @@ export class StateMachine extends MachineState {
   }
 
   protected override enter(head: Head): void {
-    const { origin, rules = Rules.first } = head
-    if (rules > (this.adoptedRules ?? Rules.assumed)) this.adoptedRules = rules
+    const { origin, rules = ClusterVersion.first } = head
+    if (rules > (this.adoptedRules ?? ClusterVersion.assumed)) this.adoptedRules = rules
     if (origin !== this.origin) this.since = this.batches
     if (origin !== this.epoch) this.records.forEach(({ history }) => history.enter(origin))
     this.origin = this.epoch = origin
@@ -344,7 +343,7 @@ export class StateMachine extends MachineState {
     this.findDue()
   }
 
-  private nextMsOf({ service }: ServiceInstance, from: Moment): number {
+  private nextMsOf({ service }: ServiceInstance, from: Timestamp): number {
     const { atMs, dateMs } = this.recordOf(service.name).due
     return Math.min(atMs ?? Infinity, timeOf(dateMs ?? Infinity, from))
   }

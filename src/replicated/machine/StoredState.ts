@@ -5,22 +5,22 @@
  * @module
  */
 import * as StructuredText from "../../internal/structuredText.ts"
-import { NotStorable } from "../../model/storable/NotStorable.ts"
-import { partAt } from "../../model/storable/tables.ts"
-import { Result } from "effect"
+import { NotStorable } from "../../model/storable/freeze.ts"
+import { partAt } from "../../model/storable/Storable.ts"
 import type { Key } from "../../model/table/Key.ts"
 import { lentRows, noKeys, Row, type Rows } from "../../model/table/Rows.ts"
-import type { TableCodec } from "./codec/TableCodec.ts"
 import { TableValue } from "../../model/table/value.ts"
-import type { PlacedTable } from "./codec/Codecs.ts"
-import type { Migration } from "./deploy/Migration.ts"
 import { type Context, faultOf, type Pair } from "./codec/Codec.ts"
-import type { Compiled } from "./Procedure.ts"
+import type { PlacedTable } from "./codec/Codecs.ts"
+import type { TableCodec } from "./codec/TableCodec.ts"
+import type { Migration } from "./deploy/Migration.ts"
 import type { Obstacle, Obstacles } from "./Obstacle.ts"
+import type { Compiled } from "./Procedure.ts"
 import { type Rest, State, type Written } from "./State.ts"
 import * as Patch from "./stored/Patch.ts"
 import { isFields, isRows, pathTo, type Stored, untransformed } from "./stored/Stored.ts"
 import { type Place, tableAt } from "./transactions/Layout.ts"
+import { Result } from "effect"
 
 /** What all replicas hold of a service's state, whichever version of it they run, if any. */
 export interface Data {

@@ -4,14 +4,14 @@
  * @module
  */
 import { Schema } from "effect"
-import { CheckedJson } from "../../model/CheckedJson.ts"
-import { Exit } from "../wire/Exit.ts"
+import { CheckedJson } from "../../model/Json.ts"
+import { Exit } from "../wire/calls.ts"
 import { headFields } from "./Batch.ts"
 import { Due } from "./DueWork.ts"
+import { Key } from "./IdempotencyCache.ts"
 import { Limits } from "./Limits.ts"
-import { Key } from "./Remembered.ts"
 import { Patch } from "./stored/Patch.ts"
-import { TransactionWrite } from "./transactions/TransactionRecords.ts"
+import { TransactionWrite } from "./transactions/Transactions.ts"
 
 const session = Schema.String
 

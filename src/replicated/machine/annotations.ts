@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Context, Schema, type SchemaAST } from "effect"
+import { Context, type Duration, Schema, type SchemaAST } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import { propsOf } from "./Middleware.ts"
 
@@ -32,3 +32,32 @@ export const attributesOf = (method: string): Record<string, unknown> => ({
   "rpc.system.name": "effect_rpc",
   "rpc.method": method,
 })
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The annotation of procedures that take no part in transactions.
+
+/**
+ * Marks a procedure that clients call at once even within `Transaction.run`, and that no rollback undoes. Use it where the
+ * caller acts on the answer outside the cluster, or waits for others to react, as with leases. Default: false.
+ */
+export const NonTransactional: Context.Reference<boolean> = Context.Reference(
+  "@synod/synod/replicated/NonTransactional",
+  { defaultValue: () => false },
+)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The annotation that says how long a handler may run.
+
+/** The limit of due work, and of a procedure without the annotation. */
+export const usualLimitMs = 5000
+
+/**
+ * How long the handler of a procedure may run on a deployed node. After that it is stopped, and its call dies. All other
+ * calls wait meanwhile. Default: 5 seconds.
+ *
+ * Watching the time costs some microseconds per batch. `"Infinity"` saves those, for a handler that is sure to be quick.
+ */
+export const TimeLimit: Context.Reference<Duration.Input> = Context.Reference<Duration.Input>(
+  "@synod/synod/replicated/TimeLimit",
+  { defaultValue: () => usualLimitMs },
+)

@@ -18,10 +18,10 @@ import { memoize } from "effect/Function"
 import type * as Rpc from "effect/rpc/Rpc"
 import { messageOf } from "../../internal/messageOf.ts"
 import { ofText } from "../../model/digest/hash.ts"
-import type { Catalog, ServiceVersion } from "../wire/Catalog.ts"
+import type { Catalog, ServiceVersion } from "../wire/Status.ts"
+import { uniqueIndexesIn } from "./commands/UniqueIndexes.ts"
 import { ReadOnly } from "./ReadOnly.ts"
 import type * as Service from "./Service.ts"
-import { uniqueIndexesIn } from "./commands/UniqueIndexes.ts"
 
 /** Replicas refuse properties that their Schemas do not name; see `Exact.ts`. */
 const exact = { onExcessProperty: "error" } as const

@@ -15,6 +15,7 @@ import {
   Metric,
   Option,
   References,
+  Scheduler,
   Tracer,
 } from "effect"
 
@@ -160,4 +161,23 @@ export class WriteOnlyMetrics extends Map<string, Series> {
     const hooks = { get: this.refuse, update: pass("update"), modify: pass("modify") }
     return super.set(key, Object.assign(series, { hooks }))
   }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The way from handlers to the loggers, the tracer and the metrics of their node.
+
+/** The node that runs a state machine. */
+export interface TelemetrySink {
+  /** The origin of the batches that it proposes. */
+  readonly origin: string
+  /** Runs an effect at once, with the node's services. Never throws. */
+  readonly run: (effect: Effect.Effect<unknown>) => void
+}
+
+/** Makes the outlet of a node with these services. */
+export const makeOutlet = (origin: string, services: Context.Context<never>): TelemetrySink => {
+  // A fiber that yields would be overtaken by the next one.
+  const runFork = Effect.runForkWith(Context.add(services, Scheduler.PreventSchedulerYield, true))
+  const guarded = Effect.catchCause((cause) => Effect.logWarning("a handler's log, span or metric is lost", cause))
+  return { origin, run: (effect) => void runFork(guarded(effect)) }
 }

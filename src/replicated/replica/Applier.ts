@@ -5,11 +5,6 @@
  */
 import { Cause, Effect, Exit, Option } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
-import type { Link, Part } from "../machine/chain/Chain.ts"
-import { type LoggedPart, toPart, toWriteSet } from "../machine/chain/format.ts"
-import * as Results from "../machine/commands/results.ts"
-import type { Evaluation } from "../machine/Evaluator.ts"
-import type { WriteSet } from "../machine/WriteSet.ts"
 import { rest } from "../../internal/time/rest.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import * as Slot from "../../model/Slot.ts"
@@ -21,17 +16,18 @@ import {
   type Snapshot,
 } from "../../protocols/ReplicatedLog.ts"
 import type { Batch } from "../machine/Batch.ts"
+import { type Link, type LoggedPart, type Part, toPart, toWriteSet } from "../machine/chain/Chain.ts"
 import { toBatch } from "../machine/commands/packing.ts"
+import * as Results from "../machine/commands/results.ts"
+import type { Evaluation } from "../machine/Evaluator.ts"
 import * as Image from "../machine/snapshot/Image.ts"
-import { costOfRow, type Work } from "../machine/snapshot/Work.ts"
+import { costOfRow, type Work } from "../machine/snapshot/json.ts"
 import { type StateMachine, UnsupportedEntry } from "../machine/StateMachine.ts"
-import type { Checkpoints } from "./Checkpoints.ts"
-import type { Compactor } from "./Compactor.ts"
-import type { Diverged } from "./Diverged.ts"
-import { inSlices } from "./inSlices.ts"
-import type { MemoryBudget } from "./MemoryBudget.ts"
+import type { WriteSet } from "../machine/WriteSet.ts"
+import { type Compactor, inSlices } from "./Compactor.ts"
+import type { Checkpoints, Diverged } from "./divergence.ts"
+import { bytesIn, type MemoryBudget, TextSize } from "./MemoryBudget.ts"
 import type { RowKeeper } from "./RowKeeper.ts"
-import { bytesIn, TextSize } from "./TextSize.ts"
 
 /** The reason why a replica cannot continue. */
 export type Failure = NodeFailed | ForeignCommand | UnsupportedEntry | Image.InvalidImage | Diverged

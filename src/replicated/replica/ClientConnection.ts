@@ -3,35 +3,70 @@
  *
  * @module
  */
-import { type Context, Effect } from "effect"
+import { type Context, Effect, Predicate, PrimaryKey, type Schema } from "effect"
+import { messageOf } from "../../internal/messageOf.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { type Call, Close, decoded, type Entry, KeepAlive, Open } from "../machine/Batch.ts"
+import * as ClusterVersion from "../machine/ClusterVersion.ts"
+import { digestOf, type Key, maxKeyLength } from "../machine/IdempotencyCache.ts"
 import type * as Provided from "../machine/Provided.ts"
-import type { Key } from "../machine/Remembered.ts"
-import * as Rules from "../machine/Rules.ts"
-import { nonceOf } from "../wire/Caller.ts"
-import type { CommonRules } from "./CommonRules.ts"
-import { keysOf } from "./gate/keys.ts"
-import type { Refusal } from "./CommonServices.ts"
-import type { Identification } from "./Identification.ts"
-import type { Leaders, Waiter } from "./Leaders.ts"
-import type { LiveQueries, LiveQuery } from "./LiveQueries.ts"
+import type { Fullness } from "../machine/Service.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
+import { nonceOf } from "../wire/calls.ts"
+import type { Connection } from "../wire/Connection.ts"
+import { payloadLength } from "../wire/frames.ts"
+import * as Members from "../wire/members.ts"
 import * as messages from "../wire/messages.ts"
-import { payloadLength } from "../wire/payloadLength.ts"
+import type { Call as WireCall } from "../wire/messages.ts"
+import type { ReadClock } from "./clocks.ts"
+import type { Identification } from "./Host.ts"
+import type { Leaders, Waiter } from "./Leaders.ts"
 import { type Accepted, checkPayload, refusalOfGrowth, responseTo } from "./payloads.ts"
-import type { Present } from "./Present.ts"
 import type { Outcome, Proposer } from "./Proposer.ts"
 import type { Queries, Reading } from "./Queries.ts"
-import type { Reads } from "./Reads.ts"
-import type { Fullness } from "../machine/Service.ts"
-import type { Connection } from "../wire/Connection.ts"
-import * as Members from "../wire/members.ts"
-import type { Parking } from "./transactions/Parking.ts"
+import type { LiveQueries, LiveQuery, Reads } from "./Reads.ts"
+import type { BlockedRequests } from "./transactions/BlockedRequests.ts"
 import type { Enlisted, TransactionRequests } from "./transactions/TransactionRequests.ts"
+import type { CommonRules, Refusal } from "./versions.ts"
 import type { ViewRequests, ViewWaiter } from "./ViewRequests.ts"
-import type { Watch, Watches } from "./Watches.ts"
+import type { Watcher, Watches } from "./Watches.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Finds the keys under which the answer to a call is remembered.
+
+/** A payload that any JSON matches may have a property of that name too. */
+const hasPrimaryKey = (payload: unknown): payload is PrimaryKey.PrimaryKey =>
+  PrimaryKey.isPrimaryKey(payload) && Predicate.isFunction(payload[PrimaryKey.symbol])
+
+/**
+ * The keys of a call; `undefined` if it has none, or an error message. A key holds for one procedure and one caller, as
+ * middleware has provided it. A primary key says by itself which calls are the same, so the rest of the payload may differ.
+ * The idempotency key comes first, so that its reuse is refused whatever the primary key is.
+ */
+export const keysOf = (
+  { guest, idempotencyKey, procedure, service }: WireCall,
+  { json, payload }: { readonly payload: unknown; readonly json: Schema.Json },
+  caller: Provided.Values | undefined,
+): ReadonlyArray<Key> | string | undefined => {
+  if (idempotencyKey === undefined && !hasPrimaryKey(payload)) return undefined
+  if (idempotencyKey !== undefined && (idempotencyKey === "" || idempotencyKey.length > maxKeyLength)) {
+    return `an idempotency key has 1 to ${maxKeyLength} characters; use a UUID, for example`
+  }
+  const named = (...key: ReadonlyArray<string>) => ({
+    name: digestOf([service, procedure, caller ?? {}, ...key]),
+    ...guest !== undefined && { guest },
+  })
+  const given = idempotencyKey === undefined ? [] : [{ ...named("given", idempotencyKey), payload: digestOf(json) }]
+  try {
+    return hasPrimaryKey(payload) ? [...given, named("primary", PrimaryKey.value(payload))] : given
+  } catch (error) {
+    return `its primaryKey threw: ${messageOf(error)}`
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Checks the requests of a client, and passes each to the part of the replica that answers it.
 
 /** The parts of the replica that serve clients. */
 export interface Dependencies {
@@ -39,14 +74,14 @@ export interface Dependencies {
   readonly proposer: Proposer
   readonly reads: Reads
   readonly queries: Queries
-  readonly present: Present
+  readonly present: ReadClock
   readonly watches: Watches
   readonly liveQueries: LiveQueries
   readonly leaders: Leaders
   readonly rules: CommonRules
   readonly viewRequests: ViewRequests
   readonly transactions: TransactionRequests
-  readonly parking: Parking
+  readonly parking: BlockedRequests
   readonly identification: Identification
   readonly fork: (effect: Effect.Effect<void>) => void
   /** The longest payload, in UTF-16 units of JSON, roughly. */
@@ -88,7 +123,7 @@ export interface Pass {
 /** The requests of one connection. They have passed its `Gate`. */
 export class ClientConnection implements Connection {
   private isClosed = false
-  private readonly own = new Map<number, Watch>()
+  private readonly own = new Map<number, Watcher>()
   private readonly live = new Map<number, LiveQuery>()
   private readonly waiters = new Set<Waiter>()
   private readonly viewWaiters = new Set<ViewWaiter>()
@@ -168,7 +203,7 @@ export class ClientConnection implements Connection {
 
   private open({ guest, id }: messages.Open): void {
     if (guest === undefined) return this.propose(id, Open({ nonce: Math.abs(this.with.seed()).toString(36) }))
-    const why = this.with.rules.need(Rules.withCallers)
+    const why = this.with.rules.need(ClusterVersion.withCallers)
     if (why !== undefined) return this.respond(messages.Unavailable({ id, why }))
     this.propose(id, Open({ nonce: nonceOf(guest), guest: guest.address }))
   }
@@ -196,7 +231,7 @@ export class ClientConnection implements Connection {
     if (this.with.machine.commands === undefined) plain[decoded] = checked.payload
     const entry = keys === undefined && this.pass === undefined ? plain : this.withCaller(plain, keys, call)
     if (typeof entry === "string") {
-      const isFinal = this.with.rules.areUnknown(Rules.withCallers)
+      const isFinal = this.with.rules.areUnknown(ClusterVersion.withCallers)
       return this.respond(messages.Unavailable({ id, why: entry, ...isFinal && { isFinal } }))
     }
     const misfit = this.with.refusalOf(entry)
@@ -216,10 +251,13 @@ export class ClientConnection implements Connection {
     const { rules } = this.with
     const provided = this.pass?.values
     const isOld = idempotencyKey === undefined && Object.keys(provided ?? {}).length === 0
-    if (isOld && rules.latest < Rules.withCallers && (keys === undefined || rules.areUnknown(Rules.withCallers))) {
+    if (
+      isOld && rules.latest < ClusterVersion.withCallers &&
+      (keys === undefined || rules.areUnknown(ClusterVersion.withCallers))
+    ) {
       return entry
     }
-    return rules.need(Rules.withCallers) ?? { ...entry, ...provided && { provided }, ...keys && { keys } }
+    return rules.need(ClusterVersion.withCallers) ?? { ...entry, ...provided && { provided }, ...keys && { keys } }
   }
 
   /** Refuses a call for which a full node has no room, unless its answer is known. */
@@ -290,7 +328,7 @@ export class ClientConnection implements Connection {
     if (!machine.services.has(service)) return this.refuse(id, `there is no service "${service}"`)
     if (this.own.has(id)) return this.refuse(id, `watch ${id} has not ended; give each request a number of its own`)
     if (this.own.size >= maxWatches) return this.respond(tooMany(id, "watches"))
-    const watch: Watch = { id, service, topics, respond: this.respond, onEnd: () => this.own.delete(id) }
+    const watch: Watcher = { id, service, topics, respond: this.respond, onEnd: () => this.own.delete(id) }
     this.own.set(id, watch)
     const after = from === null ? null : { index: Math.max(from, 1) - 1, epoch }
     const begin = () => {

@@ -6,16 +6,13 @@
 import { Effect, Schedule } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
 import * as View from "../../model/View.ts"
-import * as Rules from "../machine/Rules.ts"
+import * as ClusterVersion from "../machine/ClusterVersion.ts"
 import type { Fullness } from "../machine/Service.ts"
-import type { Catalog } from "../wire/Catalog.ts"
-import type { Digests } from "../wire/Digests.ts"
-import { lackOf } from "../wire/makingRoom.ts"
-import type { CommonRules } from "./CommonRules.ts"
-import type { CommonServices } from "./CommonServices.ts"
-import type { Comparison } from "./Comparison.ts"
-import { Diverged, warningOf } from "./Diverged.ts"
+import type { Catalog, Digests } from "../wire/Status.ts"
+import { lackOf } from "../wire/wording.ts"
+import { type Comparison, Diverged, warningOf } from "./divergence.ts"
 import type { DiskUse, MemoryBudget } from "./MemoryBudget.ts"
+import type { CommonRules, CommonServices } from "./versions.ts"
 
 /**
  * What another node reports.
@@ -68,7 +65,7 @@ const fullnessLog = (budget: MemoryBudget): Effect.Effect<void> => {
 const olderNodeLog = (rules: CommonRules): Effect.Effect<void> => {
   let isWarned = false
   return Effect.suspend(() => {
-    if (isWarned || !rules.areUnknown(Rules.withCallers)) return Effect.void
+    if (isWarned || !rules.areUnknown(ClusterVersion.withCallers)) return Effect.void
     isWarned = true
     return Effect.logWarning(
       "a member runs an older version of Synod, which skips middleware; upgrade it. Until then, primaryKey and " +

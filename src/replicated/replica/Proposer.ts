@@ -4,16 +4,85 @@
  * @module
  */
 import { Effect, Option, Scheduler } from "effect"
+import { InFlight } from "../../internal/InFlight.ts"
 import type { NodeId } from "../../model/NodeId.ts"
-import { Configure, type Entry } from "../machine/Batch.ts"
+import { type Batch, Configure, type Entry } from "../machine/Batch.ts"
+import * as ClusterVersion from "../machine/ClusterVersion.ts"
+import { toCommand } from "../machine/commands/packing.ts"
 import * as Limits from "../machine/Limits.ts"
-import * as Rules from "../machine/Rules.ts"
-import type { CommonRules } from "./CommonRules.ts"
-import type { Identification } from "./Identification.ts"
-import { Commands } from "./proposing/Commands.ts"
-import { type Dependencies as OfPipeline, Pipeline } from "./proposing/Pipeline.ts"
-import { type Draft, type Outcome, type Queue, type Request, type Resolve, unavailable } from "./proposing/requests.ts"
-import type { ServiceClock } from "./ServiceClock.ts"
+import type { Answer } from "../machine/StateMachine.ts"
+import type { ServiceClock } from "./clocks.ts"
+import type { Identification } from "./Host.ts"
+import {
+  answerIn,
+  type Dependencies as OfPipeline,
+  type Draft,
+  type Outcome,
+  outcomeOf,
+  Pipeline,
+  type Queue,
+  type Request,
+  type Resolve,
+  unavailable,
+  unknown,
+} from "./Pipeline.ts"
+import type { CommonRules } from "./versions.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Proposes batches as commands, for as long as some member runs a version without write sets.
+
+/** If a batch is ignored because another replica has proposed one meanwhile, its requests go back into the queue. */
+class Commands {
+  private readonly proposed = new InFlight<number, ReadonlyArray<Request>>()
+  private readonly with: OfPipeline
+  private readonly queue: Queue
+
+  constructor(dependencies: OfPipeline, queue: Queue) {
+    this.with = dependencies
+    this.queue = queue
+  }
+
+  /** Proposes all that waits. Once all members know write sets, it proposes only the empty batch that ends the commands. */
+  advance(rules: number, isSealed: boolean): void {
+    const { queue, with: { machine } } = this
+    if (rules < ClusterVersion.withWriteSets) {
+      while (!queue.isEmpty) this.propose(queue.take(rules, machine), isSealed)
+    } else if (this.proposed.size === 0 && !machine.mustConvert) this.propose(queue.take(rules, machine, 0), isSealed)
+  }
+
+  /** Answers the requests of a batch that has been applied. An ignored batch has no answers. */
+  applied({ number, origin }: Batch, answers: ReadonlyArray<Answer> | undefined): void {
+    const requests = origin === this.with.origin ? this.proposed.get(number) : undefined
+    if (requests === undefined) return
+    if (answers !== undefined) return this.resolve(number, answerIn(answers))
+    this.proposed.delete(number)
+    this.queue.retry(requests)
+  }
+
+  forget(): void {
+    for (const number of this.proposed.keys()) this.resolve(number, () => unknown)
+  }
+
+  private propose({ batch, requests }: Draft, isSealed: boolean): void {
+    const { fork, log, machine } = this.with
+    this.proposed.set(batch.number, requests)
+    const command = toCommand({ ...batch, ...isSealed && { isSealed }, unique: machine.uniqueIndexes })
+    fork(Effect.matchCause(log.propose(command), {
+      onSuccess: () => {},
+      onFailure: (cause) => this.resolve(batch.number, () => outcomeOf(cause)),
+    }))
+  }
+
+  private resolve(number: number, outcomeAt: (index: number) => Outcome): void {
+    const requests = this.proposed.get(number)
+    if (requests === undefined) return
+    this.proposed.delete(number)
+    this.queue.resolve(requests, outcomeAt)
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Gathers the requests of clients into batches for the log.
 
 export type { Outcome, Resolve }
 
@@ -122,7 +191,9 @@ export class Proposer implements Queue {
     const { dateMs, nowMs } = clock.read()
     const entries = requests.map(({ entry }) => entry)
     const plain = { origin, number: this.lastNumber++, seen, nowMs, seed: seed(), rules, length, entries }
-    const dated = rules >= Rules.withDates && dateMs !== nowMs ? { ...plain, dateOffsetMs: dateMs - nowMs } : plain
+    const dated = rules >= ClusterVersion.withDates && dateMs !== nowMs
+      ? { ...plain, dateOffsetMs: dateMs - nowMs }
+      : plain
     return { requests, batch: founding === undefined ? dated : { ...dated, founding } }
   }
 
@@ -150,7 +221,7 @@ export class Proposer implements Queue {
       return Effect.void
     }
     const { latest } = rules
-    if (latest >= Rules.withWriteSets && machine.takesWriteSets) return this.pipeline.advance()
+    if (latest >= ClusterVersion.withWriteSets && machine.takesWriteSets) return this.pipeline.advance()
     this.commands.advance(latest, !rules.canAdopt)
     return Effect.void
   }

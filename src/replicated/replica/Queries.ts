@@ -5,15 +5,15 @@
  */
 import { type Context, Option } from "effect"
 import type { Timers } from "../../internal/time/Timers.ts"
-import type { Moment } from "../machine/Moment.ts"
 import type { Obstacle } from "../machine/Obstacle.ts"
 import type { ServiceInstance } from "../machine/ServiceInstance.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
-import type { Lock } from "../machine/transactions/Footprint.ts"
-import { Trial } from "../machine/transactions/Trial.ts"
+import type { Timestamp } from "../machine/Timestamp.ts"
+import type { Lock } from "../machine/transactions/locks.ts"
+import { SpeculativeRun } from "../machine/transactions/SpeculativeRun.ts"
 import type * as messages from "../wire/messages.ts"
+import { overrun, Overruns } from "./Overruns.ts"
 import type { Accepted } from "./payloads.ts"
-import { overrun, Overruns } from "./proposing/Overruns.ts"
 
 /** A query that has passed its checks. */
 export interface Query {
@@ -35,7 +35,7 @@ export interface Reading {
 export interface Dependencies {
   readonly machine: StateMachine
   readonly timers: Timers
-  readonly momentOf: (service: ServiceInstance) => Moment
+  readonly momentOf: (service: ServiceInstance) => Timestamp
   readonly seed: () => number
   readonly nowMs: () => number
 }
@@ -119,7 +119,7 @@ export class Queries {
     if (defect !== undefined) return died(defect.message)
     const { machine, momentOf, seed } = this.with
     const { accepted: { located, payload }, provided, request } = query
-    const trial = awaited !== undefined && machine.mayMeetLocks(located.service) ? new Trial() : undefined
+    const trial = awaited !== undefined && machine.mayMeetLocks(located.service) ? new SpeculativeRun() : undefined
     const exit = machine.query(located, request.procedure, payload, seed(), provided, momentOf(located.service), trial)
     const locks = trial && machine.transactions.locksToAwait(trial.finish().footprint, awaited)
     return { exit, hasToldTime: machine.hasToldTime, obstacle: machine.obstacle, locks }

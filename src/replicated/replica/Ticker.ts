@@ -4,11 +4,39 @@
  *
  * @module
  */
+import { type Clock, Effect, FiberHandle, Predicate, type Scope } from "effect"
 import type { Timers } from "../../internal/time/Timers.ts"
-import { timeOf } from "../machine/Moment.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
-import type { ServiceClock } from "./ServiceClock.ts"
-import type { SetAlarm } from "./testClock.ts"
+import { timeOf } from "../machine/Timestamp.ts"
+import type { ServiceClock } from "./clocks.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Lets Effect's `TestClock` reach what is due. The ticker's timers are those of the host, and do not notice when a test
+// moves that clock.
+
+/** Sets the one alarm to a time of the service, or clears it with `Infinity`. */
+type SetAlarm = (atMs: number) => void
+
+/** Makes an alarm that rings when a `TestClock` reaches its time. With any other clock there is none. */
+export const makeAlarm: (
+  clock: Clock.Clock,
+  serviceClock: ServiceClock,
+  ring: () => void,
+) => Effect.Effect<SetAlarm | undefined, never, Scope.Scope> = Effect.fnUntraced(
+  function* (clock, serviceClock, ring) {
+    if (!Predicate.hasProperty(clock, "adjust")) return undefined
+    const replace = yield* FiberHandle.makeRuntime<never, never, void>()
+    let setMs = Infinity
+    return (atMs) => {
+      if (atMs === setMs) return
+      setMs = atMs
+      replace(atMs === Infinity ? Effect.void : Effect.delay(Effect.sync(ring), Math.ceil(atMs) - serviceClock.nowMs))
+    }
+  },
+)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Writes the time into the log when nobody calls.
 
 /** When to repeat a tick that may have been lost. */
 const retryMs = 100
@@ -26,7 +54,7 @@ const [partOfTimeLeft, leastOfTimeLeftMs] = [1 / 8, 1000]
 const [partOfTimeRun, leastOfTimeRunMs] = [1 / 2, 100]
 
 /** The most time that may be missing. An idle cluster with a lease of several days writes no more often than this. */
-const mostMissingMs = 60_000
+const maxMissingMs = 60_000
 
 /** How often the leader looks at its wall clock while a row waits for a date. No timer notices when that clock is set. */
 const lookEveryMs = 1000
@@ -96,7 +124,7 @@ export class Ticker {
     const missingMs = Math.min(
       Math.max((serviceDue - nowMs) * partOfTimeLeft, leastOfTimeLeftMs),
       Math.max(this.clock.runMs * partOfTimeRun, leastOfTimeRunMs),
-      mostMissingMs,
+      maxMissingMs,
     )
     return Math.min(due, nowMs + missingMs)
   }

@@ -4,13 +4,13 @@
  * @module
  */
 import { Cause, Context, Deferred, Effect, FiberSet, Random } from "effect"
-import { ChangesInPlace } from "../../model/ChangesInPlace.ts"
-import { isChangeInPlace } from "../../model/storable/inPlace.ts"
 import { Timers } from "../../internal/time/Timers.ts"
-import * as Outlet from "../machine/Outlet.ts"
+import { ChangesInPlace } from "../../model/ChangesInPlace.ts"
+import { isChangeInPlace } from "../../model/storable/freeze.ts"
 import type { Compiled } from "../machine/Procedure.ts"
 import type { OnChanges } from "../machine/ServiceInstance.ts"
-import type { StateMachine } from "../machine/StateMachine.ts"
+import { StateMachine } from "../machine/StateMachine.ts"
+import { makeOutlet } from "../machine/telemetry.ts"
 import * as Defects from "./Defects.ts"
 import { Watches } from "./Watches.ts"
 
@@ -42,6 +42,14 @@ export const make = Effect.fnUntraced(function* (Machine: typeof StateMachine, s
     fork(Effect.logWarning(`service "${service}" is slow: ${advice}`))
   const origin = Math.abs(seed()).toString(36)
   const onChanges: OnChanges = (...change) => watches.changed(...change)
-  const machine = new Machine(services, onDefect, onChanges, onCopy, onSlowState, Outlet.make(origin, context))
+  const machine = new Machine(services, onDefect, onChanges, onCopy, onSlowState, makeOutlet(origin, context))
   return { machine, watches, origin, onDefect, runFork, fork, forkSoon, broken, seed, draw }
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The class of a replica's state machine.
+
+/** A simulation provides a subclass, which notes what the machine does. */
+export const Machine: Context.Reference<typeof StateMachine> = Context.Reference("@synod/synod/replicated/Machine", {
+  defaultValue: () => StateMachine,
 })

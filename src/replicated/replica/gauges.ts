@@ -4,12 +4,14 @@
  * @module
  */
 import { Effect, Iterable, Metric, Schema } from "effect"
+import { rowsPerBatch } from "../machine/DueWork.ts"
+import type { Evaluator } from "../machine/Evaluator.ts"
 import type { Gauge, Now } from "../machine/Service.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
 import type { Report } from "./Defects.ts"
 
 /** The most series of one gauge. */
-const mostSeries = 2000
+const maxSeries = 2000
 
 /** Untyped code can return anything, and a label that is no text would break all metrics of the node. */
 const check = Schema.decodeUnknownSync(
@@ -19,7 +21,7 @@ const check = Schema.decodeUnknownSync(
 /** The series of a gauge, and one more than are shown if there are too many. */
 const seriesOf = ({ read }: Gauge<unknown>, state: unknown, now: Now) => {
   const reading = read(state, now)
-  return check(typeof reading === "number" ? [[{}, reading]] : Array.from(Iterable.take(reading, mostSeries + 1)))
+  return check(typeof reading === "number" ? [[{}, reading]] : Array.from(Iterable.take(reading, maxSeries + 1)))
 }
 
 const observeTransactions = ({ transactions }: StateMachine, { nowMs }: Now): Effect.Effect<void> => {
@@ -41,12 +43,12 @@ export const make = (machine: StateMachine, readClock: () => Now, onDefect: Repo
       throw new Error("the node has another metric of that name; rename the gauge")
     }
     const series = seriesOf(gauge, state, now)
-    for (const [attributes, value] of series.slice(0, mostSeries)) {
+    for (const [attributes, value] of series.slice(0, maxSeries)) {
       yield* Metric.update(Metric.gauge(name, { description: gauge.description, attributes }), value)
     }
-    if (series.length <= mostSeries || warned.has(name)) return
+    if (series.length <= maxSeries || warned.has(name)) return
     warned.add(name)
-    yield* Effect.logWarning(`the gauge "${name}" has more than ${mostSeries} series; the metrics leave out the rest`)
+    yield* Effect.logWarning(`the gauge "${name}" has more than ${maxSeries} series; the metrics leave out the rest`)
   })
   return Effect.gen(function* () {
     yield* observeTransactions(machine, readClock())
@@ -60,4 +62,41 @@ export const make = (machine: StateMachine, readClock: () => Now, onDefect: Repo
       }
     }
   })
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Warns of due rows that never end. The leader would add entries for them for ever.
+
+/** A backlog may last so long, by the service's clock. */
+const patienceMs = 60_000
+
+/** The services that have more due rows than a batch may handle. */
+export class Backlogs {
+  /** When to warn of each; `Infinity` once that is done. */
+  private readonly warnAtMs = new Map<string, number>()
+  private readonly warn: (message: string) => void
+
+  constructor(warn: (message: string) => void) {
+    this.warn = warn
+  }
+
+  /** Call it after each batch that this node has evaluated. Warns once per backlog. */
+  observe({ active, nowMs }: Evaluator): void {
+    for (const { dueWork: { handledRows }, service: { name } } of active.services) {
+      if (handledRows < rowsPerBatch) this.warnAtMs.delete(name)
+      else this.continues(name, nowMs)
+    }
+  }
+
+  private continues(name: string, nowMs: number): void {
+    const atMs = this.warnAtMs.get(name) ?? nowMs + patienceMs
+    this.warnAtMs.set(name, nowMs < atMs ? atMs : Infinity)
+    if (nowMs < atMs) return
+    this.warn(
+      `service "${name}" has handled due rows for ${
+        patienceMs / 1000
+      } seconds without a break, and more are waiting. ` +
+        "If its onDue makes rows due at a time that has passed, that never ends: choose a later time",
+    )
+  }
 }

@@ -5,18 +5,18 @@
  */
 import { Effect, Result, Schema } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
-import type { RowStores } from "../../model/RowStore.ts"
 import { NodeId } from "../../model/NodeId.ts"
+import type { RowStores } from "../../model/RowStore.ts"
+import * as ClusterVersion from "../machine/ClusterVersion.ts"
 import type { ResultLog } from "../machine/commands/results.ts"
-import * as Rules from "../machine/Rules.ts"
+import { reachOf } from "../machine/InnerCalls.ts"
 import * as Limits from "../machine/Limits.ts"
 import { compile, type Compiled } from "../machine/Procedure.ts"
 import type * as Service from "../machine/Service.ts"
-import { reachOf } from "../machine/uses.ts"
 import * as Transactions from "../wire/transactions.ts"
 import type { Host } from "./Host.ts"
 import type { Peer } from "./PeerMonitor.ts"
-import type { Clusters } from "./transactions/Clusters.ts"
+import type { Clusters } from "./transactions/CommitCoordinator.ts"
 
 /** The options of a replica. */
 export interface Options {
@@ -80,11 +80,13 @@ export class InvalidReplica extends Schema.TaggedError<InvalidReplica>()("Invali
 
 /** Prepares the services for running. */
 export const compileAll = (
-  { id, rules = Rules.latest, services }: Options,
+  { id, rules = ClusterVersion.latest, services }: Options,
 ): Result.Result<ReadonlyArray<Compiled>, InvalidReplica> => {
   const refuse = (problem: string) => Result.fail(new InvalidReplica({ node: id, problem }))
-  if (!Number.isInteger(rules) || rules < Rules.assumed || rules > Rules.latest) {
-    return refuse(`its option "rules" is ${rules}; use a whole number from ${Rules.assumed} to ${Rules.latest}`)
+  if (!Number.isInteger(rules) || rules < ClusterVersion.assumed || rules > ClusterVersion.latest) {
+    return refuse(
+      `its option "rules" is ${rules}; use a whole number from ${ClusterVersion.assumed} to ${ClusterVersion.latest}`,
+    )
   }
   const names = services.map(({ name }) => name)
   const twice = names.find((name, index) => names.indexOf(name) !== index)

@@ -5,12 +5,12 @@
  */
 import { Cause, Exit, Schema } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
-import { CheckedJson } from "../../model/CheckedJson.ts"
+import { CheckedJson } from "../../model/Json.ts"
 import { type Fullness, unavailable } from "../machine/Service.ts"
 import type { Located, StateMachine } from "../machine/StateMachine.ts"
 import { isWithin, maxDepth } from "../wire/Depth.ts"
-import { lackOf } from "../wire/makingRoom.ts"
 import * as messages from "../wire/messages.ts"
+import { lackOf } from "../wire/wording.ts"
 import type { Enlisted } from "./transactions/TransactionRequests.ts"
 
 /** A payload that matches its Schema, and its JSON. */

@@ -4,23 +4,39 @@
  * @module
  */
 import { Effect, Option } from "effect"
+import { partAt, tablesIn } from "../../model/storable/Storable.ts"
+import { TableValue } from "../../model/table/value.ts"
 import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
 import * as Catalogs from "../machine/catalog.ts"
+import * as ClusterVersion from "../machine/ClusterVersion.ts"
 import { version as imageFormat } from "../machine/snapshot/Image.ts"
-import * as Rules from "../machine/Rules.ts"
 import type { StateMachine } from "../machine/StateMachine.ts"
-import type { Digests } from "../wire/Digests.ts"
 import { type AskStatus, Status } from "../wire/messages.ts"
+import type { Digests, TableSize } from "../wire/Status.ts"
 import type { Applier } from "./Applier.ts"
 import type { Compactor } from "./Compactor.ts"
-import type { Comparison } from "./Comparison.ts"
-import { warningOf } from "./Diverged.ts"
+import { type Comparison, warningOf } from "./divergence.ts"
 import type { Fitness } from "./Fitness.ts"
 import type { MemoryBudget } from "./MemoryBudget.ts"
-import type { RowKeeper } from "./RowKeeper.ts"
 import type { Options } from "./options.ts"
-import { tableSizesOf } from "./tableSizes.ts"
+import type { RowKeeper } from "./RowKeeper.ts"
 import type { ViewRequests } from "./ViewRequests.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Measures the tables in the states of services.
+
+/** Looks only where the initial states have tables, since a search of a large state would take long. */
+const tableSizesOf = ({ services }: StateMachine): ReadonlyArray<TableSize> =>
+  Array.from(services.values()).flatMap(({ service: { initial, name }, state }) =>
+    Array.from(tablesIn(initial)).flatMap(([path]) => {
+      const part = state.obstacle === undefined ? partAt(state.value, path) : undefined
+      if (!(part instanceof TableValue)) return []
+      return [{ service: name, table: ["state", ...path].join("."), rows: part.size, weight: part.rows.weight }]
+    })
+  )
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Gathers the status of a node from the parts of its replica.
 
 /** The parts that have something to report. */
 export interface Parts {
@@ -89,7 +105,7 @@ export const make = (
         keptBytes,
         mostBytes: mostBytes === Infinity ? 0 : mostBytes,
         version,
-        rules: Rules.latest,
+        rules: ClusterVersion.latest,
         formats: { disk: diskFormat, image: imageFormat },
         warnings: [
           ...why === undefined ? divergences?.map(warningOf) ?? [] : [why],

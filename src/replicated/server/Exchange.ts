@@ -3,22 +3,145 @@
  *
  * @module
  */
-import { Cause, Effect, Exit, type Fiber } from "effect"
+import { Buffer, isAscii } from "node:buffer"
+import * as http from "node:http"
 import type { IncomingMessage, ServerResponse } from "node:http"
-import { memoizeLast } from "../../internal/memoizeLast.ts"
-import type { DirectRequest, DirectResponse, DirectRoute } from "../wire/http.ts"
+import type { Duplex } from "node:stream"
+import { Cause, Effect, Exit, type Fiber } from "effect"
+import type { WebSocketServer } from "ws"
+import { InFlight } from "../../internal/InFlight.ts"
+import { memoizeLast } from "../../internal/memoize.ts"
+import type { Timers } from "../../internal/time/Timers.ts"
+import type { DirectRequest, DirectResponse, DirectRoute, DirectRoutes, HeaderFields } from "../wire/http.ts"
 import { type Admission, isGuest, tooLarge, verdictOn } from "./admission.ts"
-import type { OpenSocket } from "./OpenSockets.ts"
-import type { Deadlines } from "./Deadlines.ts"
-import * as Direct from "./direct.ts"
-import type { Flow, Job } from "./Flow.ts"
-import { type Guests, nameOf } from "./Guests.ts"
+import { type Guests, nameOf, type Unread } from "./Guests.ts"
 import type { Refusal } from "./metrics.ts"
+import type { OpenSocket } from "./OpenSockets.ts"
 import { answerPreflight, isPreflight, share } from "./pages.ts"
-import type { Scheduler } from "./Scheduler.ts"
-import type { Unread } from "./Unread.ts"
+import type { Flow, Job, Scheduler } from "./Scheduler.ts"
 import type { Verdict } from "./Verdict.ts"
-import { type Body, bodyOf, cancel, lengthOf, requestOf, send, sendProblem } from "./web.ts"
+import {
+  type Body,
+  bodyOf,
+  cancel,
+  headersOf,
+  lengthOf,
+  partBytes,
+  problemText,
+  requestOf,
+  send,
+  sendProblem,
+  sendWhole,
+  setHeaders,
+} from "./web.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Limits how long connections may keep a node waiting.
+//
+// A node that was stopped or busy for a while must not blame its clients, because it has not read yet what they sent.
+// So it counts time in beats, and ignores a beat that comes late.
+
+/** The longest time between beats. It is shorter for short deadlines, so that each takes several beats. */
+const maxBeatMs = 1000
+
+/** The least number of beats until a deadline. */
+const leastBeats = 5
+
+/** A beat that comes later than this is ignored. */
+const maxLateMs = 50
+
+/** The last chance of a connection after its final beat. During this time the node reads what has already arrived. */
+const lastChanceMs = 20
+
+interface Deadline {
+  beatsLeft: number
+  readonly miss: () => void
+}
+
+/** At most one deadline for each key. */
+export class Deadlines<Whom extends object> {
+  private readonly all = new InFlight<Whom, Deadline>()
+  private readonly nowMs: () => number
+  private readonly after: Timers["after"]
+  private readonly beatMs: number
+  private isBeating = false
+
+  constructor(nowMs: () => number, after: Timers["after"], shortestMs: number) {
+    this.nowMs = nowMs
+    this.after = after
+    this.beatMs = Math.min(maxBeatMs, shortestMs / leastBeats)
+  }
+
+  /** Calls `miss` in `ms` from now, unless `set` or `clear` is called before then. */
+  set(whom: Whom, ms: number, miss: () => void): void {
+    this.all.set(whom, { beatsLeft: Math.ceil(ms / this.beatMs) + 1, miss })
+    if (!this.isBeating) this.wait()
+  }
+
+  clear(whom: Whom): void {
+    this.all.delete(whom)
+  }
+
+  private wait(): void {
+    this.isBeating = true
+    const dueMs = this.nowMs() + this.beatMs
+    this.after(this.beatMs, () => {
+      this.isBeating = false
+      if (this.nowMs() - dueMs <= maxLateMs) this.beat()
+      if (this.all.size > 0) this.wait()
+    })
+  }
+
+  private beat(): void {
+    const missed: Array<readonly [Whom, Deadline]> = []
+    for (const [whom, deadline] of this.all) if (--deadline.beatsLeft === 0) missed.push([whom, deadline])
+    if (missed.length === 0) return
+    this.after(lastChanceMs, () => {
+      for (const [whom, deadline] of missed) {
+        if (this.all.get(whom) !== deadline) continue
+        this.all.delete(whom)
+        deadline.miss()
+      }
+    })
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Reads the requests of direct routes, and sends their responses.
+
+/** A body in chunks has no length that admission could have checked, so it gets no direct route. */
+const routeOf = ({ headers, method, url }: IncomingMessage, routes: DirectRoutes): DirectRoute | undefined =>
+  method === undefined || url === undefined || headers["transfer-encoding"] !== undefined
+    ? undefined
+    : routes(method, url)
+
+/** Reads a request. It does not call back if the client leaves first. */
+const readDirect = (
+  incoming: IncomingMessage,
+  guest: string | undefined,
+  onRead: (request: DirectRequest) => void,
+): void => {
+  const chunks: Array<Uint8Array> = []
+  incoming.on("data", (chunk) => chunks.push(chunk)).on("end", () => {
+    const only = chunks.length === 1 ? chunks[0] : undefined
+    onRead({ headers: headersOf(incoming), body: only ?? Buffer.concat(chunks), guest })
+  })
+}
+
+/** Sends a response no faster than the client reads it. A short one leaves in one piece with its head. */
+const sendDirect = (
+  { headers, status, text }: DirectResponse,
+  outgoing: ServerResponse,
+  onUnread: (bytes: number) => void,
+): void => {
+  outgoing.writeHead(status, headers)
+  if (text.length > partBytes) return void sendWhole(Buffer.from(text), outgoing, onUnread)
+  onUnread(text.length)
+  outgoing.end(text)
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Answers HTTP requests.
 
 /** The common parts of all HTTP connections. */
 export interface Dependencies extends Admission {
@@ -105,9 +228,9 @@ export class Exchange implements Job {
       this.expect(handshakeMs, "the body of its request took over")
       incoming.on("end", () => deadlines.clear(client))
     }
-    const route = Direct.routeOf(incoming, directRoutes)
+    const route = routeOf(incoming, directRoutes)
     if (route === undefined) void this.answerByWeb()
-    else Direct.read(incoming, guest, (request) => this.answerDirectly(route, request))
+    else readDirect(incoming, guest, (request) => this.answerDirectly(route, request))
   }
 
   private answerDirectly(route: DirectRoute, request: DirectRequest): void {
@@ -118,7 +241,7 @@ export class Exchange implements Job {
       if (this.isClosed) return
       if (Exit.isFailure(exit)) return this.fail(Cause.squash(exit.cause))
       try {
-        Direct.send(exit.value, this.outgoing, this.noteUnread)
+        sendDirect(exit.value, this.outgoing, this.noteUnread)
       } catch (cause) {
         this.fail(cause)
       }
@@ -189,4 +312,123 @@ export class Exchange implements Job {
     if (bytes === 0) deadlines.clear(client)
     else this.expect(patienceMs, "it has read nothing of its answer for")
   }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The requests of one HTTP connection.
+
+/**
+ * Clients may send requests without waiting for answers. When this many wait, the node stops reading from the
+ * connection.
+ */
+const maxWaiting = 64
+
+interface Request {
+  readonly outgoing: ServerResponse
+  readonly answer: () => void
+}
+
+/**
+ * Answers the requests of a connection one at a time. A later request may read what an earlier one writes (RFC 9112,
+ * 9.3.2). This also means that the node keeps only one answer until the client has read it.
+ */
+export class HttpConnection {
+  private readonly socket: Duplex
+  private readonly onIdle: () => void
+  private current: ServerResponse | undefined
+  private readonly waiting: Array<Request> = []
+  private isPaused = false
+
+  /** Calls `onIdle` whenever all requests are answered. */
+  constructor(socket: Duplex, onIdle: () => void) {
+    this.socket = socket
+    this.onIdle = onIdle
+  }
+
+  /** The answers that are not completely sent, in the order of their requests. */
+  get answers(): ReadonlyArray<ServerResponse> {
+    const waiting = this.waiting.map(({ outgoing }) => outgoing)
+    return this.current === undefined ? waiting : [this.current, ...waiting]
+  }
+
+  /** Calls `answer` when the request has its turn. */
+  add(request: Request): void {
+    if (this.current === undefined) return this.begin(request)
+    this.waiting.push(request)
+    if (this.waiting.length < maxWaiting) return
+    this.isPaused = true
+    this.socket.pause()
+  }
+
+  private begin({ answer, outgoing }: Request): void {
+    this.current = outgoing
+    answer()
+    // Registered after the listeners of `answer`, so that those clean up first.
+    outgoing.on("close", () => this.next())
+  }
+
+  private next(): void {
+    this.current = undefined
+    if (this.socket.destroyed) return
+    const next = this.waiting.shift()
+    if (next === undefined) this.onIdle()
+    else this.begin(next)
+    if (!this.isPaused || this.waiting.length > 0) return
+    this.isPaused = false
+    this.socket.resume()
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Answers malformed requests with a problem, as all routes do. Node's server and ws have other formats.
+
+// @ts-types="@types/ws"
+
+/** Node's error for bytes that it cannot parse. */
+interface MalformedUnread {
+  readonly code?: string
+  /** The received bytes around the error. */
+  readonly rawPacket?: Buffer
+}
+
+const answerTo = ({ code, rawPacket }: MalformedUnread, headers: HeaderFields): string => {
+  if (code === "HPE_HEADER_OVERFLOW") {
+    return problemText(431, `the path and the headers of a request have at most ${http.maxHeaderSize} bytes`, headers)
+  }
+  const line = rawPacket?.subarray(0, rawPacket.indexOf("\n"))
+  return line !== undefined && /^[A-Z]+ \//.test(line.toString("latin1")) && !isAscii(line)
+    ? problemText(
+      400,
+      "a path may contain only ASCII: percent-encode the UTF-8 bytes of other characters, as in caf%C3%A9",
+      headers,
+    )
+    : problemText(400, "this is not an HTTP/1.1 request", headers)
+}
+
+/**
+ * Whether an answer is under way. The client would take a further answer for a part of it, or for the answer to an
+ * earlier request.
+ */
+const isUnderWay = ({ headersSent, req }: http.ServerResponse): boolean => headersSent || req.complete
+
+/** Makes both servers answer with problems. */
+export const answerByProblems = (
+  server: http.Server,
+  webSockets: WebSocketServer,
+  answersOn: (socket: Duplex) => ReadonlyArray<http.ServerResponse>,
+  headers: () => HeaderFields,
+): void => {
+  server.on("checkExpectation", (_, outgoing) => {
+    setHeaders(outgoing, headers())
+    sendProblem(outgoing, 417, "nothing but 100-continue can be expected")
+  })
+  server.on("clientError", (error: MalformedUnread, socket) => {
+    // The connection is broken, or TLS has not opened it.
+    if (error.code?.startsWith("HPE_") !== true || !socket.writable) return socket.destroy()
+    const isWithin = answersOn(socket).some(isUnderWay)
+    socket.end(isWithin ? "" : answerTo(error, headers()), () => socket.destroy())
+  })
+  webSockets.on("wsClientError", ({ message }, socket) => {
+    socket.end(problemText(400, message, { ...headers(), "sec-websocket-version": "13" }), () => socket.destroy())
+  })
 }

@@ -3,13 +3,54 @@
  *
  * @module
  */
-import { createHash } from "node:crypto"
+import { createHash, randomBytes } from "node:crypto"
 import { isIPv6 } from "node:net"
+import * as JsonLength from "../../model/JsonLength.ts"
+import { isOfGuest, maxHeadersLength } from "../wire/calls.ts"
+import { Invalid, needsToken, NoSession, type Request, type Response, Unavailable } from "../wire/messages.ts"
+import { isLast } from "../wire/watches.ts"
 import { type OpenSocket, OpenSockets } from "./OpenSockets.ts"
-import { Unread } from "./Unread.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// HTTP answers that clients have not read yet.
+
+/** Counts unread answers, and finds the slowest readers when there are too many bytes. */
+export class Unread<Reader> {
+  /** The reader that made progress last is at the end. */
+  private readonly left = new Map<Reader, number>()
+  private total = 0
+  private readonly mostBytes: number
+
+  /** `mostBytes` is the limit for all readers together. */
+  constructor(mostBytes = 67_108_864) {
+    this.mostBytes = mostBytes
+  }
+
+  /**
+   * Notes how much a reader has left. Returns the readers to disconnect: those that have read nothing for the longest
+   * time.
+   */
+  note(reader: Reader, bytes: number): ReadonlyArray<Reader> {
+    this.total += bytes - (this.left.get(reader) ?? 0)
+    this.left.delete(reader)
+    if (bytes > 0) this.left.set(reader, bytes)
+    const slow: Array<Reader> = []
+    let freed = 0
+    for (const [other, length] of this.left) {
+      if (this.total - freed <= this.mostBytes) break
+      if (other === reader) break
+      slow.push(other)
+      freed += length
+    }
+    return slow
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Keeps guests within their share of a node.
 
 /** The most bytes of guests' requests and unread answers. That leaves others most of the scheduler's memory. */
-const mostBytes = 24 * 2 ** 20
+const maxBytes = 24 * 2 ** 20
 
 /** A connection that holds less does not count, so it is never closed for the memory of others. */
 const fewBytes = 16_384
@@ -57,7 +98,7 @@ export class Guests {
   readonly watches: Allowance = new Allowance(16, 32_768)
   private readonly sockets: OpenSockets
   private readonly entered = new WeakSet<OpenSocket>()
-  private readonly memory = new Unread<OpenSocket>(mostBytes)
+  private readonly memory = new Unread<OpenSocket>(maxBytes)
   private readonly onDropped: (guest: OpenSocket) => void
 
   /** Guests may have half of the node's connections. `onDropped` reports one that is closed for its memory. */
@@ -85,5 +126,130 @@ export class Guests {
       this.onDropped(slow)
       slow.socket.destroy()
     }
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The WebSocket of a guest. It marks each request as a guest's, so that the replica lets it reach only open services.
+
+/** The longest request of a guest, apart from its payload, in UTF-16 units of JSON. */
+const maxEnvelopeLength = 2 * maxHeadersLength
+
+/** The part of an allowance that one connection has taken, by request. */
+class Taken {
+  private readonly amounts = new Map<number, number>()
+  private total = 0
+  private readonly allowance: Allowance
+
+  constructor(allowance: Allowance) {
+    this.allowance = allowance
+  }
+
+  take(id: number, amount: number): boolean {
+    if (!this.allowance.take(amount, this.total)) return false
+    this.amounts.set(id, amount)
+    this.total += amount
+    return true
+  }
+
+  give(id: number): void {
+    const amount = this.amounts.get(id)
+    if (amount === undefined) return
+    this.amounts.delete(id)
+    this.total -= amount
+    this.allowance.give(amount)
+  }
+
+  giveAll(): void {
+    for (const id of this.amounts.keys()) this.give(id)
+  }
+}
+
+const lengthOf = (request: object): number => JSON.stringify(request).length
+
+/** Screens the requests of a guest's WebSocket. */
+export class GuestConnection {
+  private readonly name: string
+  private readonly requests: Taken
+  private readonly watches: Taken
+  /** The bytes of a frame that has not ended, and those of requests and unread responses. */
+  private arriving = 0
+  private kept = 0
+  private readonly guests: Guests
+  private readonly socket: OpenSocket
+
+  constructor(guests: Guests, socket: OpenSocket) {
+    this.guests = guests
+    this.socket = socket
+    this.name = nameOf(socket.address)
+    this.requests = new Taken(guests.requests)
+    this.watches = new Taken(guests.watches)
+  }
+
+  /** Why a request must not go on; `undefined` if it may. From then on it counts, until it is answered. */
+  refusalOf(request: Request): Response | undefined {
+    const { _tag, id } = request
+    if (_tag === "Unwatch") return undefined
+    if (_tag === "AskStatus") return needsToken(id)
+    if ("session" in request && !isOfGuest(request.session)) return NoSession({ id })
+    const envelope = lengthOf({ ...request, payload: null })
+    if (envelope > maxEnvelopeLength) {
+      return Invalid({ id, problem: `it has over ${maxEnvelopeLength} characters besides its payload; shorten it` })
+    }
+    if (_tag === "Watch" || (_tag === "Query" && request.isLive === true)) {
+      const length = envelope + (_tag === "Query" ? JsonLength.of(request.payload) : 0)
+      if (this.watches.take(id, Math.ceil(length / 1024))) return undefined
+      const why = "this guest has as many watches and live queries as it may: end some"
+      return Unavailable({ id, why, isFinal: true })
+    }
+    return this.requests.take(id, 1) ? undefined : Unavailable({ id, why: "too many requests of this guest wait" })
+  }
+
+  /** A request as the replica must get it. Whatever the guest says of itself is replaced. */
+  marked(request: Request): Request {
+    switch (request._tag) {
+      case "Open":
+        return { ...request, guest: { address: this.name, secret: randomBytes(12).toString("hex") } }
+      case "Call":
+      case "Query":
+      case "Watch":
+        return { ...request, guest: this.name }
+      default:
+        return request
+    }
+  }
+
+  /** Call it for each response. */
+  answered(response: Response): void {
+    if (!isLast(response)) return
+    this.requests.give(response.id)
+    this.watches.give(response.id)
+  }
+
+  /** Call it when the guest ends a watch. */
+  unwatched(id: number): void {
+    this.watches.give(id)
+  }
+
+  /** Notes bytes that have arrived. */
+  receives(bytes: number): void {
+    this.arriving += bytes
+    this.guests.hold(this.socket, this.arriving + this.kept)
+  }
+
+  /** Notes that a frame has ended. */
+  received(): void {
+    this.arriving = 0
+  }
+
+  /** Notes the length of the guest's requests and unread responses. */
+  keeps(length: number): void {
+    this.kept = length
+    this.guests.hold(this.socket, this.arriving + this.kept)
+  }
+
+  end(): void {
+    this.requests.giveAll()
+    this.watches.giveAll()
   }
 }

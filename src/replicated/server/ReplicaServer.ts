@@ -4,23 +4,178 @@
  * @module
  */
 import { Cause, Clock, Context, Effect, FiberSet, Layer, Metric, type Scope } from "effect"
-import { bindMetric } from "../../internal/bindMetric.ts"
-import { isRefusal } from "../../network/websocket/Closed.ts"
-import type { Connection } from "../../network/websocket/Connection.ts"
-import type { ListenFailed } from "../../network/websocket/port.ts"
-import * as ThrottledWarnings from "../../network/websocket/throttledWarnings.ts"
+import { bindMetric, type Update } from "../../internal/bindMetric.ts"
+import { InFlight } from "../../internal/InFlight.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
+import * as JsonLength from "../../model/JsonLength.ts"
+import { Closed, isRefusal } from "../../network/websocket/Closed.ts"
+import type { Connection } from "../../network/websocket/Connection.ts"
+import * as Heartbeat from "../../network/websocket/Heartbeat.ts"
+import type { ListenFailed } from "../../network/websocket/port.ts"
+import * as ThrottledWarnings from "../../network/websocket/throttledWarnings.ts"
+import { limiter } from "../../network/websocket/throttledWarnings.ts"
 import { Replica } from "../replica/Replica.ts"
-import type { Flow } from "./Flow.ts"
-import { type Guard, guarded } from "./guarded.ts"
-import { listen } from "./listener.ts"
-import * as metrics from "./metrics.ts"
+import type { ReplicaService } from "../wire/Connection.ts"
+import { decodeRequests, Outbox, payloadLength } from "../wire/frames.ts"
+import { type Call, type Query, type Request, type Response, Unavailable } from "../wire/messages.ts"
 import { riskOf } from "../wire/token.ts"
-import { Scheduler } from "./Scheduler.ts"
-import { type Dependencies, serve } from "./serve.ts"
-import { type InvalidServer, type Options, settle } from "./settings.ts"
-import type { Visit } from "./Visit.ts"
+import { isLast, isLive } from "../wire/watches.ts"
+import type { GuestConnection } from "./Guests.ts"
+import { type Guard, guarded, listen } from "./listener.ts"
+import * as metrics from "./metrics.ts"
+import { type Flow, type Job, Scheduler } from "./Scheduler.ts"
+import { type InvalidServer, type Options, type Settings, settle } from "./settings.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Serves one WebSocket connection of a client.
+
+/** The common parts of all connections of a server. */
+interface ServeDependencies {
+  readonly settings: Settings
+  readonly timers: Timers
+  readonly clock: Clock.Clock
+  readonly replica: ReplicaService
+  readonly count: Counters
+  readonly scheduler: Scheduler
+}
+
+/** The metrics that each frame updates. */
+interface Counters {
+  readonly framesIn: Update
+  readonly framesOut: Update
+  readonly bytesIn: Update
+  readonly bytesOut: Update
+}
+
+/** How often to ping a client. After three pings without a sign of life it counts as gone. */
+const heartbeatMs = 5000
+
+/** The client may read a frame of this length slowly. */
+const longFrame = 16_384
+
+/**
+ * Connects a client to the replica until the connection ends. Fails with the reason: the client left, fell silent, sent
+ * something invalid, sent too much, or read too slowly.
+ */
+const serve = (
+  connection: Connection,
+  flow: Flow,
+  { clock, count, replica, scheduler, settings, timers }: ServeDependencies,
+  visit?: GuestConnection,
+): Effect.Effect<never, Closed> =>
+  Effect.suspend(() => {
+    const { frameBytes, framesPerSecond, inFlight, node, unsentBytes } = settings
+    const end = (end: "Malformed" | "TooFast" | "Backlog" | "Silent", problem: string) =>
+      connection.close(new Closed({ end, problem }))
+    /** Requests without an answer. Calls and queries are jobs. */
+    const open = new InFlight<number, Job | undefined>()
+    /** Watches, and live queries that are answered. They may last for ever, so the replica limits them separately. */
+    const watches = new Set<number>()
+    const isWithinRate = limiter(framesPerSecond, () => monotonicMs(clock))
+    const noteUnread = () => {
+      scheduler.setUnread(flow, connection.unsentBytes)
+      visit?.keeps(flow.kept)
+    }
+    const outbox = new Outbox((frame) => {
+      count.framesOut(1)
+      count.bytesOut(frame.length)
+      const isCounted = frame.length >= longFrame || visit !== undefined
+      connection.send(frame, isCounted ? noteUnread : undefined)
+      if (isCounted) noteUnread()
+      if (connection.unsentBytes > unsentBytes) {
+        end("Backlog", `more than ${unsentBytes} bytes wait to be read: connect again and continue from there`)
+      }
+    })
+    const forget = (id: number) => open.delete(id) || watches.delete(id)
+    const respond = (response: Response) => {
+      visit?.answered(response)
+      outbox.push(JSON.stringify(response))
+    }
+    const hear = (response: Response) => {
+      const { id } = response
+      const job = open.get(id)
+      // The client has cancelled the request.
+      if (!open.has(id) && !watches.has(id)) return
+      if (isLast(response)) forget(id)
+      else if (isLive(response) && open.delete(id)) watches.add(id)
+      visit?.answered(response)
+      const text = JSON.stringify(response)
+      outbox.push(text)
+      if (job !== undefined) scheduler.finish(flow, job, text.length)
+    }
+    const client = replica.connect(hear, (id) => {
+      const job = open.get(id)
+      if (job !== undefined) scheduler.park(flow, job)
+    })
+    const start = (request: Call | Query) => {
+      const { headers, id, procedure } = request
+      const length = payloadLength(request) + (headers === undefined ? 0 : JsonLength.of(headers))
+      const job: Job = { kind: procedure, length, start: () => client.request(request) }
+      open.set(id, job)
+      if (scheduler.submit(flow, job)) return
+      open.delete(id)
+      respond(Unavailable({ id, why: "this client's requests and unread responses fill its share of the memory" }))
+    }
+    const check = (request: Request) => {
+      const { _tag, id } = request
+      if (_tag !== "Unwatch" && (open.has(id) || watches.has(id))) {
+        return end("Malformed", `request ${id} still waits for its answer: use a new number for each request`)
+      }
+      // A request that waits for its answer keeps its place until then, so it cannot be ended.
+      if (open.has(id)) return
+      const refusal = visit?.refusalOf(request)
+      if (refusal === undefined) take(visit?.marked(request) ?? request)
+      else respond(refusal)
+    }
+    const take = (request: Request) => {
+      const { _tag, id } = request
+      if (_tag === "Unwatch") {
+        watches.delete(id)
+        visit?.unwatched(id)
+      } else if (_tag === "Watch") {
+        watches.add(id)
+      } else if (open.size >= inFlight) {
+        return respond(Unavailable({ id, why: `${inFlight} requests of this connection wait already` }))
+      } else if (_tag === "Call" || _tag === "Query") {
+        return start(request)
+      } else {
+        open.set(id, undefined)
+      }
+      client.request(request)
+    }
+    const heartbeat = Heartbeat.start(timers, heartbeatMs, {
+      beat: () => connection.ping(),
+      silence: () => end("Silent", "nothing was heard for three heartbeats"),
+    })
+    connection.listen({
+      sign: () => {
+        heartbeat.heard()
+        if (!isWithinRate()) end("TooFast", `more than ${framesPerSecond} frames within a second`)
+      },
+      text: (text, bytes) => {
+        count.framesIn(1)
+        count.bytesIn(bytes)
+        const requests = decodeRequests(text)
+        if (typeof requests === "string") return end("Malformed", requests)
+        visit?.received()
+        requests.forEach(check)
+        visit?.keeps(flow.kept)
+      },
+    })
+    connection.send(JSON.stringify({ node, frameBytes, cluster: replica.identity?.() }))
+    const over = Effect.sync(() => {
+      open.clear()
+      watches.clear()
+      heartbeat.stop()
+      client.close()
+      visit?.end()
+    })
+    return Effect.ensuring(connection.ended, over)
+  })
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Serves clients in other processes: WebSockets for the node's replica, and HTTP for its other routes.
 
 /** A running server. */
 export interface ReplicaServerService {
@@ -42,7 +197,7 @@ export const make: (
     }
     const [clock, timers] = [yield* Clock.Clock, yield* Timers]
     const scheduler = new Scheduler(() => monotonicMs(clock), timers.after)
-    const around: Dependencies = {
+    const around: ServeDependencies = {
       settings,
       timers,
       clock,
@@ -60,13 +215,15 @@ export const make: (
       metrics.refused(why).updateUnsafe(1, context)
       warn(why, `refused a client at ${from}: ${problem}`)
     }
-    const enter = Effect.fnUntraced(function* (connection: Connection, flow: Flow, isOperator: Guard, visit?: Visit) {
-      metrics.connected.modifyUnsafe(1, context)
-      const replica = guarded(around.replica, isOperator)
-      const { end, problem } = yield* Effect.flip(serve(connection, flow, { ...around, replica }, visit))
-      metrics.connected.modifyUnsafe(-1, context)
-      if (isRefusal(end)) refused(end, problem, flow.origin.address)
-    })
+    const enter = Effect.fnUntraced(
+      function* (connection: Connection, flow: Flow, isOperator: Guard, visit?: GuestConnection) {
+        metrics.connected.modifyUnsafe(1, context)
+        const replica = guarded(around.replica, isOperator)
+        const { end, problem } = yield* Effect.flip(serve(connection, flow, { ...around, replica }, visit))
+        metrics.connected.modifyUnsafe(-1, context)
+        if (isRefusal(end)) refused(end, problem, flow.origin.address)
+      },
+    )
     const fork = yield* FiberSet.makeRuntime()
     const hasOpenService = around.replica.isOpen === true
     const url = yield* listen(settings, scheduler, {

@@ -9,17 +9,207 @@
  * @module
  */
 import type { Timers } from "../../internal/time/Timers.ts"
-import type { Flow, Job, Origin } from "./Flow.ts"
-import { LargeJobs, mostBusy } from "./LargeJobs.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The jobs of one connection.
+//
+// Lengths are in bytes or UTF-16 units, whichever is known.
+
+/** A request of a connection. */
+export interface Job {
+  /** Jobs of one kind probably have responses of about the same length. */
+  readonly kind: string
+  /** The likely length of the response, used until a job of this kind is finished. Default: long. */
+  readonly likelyLength?: number
+  /** The length of the request. */
+  readonly length: number
+  /** Starts the job. Call `Scheduler.finish` when it is finished. */
+  readonly start: () => void
+}
+
+/** The common data of all connections from one address. */
+interface Origin {
+  readonly address: string
+  connections: number
+  /** The length of their requests and unread responses. */
+  kept: number
+}
+
+/** The jobs of one connection. Only schedulers use the fields. */
+export interface Flow {
+  readonly origin: Origin
+  /** The small jobs that wait, and the number of those that run. */
+  readonly small: Array<Job>
+  smallRunning: number
+  /** The small jobs that have started, but wait for locks. They do not count as running. */
+  readonly parked: Set<Job>
+  /** Whether small jobs are being started. */
+  isStarting: boolean
+  /** The large jobs that wait, and those that run. */
+  readonly large: Array<Job>
+  readonly largeRunning: Set<Job>
+  /** The length of the responses that the client has not read yet. */
+  unread: number
+  /** The length of the requests and of the unread responses. */
+  kept: number
+  isOpen: boolean
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Takes turns among connections, so that neither a busy connection nor an address with many of them comes first.
+
+/** Members of groups. Groups take turns, and so do the members of each group. */
+class RoundRobin<Group, Member> {
+  private readonly groups = new Map<Group, Set<Member>>()
+
+  /** Adds a member behind the others of its group, unless it is already there. */
+  add(group: Group, member: Member): void {
+    const members = this.groups.get(group)
+    if (members === undefined) this.groups.set(group, new Set([member]))
+    else members.add(member)
+  }
+
+  /** Removes a member. The other members of its group wait until each other group has had a turn. */
+  remove(group: Group, member: Member): void {
+    const members = this.groups.get(group)
+    if (members?.delete(member) !== true) return
+    this.groups.delete(group)
+    if (members.size > 0) this.groups.set(group, members)
+  }
+
+  /** The member that has the next turn, if there is one. */
+  get next(): Member | undefined {
+    for (const members of this.groups.values()) for (const member of members) return member
+    return undefined
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Starts large jobs, a few at a time.
+
+/** The total length of the jobs that may run at a time. One job may always run, whatever its length. */
+const maxBusy = 524_288
+
+/**
+ * A job that takes longer is waiting for something else than this node. It makes room for the next job, and the rest
+ * after it is no longer than this.
+ */
+const longestMs = 50
+
+/** How long the node may start jobs in a row that finish at once, before it does other work. */
+const maxAtOnceMs = 5
+
+/** A connection with this much unread response has to wait. */
+const maxUnread = 262_144
+
+interface Busy {
+  readonly length: number
+  readonly startedMs: number
+}
+
+/** The large jobs of a node. Addresses take turns, and so do the connections of each address. */
+class LargeJobs {
+  private readonly nowMs: () => number
+  private readonly after: Timers["after"]
+  private readonly lengthOf: (job: Job) => number
+  /** The connections with a job that may start. */
+  private readonly ready = new RoundRobin<Flow["origin"], Flow>()
+  /** The jobs that keep the node busy, the oldest first, and their total length. */
+  private readonly busy = new Map<Job, Busy>()
+  private busyLength = 0
+  private restsUntilMs = -Infinity
+  private isStarting = false
+  private cancelWake: () => void = () => {}
+
+  /** `lengthOf` estimates the length of a request and its response together. */
+  constructor(nowMs: () => number, after: Timers["after"], lengthOf: (job: Job) => number) {
+    this.nowMs = nowMs
+    this.after = after
+    this.lengthOf = lengthOf
+  }
+
+  /** Starts all jobs that may start after a change of a connection. */
+  update(flow: Flow): void {
+    if (flow.isOpen && flow.large.length > 0 && flow.unread < maxUnread) this.ready.add(flow.origin, flow)
+    else this.ready.remove(flow.origin, flow)
+    this.start()
+  }
+
+  /** Ends a job. With `rests`, the next one waits as long as this one took. */
+  finish(job: Job, rests: boolean): void {
+    const startedMs = this.makeRoom(job)
+    if (rests && startedMs !== undefined) {
+      const nowMs = this.nowMs()
+      this.restsUntilMs = Math.max(this.restsUntilMs, nowMs + Math.min(nowMs - startedMs, longestMs))
+    }
+    this.start()
+  }
+
+  private start(): void {
+    // A job that finishes as soon as it starts calls this method again.
+    if (this.isStarting) return
+    this.isStarting = true
+    this.cancelWake()
+    const beganMs = this.nowMs()
+    for (let flow = this.ready.next; flow !== undefined; flow = this.ready.next) {
+      const waitMs = this.startNext(flow, beganMs)
+      if (waitMs === undefined) continue
+      this.cancelWake = this.after(waitMs, () => this.start())
+      break
+    }
+    this.isStarting = false
+  }
+
+  /** Starts the next job of a connection. If it must wait, returns for how long at most. */
+  private startNext(flow: Flow, beganMs: number): number | undefined {
+    const nowMs = this.nowMs()
+    const [job] = flow.large
+    const length = job === undefined ? 0 : this.lengthOf(job)
+    const waitMs = Math.max(this.freeAtMs(length, nowMs), this.restsUntilMs) - nowMs
+    if (waitMs > 0) return waitMs
+    if (nowMs - beganMs > maxAtOnceMs) return 0
+    flow.large.shift()
+    this.ready.remove(flow.origin, flow)
+    if (job === undefined) return undefined
+    if (flow.large.length > 0) this.ready.add(flow.origin, flow)
+    flow.largeRunning.add(job)
+    this.busy.set(job, { length, startedMs: nowMs })
+    this.busyLength += length
+    job.start()
+    return undefined
+  }
+
+  /** The latest time at which there will be room for a job. */
+  private freeAtMs(length: number, nowMs: number): number {
+    for (const [job, { startedMs }] of this.busy) {
+      if (this.busyLength + length <= maxBusy) break
+      if (startedMs + longestMs > nowMs) return startedMs + longestMs
+      this.makeRoom(job)
+    }
+    return nowMs
+  }
+
+  /** Removes a job from those that keep the node busy. Returns when it started, unless it was removed before. */
+  private makeRoom(job: Job): number | undefined {
+    const busy = this.busy.get(job)
+    if (busy === undefined) return undefined
+    this.busy.delete(job)
+    this.busyLength -= busy.length
+    return busy.startedMs
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Shares out a node's work and memory, so that one client that asks for much slows the others little.
 
 /** A job is large if its request and the expected response have at least this total length. */
 const largeLength = 16_384
 
 /** The expected length of a response before the first job of its kind is finished. */
-const unknownLength = mostBusy / 2
+const unknownLength = maxBusy / 2
 
 /** How many small jobs of a connection may run while other connections are active. */
-const mostSmall = 64
+const maxSmall = 64
 
 /** A connection is active if it has submitted a job within this time. */
 const activeMs = 1000
@@ -27,10 +217,10 @@ const activeMs = 1000
 /**
  * The total length of all requests and unread responses. Each connection, and each address, may use as much as is free.
  */
-const mostKept = 67_108_864
+const maxKept = 67_108_864
 
 /** The most kinds of jobs to remember. Clients choose their names, so there could be any number. */
-const mostKinds = 1024
+const maxKinds = 1024
 
 /** The jobs of all connections of a node. */
 export class Scheduler {
@@ -74,7 +264,7 @@ export class Scheduler {
   submit(flow: Flow, job: Job): boolean {
     this.noteActive(flow)
     const { kept, origin } = flow
-    if (kept > 0 && Math.max(kept, origin.kept) + job.length > mostKept - this.kept) return false
+    if (kept > 0 && Math.max(kept, origin.kept) + job.length > maxKept - this.kept) return false
     this.keep(flow, job.length)
     if (this.expectedLength(job) < largeLength) {
       if (!this.responseLengths.has(job.kind)) this.tryOut(job.kind)
@@ -137,7 +327,7 @@ export class Scheduler {
     // A job that finishes as soon as it starts calls this method again.
     if (flow.isStarting) return
     flow.isStarting = true
-    while (flow.small.length > 0 && (flow.smallRunning < mostSmall || !this.hasOthers(flow))) {
+    while (flow.small.length > 0 && (flow.smallRunning < maxSmall || !this.hasOthers(flow))) {
       flow.smallRunning++
       flow.small.shift()?.start()
     }
@@ -166,14 +356,14 @@ export class Scheduler {
 
   private tryOut(kind: string): void {
     // A client that disconnects early leaves its kinds here for good.
-    if (this.tried.size >= mostKinds) this.tried.clear()
+    if (this.tried.size >= maxKinds) this.tried.clear()
     this.tried.add(kind)
   }
 
   private learn(kind: string, length: number): void {
     const known = this.responseLengths.get(kind) ?? length
     if (this.tried.size > 0) this.tried.delete(kind)
-    if (this.responseLengths.size >= mostKinds) this.responseLengths.clear()
+    if (this.responseLengths.size >= maxKinds) this.responseLengths.clear()
     this.responseLengths.set(kind, Math.max(length, (7 * known + length) / 8))
   }
 }

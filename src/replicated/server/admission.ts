@@ -5,17 +5,156 @@
  */
 import type { IncomingMessage } from "node:http"
 import { isIP } from "node:net"
-import { memoizeLast } from "../../internal/memoizeLast.ts"
+import { memoizeLast } from "../../internal/memoize.ts"
+import type { Timers } from "../../internal/time/Timers.ts"
 import type { Identity } from "../../model/Identity.ts"
-import { printable } from "../../network/websocket/printable.ts"
+import * as Port from "../../network/websocket/port.ts"
+import { printable } from "../../network/websocket/throttledWarnings.ts"
 import { path } from "../wire/frames.ts"
-import { onCluster } from "./cluster.ts"
-import type { Guesses } from "./Guesses.ts"
-import { isPreflight, mayAsk } from "./pages.ts"
+import { headerIn, isShownBy } from "../wire/token.ts"
+import { isPreflight, mayAsk, onCluster } from "./pages.ts"
 import type { Settings } from "./settings.ts"
-import { credentialsOf, onClient, onOperator } from "./tokens.ts"
 import type { Verdict } from "./Verdict.ts"
 import { schemeOf, urlOf } from "./web.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Slows down attempts to guess a token.
+
+/** How many wrong tokens of an address are answered at once. Programs may take a while to learn a new token. */
+const maxAtOnce = 10
+
+/** The delay of each further answer. */
+const penaltyMs = 1000
+
+/** While this many answers to an address are delayed, the node does not check its tokens. */
+const maxWaiting = 32
+
+/** After this time without a wrong token, the mistakes of an address are forgotten. */
+const memoryMs = 60_000
+
+/** The most addresses to remember. */
+const maxAddresses = 10_000
+
+/** The token of all clients, or that of the operator. */
+type TokenKind = "token" | "operatorToken"
+
+interface Guesser {
+  wrong: number
+  waiting: number
+  latestMs: number
+}
+
+/** Counts wrong tokens by address. */
+export class Guesses {
+  private readonly nowMs: () => number
+  private readonly after: Timers["after"]
+  private readonly guessers = new Map<string, Guesser>()
+  private readonly trusted = { token: new Set<string>(), operatorToken: new Set<string>() }
+
+  constructor(nowMs: () => number, after: Timers["after"]) {
+    this.nowMs = nowMs
+    this.after = after
+  }
+
+  /**
+   * Whether to check a token of this address. An address that has shown the right token is always checked, because
+   * honest clients may share it with others. That counts for each token by itself, so that clients cannot guess the
+   * operator's any faster than strangers can.
+   */
+  isHeard(address: string, kind: TokenKind = "token"): boolean {
+    return (this.guessers.get(address)?.waiting ?? 0) < maxWaiting || this.trusted[kind].has(address)
+  }
+
+  /** Notes that the address has shown the right token. */
+  right(address: string, kind: TokenKind = "token"): void {
+    const trusted = this.trusted[kind]
+    if (trusted.has(address)) return
+    if (trusted.size >= maxAddresses) trusted.clear()
+    trusted.add(address)
+  }
+
+  /** Notes that the address has shown a wrong token. Calls `answer` when the client may learn that. */
+  wrong(address: string, answer: () => void): void {
+    const guesser = this.guesserAt(address)
+    if (++guesser.wrong <= maxAtOnce) return answer()
+    guesser.waiting++
+    this.after(penaltyMs, () => {
+      guesser.waiting--
+      answer()
+    })
+  }
+
+  private guesserAt(address: string): Guesser {
+    const nowMs = this.nowMs()
+    const known = this.guessers.get(address)
+    const isRecent = known !== undefined && nowMs - known.latestMs < memoryMs
+    const guesser = isRecent ? known : { wrong: 0, waiting: known?.waiting ?? 0, latestMs: nowMs }
+    guesser.latestMs = nowMs
+    // Moves the address to the end, so that the first one is always the oldest.
+    this.guessers.delete(address)
+    this.guessers.set(address, guesser)
+    for (const oldest of this.guessers.keys()) {
+      if (this.guessers.size <= maxAddresses) break
+      this.guessers.delete(oldest)
+    }
+    return guesser
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Checks the token that a client shows. The operator's token allows everything that the clients' token does, and more.
+
+/** Where a client is, and its header `Authorization`, which is empty if it sent none. */
+export interface Credentials {
+  readonly address: string
+  readonly authorization: string
+}
+
+/** The credentials of a request. */
+export const credentialsOf = ({ headers, socket }: IncomingMessage): Credentials => ({
+  address: Port.addressOf(socket),
+  authorization: headers.authorization ?? headerIn(headers["sec-websocket-protocol"] ?? ""),
+})
+
+const tooMany: Verdict = {
+  why: "Token",
+  status: 429,
+  problem: "this address shows too many wrong tokens: ask again in a second",
+}
+
+const notOperator: Verdict = {
+  why: "Token",
+  status: 403,
+  problem:
+    'only the operator may back up, end transactions, or change members and protocol: show the token of the setting "operatorToken" ' +
+    "(synod: SYNOD_OPERATOR_TOKEN or --operator-token)",
+}
+
+/** Whether the client shows this token. It is not compared while the client's address guesses too much. */
+const shows = (kind: TokenKind, { address, authorization }: Credentials, settings: Settings, guesses: Guesses) => {
+  const token = settings[kind]
+  if (token === undefined || !guesses.isHeard(address, kind) || !isShownBy(authorization, token)) return false
+  guesses.right(address, kind)
+  return true
+}
+
+/** The reason for refusing a client at a node that has a token; `undefined` if it shows either token. */
+export const onClient = (client: Credentials, settings: Settings, guesses: Guesses): Verdict | undefined => {
+  if (shows("token", client, settings, guesses) || shows("operatorToken", client, settings, guesses)) return undefined
+  if (!guesses.isHeard(client.address)) return tooMany
+  const problem = "show the node's token, in the header Authorization: Bearer"
+  return { why: "Token", status: 401, problem, isGuess: client.authorization !== "" }
+}
+
+/** The reason for refusing a request that is reserved for the operator; `undefined` if this client may make it. */
+export const onOperator = (client: Credentials, settings: Settings, guesses: Guesses): Verdict | undefined => {
+  if (settings.operatorToken === undefined || shows("operatorToken", client, settings, guesses)) return undefined
+  if (client.authorization === "" || shows("token", client, settings, guesses)) return notOperator
+  return guesses.isHeard(client.address, "operatorToken") ? { ...notOperator, isGuess: true } : tooMany
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Decides which requests the port for clients accepts.
 
 /** What decides whether a request is accepted. */
 export interface Admission {

@@ -3,38 +3,83 @@
  *
  * @module
  */
-import { Clock, Effect, type Scope } from "effect"
 import type { IncomingMessage } from "node:http"
 import type { Socket } from "node:net"
 import type { Duplex } from "node:stream"
-import type { Connection } from "../../network/websocket/Connection.ts"
-import { tlsProblemOf } from "../../network/websocket/tlsFailures.ts"
-import * as Port from "../../network/websocket/port.ts"
-import { closeTimeoutMs, WebSocketPort } from "../../network/websocket/WebSocketPort.ts"
+import { Clock, Effect, type Scope } from "effect"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
-import { isGuest, verdictOn, wantsWebSocket } from "./admission.ts"
-import { type Dependencies, Exchange } from "./Exchange.ts"
-import * as Cluster from "./cluster.ts"
-import { Conversation } from "./Conversation.ts"
+import { ChangeRefused } from "../../model/Reconfiguration.ts"
+import type { Connection } from "../../network/websocket/Connection.ts"
+import * as Port from "../../network/websocket/port.ts"
+import { tlsProblemOf } from "../../network/websocket/tls.ts"
+import { closeTimeoutMs, WebSocketPort } from "../../network/websocket/WebSocketPort.ts"
+import type { ReplicaService } from "../wire/Connection.ts"
+import * as Members from "../wire/members.ts"
+import { Answered, Invalid, type Query, type Request, type Response } from "../wire/messages.ts"
+import * as Transactions from "../wire/transactions.ts"
+import {
+  type Credentials,
+  credentialsOf,
+  Guesses,
+  isGuest,
+  onOperator,
+  verdictOn,
+  wantsWebSocket,
+} from "./admission.ts"
+import { answerByProblems, Deadlines, type Dependencies, Exchange, HttpConnection } from "./Exchange.ts"
+import { GuestConnection, Guests, Unread } from "./Guests.ts"
 import { type OpenSocket, OpenSockets } from "./OpenSockets.ts"
-import { Deadlines } from "./Deadlines.ts"
-import type { Flow } from "./Flow.ts"
-import type { Guard } from "./guarded.ts"
-import { Guesses } from "./Guesses.ts"
-import { Guests } from "./Guests.ts"
-import { answerByProblems } from "./malformed.ts"
-import type { Scheduler } from "./Scheduler.ts"
+import { headersOf } from "./pages.ts"
+import type { Flow, Scheduler } from "./Scheduler.ts"
 import type { Settings } from "./settings.ts"
-import { type Credentials, credentialsOf, onOperator } from "./tokens.ts"
-import { Unread } from "./Unread.ts"
 import type { Verdict } from "./Verdict.ts"
-import { Visit } from "./Visit.ts"
 import { sendProblem, setHeaders } from "./web.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Keeps the clients of a replica from changing members and protocol, and from ending transactions by hand, unless they are
+// the operator.
+
+/** Decides whether a client is the operator. If it is not, calls `refuse`, now or later. */
+export type Guard = (refuse: (problem: string) => void) => boolean
+
+const open: Members.Procedure = "List"
+const end: Transactions.Procedure = "End"
+
+const isReserved = (request: Request): request is Query =>
+  request._tag === "Query" &&
+  ((request.service === Members.service && request.procedure !== open) ||
+    (request.service === Transactions.service && request.procedure === end))
+
+/** The client gets `ChangeRefused` or `Rejected`, and retries neither. */
+const refusalOf = ({ id, service }: Query, problem: string): Response => {
+  if (service === Transactions.service) return Invalid({ id, problem })
+  const error = Members.refusal.encode(new ChangeRefused({ problem }))
+  return Answered({ id, exit: { _tag: "Failure", error }, ageMs: 0 })
+}
+
+/** The replica as one client sees it. */
+export const guarded = (replica: ReplicaService, isOperator: Guard): ReplicaService => ({
+  identity: replica.identity,
+  connect: (respond, onParked) => {
+    const connection = replica.connect(respond, onParked)
+    return {
+      request: (request) => {
+        if (!isReserved(request) || isOperator((problem) => respond(refusalOf(request, problem)))) {
+          connection.request(request)
+        }
+      },
+      close: () => connection.close(),
+    }
+  },
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The port for clients.
 
 /** Receives the events of the port. */
 export interface Door extends Pick<Dependencies, "identity" | "refused" | "hasOpenService"> {
-  readonly enter: (connection: Connection, flow: Flow, isOperator: Guard, visit: Visit | undefined) => void
+  readonly enter: (connection: Connection, flow: Flow, isOperator: Guard, visit: GuestConnection | undefined) => void
   /** Why the open services cannot serve guests yet; `undefined` if they can. */
   readonly obstacle: () => string | undefined
   /** The port itself has failed, or a route threw. */
@@ -48,7 +93,7 @@ const idleMs = 75_000
 const toldIdleMs = 70_000
 
 /** How many connections beyond the limit may still send a request, in order to learn why they are refused. */
-const mostRefused = 64
+const maxRefused = 64
 
 /** How long those connections may take. */
 const refusedMs = 1000
@@ -57,7 +102,7 @@ const refusedMs = 1000
 interface Talk {
   readonly client: OpenSocket
   readonly flow: Flow
-  readonly conversation: Conversation
+  readonly conversation: HttpConnection
 }
 
 /** Checks the token of a WebSocket anew for each request, so that open connections do not allow more guesses. */
@@ -137,7 +182,7 @@ export const listen: (
     // The node counts idle time itself, because Node would close a connection after the process was stopped for a
     // while.
     server.on("timeout", () => {})
-    const commonHeaders = () => Cluster.headersOf(door.identity())
+    const commonHeaders = () => headersOf(door.identity())
     answerByProblems(server, webSockets, (socket) => talks.get(socket)?.conversation.answers ?? [], commonHeaders)
     webSockets.on("headers", (lines) => lines.push(...Object.entries(commonHeaders()).map((pair) => pair.join(": "))))
 
@@ -145,7 +190,7 @@ export const listen: (
       const address = Port.addressOf(socket)
       const client = sockets.enter(socket, address)
       if (client === undefined) {
-        if (refused.size < mostRefused) {
+        if (refused.size < maxRefused) {
           refused.add(socket)
           const cancel = timers.after(refusedMs, () => socket.destroy())
           socket.on("close", () => {
@@ -179,7 +224,7 @@ export const listen: (
       const client = known === undefined ? clients.get(Port.nameOf(socket)) : undefined
       if (client === undefined) return known
       const flow = scheduler.connect(client.address)
-      const conversation = new Conversation(socket, () => {
+      const conversation = new HttpConnection(socket, () => {
         client.isIdle = true
         deadlines.set(client, idleMs, () => socket.destroy())
       })
@@ -203,7 +248,7 @@ export const listen: (
         if (client === undefined) return webSocket.terminate()
         client.isIdle = false
         deadlines.clear(client)
-        const visit = isGuest(request, around) ? new Visit(guests, client) : undefined
+        const visit = isGuest(request, around) ? new GuestConnection(guests, client) : undefined
         if (visit !== undefined) socket.prependListener("data", ({ length }: Uint8Array) => visit.receives(length))
         const flow = scheduler.connect(Port.addressOf(socket))
         webSocket.on("close", () => scheduler.disconnect(flow))

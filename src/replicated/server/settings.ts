@@ -4,16 +4,16 @@
  * @module
  */
 import { Duration, Effect, Redacted, Schema } from "effect"
-import type { NodeId } from "../../model/NodeId.ts"
-import { problemWithTls } from "../../network/websocket/problemWithTls.ts"
-import { frameLength } from "../wire/frames.ts"
 import { redacted } from "../../internal/redacted.ts"
-import * as Token from "../wire/token.ts"
+import type { NodeId } from "../../model/NodeId.ts"
+import { problemWithTls } from "../../network/websocket/tls.ts"
+import { frameLength } from "../wire/frames.ts"
 import type { DirectRoutes } from "../wire/http.ts"
+import * as Token from "../wire/token.ts"
 import { originOf } from "./pages.ts"
 
 /** The default limit of open connections. */
-export const mostConnections = 10_000
+export const maxConnections = 10_000
 
 /** Limits for clients. */
 export interface Limits {
@@ -168,7 +168,7 @@ export const settle: (options: Options) => Effect.Effect<Settings, InvalidServer
       routes,
       directRoutes,
       isOpen,
-      connections: limits.connections ?? mostConnections,
+      connections: limits.connections ?? maxConnections,
       frameBytes,
       bodyBytes: frameBytes - bytesBesideBody,
       framesPerSecond: limits.framesPerSecond ?? 20_000,

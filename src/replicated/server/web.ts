@@ -6,7 +6,7 @@
 import { Buffer } from "node:buffer"
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from "node:http"
 import { TLSSocket } from "node:tls"
-import { memoizeLast } from "../../internal/memoizeLast.ts"
+import { memoizeLast } from "../../internal/memoize.ts"
 import type { HeaderFields } from "../wire/http.ts"
 
 const hasNoBody = new Set(["GET", "HEAD"])

@@ -5,14 +5,16 @@
  * @module
  */
 import { Cause, Exit, Schema } from "effect"
+import { memoizeLast } from "../../internal/memoize.ts"
 import { Identity } from "../../model/Identity.ts"
+import * as JsonLength from "../../model/JsonLength.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import * as Message from "../../role/Message.ts"
-import * as Edge from "../../runtime/Edge.ts"
+import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import { isWithin } from "./Depth.ts"
-import { Outdated } from "./live.ts"
 import * as messages from "./messages.ts"
 import { Attested, type BundleName, Relay, Submit } from "./signed.ts"
+import { Outdated } from "./watches.ts"
 
 /**
  * The path where clients connect. It contains the version of the protocol, so that a node can serve several versions.
@@ -41,12 +43,12 @@ const Requests = Schema.Array(Message.union([
   Submit,
   Relay,
 ]))
-const requests = Edge.make(Requests)
-const contents = Edge.make(
+const requests = SchemaCodec.make(Requests)
+const contents = SchemaCodec.make(
   Schema.Struct({ key: Schema.String.check(Schema.isMaxLength(128)), number: Schema.Natural, requests: Requests }),
 )
 
-const responses = Edge.make(Schema.Array(Message.union([
+const responses = SchemaCodec.make(Schema.Array(Message.union([
   messages.Opened,
   messages.Answered,
   messages.Watching,
@@ -63,7 +65,7 @@ const responses = Edge.make(Schema.Array(Message.union([
   Attested,
 ])))
 
-const welcome = Edge.make(Welcome)
+const welcome = SchemaCodec.make(Welcome)
 
 /**
  * How deep requests may nest. Replicas accept far less, but must be able to read a payload that is too deep in order to
@@ -71,7 +73,7 @@ const welcome = Edge.make(Welcome)
  */
 const maxDepth = 1024
 
-const decodeBy = <A>(edge: Edge.Edge<A>, text: string, depth = Infinity): A | string => {
+const decodeBy = <A>(edge: SchemaCodec.SchemaCodec<A>, text: string, depth = Infinity): A | string => {
   let json: Schema.Json
   try {
     json = JSON.parse(text)
@@ -140,3 +142,11 @@ export class Outbox {
     this.send(frame)
   }
 }
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Measures a payload once for the server and the replica, which both need its length.
+
+/** The `JsonLength` of a request's payload. */
+export const payloadLength: (request: { readonly payload: Schema.Json }) => number = memoizeLast(({ payload }) =>
+  JsonLength.of(payload)
+)

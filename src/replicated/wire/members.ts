@@ -5,7 +5,7 @@
  * @module
  */
 import { Change, ChangeRefused, Progress, Roster } from "../../model/Reconfiguration.ts"
-import * as Edge from "../../runtime/Edge.ts"
+import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 
 /** The name that these queries give as their service. */
 export const service = "Synod.Members"
@@ -13,7 +13,7 @@ export const service = "Synod.Members"
 /** The procedures: `List` returns a roster, and `Advance` takes a change and returns its progress or a refusal. */
 export type Procedure = "List" | "Advance"
 
-export const roster: Edge.JsonEdge<Roster> = Edge.make(Roster)
-export const change: Edge.JsonEdge<Change> = Edge.make(Change)
-export const progress: Edge.JsonEdge<Progress> = Edge.make(Progress)
-export const refusal: Edge.JsonEdge<ChangeRefused> = Edge.make(ChangeRefused)
+export const roster: SchemaCodec.JsonEdge<Roster> = SchemaCodec.make(Roster)
+export const change: SchemaCodec.JsonEdge<Change> = SchemaCodec.make(Change)
+export const progress: SchemaCodec.JsonEdge<Progress> = SchemaCodec.make(Progress)
+export const refusal: SchemaCodec.JsonEdge<ChangeRefused> = SchemaCodec.make(ChangeRefused)

@@ -5,15 +5,13 @@
  * @module
  */
 import { Schema } from "effect"
-import { CheckedJson } from "../../model/CheckedJson.ts"
+import { CheckedJson } from "../../model/Json.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import * as Message from "../../role/Message.ts"
-import { type Caller, fields as caller, Guest } from "./Caller.ts"
-import { Exit } from "./Exit.ts"
-import type { Outdated } from "./live.ts"
+import { type Caller, Exit, fields as caller, Guest } from "./calls.ts"
 import type { Attested, Relay, Submit } from "./signed.ts"
 import { Status } from "./Status.ts"
-import { Topics } from "./Topics.ts"
+import { type Outdated, Topics } from "./watches.ts"
 
 export { Exit, Status }
 

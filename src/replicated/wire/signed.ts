@@ -8,7 +8,7 @@
 import { Schema } from "effect"
 import { NodeId } from "../../model/NodeId.ts"
 import * as Message from "../../role/Message.ts"
-import type { Topics } from "./Topics.ts"
+import type { Topics } from "./watches.ts"
 
 /** Requests that a client has signed together. `text` is the JSON of its name and its `requests`. */
 export const Bundle = Schema.Struct({ text: Schema.String, signature: Schema.String.check(Schema.isMaxLength(128)) })
@@ -81,10 +81,10 @@ export const statements = {
 } as const
 
 /** How far a batch's time may be ahead of a backup's wall clock. */
-export const mostAheadMs = 500
+export const maxAheadMs = 500
 
 /** How far it may be behind. A faulty primary can shorten a lease by the sum of both. */
-export const mostBehindMs = 2000
+export const maxBehindMs = 2000
 
 /** The text of no responses: the bundle is spent, and its requests may have taken effect. */
 export const noResponses = "[]"

@@ -5,10 +5,10 @@
  * @module
  */
 import { Schema } from "effect"
-import { CheckedJson } from "../../model/CheckedJson.ts"
-import * as Edge from "../../runtime/Edge.ts"
-import { once } from "../../internal/once.ts"
-import { Name } from "./Caller.ts"
+import { once } from "../../internal/memoize.ts"
+import { CheckedJson } from "../../model/Json.ts"
+import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
+import { Name } from "./calls.ts"
 
 /** The name that these requests give as their service. */
 export const service = "Synod.Transactions"
@@ -133,20 +133,21 @@ export interface End {
   readonly outcome: "committed" | "aborted"
 }
 
-const edge = <A>(schema: () => Schema.Codec<A, unknown>): () => Edge.JsonEdge<A> => once(() => Edge.make(schema()))
+const edge = <A>(schema: () => Schema.Codec<A, unknown>): () => SchemaCodec.JsonEdge<A> =>
+  once(() => SchemaCodec.make(schema()))
 
-export const call: () => Edge.JsonEdge<Call> = edge(() =>
+export const call: () => SchemaCodec.JsonEdge<Call> = edge(() =>
   Schema.Struct({ to: Name, ticket: Ticket, service: Schema.String, procedure: Schema.String, payload: CheckedJson })
 )
-export const order: () => Edge.JsonEdge<Order> = edge(() => Order)
-export const addressed: () => Edge.JsonEdge<Addressed> = edge(() => Schema.Struct({ to: Name, order: Order }))
-export const receipt: () => Edge.JsonEdge<Receipt> = edge(() =>
+export const order: () => SchemaCodec.JsonEdge<Order> = edge(() => Order)
+export const addressed: () => SchemaCodec.JsonEdge<Addressed> = edge(() => Schema.Struct({ to: Name, order: Order }))
+export const receipt: () => SchemaCodec.JsonEdge<Receipt> = edge(() =>
   Schema.Struct({ found: Schema.Array(Schema.Literals(["open", "committed", "aborted"])), nowMs: Schema.Natural })
 )
-export const identified: () => Edge.JsonEdge<Identified> = edge(() =>
+export const identified: () => SchemaCodec.JsonEdge<Identified> = edge(() =>
   Schema.Struct({ cluster: Cluster, nowMs: Schema.Natural, prefix: Name })
 )
-export const list: () => Edge.JsonEdge<ReadonlyArray<Listed>> = edge(() => Schema.Array(Listed))
-export const end: () => Edge.JsonEdge<End> = edge(() =>
+export const list: () => SchemaCodec.JsonEdge<ReadonlyArray<Listed>> = edge(() => Schema.Array(Listed))
+export const end: () => SchemaCodec.JsonEdge<End> = edge(() =>
   Schema.Struct({ name: Name, outcome: Schema.Literals(["committed", "aborted"]) })
 )

@@ -12,3 +12,16 @@ export const saysNoService = (problem: string): boolean => problem.startsWith("t
 
 /** Whether a node has refused a request because it, or another node, does not know the procedure. */
 export const saysNoProcedure = (problem: string): boolean => problem.includes(' has no procedure "')
+
+// ---------------------------------------------------------------------------------------------------------------------
+// What a full cluster advises, in its errors, its logs and its status.
+
+const deleting = "delete data that is no longer needed (synod kv delete, synod workflows purge, synod queues purge)"
+
+/** What a full node lacks, and how to make room. */
+export const lackOf = (
+  { isDisk = false }: { readonly isDisk?: boolean },
+): { readonly what: string; readonly cure: string } =>
+  isDisk
+    ? { what: "disk space", cure: `${deleting}, or give the node a larger disk` }
+    : { what: "memory", cure: `${deleting}, or give the node more memory (--max-old-space-size)` }

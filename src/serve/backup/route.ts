@@ -6,11 +6,10 @@
 import { STATUS_CODES } from "node:http"
 import { DateTime, Effect, Option, Stream } from "effect"
 import { rest } from "../../internal/time/rest.ts"
-import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
 import type { RowStores } from "../../model/RowStore.ts"
+import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
 import { Storage } from "../../storage/Storage.ts"
-import { capture, type Hold } from "./capture.ts"
-import { encode, type Origin, path, snapshotPath } from "./format.ts"
+import { capture, encode, type Hold, type Origin, path, snapshotPath } from "./format.ts"
 
 type Handler = (request: Request, guest?: string) => Promise<Response>
 

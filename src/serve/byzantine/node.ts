@@ -4,32 +4,212 @@
  *
  * @module
  */
-import { Context, Deferred, Duration, Effect, Layer } from "effect"
+import { Clock, Context, Deferred, Duration, Effect, Layer, Option, Redacted, type Scope } from "effect"
+import { monotonicMs } from "../../internal/time/monotonicMs.ts"
+import { Timers } from "../../internal/time/Timers.ts"
 import { Keyring } from "../../model/Keys.ts"
+import * as Membership from "../../model/Membership.ts"
+import type { NodeId } from "../../model/NodeId.ts"
+import * as View from "../../model/View.ts"
+import type { Admission } from "../../network/websocket/mod.ts"
 import type { LogProtocol } from "../../protocols/log/LogProtocol.ts"
 import type { CommandCheck } from "../../protocols/ReplicatedLog.ts"
+import { Question } from "../../replicated/client/PendingRequest.ts"
 import * as QuorumClient from "../../replicated/client/quorum/QuorumClient.ts"
+import { type Asker, Link } from "../../replicated/client/Route.ts"
 import * as Transport from "../../replicated/client/Transport.ts"
+import { isTraced } from "../../replicated/machine/annotations.ts"
+import { propsOf, watchOf } from "../../replicated/machine/Middleware.ts"
+import type * as Service from "../../replicated/machine/Service.ts"
 import { Replica, ReplicatedClient } from "../../replicated/mod.ts"
+import { trustsOneNode } from "../../replicated/replica/byzantine/Bundles.ts"
 import * as ByzantineReplica from "../../replicated/replica/byzantine/make.ts"
-import { SqliteDisk } from "../../storage/sqlite/SqliteDisk.ts"
-import * as LaterClient from "../application/LaterClient.ts"
-import * as Router from "../application/router.ts"
-import { ServerDisk } from "../disk/ServerDisk.ts"
+import type { Options as ByzantineOptions } from "../../replicated/replica/byzantine/make.ts"
+import type { Signatories } from "../../replicated/wire/Signatories.ts"
+import { SqliteDisk } from "../../storage/sqlite/serve.ts"
+import { makeLaterClient, makeRouter } from "../Application.ts"
+import { AddressBook } from "../membership/AddressBook.ts"
+import { Refusals } from "../membership/admission.ts"
 import type { Reach } from "../membership/lookUp.ts"
-import { Seat } from "../membership/Seat.ts"
+import { checkDisk, NodeIdentity, type SeatService } from "../membership/Members.ts"
+import * as MembershipRecord from "../membership/MembershipRecord.ts"
 import { MostBytes } from "../memory.ts"
 import type { OwnKeys, Ports } from "../network/contract.ts"
 import { OwnRoutes } from "../network/routes.ts"
 import { ServerNetwork } from "../network/ServerNetwork.ts"
 import type { Options } from "../node.ts"
+import { problemWithFounders } from "../protocols.ts"
+import { ServerDisk } from "../ServerDisk.ts"
 import { NodeServices } from "../services.ts"
-import { selfOf } from "../settings/load.ts"
+import { InvalidSetting, selfOf } from "../settings/load.ts"
+import { contactOf } from "../settings/Member.ts"
 import type { Settings } from "../settings/settings.ts"
 import { Version } from "../version.ts"
-import * as Refusals from "./refusals.ts"
-import * as Relays from "./relays.ts"
-import * as Seats from "./seat.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Refuses the settings and the features that would rest on the word of one node.
+
+function* problemsWith(settings: Settings, protocol: LogProtocol): Generator<readonly [keyof Settings, string]> {
+  if (settings.join.length > 0) yield ["join", `${trustsOneNode("joining")}: list all nodes in "members"`]
+  if (settings.viewService.length > 0) {
+    yield ["viewService", `${protocol.name} uses no view service: remove the setting`]
+  }
+  if (settings.serves === "views") yield ["serves", trustsOneNode("a cluster that asks this one for its views")]
+  for (const setting of ["clusters", "clusterTokens", "clusterAuthorities"] as const) {
+    if (Option.isSome<unknown>(settings[setting])) {
+      yield [setting, `${protocol.name} has no transactions: remove the setting`]
+    }
+  }
+  if (Option.isSome(settings.lease)) yield ["lease", `${trustsOneNode("a read under a lease")}: remove the setting`]
+  if (Option.isSome(settings.operatorToken)) {
+    const problem =
+      "it guards backups and changes of the members, which this cluster refuses, and every node could use it"
+    yield ["operatorToken", `${problem}: remove the setting`]
+  }
+  if (Redacted.value(settings.secret) !== "") {
+    yield [
+      "secret",
+      `under ${protocol.name}, each node has a key of its own in place of a shared secret: remove the setting, ` +
+      'and set "privateKey" and "publicKeys" to the files from synod keys',
+    ]
+  }
+  const ofSize = problemWithFounders(protocol, settings.members.length)
+  if (ofSize !== undefined) yield ["members", ofSize]
+}
+
+const problemWithService = (service: Service.Any): string | undefined => {
+  const rpcs = [...Array.from(service.rpcs.requests.values(), propsOf), watchOf(service)]
+  if (service.migrations?.[0] !== undefined) {
+    return `${trustsOneNode("a migration runs at the leader. Its result")}: let the Schema decode the old form too`
+  }
+  if (service.open === true || rpcs.some(({ middlewares }) => middlewares.size > 0)) {
+    return `${trustsOneNode("middleware runs at one node, before the log. Its verdict")}: check callers in the handlers`
+  }
+  return rpcs.some((rpc) => isTraced(rpc, "server"))
+    ? "no single node serves a call, so none can record a span for it: trace it at the client only"
+    : undefined
+}
+
+/** Checks what a node is to run with this protocol. */
+const checkSupported = Effect.fnUntraced(
+  function* ({ services, settings, singletons = {} }: Options, protocol: LogProtocol) {
+    for (const [setting, problem] of problemsWith(settings, protocol)) {
+      return yield* new InvalidSetting({ setting, problem })
+    }
+    for (const name of Object.keys(singletons)) {
+      const problem = `${trustsOneNode(`the singleton "${name}"`)}: run the work in a client that wins an election`
+      return yield* Effect.fail(new Error(problem))
+    }
+    for (const service of services) {
+      const problem = problemWithService(service)
+      if (problem !== undefined) return yield* Effect.fail(new Error(`service "${service.name}": ${problem}`))
+    }
+  },
+)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Carries a node's relays to the ports for clients of the others.
+
+const ignore = () => {}
+
+/** Sends the latest relay to one node, and connects for that if necessary. */
+class Courier {
+  readonly link: Link
+  private latest: Question | undefined
+  private readonly asker: Asker
+
+  constructor(link: Link) {
+    this.link = link
+    this.asker = { opened: () => this.flush(), slow: ignore, silent: ignore, lost: ignore, take: ignore, retry: ignore }
+    link.tell(this.asker)
+  }
+
+  send(question: Question): void {
+    this.latest?.end()
+    this.latest = question
+    if (this.link.isOpen) this.flush()
+    else this.link.open()
+  }
+
+  private flush(): void {
+    if (this.latest !== undefined) this.link.ask(this.latest, this.asker)
+  }
+}
+
+/** Makes a function that sends relays, until the scope closes. */
+const makeRelays: (
+  transports: ReadonlyMap<NodeId, Transport.Transport>,
+) => Effect.Effect<ByzantineOptions["relay"], never, Scope.Scope> = Effect.fnUntraced(function* (transports) {
+  const { after } = yield* Timers
+  const couriers = new Map(Array.from(transports, ([node, to]) => [node, new Courier(new Link(to, after))]))
+  yield* Effect.addFinalizer(() => Effect.sync(() => couriers.forEach(({ link }) => link.close())))
+  return (to, relay) => couriers.get(to)?.send(new Question((id) => ({ ...relay, id }), ignore))
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The place of a node whose peers may lie. Its keys say who the members are, so nothing that a peer says of itself or of
+// this node changes anything.
+
+/** Binds the disk to the protocol and the keys, or checks that it is bound to them. */
+const recordOf = Effect.fnUntraced(function* (settings: Settings, { id, nodes }: Signatories) {
+  const { directory, protocol } = settings
+  const [disk, { newId }] = [yield* SqliteDisk, yield* ServerDisk]
+  yield* checkDisk(settings, disk)
+  const recorded = (yield* disk.membership) ??
+    { ...Membership.make(nodes, yield* newId), cluster: { id, ancestors: [] }, protocol }
+  if (recorded.protocol === undefined) {
+    const problem =
+      `the disk in "${directory}" belongs to a cluster whose nodes trust each other, which cannot change to ` +
+      `${protocol}: start the node with the protocol of that cluster, or name another directory`
+    return yield* new InvalidSetting({ setting: "protocol", problem })
+  }
+  if (recorded.cluster?.id !== id) {
+    const problem =
+      `the disk in "${directory}" belongs to a cluster with other keys, and keys cannot change: name the ` +
+      "file with which the node first started. For a new cluster, name another directory"
+    return yield* new InvalidSetting({ setting: "publicKeys", problem })
+  }
+  if (yield* disk.isReplaced) {
+    yield* Effect.logWarning(
+      "this node has lost its disk, and may contradict its earlier votes: count it as faulty until it has caught up",
+    )
+    yield* disk.markWhole
+  }
+  return yield* MembershipRecord.begin(disk, recorded, yield* newId)
+})
+
+/** Takes the node's place. Also returns the reasons why it does not talk to some peers. */
+const makeSeat = Effect.fnUntraced(function* (settings: Settings, signatories: Signatories) {
+  const { cluster: name, members, protocol } = settings
+  const [clock, version] = [yield* Clock.Clock, yield* Version]
+  const record = yield* recordOf(settings, signatories)
+  const refusals = new Refusals(() => monotonicMs(clock))
+  const admission: Admission = {
+    introduce: () =>
+      Effect.succeed({ members: signatories.nodes, disk: record.current().disk, past: "run", yours: null, protocol }),
+    meet: (peer, told) =>
+      Effect.suspend(() => {
+        refusals.forget(peer)
+        if (told?.protocol === protocol) return Effect.succeed(false)
+        const problem = `${peer} does not run ${protocol}: give all nodes the same "protocol"`
+        refusals.note(peer, problem)
+        return Effect.fail(problem)
+      }),
+    rejected: (peer, problem) => refusals.note(peer, problem),
+  }
+  const seat: SeatService = {
+    self: yield* selfOf(settings),
+    book: new AddressBook(View.first(members.map(contactOf), protocol), members),
+    identity: () => ({ name, id: signatories.id, ancestors: [] }),
+    admission,
+    conflict: record.failure,
+    noteViolation: (problem) => record.modify((current) => ({ ...current, violation: { problem, version } })),
+  }
+  return { seat, warnings: Effect.sync(() => refusals.among(() => true)) }
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Puts together a node whose protocol bears lies.
 
 /** The ports for clients of the other nodes. */
 const othersOf = ({ members, node }: Settings, reach: Reach) =>
@@ -83,7 +263,7 @@ const replicaOf = (
         quota: settings.quota,
         compactAfterLength: settings.snapshotBytes,
         patienceMs: 2 * Duration.toMillis(settings.electionTimeoutMax),
-        relay: yield* Relays.make(othersOf(settings, reach)),
+        relay: yield* makeRelays(othersOf(settings, reach)),
         mostBytes: yield* MostBytes,
         diskBytes: Effect.orElseSucceed(sizeBytes, () => 0),
         diskFormat: (yield* ServerDisk).format,
@@ -109,21 +289,21 @@ const diskOf = Effect.fnUntraced(function* (settings: Settings, { checkFree }: P
 export const layer = (options: Options, protocol: LogProtocol) =>
   Layer.unwrap(Effect.gen(function* () {
     const { openRoutes, routes, services, settings } = options
-    yield* Refusals.check(options, protocol)
+    yield* checkSupported(options, protocol)
     const { keysOf, portsOf } = yield* ServerNetwork
     const keys = yield* keysOf(settings)
     yield* protocol.check(logOptionsOf(settings, keys))
     const ports = yield* portsOf(settings, keys)
-    const later = yield* LaterClient.make
-    const own = yield* (routes ?? openRoutes) === undefined ? Effect.service(OwnRoutes) : Router.make(options, later)
-    const seated = Effect.map(Seats.make(settings, keys.signatories), ({ seat, warnings }) =>
+    const later = yield* makeLaterClient
+    const own = yield* (routes ?? openRoutes) === undefined ? Effect.service(OwnRoutes) : makeRouter(options, later)
+    const seated = Effect.map(makeSeat(settings, keys.signatories), ({ seat, warnings }) =>
       ports.clients.pipe(
         Layer.provide(Layer.succeedContext(Context.add(Context.make(OwnRoutes, own), NodeServices, services))),
         Layer.provide(later.connect),
         Layer.provideMerge(clientOf(settings, keys, ports.reach)),
         Layer.provideMerge(replicaOf(options, protocol, keys, ports.reach, warnings)),
         Layer.provide(ports.peers),
-        Layer.provideMerge(Layer.succeed(Seat, seat)),
+        Layer.provideMerge(Layer.succeed(NodeIdentity, seat)),
       ))
     return Layer.provide(Layer.unwrap(seated), yield* diskOf(settings, ports))
   }))

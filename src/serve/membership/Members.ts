@@ -4,29 +4,283 @@
  *
  * @module
  */
-import { Clock, Context, Effect, Layer } from "effect"
+import { Clock, Context, Effect, FiberSet, Layer, type Scope } from "effect"
+import { monotonicMs } from "../../internal/time/monotonicMs.ts"
+import type { Identity, Lineage } from "../../model/Identity.ts"
 import * as Membership from "../../model/Membership.ts"
 import type { NodeId } from "../../model/NodeId.ts"
+import { majority } from "../../model/Quorum.ts"
+import * as Starts from "../../model/Starts.ts"
 import * as View from "../../model/View.ts"
+import type { Admission } from "../../network/websocket/mod.ts"
 import * as ViewsDisk from "../../protocols/reconfiguration/diskLayer.ts"
+import type { Stored } from "../../protocols/reconfiguration/diskLayer.ts"
+import * as ClusterVersion from "../../replicated/machine/ClusterVersion.ts"
 import type { Host as ReplicaHost } from "../../replicated/replica/Host.ts"
 import type { Status } from "../../replicated/wire/messages.ts"
 import { SqliteDisk, type SqliteDiskService } from "../../storage/sqlite/mod.ts"
-import { monotonicMs } from "../../internal/time/monotonicMs.ts"
-import { InvalidSetting } from "../settings/load.ts"
-import { contactOf } from "../settings/Member.ts"
 import type * as Protocols from "../protocols.ts"
+import { settingsFor } from "../protocols.ts"
+import { InvalidSetting } from "../settings/load.ts"
+import { contactOf, type Member } from "../settings/Member.ts"
 import type { Settings } from "../settings/settings.ts"
 import { Version } from "../version.ts"
 import { AddressBook } from "./AddressBook.ts"
 import * as Admissions from "./admission.ts"
-import { checkDisk } from "./checkDisk.ts"
-import * as Founders from "./founders.ts"
-import * as Host from "./host.ts"
+import { Refusals } from "./admission.ts"
 import { awaitInvitation, latestOf, lookUp, type Reach } from "./lookUp.ts"
 import * as MembershipRecord from "./MembershipRecord.ts"
-import { Refusals } from "./Refusals.ts"
-import { Seat, type SeatService } from "./Seat.ts"
+import { DiskRetired } from "./MembershipRecord.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A node's place in its cluster, as far as its ports need to know it.
+
+/** What every node has, whether its members can change or not. */
+export interface SeatService {
+  /** Where this node runs. */
+  readonly self: Member
+  readonly book: AddressBook
+  readonly identity: () => Identity
+  readonly admission: Admission
+  /** Fails when a member shows that this node must not run on its disk, or when the disk fails. */
+  readonly conflict: MembershipRecord.MembershipRecord["failure"]
+  /** Records that the node has violated an invariant, so that it does not start on this disk again. */
+  readonly noteViolation: (problem: string) => Effect.Effect<void>
+}
+
+/** The place of this node. */
+export class NodeIdentity extends Context.Service<NodeIdentity, SeatService>()("@synod/synod/serve/Seat") {}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Connects a node's replica to the record of its cluster.
+
+/** Makes the host. It proposes `newId` if the cluster has no id. */
+const makeHost: (
+  settings: Settings,
+  record: MembershipRecord.MembershipRecord,
+  book: AddressBook,
+  newId: string,
+  catalogs: ReplicaHost["catalogs"],
+) => Effect.Effect<ReplicaHost, never, Scope.Scope> = Effect.fnUntraced(
+  function* ({ cluster: name, node: self, quota }, { current, modify }, book, newId, catalogs) {
+    const fork = yield* FiberSet.makeRuntime()
+    /** It holds from the moment of the decision, while the disk still syncs it. */
+    let decided: Lineage | undefined
+    // An older version would drop the id from its snapshots.
+    const areAllUpgraded = () =>
+      book.view.members.every(({ node }) =>
+        node === self || current().others.some((other) => other.node === node && other.mark !== undefined)
+      )
+    const rulesOf = (node: NodeId) =>
+      node === self
+        ? ClusterVersion.latest
+        : current().others.find((other) => other.node === node)?.rules ?? ClusterVersion.assumed
+    return {
+      quota,
+      catalogs,
+      identity: () => ({ name, ...current().cluster ?? decided ?? { id: null, ancestors: [] } }),
+      source: () => current().source?.contents ?? null,
+      proposedId: () => current().cluster?.id ?? (areAllUpgraded() ? newId : undefined),
+      identified: (cluster) => {
+        decided = cluster
+        fork(modify((membership) => membership.cluster === undefined ? { ...membership, cluster } : membership))
+      },
+      commonRules: () =>
+        Math.max(ClusterVersion.assumed, Math.min(...View.namesOf(View.nodesOf(book.view)).map(rulesOf))),
+      adopted: (rules) => {
+        fork(
+          modify((membership) =>
+            rules > (membership.rules ?? ClusterVersion.assumed) ? { ...membership, rules } : membership
+          ),
+        )
+      },
+      disk: () => {
+        const { disk, starts } = current()
+        return starts && { id: disk.id, mark: Starts.latest(starts) }
+      },
+      retire: (conflict) => modify((membership) => ({ ...membership, conflict })),
+    }
+  },
+)
+
+/**
+ * Makes a function that notes how far the disks of the peers have come. It also moves this disk to its next generation
+ * if the node has decided more slots since the last call. So a cluster at rest writes nothing.
+ */
+const markNoter = (
+  { modify }: MembershipRecord.MembershipRecord,
+): (peers: ReadonlyArray<Status>, decided: number) => Effect.Effect<void> => {
+  let marked: number | undefined
+  return (peers, decided) =>
+    modify((membership) => {
+      const { starts } = membership
+      const hasWritten = starts !== undefined && peers.length > 0 && decided !== marked
+      if (hasWritten) marked = decided
+      return peers.reduce(
+        (noted, { disk, node }) =>
+          disk === undefined ? noted : Membership.noteProgress(noted, node, disk.id, disk.mark),
+        hasWritten ? { ...membership, starts: Starts.advance(starts) } : membership,
+      )
+    })
+}
+
+/** Drops the digests of peers that may run on older copies of their disks. Two of those must not outvote this node. */
+const withTrustedDigests = (
+  { current }: MembershipRecord.MembershipRecord,
+  peers: ReadonlyArray<Status>,
+): ReadonlyArray<Status> =>
+  peers.map((peer) => {
+    const { digests: _, ...rest } = peer
+    return peer.disk !== undefined && Membership.isUnmet(current(), peer.node, peer.disk.mark) ? rest : peer
+  })
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The founders of a node's cluster. Once the node has run with them, its disk decides who they are, not the settings.
+
+/** Only a new view changes the protocol. */
+const checkProtocol = (
+  { directory, protocol }: Settings,
+  { ballot, protocol: found = protocol }: Stored,
+  known: Protocols.Protocols,
+) =>
+  found === protocol ? Effect.void : new InvalidSetting({
+    setting: "protocol",
+    problem:
+      `the disk in "${directory}" belongs to a cluster that runs ${found}, and this node was to run ${protocol}: ` +
+      `start it ${settingsFor(known, found, protocol)}. ` +
+      `To change the protocol, run "synod protocol ${protocol}" while the cluster serves` +
+      (ballot.round > 0
+        ? ""
+        : ". This node has never voted: if its first start was wrong and the cluster has not begun, " +
+          "delete that directory, and start it with --disk new"),
+  })
+
+const foundersInvalid = (problem: string) => new InvalidSetting({ setting: "members", problem })
+
+const howTo = `to change the members of a cluster, follow ${Membership.manual}`
+
+/** Checks the members that a disk is bound to against those of the settings, which have their addresses. */
+const checkBound = (bound: ReadonlyArray<NodeId>, named: ReadonlyArray<NodeId>) => {
+  const lacking = bound.filter((member) => !named.includes(member))
+  const unknown = named.filter((member) => !bound.includes(member))
+  const parts = [
+    `this node belongs to a cluster of ${Membership.list(bound)}`,
+    ...unknown.length > 0 ? [`"members" also names ${Membership.list(unknown)}, which it ignores`] : [],
+    ...lacking.length > 0 ? [`"members" does not say where ${Membership.list(lacking)} is`] : [],
+    howTo,
+  ]
+  const problem = parts.join("; ")
+  if (bound.length - lacking.length < majority(bound.length).phase1) return Effect.fail(foundersInvalid(problem))
+  return Effect.succeed(parts.length > 2 ? [problem] : [])
+}
+
+/** The disk of a version that recorded no members, and knew only Multi-Paxos. Its node knows one of them: the leader that it followed last. */
+const checkLeader = (leader: NodeId, named: ReadonlyArray<NodeId>) =>
+  named.includes(leader)
+    ? Effect.void
+    : foundersInvalid(`${leader} has led this node's cluster, but is not among ${Membership.list(named)}; ${howTo}`)
+
+/** Members that this node has met may have begun a cluster with it, even if it has not heard of that. */
+const checkMet = ({ others }: Membership.Membership, named: ReadonlyArray<NodeId>) => {
+  const lacking = others.flatMap(({ node }) => named.includes(node) ? [] : [node])
+  return lacking.length === 0 ? Effect.void : foundersInvalid(
+    `this node has met ${
+      Membership.list(lacking)
+    } as a member of its cluster, so that name must stay. If the cluster has never ` +
+      `served clients, empty the directories of all nodes and start them with --disk new; otherwise ${howTo}`,
+  )
+}
+
+/** The record for a disk that has none yet. */
+const fresh = Effect.fnUntraced(
+  function* (founders: ReadonlyArray<NodeId>, disk: SqliteDiskService, newId: Effect.Effect<string>) {
+    const number = (yield* disk.isReplaced) ? yield* Clock.currentTimeMillis : undefined
+    return Membership.make(founders, yield* newId, number)
+  },
+)
+
+/** Takes the founders from a view, and records them. */
+const fromView = Effect.fnUntraced(
+  function* (view: View.View, disk: SqliteDiskService, { ballot }: Stored, newId: Effect.Effect<string>) {
+    const recorded = (yield* disk.membership) ?? (yield* fresh(view.founders, disk, newId))
+    if (ballot.round > 0 && !Membership.isSame(recorded.members, view.founders)) {
+      const problem =
+        "this node's disk belongs to another cluster than the nodes that it asked. To join them, start it on an empty directory"
+      return yield* new InvalidSetting({ setting: "directory", problem })
+    }
+    const membership: Membership.Membership = { ...Membership.among(recorded, view.founders), lookedUp: view }
+    yield* disk.keepMembership(membership)
+    return { membership, warnings: [] }
+  },
+)
+
+/** Decides who the members of view 1 are, and records it. Returns warnings about settings that the node ignores. */
+const fromSettings = Effect.fnUntraced(
+  function* (
+    settings: Settings,
+    disk: SqliteDiskService,
+    stored: Stored,
+    newId: Effect.Effect<string>,
+    known: Protocols.Protocols,
+  ) {
+    const named = settings.members.map(({ id }) => id)
+    const hasVoted = stored.ballot.round > 0
+    yield* checkProtocol(settings, stored, known)
+    const recorded = yield* disk.membership
+    if (recorded === undefined) {
+      if (hasVoted) yield* checkLeader(stored.ballot.node, named)
+      const membership = yield* fresh(named, disk, newId)
+      yield* disk.keepMembership(membership)
+      return { membership, warnings: [] }
+    }
+    const hasRun = Membership.pastOf(recorded, hasVoted, false) === "run"
+    // A node that has run alone, or with others, cannot run with anybody else.
+    if (hasRun && (recorded.members.length === 1 || recorded.others.length > 0)) {
+      return { membership: recorded, warnings: yield* checkBound(recorded.members, named) }
+    }
+    yield* checkMet(recorded, named)
+    const membership = Membership.among(recorded, named)
+    if (!Membership.isSame(recorded.members, named)) yield* disk.keepMembership(membership)
+    return { membership, warnings: [] }
+  },
+)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Refuses to start a node on a disk whose record forbids that.
+
+/**
+ * A violated invariant bars only the version that violated it. A bug can stop all nodes although their disks are sound,
+ * and a corrected program must be able to go on from them.
+ */
+export const checkDisk = Effect.fnUntraced(
+  function* ({ directory, node, protocol }: Settings, disk: SqliteDiskService) {
+    const recorded = yield* disk.membership
+    if (recorded === undefined) return
+    const { conflict, isRestored, members, violation } = recorded
+    if (conflict !== undefined) return yield* new DiskRetired({ problem: conflict })
+    if (recorded.protocol !== undefined && recorded.protocol !== protocol) {
+      const problem =
+        `the disk in "${directory}" belongs to a cluster that runs ${recorded.protocol}, which cannot change ` +
+        `its protocol: start the node with ${recorded.protocol}`
+      return yield* new InvalidSetting({ setting: "protocol", problem })
+    }
+    if (violation !== undefined && violation.version === (yield* Version)) {
+      const problem =
+        `${violation.problem}. Keep the directory for a bug report, and start ${node} on an empty one with ` +
+        `--disk replaced. If most nodes have stopped, start them with another version than ${violation.version} ` +
+        "(docs/divergence.md)"
+      return yield* new DiskRetired({ problem })
+    }
+    if (isRestored && members.length === 0 && (yield* disk.isReplaced)) {
+      const problem =
+        `the restore into "${directory}" did not finish: remove that directory, and run synod restore again`
+      return yield* new InvalidSetting({ setting: "directory", problem })
+    }
+  },
+)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The cluster that a node belongs to, and the peers that it admits.
 
 /** The members, and how this node judges others that connect. */
 export interface MembersService extends SeatService {
@@ -100,8 +354,8 @@ const resolve = Effect.fnUntraced(
   ) {
     const view = yield* findView(settings, disk, stored, reach)
     const { membership, warnings } = view === undefined
-      ? yield* Founders.fromSettings(settings, disk, stored, newDiskId, protocols)
-      : yield* Founders.fromView(view, disk, stored, newDiskId)
+      ? yield* fromSettings(settings, disk, stored, newDiskId, protocols)
+      : yield* fromView(view, disk, stored, newDiskId)
     const contacts = view?.members ?? settings.members.map(contactOf)
     const founders = membership.members.map((node) => View.find(contacts, node) ?? { node, address: "" })
     const first = View.first(founders, stored.protocol ?? view?.protocol ?? settings.protocol)
@@ -129,8 +383,8 @@ const make = Effect.fnUntraced(function* (settings: Settings, dependencies: Depe
       ({ ballot }) => Membership.pastOf(membership, ballot.round > 0, isReplaced),
     )
   const catalogs = new Map<NodeId, number>()
-  const host = yield* Host.make(settings, record, book, unique, catalogs)
-  const noteMarks = Host.markNoter(record)
+  const host = yield* makeHost(settings, record, book, unique, catalogs)
+  const noteMarks = markNoter(record)
   const isRemoved = (peer: NodeId) => !View.lists(book.view, peer) && View.find(book.view.vacated, peer) !== undefined
   return {
     first,
@@ -139,7 +393,7 @@ const make = Effect.fnUntraced(function* (settings: Settings, dependencies: Depe
     identity: host.identity,
     host,
     hear: (peers: ReadonlyArray<Status>, decided: number) =>
-      Effect.map(noteMarks(peers, decided), () => Host.withTrustedDigests(record, peers)),
+      Effect.map(noteMarks(peers, decided), () => withTrustedDigests(record, peers)),
     noteViolation: (problem: string) => record.modify((current) => ({ ...current, violation: { problem, version } })),
     outdated: Effect.sync(() =>
       record.current().others.flatMap(({ node, number }) => number === 0 && View.lists(book.view, node) ? [node] : [])
@@ -161,8 +415,8 @@ export class Members extends Context.Service<Members, MembersService>()("@synod/
   static readonly layer = (
     settings: Settings,
     dependencies: Dependencies,
-  ): Layer.Layer<Members | Seat, Error, SqliteDisk> =>
+  ): Layer.Layer<Members | NodeIdentity, Error, SqliteDisk> =>
     Layer.effectContext(
-      Effect.map(make(settings, dependencies), (all) => Context.add(Context.make(Members, all), Seat, all)),
+      Effect.map(make(settings, dependencies), (all) => Context.add(Context.make(Members, all), NodeIdentity, all)),
     )
 }

@@ -7,8 +7,8 @@ import { Deferred, Effect, Schema, Semaphore } from "effect"
 import { ofText } from "../../model/digest/hash.ts"
 import type { Membership } from "../../model/Membership.ts"
 import * as Starts from "../../model/Starts.ts"
-import type { StorageError } from "../../storage/contract.ts"
 import type { SqliteDiskService } from "../../storage/sqlite/mod.ts"
+import type { StorageError } from "../../storage/Storage.ts"
 
 /** The node has learned that it must never run on its disk again. The data stays as it is. */
 export class DiskRetired extends Schema.TaggedError<DiskRetired>()("DiskRetired", { problem: Schema.String }) {

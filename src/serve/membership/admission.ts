@@ -9,13 +9,50 @@ import * as Membership from "../../model/Membership.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import type { View } from "../../model/View.ts"
 import type { Admission } from "../../network/websocket/mod.ts"
-import * as Rules from "../../replicated/machine/Rules.ts"
-import type { StorageError } from "../../storage/contract.ts"
+import * as ClusterVersion from "../../replicated/machine/ClusterVersion.ts"
+import type { StorageError } from "../../storage/Storage.ts"
 import { areTwins, defaultName, type Protocols } from "../protocols.ts"
 import type { Member } from "../settings/Member.ts"
 import type { AddressBook } from "./AddressBook.ts"
 import { DiskRetired, type MembershipRecord } from "./MembershipRecord.ts"
-import type { Refusals } from "./Refusals.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Remembers why this node and a peer do not talk to each other.
+
+/** How long a refusal counts. A refused node connects again every few seconds. */
+const refusalMs = 30_000
+
+/** The latest refusal of each peer. */
+export class Refusals {
+  private readonly latest = new Map<NodeId, { readonly problem: string; readonly atMs: number }>()
+  private readonly nowMs: () => number
+
+  constructor(nowMs: () => number) {
+    this.nowMs = nowMs
+  }
+
+  note(peer: NodeId, problem: string): void {
+    this.latest.set(peer, { problem, atMs: this.nowMs() })
+  }
+
+  /** Notes that the two nodes talk, or need not any more. */
+  forget(peer: NodeId): void {
+    this.latest.delete(peer)
+  }
+
+  of(peer: NodeId): string | undefined {
+    const refusal = this.latest.get(peer)
+    return refusal !== undefined && this.nowMs() - refusal.atMs < refusalMs ? refusal.problem : undefined
+  }
+
+  /** The problems with the peers that count. */
+  among(counts: (peer: NodeId) => boolean): ReadonlyArray<string> {
+    return [...this.latest.keys()].filter(counts).flatMap((peer) => this.of(peer) ?? [])
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// How a deployed node introduces itself to its peers, and judges them.
 
 /** The parts of the node that admission reads and updates. */
 export interface Dependencies {
@@ -79,7 +116,7 @@ export const make = (
         ...Membership.introduce(self, peer),
         protocol: book.view.protocol,
         view: book.view.number,
-        rules: Rules.latest,
+        rules: ClusterVersion.latest,
         catalog,
         address: Location.format(book.find(own.id) ?? own),
       })),

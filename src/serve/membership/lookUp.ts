@@ -3,12 +3,15 @@
  *
  * @module
  */
-import { Effect, Result } from "effect"
+import { Effect, Result, Schedule } from "effect"
 import * as Identity from "../../model/Identity.ts"
+import * as Location from "../../model/Location.ts"
 import * as View from "../../model/View.ts"
+import type { Contact } from "../../model/View.ts"
+import { vetted } from "../../replicated/client/ClusterGuard.ts"
 import type { Transport } from "../../replicated/client/Transport.ts"
-import { vetted } from "../../replicated/client/vetted.ts"
 import { ReplicatedClient } from "../../replicated/mod.ts"
+import type { Status } from "../../replicated/wire/messages.ts"
 import type { Settings } from "../settings/settings.ts"
 
 /** Reaches another node's port for clients, given as `HOST:PORT`. */
@@ -65,3 +68,41 @@ export const awaitInvitation = Effect.fnUntraced(
     }
   },
 )
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Asks one node of a view for its status, at its port for clients.
+
+/** Under load, a learner may get the latest slots only at its next copy. So it is asked a few times. */
+const patience = { schedule: Schedule.spaced("50 millis"), times: 12 }
+
+/** The status of a node, or why it gives none. Asks a few more times while the node `isBehind`. */
+export const askStatus = (
+  { address, node }: Contact,
+  reach: Reach,
+  isBehind: (status: Status) => boolean = () => false,
+): Effect.Effect<Status, string> => {
+  const location = Location.parse(address)
+  if (location === undefined) return Effect.die(new Error(`the node ${node} has the address "${address}"`))
+  return Effect.flatMap(ReplicatedClient, ({ status }) => status).pipe(
+    Effect.flatMap(([answer]) => {
+      if (answer === undefined) throw new Error("a client of one node has reported no status")
+      return Effect.fromResult(answer.status)
+    }),
+    Effect.repeat({ ...patience, while: isBehind }),
+    Effect.mapError(({ problem }) => problem),
+    Effect.provide(ReplicatedClient.layer([reach(`${location.host}:${location.clientPort}`)], { timeout: "1 second" })),
+  )
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Keeps a node's calls to other nodes within its cluster.
+
+/** Reaches only nodes with the same id. A node that does not know its id yet cannot tell, so it uses none that has one. */
+export const withinCluster = (reach: Reach, identity: () => Identity.Identity): Reach => (address) =>
+  vetted(reach(address), (theirs, verdict) => {
+    const own = identity()
+    const isUnknown = own.id === null && theirs !== undefined && theirs.id !== null
+    verdict(
+      Identity.mismatch(own, theirs) ?? (isUnknown ? "this node does not know the id of its cluster yet" : undefined),
+    )
+  })

@@ -3,17 +3,18 @@
  *
  * @module
  */
-import { Effect, Option, Redacted } from "effect"
-import type { Tls } from "../../network/websocket/pem.ts"
-import { faultOf } from "../../network/websocket/problemWithTls.ts"
+import type { X509Certificate } from "node:crypto"
+import { checkServerIdentity } from "node:tls"
+import { Clock, Effect, Option, Redacted, Schedule } from "effect"
+import { problemOf } from "../../internal/files.ts"
+import { readText } from "../../internal/text.ts"
 import { bare } from "../../model/Location.ts"
 import type { NodeId } from "../../model/NodeId.ts"
-import { problemOf } from "../../internal/files.ts"
-import { InvalidSetting } from "../settings/load.ts"
+import { certificateIn, faultOf, secured, type Tls, type Usage, usagesOf } from "../../network/websocket/tls.ts"
+import { InvalidSetting, selfOf } from "../settings/load.ts"
 import type { Member } from "../settings/Member.ts"
 import type { OtherCluster } from "../settings/otherClusters.ts"
 import type { Settings } from "../settings/settings.ts"
-import { readText } from "../../internal/text.ts"
 
 const read = (setting: string, file: string) =>
   Effect.mapBoth(readText(file), {
@@ -101,4 +102,84 @@ export const trustedAt = Effect.fnUntraced(function* (settings: Settings, { auth
   if (Option.isNone(authority)) return yield* trusted(settings)
   const tls = { authority: yield* read("clusterAuthorities", authority.value) }
   return Option.some(yield* checked(tls, { ...ofClient, authority: "clusterAuthorities" }))
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Checks a node's own certificates. If one is faulty, other nodes refuse this one, and otherwise only their logs would
+// say why.
+
+/** How long before its expiry a certificate causes a warning: 14 days. */
+const noticeMs = 14 * 24 * 60 * 60 * 1000
+
+const renewal = "replace it and restart this node"
+
+/** A certificate that this node shows. */
+interface Own {
+  readonly setting: string
+  readonly certificate: X509Certificate
+  /** The sides of a connection on which it is shown. */
+  readonly usages: ReadonlyArray<Usage>
+  /** The names that it must be for, each with the reason. */
+  readonly names: ReadonlyArray<readonly [name: string, why: string]>
+}
+
+const own = (setting: string, tls: Tls, usages: Own["usages"], names: Own["names"]): Own => ({
+  setting,
+  certificate: certificateIn(secured(tls).cert ?? ""),
+  usages,
+  names,
+})
+
+const faultsOf = ({ certificate, names, usages }: Own, now: number): ReadonlyArray<string> => {
+  const { subjectAltName, validFromDate: from, validToDate: to } = certificate
+  const leftMs = to.getTime() - now
+  const faults: Array<string> = []
+  if (now < from.getTime()) {
+    faults.push(`is not valid before ${from.toISOString()}: correct this machine's clock if it is wrong, or ${renewal}`)
+  } else if (leftMs <= 0) {
+    faults.push(`expired at ${to.toISOString()}: new connections with it are refused; ${renewal}`)
+  } else if (leftMs < noticeMs) {
+    faults.push(`expires at ${to.toISOString()}: ${renewal} before then`)
+  }
+  // The check that other nodes make: `checkHost` knows no wildcards here.
+  const missing = names.find(([name]) => checkServerIdentity(name, certificate.toLegacyObject()) !== undefined)
+  if (missing !== undefined) {
+    const [name, why] = missing
+    faults.push(
+      `is not for "${name}", ${why}, but for ${
+        subjectAltName ?? "no name or address"
+      }: other nodes refuse it; ${renewal}`,
+    )
+  }
+  const lacking = usages.filter((usage) => !usagesOf(certificate).includes(usage))
+  if (lacking.length > 0) {
+    faults.push(`lacks ${lacking.join(" and ")} in its extended key usage: other nodes refuse it; ${renewal}`)
+  }
+  return faults
+}
+
+/**
+ * Logs warnings about faulty certificates that this node shows to peers and clients, now and once a day until the scope
+ * closes. A node keeps using the certificates that it read at its start, even if their files change later.
+ */
+export const watchOwnCertificates = Effect.fnUntraced(function* (settings: Settings) {
+  const peer = yield* ofPeers(settings)
+  const client = yield* ofClients(settings)
+  const { host, id } = yield* selfOf(settings)
+  const found: Own["names"][number] = [bare(host), "where the members find this node"]
+  const name = nameOf(settings, { host, id })
+  const names: Own["names"] = name === undefined ? [found] : [found, [name, "as peerCertificateName requires"]]
+  const all = [
+    peer && own("peerCertificate", peer, ["serverAuth", "clientAuth"], names),
+    client && own("clientCertificate", client, ["serverAuth"], [found]),
+  ].filter((one) => one !== undefined)
+  const look = Effect.gen(function* () {
+    const now = yield* Clock.currentTimeMillis
+    for (const one of all) {
+      for (const fault of faultsOf(one, now)) {
+        yield* Effect.logWarning(`its own certificate (setting "${one.setting}") ${fault}`)
+      }
+    }
+  })
+  yield* Effect.forkScoped(Effect.repeat(look, Schedule.spaced("1 day")), { startImmediately: true })
 })

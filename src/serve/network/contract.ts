@@ -9,9 +9,9 @@ import type { Network } from "../../network/mod.ts"
 import type { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import type { ClientKeys } from "../../replicated/client/quorum/ClientKeys.ts"
 import type { Replica, ReplicatedClient } from "../../replicated/mod.ts"
-import type { NodeKeys } from "../../replicated/replica/byzantine/NodeKeys.ts"
+import type { NodeKeys } from "../../replicated/replica/byzantine/Bundles.ts"
 import type { Reach } from "../membership/lookUp.ts"
-import type { Seat } from "../membership/Seat.ts"
+import type { NodeIdentity } from "../membership/Members.ts"
 import type { Member } from "../settings/Member.ts"
 import type { OtherCluster } from "../settings/otherClusters.ts"
 import type { Settings } from "../settings/settings.ts"
@@ -30,9 +30,9 @@ export interface Ports {
   /** Fails if the node could not listen at this address. */
   readonly checkFree: (self: Member) => Effect.Effect<void, Error>
   /** Connects to the other members. */
-  readonly peers: Layer.Layer<Network, Error, Seat>
+  readonly peers: Layer.Layer<Network, Error, NodeIdentity>
   /** Serves clients. */
-  readonly clients: Layer.Layer<never, Error, Seat | Replica | ReplicatedClient | ReplicatedLog>
+  readonly clients: Layer.Layer<never, Error, NodeIdentity | Replica | ReplicatedClient | ReplicatedLog>
 }
 
 /**

@@ -4,11 +4,10 @@
  * @module
  */
 import { Context, Effect, Exit, Option, Schedule } from "effect"
+import * as View from "../../model/View.ts"
 import type { ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
 import type { ReplicaService } from "../../replicated/mod.ts"
-import * as View from "../../model/View.ts"
-import { removal } from "../membership/Members.ts"
-import { Seat } from "../membership/Seat.ts"
+import { NodeIdentity, removal } from "../membership/Members.ts"
 import { scrape } from "../observability/gauges.ts"
 
 /** Answers a request. `guest` stands for a caller who needed no token, although the node has one. */
@@ -77,7 +76,7 @@ export const routes = (
   const run = Effect.runPromiseWith(context)
   const runExit = Effect.runPromiseExitWith(context)
   const ready = Effect.flatMap(Effect.timeout(log.readIndex, readyTimeout), (end) => reaches(replica, end))
-  const members = Context.getOption(context, Seat)
+  const members = Context.getOption(context, NodeIdentity)
   const isRemoved = () => Option.exists(members, ({ book, self }) => !View.lists(book.view, self.id))
   const findOwn = Context.get(context, OwnRoutes)
   return async (request, guest, address) => {

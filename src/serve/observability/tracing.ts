@@ -5,10 +5,10 @@
  */
 import { closeSync, openSync, writeSync } from "node:fs"
 import { Clock, Effect, type FileSystem, Layer, Option } from "effect"
+import { makeDataDirectory, problemOf } from "../../internal/files.ts"
 import { Recorder } from "../../model/Trace.ts"
 import * as Lines from "../../trace/lines.ts"
 import { Notes } from "../../trace/Notes.ts"
-import { makeDataDirectory, problemOf } from "../../internal/files.ts"
 import { InvalidSetting } from "../settings/load.ts"
 import type { Settings } from "../settings/settings.ts"
 

@@ -3,11 +3,79 @@
  *
  * @module
  */
-import { ConfigProvider, Effect, type FileSystem, Record, Redacted, Schema, Struct } from "effect"
-import { type InvalidFile, readSettings } from "./file.ts"
+import { isUtf8 } from "node:buffer"
+import { ConfigProvider, Effect, FileSystem, Record, Redacted, Result, Schema, Struct } from "effect"
+import * as Toml from "effect/encoding/Toml"
+import { problemOf } from "../../internal/files.ts"
+import { lineAt, notUtf8, oddCharacterIn, readText, type Text } from "../../internal/text.ts"
 import type { Member } from "./Member.ts"
 import { quotaWithKeys, type Settings, settings } from "./settings.ts"
-import { oddCharacterIn } from "../../internal/text.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The settings file, in TOML.
+//
+// Its errors name the line and never quote it, since a line may hold a secret.
+
+/** The settings file cannot be read, is not TOML, or contains anything but settings with one value each. */
+class InvalidFile extends Schema.TaggedError<InvalidFile>()("InvalidFile", {
+  file: Schema.String,
+  problem: Schema.String,
+}) {
+  override get message(): string {
+    return `the settings file ${this.file}: ${this.problem}`
+  }
+}
+
+/** Explains a line that is not TOML, with the cure. `message` is the parser's, which may quote the line. */
+const problemWithLine = (line: string, message: string): string => {
+  if (message.startsWith("Cannot redefine")) return "repeats a setting of an earlier line: remove one of the two"
+  const quote = /[\u2018-\u201F]/.exec(line)?.[0]
+  if (quote !== undefined) return `has a curly quote (${quote}): type a straight one (")`
+  const odd = oddCharacterIn(line.replaceAll("\t", " "))
+  if (odd !== undefined) return `has ${odd}: replace it by an ordinary space, or remove it`
+  return `is not TOML: write one setting per line, with text in quotes, such as node = "a"`
+}
+
+const problemWithToml = ({ garbledLine, text }: Text, message: string): string => {
+  const [, found] = / at line (\d+), column \d+$/.exec(message) ?? []
+  const line = Number(found)
+  if (line === garbledLine) return notUtf8(line)
+  return `line ${line} ${problemWithLine(text.split("\n")[line - 1] ?? "", message)}`
+}
+
+/** Reads the settings in the file, by name. */
+const readSettings: (
+  file: string,
+) => Effect.Effect<{ readonly [name: string]: unknown }, InvalidFile, FileSystem.FileSystem> = Effect.fnUntraced(
+  function* (file) {
+    const invalid = (problem: string) => new InvalidFile({ file, problem })
+    const read = yield* Effect.mapError(readText(file), (error) => invalid(problemOf(error)))
+    const { garbledLine, text } = read
+    const parsed = Toml.parse(text)
+    if (Result.isFailure(parsed)) return yield* invalid(problemWithToml(read, parsed.failure.message))
+    const given = parsed.success
+    if (garbledLine !== undefined && JSON.stringify(given).includes("\uFFFD")) {
+      return yield* invalid(notUtf8(garbledLine))
+    }
+    const lineOf = (key: string) => `line ${lineAt(text, text.indexOf(key))}`
+    const stranger = Object.keys(given).find((key) => !Object.hasOwn(settings, key))
+    if (stranger !== undefined) {
+      const known = Object.keys(settings).join(", ")
+      return yield* invalid(`${lineOf(stranger)} is not a setting; the settings are ${known}`)
+    }
+    // Effect would read these as settings that are not given.
+    const composed = Object.keys(given).find((key) => typeof given[key] === "object")
+    if (composed !== undefined) {
+      return yield* invalid(
+        `${lineOf(composed)}: "${composed}" must have a single value: write it as one text, in quotes`,
+      )
+    }
+    return given
+  },
+)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Reads settings from where they are given: flags, then environment variables, then a file.
 
 const words = (name: string) => name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
 
@@ -173,3 +241,36 @@ export const selfOf = ({ members, node }: Settings): Effect.Effect<Member, Inval
   if (self !== undefined) return Effect.succeed(self)
   return invalid("members", `node "${node}" is not among ${members.map(({ id }) => id).join(", ")}`)
 }
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Refuses environment variables that are not in UTF-8. Deno 2.9.6 drops them silently, so a node could serve clients
+// without the token that it was given.
+
+/** A variable of this program is not in UTF-8. */
+class NotUtf8 extends Schema.TaggedError<NotUtf8>()("NotUtf8", { variable: Schema.String }) {
+  override get message(): string {
+    return `the environment variable ${this.variable} is not in UTF-8 but in another encoding, perhaps Windows-1252: ` +
+      "save the file that sets it as UTF-8"
+  }
+}
+
+/** Linux shows the raw variables here, each followed by a zero byte (proc(5)). Other systems have no such file. */
+const raw = "/proc/self/environ"
+
+/** The first of this program's variables that is not UTF-8. */
+export const garbledIn = (environ: Uint8Array): string | undefined => {
+  for (let from = 0; from < environ.length;) {
+    const end = environ.indexOf(0, from)
+    const entry = environ.subarray(from, end < 0 ? undefined : end)
+    const [name = ""] = new TextDecoder().decode(entry).split("=")
+    if (name.startsWith("SYNOD_") && !isUtf8(entry)) return name
+    from += entry.length + 1
+  }
+}
+
+/** Fails if a variable of this program is not UTF-8. */
+export const checkEnvironment: Effect.Effect<void, NotUtf8, FileSystem.FileSystem> = Effect.gen(function* () {
+  const { readFile } = yield* FileSystem.FileSystem
+  const variable = garbledIn(yield* Effect.orElseSucceed(readFile(raw), () => new Uint8Array()))
+  if (variable !== undefined) return yield* new NotUtf8({ variable })
+})

@@ -49,7 +49,7 @@ const retrial = 1 / 30
 const nowMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1_000_000)
 
 /** How often to repeat a request whose outcome is unknown. Each attempt takes as long as a call may. */
-const mostDoubts = 2
+const maxDoubts = 2
 
 /** Whether a claim may exist although the request failed. */
 const isInDoubt = ({ _tag }: Tagged): boolean => _tag === "OutcomeUnknown" || _tag === "SessionExpired"
@@ -159,7 +159,7 @@ export const hold = <E extends Tagged, R>(
       lost = Deferred.makeUnsafe()
       return inOwnScope(standInLine(claiming, claimed, lost))
     }).pipe(
-      Effect.retry({ while: (error) => error._tag === "LeaseLost" || (isInDoubt(error) && doubts++ < mostDoubts) }),
+      Effect.retry({ while: (error) => error._tag === "LeaseLost" || (isInDoubt(error) && doubts++ < maxDoubts) }),
     )
   }))
 

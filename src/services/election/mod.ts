@@ -7,7 +7,7 @@ export type { Change, Claim, Claimed, Claims, Holder, Line, Standing } from "../
 export { LeaseLost } from "../claims/handlers.ts"
 export type { Holding } from "../claims/hold.ts"
 export { Election, type ElectionError, type Options } from "./Election.ts"
-export type { Candidacy, Candidate, Master, Observed, Procedures } from "./service.ts"
+export type { Candidacy, Candidate, Master, Observed, Procedures } from "./Election.ts"
 export type { Lease, Leases } from "../Leases.ts"
 export { LimitExceeded } from "../LimitExceeded.ts"
 export type { PayloadSchema, Procedure } from "../Procedure.ts"

@@ -7,15 +7,39 @@ import { Context, Duration, Effect, Exit, Layer, Scope, Stream } from "effect"
 import type { QueryError } from "../../replicated/client/errors.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type * as ReplicatedService from "../../replicated/ReplicatedService.ts"
+import { makePresence, type Presence } from "./Connection.ts"
 import type { Definition, JoinOptions } from "./Definition.ts"
 import type { JoinError, MembershipError } from "./errors.ts"
 import type { Event, Listener, Member, Office, Peer } from "./Member.ts"
 import { compile } from "./member/Codec.ts"
 import { enter, type Role } from "./member/enter.ts"
 import { read } from "./member/Inbox.ts"
-import { checkedWork, checkJoinOptions, checkOptions } from "./mistakes.ts"
-import * as Presence from "./process/Presence.ts"
-import { ProcessGroups } from "./service/ProcessGroups.ts"
+import { ProcessGroups } from "./service.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Catches at run time the mistakes that a type check would catch. Node and Deno run TypeScript without a type check.
+
+/** Throws if an option is misspelled. */
+const checkOptions = (of: string, options: object, known: ReadonlyArray<string>): void => {
+  const unknown = Object.keys(options).find((name) => !known.includes(name))
+  if (unknown !== undefined) throw new TypeError(`${of}: there is no option "${unknown}": use ${known.join(", ")}`)
+}
+
+/** The same for the options of a member. It also throws if it gets a name instead of options. */
+const checkJoinOptions = (group: string, options: object | string): void => {
+  const of = `a member of "${group}"`
+  if (typeof options === "string") throw new TypeError(`${of}: pass an object of options, such as { name: "Ada" }`)
+  checkOptions(of, options, ["name", "answer", "capacity"])
+}
+
+/** The work of a coordinator, or a defect if it is not an effect. */
+const checkedWork = <A, E, R>(work: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.isEffect(work)
+    ? work
+    : Effect.die(new TypeError(`the function of "coordinate" must return an Effect: wrap a generator in Effect.gen`))
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Groups, and the ways in which a process takes part in them.
 
 /** What every member requires: the lease and the watch of its process. `layer` provides it. */
 export interface Process {
@@ -23,7 +47,7 @@ export interface Process {
 }
 
 /** If the layer is missing, Effect's error shows this key. */
-const ThisProcess = Context.Service<Process, Presence.Presence>("@synod/synod/ProcessGroup.layer()")
+const ThisProcess = Context.Service<Process, Presence>("@synod/synod/ProcessGroup.layer()")
 
 /** The options of a process. */
 export interface ProcessOptions {
@@ -38,7 +62,7 @@ export interface ProcessOptions {
 export const layer = (options: ProcessOptions = {}): Layer.Layer<Process, never, ReplicatedClient> => {
   checkOptions("ProcessGroup.layer", options, ["timeToLive"])
   const { timeToLive = "10 seconds" } = options
-  return Layer.effect(ThisProcess, Presence.make(Math.round(Duration.toMillis(timeToLive))))
+  return Layer.effect(ThisProcess, makePresence(Math.round(Duration.toMillis(timeToLive))))
 }
 
 /** A group of processes. It exists while it has members. */

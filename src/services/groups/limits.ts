@@ -9,21 +9,21 @@ import { Effect } from "effect"
 import { LimitExceeded } from "../LimitExceeded.ts"
 
 /** The longest message, question or answer. At three bytes per unit, it still fits into one call. */
-export const mostLength = 2 ** 18
+export const maxLength = 2 ** 18
 
 /** The longest state that a newcomer can inherit. */
-export const mostStateLength = 2 ** 24
+export const maxStateLength = 2 ** 24
 
 /** The most letters in one call, and the most parcels that they may form. */
-export const mostLetters = 256
-export const mostParcels = 64
+export const maxLetters = 256
+export const maxParcels = 64
 
 /** The most letters that wait in a process. Further senders wait for room. */
-export const mostUnsent = 1024
+export const maxUnsent = 1024
 
 /** The most items that wait for a member by default, and their greatest total length. */
 export const usualCapacity = 16_384
-export const mostWaitingLength = 2 ** 24
+export const maxWaitingLength = 2 ** 24
 
 const limit = (what: string, least: number, most: number, cure: string) => (given: number) =>
   given >= least && given <= most ? Effect.void : Effect.fail(new LimitExceeded({ what, given, least, most, cure }))

@@ -3,11 +3,49 @@
  *
  * @module
  */
-import { Schema, Stream } from "effect"
+import { Schema, SchemaTransformation, Stream } from "effect"
 import * as Sse from "effect/encoding/Sse"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import type { ChangesCompacted } from "../../replicated/client/errors.ts"
-import * as EventId from "./EventId.ts"
+import type { Position } from "../../replicated/wire/watches.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Encodes the positions of a watch as event ids, which a browser sends back in `Last-Event-ID`.
+//
+// An id is a decimal number. Its integer part is the revision. The fraction holds the epoch, after enough zeros that a
+// program which parses the id as a number still gets the revision. Nodes that know only rules 0 parse it like that, and
+// may continue such a stream while a cluster is upgraded.
+
+const zeros = "0".repeat(16)
+const digits = 10
+
+const pattern = new RegExp(`^(\\d+)(?:\\.${zeros}(\\d{${digits}}))?$`)
+
+/** A watch continues from the next revision, which must also be an exact number. */
+const greatest = Number.MAX_SAFE_INTEGER - 1
+
+const decode = (id: string): Position => {
+  const [, index, epoch] = pattern.exec(id) ?? []
+  return {
+    index: Math.min(Number(index), greatest),
+    ...epoch === undefined ? {} : { epoch: Number(epoch) },
+  }
+}
+
+/** Formats a position as an id. */
+export const eventIdOf = ({ epoch, index }: Position): string =>
+  epoch === undefined ? `${index}` : `${index}.${zeros}${String(epoch).padStart(digits, "0")}`
+
+/** The Schema of a position in an event id. */
+export const EventId: Schema.Codec<Position, string> = Schema.String.check(Schema.isPattern(pattern)).pipe(
+  Schema.decodeTo(
+    Schema.Struct({ index: Schema.Natural, epoch: Schema.optional(Schema.Natural) }),
+    SchemaTransformation.transform({ decode, encode: eventIdOf }),
+  ),
+)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Streams server-sent events that survive broken connections and proxies.
 
 /** A part of a stream. Without an `event`, it is only an id, which a browser remembers without notifying the page. */
 export interface Part {
@@ -33,7 +71,7 @@ const encodeCompacted = Schema.encodeSync(Compacted)
 
 /** The event that tells a client to read the state again. After that, it can continue from the id. */
 export const compacted = ({ end, first, message }: ChangesCompacted): Part =>
-  encodeCompacted({ event: "compacted", id: end && EventId.of(end), data: { first, detail: message } })
+  encodeCompacted({ event: "compacted", id: end && eventIdOf(end), data: { first, detail: message } })
 
 /** How long to wait for a node to start a watch. */
 export const startTimeout = "10 seconds"

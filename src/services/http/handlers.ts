@@ -3,18 +3,67 @@
  *
  * @module
  */
-import { Effect, Layer, Schema, Stream } from "effect"
+import { Effect, Layer, Option, Schema, Stream } from "effect"
 import * as HttpApiBuilder from "effect/http-api/HttpApiBuilder"
+import type { HttpServerResponse } from "effect/http/HttpServerResponse"
+import { type QueryError, Unavailable } from "../../replicated/client/errors.ts"
 import * as Members from "../../replicated/client/Members.ts"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
+import type { Position } from "../../replicated/wire/watches.ts"
 import { Election } from "../election/Election.ts"
-import { KeyValue } from "../keyvalue/KeyValue.ts"
+import { KeyValue, type Revision, type WatchedKeys, watchRevisions } from "../keyvalue/KeyValue.ts"
 import { LockServer } from "../lock/LockServer.ts"
-import { api } from "./api.ts"
-import { Observed } from "./claims.ts"
-import { respond } from "./events.ts"
-import { KeyNotFound } from "./KeyNotFound.ts"
-import { watch } from "./watch.ts"
+import { api, Observed, Watched } from "./api.ts"
+import { compacted, eventIdOf, type Part, respond, startTimeout } from "./events.ts"
+import { KeyNotFound } from "./problems.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Streams the changes of keys as server-sent events.
+
+const encode = Schema.encodeSync(Watched)
+
+const partOf = ({ changes, epoch, revision }: Revision): Part => {
+  const id = eventIdOf({ index: revision, epoch })
+  return changes.length === 0 ? { id } : encode({ event: "changes", id, data: { revision, changes } })
+}
+
+/**
+ * The position from which a watch of new changes starts. The response starts with it, so that a browser can always
+ * continue from there.
+ */
+const latest = (keys: WatchedKeys): Effect.Effect<Position, QueryError, ReplicatedClient> =>
+  Stream.runHead(watchRevisions(keys, { progress: true })).pipe(
+    Effect.catchTag("ChangesCompacted", Effect.die),
+    Effect.timeoutOption(startTimeout),
+    Effect.flatMap((head) =>
+      Option.match(Option.flatten(head), {
+        onNone: () => Effect.fail(new Unavailable({ problem: "no node started the watch in time" })),
+        onSome: ({ epoch, revision }) => Effect.succeed({ index: revision, epoch }),
+      })
+    ),
+  )
+
+/** Streams the changes of keys after an event, from a revision on, or from now on. */
+const watch: (
+  keys: WatchedKeys,
+  last: Position | undefined,
+  revision: number | undefined,
+) => Effect.Effect<HttpServerResponse, QueryError, ReplicatedClient> = Effect.fnUntraced(
+  function* (keys, last, revision) {
+    const client = yield* ReplicatedClient
+    const given = last ?? (revision === undefined ? undefined : { index: Math.max(revision, 1) - 1 })
+    const after = given ?? (yield* latest(keys))
+    const changes = watchRevisions(keys, { after, progress: true }).pipe(
+      Stream.map(partOf),
+      Stream.catchTag("ChangesCompacted", (error) => Stream.succeed(compacted(error))),
+      Stream.provideService(ReplicatedClient, client),
+    )
+    return respond(given === undefined ? Stream.concat(Stream.succeed({ id: eventIdOf(after) }), changes) : changes)
+  },
+)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The handlers of the HTTP API.
 
 const keyvalue = HttpApiBuilder.group(
   api,

@@ -6,12 +6,12 @@
  */
 import { Effect, Option } from "effect"
 import { HttpServerRequest } from "effect/http/HttpServerRequest"
-import type { Procedure } from "../../replicated/client/Command.ts"
+import type { Procedure } from "../../replicated/client/calls.ts"
 import { Unavailable } from "../../replicated/client/errors.ts"
 import type { ReplicatedClientService } from "../../replicated/client/ReplicatedClientService.ts"
-import { maxKeyLength } from "../../replicated/machine/Remembered.ts"
-import type { HeaderFields } from "../../replicated/wire/http.ts"
+import { maxKeyLength } from "../../replicated/machine/IdempotencyCache.ts"
 import type { ReplicaService } from "../../replicated/wire/Connection.ts"
+import type { HeaderFields } from "../../replicated/wire/http.ts"
 
 /** The IETF's draft puts the key in quotes, but most clients do not. */
 const keyOf = (headers: HeaderFields): string | undefined => headers["idempotency-key"]?.replace(/^"(.*)"$/, "$1")

@@ -12,17 +12,16 @@ import { layerProblemDetails } from "effect/http-api/HttpApiMiddleware"
 import { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../../replicated/client/ReplicatedClientService.ts"
 import type { Any } from "../../replicated/machine/Service.ts"
-import { api } from "./api.ts"
+import { api, exactLayer } from "./api.ts"
 import * as Docs from "./docs.ts"
 import * as Elsewhere from "./elsewhere.ts"
-import * as Exact from "./Exact.ts"
 import { handlers } from "./handlers.ts"
 import { keyedOnceUpgraded, type Versions } from "./idempotency.ts"
-import { Access } from "./procedures/Access.ts"
+import { Access } from "./procedures/Offer.ts"
 import * as Procedures from "./procedures/routes.ts"
 
 export type { Versions } from "./idempotency.ts"
-export { type Access, isOpen } from "./procedures/Access.ts"
+export { type Access, isOpen } from "./procedures/Offer.ts"
 
 /**
  * The maximum length of a percent-encoded name or key in a path. It exceeds what the server accepts as a request's
@@ -43,7 +42,7 @@ const routesOf = ({ own, readyMade, replica = {} }: Options, client: ReplicatedC
   Layer.mergeAll(
     HttpApiBuilder.layer(api).pipe(
       Layer.provide(handlers),
-      Layer.provide(Exact.layer),
+      Layer.provide(exactLayer),
       Layer.provide(layerProblemDetails({ includeDetails: true })),
       Layer.provide(Layer.succeed(ReplicatedClient, keyedOnceUpgraded(client, replica))),
     ),

@@ -5,15 +5,27 @@
  */
 import { STATUS_CODES } from "node:http"
 import { Schema, SchemaTransformation } from "effect"
-import * as ProblemDetails from "effect/http/ProblemDetails"
 import * as HttpApiSchema from "effect/http-api/HttpApiSchema"
+import * as ProblemDetails from "effect/http/ProblemDetails"
 import { ChangeRefused } from "../../model/Reconfiguration.ts"
 import * as client from "../../replicated/client/errors.ts"
 import { LeaseLost } from "../claims/handlers.ts"
-import * as keyvalue from "../keyvalue/errors.ts"
+import { CompareFailed, KeyWrittenTwice, LeaseNotFound } from "../keyvalue/model.ts"
 import { LimitExceeded } from "../LimitExceeded.ts"
-import { LockBusy } from "../lock/service.ts"
-import { KeyNotFound } from "./KeyNotFound.ts"
+import { LockBusy } from "../lock/LockServer.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The HTTP error for a missing key.
+
+/** The key does not exist. */
+export class KeyNotFound extends Schema.TaggedError<KeyNotFound>()("KeyNotFound", { key: Schema.String }) {
+  override get message(): string {
+    return `the key "${this.key}" does not exist: write it first`
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Errors as RFC 9457 problem details, each with its status.
 
 interface Described {
   readonly _tag: string
@@ -49,13 +61,13 @@ const problem = <E extends Described>(
 }
 
 export const limitExceeded = problem(LimitExceeded, "LimitExceeded", 400, "A limit is exceeded")
-export const keyWrittenTwice = problem(keyvalue.KeyWrittenTwice, "KeyWrittenTwice", 400, "A key is written twice")
+export const keyWrittenTwice = problem(KeyWrittenTwice, "KeyWrittenTwice", 400, "A key is written twice")
 export const keyNotFound = problem(KeyNotFound, "KeyNotFound", 404, "The key is absent")
-export const leaseNotFound = problem(keyvalue.LeaseNotFound, "LeaseNotFound", 404, "The lease is absent")
+export const leaseNotFound = problem(LeaseNotFound, "LeaseNotFound", 404, "The lease is absent")
 export const lockBusy = problem(LockBusy, "LockBusy", 409, "The lock is held")
 export const changeRefused = problem(ChangeRefused, "ChangeRefused", 409, "The change is refused")
 export const leaseLost = problem(LeaseLost, "LeaseLost", 410, "The claim is over")
-export const compareFailed = problem(keyvalue.CompareFailed, "CompareFailed", 412, "The key is not as expected")
+export const compareFailed = problem(CompareFailed, "CompareFailed", 412, "The key is not as expected")
 
 /** The errors of writes. */
 export const ofWrites = [limitExceeded, keyWrittenTwice, leaseNotFound] as const

@@ -3,16 +3,18 @@
  *
  * @module
  */
-import { Clock, Option } from "effect"
+import { Clock, Option, Stream } from "effect"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Table from "../../model/Table.ts"
-import { TimeLimit } from "../../replicated/machine/TimeLimit.ts"
+import type { WatchError } from "../../replicated/client/errors.ts"
+import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
+import type { WatchOptions } from "../../replicated/client/TypedClient.ts"
+import { TimeLimit } from "../../replicated/machine/annotations.ts"
 import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
 import { freshId, keepAlive } from "../Leases.ts"
 import { check, noRoom, timeToLive } from "../LimitExceeded.ts"
-import { CompareFailed, LeaseNotFound } from "./errors.ts"
 import { checkGrant, checkPut, checkWrites, entriesOfRange, lengthOfFound, partsOfTransaction } from "./limits.ts"
-import { Change, committedAt, keyOf, uncommitted } from "./model.ts"
+import { Change, committedAt, CompareFailed, keyOf, LeaseNotFound, uncommitted } from "./model.ts"
 import {
   CompareAndSwap,
   Delete,
@@ -25,7 +27,7 @@ import {
   Revoke,
   Transact,
 } from "./procedures.ts"
-import { range } from "./range.ts"
+import { type Keys, range } from "./range.ts"
 import { dropLease, empty, entryOf, grant, holds, leaseOf, put, remove, Store, write } from "./store.ts"
 
 /** The revision of a call's writes. */
@@ -153,3 +155,45 @@ export const KeyValue: ReplicatedService.ReplicatedService<Procedures, Store, Ch
     },
   },
 )
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Watches a key or a range of the key-value store.
+
+/** The keys to watch: a single one or a range. */
+export interface WatchedKeys extends Keys {
+  readonly key?: string | undefined
+}
+
+/** The changes of one revision. */
+export interface Revision {
+  readonly revision: number
+  /** Only with `progress`. Together with the revision, it is a position that you can pass as `after` to continue. */
+  readonly epoch?: number | undefined
+  readonly changes: ReadonlyArray<Change>
+}
+
+/** A change of a key, and its revision. */
+export type Watched = Change & { readonly revision: number }
+
+/** Like `watchKeys`, but groups changes by revision. Revisions that do not change any of these keys are left out. */
+export const watchRevisions = (
+  { key, ...keys }: WatchedKeys,
+  options?: Omit<WatchOptions, "topics">,
+): Stream.Stream<Revision, WatchError, ReplicatedClient> =>
+  Stream.map(
+    KeyValue.watch({ ...options, topics: key ?? keys }),
+    ({ index: revision, ...changes }) => ({ revision, ...changes }),
+  )
+
+/**
+ * Streams the changes of these keys, each exactly once and in order, from a given revision or from now on. To miss
+ * nothing after a read, watch from the revision after the read's.
+ */
+export const watchKeys = (
+  keys: WatchedKeys,
+  options?: Omit<WatchOptions, "topics">,
+): Stream.Stream<Watched, WatchError, ReplicatedClient> =>
+  watchRevisions(keys, options).pipe(
+    Stream.map(({ changes, revision }) => changes.map((change): Watched => ({ ...change, revision }))),
+    Stream.flattenIterable,
+  )

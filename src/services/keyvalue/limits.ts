@@ -7,8 +7,7 @@ import type { Effect } from "effect"
 import * as Table from "../../model/Table.ts"
 import type { Call } from "../../replicated/ReplicatedService.ts"
 import { exceeding, type Limit, type LimitExceeded, unlessRefused } from "../LimitExceeded.ts"
-import { KeyWrittenTwice, LeaseNotFound } from "./errors.ts"
-import type { Put, Write } from "./model.ts"
+import { KeyWrittenTwice, LeaseNotFound, type Put, type Write } from "./model.ts"
 import { entryOf, leaseOf, length, lengthOf, lengthOfLease, type Store } from "./store.ts"
 
 const keyLength: Limit = {

@@ -8,9 +8,18 @@ import * as Rpc from "effect/rpc/Rpc"
 import { ReadOnly } from "../../replicated/ReplicatedService.ts"
 import { LimitExceeded } from "../LimitExceeded.ts"
 import type { Procedure } from "../Procedure.ts"
-import { CompareFailed, KeyWrittenTwice, LeaseNotFound } from "./errors.ts"
 import type { WriteRefused } from "./limits.ts"
-import { Condition, Entry, Expectation, type Put as PutPayload, putFields, Write } from "./model.ts"
+import {
+  CompareFailed,
+  Condition,
+  Entry,
+  Expectation,
+  KeyWrittenTwice,
+  LeaseNotFound,
+  type Put as PutPayload,
+  putFields,
+  Write,
+} from "./model.ts"
 import { Range as RangeResult, rangeFields, type RangeOf } from "./range.ts"
 
 const Written = Schema.Struct({ revision: Schema.Natural })

@@ -7,7 +7,7 @@ export type { Change, Claim, Claimed, Claims, Holder, Line, Standing } from "../
 export { LeaseLost } from "../claims/handlers.ts"
 export type { Holding } from "../claims/hold.ts"
 export { type LockError, LockServer, type Options } from "./LockServer.ts"
-export { type Acquisition, type Held, LockBusy, type Procedures } from "./service.ts"
+export { type Acquisition, type Held, LockBusy, type Procedures } from "./LockServer.ts"
 export type { Lease, Leases } from "../Leases.ts"
 export { LimitExceeded } from "../LimitExceeded.ts"
 export type { PayloadSchema, Procedure } from "../Procedure.ts"

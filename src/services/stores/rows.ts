@@ -4,8 +4,10 @@
  *
  * @module
  */
-import { Iterable, Option } from "effect"
+import { Duration, Effect, Formatter, Iterable, Option, Schema, SchemaTransformation } from "effect"
 import * as Table from "../../model/Table.ts"
+import { ReplicatedService } from "../../replicated/mod.ts"
+import { isWithin, maxDepth } from "../../replicated/wire/Depth.ts"
 
 /**
  * Joins texts into one key, which starts with the key of its first texts. Rows and calls contain such keys, and old log
@@ -37,3 +39,97 @@ export const fitting = <Row>(rows: Iterable<Row>, lengthOf: (row: Row) => number
   let length = 0
   return Array.from(Iterable.takeWhile(rows, (row, index) => (length += lengthOf(row)) <= answerLength || index === 0))
 }
+
+// ---------------------------------------------------------------------------------------------------------------------
+// What workflows and queues share in counting their work.
+
+/** The names that one answer counts. Each takes a few searches per state. */
+const namesAtOnce = 200
+
+/** The names for one answer, and the one after which the next answer starts. */
+export const pageOfNames = (
+  all: Iterable<string>,
+): { readonly names: ReadonlyArray<string>; readonly next: string | null } => {
+  const names = Array.from(Iterable.take(all, namesAtOnce))
+  return { names, next: names[namesAtOnce - 1] ?? null }
+}
+
+/** An age for a gauge, which has no `null`. */
+export const secondsOf = (ageMs: number | null): number => ageMs === null ? 0 : Math.max(ageMs, 0) / 1000
+
+// ---------------------------------------------------------------------------------------------------------------------
+// What the stores do while a node is full. Work that has begun may use a reserve, so that it can finish. Beyond that it
+// waits, or it would end the node.
+
+type Verdict = typeof ReplicatedService.unavailable | undefined
+
+/** For `whenFull`: lets in a call that makes room, or needs next to none. */
+export const letIn = (): undefined => undefined
+
+const leastReserve = 24 * 2 ** 20
+
+const within = (share: number) => (_payload: unknown, { keptBytes, mostBytes }: ReplicatedService.Fullness): Verdict =>
+  keptBytes - mostBytes < share * Math.max(mostBytes / 8, leastReserve) ? undefined : ReplicatedService.unavailable
+
+/** For a call that saves work which is under way. */
+export const fromReserve = within(1)
+
+/** For a call that hands out work which was accepted earlier. It leaves most of the reserve for saving that work. */
+export const whileReserveIsAmple = within(1 / 4)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Durations and times, as the stores send and keep them.
+
+/** Stands for an infinite duration: 35,000 years. Times that far ahead are still exact integers. */
+export const foreverMs = 2 ** 50
+
+/** A duration or a time, in whole milliseconds. */
+export const Millis = Schema.Natural.check(Schema.isLessThanOrEqualTo(foreverMs))
+
+/** Rounds up to the nearest value of `Millis`. */
+export const wholeMs = (ms: number): number => ms > 0 ? Math.min(Math.ceil(ms), foreverMs) : 0
+
+/** A duration as a value of `Millis`. */
+export const toMs = (duration: Duration.Input): number => wholeMs(Duration.toMillis(duration))
+
+/** Nobody could renew a shorter lease in time. */
+const shortestLeaseMs = 100
+
+/** Reads an option. One that is no duration is a defect. So are NaN and a negative one, which would count as 0. */
+export const msOf = (option: string, given: Duration.Input): Effect.Effect<number> => {
+  const duration = Option.getOrUndefined(Duration.fromInput(given))
+  return duration === undefined || Number.isNaN(given) || Duration.isNegative(duration)
+    ? Effect.die(new RangeError(`"${option}" is ${Formatter.format(given)}: set a duration, such as "2 minutes"`))
+    : Effect.succeed(toMs(duration))
+}
+
+/** Reads the option for a lease. One that is too short is a defect. */
+export const leaseMsOf = (option: string, lease: Duration.Input): Effect.Effect<number> =>
+  Effect.flatMap(msOf(option, lease), (ms) =>
+    ms >= shortestLeaseMs ? Effect.succeed(ms) : Effect.die(
+      new RangeError(`"${option}" is ${ms} ms, too short to renew in time: set ${shortestLeaseMs} ms or more`),
+    ))
+
+// ---------------------------------------------------------------------------------------------------------------------
+// JSON inside the JSON of a call or an answer.
+
+/** Leaves room for the levels of the payload around the value. */
+const maxLevels = maxDepth - 8
+
+/**
+ * A JSON text that travels as the value which it spells, so that it is not escaped a second time. Rows keep the text, which
+ * takes less memory than the value. A value that nests too deeply for a call travels as text.
+ */
+export const Embedded: Schema.Codec<string, string | readonly [Schema.Json]> = Schema.Union([
+  Schema.Tuple([Schema.Json]),
+  Schema.String,
+]).pipe(Schema.decodeTo(
+  Schema.String,
+  SchemaTransformation.transform<string, string | readonly [Schema.Json]>({
+    decode: (sent) => typeof sent === "string" ? sent : JSON.stringify(sent[0]),
+    encode: (text) => {
+      const value: Schema.Json = JSON.parse(text)
+      return isWithin(value, maxLevels) ? [value] : text
+    },
+  }),
+))

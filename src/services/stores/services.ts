@@ -4,11 +4,11 @@
  * @module
  */
 import type { ReplicatedService } from "../../replicated/mod.ts"
-import { Circuits } from "./circuit-breaker/service.ts"
+import { Circuits } from "./circuitBreaker.ts"
 import { Shards } from "./cluster/service.ts"
-import { Values } from "./key-value/service.ts"
+import { Values } from "./keyValue.ts"
 import { Queues } from "./queue/service.ts"
-import { RateLimits } from "./rate-limiter/service.ts"
+import { RateLimits } from "./rateLimiter.ts"
 import { Workflows } from "./workflow/service.ts"
 
 /** The services of the stores. Every deployed node runs them. Only a `Replica.layer` of your own needs this list. */

@@ -4,15 +4,98 @@
  * @module
  */
 import CRC32 from "crc-32"
-import { Effect, Layer } from "effect"
-import type { Table } from "../../model/Table.ts"
-import { ViewSource } from "../../protocols/primary-backup/viewSourceLayer.ts"
+import { Effect, Layer, Option, Schema } from "effect"
+import * as Rpc from "effect/rpc/Rpc"
+import * as RpcGroup from "effect/rpc/RpcGroup"
+import * as Table from "../../model/Table.ts"
+import { ViewSource } from "../../protocols/primary-backup/layer.ts"
+import { Ping } from "../../protocols/primary-backup/messages.ts"
+import * as Roster from "../../protocols/primary-backup/Roster.ts"
+import { maxMissedPings, nextView, type Policy } from "../../protocols/primary-backup/succession.ts"
+import { none, View } from "../../protocols/primary-backup/View.ts"
 import type { ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
-import type { ReplicatedService } from "../../replicated/ReplicatedService.ts"
-import { type Change, type Group, type Procedures, service } from "./service.ts"
+import * as ReplicatedService from "../../replicated/ReplicatedService.ts"
+import { check, type Limit, LimitExceeded, nameLength, noRoom } from "../LimitExceeded.ts"
+import type { PayloadSchema, Procedure } from "../Procedure.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The views of any number of primary/backup groups, as a replicated service.
+
+/** A server is in a view that this service has not decided. The ping was not counted. */
+export class UnknownView extends Schema.TaggedError<UnknownView>()("UnknownView", {
+  group: Schema.String,
+  view: Schema.Int,
+}) {
+  override get message(): string {
+    return `this view service has not decided view ${this.view} of the group "${this.group}": ` +
+      "give the server the group name and the view service that it had before"
+  }
+}
+
+/** The procedures of the view service. */
+export type Procedures =
+  | Procedure<"Ping", { readonly group: string; readonly ping: Ping } & Policy, View, UnknownView | LimitExceeded>
+  | Procedure<"Get", { readonly group: string }, View>
+
+// A message is plain data, so it is written as it is read.
+const PingPayload = Ping.schema as PayloadSchema<Ping>
+
+/** Counts a ping, moves to the next view if one is due, and returns the view. The first ping creates the group. */
+const PingGroup: Extract<Procedures, { readonly _tag: "Ping" }> = Rpc.make("Ping", {
+  payload: { group: Schema.String, ping: PingPayload, backups: Schema.Natural, missedPings: Schema.Int },
+  success: View,
+  error: Schema.Union([UnknownView, LimitExceeded]),
+})
+
+/** Returns the view of a group. It has the number 0 if no server has pinged yet. */
+const Get: Extract<Procedures, { readonly _tag: "Get" }> = Rpc.make("Get", {
+  payload: { group: Schema.String },
+  success: View,
+}).annotate(ReplicatedService.ReadOnly, true)
+
+const missed: Limit = { what: "missedPings", least: 1, most: maxMissedPings, cure: "change the ping interval instead" }
+
+const Change = Schema.Struct({ group: Schema.String, view: View })
+/** A group has a new view. */
+export type Change = typeof Change.Type
+
+const Group = Schema.Struct({ group: Schema.String, view: View, roster: Roster.Roster })
+/** What the service knows about a group. */
+export type Group = typeof Group.Type
+const Groups = Table.schema(Group, { key: ({ group }) => group })
+
+/** The replicated service behind `ViewService`. */
+const service: ReplicatedService.ReplicatedService<Procedures, Table.Table<Group, string>, Change> = ReplicatedService
+  .make("ViewService", {
+    rpcs: RpcGroup.make(PingGroup, Get),
+    state: Groups,
+    initial: Table.empty(Groups),
+    changes: Change,
+    topics: ({ group }) => [group],
+    // Servers that are in a view must be able to fail over.
+    whenFull: { Ping: ({ ping }, full) => ping.view > 0 ? undefined : noRoom(full) },
+    handlers: {
+      *Ping(groups, { backups, group, missedPings, ping }) {
+        yield* check(nameLength, group.length)
+        yield* check(missed, missedPings)
+        const known = Option.getOrElse(Table.get(groups, group), () => ({ view: none, roster: [] }))
+        if (ping.view > known.view.number) return yield* new UnknownView({ group, view: ping.view })
+        const roster = Roster.count(known.roster, ping, missedPings)
+        const view = nextView(known.view, ping, roster, backups) ?? known.view
+        return [Table.set(groups, { group, view, roster }), view, view === known.view ? [] : [{ group, view }]]
+      },
+      *Get(groups, { group }) {
+        return [groups, Option.getOrUndefined(Table.get(groups, group))?.view ?? none]
+      },
+    },
+  })
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The view service, and how the servers of a group use it.
 
 /** The views of groups by name. The topic of a change is the name of its group. */
-export interface ViewService extends ReplicatedService<Procedures, Table<Group, string>, Change> {
+export interface ViewService
+  extends ReplicatedService.ReplicatedService<Procedures, Table.Table<Group, string>, Change> {
   /** The views of one group, for `PrimaryBackup.layer`. The client must lead to the nodes of the view service. */
   readonly layer: (group: string) => Layer.Layer<ViewSource, never, ReplicatedClient>
   /**

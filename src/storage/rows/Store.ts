@@ -3,13 +3,148 @@
  *
  * @module
  */
-import { Effect, Result } from "effect"
+import { Effect, Result, Schema } from "effect"
+import { crc32 } from "../../internal/hashes.ts"
 import { rest } from "../../internal/time/rest.ts"
-import { type Attachment, type Interval, type Page, type RowStore, under } from "../../model/RowStore.ts"
-import type { Database } from "./Engine.ts"
-import { Garbage } from "./Garbage.ts"
-import { Importer, partsIn } from "./parts.ts"
-import { lengthOf, type Stretch, Stretches } from "./Stretches.ts"
+import {
+  type Attachment,
+  type Interval,
+  type Page,
+  type Pair,
+  type RowStore,
+  type RowStores,
+  under,
+} from "../../model/RowStore.ts"
+import type { Source } from "../../model/Text.ts"
+import type { Database, Engine, Reader } from "./Engine.ts"
+import { after, intervalOf, lengthOf, savedIn, spaceOf, type Stretch, Stretches } from "./Stretches.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Remembers where texts were removed. A removal writes only a few bytes, so by itself a database may never get round to freeing their space.
+
+/** Less garbage is left alone. */
+const minLength = 2 ** 23
+
+/** The most that one compaction should copy. The last checkpoint keeps the old files, so the disk needs that much room. */
+const maxCopied = 2 ** 27
+
+/** The bounds and the length of what was removed from a space. */
+const Removed = Schema.Struct({ first: Schema.String, last: Schema.String, length: Schema.Number })
+
+const key = "~garbage"
+const decode = Schema.decodeUnknownSync(Schema.fromJsonString(Schema.Array(Schema.Tuple([Schema.String, Removed]))))
+
+/** The garbage of an open database. */
+class Garbage {
+  private readonly spaces: Map<string, typeof Removed.Type>
+  private readonly db: Database
+
+  constructor(db: Database) {
+    const saved = db.get(key)
+    this.spaces = new Map(saved === undefined ? [] : decode(saved))
+    this.db = db
+  }
+
+  note(removed: string, itsLength: number): void {
+    const space = spaceOf(removed)
+    const { first, last, length } = this.spaces.get(space) ?? { first: removed, last: removed, length: 0 }
+    this.spaces.set(space, {
+      first: first < removed ? first : removed,
+      last: last > removed ? last : removed,
+      length: length + itsLength,
+    })
+  }
+
+  /** Forgets an interval that is at least a fifth garbage, and returns it. */
+  take(stretches: Stretches): Interval | undefined {
+    for (const [space, removed] of this.spaces) {
+      if (removed.length < minLength) continue
+      const within = stretches.within(intervalOf(removed))
+      const kept = within.reduce((sum, { length }) => sum + length, 0)
+      if (4 * removed.length < kept) continue
+      let copied = 0
+      const last = within.slice(0, -1).find(({ length }) => (copied += length) >= maxCopied)?.last
+      if (last === undefined) this.spaces.delete(space)
+      else {this.spaces.set(space, {
+          ...removed,
+          first: after(last),
+          length: Math.ceil(removed.length * (1 - copied / kept)),
+        })}
+      return intervalOf({ first: removed.first, last: last ?? removed.last })
+    }
+    return undefined
+  }
+
+  save(): void {
+    this.db.set(key, JSON.stringify([...this.spaces]))
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A checkpoint as parts of a snapshot, in a form that does not depend on the database. Each pair is a line: its key, a tab, and its
+// text. The lines of each stretch are cut into parts, and each part begins with the CRC-32 of its rest, in eight hexadecimal digits.
+
+const [partLength, digits] = [65_000, 8]
+
+const checksumOf = (text: string, index: number): string => crc32(text, index).toString(16).padStart(digits, "0")
+
+/** How many parts a stretch takes. */
+const partsIn = ({ length }: Stretch): number => Math.ceil(length / partLength)
+
+/** Reads the parts of a checkpoint, in any order. */
+class Exporter {
+  readonly reader: Reader
+  /** For each part, its stretch and the index of that stretch's first part. */
+  private readonly sources: Array<{ readonly stretch: Stretch; readonly start: number }> = []
+  private cached: { readonly stretch: Stretch; readonly text: string } | undefined
+
+  constructor(reader: Reader) {
+    this.reader = reader
+    for (const stretch of savedIn(reader)) {
+      const source = { stretch, start: this.sources.length }
+      for (let left = partsIn(stretch); left > 0; left--) this.sources.push(source)
+    }
+  }
+
+  part(index: number): string {
+    const source = this.sources[index]
+    if (source === undefined) throw new RangeError(`the checkpoint has no part ${index}`)
+    const from = (index - source.start) * partLength
+    const text = this.textOf(source.stretch).slice(from, from + partLength)
+    return checksumOf(text, index) + text
+  }
+
+  private textOf(stretch: Stretch): string {
+    if (this.cached?.stretch === stretch) return this.cached.text
+    const text = this.reader.scan(intervalOf(stretch), Infinity, false).map(([key, own]) => `${key}\t${own}\n`).join("")
+    if (text.length !== stretch.length) throw new Error("a checkpoint has other rows than it has counted")
+    this.cached = { stretch, text }
+    return text
+  }
+}
+
+/** Turns parts back into pairs. */
+class Importer {
+  private index = 0
+  private unfinished = ""
+
+  /** The pairs that end in the next part. Throws if that is damaged, or out of its turn. */
+  take(part: string): ReadonlyArray<Pair> {
+    const text = part.slice(digits)
+    if (!part.startsWith(checksumOf(text, this.index++))) throw new Error(`part ${this.index} of its rows is damaged`)
+    const end = text.lastIndexOf("\n")
+    const lines = end < 0 ? [] : (this.unfinished + text.slice(0, end)).split("\n")
+    this.unfinished = end < 0 ? this.unfinished + text : text.slice(end + 1)
+    return lines.map((line) => {
+      const tab = line.indexOf("\t")
+      // A key may become the bound of a stretch. As a slice, it would keep its whole part in memory.
+      return [[line[0], line.slice(1, tab)].join(""), line.slice(tab + 1)]
+    })
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// An open store of rows, on any engine.
 
 /** The most that remembered pages may take, roughly, in UTF-16 units. */
 const maxRemembered = 2 ** 17
@@ -152,5 +287,50 @@ export class Store implements RowStore {
       if (cause instanceof Error && !(cause instanceof RangeError)) this.failure = cause
       throw cause
     }
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The checkpoints of a disk, and who still needs them.
+
+/** The stores on an engine. */
+export class Stores implements RowStores {
+  private readonly engine: Engine
+  private readonly exporters = new Map<string, Exporter>()
+  private readonly holds = new Set<{ readonly checkpoint: string }>()
+
+  constructor(engine: Engine) {
+    this.engine = engine
+  }
+
+  open(checkpoint?: string): RowStore {
+    const db = this.engine.open(checkpoint)
+    return new Store(db, checkpoint === undefined ? [] : savedIn(db))
+  }
+
+  part(checkpoint: string, index: number): string {
+    const exporter = this.exporters.get(checkpoint) ?? new Exporter(this.engine.read(checkpoint))
+    this.exporters.set(checkpoint, exporter)
+    return exporter.part(index)
+  }
+
+  hold(checkpoint: string): () => void {
+    const hold = { checkpoint }
+    this.holds.add(hold)
+    return () => void this.holds.delete(hold)
+  }
+
+  spill(text: string): Source {
+    return this.engine.spill(text)
+  }
+
+  keepOnly(checkpoint: string | undefined): Effect.Effect<void, Error> {
+    const drop = (name: string) => {
+      if (name === checkpoint || this.holds.values().some((hold) => hold.checkpoint === name)) return Effect.void
+      this.exporters.get(name)?.reader.close()
+      this.exporters.delete(name)
+      return this.engine.delete(name)
+    }
+    return Effect.suspend(() => Effect.forEach(this.engine.checkpoints, drop, { discard: true }))
   }
 }

@@ -6,9 +6,8 @@
 import { Context, Effect, Layer } from "effect"
 import { Storage } from "../Storage.ts"
 import type { Options } from "./Directory.ts"
-import type { DirectoryRefused } from "./DirectoryRefused.ts"
-import { make } from "./serve.ts"
-import { SqliteDisk } from "./SqliteDisk.ts"
+import type { DirectoryRefused } from "./failures.ts"
+import { make, SqliteDisk } from "./serve.ts"
 
 export type { Options }
 

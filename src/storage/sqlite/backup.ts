@@ -8,12 +8,10 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { Effect } from "effect"
 import { NodeId } from "../../model/NodeId.ts"
-import type { Contents } from "../contract.ts"
-import { metaOf, open, type Refuse } from "./Directory.ts"
-import { DirectoryRefused } from "./DirectoryRefused.ts"
-import { cureOfDamage, explain, startAgain } from "./failures.ts"
+import type { Contents } from "../Storage.ts"
+import { isDatabaseLocked, metaOf, open, type Refuse, tryShare } from "./Directory.ts"
+import { cureOfDamage, DirectoryRefused, explain, startAgain } from "./failures.ts"
 import { copyInto, dataIn, type Files, filesOf, sizeOf } from "./files.ts"
-import { isDatabaseLocked, tryShare } from "./Lock.ts"
 
 /** The contents of the copy of a node's directory. */
 export interface Backup {

@@ -4,6 +4,6 @@
  * @module
  */
 export { type Backup, readBackup } from "./backup.ts"
-export { DirectoryRefused, Reason } from "./DirectoryRefused.ts"
-export { SqliteDisk, type SqliteDiskService } from "./SqliteDisk.ts"
+export { DirectoryRefused, Reason } from "./failures.ts"
+export { SqliteDisk, type SqliteDiskService } from "./serve.ts"
 export * as SqliteStorage from "./SqliteStorage.ts"

@@ -4,19 +4,45 @@
  * @module
  */
 import { writeFileSync } from "node:fs"
-import { Effect, type Scope } from "effect"
+import { Context, Effect, type Scope } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
-import { RocksEngine } from "../rows/rocksdb/RocksEngine.ts"
-import { Stores } from "../rows/Stores.ts"
-import type { Contents, StorageService, Write } from "../contract.ts"
-import { StorageError } from "../Storage.ts"
+import type { Membership } from "../../model/Membership.ts"
+import { RocksEngine } from "../rows/RocksEngine.ts"
+import { Stores } from "../rows/Store.ts"
+import { type Contents, StorageError, type StorageService, type Write } from "../Storage.ts"
 import { type Directory, open, type Options } from "./Directory.ts"
-import { DirectoryRefused } from "./DirectoryRefused.ts"
-import { cureOfDamageWhileRunning, explain, Missing } from "./failures.ts"
+import { cureOfDamageWhileRunning, DirectoryRefused, explain, Missing } from "./failures.ts"
 import { bytesIn, ownerOnly } from "./files.ts"
 import type { Guard } from "./journal/Records.ts"
 import type { Change } from "./Meta.ts"
-import type { SqliteDiskService } from "./SqliteDisk.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// What the program and the operator of a node can do with its disk, beyond the contract of Storage.
+
+/** The disk of a node, beyond the contract of Storage. */
+export interface SqliteDiskService {
+  /**
+   * Whether the disk replaced a lost one and the node has not recovered yet. Then it may have forgotten a promise, and
+   * must not vote.
+   */
+  readonly isReplaced: Effect.Effect<boolean>
+  /** Records that the node has recovered and may vote again. Makes all earlier writes durable too. */
+  readonly markWhole: Effect.Effect<void, StorageError>
+  /** The cluster's members as the disk records them; `undefined` if it has never recorded any. */
+  readonly membership: Effect.Effect<Membership | undefined>
+  /** Records the members. Makes all earlier writes durable too. */
+  readonly keepMembership: (membership: Membership) => Effect.Effect<void, StorageError>
+  /** Reads one cell without loading everything; `undefined` if there is no such cell. */
+  readonly cell: (name: string) => Effect.Effect<unknown, StorageError>
+  /** The size of the files, in bytes. */
+  readonly sizeBytes: Effect.Effect<number, StorageError>
+}
+
+/** The disk of this node. */
+export class SqliteDisk extends Context.Service<SqliteDisk, SqliteDiskService>()("@synod/synod/storage/SqliteDisk") {}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Serves an open directory as the disk of a node.
 
 /** Both services over one open directory. */
 export interface OpenDisk {

@@ -5,10 +5,10 @@
  * @module
  */
 import { Cause, Clock, Deferred, Effect, Exit, Option, Random, References, type Scope } from "effect"
-import { Fault, Schedule } from "../faults/mod.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { majority } from "../../model/Quorum.ts"
 import { withoutTwin } from "../../model/twin.ts"
+import { Fault, Schedule } from "../faults/mod.ts"
 import { Events } from "../simulation/Events.ts"
 import { Nemesis, Simulation } from "../simulation/mod.ts"
 import type { Plan } from "./Plan.ts"

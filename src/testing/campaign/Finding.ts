@@ -4,8 +4,8 @@
  * @module
  */
 import { Effect } from "effect"
-import { Schedule } from "../faults/mod.ts"
 import { fromEntries, Trace } from "../../trace/mod.ts"
+import { Schedule } from "../faults/mod.ts"
 import { live } from "./Day.ts"
 import type { Plan } from "./Plan.ts"
 import type { ClientOperations } from "./Subject.ts"

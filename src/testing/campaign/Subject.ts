@@ -4,13 +4,15 @@
  * @module
  */
 import type { Effect, Scope } from "effect"
+import type { NodeId } from "../../model/NodeId.ts"
+import type { NetworkService } from "../../network/Network.ts"
+import type { Protocol } from "../../protocols/Protocol.ts"
+import type { StorageService } from "../../storage/Storage.ts"
+import type { Trace } from "../../trace/mod.ts"
 import type * as Draw from "../faults/Draw.ts"
 import type { FaultClass } from "../faults/Fault.ts"
 import type { Schedule } from "../faults/Schedule.ts"
-import type { NodeId } from "../../model/NodeId.ts"
-import type { Protocol } from "../../protocols/Protocol.ts"
 import type { Target } from "../simulation/Nemesis.ts"
-import type { Trace } from "../../trace/mod.ts"
 import type { Situations } from "./Situations.ts"
 import type { Judged, Violation } from "./Verdict.ts"
 
@@ -114,3 +116,12 @@ export interface ClientOperations {
 
 /** @deprecated Use `ClientOperations`. */
 export type Told = ClientOperations
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Plants bugs between nodes and their world, to check that a campaign finds them.
+
+/** Wraps the network or the disk of each node. */
+export interface Tampering {
+  readonly network?: (network: NetworkService) => NetworkService
+  readonly storage?: (storage: StorageService) => StorageService
+}

@@ -4,12 +4,11 @@
  * @module
  */
 import { Console, Effect, Exit, Queue, Schema, type Scope, Stream } from "effect"
+import * as Process from "../../internal/process/Process.ts"
 import { Schedule } from "../faults/Schedule.ts"
 import { live } from "./Day.ts"
-import { withLiars, type WrongLiars } from "./liars.ts"
-import { withNodeCount, type WrongNodeCount } from "./nodeCount.ts"
 import { plan } from "./Plan.ts"
-import * as Process from "../../internal/process/Process.ts"
+import { withLiars, withNodeCount, type WrongLiars, type WrongNodeCount } from "./sizes.ts"
 import type { Subject } from "./Subject.ts"
 import { Verdict } from "./Verdict.ts"
 

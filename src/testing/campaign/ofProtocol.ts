@@ -6,9 +6,8 @@
 import type { Protocol } from "../../protocols/Protocol.ts"
 import { ofConsensus } from "./consensus/subject.ts"
 import { ofLog } from "./log/subject.ts"
-import { ofRegister } from "./register/subject.ts"
-import type { Subject } from "./Subject.ts"
-import type { Tampering } from "./Tampering.ts"
+import { ofRegister } from "./register.ts"
+import type { Subject, Tampering } from "./Subject.ts"
 
 /** A protocol as a subject, whose days are drawn and judged by its claims. `tampering` can plant a bug. */
 export const ofProtocol = (protocol: Protocol, tampering?: Tampering): Subject => {

@@ -3,13 +3,97 @@
  *
  * @module
  */
-import { Effect } from "effect"
+import { Context, Effect, Random, Schema } from "effect"
+import { counted } from "../../internal/counted.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import * as Quorum from "../../model/Quorum.ts"
-import type { Claims } from "../../protocols/Claims.ts"
+import { type Claims, formatSizes, nearestSize } from "../../protocols/Claims.ts"
 import { oneOf } from "./chance.ts"
-import { drawNodeCountWithin } from "./nodeCount.ts"
-import type { Minority } from "./Subject.ts"
+import type { Minority, Subject } from "./Subject.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The number of nodes of a day. The seed draws it, unless the user fixes it.
+
+/** The most nodes that a day can have. */
+const maxNodes = 7
+
+/** The fewest nodes that a subject can run with, and why. */
+export interface Fewest {
+  readonly nodes: number
+  /** Completes the sentence "It needs at least 2 nodes, because …". */
+  readonly because: string
+}
+
+/** Says why a subject cannot run with this many nodes; `undefined` if it can. */
+type Objection = (nodes: number) => string | undefined
+
+/** Replaces the number of nodes that a seed has drawn. */
+const Choose = Context.Reference<(drawn: number, objection: Objection) => number>("synod/campaign/NodeCount", {
+  defaultValue: () => (drawn) => drawn,
+})
+
+/**
+ * The number of nodes of a day: the fixed one, or else one of `usual`. Repeat a number to make it more likely. A subject
+ * supports `--nodes` by calling this in its `draw`.
+ */
+export const drawNodeCount = (
+  usual: readonly [number, ...ReadonlyArray<number>],
+  fewest?: Fewest,
+): Effect.Effect<number> =>
+  Effect.zipWith(
+    Choose,
+    oneOf(...usual),
+    (choose, drawn) =>
+      choose(drawn, (nodes) =>
+        fewest === undefined || nodes >= fewest.nodes
+          ? undefined
+          : `it needs at least ${fewest.nodes}, because ${fewest.because}`),
+  )
+
+/** Like `drawNodeCount`, within the sizes that a protocol claims. */
+export const drawNodeCountWithin = (
+  claims: Pick<Claims, "sizes">,
+  usual: readonly [number, ...ReadonlyArray<number>],
+): Effect.Effect<number> =>
+  Effect.zipWith(
+    Choose,
+    oneOf(...usual),
+    (choose, drawn) =>
+      choose(
+        nearestSize(claims, drawn),
+        (nodes) => nearestSize(claims, nodes) === nodes ? undefined : `it works with ${formatSizes(claims.sizes)}`,
+      ),
+  )
+
+/** A subject cannot run with this number of nodes. */
+export class WrongNodeCount extends Schema.TaggedError<WrongNodeCount>()("WrongNodeCount", {
+  subject: Schema.String,
+  nodes: Schema.Number,
+  problem: Schema.String,
+}) {
+  override get message(): string {
+    return `${this.subject} cannot run with ${counted(this.nodes, "node")}: ${this.problem}`
+  }
+}
+
+/** The same subject, with this many nodes on every day. Fails if the subject needs more, or would ignore the number. */
+export const withNodeCount: (subject: Subject, nodes: number) => Effect.Effect<Subject, WrongNodeCount> = Effect
+  .fnUntraced(function* (subject, nodes) {
+    const refuse = (problem: string) => new WrongNodeCount({ subject: subject.name, nodes, problem })
+    if (!Number.isInteger(nodes) || nodes < 1 || nodes > maxNodes) return yield* refuse(`choose 1 to ${maxNodes}`)
+    const objections: Array<string | undefined> = []
+    const probe = Effect.provideService(subject.draw, Choose, (drawn, objection) => {
+      objections.push(objection(nodes))
+      return drawn
+    })
+    yield* Random.withSeed(probe, subject.name)
+    if (objections.length === 0) return yield* refuse("it chooses its nodes itself; call drawNodeCount in its draw")
+    for (const objection of objections) if (objection !== undefined) return yield* refuse(objection)
+    return { ...subject, nodeCount: nodes, draw: Effect.provideService(subject.draw, Choose, () => nodes) }
+  })
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The number of nodes and the quorums of a day, and the faults that they allow, by the claims of its protocol.
 
 /** The sizes of a day, and what happens to the minority after its last fault. */
 export interface Sizes {
@@ -42,3 +126,43 @@ export const spareOf = (claims: Claims, { nodes, quorums }: Pick<Sizes, "nodes" 
 /** The members that must always come back with their disks: those that may lead a protocol without fail-over. */
 export const neededOf = ({ failOver, firstLeader }: Claims, members: ReadonlyArray<NodeId>): ReadonlyArray<NodeId> =>
   failOver ? [] : members.filter((_, index) => typeof firstLeader !== "number" || index === firstLeader)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Days with a fixed number of liars, whatever the subject tolerates.
+
+/** A subject cannot run with this number of liars. */
+export class WrongLiars extends Schema.TaggedError<WrongLiars>()("WrongLiars", {
+  subject: Schema.String,
+  liars: Schema.Number,
+  problem: Schema.String,
+}) {
+  override get message(): string {
+    return `${this.subject} cannot run with ${counted(this.liars, "liar")}: ${this.problem}`
+  }
+}
+
+/** The fewest nodes that can agree in spite of so many liars, as far as the subject and a day allow. */
+const enoughFor = ({ protocol }: Subject, liars: number): number => {
+  const nodes = Math.min(3 * liars + 1, maxNodes)
+  return protocol === undefined ? nodes : nearestSize(protocol, nodes)
+}
+
+/**
+ * The same subject, with this many liars on every day. If any lie and the number of nodes is not fixed yet, there are
+ * 3 × `liars` + 1 nodes. Fails if the subject's checks would judge the liars, or if no correct node is left.
+ */
+export const withLiars: (subject: Subject, liars: number) => Effect.Effect<Subject, WrongLiars | WrongNodeCount> =
+  Effect
+    .fnUntraced(function* (subject, liars) {
+      const refuse = (problem: string) => new WrongLiars({ subject: subject.name, liars, problem })
+      if (!Number.isInteger(liars) || liars < 0) return yield* refuse("choose a whole number, 0 or more")
+      if (liars === 0) return { ...subject, liarCount: 0 }
+      if (subject.takesLiars !== true) {
+        return yield* refuse(
+          "its checks would judge the liars too. Choose a log, a consensus protocol, a register, or a service on a log that bears lies",
+        )
+      }
+      const nodes = subject.nodeCount ?? enoughFor(subject, liars)
+      if (liars >= nodes) return yield* refuse(`no correct node is left among ${nodes}. Choose fewer liars`)
+      return { ...subject.nodeCount === undefined ? yield* withNodeCount(subject, nodes) : subject, liarCount: liars }
+    })

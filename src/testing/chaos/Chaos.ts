@@ -3,39 +3,182 @@
  *
  * @module
  */
+import { randomBytes } from "node:crypto"
 import { writeFileSync } from "node:fs"
-import { Clock, Effect, Fiber, Random } from "effect"
-import type { Schedule } from "../faults/mod.ts"
-import { isLie } from "../faults/Fault.ts"
-import { beginnings, liarsOf } from "../faults/Schedule.ts"
-import type { NodeId } from "../../model/NodeId.ts"
-import { bearsLies, type Claims, mostLiars } from "../../protocols/Claims.ts"
-import * as WebSocketClient from "../../replicated/client/mod.ts"
+import { Clock, Context, Effect, Fiber, Layer, Random, Result, type Scope } from "effect"
+import { counted } from "../../internal/counted.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
-import { type Cluster, clustersOf } from "./Addresses.ts"
+import type { NodeId } from "../../model/NodeId.ts"
+import { withoutTwin } from "../../model/twin.ts"
+import { bearsLies, type Claims, maxLiars } from "../../protocols/Claims.ts"
+import * as WebSocketClient from "../../replicated/client/mod.ts"
+import { ReplicatedClient, type ReplicatedClientService } from "../../replicated/mod.ts"
+import type { PublicKeys } from "../../replicated/wire/Signatories.ts"
+import { privateNameOf, publicName } from "../../serve/settings/keyFiles.ts"
+import { isLie } from "../faults/Fault.ts"
+import type { Schedule } from "../faults/mod.ts"
+import { beginnings, liarsOf } from "../faults/Schedule.ts"
+import { Addresses, type Cluster, clustersOf, freePorts, portsFrom, type PortTaken } from "./Addresses.ts"
 import * as BankLoad from "./bank/BankLoad.ts"
-import { branches } from "./bank/books.ts"
+import { branches } from "./bank/BankLoad.ts"
 import { drawAcross } from "./bank/draw.ts"
-import { draw, ofBuiltIn } from "./draw.ts"
-import type { PortTaken } from "./freePorts.ts"
-import * as Deployer from "./deployer.ts"
 import * as DeployLoad from "./DeployLoad.ts"
-import { monitor, unanswered } from "./health.ts"
+import { commandOf, everyMs, holdMs, startDeployer } from "./DeployLoad.ts"
+import { check, draw, type NotLive, ofBuiltIn } from "./draw.ts"
 import * as KeyValueLoad from "./KeyValueLoad.ts"
-import { withLies } from "./lies/draw.ts"
+import * as Liars from "./lies/Liars.ts"
+import { untold, withLies } from "./lies/Liars.ts"
 import type * as Orders from "./lies/orders.ts"
-import { untold } from "./lies/untold.ts"
+import * as Links from "./Links.ts"
 import * as LiveNemesis from "./LiveNemesis.ts"
-import { type Connect, type Counts, onlyCluster, type Start } from "./Load.ts"
+import type { Target } from "./LiveNemesis.ts"
+import * as LiveNode from "./LiveNode.ts"
+import {
+  type Connect,
+  type Counts,
+  onlyCluster,
+  overloadedMs,
+  type RunReporter,
+  type Start,
+  timeout,
+  type Urls,
+  waitUntil,
+} from "./Load.ts"
 import * as LockLoad from "./LockLoad.ts"
-import { check, type NotLive } from "./NotLive.ts"
 import * as Operator from "./operator.ts"
-import { overloadedMs, waitUntil } from "./waitUntil.ts"
-import type { RunReporter } from "./RunReporter.ts"
-import { type Options as OfNodes, startNodes } from "./startNodes.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Checks whether a cluster is healthy, by the status of its nodes and the progress of its clients.
+
+/** How many slots a healthy node may be behind, because some are always in flight. */
+const maxLag = 1000
+
+/** What is wrong with the cluster. Empty if all nodes answer, vote, follow the same leader and keep up. */
+const lacks: (monitor: ReplicatedClientService) => Effect.Effect<ReadonlyArray<string>> = Effect.fnUntraced(
+  function* ({ status }) {
+    const nodes = yield* status
+    const well = nodes.flatMap(({ status }) => Result.isSuccess(status) ? [status.success] : [])
+    const decided = Math.max(0, ...well.map(({ decided }) => decided))
+    const leaders = new Set(well.map(({ leader }) => leader))
+    const silent = nodes.filter(({ status }) => Result.isFailure(status)).map(({ address }) =>
+      `${address} does not answer`
+    )
+    const behind = well.flatMap(({ applied, leader, node, votes }) => {
+      if (leader === null) return [`${node} knows no leader`]
+      if (!votes) return [`${node} has no vote`]
+      return decided - applied > maxLag ? [`${node} is ${decided - applied} slots behind`] : []
+    })
+    return [...silent, ...behind, ...leaders.size > 1 ? ["the nodes follow different leaders"] : []]
+  },
+)
+
+/** Connects to these nodes of each cluster. Returns a check that says what is wrong with them. */
+const monitor: (
+  clusters: ReadonlyArray<ReadonlyArray<string>>,
+) => Effect.Effect<Effect.Effect<ReadonlyArray<string>>, WebSocketClient.InvalidUrls, Scope.Scope> = Effect.fnUntraced(
+  function* (clusters) {
+    const clients = yield* Effect.forEach(clusters, (urls) => Layer.build(WebSocketClient.layer({ urls, timeout })))
+    const each = Effect.forEach(clients, (client) => lacks(Context.get(client, ReplicatedClient)))
+    return Effect.map(each, (all) => all.flat())
+  },
+)
+
+/** Returns a check that names the clients that have received no answer since this call. */
+const unanswered = (progress: () => ReadonlyArray<number>): Effect.Effect<ReadonlyArray<string>> => {
+  const before = progress()
+  return Effect.sync(() =>
+    progress().flatMap((answers, client) =>
+      answers === before[client] ? [`client ${client} has received no answer`] : []
+    )
+  )
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Starts the nodes of a run, and the proxies between them.
+
+/** What the nodes run, and where. */
+interface StartNodesOptions {
+  /** The protocol of the log, as `synod serve` takes it. Default: that of a node that is not told another. */
+  readonly protocol?: string
+  /** The setting `viewService` of the nodes. Default: none. */
+  readonly viewService?: string | undefined
+  /** The keys of the nodes, and the directory with their files. Default: the nodes share a secret. */
+  readonly keys?: { readonly directory: string; readonly publicKeys: PublicKeys } | undefined
+  /** The first of the ports for nodes and proxies. Default: any that are free. */
+  readonly port?: number | undefined
+  /** The main module of the program that the nodes run: `synod`, or a program with the same command line. */
+  readonly program: string
+  /** A directory for disks and logs. */
+  readonly directory: string
+}
+
+/** Running nodes. */
+interface Nodes extends Target {
+  readonly addresses: Addresses
+  /** Where clients reach the cluster of this name. */
+  readonly urlsOf: (cluster: string) => Urls
+}
+
+/** Small, so that nodes take and send snapshots during the run. */
+const snapshotBytes = 256 * 1024
+
+/** No check judges a liar. Its own lies may well make it exit. */
+const lenient = (reporter: RunReporter): RunReporter => ({ ...reporter, violated: reporter.happened })
+
+/** Starts everything. It ends when the scope closes. */
+export const startNodes: (
+  options: StartNodesOptions & Pick<LiveNode.Options, "command">,
+  clusters: ReadonlyArray<Cluster>,
+  liars: ReadonlyArray<NodeId>,
+  reporter: RunReporter,
+) => Effect.Effect<Nodes, PortTaken, Scope.Scope> = Effect.fnUntraced(function* (options, clusters, lying, reporter) {
+  const { directory, keys, port, program, protocol, viewService } = options
+  const { count } = new Addresses(clusters, lying, 0)
+  const addresses = new Addresses(
+    clusters,
+    lying,
+    yield* port === undefined ? freePorts(count) : portsFrom(port, count),
+  )
+  const links = yield* Links.make(addresses)
+  const secret = randomBytes(32).toString("base64")
+  const envOf = (copy: NodeId) => ({
+    ...addresses.settingsOf(copy),
+    SYNOD_SNAPSHOT_BYTES: `${snapshotBytes}`,
+    ...keys === undefined ? { SYNOD_SECRET: secret } : {
+      SYNOD_PUBLIC_KEYS: `${keys.directory}/${publicName}`,
+      SYNOD_PRIVATE_KEY: `${keys.directory}/${privateNameOf(withoutTwin(copy))}`,
+    },
+    ...protocol === undefined ? {} : { SYNOD_PROTOCOL: protocol },
+    ...viewService === undefined ? {} : { SYNOD_VIEW_SERVICE: viewService },
+  })
+  const liars = yield* Liars.make({ liars: lying, links, program, directory, envOf })
+  const nodes = new Map<NodeId, LiveNode.LiveNode>()
+  for (const node of addresses.nodes) {
+    const started = yield* LiveNode.make({
+      node,
+      program,
+      directory: `${directory}/${node}`,
+      log: `${directory}/${node}.log`,
+      env: envOf(node),
+      ...options.command && { command: options.command },
+      ...lying.includes(node) ? { ...liars.processOf(node), reporter: lenient(reporter) } : { reporter },
+    })
+    nodes.set(node, started)
+  }
+  const urlsOf = (cluster: string): Urls => {
+    const own = clusters.flatMap(({ name, nodes }) => name === cluster ? nodes : [])
+    const urls = (some: ReadonlyArray<NodeId>) => some.map((node) => addresses.urlOf(node))
+    const correct = own.filter((node) => !lying.includes(node))
+    return { all: urls(own), correct: urls(correct), alone: keys === undefined ? urls(own) : [] }
+  }
+  return { nodes, links, liars, reporter, addresses, urlsOf }
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Runs a live cluster on this computer, injects faults while clients use it, and checks what the clients observed.
 
 /** The clusters to start, and how to break them. */
-export interface Options extends OfNodes {
+export interface Options extends StartNodesOptions {
   /** How many nodes a cluster has. */
   readonly nodes: number
   /** How long faults strike. */
@@ -98,7 +241,7 @@ export interface Report {
 const recoveryMs = 30_000
 
 /** The same limit if the processor is overloaded all the time. */
-const mostRecoveryMs = 300_000
+const maxRecoveryMs = 300_000
 
 /** A liar may lead when the other faults end, and by then the timeout that replaces it may have grown to this. */
 const perLiarMs = 32_000
@@ -107,7 +250,7 @@ const perLiarMs = 32_000
 const workMs = 1000
 
 /** The largest number of violations to report: one mistake may show in many places. */
-const mostViolations = 10
+const maxViolations = 10
 
 /** The number of clients. */
 const clients = 6
@@ -120,7 +263,7 @@ const services = {
   deploys: { start: DeployLoad.start, clusters: [onlyCluster] },
 } satisfies { readonly [service: string]: { readonly start: Start; readonly clusters: ReadonlyArray<string> } }
 
-const limits = { withinMs: recoveryMs, mostMs: mostRecoveryMs, overloadedMs }
+const limits = { withinMs: recoveryMs, mostMs: maxRecoveryMs, overloadedMs }
 
 /** Prints each event with the time since now, and collects violations. */
 const reporterOf = (print: Options["print"], nowMs: () => number) => {
@@ -150,7 +293,7 @@ const drawFor = Effect.fnUntraced(function* (options: Options, clusters: Readonl
   const schedule = yield* clusters.length > 1 ? drawAcross(clusters, durationMs, claimed) : draw(
     nodes,
     durationMs,
-    options.service === "deploys" ? Deployer.everyMs : changes && Operator.faultsApartMs,
+    options.service === "deploys" ? everyMs : changes && Operator.faultsApartMs,
     claimed,
   )
   return yield* withLies(schedule, { nodes, liars, durationMs, bears: claims.bears })
@@ -184,7 +327,7 @@ export const run: (options: Options) => Effect.Effect<Report, NotStarted> = Effe
 
     yield* check(schedule)
     const liars = liarsOf(schedule)
-    const depot = service === "deploys" ? { command: Deployer.commandOf(0) } : undefined
+    const depot = service === "deploys" ? { command: commandOf(0) } : undefined
     const live = yield* startNodes({ ...options, ...depot }, clusters, liars, reporter)
     const nemesis = yield* LiveNemesis.make(live)
     const { urlsOf } = live
@@ -207,11 +350,11 @@ export const run: (options: Options) => Effect.Effect<Report, NotStarted> = Effe
     const endMs = nowMs() + seconds * 1000
     const operator = options.changes &&
       (yield* Operator.start({ ...live, claims }, options.changes))
-    const deployer = depot && (yield* Deployer.start(live))
+    const deployer = depot && (yield* startDeployer(live))
     yield* nemesis.run(schedule)
     yield* Effect.sleep(Math.max(0, endMs - nowMs()))
 
-    const tolerated = bearsLies(claims) ? mostLiars(nodes) : 0
+    const tolerated = bearsLies(claims) ? maxLiars(nodes) : 0
     if (liars.length > 0 && liars.length <= tolerated) {
       yield* nemesis.heal((fault) => !isLie(fault))
       reporter.happened("only the lies go on")
@@ -227,7 +370,7 @@ export const run: (options: Options) => Effect.Effect<Report, NotStarted> = Effe
       yield* until(operator.addAll, "not every node became a member again")
     }
     const lacking = Effect.zipWith(health, unanswered(load.progress), (some, others) => [...some, ...others])
-    const withinMs = recoveryMs + (deployer === undefined ? 0 : Deployer.holdMs)
+    const withinMs = recoveryMs + (deployer === undefined ? 0 : holdMs)
     const hasRecovered = yield* until(lacking, `not recovered ${withinMs} ms after the last fault`, withinMs)
     const recoveredMs = hasRecovered ? Math.round(nowMs() - healedMs) : null
     if (hasRecovered) reporter.happened(`recovered in ${recoveredMs} ms`)
@@ -241,8 +384,8 @@ export const run: (options: Options) => Effect.Effect<Report, NotStarted> = Effe
     yield* until(health, `not recovered ${recoveryMs} ms after the restart of all nodes`)
     yield* Fiber.join(stopping)
     const verdict = yield* load.judge
-    for (const violation of verdict.violations.slice(0, mostViolations)) reporter.violated(violation)
-    const more = verdict.violations.length - mostViolations
+    for (const violation of verdict.violations.slice(0, maxViolations)) reporter.violated(violation)
+    const more = verdict.violations.length - maxViolations
     if (more > 0) reporter.violated(`and ${more} more`)
     writeFileSync(`${directory}/seen.json`, JSON.stringify(load.seen()))
     const lies = live.liars.counts()
@@ -267,3 +410,44 @@ export const run: (options: Options) => Effect.Effect<Report, NotStarted> = Effe
   },
   (effect, { seed }) => Random.withSeed(Effect.scoped(effect), seed),
 )
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Formats the result of a run.
+
+const list = (title: string, lines: ReadonlyArray<string>): ReadonlyArray<string> =>
+  lines.map((line) => `${title}${line}`)
+
+/** The total of some counts, and then each of them. */
+const tally = (noun: string, byTag: Report["faults"]): string => {
+  const counts = Object.entries(byTag).sort(([a], [b]) => a < b ? -1 : 1)
+  const total = counts.reduce((sum, [, count]) => sum + count, 0)
+  return `${counted(total, noun)}: ${counts.map(([tag, count]) => `${tag} ${count}`).join(", ")}`
+}
+
+const ofLying = ({ liars, lies, tolerated }: Lying): ReadonlyArray<string> => [
+  `${counted(liars.length, "liar")}, whom no check judges: ${liars.join(", ")}` +
+  (liars.length > tolerated ? `. This is beyond the protocol's claim: it tolerates ${tolerated || "none"}` : ""),
+  `lies told: ${counted(lies.changed, "changed message")}, ${counted(lies.resent, "replay")}, ` +
+  `${counted(lies.ofTwins, "message")} from twins, ${counted(lies.answers, "wrong answer")} to clients, ` +
+  `${counted(lies.reads, "unconfirmed read")}`,
+]
+
+/** Formats a report in a few lines. */
+export const format = (report: Report): string => {
+  const { changes, clusters, elections, faults, holds, lying, nodes, operations, recoveredMs } = report
+  const { seconds, seed, service, undecided, violations } = report
+  return [
+    `seed ${seed}: ${clusters > 1 ? `${clusters} clusters of ` : ""}${nodes} nodes, ${service}, ${seconds} s`,
+    tally("fault", faults),
+    ...changes === undefined ? [] : [tally("change", changes)],
+    ...Object.entries({ ...report.deploys }).map(([kind, count]) => `${kind}: ${counted(count, "time")}`),
+    ...lying === undefined ? [] : ofLying(lying),
+    `a node became the leader ${counted(elections, "time")}; ${
+      counted(operations.answered, "operation")
+    } answered, ${operations.refused} refused, ${operations.unknown} unknown`,
+    recoveredMs === null ? "did not recover in time" : `recovered ${recoveredMs} ms after the last fault`,
+    ...list("holds: ", holds),
+    ...list("undecided: ", undecided),
+    ...list("WRONG: ", violations),
+  ].join("\n")
+}

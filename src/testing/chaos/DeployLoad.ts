@@ -3,11 +3,12 @@
  *
  * @module
  */
-import { Effect, Fiber, Schedule } from "effect"
+import { Effect, Fiber, Schedule, type Scope } from "effect"
+import type { NodeId } from "../../model/NodeId.ts"
 import { Customers } from "../deploys/Customers.ts"
-import { onlyCluster, type Start, timeout } from "./Load.ts"
-import { outcomeOf } from "./outcome.ts"
-import * as Workers from "./Workers.ts"
+import { Rollouts } from "../deploys/Rollouts.ts"
+import { on, type Target } from "./LiveNemesis.ts"
+import { onlyCluster, outcomeOf, type Start, startWorkers, timeout } from "./Load.ts"
 
 /** Three slices, and two parts of a write set. */
 const stock = { count: 1100, padding: 500 }
@@ -27,7 +28,7 @@ export const start: Start = Effect.fnUntraced(function* (options) {
   const act = Effect.map(Effect.exit(customers.act), (exit) => outcomeOf(exit, violated))
   const look = Effect.timeout(Effect.retry(customers.look, Schedule.spaced("200 millis")), limits.mostMs)
   return {
-    ...yield* Workers.start(options, urls, alone, () => act),
+    ...yield* startWorkers(options, urls, alone, () => act),
     seen: () => customers.seen,
     judge: Effect.gen(function* () {
       yield* Fiber.interrupt(following)
@@ -37,3 +38,39 @@ export const start: Start = Effect.fnUntraced(function* (options) {
     }),
   }
 })
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Restarts live nodes with other versions of the depot.
+
+/** The average time between two deploys, and between two faults. Processes need some seconds to start and to migrate. */
+export const everyMs = 8000
+
+/** How long the others wait for a leader that was killed during a slow batch. */
+export const holdMs = 33_000
+
+/** The command of a node that runs a version. */
+export const commandOf = (version: number): ReadonlyArray<string> => ["chaos-depot", `${version}`]
+
+/** Deploys at work. */
+interface Deployer {
+  /** How often each kind of deploy has begun. */
+  readonly deploys: { readonly [kind: string]: number }
+  /** Ends with a version that has every migration, on all nodes. */
+  readonly finish: Effect.Effect<void>
+}
+
+/** Starts the deploys. */
+export const startDeployer: (target: Target) => Effect.Effect<Deployer, never, Scope.Scope> = Effect.fnUntraced(
+  function* (target) {
+    const [rollouts, nodes] = [new Rollouts(), [...target.nodes.keys()]]
+    const deploys: Record<string, number> = {}
+    const reached = (kind: string) => void (deploys[kind] = (deploys[kind] ?? 0) + 1)
+    const install = (node: NodeId, version: number) => {
+      target.reporter.happened(`${node} gets version ${version}`)
+      return on(target, node).restartWith(commandOf(version))
+    }
+    const fiber = yield* Effect.forkScoped(rollouts.run({ nodes, everyMs, install, reached }))
+    const last = Effect.forEach(nodes, (node) => install(node, rollouts.final), { discard: true })
+    return { deploys, finish: Effect.andThen(Fiber.interrupt(fiber), last) }
+  },
+)

@@ -3,16 +3,180 @@
  *
  * @module
  */
-import { Clock, Effect, Exit, Fiber, Random, Stream } from "effect"
-import { type Models, Recorder } from "../checking/mod.ts"
-import { type Expectation, KeyValue, watchKeys } from "../../services/keyvalue/mod.ts"
+import { Cause, Clock, Effect, Exit, Fiber, Random, Stream } from "effect"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
-import { type Account, uncontradicted } from "./contradictions.ts"
-import { judge } from "./keyValueVerdict.ts"
-import { onlyCluster, type Start, timeout, together } from "./Load.ts"
-import { type Failure, outcomeOf } from "./outcome.ts"
-import { agree } from "./replicas.ts"
-import * as Workers from "./Workers.ts"
+import type { InvalidUrls } from "../../replicated/client/mod.ts"
+import { type Entry, type Expectation, KeyValue, watchKeys } from "../../services/keyvalue/mod.ts"
+import { format, History, Linearizability, Models, Recorder, RestartHistory, SessionHistory } from "../checking/mod.ts"
+import {
+  type Connect,
+  type Failure,
+  onlyCluster,
+  outcomeOf,
+  type Start,
+  startWorkers,
+  timeout,
+  together,
+  type Verdict,
+} from "./Load.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Checks the keys and revisions in the store's answers. The check of linearizability looks only at values.
+
+/** What an answer or a watch has said about one write. No two writes have the same value. */
+type Account = Pick<Entry, "value"> & Partial<Entry>
+
+/** Checks that all accounts of a write agree, as far as they overlap. */
+export const uncontradicted = (accounts: ReadonlyArray<Account>): Verdict => {
+  const said = new Map<string, unknown>()
+  const violations = accounts.flatMap(({ value, ...fields }) =>
+    Object.entries(fields).flatMap(([field, now]) => {
+      const subject = `the ${field} of the write of "${value}"`
+      if (!said.has(subject)) said.set(subject, now)
+      return said.get(subject) === now ? [] : [`${subject} was reported as ${said.get(subject)} and as ${now}`]
+    })
+  )
+  return { holds: violations.length === 0 ? ["all answers about a write agree"] : [], violations, undecided: [] }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Checks whether all nodes hold the same data.
+
+/** How long the last node may take to catch up. */
+const catchUpTimeout = "20 seconds"
+
+/** How often to compare the nodes. */
+const interval = "200 millis"
+
+/** Everything that one node holds under a prefix, as a single text. If the node does not answer, returns the error. */
+const heldBy = (connect: Connect, url: string, prefix: string) =>
+  Effect.gen(function* () {
+    const { Range } = yield* KeyValue.stale
+    const texts: Array<string> = []
+    let from: string | null = prefix
+    while (from !== null) {
+      const { value }: { readonly value: { readonly entries: ReadonlyArray<Entry>; readonly next: string | null } } =
+        yield* Range({ prefix, from })
+      texts.push(...value.entries.map((entry) => JSON.stringify(entry)))
+      from = value.next
+    }
+    return texts.join("\n")
+  }).pipe(
+    Effect.provide(connect([url], timeout)),
+    Effect.catchTag(["LimitExceeded", "Rejected", "TokenRefused", "Unavailable"], ({ message }) =>
+      Effect.succeed(`${url}: ${message}`)),
+  )
+
+/** Waits until all nodes hold the same data under a prefix. Returns `false` if that takes too long. */
+export const agree = (
+  connect: Connect,
+  urls: ReadonlyArray<string>,
+  prefix: string,
+): Effect.Effect<boolean, InvalidUrls> => {
+  const isSame = Effect.map(
+    Effect.forEach(urls, (url) => heldBy(connect, url, prefix)),
+    (held) => new Set(held).size === 1,
+  )
+  return Effect.repeat(Effect.delay(isSame, interval), { until: (isSame) => isSame }).pipe(
+    Effect.timeoutOrElse({ duration: catchUpTimeout, orElse: () => Effect.succeed(false) }),
+  )
+}
+
+/** The verdict on the result of `agree`. */
+export const sameData = (isSame: boolean): Verdict =>
+  isSame
+    ? { holds: ["all nodes hold the same data"], violations: [], undecided: [] }
+    : { holds: [], violations: ["the nodes hold different data, although nobody writes any more"], undecided: [] }
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Checks what the clients of the key-value store observed.
+
+type Seen = History.History<Models.KeyValueInput, Models.KeyValueOutput>
+
+/** Everything that was observed. */
+export interface Evidence {
+  readonly history: Seen
+  /** The values that the keys had after the restart of all nodes. */
+  readonly found: ReadonlyMap<string, string>
+  /** Keys that could not be read after the restart. */
+  readonly unanswered: ReadonlyArray<string>
+  /** The values written, as a watch reported them. Each value is written at most once, by one operation. */
+  readonly changes: ReadonlyArray<string>
+  /** How the watch ended. */
+  readonly watched: Exit.Exit<void, { readonly message: string }>
+  /** Whether all correct nodes held the same data in the end. */
+  readonly isSame: boolean
+}
+
+/** The time limit of the search for an order. */
+const searchMs = 60_000
+
+const linearizable = (history: Seen): Verdict => {
+  const beganMs = performance.now()
+  const verdict = Linearizability.check(Models.keyValue, history, {
+    isOver: () => performance.now() - beganMs > searchMs,
+  })
+  switch (verdict._tag) {
+    case "Linearizable":
+      return { holds: ["each key is linearizable"], violations: [], undecided: [] }
+    case "NotLinearizable":
+      return { holds: [], violations: [format(verdict)], undecided: [] }
+    case "Unknown":
+      return { holds: [], violations: [], undecided: [format(verdict)] }
+  }
+}
+
+/** The operations that write or delete a value. */
+const writes = (history: Seen) =>
+  History.operations(history).flatMap(({ endMs, input, invokedMs, outcome }) => {
+    const isDone = outcome._tag === "Returned" && (input._tag !== "CompareAndSwap" || outcome.output === true)
+    if (input._tag === "Get") return []
+    const value = input._tag === "Delete" ? null : input.value
+    return [{ name: input.name, value, invokedMs, endMs, isDone, isUnknown: outcome._tag === "Unknown" }]
+  })
+
+const durable = ({ found, history, unanswered }: Evidence): Verdict => {
+  const undecided = unanswered.length === 0 ? [] : [`no answer for ${unanswered.length} keys after the restart`]
+  const violations = RestartHistory.violations({
+    found,
+    writes: writes(history).filter(({ isDone, isUnknown, name }) => (isDone || isUnknown) && !unanswered.includes(name))
+      .map(
+        ({ endMs, invokedMs, isDone, name, value }) => ({
+          name,
+          value,
+          invokedMs,
+          acknowledgedMs: isDone ? endMs : null,
+        }),
+      ),
+  })
+  const holds = violations.length === 0 ? ["no acknowledged write was lost in the restart of all nodes"] : []
+  return { holds, violations, undecided }
+}
+
+const once = ({ changes, history, watched }: Evidence): Verdict => {
+  if (Exit.isFailure(watched)) {
+    return { holds: [], violations: [], undecided: [`the watch ended early: ${Cause.pretty(watched.cause)}`] }
+  }
+  const puts = writes(history).flatMap(({ value, ...write }) => value === null ? [] : [{ ...write, value }])
+  const valuesOf = (is: (put: typeof puts[number]) => boolean) => new Set(puts.filter(is).map(({ value }) => value))
+  const violations = SessionHistory.violations({
+    sent: valuesOf(() => true),
+    acknowledged: valuesOf(({ isDone }) => isDone),
+    refused: valuesOf(({ isDone, isUnknown }) => !isDone && !isUnknown),
+    effects: [{ seenBy: "a watch", commands: changes }],
+  })
+  return { holds: violations.length === 0 ? ["every write took effect once"] : [], violations, undecided: [] }
+}
+
+/**
+ * Checks that the history is linearizable, that acknowledged writes survived the restart, that each write took effect
+ * once, and that all nodes hold the same data.
+ */
+export const judge = (evidence: Evidence): Verdict =>
+  together([linearizable(evidence.history), durable(evidence), once(evidence), sameData(evidence.isSame)])
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Clients of the key-value store.
 
 type Input = Models.KeyValueInput
 type Output = Models.KeyValueOutput
@@ -110,7 +274,7 @@ export const start: Start = Effect.fnUntraced(function* (options) {
     Effect.provide(connect(urls, timeout)),
     Effect.forkScoped,
   )
-  const workers = yield* Workers.start(options, urls, alone, (client) =>
+  const workers = yield* startWorkers(options, urls, alone, (client) =>
     Effect.gen(function* () {
       const store = yield* KeyValue.client
       const number = drawn++

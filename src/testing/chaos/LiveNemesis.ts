@@ -4,15 +4,15 @@
  * @module
  */
 import { Clock, Effect, type Scope } from "effect"
+import { monotonicMs } from "../../internal/time/monotonicMs.ts"
+import type { NodeId } from "../../model/NodeId.ts"
 import { Fault, type Schedule } from "../faults/mod.ts"
 import { beginnings } from "../faults/Schedule.ts"
-import type { NodeId } from "../../model/NodeId.ts"
-import { monotonicMs } from "../../internal/time/monotonicMs.ts"
+import { type NotLive, refusal } from "./draw.ts"
 import type { Liars } from "./lies/Liars.ts"
+import type { Link, Links } from "./Links.ts"
 import type { End, LiveNode } from "./LiveNode.ts"
-import { type NotLive, refusal } from "./NotLive.ts"
-import type { RunReporter } from "./RunReporter.ts"
-import type { Link, Links } from "./links/Links.ts"
+import type { RunReporter } from "./Load.ts"
 
 /** The cluster that the faults strike. */
 export interface Target {

@@ -3,10 +3,61 @@
  *
  * @module
  */
-import type { Duration, Effect, Layer, Scope } from "effect"
+import { readFileSync } from "node:fs"
+import { Cause, Clock, type Duration, Effect, Exit, Fiber, Layer, Random, type Scope } from "effect"
+import { monotonicMs } from "../../internal/time/monotonicMs.ts"
+import type { NodeId } from "../../model/NodeId.ts"
 import type { InvalidUrls } from "../../replicated/client/mod.ts"
 import type { ReplicatedClient } from "../../replicated/mod.ts"
-import type { Limits } from "./waitUntil.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Waits for a condition with a time limit that does not count time in which the processor is overloaded.
+
+/** How often to check the condition. */
+const interval = "100 millis"
+
+/**
+ * In this file Linux reports how long tasks have waited for a processor since it started. Other systems do not have it.
+ */
+const pressure = "/proc/pressure/cpu"
+
+/** How long any task has waited for a processor since the computer started; 0 if the system does not report it. */
+export const overloadedMs = (): number => {
+  try {
+    return Number(/^some .*total=(\d+)/.exec(readFileSync(pressure, "utf8"))?.[1] ?? 0) / 1000
+  } catch {
+    return 0
+  }
+}
+
+/** How long to wait. */
+interface Limits {
+  /** The limit without the time in which the processor was overloaded. */
+  readonly withinMs: number
+  /** The limit with all time included. */
+  readonly mostMs: number
+  /** A clock that advances only while the processor is overloaded. */
+  readonly overloadedMs: () => number
+}
+
+/** Checks again and again until nothing is lacking. Returns what is still lacking when the time is up. */
+export const waitUntil = <E, R>(
+  lacking: Effect.Effect<ReadonlyArray<string>, E, R>,
+  { mostMs, overloadedMs, withinMs }: Limits,
+): Effect.Effect<ReadonlyArray<string>, E, R> =>
+  Effect.gen(function* () {
+    const clock = yield* Clock.Clock
+    const [beganMs, loadedMs] = [monotonicMs(clock), overloadedMs()]
+    while (true) {
+      yield* Effect.sleep(interval)
+      const lacks = yield* lacking
+      const passedMs = monotonicMs(clock) - beganMs
+      if (lacks.length === 0 || passedMs > mostMs || passedMs - (overloadedMs() - loadedMs) > withinMs) return lacks
+    }
+  })
+
+// ---------------------------------------------------------------------------------------------------------------------
+// What clients do while the cluster is broken, and how to check the answers that they received.
 
 /** Connects a client to the nodes at these addresses. `timeout` limits each call. */
 export type Connect = (
@@ -90,4 +141,126 @@ export const timeout: Duration.Input = "2 seconds"
 export const shortTimeout: Duration.Input = "500 millis"
 
 /** The longest pause of a client between two operations. */
-export const mostPauseMs = 20
+export const maxPauseMs = 20
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Clients that run one operation after another until they are stopped.
+
+/** How an operation ended. */
+type Outcome = keyof Counts
+
+/** Running clients. */
+interface Workers {
+  readonly counts: () => Counts
+  /** The number of answers received by each client that knows all nodes. */
+  readonly progress: () => ReadonlyArray<number>
+  readonly stop: Effect.Effect<void>
+}
+
+/** How long a client lives before a new one replaces it, which has to find the leader again. */
+const [leastLifeMs, maxLifeMs] = [500, 10_000]
+
+/**
+ * Starts `clients` clients that must make progress, and `further` ones that need not. `begin` connects a client anew, and
+ * returns the operation that it repeats.
+ */
+export const repeat: (
+  clients: number,
+  further: number,
+  begin: (client: number) => Effect.Effect<Effect.Effect<Outcome>, never, Scope.Scope>,
+) => Effect.Effect<Workers, never, Scope.Scope> = Effect.fnUntraced(
+  function* (clients, further, begin) {
+    const clock = yield* Clock.Clock
+    const counts = { answered: 0, refused: 0, unknown: 0 }
+    const progress = new Array<number>(clients).fill(0)
+    let isStopped = false
+
+    const life = Effect.fnUntraced(function* (client: number) {
+      const operation = yield* begin(client)
+      const endMs = monotonicMs(clock) + (yield* Random.nextBetween(leastLifeMs, maxLifeMs))
+      while (!isStopped && monotonicMs(clock) < endMs) {
+        const outcome = yield* operation
+        counts[outcome]++
+        const answers = progress[client]
+        if (outcome === "answered" && answers !== undefined) progress[client] = answers + 1
+        yield* Effect.sleep(yield* Random.nextBetween(0, maxPauseMs))
+      }
+    }, Effect.scoped)
+    const work = Effect.fnUntraced(function* (client: number) {
+      while (!isStopped) yield* life(client)
+    })
+    const fibers = yield* Effect.all(
+      Array.from({ length: clients + further }, (_, client) => Effect.forkScoped(work(client))),
+    )
+    return {
+      counts: () => ({ ...counts }),
+      progress: () => [...progress],
+      stop: Effect.suspend(() => {
+        isStopped = true
+        return Effect.forEach(fibers, Fiber.join, { discard: true })
+      }),
+    }
+  },
+)
+
+/**
+ * Starts clients that know all `urls`, and one client for each address in `alone` that knows only that node. Such a
+ * client stays when the others have found a new leader, so it notices stale answers. Each client repeats the operation.
+ */
+export const startWorkers = (
+  { clients, connect }: Options,
+  urls: ReadonlyArray<string>,
+  alone: ReadonlyArray<string>,
+  operation: (client: number) => Effect.Effect<Outcome, never, ReplicatedClient>,
+): Effect.Effect<Workers, never, Scope.Scope> =>
+  repeat(clients, alone.length, (client) => {
+    const url = alone[client - clients]
+    const layer = url === undefined ? connect(urls, timeout) : connect([url], shortTimeout)
+    // The cluster's own addresses are always valid.
+    return Effect.map(Effect.orDie(Layer.build(layer)), (context) => Effect.provideContext(operation(client), context))
+  })
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Derives the outcome of an operation from its result.
+
+/** An error with a tag and a message. */
+export interface Failure {
+  readonly _tag: string
+  readonly message: string
+}
+
+/**
+ * The outcome of an operation. An error that the callers of these services should never get is reported to `violated`,
+ * and counts as refused.
+ */
+export const outcomeOf = (exit: Exit.Exit<unknown, Failure>, violated: (violation: string) => void): Outcome => {
+  if (Exit.isSuccess(exit)) return "answered"
+  const failure = exit.cause.reasons.find(Cause.isFailReason)?.error
+  switch (failure?._tag) {
+    case "Unavailable":
+    case "TransactionAborted":
+      return "refused"
+    case "OutcomeUnknown":
+    case "SessionExpired":
+      return "unknown"
+    case undefined:
+      violated(`a client failed with a defect: ${Cause.pretty(exit.cause)}`)
+      return "unknown"
+    default:
+      violated(`a client failed with ${failure?._tag}: ${failure?.message}`)
+      return "refused"
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Receives the events of a run while the cluster is broken.
+
+/** Receives the events of a run as they happen. */
+export interface RunReporter {
+  /** Something happened that is allowed. */
+  readonly happened: (line: string) => void
+  /** Something happened that must not. */
+  readonly violated: (violation: string) => void
+  /** A node became the leader in this ballot. */
+  readonly elected: (node: NodeId, ballot: string) => void
+}

@@ -4,12 +4,10 @@
  * @module
  */
 import { Clock, Effect, Exit, Random } from "effect"
-import { LockHistory } from "../checking/mod.ts"
-import { LockServer } from "../../services/lock/mod.ts"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
-import { onlyCluster, type Start, timeout, type Verdict } from "./Load.ts"
-import { outcomeOf } from "./outcome.ts"
-import * as Workers from "./Workers.ts"
+import { LockServer } from "../../services/lock/mod.ts"
+import { LockHistory } from "../checking/mod.ts"
+import { onlyCluster, outcomeOf, type Start, startWorkers, timeout, type Verdict } from "./Load.ts"
 
 const locks = ["chaos/1", "chaos/2"]
 
@@ -25,7 +23,7 @@ const marginMs = timeToLiveMs / 10
 /** How often to check whether this process is delayed. */
 const lookMs = 50
 
-const mostHoldMs = 100
+const maxHoldMs = 100
 
 /** A time in which this process was delayed for longer than holders can tolerate. */
 interface Delay {
@@ -90,7 +88,7 @@ export const start: Start = Effect.fnUntraced(function* (options) {
         const holding = held[place]
         if (holding !== undefined) held[place] = { ...holding, toMs: nowMs() }
       })
-      const time = Effect.sleep(yield* Random.nextBetween(0, mostHoldMs))
+      const time = Effect.sleep(yield* Random.nextBetween(0, maxHoldMs))
       yield* Effect.ensuring(Effect.raceFirst(time, lost), note)
     }))
 
@@ -106,7 +104,7 @@ export const start: Start = Effect.fnUntraced(function* (options) {
       Effect.map((exit) => Exit.isSuccess(exit) ? exit.value : outcomeOf(exit, options.violated)),
     )
 
-  const workers = yield* Workers.start(
+  const workers = yield* startWorkers(
     options,
     urls,
     [],

@@ -12,9 +12,8 @@ import type { Claims } from "../../protocols/Claims.ts"
 import * as WebSocketClient from "../../replicated/client/mod.ts"
 import { Members, type ReplicatedClient } from "../../replicated/mod.ts"
 import type { Addresses } from "./Addresses.ts"
-import { timeout } from "./Load.ts"
 import type { LiveNode } from "./LiveNode.ts"
-import type { RunReporter } from "./RunReporter.ts"
+import { type RunReporter, timeout } from "./Load.ts"
 
 /** How a cluster is changed. */
 export interface Options {

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Balances } from "./models/bank.ts"
+import type { Balances } from "./models.ts"
 
 /** What clients saw of a bank whose only changes are transfers. */
 export interface BankHistory {

@@ -7,10 +7,7 @@
 import { type Budget, Meter } from "./Budget.ts"
 import type { History } from "./History.ts"
 import type { Model } from "./Model.ts"
-import { refute } from "./refute.ts"
-import { type Span, spansOf } from "./search/Precedence.ts"
-import { RealTime } from "./search/RealTime.ts"
-import { search } from "./search/Search.ts"
+import { RealTime, refute, search, type Span, spansOf } from "./search.ts"
 import type { Linearizable, NotLinearizable, Unknown } from "./Verdict.ts"
 
 /** The result of a check. */

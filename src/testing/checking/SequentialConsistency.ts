@@ -8,10 +8,7 @@
 import { type Budget, Meter } from "./Budget.ts"
 import type { History } from "./History.ts"
 import type { Model } from "./Model.ts"
-import { refute } from "./refute.ts"
-import { spansOf } from "./search/Precedence.ts"
-import { ProgramOrder } from "./search/ProgramOrder.ts"
-import { search } from "./search/Search.ts"
+import { ProgramOrder, refute, search, spansOf } from "./search.ts"
 import type { NotSequentiallyConsistent, SequentiallyConsistent, Unknown } from "./Verdict.ts"
 
 /** The result of a check. */

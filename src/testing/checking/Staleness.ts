@@ -9,7 +9,7 @@ import type { Budget } from "./Budget.ts"
 import type { History } from "./History.ts"
 import { checkSpans, type Verdict } from "./Linearizability.ts"
 import type { Model } from "./Model.ts"
-import { type Span, spansOf } from "./search/Precedence.ts"
+import { type Span, spansOf } from "./search.ts"
 
 /** The index of the first event that is not before this time. */
 const firstFrom = (history: History<unknown, unknown>, atMs: number): number => {

@@ -4,20 +4,354 @@
  *
  * @module
  */
-import { Deferred, Effect, Layer, type Scope } from "effect"
+import {
+  Cause,
+  Context,
+  Deferred,
+  Effect,
+  type Fiber,
+  Layer,
+  Queue,
+  Random,
+  Schema,
+  type Scope,
+  Semaphore,
+} from "effect"
 import { Timers } from "../../internal/time/Timers.ts"
+import { Membership } from "../../model/Membership.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { withoutTwin } from "../../model/twin.ts"
+import { Network } from "../../network/mod.ts"
+import * as Heartbeat from "../../network/websocket/Heartbeat.ts"
+import type { Admission } from "../../network/websocket/settings.ts"
+import { bearsLies } from "../../protocols/Claims.ts"
+import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import type { Transport } from "../../replicated/client/Transport.ts"
-import { Replica } from "../../replicated/mod.ts"
-import { AskStatus, type Status } from "../../replicated/wire/messages.ts"
+import { Replica, ReplicatedClient } from "../../replicated/mod.ts"
+import { AskStatus, type Request, type Status } from "../../replicated/wire/messages.ts"
+import { ByzantineModule } from "../../serve/byzantine/module.ts"
+import * as ByzantineNode from "../../serve/byzantine/node.ts"
 import type { Reach } from "../../serve/membership/lookUp.ts"
-import type { Server } from "../../serve/mod.ts"
+import { NodeIdentity } from "../../serve/membership/Members.ts"
+import { MostBytes } from "../../serve/memory.ts"
+import { Server, ServerDisk, ServerNetwork } from "../../serve/mod.ts"
+import { OwnRoutes } from "../../serve/network/routes.ts"
+import type { ServerDiskService } from "../../serve/ServerDisk.ts"
+import type { Settings } from "../../serve/settings/settings.ts"
+import { type Contents, Storage, StorageError, type StorageService } from "../../storage/mod.ts"
+import { SqliteDisk } from "../../storage/sqlite/serve.ts"
+import { NodeDown } from "../simulation/Cluster.ts"
 import { Cluster } from "../simulation/mod.ts"
-import type { PeerPort } from "./PeerPort.ts"
-import type { Outcome, Switchboard } from "./peers.ts"
-import { type Failure, Process, type Program, type Services, start } from "./Process.ts"
-import { transport } from "./transport.ts"
+import * as SimulatedKeys from "./keys.ts"
+import * as Peers from "./peers.ts"
+import type { Outcome, PeerPort, Switchboard } from "./peers.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A simulated machine's disk as the disk of a server.
+
+/** What a disk records about itself. It is a cell, so it is synced, damaged and copied with the rest. */
+const Label = Schema.Struct({ isReplaced: Schema.Boolean, membership: Schema.optionalKey(Membership) })
+type Label = typeof Label.Type
+const labelCell = "label"
+const [decode, encode] = [Schema.decodeUnknownSync(Label), Schema.encodeSync(Label)]
+
+/** The record of the cluster on a disk with these contents; `undefined` if it has none yet. */
+export const membershipOn = ({ cells }: Contents): Membership | undefined =>
+  cells.has(labelCell) ? decode(cells.get(labelCell)).membership : undefined
+
+const newId = Effect.map(Random.nextInt, (drawn) => Math.abs(drawn).toString(36))
+
+/** The disk of one process. As with a real one, one sync runs at a time, and every operation fails after the first failure. */
+export class ProcessDisk {
+  #failure: StorageError | undefined
+  readonly #storage: StorageService
+
+  constructor({ load, rows, sync, write }: StorageService) {
+    const guarded = <A>(operation: Effect.Effect<A, StorageError>) =>
+      Effect.suspend(() =>
+        this.#failure === undefined
+          ? Effect.tapError(operation, (error) => Effect.sync(() => this.#failure = error))
+          : Effect.fail(this.#failure)
+      )
+    this.#storage = { load: guarded(load), sync: Semaphore.makeUnsafe(1).withPermit(guarded(sync)), write, rows }
+  }
+
+  /** Whether the hardware has reported a failure to this process. */
+  get hasFailed(): boolean {
+    return this.#failure !== undefined
+  }
+
+  /** Reads the disk. Returns whether it is empty, and the disk for a server. */
+  get mounted(): Effect.Effect<{ readonly isEmpty: boolean; readonly disk: ServerDiskService }, StorageError> {
+    return Effect.map(this.#cell(labelCell), (cell) => {
+      const label = cell === undefined ? undefined : decode(cell)
+      const exists = () => Effect.succeed(label !== undefined)
+      const open = ({ disk }: Settings) => Layer.unwrap(this.#open(label, disk))
+      return {
+        isEmpty: label === undefined,
+        disk: {
+          format: 0,
+          exists,
+          newId,
+          open,
+          results: () => Effect.undefined,
+          freeBytes: () => Effect.succeed(Infinity),
+        },
+      }
+    })
+  }
+
+  #cell(name: string): Effect.Effect<unknown, StorageError> {
+    return Effect.map(this.#storage.load, ({ cells }) => cells.get(name))
+  }
+
+  readonly #open = Effect.fnUntraced({ self: this }, function* (found: Label | undefined, kind: Settings["disk"]) {
+    if ((found === undefined) === (kind === "existing")) {
+      const problem = `the disk is ${found === undefined ? "" : "not "}empty, and the node was started as "${kind}"`
+      return yield* new StorageError({ operation: "load", problem })
+    }
+    const { load, rows, sync, write } = this.#storage
+    let label = found ?? { isReplaced: kind === "replaced" }
+    const keep = (change: Partial<Label>) =>
+      Effect.suspend(() => {
+        label = { ...label, ...change }
+        write([{ _tag: "SetCell", cell: labelCell, value: encode(label) }])
+        return sync
+      })
+    if (found === undefined) yield* keep({})
+    const unlabelled = Effect.map(load, ({ cells, logs }) => ({
+      cells: new Map([...cells].filter(([name]) => name !== labelCell)),
+      logs,
+    }))
+    return Layer.merge(
+      Layer.succeed(Storage, { load: unlabelled, sync, write, rows, deletesCells: true }),
+      Layer.succeed(SqliteDisk, {
+        isReplaced: Effect.sync(() => label.isReplaced),
+        markWhole: keep({ isReplaced: false }),
+        membership: Effect.sync(() => label.membership),
+        keepMembership: (membership) => keep({ membership }),
+        cell: (name) => this.#cell(name),
+        sizeBytes: Effect.succeed(0),
+      }),
+    )
+  })
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A server on a simulated machine, from its start until it fails or its machine crashes.
+
+/** What a machine runs. */
+export interface Program
+  extends Pick<Server.Options, "protocols" | "services" | "singletons" | "routes" | "openRoutes"> {
+  readonly node: NodeId
+  /** The other settings, apart from the secret, the directory and the kind of disk. */
+  readonly settings: Server.Settings
+  /** Overrides references of the node, such as its memory. */
+  readonly references: Context.Context<never>
+  /** Stands between the node and its handshakes. */
+  readonly admission?: (own: Admission) => Admission
+}
+
+/** What a node provides once it serves. */
+type Services = Replica | ReplicatedClient | ReplicatedLog
+
+/** Why a process has ended by itself. */
+export interface Failure {
+  readonly error: Server.ServerFailed
+  /** Whether the node had begun to serve. */
+  readonly hadStarted: boolean
+  /** Whether its disk had reported a failure to it. */
+  readonly hasDiskFailed: boolean
+}
+
+/** The machine of a process, and its surroundings. */
+interface Host extends Pick<Peers.Party, "machine" | "isTwin" | "onHandshake"> {
+  /** Whether the machine has lost an earlier disk. */
+  readonly isReplaced: boolean
+  readonly reach: Reach
+  readonly switchboard: Peers.Switchboard
+  readonly onFailure: (failure: Failure) => Effect.Effect<void>
+}
+
+/** The process of a machine. */
+interface ProcessService {
+  /** Returns once the node serves. A node that joins waits for its cluster first. */
+  readonly started: Effect.Effect<void, Server.ServerFailed>
+  /** Runs an effect with the services of the node. Fails if the node does not serve, or ends first. */
+  readonly run: <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E | NodeDown, Exclude<R, Services>>
+}
+
+/** The process of this machine. */
+class Process extends Context.Service<Process, ProcessService>()("@synod/synod/testing/Process") {}
+
+/** The room of a node with the default heap. It is fixed, so that a test does the same on every machine. */
+const maxBytes = 800 * 2 ** 20
+
+/** Runs the server until it fails. It starts an empty disk as the manual says. */
+const serve = Effect.fnUntraced(
+  function* (program: Program, host: Host, own: ProcessDisk, serves: (services: Context.Context<Services>) => void) {
+    const { admission = (same) => same, node, references, settings, ...options } = program
+    const { isReplaced, reach, switchboard } = host
+    const wire = yield* Network
+    const { disk, isEmpty } = yield* own.mounted
+    const kind: Settings["disk"] = !isEmpty || settings.join !== undefined
+      ? "existing"
+      : isReplaced
+      ? "replaced"
+      : "new"
+    const failure = yield* Deferred.make<never, Server.ServerFailed>()
+    const onFailure = (error: Server.ServerFailed) => Effect.asVoid(Deferred.fail(failure, error))
+    const onDefect = (cause: unknown) => onFailure(new Server.ServerFailed({ cause }))
+    const peersOf = ({ cluster }: Settings) =>
+      Effect.flatMap(
+        NodeIdentity,
+        ({ admission: judge, book }) =>
+          Peers.make({ ...host, node, cluster, book, admission: admission(judge), onDefect }, wire, switchboard),
+      )
+    const served = Effect.map(
+      Effect.context<Services>(),
+      Context.pick(Replica, ReplicatedClient, ReplicatedLog, OwnRoutes),
+    )
+    const clients = Layer.effectDiscard(Effect.map(served, serves))
+    const portsOf = (checked: Settings) =>
+      Effect.succeed({
+        peers: Layer.effect(Network, peersOf(checked)),
+        clients,
+        reach,
+        reachOther: () => Effect.succeed(reach),
+        checkFree: () => Effect.void,
+      })
+    const isWary = options.protocols?.some((one) => one.name === settings.protocol && bearsLies(one)) === true
+    const credentials = isWary ? { privateKey: "unused" } : { secret: "unused" }
+    const all = { ...settings, ...credentials, node, directory: "unused", disk: kind }
+    const keysOf = ({ members }: Settings) => SimulatedKeys.ofNode(node, members.map(({ id }) => id))
+    const surroundings = Context.make(ServerDisk, disk).pipe(
+      Context.add(ServerNetwork, { portsOf, keysOf }),
+      Context.add(ByzantineModule, Effect.succeed(ByzantineNode)),
+      Context.add(MostBytes, maxBytes),
+      Context.merge(references),
+    )
+    yield* Effect.provideContext(Layer.build(Server.layer({ ...options, settings: all, onFailure })), surroundings)
+    return yield* Deferred.await(failure)
+  },
+  Effect.scoped,
+)
+
+/** Starts a process in the background. Without a program, the machine is idle. */
+const startProcess: (
+  program: Program | undefined,
+  host: Host,
+) => Effect.Effect<ProcessService, never, Network | Storage | Scope.Scope> = Effect.fnUntraced(
+  function* (program, host) {
+    const started = yield* Deferred.make<void, Server.ServerFailed>()
+    const ended = yield* Deferred.make<never, NodeDown>()
+    const down = Effect.suspend(() => Effect.fail(new NodeDown({ node: host.machine })))
+    const disk = new ProcessDisk(yield* Storage)
+    let services: Context.Context<Services> | undefined
+    const serves = (own: Context.Context<Services>) => {
+      services = own
+      Deferred.doneUnsafe(started, Effect.void)
+    }
+    const fail = Effect.fnUntraced(function* (cause: unknown) {
+      const error = cause instanceof Server.ServerFailed ? cause : new Server.ServerFailed({ cause })
+      services = undefined
+      yield* Deferred.completeWith(ended, down)
+      const hadStarted = !(yield* Deferred.fail(started, error))
+      yield* host.onFailure({ error, hadStarted, hasDiskFailed: disk.hasFailed })
+    })
+    if (program !== undefined) {
+      const life = serve(program, host, disk, serves)
+      yield* Effect.forkScoped(
+        Effect.catchCauseIf(life, (cause) => !Cause.hasInterruptsOnly(cause), (cause) => fail(Cause.squash(cause))),
+      )
+    }
+    return {
+      started: Deferred.await(started),
+      run: (effect) =>
+        Effect.suspend(() =>
+          services === undefined
+            ? down
+            : Effect.raceFirst(Effect.provideContext(effect, services), Deferred.await(ended))
+        ),
+    }
+  },
+)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The connection from a client to a simulated node. It breaks when the node stops or stays silent.
+
+/** A request, or a heartbeat that the node returns. */
+type Sent = Request | "ping"
+
+/** The time between two heartbeats, as on WebSockets. */
+const heartbeatMs = 1000
+
+/** What a connection needs from the simulated world. */
+interface World {
+  readonly timers: Timers
+  readonly fork: (effect: Effect.Effect<void>) => Fiber.Fiber<void>
+}
+
+/** A transport to one node. */
+export const transport = (
+  { on }: Pick<Cluster.Cluster<Replica, unknown>, "on">,
+  node: NodeId,
+  { fork, timers }: World,
+): Transport => ({
+  address: node,
+  connect: ({ lost, opened, responded, silent }) => {
+    // Created on the node once it listens, so that the node's own fiber reads it.
+    let sent: Queue.Queue<Sent> | undefined
+    const send = (what: Sent): void => {
+      if (sent !== undefined) Queue.offerUnsafe(sent, what)
+    }
+    let isOver = false
+    const end = () => {
+      isOver = true
+      heartbeat.stop()
+    }
+    const lose = (problem: string) => {
+      if (isOver) return
+      end()
+      lost(problem)
+    }
+    const heartbeat = Heartbeat.start(timers, heartbeatMs, {
+      beat: (silentBeats) => {
+        send("ping")
+        if (silentBeats > 0) silent()
+      },
+      silence: () => {
+        lose("it has fallen silent")
+        fiber.interruptUnsafe()
+      },
+    })
+    // Runs on the node, so a paused node reads nothing.
+    const talk = Effect.gen(function* () {
+      const { connect, identity } = yield* Replica
+      const queue = yield* Queue.unbounded<Sent>()
+      sent = queue
+      const connection = yield* Effect.acquireRelease(
+        Effect.sync(() => connect((response) => isOver ? undefined : responded(response))),
+        ({ close }) => Effect.sync(close),
+      )
+      if (!isOver) opened(node, send, identity?.())
+      while (true) {
+        const next = yield* Queue.take(queue)
+        if (next === "ping") heartbeat.heard()
+        else connection.request(next)
+      }
+    })
+    const down = Effect.sync(() => lose("it is down"))
+    const fiber = fork(Effect.catchCause(on(node)(Effect.scoped(talk)), () => down))
+    return () => {
+      end()
+      fiber.interruptUnsafe()
+    }
+  },
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Simulated machines that run the node that you deploy.
 
 /** The machines, and what they run. */
 export interface Options extends Omit<Cluster.Options<Process, never>, "layer"> {
@@ -129,7 +463,7 @@ export const make: (options: Options, boot?: Boot) => Effect.Effect<Site, never,
       programs.set(machine, program)
       return Layer.effect(
         Process,
-        start(program, {
+        startProcess(program, {
           ...{ machine, isReplaced, isTwin, reach, switchboard },
           onFailure: (failure) => onFailure(machine, failure),
           onHandshake: (to, outcome) => onHandshake?.(machine, to, outcome),

@@ -10,18 +10,164 @@ import { NodeId } from "../../model/NodeId.ts"
 import { bearsLies } from "../../protocols/Claims.ts"
 import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import { make as makeClient, ReplicatedClient } from "../../replicated/client/ReplicatedClient.ts"
-import { Machine } from "../../replicated/replica/Machine.ts"
+import type { Transport } from "../../replicated/client/Transport.ts"
+import type { Batch } from "../../replicated/machine/Batch.ts"
+import { ofJson } from "../../replicated/machine/differences.ts"
+import type { Evaluation } from "../../replicated/machine/Evaluator.ts"
+import type { Compiled } from "../../replicated/machine/Procedure.ts"
+import { StateMachine } from "../../replicated/machine/StateMachine.ts"
+import { Machine } from "../../replicated/replica/core.ts"
 import { Server } from "../../serve/mod.ts"
 import { OwnRoutes } from "../../serve/network/routes.ts"
 import { defaultName } from "../../serve/protocols.ts"
 import type { Services } from "../../serve/services.ts"
 import { Events } from "../simulation/Events.ts"
-import * as FreeRun from "../simulation/FreeRun.ts"
 import type { Cluster } from "../simulation/mod.ts"
-import { Agreement } from "./Agreement.ts"
+import { startFreeRun } from "../simulation/Run.ts"
 import * as SimulatedKeys from "./keys.ts"
-import { Neighbours } from "./Neighbours.ts"
 import * as Site from "./Site.ts"
+import { clientPortOf } from "./Site.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Checks that the replicas of a test cluster agree after every batch, where all of them run the handlers.
+// Nodes compare their digests only now and then, and
+// a test may end before a follower has applied anything. So each replica is compared with one more machine, which applies
+// a batch as soon as any replica has.
+
+/** The digests of what a batch has computed, by the words for each part. One that is unknown is `null`. */
+type Outcome = ReadonlyMap<string, number | null>
+
+/** A state machine that passes on the outcome of each valid batch. */
+const reportingTo = (report: (machine: StateMachine, batch: Batch, outcome: Outcome) => void): typeof StateMachine =>
+  class extends StateMachine {
+    override apply(...[batch, check]: Parameters<StateMachine["apply"]>): Evaluation | undefined {
+      const evaluation = super.apply(batch, check)
+      if (evaluation === undefined) return undefined
+      const exits = evaluation.answers.flatMap((answer) => answer._tag === "Answered" ? [answer.exit] : [])
+      const outcome = new Map<string, number | null>()
+      for (const [name, all] of Map.groupBy(evaluation.writeSet.published, ({ service }) => service)) {
+        outcome.set(`the changes of ${name}`, ofJson(all.map(({ changes }) => changes), undefined))
+      }
+      for (const { name, state } of this.digests()) outcome.set(`the state of ${name}`, state)
+      outcome.set("their answers", ofJson(JSON.stringify(exits), undefined))
+      report(this, batch, outcome)
+      return evaluation
+    }
+  }
+
+const causeOf = ({ entries }: Batch): string => {
+  const calls = entries.flatMap((entry) => entry._tag === "Call" ? [`${entry.service}.${entry.procedure}`] : [])
+  return calls.length === 0 ? "work that was due" : [...new Set(calls)].join(", ")
+}
+
+/** The comparison of the replicas of one cluster. */
+class Agreement {
+  /** The first difference. */
+  difference: Error | undefined
+  /** The state machine for the nodes. */
+  readonly machine: typeof StateMachine = reportingTo((replica, batch, own) => this.#compare(replica, batch, own))
+  readonly #outcomes: Array<Outcome> = []
+  #witness: StateMachine | undefined
+
+  #compare({ batches, services }: StateMachine, batch: Batch, own: Outcome): void {
+    if (this.difference !== undefined) return
+    this.#witness ??= this.#makeWitness(Array.from(services.values(), ({ service }) => service))
+    if (batches > this.#witness.batches) this.#witness.apply(batch)
+    const expected = this.#outcomes[batches - 1]
+    if (expected === undefined) throw new Error(`a replica has applied batch ${batches} before the earlier ones`)
+    const part = [...own.keys(), ...expected.keys()].find((part) =>
+      own.get(part) !== expected.get(part) && own.get(part) !== null && expected.get(part) !== null
+    )
+    if (part === undefined) return
+    this.difference = new Error(
+      `the replicas of the test cluster differ in ${part}, after ${causeOf(batch)}. A handler may depend only on its ` +
+        "state, its payload, Clock and Random: look for Date.now, Math.random, or a variable outside the state",
+    )
+  }
+
+  #makeWitness(services: ReadonlyArray<Compiled>): StateMachine {
+    const Witness = reportingTo((_machine, _batch, outcome) => this.#outcomes.push(outcome))
+    return new Witness(services, () => {}, () => {})
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Lets the clusters of one test reach each other. Each has its own site, whose nodes are known to the others as
+// `NODE.CLUSTER`.
+
+/** An open connection between two clusters. */
+interface Line {
+  readonly ends: ReadonlyArray<string>
+  readonly cut: () => void
+}
+
+const cutOff = "the test has cut it off"
+
+/** The clusters of one test. */
+class Neighbours {
+  private readonly names: ReadonlyArray<string>
+  private readonly sites = new Map<string, Site.Site>()
+  private readonly isolated = new Set<string>()
+  private readonly lines = new Set<Line>()
+
+  constructor(names: ReadonlyArray<string>) {
+    this.names = names
+  }
+
+  /** The settings by which a cluster has its name, and knows the others. */
+  settingsOf(cluster: string): Server.Settings {
+    const entryOf = (name: string) => `${name}=${["a", "b", "c"].map((node) => clientPortOf(`${node}.${name}`)).join()}`
+    const others = this.names.filter((name) => name !== cluster)
+    return others.length === 0 ? { cluster } : { cluster, clusters: others.map(entryOf).join(";") }
+  }
+
+  add(cluster: string, site: Site.Site): void {
+    this.sites.set(cluster, site)
+  }
+
+  /** Breaks the connections between a cluster and the others, and refuses new ones. */
+  isolate(cluster: string): void {
+    this.isolated.add(cluster)
+    for (const line of [...this.lines]) if (line.ends.includes(cluster)) line.cut()
+  }
+
+  heal(cluster: string): void {
+    this.isolated.delete(cluster)
+  }
+
+  /** The transport from a cluster to a node of another one, once that has started. */
+  reach(from: string, address: string): Transport | undefined {
+    const [, node = "", to = ""] = /^(\w+)\.(.+):\d+$/.exec(address) ?? []
+    const transport = this.sites.get(to)?.reach(clientPortOf(node))
+    return transport && { address, connect: this.between([from, to], transport) }
+  }
+
+  private between(ends: Line["ends"], transport: Transport): Transport["connect"] {
+    return (listener) => {
+      if (ends.some((end) => this.isolated.has(end))) {
+        listener.lost(cutOff)
+        return () => {}
+      }
+      const lost: typeof listener.lost = (problem) => {
+        if (this.lines.delete(line)) listener.lost(problem)
+      }
+      const cut = () => {
+        close()
+        lost(cutOff)
+      }
+      const line: Line = { ends, cut }
+      this.lines.add(line)
+      const close = transport.connect({ ...listener, lost })
+      return () => {
+        this.lines.delete(line)
+        close()
+      }
+    }
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A cluster for tests: the nodes that you deploy, on a network and on disks in memory, in virtual time.
 
 /** What the nodes of a test cluster run. */
 export interface TestClusterOptions
@@ -119,7 +265,7 @@ const answer = Effect.fnUntraced(function* (request: Request) {
 const isWary = ({ protocol = defaultName, protocols }: OneCluster): boolean =>
   protocols?.some((one) => one.name === protocol && bearsLies(one)) === true
 
-const start = Effect.fnUntraced(function* (
+const startTestCluster = Effect.fnUntraced(function* (
   cluster: string,
   given: OneCluster,
   neighbours: Neighbours,
@@ -185,7 +331,7 @@ const startAll = Effect.fnUntraced(function* (first: OneCluster, others: Readonl
     throw new Error(`the test has no cluster "${name}", only ${names.join(", ")}; add it to the option "others"`)
   }
   for (const [name, options] of [[firstName, first] as const, ...others]) {
-    started.set(name, yield* start(name, options, neighbours, other))
+    started.set(name, yield* startTestCluster(name, options, neighbours, other))
   }
   return other(firstName)
 })
@@ -207,7 +353,7 @@ const make = Effect.fnUntraced(function* (given: TestClusterOptions) {
   if ((yield* Events) !== undefined) {
     return yield* seed === undefined ? all : refused(`inside Simulation.run, pass "seed" to the simulation`)
   }
-  const world = FreeRun.start(seed ?? 1)
+  const world = startFreeRun(seed ?? 1)
   const cluster = yield* Effect.provideContext(all, world)
   return Context.merge(cluster, Context.pick(Clock.Clock, Scheduler.Scheduler, Random.Random, Entropy)(world))
 })

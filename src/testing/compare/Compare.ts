@@ -3,7 +3,7 @@
  *
  * @module
  */
-export { type Comparison, json, page, text } from "./Comparison.ts"
+export { type Comparison, json, page, text } from "./run.ts"
 export { InvalidComparison, type Options } from "./plan.ts"
 export { InvalidRegions, readRegions } from "./regions/read.ts"
 export type { Topology } from "./regions/Topology.ts"

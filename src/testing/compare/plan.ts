@@ -7,8 +7,7 @@ import { Effect, Schema } from "effect"
 import { bearsLies } from "../../protocols/Claims.ts"
 import type { Protocol } from "../../protocols/Protocol.ts"
 import { at } from "./at.ts"
-import { fiveRegions, lan, threeRegions } from "./regions/published.ts"
-import { keyOf, mostNodes, problemWith, type Topology } from "./regions/Topology.ts"
+import { fiveRegions, keyOf, lan, maxNodes, problemWith, threeRegions, type Topology } from "./regions/Topology.ts"
 
 /** What to compare. */
 export interface Options {
@@ -57,8 +56,8 @@ export const plan = ({ leader, nodes = 3, protocols, regions }: Options): Effect
   const twice = protocols.find(({ name }, index) => protocols.findIndex((other) => other.name === name) < index)
   if (protocols.length === 0) return refuse("there are no protocols: give at least one")
   if (twice !== undefined) return refuse(`two protocols are named "${twice.name}": rename one`)
-  if (!Number.isInteger(nodes) || nodes < 2 || nodes > mostNodes) {
-    return refuse(`the number of nodes is ${nodes}: give a whole number from 2 to ${mostNodes}`)
+  if (!Number.isInteger(nodes) || nodes < 2 || nodes > maxNodes) {
+    return refuse(`the number of nodes is ${nodes}: give a whole number from 2 to ${maxNodes}`)
   }
   const problem = regions === undefined ? undefined : problemWith(regions)
   if (problem !== undefined) return refuse(problem)

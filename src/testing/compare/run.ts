@@ -3,24 +3,83 @@
  *
  * @module
  */
-import { Array, Clock, DateTime, Effect, type FileSystem } from "effect"
+import { Array, Clock, DateTime, Effect, type FileSystem, Schema } from "effect"
 import { lazy } from "../../internal/lazy.ts"
 import type { Protocol } from "../../protocols/Protocol.ts"
-import { hasLeader } from "./cluster/start.ts"
-import type { Comparison } from "./Comparison.ts"
+import { hasLeader } from "./cluster.ts"
 import { attempt, notesOn } from "./LeftOut.ts"
 import { type InvalidComparison, type Options, type Plan, plan, sizeOf } from "./plan.ts"
-import { proposersOf } from "./proposers.ts"
 import { uniform } from "./regions/Topology.ts"
+import { html } from "./report/html.ts"
 import * as Machine from "./report/Machine.ts"
-import { conflictsSection } from "./sections/conflicts.ts"
-import { contentionSection } from "./sections/contention.ts"
-import { leaderSection } from "./sections/leader.ts"
-import { regionsSection } from "./sections/regions.ts"
-import { type Counted, summarySection } from "./sections/summary.ts"
-import { survey } from "./survey.ts"
+import {
+  type BenchReport,
+  BenchReportJson,
+  formatVersion,
+  type Machine as ReportMachine,
+  type Section,
+} from "./report/Report.ts"
+import { headText, paragraphs, suiteText } from "./report/terminal.ts"
+import {
+  conflictsSection,
+  contentionSection,
+  type Counted,
+  leaderSection,
+  regionsSection,
+  summarySection,
+} from "./sections.ts"
 import type { Timed } from "./timed.ts"
-import { costAt } from "./virtual.ts"
+import { costAt, proposersOf, survey } from "./virtual.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The result of a comparison, as text, as a page and as JSON. The last two have the format of the bench.
+
+/** Protocols side by side. */
+export interface Comparison {
+  readonly sections: ReadonlyArray<Section>
+  /** Says which protocols are left out, and why. */
+  readonly notes: ReadonlyArray<string>
+  /** The protocols that failed to commit somewhere, or that ran nowhere. */
+  readonly failed: ReadonlyArray<string>
+  readonly startedAt: DateTime.Utc
+  readonly elapsedMs: number
+  readonly quick: boolean
+  readonly machine: ReportMachine
+}
+
+/** A comparison as a suite of the bench. */
+export const suite = {
+  name: "commit-latency",
+  title: "Commit latency",
+  description: "Round trips and time of a commit, by protocol",
+}
+
+const reportOf = (
+  { elapsedMs, machine, notes, quick, sections, startedAt }: Comparison,
+  description: string = suite.description,
+): BenchReport => ({
+  formatVersion,
+  startedAt,
+  quick,
+  machine,
+  suites: [{ _tag: "Completed", ...suite, description, elapsedMs, report: { sections, notes } }],
+})
+
+/** The tables, as Markdown that reads well in a terminal. */
+export const text = (comparison: Comparison): string => {
+  const report = reportOf(comparison)
+  return paragraphs(headText(report), ...report.suites.map(suiteText))
+}
+
+/** One HTML page with the tables and plots. It has no scripts, and loads nothing. It begins with what is left out. */
+export const page = (comparison: Comparison): string =>
+  html(reportOf({ ...comparison, notes: [] }, [`${suite.description}.`, ...comparison.notes].join(" ")))
+
+/** The tables and the points of the plots, as JSON on one line. */
+export const json = (comparison: Comparison): string => Schema.encodeSync(BenchReportJson)(reportOf(comparison))
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Compares protocols: first in simulations, and then, for those that commit there, in real time.
 
 const silent = () => Effect.void
 

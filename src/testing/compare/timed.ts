@@ -5,9 +5,8 @@
  */
 import { Effect, type FileSystem } from "effect"
 import type { LeftOut } from "./LeftOut.ts"
-import { type Machines, type Measured, type Options, realTime } from "./realTime.ts"
+import { type Machines, type Measured, type Options, realTime, realTimeSection } from "./realTime.ts"
 import type { Section } from "./report/Report.ts"
-import { realTimeSection } from "./sections/realTime.ts"
 
 /** What was measured in real time. */
 export interface Timed {

@@ -5,10 +5,9 @@
  */
 import { Effect, References } from "effect"
 import { formatSizes, nearestSize, usual } from "../../protocols/Claims.ts"
-import { Client } from "./Client.ts"
 import * as Cluster from "./Cluster.ts"
-import { scenarios } from "./scenarios.ts"
-import { has, type Subject } from "./Subject.ts"
+import { has, type Subject } from "./Cluster.ts"
+import { Client, scenarios } from "./logScenarios.ts"
 import { inMemory, overWebSockets, type Transport } from "./Transport.ts"
 
 /** A test, to be registered with a test runner. */

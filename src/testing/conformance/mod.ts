@@ -5,5 +5,5 @@
  */
 export * as Conformance from "./Conformance.ts"
 export * as LogConformance from "./LogConformance.ts"
-export type { Ability, Member, Subject } from "./Subject.ts"
+export type { Ability, Member, Subject } from "./Cluster.ts"
 export { inMemory, overWebSockets, type Transport } from "./Transport.ts"

@@ -3,11 +3,160 @@
  *
  * @module
  */
+import { Schema } from "effect"
+import type * as Message from "../../role/Message.ts"
+import type { Role } from "../../role/Role.ts"
+import type { Reversals } from "./Canonical.ts"
+import type { Envelope, Event, Handled } from "./Event.ts"
 import { InvalidModel } from "./InvalidModel.ts"
-import { Pairs } from "./Pairs.ts"
+import type { Slot } from "./Layout.ts"
+import { Pairs } from "./Parts.ts"
 import type { View } from "./Property.ts"
-import { StateView } from "./StateView.ts"
 import type { Tables } from "./Tables.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Gives events and messages the types of a model's roles.
+
+// Two protocols may use the same tag, so the Schema has the last word.
+const isOf = <M extends Message.Any>({ schema, tag }: Message.Kind<M>, message: Message.Any): message is M =>
+  message._tag === tag && Schema.is(schema)(message)
+
+/** Whether an envelope holds a message of this type. */
+const carries = <M extends Message.Any>(kind: Message.Kind<M>) => (envelope: Envelope): envelope is Envelope<M> =>
+  isOf(kind, envelope.message)
+
+/** Whether the event is a completed step of this role. Its states and its message then have the role's types. */
+export const isStepOf = <State extends object, Receives extends Message.Any>(
+  event: Event,
+  role: Role<State, Receives>,
+): event is Handled<State, Receives> => event._tag === "Handled" && event.self.role === role.name
+
+/** The messages of this type that have left in an event, one for each receiver. */
+export const sentIn = <M extends Message.Any>(event: Event, kind: Message.Kind<M>): ReadonlyArray<Envelope<M>> =>
+  "sent" in event ? event.sent.filter(carries(kind)) : []
+
+/** Everything of this type that a role has emitted in an event. */
+export const emittedIn = <M extends Message.Any>(event: Event, kind: Message.Kind<M>): ReadonlyArray<M> =>
+  event._tag === "Handled" ? event.emitted.filter((emitted) => isOf(kind, emitted)) : []
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Gives predicates access to a global state.
+
+/** One view serves all states; `show` moves it to another state. */
+class StateView<H> implements View<H> {
+  private readonly tables: Tables<H>
+  private row: Int32Array = new Int32Array(0)
+  /** The places of the parts that were read since `show`, in order. */
+  read: Array<number> = []
+  /** The topics with an order in the parts that were read, and the one that the view shows reversed. See `Orders`. */
+  private topics: Array<string> = []
+  private reversed = ""
+
+  constructor(tables: Tables<H>) {
+    this.tables = tables
+  }
+
+  /** Moves the view to the state with this row. */
+  show(row: Int32Array): void {
+    this.row = row
+    this.read = []
+    this.topics = []
+    this.reversed = ""
+  }
+
+  /** Finds out whether the verdict of the predicate that has just run depends on an order. */
+  compareReversed(verdict: boolean, predicate: (view: View<H>) => boolean): void {
+    for (const topic of this.topics) {
+      this.reversed = topic
+      this.tables.parts.orders.compare(topic, verdict, () => Boolean(predicate(this)))
+    }
+  }
+
+  /** The id of a part of a state. Places in the row give local states and the history, and those behind it inboxes. */
+  part(row: Int32Array, place: number): number {
+    const { history, sites, width } = this.tables
+    if (place === history) return row[place] ?? 0
+    return (place < width ? sites.locals[row[place] ?? 0] : sites.inboxes[row[place - width] ?? 0]) ?? 0
+  }
+
+  // These are arrow functions, bound to the view, so that a predicate can destructure it.
+  readonly state = <State extends object, Receives extends Message.Any>(
+    role: Role<State, Receives>,
+    node: string,
+  ): State => {
+    const slot = this.tables.layout.slotAt.get(node)?.get(role.name)
+    if (slot === undefined) return this.refuse(`the state of ${role.name} at ${node}, which the model does not have`)
+    // A slot holds only states of its role. Roles with the same name are variants with the same kind of state.
+    return this.stateOf(slot) as State
+  }
+
+  readonly states = <State extends object, Receives extends Message.Any>(
+    role: Role<State, Receives>,
+  ): ReadonlyArray<State> => {
+    const slots = this.tables.layout.slotsOfRole.get(role.name)
+    if (slots === undefined) return this.refuse(`the states of ${role.name}, which no node of the model has`)
+    const states: Array<State> = []
+    // As in `state`.
+    for (let i = 0; i < slots.length; i++) states.push(this.stateOf(slots[i]) as State)
+    return states
+  }
+
+  get messages(): ReadonlyArray<Envelope> {
+    const { layout, parts, sites, width } = this.tables
+    for (const { index } of layout.slots) this.at(width + index)
+    const letters = sites.allLetters(this.row.subarray(0, layout.slots.length))
+    return letters
+      .flatMap((letter) => parts.letters[letter] ?? [])
+      .map(({ envelope, reversals }) => ({ ...envelope, message: this.shown(envelope.message, reversals()) }))
+  }
+
+  readonly messagesOf = <M extends Message.Any>(kind: Message.Kind<M>): ReadonlyArray<Envelope<M>> =>
+    this.messages.filter(carries(kind))
+
+  get history(): H {
+    const { histories, history } = this.tables
+    // Every row refers to an interned history. In a model without one, `H` is `undefined`.
+    return histories.values[this.at(history)] as H
+  }
+
+  readonly down = (node: string): boolean => {
+    const [slot] = this.tables.layout.slotAt.get(node)?.values() ?? []
+    if (slot === undefined) return this.refuse(`whether ${node} is down, a node that the model does not have`)
+    return this.local(slot)?.down === true
+  }
+
+  private at(place: number): number {
+    if (!this.read.includes(place)) this.read.push(place)
+    return this.part(this.row, place)
+  }
+
+  private shown<A>(value: A, reversals: Reversals<A>): A {
+    if (reversals.size === 0) return value
+    for (const topic of reversals.keys()) if (!this.topics.includes(topic)) this.topics.push(topic)
+    return reversals.get(this.reversed) ?? value
+  }
+
+  private stateOf(slot: Slot | undefined): object | undefined {
+    const local = this.local(slot)
+    return local && this.shown(local.state, local.reversals())
+  }
+
+  private local(slot: Slot | undefined) {
+    return this.tables.parts.locals[this.at(slot?.index ?? 0)]
+  }
+
+  /** The error for a property that does not fit the model. */
+  problem(problem: string): InvalidModel {
+    return new InvalidModel({ model: this.tables.layout.world.name, problem })
+  }
+
+  private refuse(what: string): never {
+    throw this.problem(`a property reads ${what}; use a role and a node of the model`)
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Evaluates a predicate on states, and remembers the results.
 
 // The first nodes of the tree: its two leaves, and its root.
 const fails = 0
@@ -15,7 +164,7 @@ const holds = 1
 const root = 2
 
 /** The tree starts afresh when it has this many branches. A breadth-first search rarely needs the old ones again. */
-const mostBranches = 100_000
+const maxBranches = 100_000
 
 /**
  * Evaluates one predicate on states. It depends only on the parts of a state that it reads, and those that it
@@ -46,7 +195,7 @@ export class Judge<H> {
 
   private learn(row: Int32Array): boolean {
     const { branches, view } = this
-    if (branches.count >= mostBranches) {
+    if (branches.count >= maxBranches) {
       branches.clear()
       this.places = [0, 0, 0]
     }

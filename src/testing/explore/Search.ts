@@ -3,17 +3,196 @@
  *
  * @module
  */
-import { Asymmetry } from "./Asymmetry.ts"
 import { InvalidModel } from "./InvalidModel.ts"
+import { Judge } from "./Judge.ts"
 import type { Model } from "./Model.ts"
 import type { Property } from "./Property.ts"
 import type { Report } from "./Report.ts"
-import { States } from "./States.ts"
-import { Successors } from "./Successors.ts"
-import { Symmetry } from "./Symmetry.ts"
+import { Successors, type Visitor } from "./Successors.ts"
+import { type Permutation, Symmetry } from "./Symmetry.ts"
 import * as Tables from "./Tables.ts"
-import { Judge } from "./Judge.ts"
-import type { Visitor } from "./Visitor.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The global states that a search has found, each with the state from which it was found.
+//
+// This is `Rows` for millions of rows of one width. It touches less memory, which is where the time goes.
+
+/** Rows lie in pages of 2^14, so that they are never copied. */
+const pageBits = 14
+const pageMask = 2 ** pageBits - 1
+
+const noPage = new Int32Array(0)
+
+/** The polynomial of a row's ids, mixed once at the end. */
+const hashOf = (ints: Int32Array, start: number, width: number): number => {
+  let hash = 0
+  for (let i = 0; i < width; i++) hash = Math.imul(hash + (ints[start + i] ?? 0), 0x9e3779b1)
+  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b)
+  return hash ^ (hash >>> 15)
+}
+
+/** Interned rows: two share an id only if all their integers are equal. */
+export class States {
+  count = 0
+  private readonly width: number = 0
+  /** Each row is followed by its parent. */
+  private readonly pages: Array<Int32Array> = []
+  /** Open addressing. The bits of `mask` hold a row's id + 1, and the others the same bits of its hash. */
+  private table = new Int32Array(2048)
+  private mask = 2047
+
+  constructor(width: number) {
+    this.width = width
+  }
+
+  get bytes(): number {
+    return 4 * this.count * (this.width + 1) + this.table.byteLength
+  }
+
+  /** The array that holds the row. */
+  page(id: number): Int32Array {
+    return this.pages[id >> pageBits] ?? noPage
+  }
+
+  /** Where in its page the row begins. */
+  start(id: number): number {
+    return (id & pageMask) * (this.width + 1)
+  }
+
+  row(id: number): Int32Array {
+    return this.page(id).subarray(this.start(id), this.start(id) + this.width)
+  }
+
+  parent(id: number): number {
+    return this.page(id)[this.start(id) + this.width] ?? 0
+  }
+
+  equals(id: number, row: Int32Array): boolean {
+    const page = this.page(id)
+    const start = this.start(id)
+    for (let i = 0, { width } = this; i < width; i++) if (page[start + i] !== row[i]) return false
+    return true
+  }
+
+  /** The id of a row. A new row gets this parent, and the previous `count` as its id. */
+  intern(row: Int32Array, parent: number): number {
+    const { mask, table } = this
+    const hash = hashOf(row, 0, this.width)
+    for (let place = hash & mask;; place = (place + 1) & mask) {
+      const entry = table[place] ?? 0
+      if (entry === 0) {
+        table[place] = (hash & ~mask) | (this.count + 1)
+        return this.append(row, parent)
+      }
+      if (((entry ^ hash) & ~mask) === 0 && this.equals((entry & mask) - 1, row)) return (entry & mask) - 1
+    }
+  }
+
+  private append(row: Int32Array, parent: number): number {
+    const { width } = this
+    const id = this.count++
+    if ((id & pageMask) === 0) this.addPage()
+    const page = this.page(id)
+    const start = this.start(id)
+    for (let i = 0; i < width; i++) page[start + i] = row[i] ?? 0
+    page[start + width] = parent
+    if (this.count * 4 > this.mask * 3) this.widen()
+    return id
+  }
+
+  private addPage(): void {
+    this.pages.push(new Int32Array((this.width + 1) << pageBits))
+  }
+
+  private widen(): void {
+    const table = this.table = new Int32Array(4 * this.table.length)
+    const mask = this.mask = 4 * this.mask + 3
+    for (let id = 0; id < this.count; id++) {
+      const hash = hashOf(this.page(id), this.start(id), this.width)
+      let place = hash & mask
+      while (table[place] !== 0) place = (place + 1) & mask
+      table[place] = (hash & ~mask) | (id + 1)
+    }
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Checks that a model treats its symmetric nodes alike. If it does not, a representative does not stand for the others.
+
+const problemOf = (what: string, { moved }: Permutation): string =>
+  `symmetry exchanges ${
+    moved.join(" and ")
+  }, but ${what} them differently; remove \`symmetry\`, or treat them alike: ` +
+  "do not single one out, sort their names, or put a name inside a longer string"
+
+/** Compares what a model does in a state with what it does in the equivalent states. */
+class Asymmetry<H> {
+  /**
+   * The problem, if the roles treat the nodes differently. It is only a warning, because it is often harmless: a role
+   * may keep a set of nodes as a sorted list.
+   */
+  ofRoles: string | undefined
+  private readonly tables: Tables.Tables<H>
+  private readonly symmetry: Symmetry<H>
+  private readonly successors: Successors<H>
+  private readonly swaps: ReadonlyArray<Permutation>
+  private readonly image: Int32Array
+  private runs = -1
+
+  constructor(tables: Tables.Tables<H>, symmetry: Symmetry<H>, successors: Successors<H>) {
+    this.tables = tables
+    this.symmetry = symmetry
+    this.successors = successors
+    this.swaps = symmetry.permutations.filter(({ moved }) => moved.length === 2)
+    this.image = new Int32Array(tables.width)
+  }
+
+  /** Throws `InvalidModel` unless the predicate has this verdict in all equivalent states. */
+  checkVerdict(judge: Judge<H>, row: Int32Array, verdict: boolean): void {
+    const differs = (by: Permutation) => judge.holds(this.symmetry.permute(by, row, this.image)) !== verdict
+    const culprit = this.symmetry.permutations.find(differs)
+    if (culprit !== undefined) this.refuse(`its ${judge.what} treats`, this.swaps.find(differs) ?? culprit)
+  }
+
+  /**
+   * Checks the transitions from a state that was just explored, or else the starts. Throws `InvalidModel` if the
+   * history treats nodes differently. Does nothing unless a handler or the history has met something new.
+   */
+  checkTransitions(row: Int32Array | undefined): void {
+    const { histories, history, parts: { orders } } = this.tables
+    if (histories.runs === this.runs || orders.matter) return
+    const nexts = this.nextRows(row)
+    for (const by of this.swaps) {
+      const expected = nexts.map((next) => this.symmetry.permute(by, next, next.slice()))
+      const actual = orders.unwatched(() => this.nextRows(row && this.symmetry.permute(by, row, this.image)))
+      if (areSame(expected, actual)) continue
+      for (const next of [...expected, ...actual]) next[history] = 0
+      // A step that changes only the history now ends where it began.
+      const stay = row === undefined ? [] : [this.image.with(history, 0)]
+      if (areSame([...expected, ...stay], [...actual, ...stay])) this.refuse("its history treats", by)
+      this.ofRoles ??= problemOf("its roles or actions treat", by)
+    }
+    this.runs = histories.runs
+  }
+
+  private nextRows(row: Int32Array | undefined): ReadonlyArray<Int32Array> {
+    const rows: Array<Int32Array> = []
+    const visitor: Visitor = { transition: (next) => rows.push(next.slice()), defect: () => {} }
+    if (row === undefined) this.successors.starts(visitor)
+    else this.successors.from(row, 0, visitor)
+    return rows
+  }
+
+  private refuse(what: string, by: Permutation): never {
+    throw new InvalidModel({ model: this.tables.layout.world.name, problem: problemOf(what, by) })
+  }
+}
+
+const areSame = (some: ReadonlyArray<Int32Array>, others: ReadonlyArray<Int32Array>): boolean =>
+  new Set(some.map(String)).symmetricDifference(new Set(others.map(String))).size === 0
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The breadth-first search through the global states.
 
 /** When a search stops. */
 export interface Limits {

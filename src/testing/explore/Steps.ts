@@ -3,14 +3,484 @@
  *
  * @module
  */
+import { Formatter } from "effect"
+import { messageOf } from "../../internal/messageOf.ts"
+import * as Address from "../../model/Address.ts"
+import { ofText } from "../../model/digest/hash.ts"
+import type { Keys } from "../../model/Keys.ts"
+import type { NodeId } from "../../model/NodeId.ts"
+import { freeze } from "../../model/storable/freeze.ts"
+import { invariant, InvariantViolation } from "../../role/invariant.ts"
+import type * as Message from "../../role/Message.ts"
 import type { Role } from "../../role/Role.ts"
-import { text } from "./Canonical.ts"
-import { Disks } from "./Disks.ts"
-import type { Chronicle } from "./Histories.ts"
+import { changedInPlace, RoleDefect, runStep } from "../../role/runStep.ts"
+import type { Output, Step } from "../../role/Step.ts"
+import { normalise, text } from "./Canonical.ts"
+import type { Envelope, Event, Stimulus } from "./Event.ts"
+import { InvalidModel } from "./InvalidModel.ts"
 import type { Layout, Slot } from "./Layout.ts"
-import type { Outcomes } from "./Outcome.ts"
-import type { Local, Parts } from "./Parts.ts"
-import { Runner } from "./Runner.ts"
+import type { History } from "./Model.ts"
+import { bytesOf, type Letter, type Local, Pairs, type Parts } from "./Parts.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The durable state of the roles of a model.
+
+/** Finds the durable part of a state, and the state of a role that restarts from its disk. */
+class Disks {
+  private readonly layout: Layout
+  private readonly parts: Parts
+
+  constructor(layout: Layout, parts: Parts) {
+    this.layout = layout
+    this.parts = parts
+  }
+
+  /** The initial state of a role with an empty disk. Throws `InvalidModel` if the role's `initial` throws. */
+  initial({ role, self }: Slot): object {
+    try {
+      return role.initial({ self, members: this.layout.members })
+    } catch (cause) {
+      const problem = messageOf(cause)
+      throw new InvalidModel({
+        model: this.layout.world.name,
+        problem: `the initial state of ${Address.format(self)} throws: ${problem}; correct its \`initial\``,
+      })
+    }
+  }
+
+  /** The state of a role that restarts from its disk, with its lazy fields kept or lost. */
+  revived({ slot, state }: Local, lazy: "kept" | "lost"): object {
+    const { durable, lazy: lazyFields } = slot.role
+    const fields = new Set(lazy === "kept" ? [...durable, ...lazyFields] : durable)
+    return {
+      ...this.initial(slot),
+      ...Object.fromEntries(Object.entries(state).filter(([key]) => fields.has(key))),
+    }
+  }
+
+  /** The durable part of a state as text: equal texts mean equal disks of the same role. */
+  durable({ role }: Slot, state: object): string {
+    const json = this.parts.codecsOf(role).state.encode(state)
+    return text(role.durable.map((field) => Object.entries(json ?? {}).find(([key]) => key === field)))
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Applies the outputs of a step to a model.
+
+/** Messages that leave, in order. `letters` holds only those to roles of the model. */
+interface Departures {
+  readonly sent: ReadonlyArray<Envelope>
+  readonly letters: ReadonlyArray<number>
+}
+
+/** The outputs of a step, grouped by kind. */
+interface Collected extends Departures {
+  /** The messages that are sent before the sync. */
+  readonly beforeSync: Departures
+  readonly emitted: ReadonlyArray<Message.Any>
+  /** The timers that are set after the step. */
+  readonly timers: ReadonlyArray<number>
+}
+
+/** The addresses that a send or a broadcast goes to. */
+const addressees = (output: Output, self: Address.Address, members: ReadonlyArray<NodeId>, parts: Parts) => {
+  if (output._tag === "Send") return [output.to]
+  if (output._tag !== "Broadcast") return []
+  return (output.among ?? members)
+    .filter((member) => output.includeSelf || member !== self.node)
+    .map((member) => Address.make(member, output.role, self.instance))
+    // A broadcast reaches only the members that have the role.
+    .filter((to) => parts.target(to) !== undefined)
+}
+
+/** Groups the outputs of a step. Throws if the role may not send, emit or set one of them. */
+const collect = (
+  { slot, timers }: Local,
+  outputs: ReadonlyArray<Output>,
+  members: ReadonlyArray<NodeId>,
+  parts: Parts,
+): Collected => {
+  const { emits, sends } = parts.codecsOf(slot.role)
+  const all = { sent: new Array<Envelope>(), letters: new Array<number>() }
+  const beforeSync = { sent: new Array<Envelope>(), letters: new Array<number>() }
+  const emitted: Array<Message.Any> = []
+  const set = new Set(timers)
+  const timer = (name: string): number => {
+    const index = slot.role.timers.indexOf(name)
+    if (index < 0) {
+      throw new Error(`${slot.role.name} has no timer ${name}; its timers are ${slot.role.timers.join(", ")}`)
+    }
+    return index
+  }
+  for (const output of outputs) {
+    switch (output._tag) {
+      case "Send":
+      case "Broadcast":
+        for (const to of addressees(output, slot.self, members, parts)) {
+          const { message } = output
+          const target = parts.target(to)
+          sends.encode(message)
+          const letters = target === undefined ? [] : [parts.letter(slot.self, target, message, sends)]
+          for (const departures of output.beforeSync ? [all, beforeSync] : [all]) {
+            departures.sent.push({ from: slot.self, to, message })
+            departures.letters.push(...letters)
+          }
+        }
+        break
+      case "Emit":
+        emits.encode(output.event)
+        emitted.push(output.event)
+        break
+      case "SetTimer":
+        set.add(timer(output.name))
+        break
+      case "CancelTimer":
+        set.delete(timer(output.name))
+        break
+      case "Become":
+        break
+    }
+  }
+  return { ...all, beforeSync, emitted, timers: Array.from(set).sort((a, b) => a - b) }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Enumerates the random draws of one step.
+
+/** The largest range of a draw whose values are all tried. */
+const largestBound = 64
+
+/** Replays a prefix of choices and then draws 0. `advance` moves on to the next combination. */
+class Script {
+  private choices: Array<number> = []
+  private bounds: Array<number> = []
+  private position = 0
+
+  draw(bound: number): number {
+    const choice = this.choices[this.position] ?? 0
+    this.choices[this.position] = choice
+    this.bounds[this.position] = bound
+    this.position++
+    return choice
+  }
+
+  /** Moves on to the next combination. Returns false if there is none. */
+  advance(): boolean {
+    this.choices.length = this.position
+    this.position = 0
+    for (;;) {
+      const last = this.choices.pop()
+      if (last === undefined) return false
+      if (last + 1 < (this.bounds[this.choices.length] ?? 0)) {
+        this.choices.push(last + 1)
+        return true
+      }
+    }
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The keys of explored nodes. Signatures and digests are symbols, not numbers (Dolev and Yao, 1983): each stands for exactly
+// one term, such as "a signs this text". A role can make the signatures of its own node only.
+
+/** A short name for a term, the same in every search. A term may hold other terms, and would soon be very long. */
+const nameOf = (term: string): string =>
+  [ofText(term), ofText(term.split("").reverse().join(""))].map((part) => (part >>> 0).toString(36)).join("-")
+
+/** The symbols of one search. */
+export class Symbols {
+  private readonly terms = new Map<string, string>()
+
+  /** The keys of a node. */
+  keysOf(node: NodeId): Keys {
+    return {
+      node,
+      sign: (text) => this.symbol(`${node}:`, text),
+      verify: (signer, text, signature) => signature === this.symbol(`${signer}:`, text),
+      digest: (text) => this.symbol("#", text),
+    }
+  }
+
+  private symbol(operator: string, text: string): string {
+    const symbol = operator + nameOf(text)
+    invariant((this.terms.get(symbol) ?? text) === text, `the explorer has given two terms the name ${symbol}`)
+    this.terms.set(symbol, text)
+    return symbol
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The possible outcomes of a role's step.
+
+/** The part of a step that remains if a crash interrupts it. */
+export interface Remains {
+  /** The letters that are sent before the sync. */
+  readonly sends: ReadonlyArray<number>
+  /** The event in which these letters leave. */
+  readonly event: number
+  /** The event in which they do not leave, because an earlier step of the batch changed the durable state. */
+  readonly held: number
+}
+
+/** One possible outcome of a step. */
+export interface Outcome {
+  /** The id of the role's local state after the step. */
+  readonly local: number
+  /** The letters sent to roles of the model, in order. */
+  readonly sends: ReadonlyArray<number>
+  readonly event: number
+  /** Whether the step changed, sent and emitted nothing. */
+  readonly idle: boolean
+  /**
+   * What remains if the node crashes before the sync. Set for every step within a batch, and for other steps only if it
+   * differs from a crash after the step.
+   */
+  readonly torn: Remains | undefined
+}
+
+/** All possible outcomes of a step, one for each combination of its random draws. */
+export interface Outcomes {
+  readonly all: ReadonlyArray<Outcome>
+  /** The problem, if the handler failed. */
+  readonly defect: string | undefined
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The events of a model, and the values of its history variable.
+
+/** Stores events under ids. */
+interface Chronicle {
+  readonly events: ReadonlyArray<Event>
+  /** Stores an event and returns its id. */
+  event(event: Event): number
+}
+
+/** Interned values of the history variable. */
+export class Histories<H> implements Chronicle {
+  readonly events: Array<Event> = []
+  readonly values: Array<H> = []
+  private readonly history: History<H> | undefined
+  private readonly ids = new Map<string, number>()
+  private readonly next = new Pairs()
+  private readonly model: string
+  private valueBytes = 0
+
+  /** The initial history has the id 0. In a model that records none it is the only one. */
+  constructor(model: string, history: History<H> | undefined) {
+    this.model = model
+    this.history = history
+    if (history !== undefined) this.value(history.initial)
+  }
+
+  get bytes(): number {
+    return this.next.bytes + this.valueBytes + 700 * this.events.length
+  }
+
+  /** A number that grows whenever a handler or `record` has run. */
+  get runs(): number {
+    return this.events.length + this.next.count
+  }
+
+  event(event: Event): number {
+    return this.events.push(event) - 1
+  }
+
+  value(value: H): number {
+    const ordered = normalise(value)
+    const key = text(ordered)
+    const id = this.ids.get(key)
+    if (id !== undefined) return id
+    this.valueBytes += bytesOf(key)
+    this.ids.set(key, this.values.length)
+    return this.values.push(ordered) - 1
+  }
+
+  /** The id of the history after this event. */
+  after(history: number, event: number): number {
+    if (this.history === undefined) return history
+    const known = this.next.get(history, event)
+    return known >= 0 ? known : this.next.add(history, event, this.record(history, event))
+  }
+
+  private record(history: number, event: number): number {
+    const value = this.values[history]
+    const happened = this.events[event]
+    if (this.history === undefined || value === undefined && history >= this.values.length || happened === undefined) {
+      return history
+    }
+    try {
+      const next = this.history.record(value as H, happened)
+      return next === value ? history : this.value(next)
+    } catch (cause) {
+      throw new InvalidModel({
+        model: this.model,
+        problem: `its history cannot record an event (${String(cause)}); ` +
+          "`record` must return numbers, strings, booleans, arrays, objects, Sets or Maps",
+      })
+    }
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Runs one step with every possible outcome.
+
+/** A step to run. */
+interface Task {
+  /** The role's local state when it takes the step. */
+  readonly local: Local
+  /**
+   * The id of the local state before the step, with its timer still set or its node still down. A step that ends in the
+   * same state was idle.
+   */
+  readonly id: number
+  readonly stimulus: Stimulus
+  /** The letter, if the stimulus is a message. */
+  readonly letter?: Letter
+  /** The role whose handler runs, for example one that takes an action. Default: the role of `local`. */
+  readonly role?: Role
+  /** Whether the step is part of a batch, so that the mailbox is not drained after it. */
+  readonly inBatch?: boolean
+}
+
+/** Runs steps, once for each combination of their random draws. */
+class Runner {
+  private readonly layout: Layout
+  private readonly parts: Parts
+  private readonly disks: Disks
+  private readonly histories: Chronicle
+  private readonly symbols = new Symbols()
+
+  constructor(layout: Layout, parts: Parts, disks: Disks, histories: Chronicle) {
+    this.layout = layout
+    this.parts = parts
+    this.disks = disks
+    this.histories = histories
+  }
+
+  /**
+   * The outcomes of a step, or the failure of its handler. Throws `InvalidModel` if it draws from too large a range.
+   */
+  run(task: Task): Outcomes {
+    const outcomes = this.runAll(task)
+    const { orders } = this.parts
+    const compare = (topic: string, change: Partial<Task>) =>
+      orders.compare(
+        topic,
+        this.effects(outcomes),
+        () => this.effects(orders.unwatched(() => this.runAll({ ...task, ...change }))),
+      )
+    for (const [topic, state] of task.local.reversals()) compare(topic, { local: { ...task.local, state } })
+    for (const [topic, message] of task.letter?.reversals() ?? []) {
+      compare(topic, { stimulus: { _tag: "Message", message } })
+    }
+    return outcomes
+  }
+
+  /** A text that is equal for steps with the same effects. */
+  private effects({ all }: Outcomes): string {
+    const { links } = this.parts
+    const queue = (letter: number) => this.layout.world.network === "ordered" ? links[letter] ?? 0 : letter
+    return all.map(({ event, local, sends }) => {
+      const happened = this.histories.events[event]
+      const emitted = happened?._tag === "Handled" ? happened.emitted : []
+      return text([local, sends.toSorted((a, b) => queue(a) - queue(b)), normalise(emitted)], Formatter.format)
+    }).sort().join()
+  }
+
+  private runAll(task: Task): Outcomes {
+    const script = new Script()
+    const all: Array<Outcome> = []
+    try {
+      do {
+        const outcome = this.once(task, script)
+        if (outcome !== undefined) all.push(outcome)
+      } while (script.advance())
+      return { all, defect: undefined }
+    } catch (cause) {
+      const inner = cause instanceof RoleDefect ? cause.cause : cause
+      if (inner instanceof InvalidModel) throw inner
+      const problem = cause instanceof RoleDefect ? cause.problem : messageOf(cause)
+      const what = inner instanceof InvariantViolation ? `it violates an invariant: ${problem}` : problem
+      return { all: [], defect: `${describe(task.local.slot, task.stimulus)}: ${what}` }
+    }
+  }
+
+  /** One outcome; `undefined` if the handler declines. */
+  private once({ id, inBatch = false, local, stimulus, ...rest }: Task, script: Script): Outcome | undefined {
+    const { slot, state: before } = local
+    const { letter, role = slot.role } = rest
+    const from = letter?.envelope.from ?? slot.self
+    const outputs: Array<Output> = []
+    let isDeclined = false
+    const step = (from: Address.Address): Step => ({
+      self: slot.self,
+      members: this.layout.members,
+      from,
+      outputs,
+      randomInt: (bound) => script.draw(this.checkedBound(slot, bound)),
+      keys: slot.role.signs ? this.symbols.keysOf(slot.self.node) : undefined,
+      onDecline: () => isDeclined = true,
+    })
+    freeze(before)
+    const given = this.written(local)
+    const asked = stimulus._tag === "Action" ? { _tag: "Message" as const, message: stimulus } : stimulus
+    let after = runStep(role, before, asked, step(from))
+    if (isDeclined) return undefined
+    if (slot.role.handlesDrained && !inBatch) after = runStep(slot.role, after, { _tag: "Drained" }, step(slot.self))
+    if (given !== this.written(local)) throw new Error(changedInPlace)
+    const { beforeSync, emitted, letters, sent, timers } = collect(local, outputs, this.layout.members, this.parts)
+    const known = this.parts.locals[id]
+    const isSame = after === known?.state && timers.join() === known.timers.join()
+    const next = isSame ? id : this.parts.local(slot, after, timers, false, before)
+    const { self } = slot
+    const event = this.histories.event({ _tag: "Handled", self, from, stimulus, before, after, sent, emitted })
+    const cut = (sent: ReadonlyArray<Envelope>) =>
+      this.histories.event({ _tag: "Torn", self, from, stimulus, before, sent })
+    const isEarly = beforeSync.sent.length > 0
+    let torn: Remains | undefined
+    if (inBatch || (isEarly && this.disks.durable(slot, before) !== this.disks.durable(slot, after))) {
+      const event = cut(beforeSync.sent)
+      torn = { sends: beforeSync.letters, event, held: inBatch && isEarly ? cut([]) : event }
+    }
+    const idle = next === id && sent.length === 0 && emitted.length === 0
+    return { local: next, sends: letters, event, idle, torn }
+  }
+
+  /** The encoded state, if a handler could change it unnoticed. */
+  private written({ isSolid, slot, state }: Local): string | undefined {
+    return isSolid ? undefined : text(this.parts.codecsOf(slot.role).state.encode(state))
+  }
+
+  private checkedBound(slot: Slot, bound: number): number {
+    if (Number.isInteger(bound) && bound >= 1 && bound <= largestBound) return bound
+    throw new InvalidModel({
+      model: this.layout.world.name,
+      problem: `${
+        Address.format(slot.self)
+      } draws one of ${bound} numbers, and the explorer tries each of them; draw from 1 to ${largestBound}`,
+    })
+  }
+}
+
+const describe = ({ self }: Slot, stimulus: Stimulus): string => {
+  const where = Address.format(self)
+  switch (stimulus._tag) {
+    case "Message":
+      return `${where}, handling ${Formatter.format(stimulus.message)}`
+    case "Timer":
+      return `${where}, when its timer ${stimulus.name} fires`
+    case "Action":
+      return `${where}, in its action ${stimulus.name}`
+    case "Drained":
+      return `${where}, when its mailbox is drained`
+    case "Start":
+      return `${where}, at its start`
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The steps of a model's roles.
 
 const none: Outcomes = { all: [], defect: undefined }
 

@@ -3,16 +3,338 @@
  *
  * @module
  */
-import { at } from "../../internal/rows/Ints.ts"
-import { Batches } from "./Batches.ts"
-import { type Choice, Choices, crashRank } from "./Choices.ts"
-import { Crashes } from "./Crashes.ts"
-import { Draft } from "./Draft.ts"
-import { type Guarded, guardedChoices } from "./Guards.ts"
-import { type Move, Moves, type Post } from "./Moves.ts"
-import type { Remains } from "./Outcome.ts"
+import { Formatter } from "effect"
+import { at } from "../../internal/rows/Rows.ts"
+import { Judge } from "./Judge.ts"
+import { crashable, type Slot } from "./Layout.ts"
+import { type Choice, Choices, crashRank, Draft, type Move, Moves, type Post } from "./Moves.ts"
+import { noLetter } from "./Parts.ts"
+import type { Outcome, Remains } from "./Steps.ts"
 import type { Tables } from "./Tables.ts"
-import type { Visitor } from "./Visitor.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Receives the transitions that an enumeration finds.
+
+/** Receives everything that can happen in a state. */
+export interface Visitor {
+  /**
+   * Called for each transition, with the next state and the events. Both are valid only during the call. An optional
+   * transition, such as a fault, never has to happen.
+   */
+  transition(next: Int32Array, events: ReadonlyArray<number>, isOptional: boolean): void
+  /** Called if a handler fails. */
+  defect(message: string): void
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The effects of crashes on a global state.
+
+/** A step or a batch that a crash interrupts. */
+interface Torn {
+  /** The slot of the role that takes the step. */
+  readonly slot: number
+  /** Adds to a new draft what happened before the crash. Returns false if this transition is not possible. */
+  happen(): boolean
+}
+
+/** Enumerates the starts, and the crashes that are possible in a draft's state. */
+class Crashes<H> {
+  private readonly tables: Tables<H>
+  private readonly draft: Draft<H>
+  private readonly restartable: ReadonlyArray<number>
+  private readonly stoppable: ReadonlyArray<number>
+  /** The event ids of each node. */
+  private readonly events: ReadonlyArray<{ readonly Restarted: number; readonly Stopped: number }>
+  private visitor: Visitor = { transition: () => {}, defect: () => {} }
+
+  constructor(tables: Tables<H>, draft: Draft<H>) {
+    const { faults } = tables.layout.world
+    this.tables = tables
+    this.draft = draft
+    this.restartable = crashable(tables.layout, faults?.restarts)
+    this.stoppable = crashable(tables.layout, faults?.stops)
+    this.events = tables.layout.nodes.map((node) => ({
+      Restarted: tables.histories.event({ _tag: "Restarted", node }),
+      Stopped: tables.histories.event({ _tag: "Stopped", node }),
+    }))
+  }
+
+  /** Whether the role in this slot belongs to a stopped node. */
+  isDown(slot: number): boolean {
+    return this.stoppable.length > 0 && this.tables.parts.locals[this.draft.local(slot)]?.down === true
+  }
+
+  /** Visits every way in which all roles can start. */
+  starts(visitor: Visitor): void {
+    this.visitor = visitor
+    this.startAll(this.tables.layout.slots, "kept", () => {
+      this.draft.begin()
+      return true
+    }, "first")
+  }
+
+  /** Visits every way in which the node of this slot can stop or restart between steps. */
+  between(visitor: Visitor, kind: "stop" | "restart", slot: number): void {
+    this.visitor = visitor
+    this[kind](this.tables.layout.slots[slot]?.node ?? 0, undefined)
+  }
+
+  /** Visits every crash in the middle of a step. */
+  visit(visitor: Visitor, torn: Torn): void {
+    const { columns, layout } = this.tables
+    const node = layout.slots[torn.slot]?.node ?? 0
+    this.visitor = visitor
+    if (this.draft.has(columns.stops) && this.stoppable.includes(node)) this.stop(node, torn)
+    if (this.draft.has(columns.restarts) && this.restartable.includes(node)) this.restart(node, torn)
+  }
+
+  private stop(node: number, torn: Torn | undefined): void {
+    const { columns, layout, steps } = this.tables
+    if (!this.crash("Stopped", node, torn, columns.stops)) return
+    for (const { index } of layout.slotsOfNode[node] ?? []) {
+      this.draft.put(index, steps.stop(this.draft.local(index)))
+    }
+    this.visitor.transition(this.draft.next, this.draft.events, true)
+  }
+
+  private restart(node: number, torn: Torn | undefined): void {
+    const { columns, layout, steps } = this.tables
+    const slots = layout.slotsOfNode[node] ?? []
+    const begin = () => this.crash("Restarted", node, torn, columns.restarts)
+    this.startAll(slots, "kept", begin, "again")
+    const mayLoseMore = slots.some(({ index }) => {
+      const local = this.draft.local(index)
+      return steps.restart(local, "lost") !== steps.restart(local, "kept")
+    })
+    if (mayLoseMore) this.startAll(slots, "lost", begin, "again")
+  }
+
+  /** Begins a transition with a crash: first the effects of the interrupted step, then the crash event. */
+  private crash(tag: "Restarted" | "Stopped", node: number, torn: Torn | undefined, column: number): boolean {
+    const event = this.events[node]?.[tag]
+    this.draft.begin()
+    if (event === undefined || !this.draft.spend(column)) return false
+    if (torn !== undefined && !torn.happen()) return false
+    this.draft.happen(event)
+    return true
+  }
+
+  /**
+   * Starts these roles from their disks, with every combination of their random draws. Each start may also be
+   * interrupted once by another crash.
+   */
+  private startAll(
+    slots: ReadonlyArray<Slot>,
+    lazy: "kept" | "lost",
+    begin: () => boolean,
+    which: "first" | "again" | "after a torn one",
+  ): void {
+    const starts = slots.map((slot) => this.tables.steps.restart(this.draft.local(slot.index), lazy))
+    for (const { defect } of starts) if (defect !== undefined) this.visitor.defect(defect)
+    const combinations = starts.reduce((count, { all }) => count * all.length, 1)
+    for (let combination = 0; combination < combinations; combination++) {
+      if (!begin()) return
+      let rest = combination
+      for (const [i, { index }] of slots.entries()) {
+        const all = starts[i]?.all ?? []
+        const outcome = all[rest % all.length]
+        rest = Math.floor(rest / all.length)
+        if (outcome === undefined) continue
+        this.draft.become(index, outcome)
+        this.draft.send(outcome.sends)
+      }
+      if (which === "first" || this.draft.isChange) {
+        this.visitor.transition(this.draft.next, this.draft.events, which !== "first")
+      }
+    }
+    if (which === "after a torn one") return
+    for (const [i, { node }] of slots.entries()) {
+      if (!this.restartable.includes(node)) continue
+      for (const { torn } of starts[i]?.all ?? []) {
+        if (torn !== undefined) this.startAll(slots, lazy, () => begin() && this.tear(node, torn), "after a torn one")
+      }
+    }
+  }
+
+  /** Interrupts a start by a crash; another start follows. */
+  private tear(node: number, torn: NonNullable<Outcome["torn"]>): boolean {
+    const event = this.events[node]?.Restarted
+    if (event === undefined || !this.draft.spend(this.tables.columns.restarts)) return false
+    this.draft.send(torn.sends)
+    this.draft.happen(torn.event)
+    this.draft.happen(event)
+    return true
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Batches: how a role that handles `Drained` processes several messages at once.
+
+/** One message of a batch: the choice, the role's state before it, and the outcome. */
+interface Part {
+  readonly choice: Choice
+  readonly before: number
+  readonly outcome: Outcome
+}
+
+/**
+ * Enumerates the batches of two messages or more. A batch is extended only if `Drained` would do something now:
+ * otherwise it is equivalent to two separate batches, which are explored as such.
+ */
+class Batches<H> {
+  private readonly tables: Tables<H>
+  private readonly draft: Draft<H>
+  private readonly crashes: Crashes<H>
+  private readonly choices: Choices<H>
+  private readonly largest: number
+  /** The messages of the current batch so far. */
+  private readonly parts: Array<Part> = []
+  private visitor: Visitor = { transition: () => {}, defect: () => {} }
+
+  constructor(tables: Tables<H>, draft: Draft<H>, crashes: Crashes<H>, choices: Choices<H>) {
+    this.tables = tables
+    this.draft = draft
+    this.crashes = crashes
+    this.choices = choices
+    this.largest = tables.layout.world.batch ?? 1
+  }
+
+  /** Visits every batch that can start in the draft's state. */
+  visit(visitor: Visitor): void {
+    if (this.largest === 1) return
+    const { budget, layout } = this.tables
+    const { row } = this.draft
+    this.visitor = visitor
+    for (const slot of layout.slots) {
+      if (!slot.role.handlesDrained || this.crashes.isDown(slot.index)) continue
+      this.extend(slot, this.draft.local(slot.index), at(row, slot.index), at(row, budget))
+    }
+  }
+
+  /** Extends the batch by each message that the role may take, given its state, the inbox of a site and the budgets. */
+  private extend(slot: Slot, local: number, site: number, budget: number): void {
+    const { budgets, sites } = this.tables
+    for (const choice of this.choices.messages(slot, site, budget)) {
+      if (choice.kind === "loss") continue
+      this.take(slot, local, choice, sites.minus(site, choice.consumes), budgets.spend(budget, choice.column))
+    }
+  }
+
+  private take(slot: Slot, before: number, choice: Choice, site: number, budget: number): void {
+    const { steps } = this.tables
+    const { all, defect } = steps.take(before, choice.subject)
+    if (defect !== undefined) this.defect(defect)
+    for (const outcome of all) {
+      if (outcome.idle && choice.consumes === noLetter && choice.kind === "delivery") continue
+      this.parts.push({ choice, before, outcome })
+      this.tear(slot, this.parts, outcome)
+      if (this.parts.length > 1) this.drain(slot, outcome.local)
+      const goesOn = this.parts.length < this.largest && steps.drain(outcome.local).all.some(({ idle }) => !idle)
+      if (goesOn) this.extend(slot, outcome.local, site, budget)
+      this.parts.pop()
+    }
+  }
+
+  private drain(slot: Slot, before: number): void {
+    const { draft, parts } = this
+    const { all, defect } = this.tables.steps.drain(before)
+    if (defect !== undefined) this.defect(defect)
+    for (const outcome of all) {
+      draft.begin()
+      for (const part of parts) {
+        this.consume(part)
+        draft.become(slot.index, part.outcome)
+      }
+      draft.become(slot.index, outcome)
+      draft.send([...parts.flatMap(({ outcome }) => outcome.sends), ...outcome.sends])
+      if (draft.isChange || parts.some(({ choice }) => choice.kind === "request")) {
+        this.visitor.transition(draft.next, draft.events, parts.some(({ choice }) => choice.isOptional))
+      }
+      this.tear(slot, [...parts, { before, outcome }], outcome)
+    }
+  }
+
+  private consume({ choice: { column, consumes, slot } }: Part): void {
+    this.draft.spend(column)
+    this.draft.consume(slot, consumes)
+  }
+
+  /**
+   * Crashes the node after these steps of the batch, before the sync. A message marked `beforeSync` has already left,
+   * unless an earlier step of the batch changed the durable state: then the message waits for the sync too.
+   */
+  private tear(slot: Slot, done: ReadonlyArray<Pick<Part, "before" | "outcome">>, { local }: Outcome): void {
+    const { steps } = this.tables
+    const stored = steps.disk(this.draft.local(slot.index))
+    if (steps.disk(local) === stored) return
+    const sends: Array<number> = []
+    const events: Array<number> = []
+    for (const { before, outcome: { torn } } of done) {
+      if (torn === undefined) continue
+      const leaves = steps.disk(before) === stored
+      if (leaves) sends.push(...torn.sends)
+      events.push(leaves ? torn.event : torn.held)
+    }
+    if (sends.length === 0) return
+    this.crashes.visit(this.visitor, {
+      slot: slot.index,
+      happen: () => {
+        for (const part of this.parts) this.consume(part)
+        this.draft.send(sends)
+        for (const event of events) this.draft.happen(event)
+        return true
+      },
+    })
+  }
+
+  private defect(message: string): void {
+    const { letters } = this.tables.parts
+    const before = this.parts.map(({ choice }) => Formatter.format(letters[choice.subject]?.envelope.message))
+    this.visitor.defect(before.length === 0 ? message : `${message} (in a batch, after ${before.join(", ")})`)
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Actions and requests with a guard. A guard may read the whole state, so a site alone does not say whether they are possible.
+
+/** An action or a request of one slot, and its guard. */
+interface Guarded<H> {
+  readonly choice: Choice
+  readonly guard: Judge<H>
+}
+
+/** The guarded requests and actions of all slots. */
+const guardedChoices = <H>(tables: Tables<H>, choices: Choices<H>): ReadonlyArray<Guarded<H>> => [
+  ...guardedRequests(tables, choices),
+  ...guardedActions(tables, choices),
+]
+
+const guardedRequests = <H>(tables: Tables<H>, { requests }: Choices<H>): ReadonlyArray<Guarded<H>> =>
+  requests.flatMap((choice, index) => {
+    const { name, node, when } = tables.layout.world.clients?.[index] ?? {}
+    if (node === undefined || when === undefined) return []
+    return { choice, guard: new Judge(tables, `guard of "${name}"`, (view) => !view.down(node) && when(view)) }
+  })
+
+const guardedActions = <H>(tables: Tables<H>, choices: Choices<H>): ReadonlyArray<Guarded<H>> => {
+  const { members, slots, world } = tables.layout
+  return slots.flatMap((slot) =>
+    slot.actions.flatMap((index) => {
+      const { name, when } = world.actions?.[index] ?? {}
+      if (when === undefined) return []
+      const { role, self } = slot
+      const guard = new Judge(
+        tables,
+        `guard of "${name}"`,
+        (view) => !view.down(self.node) && when(view.state(role, self.node), { self, members, from: self }, view),
+      )
+      return { choice: choices.action(slot, index), guard }
+    })
+  )
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Enumerates everything that can happen next in a global state.
 
 const isDelivery = ({ choice }: Move): boolean => choice.kind === "delivery"
 

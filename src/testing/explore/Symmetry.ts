@@ -6,12 +6,11 @@
  *
  * @module
  */
+import { at, withRoom } from "../../internal/rows/Rows.ts"
 import * as Address from "../../model/Address.ts"
 import { NodeId } from "../../model/NodeId.ts"
-import { at, withRoom } from "../../internal/rows/Ints.ts"
-import type { Slot } from "./Layout.ts"
-import { request } from "./validate.ts"
-import { permutations, rename, type Renaming } from "./Renaming.ts"
+import { permutations, rename, type Renaming } from "./Canonical.ts"
+import { request, type Slot } from "./Layout.ts"
 import type { Tables } from "./Tables.ts"
 
 const unknown = -1

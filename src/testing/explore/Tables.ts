@@ -3,15 +3,116 @@
  *
  * @module
  */
-import { type Columns, columnsOf } from "./Bounds.ts"
-import { Budgets } from "./Budgets.ts"
-import { Histories } from "./Histories.ts"
+import { at, Rows, withRoom } from "../../internal/rows/Rows.ts"
+import type { Orders } from "./Canonical.ts"
 import type { Layout } from "./Layout.ts"
-import type { History } from "./Model.ts"
-import type { Orders } from "./Orders.ts"
-import { Parts } from "./Parts.ts"
-import { Sites } from "./Sites.ts"
-import { Steps } from "./Steps.ts"
+import type { Crashes, Firings, History } from "./Model.ts"
+import { Parts, Sites } from "./Parts.ts"
+import { Histories, Steps } from "./Steps.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The bounded choices of a model, and how often each may be used.
+
+/** The column of each bounded choice in the budgets. */
+interface Columns {
+  /** The column of every unbounded choice. */
+  readonly unlimited: number
+  readonly loss: number
+  readonly duplication: number
+  readonly restarts: number
+  readonly stops: number
+  /** By slot, then by timer. */
+  readonly timers: ReadonlyArray<ReadonlyArray<number>>
+  /** By client. */
+  readonly clients: ReadonlyArray<number>
+  /** How often each choice may be used, by column. */
+  readonly limits: ReadonlyArray<number>
+}
+
+const times = (crashes: Crashes = 0): number => typeof crashes === "number" ? crashes : crashes.times
+
+/** Assigns a column to each bounded choice of a model. */
+const columnsOf = ({ nodes, slots, world }: Layout): Columns => {
+  const limits: Array<number> = []
+  const column = (limit = 0) => limits.push(limit) - 1
+  const unlimited = column(Infinity)
+  const byNode = (firings: Firings): ReadonlyArray<number> =>
+    typeof firings === "number"
+      ? new Array<number>(nodes.length).fill(column(firings))
+      : nodes.map((node) => column(firings[node]))
+  const named = new Map(Object.entries(world.timers ?? {}).map(([name, firings]) => [name, byNode(firings)]))
+  return {
+    unlimited,
+    loss: column(world.faults?.loss),
+    duplication: column(world.faults?.duplication),
+    restarts: column(times(world.faults?.restarts)),
+    stops: column(times(world.faults?.stops)),
+    timers: slots.map(({ node, role }) => role.timers.map((name) => named.get(name)?.[node] ?? unlimited)),
+    clients: (world.clients ?? []).map((client) => column(client.times ?? 1)),
+    limits,
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// How often each bounded choice may still be used in a behaviour.
+
+const unbounded = -1
+const unknown = -2
+
+/** The result of spending from an empty budget. */
+export const spent = -1
+
+/** Interned budget vectors, with one column for each bounded choice. */
+class Budgets {
+  private readonly rows = new Rows()
+  private readonly columns: number
+  private readonly scratch: Int32Array
+  /** For each vector and column, the vector after one more use of that column. */
+  private next = new Int32Array(64)
+
+  constructor(initial: ReadonlyArray<number>) {
+    this.columns = initial.length
+    this.scratch = Int32Array.from(initial, (budget) => budget === Infinity ? unbounded : budget)
+    this.intern()
+  }
+
+  /** The budgets after one use of this column, or `spent` if it was used up. The initial budgets have the id 0. */
+  spend(budgets: number, column: number): number {
+    const place = budgets * this.columns + column
+    const known = at(this.next, place)
+    if (known !== unknown) return known
+    const start = this.rows.start(budgets)
+    const left = at(this.rows.ints, start + column)
+    let after = left === 0 ? spent : budgets
+    if (left > 0) {
+      this.scratch.set(this.rows.ints.subarray(start, start + this.columns))
+      this.scratch[column] = left - 1
+      after = this.intern()
+    }
+    this.next[place] = after
+    return after
+  }
+
+  /** The budgets with their columns permuted: column i gets the value of column `from[i]`. */
+  permute(budgets: number, from: ReadonlyArray<number>): number {
+    const start = this.rows.start(budgets)
+    from.forEach((column, i) => this.scratch[i] = at(this.rows.ints, start + column))
+    return this.intern()
+  }
+
+  private intern(): number {
+    const known = this.rows.count
+    const id = this.rows.intern(this.scratch, this.columns)
+    if (id === known) {
+      this.next = withRoom(this.next, (id + 1) * this.columns)
+      this.next.fill(unknown, id * this.columns, (id + 1) * this.columns)
+    }
+    return id
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The tables of one exploration.
 
 /**
  * The tables of one exploration. A global state is a row of ids in these tables: the site of each slot, then the

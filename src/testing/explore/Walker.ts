@@ -3,24 +3,25 @@
  *
  * @module
  */
-import { at } from "../../internal/rows/Ints.ts"
+import { at } from "../../internal/rows/Rows.ts"
 import * as Address from "../../model/Address.ts"
 import { textOf } from "../../trace/json.ts"
 import { partAt } from "../../trace/page/state.ts"
 import { nodeOf } from "../../trace/Trace.ts"
-import { type Choice, Choices } from "./Choices.ts"
-import type { Happening, MessageSnapshot } from "./Counterexample.ts"
-import { Draft } from "./Draft.ts"
+import { Orders } from "./Canonical.ts"
+import type { Counterexample, Happening, MessageSnapshot } from "./Counterexample.ts"
+import { counterexamplesOf } from "./exploration.ts"
 import { Judge } from "./Judge.ts"
 import type { Layout } from "./Layout.ts"
 import { environment, type Model } from "./Model.ts"
-import { Orders } from "./Orders.ts"
-import type { Outcomes } from "./Outcome.ts"
-import { noLetter } from "./Sites.ts"
-import { happeningOf } from "./snapshots.ts"
-import { Successors } from "./Successors.ts"
+import { type Choice, Choices, Draft } from "./Moves.ts"
+import { noLetter } from "./Parts.ts"
+import type { Property } from "./Property.ts"
+import { type Limits, Search } from "./Search.ts"
+import type { Outcomes } from "./Steps.ts"
+import { Successors, type Visitor } from "./Successors.ts"
 import * as Tables from "./Tables.ts"
-import type { Visitor } from "./Visitor.ts"
+import { happeningOf } from "./Trace.ts"
 
 /** A step that can be taken in a state. */
 export interface Step {
@@ -171,5 +172,47 @@ export class Walker<H> {
 
   private told(events: ReadonlyArray<number>): ReadonlyArray<Happening> {
     return events.map((id) => this.happenings[id] ??= happeningOf(this.tables, id))
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Searches for a violation from a state that a walk has reached.
+
+/** The result of a search. */
+export interface Searched {
+  /** A behaviour that breaks a property. Its start is the state in which the search began. */
+  readonly counterexample: Counterexample | undefined
+  readonly states: number
+  /** The `sometimes` properties that held in none of those states. */
+  readonly unreached: ReadonlyArray<string>
+  /** Whether it has seen every state that can be reached, within the constraint. */
+  readonly isExhausted: boolean
+  /** Whether the constraint has cut off some behaviours. */
+  readonly isCut: boolean
+  /** The reasons to doubt the liveness properties that it found to hold. */
+  readonly doubts: ReadonlyArray<string>
+}
+
+/** How many states to explore between two pauses. Few, because the first states run most of the handlers. */
+const chunk = 64
+
+/** Checks these properties from the state with this row on, and pauses often. Throws `InvalidModel`. */
+export function* searchFrom<H>(
+  walker: Walker<H>,
+  row: Int32Array,
+  properties: ReadonlyArray<Property<H>>,
+  limits: Limits,
+): Generator<unknown, Searched> {
+  const model = { ...walker.model, properties, untilReached: false }
+  const search = new Search(walker.tables, model, limits, row)
+  while (!search.isDone) yield search.advance(chunk)
+  const [counterexample] = yield* counterexamplesOf(search, model, limits)
+  return {
+    counterexample,
+    states: search.states.count,
+    unreached: [...search.unreached],
+    isExhausted: search.bound === undefined,
+    isCut: search.beyond > 0,
+    doubts: search.doubts,
   }
 }

@@ -5,16 +5,50 @@
  */
 import type { Schema } from "effect"
 import { counted } from "../../internal/counted.ts"
-import { diff } from "../../trace/Change.ts"
-import { inOrderOf } from "../../trace/lanes.ts"
 import type { Event } from "../../trace/Event.ts"
+import { diff, textOf } from "../../trace/json.ts"
 import type { Note } from "../../trace/Notes.ts"
-import { Ties } from "../../trace/tie.ts"
+import { inOrderOf, Ties } from "../../trace/record.ts"
 import { nodeOf, type Trace, version } from "../../trace/Trace.ts"
-import type { Counterexample, Happening, Snapshot, Transition } from "./Counterexample.ts"
+import type { Counterexample, Happening, MessageSnapshot, Snapshot, Transition } from "./Counterexample.ts"
 import { environment } from "./Model.ts"
-import { Queues } from "./Queues.ts"
 import { ending } from "./Transcript.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Tells which message arrives or is lost on an ordered link. Its content does not say, because a link may hold equal ones.
+
+type Ends = Pick<MessageSnapshot, "from" | "to">
+
+const linkOf = ({ from, to }: Ends): string => `${from} ${to}`
+
+/** The messages in each link of one behaviour, each with its id in the trace. */
+class Queues {
+  private readonly links = new Map<string, Array<{ readonly id: number; readonly text: string }>>()
+
+  sent(ends: Ends, message: Schema.Json, id: number): void {
+    this.links.set(linkOf(ends), [...this.links.get(linkOf(ends)) ?? [], { id, text: textOf(message) }])
+  }
+
+  /** The id of a message that arrives, unless it comes from a client. It stays in its link until `settle`. */
+  received(ends: Ends, message: Schema.Json): number | undefined {
+    return this.links.get(linkOf(ends))?.find(({ text }) => text === textOf(message))?.id
+  }
+
+  /** The id of a lost message with this many others ahead of it. */
+  lost(ends: Ends, ahead: number): number | undefined {
+    return this.links.get(linkOf(ends))?.splice(ahead, 1)[0]?.id
+  }
+
+  /** Drops the messages that a step has consumed. A duplicate leaves its copy. */
+  settle({ messages }: Snapshot): void {
+    for (const [link, queue] of this.links) {
+      queue.splice(0, queue.length - messages.filter((message) => linkOf(message) === link).length)
+    }
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Converts counterexamples to traces that can be drawn.
 
 const fieldOf = (json: Schema.Json | undefined, field: string): Schema.Json | undefined =>
   typeof json === "object" && json !== null && field in json ? (json as Schema.JsonObject)[field] : undefined

@@ -11,12 +11,11 @@ import type { Random } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
 import { Dice } from "./Dice.ts"
 import { classOf } from "./Fault.ts"
-import { type Kind, kinds } from "./Kinds.ts"
-import * as Lying from "./Lying.ts"
+import { addLies, type Kind, kinds, type LyingOptions } from "./Kinds.ts"
 import { beginnings, type Schedule, type Strike } from "./Schedule.ts"
 
 /** The nodes, the length of the run, and the faults that the subject claims to tolerate. */
-export interface Options extends Lying.Options {
+export interface Options extends LyingOptions {
   /**
    * How many nodes may suffer faults that only a minority may have: faults that never end, lost or damaged disks, and
    * lies.
@@ -119,5 +118,5 @@ export const schedule = (random: Random.Random, options: Options): Schedule => {
     if (takesNode) down.push(strike)
     strikes.push(strike)
   }
-  return Lying.add(dice, { faulty, strikes }, options)
+  return addLies(dice, { faulty, strikes }, options)
 }

@@ -7,15 +7,14 @@ import { type Duration, Effect, Layer, Scope, Semaphore } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
 import { Recorder } from "../../model/Trace.ts"
 import { withoutTwin } from "../../model/twin.ts"
-import type * as MemoryNetwork from "../../network/Memory.ts"
-import type { Network } from "../../network/Network.ts"
+import type { Links, Network } from "../../network/Network.ts"
 import type { Storage } from "../../storage/Storage.ts"
 import * as FaultyNetwork from "./FaultyNetwork.ts"
-import { Incarnation, NodeDown } from "./Incarnation.ts"
+import { ofTwin } from "./FaultyNetwork.ts"
 import * as Hardware from "./Hardware.ts"
-import { ofTwin } from "./Twins.ts"
+import { Incarnation, NodeDown } from "./Hardware.ts"
 
-export { NodeDown } from "./Incarnation.ts"
+export { NodeDown } from "./Hardware.ts"
 
 /** The nodes of a cluster, and how to build each of them. */
 export interface Options<R, E> {
@@ -27,7 +26,7 @@ export interface Options<R, E> {
    */
   readonly layer: (node: NodeId, isReplaced: boolean, isTwin?: boolean) => Layer.Layer<R, E, Network | Storage>
   /** The links of the network. Default: perfect. */
-  readonly links?: MemoryNetwork.Links
+  readonly links?: Links
   /** How long a sync takes. Default: 0. */
   readonly syncTime?: Duration.Input
 }

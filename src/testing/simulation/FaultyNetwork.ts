@@ -4,24 +4,225 @@
  * @module
  */
 import { Context, Effect, Random } from "effect"
+import * as Address from "../../model/Address.ts"
 import { Keyring } from "../../model/Keys.ts"
 import type { NodeId } from "../../model/NodeId.ts"
-import { Recorder } from "../../model/Trace.ts"
+import { Recorder, type TraceEvent } from "../../model/Trace.ts"
 import { twinOf } from "../../model/twin.ts"
-import * as MemoryNetwork from "../../network/Memory.ts"
 import * as Link from "../../network/Link.ts"
-import type { Envelope, NetworkService } from "../../network/Network.ts"
-import { type Hindrance, type Hindrances, hindrances, type LinkFault } from "./Hindrances.ts"
+import {
+  type Envelope,
+  type Links,
+  makeMemory,
+  type MemoryNetworkService,
+  type NetworkService,
+} from "../../network/Network.ts"
 import { Dice } from "../faults/Dice.ts"
-import { isLie } from "../faults/Fault.ts"
+import { type Fault, isLie } from "../faults/Fault.ts"
 import { type Falsehood, Liar } from "../faults/Liar.ts"
-import { Events, notSimulated } from "./Events.ts"
-import { type Replay, Replayer } from "./Replayer.ts"
 import { ActiveSet } from "./ActiveSet.ts"
-import { at, type Twin, Twins } from "./Twins.ts"
+import { Events, notSimulated } from "./Events.ts"
+import { kindOf } from "./TriggeredFault.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// How the active network faults affect each direction between two nodes.
+
+/** A fault of the links between nodes. */
+type LinkFault = Extract<
+  Fault,
+  { readonly _tag: "OmitSends" | "OmitReceives" | "Disturb" | "Clog" | "Cut" | "Partition" }
+>
+
+/** How messages in one direction are disturbed. Likelihoods are from 0 to 1. */
+interface Hindrance {
+  isCut: boolean
+  isClogged: boolean
+  /** The likelihood that a message is lost at one of its ends, besides the losses of the link. */
+  omission: number
+  /** Replaces the normal link, if set. */
+  link: Link.Link | undefined
+}
+
+/** The hindrance of each direction, by sender and then by receiver. */
+type Hindrances = ReadonlyMap<NodeId, ReadonlyMap<NodeId, Hindrance>>
+
+const none = (): Hindrance => ({
+  isCut: false,
+  isClogged: false,
+  omission: 0,
+  link: undefined,
+})
+
+const either = (one: number, other: number): number => 1 - (1 - one) * (1 - other)
+
+const applies = (ends: { readonly from: NodeId; readonly to: NodeId }, from: NodeId, to: NodeId): boolean =>
+  ends.from === from && ends.to === to
+
+/** Adds the effect of a fault to one direction. */
+const hinder = (hindrance: Hindrance, fault: LinkFault, from: NodeId, to: NodeId): void => {
+  switch (fault._tag) {
+    case "OmitSends":
+      if (fault.node === from) hindrance.omission = either(hindrance.omission, fault.likelihood)
+      return
+    case "OmitReceives":
+      if (fault.node === to) hindrance.omission = either(hindrance.omission, fault.likelihood)
+      return
+    case "Clog":
+      if (applies(fault, from, to)) hindrance.isClogged = true
+      return
+    case "Cut":
+      if (applies(fault, from, to)) hindrance.isCut = true
+      return
+    case "Partition":
+      if (!fault.groups.some((group) => group.includes(from) && group.includes(to))) hindrance.isCut = true
+      return
+    case "Disturb": {
+      const { directions, duplication, loss, maxDelayMs, minDelayMs, reordering } = fault
+      const isHit = directions === "all" || directions.some(([one, other]) => one === from && other === to)
+      if (isHit) hindrance.link = { delay: Link.uniform(minDelayMs, maxDelayMs), loss, duplication, reordering }
+    }
+  }
+}
+
+/**
+ * Combines the effects of all these faults. If several disturb one direction, the latest one applies. A twin has the
+ * faults of its node, but a partition may put it into another group.
+ */
+const hindrances = (
+  faults: ReadonlyArray<LinkFault>,
+  copies: ReadonlyArray<NodeId>,
+  nodeOf: (copy: NodeId) => NodeId,
+): Hindrances => {
+  const between = (from: NodeId, to: NodeId): Hindrance => {
+    const hindrance = none()
+    for (const fault of faults) {
+      const nameOf = (copy: NodeId) =>
+        fault._tag === "Partition" && fault.groups.some((group) => group.includes(copy)) ? copy : nodeOf(copy)
+      hinder(hindrance, fault, nameOf(from), nameOf(to))
+    }
+    return hindrance
+  }
+  return new Map(
+    copies.map((from) => [from, new Map(copies.filter((to) => to !== from).map((to) => [to, between(from, to)]))]),
+  )
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Keeps messages until their receiver could mistake them for new ones: when it enters the same mode again, as in a later
+// election or leadership, or when it restarts.
+
+/** The fault that a replayer carries out. */
+type Replay = Extract<Fault, { readonly _tag: "Replay" }>
+
+interface Kept {
+  readonly envelope: Envelope
+  /** The mode of the receiver when the message was sent, if known. */
+  readonly mode: string | undefined
+}
+
+/** The likelihood that a message takes an occasion. Otherwise it waits for a later one. */
+const takesOccasion = 0.7
+
+/** An active `Replay`. It keeps the first and the last message for each sender, receiver, kind and mode. */
+class Replayer {
+  readonly #fault: Replay
+  readonly #dice: Dice
+  readonly #send: (envelope: Envelope) => void
+  readonly #modes = new Map<string, string>()
+  readonly #kept = new Map<string, Kept>()
+
+  constructor(fault: Replay, dice: Dice, send: (envelope: Envelope) => void) {
+    this.#fault = fault
+    this.#dice = dice
+    this.#send = send
+  }
+
+  /** Sees a message that is being sent. Returns whether it holds the message back. */
+  holds(envelope: Envelope): boolean {
+    if (!this.#dice.isDrawn(this.#fault.likelihood)) return false
+    const to = Address.format(envelope.to)
+    const mode = this.#modes.get(to)
+    const first = `${envelope.from.node} ${to} ${kindOf(envelope.message)} ${mode}`
+    this.#kept.set(this.#kept.has(first) ? `${first} last` : first, { envelope, mode })
+    return this.#fault.original === "held"
+  }
+
+  readonly observe = (event: TraceEvent): void => {
+    if (event._tag === "Started") this.#release(({ envelope }) => envelope.to.node === event.node)
+    else if (event._tag === "Became") {
+      const { mode: entered, self } = event
+      this.#modes.set(Address.format(self), entered)
+      this.#release(({ envelope, mode = entered }) => mode === entered && Address.equals(envelope.to, self))
+    }
+  }
+
+  #release(isDue: (kept: Kept) => boolean): void {
+    for (const [key, kept] of [...this.#kept]) {
+      if (!isDue(kept) || !this.#dice.isDrawn(takesOccasion)) continue
+      this.#kept.delete(key)
+      this.#send(kept.envelope)
+    }
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The twins in a network, and who talks to which copy of a node ("Twins: BFT systems made robust", Bano and others, OPODIS
+// 2021). Both copies run the correct program under one name and one key. Together they contradict each other, and forget.
+
+/** The fault that gives a node a twin. */
+export type Twin = Extract<Fault, { readonly _tag: "Twin" }>
+
+/** The same address on another node. */
+const at = (node: NodeId, address: Address.Address): Address.Address =>
+  address.node === node ? address : { ...address, node }
+
+/** An event of a node as one of its twin. */
+export const ofTwin = (node: NodeId, event: TraceEvent): TraceEvent => {
+  const renamed = (address: Address.Address) => address.node === node ? at(twinOf(node), address) : address
+  if ("node" in event) return { ...event, node: twinOf(node) }
+  if ("self" in event) return { ...event, self: renamed(event.self) }
+  return "from" in event ? { ...event, from: renamed(event.from), to: renamed(event.to) } : event
+}
+
+/** A copy is a node or a twin. */
+export class Twins {
+  /** The node of each twin that has ever run. Its messages may still be in flight. */
+  readonly #nodes = new Map<NodeId, NodeId>()
+  #seenBy = new Map<NodeId, Twin["seenBy"]>()
+
+  /** Sets the active faults. If a node has several, the latest one applies. */
+  set(faults: ReadonlyArray<Twin>): void {
+    this.#seenBy = new Map(faults.map(({ node, seenBy }) => [node, seenBy]))
+    for (const { node } of faults) this.#nodes.set(twinOf(node), node)
+  }
+
+  /** The names of all twins that have ever run. */
+  get all(): ReadonlyArray<NodeId> {
+    return [...this.#nodes.keys()]
+  }
+
+  /** The node that a copy claims to be. */
+  readonly nodeOf = (copy: NodeId): NodeId => this.#nodes.get(copy) ?? copy
+
+  /** The copies of a node that get what this copy sends to it. */
+  receivers(from: NodeId, node: NodeId): ReadonlyArray<NodeId> {
+    const copies = this.#seenBy.has(node) ? [node, twinOf(node)] : [node]
+    return copies.filter((to) => this.#isSeen(to, from) && this.#isSeen(from, to))
+  }
+
+  #isSeen(copy: NodeId, peer: NodeId): boolean {
+    const node = this.nodeOf(copy)
+    const seenBy = this.#seenBy.get(node)
+    if (seenBy === undefined) return copy === node
+    return seenBy === "all" || seenBy.includes(peer) === (copy !== node)
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// An in-memory network with faults.
 
 /** An in-memory network that faults can disturb. */
-export interface FaultyNetwork extends MemoryNetwork.MemoryNetworkService {
+export interface FaultyNetwork extends MemoryNetworkService {
   /** Begins a fault. Returns a function that ends it. */
   readonly hinder: (fault: LinkFault | Replay | Falsehood | Twin) => () => void
   /** The voice of a node that has lied, for its answers to clients, which do not go over this network. */
@@ -33,7 +234,7 @@ export interface FaultyNetwork extends MemoryNetwork.MemoryNetworkService {
 /** Makes an in-memory network between these nodes. Its links are perfect by default. */
 export const make: (
   nodes: ReadonlyArray<NodeId>,
-  links?: MemoryNetwork.Links,
+  links?: Links,
 ) => Effect.Effect<FaultyNetwork> = Effect.fnUntraced(function* (nodes, initialLinks = Link.perfect) {
   const random = yield* Random.Random
   const context = yield* Effect.context<never>()
@@ -45,7 +246,7 @@ export const make: (
   let clogged: Array<Envelope> = []
 
   const hindranceOf = (from: NodeId, to: NodeId): Hindrance | undefined => hindered?.get(from)?.get(to)
-  const network = yield* MemoryNetwork.make((from, to) =>
+  const network = yield* makeMemory((from, to) =>
     hindranceOf(from, to)?.link ?? (typeof links === "function" ? links(twins.nodeOf(from), twins.nodeOf(to)) : links)
   )
   const lose = (envelope: Envelope, why: string) => recorder?.({ _tag: "Lost", ...envelope, why })

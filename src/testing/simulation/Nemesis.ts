@@ -4,18 +4,17 @@
  * @module
  */
 import { Clock, Effect, Fiber, FiberSet, Random, type Scope } from "effect"
-import { Dice } from "../faults/Dice.ts"
-import * as Fault from "../faults/Fault.ts"
-import * as Schedule from "../faults/Schedule.ts"
+import { monotonicMs } from "../../internal/time/monotonicMs.ts"
+import { Timers } from "../../internal/time/Timers.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { Recorder } from "../../model/Trace.ts"
 import { twinOf } from "../../model/twin.ts"
-import { monotonicMs } from "../../internal/time/monotonicMs.ts"
-import { Timers } from "../../internal/time/Timers.ts"
-import { Ambush } from "./Ambush.ts"
+import { Dice } from "../faults/Dice.ts"
+import * as Fault from "../faults/Fault.ts"
+import * as Schedule from "../faults/Schedule.ts"
 import type { Cluster, NodeDown } from "./Cluster.ts"
-import { Cues } from "./Cues.ts"
 import { Events, notSimulated } from "./Events.ts"
+import { Cues, TriggeredFault } from "./TriggeredFault.ts"
 
 /** The part of a cluster that faults act on, whatever its nodes run. */
 export type Target<E> =
@@ -87,13 +86,13 @@ export const make: <E>(target: Target<E>) => Effect.Effect<Nemesis<E>, never, Sc
 
     const listen = yield* Events
     const means = { nodes, dice: new Dice(yield* Random.Random), timers: yield* Timers, partition: { end: () => {} } }
-    const ambushes = new Set<Ambush>()
+    const ambushes = new Set<TriggeredFault>()
     const cues = new Cues(() => monotonicMs(clock), (given) => ambushes.forEach((ambush) => ambush.take(given)))
     const stopListening = listen?.(cues.observe)
     yield* Effect.addFinalizer(() => Effect.sync(() => stopListening?.()))
     const aim = (fault: Fault.AimedFault): () => void => {
       if (listen === undefined) throw notSimulated(fault._tag)
-      const ambush = new Ambush(fault, { ...means, strike: strikeNow })
+      const ambush = new TriggeredFault(fault, { ...means, strike: strikeNow })
       ambushes.add(ambush)
       return () => {
         ambushes.delete(ambush)

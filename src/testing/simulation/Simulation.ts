@@ -4,11 +4,11 @@
  * @module
  */
 import { Effect, type Scope } from "effect"
-import { type Options, settle } from "./Options.ts"
 import { type Report, type Result, Run } from "./Run.ts"
 import type { InvalidOptions, SimulationError } from "./SimulationError.ts"
+import { settle, type SimulationOptions } from "./World.ts"
 
-export type { Options } from "./Options.ts"
+export type { SimulationOptions as Options } from "./World.ts"
 export type { Observations, Report, Result } from "./Run.ts"
 export { InvalidOptions, RealWorld, type SimulationError, Stalled } from "./SimulationError.ts"
 export type { TraceEntry } from "./World.ts"
@@ -28,7 +28,7 @@ const stepsAtOnce = 10_000
  */
 export const runExit: <A, E>(
   program: Effect.Effect<A, E, Scope.Scope>,
-  options: Options,
+  options: SimulationOptions,
 ) => Effect.Effect<Report<A, E>, InvalidOptions> = Effect.fnUntraced(function* (program, options) {
   const run = new Run(program, yield* settle(options))
   while (true) {
@@ -55,7 +55,7 @@ export const runExit: <A, E>(
  */
 export const run = <A, E>(
   program: Effect.Effect<A, E, Scope.Scope>,
-  options: Options,
+  options: SimulationOptions,
 ): Effect.Effect<Result<A>, E | SimulationError | InvalidOptions> =>
   Effect.flatMap(
     runExit(program, options),

@@ -3,20 +3,176 @@
  *
  * @module
  */
-import { Clock, Context, Effect, Metric, Random, Scheduler } from "effect"
-import { ChangesInPlace } from "../../model/ChangesInPlace.ts"
-import { Entropy } from "../../model/Entropy.ts"
-import { Keyring } from "../../model/Keys.ts"
-import { Recorder, type TraceEvent } from "../../model/Trace.ts"
+import { Clock, Context, Duration, Effect, type Fiber, Metric, Random, Scheduler } from "effect"
+import { builtin } from "../../internal/builtin.ts"
 import { EventHeap } from "../../internal/time/EventHeap.ts"
 import { Timers } from "../../internal/time/Timers.ts"
+import { ChangesInPlace } from "../../model/ChangesInPlace.ts"
+import { Entropy } from "../../model/Entropy.ts"
+import { Keyring, type Keys } from "../../model/Keys.ts"
+import type { NodeId } from "../../model/NodeId.ts"
+import { Recorder, type TraceEvent } from "../../model/Trace.ts"
 import { ActiveSet } from "./ActiveSet.ts"
-import { Events } from "./Events.ts"
 import { foldEvent, foldNumber } from "./Digest.ts"
-import type { Settings } from "./Options.ts"
-import { simulatedKeys } from "./simulatedKeys.ts"
-import { SimulationScheduler } from "./SimulationScheduler.ts"
+import { Events } from "./Events.ts"
+import { InvalidOptions } from "./SimulationError.ts"
 import * as VirtualClock from "./VirtualClock.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Decides which fiber runs next: a seeded choice among the ready tasks.
+
+type Task = () => void
+
+/** The ready tasks of one priority, in no particular order. */
+interface Lane {
+  readonly priority: number
+  readonly tasks: Array<Task>
+}
+
+const none: Array<Task> = []
+
+/** How many operations a preempted fiber needs to resume. If it were preempted during these, it would never advance. */
+const opsToResume = 2
+
+/** Draws a whole number from 0 to `bound - 1`. */
+type Choose = (bound: number) => number
+
+/**
+ * The scheduler of a simulated world. All fibers share its one dispatcher, whose tasks do not run by themselves: the
+ * world takes them one at a time. Any task of the lowest priority number may be next, and a running fiber may be
+ * preempted at any operation. The seed decides both.
+ */
+class SimulationScheduler implements Scheduler.Scheduler, Scheduler.SchedulerDispatcher {
+  readonly executionMode = "sync"
+  readonly #choose: Choose
+  readonly #preemptEvery: number
+  readonly #lanes: Array<Lane> = [{ priority: 0, tasks: [] }]
+  #opsToPreemption: number
+
+  /** Fibers are preempted every `preemptEvery` operations on average. */
+  constructor(choose: Choose, preemptEvery: number) {
+    this.#choose = choose
+    this.#preemptEvery = preemptEvery
+    this.#opsToPreemption = this.#drawOps()
+  }
+
+  /** How many tasks are candidates for the next step. */
+  get candidates(): number {
+    return this.#firstLane().length
+  }
+
+  /** Removes and returns the candidate at this index, which must exist. */
+  take(index: number): Task {
+    const tasks = this.#firstLane()
+    const last = tasks.pop()
+    if (last === undefined) throw new Error("no task is ready")
+    const task = tasks[index]
+    if (task === undefined) return last
+    tasks[index] = last
+    return task
+  }
+
+  scheduleTask(task: Task, priority: number): void {
+    this.#laneOf(priority).tasks.push(task)
+  }
+
+  flush(): void {
+    while (this.candidates > 0) this.take(this.#choose(this.candidates))()
+  }
+
+  makeDispatcher(): Scheduler.SchedulerDispatcher {
+    return this
+  }
+
+  shouldYield(fiber: Fiber.Fiber<unknown, unknown>): boolean {
+    if (fiber.currentOpCount <= opsToResume || --this.#opsToPreemption > 0) return false
+    this.#opsToPreemption = this.#drawOps()
+    return true
+  }
+
+  #firstLane(): Array<Task> {
+    for (const { tasks } of this.#lanes) if (tasks.length > 0) return tasks
+    return none
+  }
+
+  #drawOps(): number {
+    return 1 + this.#choose(2 * this.#preemptEvery - 1)
+  }
+
+  #laneOf(priority: number): Lane {
+    const index = this.#lanes.findIndex((lane) => lane.priority >= priority)
+    const found = this.#lanes[index]
+    if (found?.priority === priority) return found
+    const lane: Lane = { priority, tasks: [] }
+    this.#lanes.splice(index < 0 ? this.#lanes.length : index, 0, lane)
+    return lane
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The keys of simulated nodes. They are the same in every run, and far cheaper than Ed25519.
+//
+// A signature is a hash of the signer and the text. No change to a message turns it into another valid one. It keeps no
+// secret, so a fault must take only the keys of its own node from the keyring.
+
+const { hash } = builtin("node:crypto")
+
+/** 96 bits of SHA-256: short in a trace, and too many for two texts to share by chance. */
+const short = (text: string): string => hash("sha256", text, "base64url").slice(0, 16)
+
+const signatureOf = (signer: NodeId, text: string): string => short(`${signer} signs ${text}`)
+
+/** The keys of a simulated node. Every simulation has this function as its `Keyring`. */
+export const simulatedKeys = (node: NodeId): Keys => ({
+  node,
+  sign: (text) => signatureOf(node, text),
+  verify: (signer, text, signature) => signature === signatureOf(signer, text),
+  digest: short,
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The options of a simulation.
+
+/** How to simulate a program. */
+export interface SimulationOptions {
+  /** Decides everything random: how fibers interleave, and what Effect's `Random` draws. */
+  readonly seed: number | string
+  /** The virtual time after which the program is interrupted. Default: none; the program runs until it ends. */
+  readonly duration?: Duration.Input
+  /** Whether to keep the trace. Default: false, because a long trace needs much memory. */
+  readonly record?: boolean
+  /** How many operations a fiber runs, on average, before it is preempted. Default: 8. */
+  readonly preemptEvery?: number
+  /** After this many steps without any time passing, the program counts as stuck in a loop. Default: 10,000,000. */
+  readonly maxStepsAtOneTime?: number
+}
+
+/** The options, with defaults filled in. */
+export interface Settings {
+  readonly seed: string
+  readonly durationMs: number
+  readonly record: boolean
+  readonly preemptEvery: number
+  readonly maxStepsAtOneTime: number
+}
+
+/** Fills in the defaults. Fails if a number is out of range. */
+export const settle = (options: SimulationOptions): Effect.Effect<Settings, InvalidOptions> => {
+  const settings: Settings = {
+    seed: String(options.seed),
+    durationMs: Duration.toMillis(options.duration ?? Infinity),
+    record: options.record ?? false,
+    preemptEvery: options.preemptEvery ?? 8,
+    maxStepsAtOneTime: options.maxStepsAtOneTime ?? 10_000_000,
+  }
+  const refuse = (problem: string) => Effect.fail(new InvalidOptions({ problem }))
+  if (!(settings.preemptEvery >= 1)) return refuse("`preemptEvery` must be 1 or more")
+  if (!(settings.maxStepsAtOneTime >= 1)) return refuse("`maxStepsAtOneTime` must be 1 or more")
+  return Effect.succeed(settings)
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A deterministic world: virtual time, seeded randomness, and one event at a time.
 
 /** An event, and when it happened: in virtual milliseconds since the world began, with fractions. */
 export interface TraceEntry {

@@ -9,9 +9,9 @@ import * as Layout from "../explore/Layout.ts"
 import type { History, Model } from "../explore/Model.ts"
 import { Position, type Sight } from "./api.ts"
 import * as Http from "./http.ts"
+import { worldInWords } from "./menu.ts"
 import { page } from "./page/html.ts"
 import { look, search, type Seen, type Subject, type Work } from "./sight.ts"
-import { worldInWords } from "./wording.ts"
 
 /** A model, whatever the type of its history. */
 export interface AnyModel extends Omit<Model<never>, "history"> {

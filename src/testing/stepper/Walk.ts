@@ -3,11 +3,11 @@
  *
  * @module
  */
-import { crc32 } from "../../internal/crc32.ts"
+import { crc32 } from "../../internal/hashes.ts"
 import { textOf } from "../../trace/json.ts"
 import type { MessageSnapshot, Snapshot, Transition } from "../explore/Counterexample.ts"
 import { InvalidModel } from "../explore/InvalidModel.ts"
-import { snapshotOf } from "../explore/snapshots.ts"
+import { snapshotOf } from "../explore/Trace.ts"
 import { causeOf, choiceOf, receivedIn, type Step, type Walker } from "../explore/Walker.ts"
 
 /** A step with its key. */

@@ -41,7 +41,7 @@ export interface Row {
 }
 
 /** The rows of one message, timer or action. */
-export interface Group {
+export interface MenuSection {
   readonly title: string
   readonly detail: string
   readonly rows: ReadonlyArray<Row>
@@ -52,7 +52,7 @@ export interface Section {
   readonly title: string
   /** Whether it is closed until the reader opens it. */
   readonly isFolded: boolean
-  readonly groups: ReadonlyArray<Group>
+  readonly groups: ReadonlyArray<MenuSection>
 }
 
 /** How a property stands at a step. */

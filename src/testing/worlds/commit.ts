@@ -3,8 +3,6 @@
  *
  * @module
  */
-import * as Model from "../explore/Model.ts"
-import { always, leadsTo, type Property, sometimes } from "../explore/Property.ts"
 import { NodeId } from "../../model/NodeId.ts"
 import { BeginCommit, Vote } from "../../protocols/commit/messages.ts"
 import type { State } from "../../protocols/commit/participating.ts"
@@ -16,6 +14,8 @@ import { makeCoordinator } from "../../protocols/two-phase-commit/Coordinator.ts
 import { makeParticipant } from "../../protocols/two-phase-commit/Participant.ts"
 import * as Role from "../../role/Role.ts"
 import type { AnyProgram, Situation } from "../../role/Step.ts"
+import * as Model from "../explore/Model.ts"
+import { always, leadsTo, type Property, sometimes } from "../explore/Property.ts"
 
 /** A small world for any commit protocol. */
 export interface World extends Pick<Model.World, "faults" | "timers"> {

@@ -4,13 +4,19 @@
  * @module
  */
 import { Schema } from "effect"
+import type { NodeId } from "../../model/NodeId.ts"
+import { timeout } from "../../protocols/failure-detector/Criterion.ts"
+import {
+  type Alive,
+  type AreYouAlive,
+  type DetectorOptions,
+  type DetectorState,
+  makeDetector,
+  Suspecting,
+} from "../../protocols/failure-detector/Detector.ts"
+import type { Role } from "../../role/Role.ts"
 import * as Model from "../explore/Model.ts"
 import { always, eventually, sometimes, type View } from "../explore/Property.ts"
-import type { NodeId } from "../../model/NodeId.ts"
-import { type DetectorOptions, type DetectorState, makeDetector } from "../../protocols/failure-detector/Detector.ts"
-import { type Alive, type AreYouAlive, Suspecting } from "../../protocols/failure-detector/messages.ts"
-import { timeout } from "../../protocols/failure-detector/timeout.ts"
-import type { Role } from "../../role/Role.ts"
 
 /** The nodes that each node last reported as suspected. */
 export interface Suspicions {

@@ -4,21 +4,45 @@
  * @module
  */
 import { Schema } from "effect"
-import * as Model from "../explore/Model.ts"
-import { always, type Property, sometimes } from "../explore/Property.ts"
 import * as Address from "../../model/Address.ts"
 import * as Log from "../../model/Log.ts"
 import { majority, type Quorums } from "../../model/Quorum.ts"
-import type { Role, Stimulus } from "../../role/Role.ts"
-import type { Situation } from "../../role/Step.ts"
+import type { Common } from "../../protocols/log/Action.ts"
 import { Decided } from "../../protocols/log/events.ts"
 import { agree, decidedIsHeld, type Decisions, record, valid } from "../../protocols/log/invariants.ts"
 import { PreVoted, Propose, Resign } from "../../protocols/log/messages.ts"
-import type { Common } from "../../protocols/log/Action.ts"
 import type { ReplicaOptions } from "../../protocols/log/ReplicaOptions.ts"
 import { type LogState, PreCandidate } from "../../protocols/log/state.ts"
+import { cancelTimer, setTimer } from "../../role/Command.ts"
 import type * as Message from "../../role/Message.ts"
-import { wipeable } from "./wipeable.ts"
+import { ignore, type Role, type Stimulus } from "../../role/Role.ts"
+import type { Situation } from "../../role/Step.ts"
+import * as Model from "../explore/Model.ts"
+import { always, type Property, sometimes } from "../explore/Property.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A lost disk, as a timer that may fire at any moment.
+
+/** A role that loses its disk when its timer `Wipe` fires. It then starts as `afresh` does on an empty disk. */
+export const wipeable = <State extends object, Receives extends Message.Any>(
+  role: Role<State, Receives>,
+  afresh: Role<State, Receives>,
+): Role<State, Receives> => ({
+  ...role,
+  timers: [...role.timers, "Wipe"],
+  *handle(state, stimulus, situation) {
+    if (stimulus._tag === "Start") yield* setTimer("Wipe", 0)
+    if (stimulus._tag !== "Timer" || stimulus.name !== "Wipe") {
+      return yield* role.handle(state, stimulus, situation) ?? ignore(state)
+    }
+    for (const timer of role.timers) yield* cancelTimer(timer)
+    const empty = afresh.initial(situation)
+    return yield* afresh.handle(empty, { _tag: "Start" }, situation) ?? ignore(empty)
+  },
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Small worlds for any replicated log: two slots, three replicas, and every fault within the budgets.
 
 const isDecided = Schema.is(Decided.schema)
 

@@ -4,12 +4,12 @@
  * @module
  */
 import { Schema } from "effect"
-import * as Model from "../explore/Model.ts"
-import { always, type Property, sometimes } from "../explore/Property.ts"
 import * as Address from "../../model/Address.ts"
 import { agree, type Decisions } from "../../protocols/log/invariants.ts"
 import { ReadAt, ReadIndex } from "../../protocols/log/messages.ts"
 import type * as Message from "../../role/Message.ts"
+import * as Model from "../explore/Model.ts"
+import { always, type Property, sometimes } from "../explore/Property.ts"
 import { decisions, type Stage } from "./log.ts"
 
 const isReadIndex = Schema.is(ReadIndex.schema)

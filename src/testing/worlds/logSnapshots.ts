@@ -3,17 +3,17 @@
  *
  * @module
  */
-import * as Model from "../explore/Model.ts"
-import { always, type Property } from "../explore/Property.ts"
 import * as Slot from "../../model/Slot.ts"
-import { type Decisions, snapshotMeetsLog } from "../../protocols/log/invariants.ts"
 import type { Common } from "../../protocols/log/Action.ts"
 import { entryAt } from "../../protocols/log/Entry.ts"
 import * as Image from "../../protocols/log/Image.ts"
+import { type Decisions, snapshotMeetsLog } from "../../protocols/log/invariants.ts"
 import { Compact } from "../../protocols/log/messages.ts"
 import type { LogState } from "../../protocols/log/state.ts"
 import type * as Message from "../../role/Message.ts"
 import { ignore, type Role } from "../../role/Role.ts"
+import * as Model from "../explore/Model.ts"
+import { always, type Property } from "../explore/Property.ts"
 import { decisions, propertiesOf, type Replaceable, stage, type Subject, type World } from "./log.ts"
 
 /** The replicas of a small world that make snapshots. */

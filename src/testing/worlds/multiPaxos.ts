@@ -3,12 +3,11 @@
  *
  * @module
  */
-import type * as Model from "../explore/Model.ts"
 import type * as Ballot from "../../model/Ballot.ts"
 import { type Decisions, oneProposalABallot } from "../../protocols/log/invariants.ts"
-import type { Internal } from "../../protocols/multipaxos/Action.ts"
 import { makeReplica } from "../../protocols/multipaxos/Replica.ts"
-import type { ReplicaState } from "../../protocols/multipaxos/state.ts"
+import type { Internal, ReplicaState } from "../../protocols/multipaxos/state.ts"
+import type * as Model from "../explore/Model.ts"
 import * as Log from "./log.ts"
 import * as Snapshots from "./logSnapshots.ts"
 

@@ -4,8 +4,6 @@
  * @module
  */
 import { Schema } from "effect"
-import * as Model from "../explore/Model.ts"
-import { always, eventually, type Property, sometimes } from "../explore/Property.ts"
 import { majority, type Quorums } from "../../model/Quorum.ts"
 import { Acceptor } from "../../protocols/paxos/Acceptor.ts"
 import {
@@ -21,6 +19,8 @@ import { makeLearner } from "../../protocols/paxos/Learner.ts"
 import { Propose } from "../../protocols/paxos/messages.ts"
 import { makeProposer } from "../../protocols/paxos/Proposer.ts"
 import { patience } from "../../protocols/paxos/roles.ts"
+import * as Model from "../explore/Model.ts"
+import { always, eventually, type Property, sometimes } from "../explore/Property.ts"
 
 const isAcceptorState = Schema.is(Acceptor.state)
 

@@ -5,8 +5,6 @@
  * @module
  */
 import { Equal, Schema } from "effect"
-import * as Model from "../explore/Model.ts"
-import { always, type Property, sometimes } from "../explore/Property.ts"
 import * as Address from "../../model/Address.ts"
 import * as Log from "../../model/Log.ts"
 import { NodeId } from "../../model/NodeId.ts"
@@ -19,13 +17,19 @@ import type { Paxos } from "../../protocols/primary-backup/Decree.ts"
 import { makeMember } from "../../protocols/primary-backup/Member.ts"
 import { NewView, Ping, StartView, viewService } from "../../protocols/primary-backup/messages.ts"
 import * as Roster from "../../protocols/primary-backup/Roster.ts"
-import type { Own } from "../../protocols/primary-backup/rules.ts"
-import { makeServer, pingOf, type ServerOptions } from "../../protocols/primary-backup/Server.ts"
-import type { ServerState } from "../../protocols/primary-backup/state.ts"
+import {
+  makeServer,
+  type Own,
+  pingOf,
+  type ServerOptions,
+  type ServerState,
+} from "../../protocols/primary-backup/Server.ts"
 import { nextView } from "../../protocols/primary-backup/succession.ts"
 import { type ServerId, View } from "../../protocols/primary-backup/View.ts"
 import { randomInt, reply, send } from "../../role/Command.ts"
 import * as Role from "../../role/Role.ts"
+import * as Model from "../explore/Model.ts"
+import { always, type Property, sometimes } from "../explore/Property.ts"
 import { type Readings, readings } from "./multiPaxosReads.ts"
 
 /** A server, or a member. */

@@ -3,11 +3,11 @@
  *
  * @module
  */
-import type * as Model from "../explore/Model.ts"
 import { type Decisions, logsMatch } from "../../protocols/log/invariants.ts"
 import type { Internal } from "../../protocols/raft/election.ts"
-import { makeReplica } from "../../protocols/raft/Replica.ts"
+import { makeReplica } from "../../protocols/raft/layer.ts"
 import type { RaftState } from "../../protocols/raft/state.ts"
+import type * as Model from "../explore/Model.ts"
 import * as Log from "./log.ts"
 import { type Readers, type Readings, readsOn } from "./logReads.ts"
 import * as Snapshots from "./logSnapshots.ts"

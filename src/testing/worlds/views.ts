@@ -5,8 +5,6 @@
  * @module
  */
 import { Equal, type Schema } from "effect"
-import * as Model from "../explore/Model.ts"
-import { always, eventually, sometimes } from "../explore/Property.ts"
 import * as Address from "../../model/Address.ts"
 import * as Log from "../../model/Log.ts"
 import { NodeId } from "../../model/NodeId.ts"
@@ -23,6 +21,8 @@ import { cancelTimer, setTimer } from "../../role/Command.ts"
 import * as Message from "../../role/Message.ts"
 import { nested, release } from "../../role/nested.ts"
 import { ignore, type Role } from "../../role/Role.ts"
+import * as Model from "../explore/Model.ts"
+import { always, eventually, sometimes } from "../explore/Property.ts"
 import { impatient, type Replaceable, small } from "./log.ts"
 
 /** A proposal for a view. Its first member is its candidate. */

@@ -3,11 +3,11 @@
  *
  * @module
  */
-import type * as Model from "../explore/Model.ts"
 import { type Decisions, logsMatch } from "../../protocols/log/invariants.ts"
-import { makeReplica } from "../../protocols/viewstamped/Replica.ts"
+import { makeReplica } from "../../protocols/viewstamped/layer.ts"
 import type { ViewstampedState } from "../../protocols/viewstamped/state.ts"
 import type { Internal } from "../../protocols/viewstamped/viewChange.ts"
+import type * as Model from "../explore/Model.ts"
 import * as Log from "./log.ts"
 import { type Readers, type Readings, readsOn } from "./logReads.ts"
 import * as Snapshots from "./logSnapshots.ts"

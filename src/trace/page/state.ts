@@ -4,7 +4,7 @@
  * @module
  */
 import type { Schema } from "effect"
-import type { Change, Path } from "../Change.ts"
+import type { Change, Path } from "../json.ts"
 import { fieldsInWords, words } from "../words.ts"
 
 /** A role's state from a step on, and what has changed in it. */

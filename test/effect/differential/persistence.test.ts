@@ -3,7 +3,7 @@ import { expect, it } from "@effect/vitest"
 import { Effect, type Layer, Random } from "effect"
 import { CircuitBreaker, KeyValueStore, RateLimiter } from "effect/persistence"
 import * as Synod from "../../../src/effect/mod.ts"
-import * as Rules from "../../../src/replicated/machine/Rules.ts"
+import * as ClusterVersion from "../../../src/replicated/machine/ClusterVersion.ts"
 import type { ReplicatedClient } from "../../../src/replicated/mod.ts"
 import { blocks } from "../../support/seeds.ts"
 import { alone } from "../alone.ts"
@@ -27,7 +27,7 @@ const compare = <Store>(
         const step = lines.findIndex((line, step) => line !== expected[step])
         expect(step, `\nours:   ${lines[step]}\ntheirs: ${expected[step]}\n`).toBe(-1)
         expect(reached.filter((part) => !expected.some((line) => line.includes(part)))).toEqual([])
-      }, { seed, rules: seed % 2 === 0 ? Rules.latest : Rules.assumed }),
+      }, { seed, rules: seed % 2 === 0 ? ClusterVersion.latest : ClusterVersion.assumed }),
     )
   }
 }

@@ -1,4 +1,4 @@
-import type { Watch } from "../../../src/internal/time/Deadlines.ts"
+import type { Stopwatch } from "../../../src/internal/time/Deadlines.ts"
 
 interface Alarm {
   readonly atMs: number
@@ -6,7 +6,7 @@ interface Alarm {
 }
 
 /** Time that the test moves by hand. */
-export class Hand implements Watch {
+export class Hand implements Stopwatch {
   /** How many timers have been set, and the most that ran at once. */
   timers = 0
   most = 0

@@ -13,8 +13,8 @@ import {
   SchemaTransformation,
 } from "effect"
 import { describe, expect, it, vi } from "vitest"
-import * as Storable from "../../../src/model/storable/Storable.ts"
 import * as Log from "../../../src/model/Log.ts"
+import * as Storable from "../../../src/model/storable/Storable.ts"
 
 class Account extends Schema.Class<Account>("Account")({ owner: Schema.String, balance: Schema.Natural }) {
   get isEmpty(): boolean {

@@ -1,9 +1,8 @@
 /** An attempt to mutate a frozen value throws an exception at that very place. */
 import { Chunk, DateTime, HashMap, Option, Schema } from "effect"
 import { describe, expect, it } from "vitest"
-import { freeze } from "../../../src/model/storable/freeze.ts"
-import { isChangeInPlace } from "../../../src/model/storable/inPlace.ts"
 import * as Log from "../../../src/model/Log.ts"
+import { freeze, isChangeInPlace } from "../../../src/model/storable/freeze.ts"
 
 class Account extends Schema.Class<Account>("Account")({ balance: Schema.Int }) {}
 

@@ -1,9 +1,9 @@
 /** Tables in a state: its check and its digest. */
 import { describe, expect, it } from "@effect/vitest"
 import { Option, Schema, SchemaTransformation } from "effect"
-import { differenceOf } from "../../../src/replicated/machine/commands/Digest.ts"
 import * as Storable from "../../../src/model/storable/Storable.ts"
 import * as Table from "../../../src/model/Table.ts"
+import { differenceOf } from "../../../src/replicated/machine/commands/Digest.ts"
 
 const Row = Schema.Struct({ key: Schema.Int, count: Schema.Natural, tag: Schema.optionalKey(Schema.String) })
 const Rows = Table.schema(Row, { key: ({ key }) => key, indexes: { tag: ({ tag }) => tag } })

@@ -1,11 +1,11 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
-import type { Envelope } from "../../../src/network/contract.ts"
+import type { Timers } from "../../../src/internal/time/Timers.ts"
+import type { Envelope } from "../../../src/network/Network.ts"
 import type { Connection } from "../../../src/network/websocket/Connection.ts"
 import { Peer } from "../../../src/network/websocket/Peer.ts"
 import { type Limits, resolveOptions } from "../../../src/network/websocket/settings.ts"
 import { Encoder } from "../../../src/network/websocket/Wire.ts"
-import type { Timers } from "../../../src/internal/time/Timers.ts"
 import { datagram, id, options } from "./nodes.ts"
 
 /** A connection that keeps the messages of each frame; a frame is on its way until the test calls `leave`. */

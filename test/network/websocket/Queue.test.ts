@@ -1,6 +1,6 @@
 import { expect, it } from "@effect/vitest"
 import * as Address from "../../../src/model/Address.ts"
-import { Queue } from "../../../src/network/websocket/Queue.ts"
+import { Queue } from "../../../src/network/websocket/Peer.ts"
 import { id } from "./nodes.ts"
 
 const waiting = (text: string) => ({

@@ -1,13 +1,13 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Cause, Effect, Exit, Redacted } from "effect"
+import { Timers } from "../../../src/internal/time/Timers.ts"
 import * as Address from "../../../src/model/Address.ts"
-import * as net from "node:net"
 import type { NodeId } from "../../../src/model/NodeId.ts"
 import type { Envelope } from "../../../src/network/mod.ts"
 import type { Options } from "../../../src/network/websocket/mod.ts"
 import { conformance } from "../conformance.ts"
-import { Timers } from "../../../src/internal/time/Timers.ts"
 import { counted, datagram, id, meet, node, run, secret, until } from "./nodes.ts"
+import * as net from "node:net"
 
 const HostTimers = Timers.defaultValue()
 

@@ -1,6 +1,6 @@
 import { expect, it } from "@effect/vitest"
 import { Clock, Effect, Logger, Metric, References, type Scope } from "effect"
-import { printable } from "../../../src/network/websocket/printable.ts"
+import { printable } from "../../../src/network/websocket/throttledWarnings.ts"
 import { id, isConnected, meet, node, run, seen, until } from "./nodes.ts"
 import { Proxy } from "./Proxy.ts"
 import { connect } from "./Stranger.ts"

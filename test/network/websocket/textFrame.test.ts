@@ -1,7 +1,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import type { WebSocket } from "ws"
-import { textFrame } from "../../../src/network/websocket/textFrame.ts"
+import { textFrame } from "../../../src/network/websocket/Connection.ts"
 import { ends } from "./ends.ts"
 
 /** The next text that comes, and whether it came as text. */

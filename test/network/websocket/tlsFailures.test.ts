@@ -1,6 +1,6 @@
 /** The explanations that an operator gets for errors of Node's modules. */
 import { expect, it } from "vitest"
-import { problemOf } from "../../../src/network/websocket/tlsFailures.ts"
+import { problemOf } from "../../../src/network/websocket/tls.ts"
 import { makeAuthority, makeIdentity, type Usages } from "./certificates.ts"
 
 const caller = { isSecure: true, certificate: undefined, toTls: "talk TLS", toPlain: "talk none" }

@@ -1,7 +1,7 @@
 /** The usages that certificates list, as each kind of authority writes them. */
 import { X509Certificate } from "node:crypto"
 import { expect, it } from "vitest"
-import { usagesOf } from "../../../src/network/websocket/usages.ts"
+import { usagesOf } from "../../../src/network/websocket/tls.ts"
 import { makeAuthority, makeIdentity, type Usages } from "./certificates.ts"
 
 const authority = await makeAuthority()

@@ -1,13 +1,13 @@
 /** Simulated nodes of a commit protocol. `a`, `b` and `c` coordinate, and transactions are among `x`, `y` and `z`. */
 import { expect } from "@effect/vitest"
 import { Effect, Layer } from "effect"
-import type { CommitProtocol } from "../../../src/testing/campaign/commit/protocols.ts"
-import { Resources, workOf } from "../../../src/testing/campaign/commit/Resources.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
 import { Recorder } from "../../../src/model/Trace.ts"
-import type { Options } from "../../../src/protocols/commit/mod.ts"
 import { type Envelope, Link, Network } from "../../../src/network/mod.ts"
+import type { Options } from "../../../src/protocols/commit/mod.ts"
 import { AtomicCommit, Resource, type ResourceService, type Work } from "../../../src/protocols/mod.ts"
+import type { CommitProtocol } from "../../../src/testing/campaign/commit/protocols.ts"
+import { Resources, workOf } from "../../../src/testing/campaign/commit/subject.ts"
 import { Cluster } from "../../../src/testing/simulation/mod.ts"
 
 export const [a, b, c] = [NodeId.make("a"), NodeId.make("b"), NodeId.make("c")]

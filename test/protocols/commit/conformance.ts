@@ -2,7 +2,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, type Scope } from "effect"
 import type { CommitProtocol } from "../../../src/testing/campaign/commit/protocols.ts"
-import { workOf } from "../../../src/testing/campaign/commit/Resources.ts"
+import { workOf } from "../../../src/testing/campaign/commit/subject.ts"
 import { live } from "../../support/seeds.ts"
 import { a, b, c, delayMs, everywhere, members, participants, settle, start, x, y, z } from "./cluster.ts"
 

@@ -1,9 +1,8 @@
 /** How every `AtomicCommit` deletes its records, and stays safe without them. */
 import { describe, expect } from "@effect/vitest"
 import { Effect } from "effect"
-import { leftovers } from "../../../src/testing/campaign/commit/leftovers.ts"
 import type { CommitProtocol } from "../../../src/testing/campaign/commit/protocols.ts"
-import { workOf } from "../../../src/testing/campaign/commit/Resources.ts"
+import { leftovers, workOf } from "../../../src/testing/campaign/commit/subject.ts"
 import { a, delayMs, everywhere, members, participants, settle, start, x, y, z } from "./cluster.ts"
 import { simulated } from "./conformance.ts"
 

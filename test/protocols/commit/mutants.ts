@@ -1,11 +1,11 @@
 /** The commit protocols with one mistake each. */
-import { CommitProtocols, ofCommit } from "../../../src/testing/campaign/mod.ts"
 import { decide } from "../../../src/protocols/commit/participating.ts"
 import { makeAcceptor } from "../../../src/protocols/paxos-commit/Acceptor.ts"
 import { makeSite } from "../../../src/protocols/three-phase-commit/Site.ts"
 import { makeCoordinator } from "../../../src/protocols/two-phase-commit/Coordinator.ts"
 import { makeParticipant } from "../../../src/protocols/two-phase-commit/Participant.ts"
 import { type Message, Role } from "../../../src/role/mod.ts"
+import { CommitProtocols, ofCommit } from "../../../src/testing/campaign/mod.ts"
 import { paxos, threePhase, twoPhase } from "../../../src/testing/worlds/commit.ts"
 import type { Bug } from "../../catalogue/Bug.ts"
 import { campaigning } from "../../catalogue/campaigning.ts"

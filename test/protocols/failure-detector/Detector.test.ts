@@ -1,7 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
-import { Alive, AreYouAlive, makeDetector, Phi, Suspecting } from "../../../src/protocols/failure-detector/mod.ts"
 import { NodeId } from "../../../src/model/mod.ts"
-import { timeout } from "../../../src/protocols/failure-detector/timeout.ts"
+import { timeout } from "../../../src/protocols/failure-detector/Criterion.ts"
+import { Alive, AreYouAlive, makeDetector, Phi, Suspecting } from "../../../src/protocols/failure-detector/mod.ts"
 import { Actor, emits, sets, to, toEvery } from "../Actor.ts"
 
 const b = NodeId.NodeId.make("b")

@@ -2,7 +2,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
 import { Slot, Text } from "../../../src/model/mod.ts"
-import { Draft } from "../../../src/protocols/log/Draft.ts"
+import { Draft } from "../../../src/protocols/log/snapshots.ts"
 import type { ReplicatedLogService } from "../../../src/protocols/mod.ts"
 import type { StorageService } from "../../../src/storage/mod.ts"
 import { alter, copyFiles, opening, optionsFor, temporaryDirectory } from "../../storage/sqlite/fixture.ts"

@@ -4,14 +4,14 @@ import type { Ballot } from "../../../src/model/Ballot.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
 import * as Quorum from "../../../src/model/Quorum.ts"
 import { Slot } from "../../../src/model/Slot.ts"
-import type * as Message from "../../../src/role/Message.ts"
-import type { Role, Stimulus } from "../../../src/role/Role.ts"
-import { runStep } from "../../../src/role/runStep.ts"
-import type { Output } from "../../../src/role/Step.ts"
 import type { Common } from "../../../src/protocols/log/Action.ts"
 import { PreVoted, Propose, Withdraw } from "../../../src/protocols/log/messages.ts"
 import type { ReplicaOptions } from "../../../src/protocols/log/ReplicaOptions.ts"
 import { leaderOf, type LogState } from "../../../src/protocols/log/state.ts"
+import type * as Message from "../../../src/role/Message.ts"
+import type { Role, Stimulus } from "../../../src/role/Role.ts"
+import { runStep } from "../../../src/role/runStep.ts"
+import type { Output } from "../../../src/role/Step.ts"
 
 /** A message on its way to a replica. */
 export interface Flight<M = Message.Any> {

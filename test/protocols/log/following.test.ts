@@ -2,7 +2,7 @@
 import { expect, it } from "vitest"
 import * as Address from "../../../src/model/Address.ts"
 import { Handover, Heartbeat, Propose, ReadIndex } from "../../../src/protocols/log/messages.ts"
-import { isPair } from "../../../src/protocols/log/pair.ts"
+import { isPair } from "../../../src/protocols/log/quorums.ts"
 import { Prepare } from "../../../src/protocols/multipaxos/messages.ts"
 import { ballot, Cluster, id, options, slot } from "../multipaxos/Cluster.ts"
 

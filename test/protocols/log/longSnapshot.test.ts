@@ -5,7 +5,7 @@ import { Slot } from "../../../src/model/mod.ts"
 import { multiPaxos } from "../../../src/protocols/multipaxos/mod.ts"
 import { raft } from "../../../src/protocols/raft/mod.ts"
 import { viewstamped } from "../../../src/protocols/viewstamped/mod.ts"
-import { diskThat } from "../../../src/storage/Memory.ts"
+import { diskThat } from "../../../src/storage/Storage.ts"
 import { simulate } from "../../support/simulate.ts"
 import { elected, id, Machine, machines, startAll } from "./machines.ts"
 

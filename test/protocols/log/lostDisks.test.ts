@@ -1,8 +1,8 @@
 /** Members that lose their disks at the worst moments, step by step. */
 import { expect, it } from "vitest"
-import { builtIn } from "../../../src/serve/protocols.ts"
 import type { Common, Replaceable, ReplicaOptions } from "../../../src/protocols/log/mod.ts"
 import type { Role } from "../../../src/role/mod.ts"
+import { builtIn } from "../../../src/serve/protocols.ts"
 import { among, type Flight, Replicas, to } from "./Replicas.ts"
 
 for (const { disksThatMayBeLost, makeReplica, name } of builtIn) {

@@ -6,8 +6,8 @@ import { NodeId, Slot } from "../../../src/model/mod.ts"
 import type * as Log from "../../../src/protocols/log/layer.ts"
 import type { LogProtocol } from "../../../src/protocols/log/LogProtocol.ts"
 import type { Pace } from "../../../src/protocols/log/settings.ts"
-import { multiPaxos } from "../../../src/protocols/multipaxos/mod.ts"
 import type { ReplicatedLogService } from "../../../src/protocols/mod.ts"
+import { multiPaxos } from "../../../src/protocols/multipaxos/mod.ts"
 import { makeDisk, type MemoryDisk, Storage } from "../../../src/storage/mod.ts"
 
 /** The longest election timeout. */

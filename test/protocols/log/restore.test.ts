@@ -1,8 +1,8 @@
 /** The first state of a new cluster that runs any protocol, made from what an old one had decided. */
 import { describe, expect, it } from "vitest"
 import * as Address from "../../../src/model/Address.ts"
+import { adopt, keeping, type Kept } from "../../../src/protocols/log/Engine.ts"
 import * as Image from "../../../src/protocols/log/Image.ts"
-import { adopt, keeping, type Kept } from "../../../src/protocols/log/restore.ts"
 import { multiPaxos } from "../../../src/protocols/multipaxos/mod.ts"
 import { raft } from "../../../src/protocols/raft/mod.ts"
 import { viewstamped } from "../../../src/protocols/viewstamped/mod.ts"

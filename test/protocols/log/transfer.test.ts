@@ -1,9 +1,9 @@
 /** Parts of several snapshots that cross each other on their way to a follower, step by step. */
 import { expect, it } from "vitest"
 import * as Text from "../../../src/model/Text.ts"
-import { partsAtOnce } from "../../../src/protocols/log/Draft.ts"
 import * as Image from "../../../src/protocols/log/Image.ts"
 import { CatchUp, Compact, Part } from "../../../src/protocols/log/messages.ts"
+import { partsAtOnce } from "../../../src/protocols/log/snapshots.ts"
 import { Learn } from "../../../src/protocols/multipaxos/messages.ts"
 import * as Raft from "../../../src/protocols/raft/mod.ts"
 import { ballot, Cluster, slot, withoutC } from "../multipaxos/Cluster.ts"

@@ -1,6 +1,5 @@
-import type { Internal } from "../../../src/protocols/multipaxos/Action.ts"
 import { makeReplica, type ReplicaOptions } from "../../../src/protocols/multipaxos/Replica.ts"
-import type { ReplicaState } from "../../../src/protocols/multipaxos/state.ts"
+import type { Internal, ReplicaState } from "../../../src/protocols/multipaxos/state.ts"
 import { among, type Flight as AnyFlight, Replicas } from "../log/Replicas.ts"
 
 export { among, ballot, clientOf, id, options, slot, to } from "../log/Replicas.ts"

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest"
 import { Log } from "../../../src/model/mod.ts"
-import { Accept, Accepted } from "../../../src/protocols/multipaxos/messages.ts"
 import { Heartbeat } from "../../../src/protocols/log/messages.ts"
+import { Accept, Accepted } from "../../../src/protocols/multipaxos/messages.ts"
 import type { ReplicaOptions } from "../../../src/protocols/multipaxos/Replica.ts"
 import { among, ballot, Cluster, slot, tagged, to } from "./Cluster.ts"
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest"
 import { Log } from "../../../src/model/mod.ts"
+import { restore } from "../../../src/protocols/log/Engine.ts"
 import { Compact } from "../../../src/protocols/log/messages.ts"
-import { restore } from "../../../src/protocols/log/restore.ts"
 import type { ReplicaState } from "../../../src/protocols/multipaxos/state.ts"
 import { among, ballot, Cluster, slot, tagged, to } from "./Cluster.ts"
 

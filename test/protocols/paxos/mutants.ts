@@ -2,9 +2,9 @@
 import * as Ballot from "../../../src/model/Ballot.ts"
 import { Acceptor } from "../../../src/protocols/paxos/Acceptor.ts"
 import { Promise } from "../../../src/protocols/paxos/messages.ts"
-import { duel } from "../../../src/testing/worlds/paxos.ts"
 import { makeProposer } from "../../../src/protocols/paxos/Proposer.ts"
 import type { Message, Role } from "../../../src/role/mod.ts"
+import { duel } from "../../../src/testing/worlds/paxos.ts"
 import type { Bug } from "../../catalogue/Bug.ts"
 import { exploring } from "../../catalogue/exploring.ts"
 

@@ -1,5 +1,5 @@
 import { type Ballot, NodeId } from "../../../src/model/mod.ts"
-import type { Proposal } from "../../../src/protocols/paxos/Proposal.ts"
+import type { Proposal } from "../../../src/protocols/paxos/messages.ts"
 
 export const ballot = (round: number, node: string): Ballot.Ballot => ({ round, node: NodeId.NodeId.make(node) })
 

@@ -10,7 +10,7 @@ import { settle } from "../../../src/protocols/log/settings.ts"
 import type { Between, Local } from "../../../src/protocols/pbft/Action.ts"
 import { Accepted, type Batch, pbft, PrePrepare, type Settings, type State } from "../../../src/protocols/pbft/mod.ts"
 import { Message, type Output, type Role, runStep } from "../../../src/role/mod.ts"
-import { simulatedKeys } from "../../../src/testing/simulation/simulatedKeys.ts"
+import { simulatedKeys } from "../../../src/testing/simulation/World.ts"
 
 export const id = (name: string): NodeId => NodeId.make(name)
 

@@ -3,12 +3,12 @@ import type { Schema } from "effect"
 import { describe, expect, it } from "vitest"
 import { Log, Text } from "../../../src/model/mod.ts"
 import { Slot } from "../../../src/model/Slot.ts"
-import { mostLiars } from "../../../src/protocols/Claims.ts"
+import { maxLiars } from "../../../src/protocols/Claims.ts"
 import { Following, Snapshotted } from "../../../src/protocols/log/events.ts"
 import { Compact, ProposalsDecided, ReadAt, ReadIndex } from "../../../src/protocols/log/messages.ts"
 import type { Between } from "../../../src/protocols/pbft/Action.ts"
 import * as P from "../../../src/protocols/pbft/mod.ts"
-import { quorum } from "../../../src/protocols/pbft/rules.ts"
+import { quorum } from "../../../src/protocols/pbft/replica.ts"
 import { among, batchOf, client, digestOf, id, type Letter, placed, prePrepare, Replicas, signed } from "./Replicas.ts"
 
 const [x, y] = [batchOf("x"), batchOf("y")]
@@ -27,8 +27,8 @@ const forged = <A extends P.Accepted | P.Prepared | P.Reached>(name: string, sta
 
 it("any two quorums share a correct member, and the correct members make one", () => {
   for (let members = 4; members <= 40; members++) {
-    expect(2 * quorum(members) - members).toBeGreaterThan(mostLiars(members))
-    expect(quorum(members)).toBeLessThanOrEqual(members - mostLiars(members))
+    expect(2 * quorum(members) - members).toBeGreaterThan(maxLiars(members))
+    expect(quorum(members)).toBeLessThanOrEqual(members - maxLiars(members))
   }
 })
 

@@ -2,12 +2,12 @@
 import { Effect } from "effect"
 import * as Log from "../../../src/model/Log.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
-import { mostLiars } from "../../../src/protocols/Claims.ts"
+import { maxLiars } from "../../../src/protocols/Claims.ts"
 import { ReadAt } from "../../../src/protocols/log/messages.ts"
 import { multiPaxos } from "../../../src/protocols/multipaxos/layer.ts"
 import { leads, role } from "../../../src/protocols/pbft/Action.ts"
-import { decide } from "../../../src/protocols/pbft/deciding.ts"
 import { NewView } from "../../../src/protocols/pbft/messages.ts"
+import { decide } from "../../../src/protocols/pbft/ordering.ts"
 import { type Changes, pbft } from "../../../src/protocols/pbft/pbftProtocol.ts"
 import { at, isActive } from "../../../src/protocols/pbft/state.ts"
 import { broadcastToPeers, Role, send, sign } from "../../../src/role/mod.ts"
@@ -121,13 +121,13 @@ export const simulated: ReadonlyArray<Bug> = [
     right: sized(ofProtocol(multiPaxos), 4, 0),
     wrong: sized(ofProtocol(multiPaxos), 4, 1),
   }),
-  planted("PBFT with quorums of 2f, among twins", { rules: () => ({ quorum: (members) => 2 * mostLiars(members) }) }, {
+  planted("PBFT with quorums of 2f, among twins", { rules: () => ({ quorum: (members) => 2 * maxLiars(members) }) }, {
     source: "Castro and Liskov 1999, 4.2",
     from: 2,
     violation: disagreement,
   }),
   planted("a quorum that is right for four nodes only, where f + 1 is 2f", {
-    rules: () => ({ quorum: (members) => mostLiars(members) + 2 }),
+    rules: () => ({ quorum: (members) => maxLiars(members) + 2 }),
   }, { source: "hyperledger-archives/sawtooth-pbft#98", f: 2, from: 14, violation: disagreement }),
   planted("a primary that begins its view again for a late view change", {
     on: {

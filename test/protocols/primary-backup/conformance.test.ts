@@ -4,15 +4,15 @@
  */
 import { Deferred, Effect, Layer, Option } from "effect"
 import { expect, it } from "vitest"
-import { inMemory, LogConformance, type Member, type Subject } from "../../../src/testing/conformance/mod.ts"
 import { Address, NodeId } from "../../../src/model/mod.ts"
 import { Network } from "../../../src/network/mod.ts"
-import { viewsOver } from "../../../src/testing/campaign/primary-backup/viewCluster.ts"
 import { ReplicatedLog } from "../../../src/protocols/mod.ts"
 import * as PrimaryBackup from "../../../src/protocols/primary-backup/mod.ts"
 import { Replica, type ReplicaService, ReplicatedClient } from "../../../src/replicated/mod.ts"
 import { ViewService } from "../../../src/services/view/mod.ts"
 import type { Storage } from "../../../src/storage/mod.ts"
+import { viewsOver } from "../../../src/testing/campaign/primaryBackup.ts"
+import { inMemory, LogConformance, type Member, type Subject } from "../../../src/testing/conformance/mod.ts"
 import { onView } from "./group.ts"
 
 const pingInterval = 20

@@ -1,7 +1,6 @@
 /** A simulated group that runs a replicated service. Its servers start when the test says so. */
 import { Clock, Effect, Layer, Random, Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
-import * as ViewCluster from "../../../src/testing/campaign/primary-backup/viewCluster.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
 import { Recorder } from "../../../src/model/Trace.ts"
 import { Link } from "../../../src/network/mod.ts"
@@ -10,6 +9,12 @@ import { StartView } from "../../../src/protocols/primary-backup/messages.ts"
 import * as PrimaryBackup from "../../../src/protocols/primary-backup/mod.ts"
 import { ReadOnly, Replica, ReplicatedService } from "../../../src/replicated/mod.ts"
 import { ViewService } from "../../../src/services/view/mod.ts"
+import {
+  lostViewService,
+  startViewCluster,
+  viewClientOf,
+  viewsOver,
+} from "../../../src/testing/campaign/primaryBackup.ts"
 import { Cluster } from "../../../src/testing/simulation/mod.ts"
 
 export const [a, b, c] = [NodeId.make("a"), NodeId.make("b"), NodeId.make("c")]
@@ -59,16 +64,16 @@ export const startGroup = Effect.fnUntraced(function* (
   first: ReadonlyArray<NodeId>,
   changed: Partial<PrimaryBackup.Options> = {},
 ) {
-  const service = yield* ViewCluster.start(link)
+  const service = yield* startViewCluster(link)
   /** What is lost between servers and the view service: "ping a", "answer b". */
   const lost = new Set<string>()
   const log = (id: NodeId, rejoin: boolean) => {
     const options = { id, members, pace: { keep: 0 }, ...changed }
     if (views === "Paxos") return PrimaryBackup.layerPaxos({ ...options, rejoin })
-    const travel = (what: string) => lost.has(`${what} ${id}`) ? ViewCluster.lost : Effect.void
+    const travel = (what: string) => lost.has(`${what} ${id}`) ? lostViewService : Effect.void
     return PrimaryBackup.layer({ backups: 1, ...options }).pipe(
-      Layer.provide(ViewCluster.viewsOver("group", travel)),
-      Layer.provide(ViewCluster.clientOf(service)),
+      Layer.provide(viewsOver("group", travel)),
+      Layer.provide(viewClientOf(service)),
     )
   }
   let latest = PrimaryBackup.View.none
@@ -87,9 +92,9 @@ export const startGroup = Effect.fnUntraced(function* (
   yield* settle
   const start = (node: NodeId) => Effect.andThen(cluster.restart(node), settle)
   yield* Effect.forEach(first, start)
-  const { Get } = yield* Effect.provide(ViewService.client, yield* Layer.build(ViewCluster.clientOf(service)))
+  const { Get } = yield* Effect.provide(ViewService.client, yield* Layer.build(viewClientOf(service)))
   const clientOf = (nodes: ReadonlyArray<NodeId>) =>
-    Effect.flatMap(Layer.build(ViewCluster.clientOf({ ...cluster, nodes })), (own) => Effect.provide(List.client, own))
+    Effect.flatMap(Layer.build(viewClientOf({ ...cluster, nodes })), (own) => Effect.provide(List.client, own))
   return {
     ...cluster,
     service,

@@ -1,5 +1,5 @@
 /** Known mistakes of primary/backup. */
-import type { ServerState } from "../../../src/protocols/primary-backup/state.ts"
+import type { ServerState } from "../../../src/protocols/primary-backup/Server.ts"
 import { failOver, type Server } from "../../../src/testing/worlds/primaryBackup.ts"
 import type { Bug } from "../../catalogue/Bug.ts"
 import { exploring } from "../../catalogue/exploring.ts"

@@ -5,7 +5,7 @@
 import { describe, expect, it } from "vitest"
 import { Decided } from "../../../src/protocols/log/events.ts"
 import { Confirm, Heartbeat } from "../../../src/protocols/log/messages.ts"
-import { Append, Appended } from "../../../src/protocols/log/ordered/messages.ts"
+import { Append, Appended } from "../../../src/protocols/log/ordered/state.ts"
 import {
   type Internal,
   makeReplica,

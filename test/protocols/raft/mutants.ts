@@ -1,14 +1,14 @@
 /**
  * Raft with one thing wrong: the explorer or a campaign has to find every one.
  */
-import { ofProtocol } from "../../../src/testing/campaign/mod.ts"
-import { Model, Property } from "../../../src/testing/explore/mod.ts"
 import { Log, Slot } from "../../../src/model/mod.ts"
 import { LogProtocol, PreVote, ReadAt } from "../../../src/protocols/log/mod.ts"
 import { extentOf } from "../../../src/protocols/log/ordered/mod.ts"
+import { typed } from "../../../src/protocols/raft/layer.ts"
 import { makeReplica, raft, type RaftState } from "../../../src/protocols/raft/mod.ts"
-import { typed } from "../../../src/protocols/raft/Replica.ts"
 import { broadcastToPeers, Role, send } from "../../../src/role/mod.ts"
+import { ofProtocol } from "../../../src/testing/campaign/mod.ts"
+import { Model, Property } from "../../../src/testing/explore/mod.ts"
 import { isHeartbeat } from "../../../src/testing/worlds/log.ts"
 import { reads, snapshots, stage, takeover, type World } from "../../../src/testing/worlds/raft.ts"
 import type { Bug } from "../../catalogue/Bug.ts"

@@ -2,9 +2,9 @@
  * The worlds in which Raft is explored, and what must be possible in each.
  */
 import { Log } from "../../../src/model/mod.ts"
+import type { RaftState } from "../../../src/protocols/raft/mod.ts"
 import { isHeartbeat, type Reach } from "../../../src/testing/worlds/log.ts"
 import type { World } from "../../../src/testing/worlds/raft.ts"
-import type { RaftState } from "../../../src/protocols/raft/mod.ts"
 import { readWorlds, snapshotWorlds } from "../log/worlds.ts"
 
 const decides = (slot: number, command: string): Reach<RaftState> => (_, decisions) =>

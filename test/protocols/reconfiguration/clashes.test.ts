@@ -1,7 +1,7 @@
 import { Schema } from "effect"
 import { expect, it } from "vitest"
 import { raft } from "../../../src/protocols/raft/mod.ts"
-import { clashAmong } from "../../../src/protocols/reconfiguration/clashes.ts"
+import { clashAmong } from "../../../src/protocols/reconfiguration/claims.ts"
 import type { Protocol } from "../../../src/protocols/reconfiguration/Setup.ts"
 import { options } from "../log/Replicas.ts"
 import { protocols } from "./cluster.ts"

@@ -4,9 +4,15 @@ import { Slot, View } from "../../../src/model/mod.ts"
 import type { Change } from "../../../src/model/Reconfiguration.ts"
 import { usualOfLog } from "../../../src/protocols/Claims.ts"
 import type { Report } from "../../../src/protocols/reconfiguration/messages.ts"
-import { meantBy } from "../../../src/protocols/reconfiguration/misspelling.ts"
-import { isBegun, type Plan, plan, promote } from "../../../src/protocols/reconfiguration/plan.ts"
-import { healthOf, type Survey } from "../../../src/protocols/reconfiguration/survey.ts"
+import {
+  healthOf,
+  isBegun,
+  meantBy,
+  type Plan,
+  plan,
+  promote,
+  type Survey,
+} from "../../../src/protocols/reconfiguration/plan.ts"
 import { id } from "../log/machines.ts"
 
 const protocols = ["multi-paxos", "raft"].map((name) => ({

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest"
 import * as Log from "../../../src/model/Log.ts"
 import { Heartbeat } from "../../../src/protocols/log/messages.ts"
-import { Append } from "../../../src/protocols/log/ordered/messages.ts"
+import { Append } from "../../../src/protocols/log/ordered/state.ts"
 import { multiPaxos } from "../../../src/protocols/multipaxos/mod.ts"
 import { isInView } from "../../../src/protocols/reconfiguration/messages.ts"
 import * as Seal from "../../../src/protocols/reconfiguration/seal.ts"

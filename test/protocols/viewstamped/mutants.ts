@@ -1,11 +1,11 @@
 /**
  * Viewstamped Replication with one thing wrong: the explorer has to find every one.
  */
-import { Model } from "../../../src/testing/explore/mod.ts"
 import { Log } from "../../../src/model/mod.ts"
 import { Follower } from "../../../src/protocols/log/state.ts"
 import { makeReplica } from "../../../src/protocols/viewstamped/mod.ts"
 import { Role } from "../../../src/role/mod.ts"
+import { Model } from "../../../src/testing/explore/mod.ts"
 import { isHeartbeat } from "../../../src/testing/worlds/log.ts"
 import { reads, snapshots, takeover, type World } from "../../../src/testing/worlds/viewstamped.ts"
 import type { Bug } from "../../catalogue/Bug.ts"

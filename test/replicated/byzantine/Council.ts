@@ -20,7 +20,7 @@ import { KeyValue } from "../../../src/services/keyvalue/mod.ts"
 import { LockServer } from "../../../src/services/lock/mod.ts"
 import * as Keys from "../../../src/testing/cluster/keys.ts"
 import { Simulation } from "../../../src/testing/simulation/mod.ts"
-import { simulatedKeys } from "../../../src/testing/simulation/simulatedKeys.ts"
+import { simulatedKeys } from "../../../src/testing/simulation/World.ts"
 import { Counter, Misfit } from "../services.ts"
 
 export const [a, b, c, d] = [NodeId.make("a"), NodeId.make("b"), NodeId.make("c"), NodeId.make("d")] as const

@@ -2,12 +2,12 @@
  * Nodes that answer like replicas, but by a script instead of a protocol. All of them share one counter, whoever leads.
  */
 import { Clock, Effect } from "effect"
+import { Timers } from "../../../src/internal/time/Timers.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
-import * as messages from "../../../src/replicated/wire/messages.ts"
-import type { ReplicaService } from "../../../src/replicated/wire/Connection.ts"
 import { TokenRefused } from "../../../src/replicated/client/errors.ts"
 import type { Transport } from "../../../src/replicated/client/Transport.ts"
-import { Timers } from "../../../src/internal/time/Timers.ts"
+import type { ReplicaService } from "../../../src/replicated/wire/Connection.ts"
+import * as messages from "../../../src/replicated/wire/messages.ts"
 
 /** The one-way delay between a client and a node. */
 export const delayMs = 1

@@ -1,11 +1,11 @@
 import { expect, it } from "@effect/vitest"
 import { Clock, Duration, Effect, Exit, Fiber, Metric, Result, Scope, Stream } from "effect"
 import { NodeId } from "../../../src/model/NodeId.ts"
-import * as ReplicatedClient from "../../../src/replicated/client/ReplicatedClient.ts"
 import { OutcomeUnknown, SessionExpired, Unavailable } from "../../../src/replicated/client/errors.ts"
+import * as ReplicatedClient from "../../../src/replicated/client/ReplicatedClient.ts"
 import type { Transport } from "../../../src/replicated/client/Transport.ts"
-import { Counter, TooLittle } from "./counter.ts"
 import { simulate } from "../../support/simulate.ts"
+import { Counter, TooLittle } from "./counter.ts"
 import { delayMs, FakeCluster } from "./FakeCluster.ts"
 import { withCluster } from "./fixture.ts"
 

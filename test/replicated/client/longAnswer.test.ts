@@ -4,9 +4,9 @@ import { Effect, Option } from "effect"
 import { Buffer } from "node:buffer"
 import type { AddressInfo } from "node:net"
 import { WebSocketServer } from "ws"
-import type { Request, Response } from "../../../src/replicated/wire/messages.ts"
 import * as ReplicatedClient from "../../../src/replicated/client/ReplicatedClient.ts"
 import * as WebSocketClient from "../../../src/replicated/client/WebSocketClient.ts"
+import type { Request, Response } from "../../../src/replicated/wire/messages.ts"
 
 /** The bytes of a text frame, in three parts. */
 const partsOf = (text: string): ReadonlyArray<Buffer> => {

@@ -1,15 +1,15 @@
 /** Three Multi-Paxos nodes with replicas of the test service, in a simulated world, and transports to them. */
 import { Effect, Layer, Option } from "effect"
+import { Timers } from "../../../src/internal/time/Timers.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
 import { Link } from "../../../src/network/mod.ts"
-import * as MultiPaxos from "../../../src/protocols/multipaxos/mod.ts"
 import { ReplicatedLog } from "../../../src/protocols/mod.ts"
-import type { Request } from "../../../src/replicated/wire/messages.ts"
+import * as MultiPaxos from "../../../src/protocols/multipaxos/mod.ts"
+import type { Transport } from "../../../src/replicated/client/Transport.ts"
 import type { Any } from "../../../src/replicated/machine/Service.ts"
 import { Replica } from "../../../src/replicated/replica/Replica.ts"
-import type { Transport } from "../../../src/replicated/client/Transport.ts"
+import type { Request } from "../../../src/replicated/wire/messages.ts"
 import { Cluster } from "../../../src/testing/simulation/mod.ts"
-import { Timers } from "../../../src/internal/time/Timers.ts"
 import { Counter } from "./counter.ts"
 
 const names = ["a", "b", "c"].map((name) => NodeId.make(name))

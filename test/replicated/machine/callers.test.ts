@@ -1,9 +1,9 @@
 /** Remembered answers, and the sessions of guests. */
 import { describe, expect, it } from "vitest"
 import { Configure, Open } from "../../../src/replicated/machine/Batch.ts"
-import { Chance } from "../../../src/replicated/machine/Chance.ts"
+import { SeededRandom } from "../../../src/replicated/machine/EntryContext.ts"
+import { type Key, rememberedMs } from "../../../src/replicated/machine/IdempotencyCache.ts"
 import { standard } from "../../../src/replicated/machine/Limits.ts"
-import { type Key, rememberedMs } from "../../../src/replicated/machine/Remembered.ts"
 import * as Image from "../../../src/replicated/machine/snapshot/Image.ts"
 import { Bench, success } from "../Bench.ts"
 import { Till } from "../gate/till.ts"
@@ -63,7 +63,7 @@ it("a full room of guests ends the oldest session of the address that has most",
 })
 
 it("a machine that starts from a snapshot treats keys and guests like one that never stopped", () => {
-  const chance = new Chance()
+  const chance = new SeededRandom()
   chance.reseed(1, 0)
   const draw = (count: number) => Math.floor(chance.nextDouble() * count)
   const [steady, restored] = [make(), make()]

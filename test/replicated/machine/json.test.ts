@@ -1,9 +1,7 @@
 /** JSON that is written and read in pieces. */
 import { expect, it } from "vitest"
 import { Effect, Random } from "effect"
-import { read } from "../../../src/replicated/machine/snapshot/JsonReader.ts"
-import { cut, piecesOf } from "../../../src/replicated/machine/snapshot/JsonWriter.ts"
-import { finish } from "../../../src/replicated/machine/snapshot/Work.ts"
+import { cut, finish, piecesOf, read } from "../../../src/replicated/machine/snapshot/json.ts"
 
 /** Texts that are hard to cut, or whose end is hard to find. */
 const texts = [

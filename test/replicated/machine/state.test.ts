@@ -3,11 +3,11 @@ import { describe, expect, it } from "vitest"
 import { Effect, Random, Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
-import * as Image from "../../../src/replicated/machine/snapshot/Image.ts"
+import * as ClusterVersion from "../../../src/replicated/machine/ClusterVersion.ts"
 import { ReadOnly } from "../../../src/replicated/machine/ReadOnly.ts"
+import * as Image from "../../../src/replicated/machine/snapshot/Image.ts"
 import { UnsupportedEntry } from "../../../src/replicated/machine/StateMachine.ts"
 import * as ReplicatedService from "../../../src/replicated/ReplicatedService.ts"
-import * as Rules from "../../../src/replicated/machine/Rules.ts"
 import { Bench, exitOf, success } from "../Bench.ts"
 
 const amount = { payload: { amount: Schema.Finite }, success: Schema.Finite }
@@ -234,7 +234,7 @@ describe("an entry from the first release has the effect that it had then:", () 
     const deposit = (amount: number) => exitOf(bench.call(session, "Account.Deposit", { amount }))
     expect(deposit(-150)).toEqual({ _tag: "Success", value: -50 })
     expect(deposit(170)).toEqual({ _tag: "Success", value: 120 })
-    bench.rules = Rules.latest
+    bench.rules = ClusterVersion.latest
     expect(deposit(-150)).toEqual(died("state.balance is -30"))
     expect(bench.query("Account.Look")).toEqual({ _tag: "Success", value: 120 })
     expect(bench.defects).toHaveLength(1)
@@ -259,7 +259,7 @@ describe("an entry from the first release has the effect that it had then:", () 
     const session = bench.open()
     const change = (n: number) =>
       bench.call(session, "Library.Change", { way: "a nested push", ending: "a failure", n })
-    for (const [n, rules] of [undefined, Rules.withCommands, undefined].entries()) {
+    for (const [n, rules] of [undefined, ClusterVersion.withCommands, undefined].entries()) {
       bench.rules = rules
       change(n)
     }
@@ -268,7 +268,7 @@ describe("an entry from the first release has the effect that it had then:", () 
 
   it("a batch with rules that this version does not know stops the replica", () => {
     const bench = new Bench(Account)
-    bench.rules = Rules.latest + 1
+    bench.rules = ClusterVersion.latest + 1
     expect(() => bench.open()).toThrow(UnsupportedEntry)
   })
 })
@@ -301,7 +301,7 @@ describe("a state from an older version that its Schema refuses", () => {
       const after = new Bench(Loose, Account)
       after.machine.restore(Image.decode(before.image))
       for (const bench of [before, after]) {
-        bench.rules = Rules.withCommands
+        bench.rules = ClusterVersion.withCommands
         const session = bench.open()
         expect(bench.query("Loose.Look")).toEqual({ _tag: "Success", value: text })
         expect(bench.query("Account.Look")).toEqual({ _tag: "Success", value: 101 })

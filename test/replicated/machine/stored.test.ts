@@ -1,15 +1,13 @@
 /** Stored values, their patches, and the text of write sets, on random data. */
-import { spanOf } from "../../../src/model/table/Range.ts"
-import { describe, expect, it } from "@effect/vitest"
+import { spanOf } from "../../../src/model/table/Key.ts"
 import { noKeys, Row, Rows, type Stored } from "../../../src/model/table/Rows.ts"
 import { Compact } from "../../../src/replicated/machine/chain/compact.ts"
-import { piecesOf } from "../../../src/replicated/machine/snapshot/JsonWriter.ts"
-import { finish } from "../../../src/replicated/machine/snapshot/Work.ts"
-import { difference } from "../../../src/replicated/machine/stored/digest.ts"
+import { finish, piecesOf } from "../../../src/replicated/machine/snapshot/json.ts"
 import { imageOf, restoring } from "../../../src/replicated/machine/stored/image.ts"
 import { apply, diff } from "../../../src/replicated/machine/stored/Patch.ts"
-import { isFields, isList, toJson } from "../../../src/replicated/machine/stored/Stored.ts"
+import { difference, isFields, isList, toJson } from "../../../src/replicated/machine/stored/Stored.ts"
 import { dice } from "../Deployed.ts"
+import { describe, expect, it } from "@effect/vitest"
 
 type Dice = ReturnType<typeof dice>
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest"
 import { NodeId } from "../../../src/model/NodeId.ts"
-import { Comparison } from "../../../src/replicated/replica/Comparison.ts"
-import type { Checkpoint, ServiceDigest } from "../../../src/replicated/wire/Digests.ts"
+import { Comparison } from "../../../src/replicated/replica/divergence.ts"
+import type { Checkpoint, ServiceDigest } from "../../../src/replicated/wire/Status.ts"
 
 const ids = (names: string) => Array.from(names, (name) => NodeId.make(name))
 

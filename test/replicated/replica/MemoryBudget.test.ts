@@ -1,7 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
 import { NodeId } from "../../../src/model/NodeId.ts"
-import { MemoryBudget } from "../../../src/replicated/replica/MemoryBudget.ts"
-import { bytesIn } from "../../../src/replicated/replica/TextSize.ts"
+import { bytesIn, MemoryBudget } from "../../../src/replicated/replica/MemoryBudget.ts"
 
 const node = NodeId.make("a")
 const other = NodeId.make("b")

@@ -1,5 +1,5 @@
 import { expect, it } from "@effect/vitest"
-import { overrun, Spoilers } from "../../../src/replicated/replica/proposing/Overruns.ts"
+import { overrun, Spoilers } from "../../../src/replicated/replica/Overruns.ts"
 
 it("after one endless due row, the others of its handler wait for a minute, and that row for good", () => {
   let nowMs = 0

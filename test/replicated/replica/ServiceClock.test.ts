@@ -1,7 +1,7 @@
 /** The time that leaders write to the log. Leases and sessions expire by it. */
 import { describe, expect, it } from "vitest"
 import { type Clock, Effect } from "effect"
-import { ServiceClock } from "../../../src/replicated/replica/ServiceClock.ts"
+import { ServiceClock } from "../../../src/replicated/replica/clocks.ts"
 
 const hourMs = 3_600_000
 

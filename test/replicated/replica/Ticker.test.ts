@@ -1,6 +1,6 @@
 import { expect, it } from "@effect/vitest"
 import type { StateMachine } from "../../../src/replicated/machine/StateMachine.ts"
-import type { ServiceClock } from "../../../src/replicated/replica/ServiceClock.ts"
+import type { ServiceClock } from "../../../src/replicated/replica/clocks.ts"
 import { Ticker } from "../../../src/replicated/replica/Ticker.ts"
 
 it("a ticker that has stopped sets no timer, though a late batch is applied", () => {

@@ -1,9 +1,9 @@
 import { describe, expect } from "@effect/vitest"
 import { Effect, Layer } from "effect"
-import { ReplicatedClient } from "../../../src/replicated/client/ReplicatedClient.ts"
-import type { Options } from "../../../src/replicated/replica/options.ts"
 import type { ReplicatedLogService } from "../../../src/protocols/ReplicatedLog.ts"
-import * as Rules from "../../../src/replicated/machine/Rules.ts"
+import { ReplicatedClient } from "../../../src/replicated/client/ReplicatedClient.ts"
+import * as ClusterVersion from "../../../src/replicated/machine/ClusterVersion.ts"
+import type { Options } from "../../../src/replicated/replica/options.ts"
 import { KeyValue } from "../../../src/services/keyvalue/mod.ts"
 import { other, patronOn, replicaOn, self, world } from "../fixture.ts"
 
@@ -82,7 +82,7 @@ describe("Replica: a full node", () => {
 
   world("makes the leader refuse writes, whichever node is full", (log) =>
     Effect.gen(function* () {
-      let heard = { node: other, keptBytes: 0, mostBytes: 1000, rules: Rules.latest }
+      let heard = { node: other, keptBytes: 0, mostBytes: 1000, rules: ClusterVersion.latest }
       const store = yield* storeOn(log, { others: Effect.sync(() => [heard]) })
       yield* store.Put({ key: "a", value })
       // The node counts a call just after it has answered it.

@@ -3,7 +3,7 @@ import { expect } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
-import * as Rules from "../../../src/replicated/machine/Rules.ts"
+import * as ClusterVersion from "../../../src/replicated/machine/ClusterVersion.ts"
 import * as ReplicatedService from "../../../src/replicated/ReplicatedService.ts"
 import { Call } from "../../../src/replicated/wire/messages.ts"
 import { other, patronOn, world } from "../fixture.ts"
@@ -25,12 +25,12 @@ world(
   "Replica: the leader follows the first rules until every node knows later ones",
   (log) =>
     Effect.gen(function* () {
-      let rules = Rules.first
+      let rules = ClusterVersion.first
       const others = Effect.sync(() => [{ node: other, keptBytes: 0, mostBytes: 0, rules }])
       const patron = yield* patronOn(log, { services: [Account], others })
       const session = yield* patron.open
       expect(yield* patron.call(session, 0, "Account.Withdraw")).toMatchObject({ exit: { _tag: "Success", value: -1 } })
-      rules = Rules.latest
+      rules = ClusterVersion.latest
       yield* Effect.sleep("6 seconds")
       expect(yield* patron.call(session, 1, "Account.Withdraw")).toMatchObject({ exit: { _tag: "Died" } })
     }),
@@ -40,7 +40,7 @@ world(
   "Replica: no entry names its caller while a node would drop that",
   (log) =>
     Effect.gen(function* () {
-      let rules = Rules.assumed
+      let rules = ClusterVersion.assumed
       const others = Effect.sync(() => [{ node: other, keptBytes: 0, mostBytes: 0, rules }])
       const patron = yield* patronOn(log, { services: [Till], others })
       const session = yield* patron.open
@@ -51,7 +51,7 @@ world(
         why: expect.stringContaining("older version"),
         isFinal: true,
       })
-      rules = Rules.latest
+      rules = ClusterVersion.latest
       yield* Effect.sleep("6 seconds")
       expect(yield* pay).toMatchObject({ exit: { value: "ann paid 1" } })
     }),

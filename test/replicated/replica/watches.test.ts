@@ -4,7 +4,7 @@ import { Effect, Stream } from "effect"
 import { Slot } from "../../../src/model/Slot.ts"
 import * as memory from "../../../src/protocols/log/client/memory.ts"
 import type { ReplicatedLogService } from "../../../src/protocols/ReplicatedLog.ts"
-import type { Topics } from "../../../src/replicated/wire/Topics.ts"
+import type { Topics } from "../../../src/replicated/wire/watches.ts"
 import { patronOn, replicaOn, self, world } from "../fixture.ts"
 import { Patron } from "../Patron.ts"
 

@@ -1,6 +1,6 @@
 /** How long a connection may keep a node waiting. */
 import { expect, it } from "vitest"
-import { Deadlines } from "../../../src/replicated/server/Deadlines.ts"
+import { Deadlines } from "../../../src/replicated/server/Exchange.ts"
 import { HandClock } from "./HandClock.ts"
 
 const patient = (shortestMs = 5000) => {

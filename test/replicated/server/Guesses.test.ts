@@ -1,6 +1,6 @@
 /** How a node slows down guesses at its token. */
 import { expect, it } from "vitest"
-import { Guesses } from "../../../src/replicated/server/Guesses.ts"
+import { Guesses } from "../../../src/replicated/server/admission.ts"
 import { HandClock } from "./HandClock.ts"
 
 const guessing = () => {

@@ -1,8 +1,7 @@
 /** How a node divides its work and memory among connections. */
 import { expect, it } from "vitest"
 import { EventHeap } from "../../../src/internal/time/EventHeap.ts"
-import type { Flow, Job } from "../../../src/replicated/server/Flow.ts"
-import { Scheduler } from "../../../src/replicated/server/Scheduler.ts"
+import { type Flow, type Job, Scheduler } from "../../../src/replicated/server/Scheduler.ts"
 
 const KiB = 1024
 const MiB = KiB * KiB

@@ -1,6 +1,6 @@
 /** Which connections close when unread answers fill the memory. */
 import { expect, it } from "vitest"
-import { Unread } from "../../../src/replicated/server/Unread.ts"
+import { Unread } from "../../../src/replicated/server/Guests.ts"
 
 const MiB = 2 ** 20
 

@@ -1,10 +1,10 @@
 /** Servers for scripted replicas, on loopback. */
 import { Effect, type Scope } from "effect"
 import type { NodeId } from "../../../src/model/NodeId.ts"
+import type { ListenFailed } from "../../../src/network/websocket/mod.ts"
 import { Replica } from "../../../src/replicated/replica/Replica.ts"
 import * as ReplicaServer from "../../../src/replicated/server/ReplicaServer.ts"
 import type { InvalidServer, Options } from "../../../src/replicated/server/settings.ts"
-import type { ListenFailed } from "../../../src/network/websocket/mod.ts"
 import type { FakeCluster } from "../client/FakeCluster.ts"
 
 /** Serves one node of a scripted cluster and returns its URL. */

@@ -4,7 +4,7 @@ import { Call } from "../../../src/replicated/machine/Batch.ts"
 import * as Image from "../../../src/replicated/machine/snapshot/Image.ts"
 import type { Answer } from "../../../src/replicated/machine/StateMachine.ts"
 import { isWaiting } from "../../../src/replicated/machine/transactions/Scheduler.ts"
-import { nameOfJob } from "../../../src/replicated/machine/transactions/Waiters.ts"
+import { nameOfJob } from "../../../src/replicated/machine/transactions/Transactions.ts"
 import type * as ReplicatedService from "../../../src/replicated/ReplicatedService.ts"
 import * as Wire from "../../../src/replicated/wire/transactions.ts"
 import { Bench } from "../Bench.ts"
@@ -28,7 +28,7 @@ export interface Asked {
   result: unknown
 }
 
-export class Desk {
+export class RequestQueue {
   bench: Bench
   private readonly services: ReadonlyArray<ReplicatedService.Any>
   private readonly session: string

@@ -3,7 +3,7 @@ import { Effect, Metric, type Schema } from "effect"
 import { KeyValue } from "../../../src/mod.ts"
 import * as Gauges from "../../../src/replicated/replica/gauges.ts"
 import { uncommitted } from "../../../src/services/keyvalue/model.ts"
-import { Desk, elsewhere } from "./Desk.ts"
+import { elsewhere, RequestQueue } from "./Desk.ts"
 import { Bank, Till } from "./services.ts"
 
 type Step = readonly [name: string, payload?: Schema.Json]
@@ -13,7 +13,7 @@ const balance = (name: string): Step => ["Bank.Balance", { name }]
 
 /** Ada has 10, and Cy has 50. */
 const open = () => {
-  const desk = new Desk(Bank, Till, KeyValue)
+  const desk = new RequestQueue(Bank, Till, KeyValue)
   desk.call(undefined, ...add("ada", 10))
   desk.call(undefined, ...add("cy", 50))
   desk.bench.changes.length = 0
@@ -229,7 +229,7 @@ describe("work outside transactions", () => {
 })
 
 describe("a home", () => {
-  const ask = (desk: Desk, attempt: ReturnType<Desk["begin"]>) =>
+  const ask = (desk: RequestQueue, attempt: ReturnType<RequestQueue["begin"]>) =>
     desk.order({ _tag: "Ask", attempts: [{ attempt, aborts: false }] })
 
   it("frees the locks of a silent client at its deadline, and keeps no record", () => {

@@ -4,10 +4,9 @@ import { Unavailable } from "../../../src/replicated/client/errors.ts"
 import type { ReplicatedClientService } from "../../../src/replicated/client/ReplicatedClientService.ts"
 import type { LeaderEvaluator, Policy } from "../../../src/replicated/machine/LeaderEvaluator.ts"
 import { StateMachine } from "../../../src/replicated/machine/StateMachine.ts"
-import { Footprint } from "../../../src/replicated/machine/transactions/Footprint.ts"
-import type { OpenTransaction } from "../../../src/replicated/machine/transactions/OpenTransaction.ts"
-import { Transactions } from "../../../src/replicated/machine/transactions/Transactions.ts"
-import { Trial } from "../../../src/replicated/machine/transactions/Trial.ts"
+import { LockSet } from "../../../src/replicated/machine/transactions/locks.ts"
+import { SpeculativeRun } from "../../../src/replicated/machine/transactions/SpeculativeRun.ts"
+import { type OpenTransaction, Transactions } from "../../../src/replicated/machine/transactions/Transactions.ts"
 import * as Wire from "../../../src/replicated/wire/transactions.ts"
 import type { Bug as Planted } from "../../../src/testing/campaign/bank/subject.ts"
 import { bank, type Subject, withNodeCount } from "../../../src/testing/campaign/mod.ts"
@@ -70,7 +69,7 @@ const inheriting = withMethods(() => {
       if (typeof open === "string" || open === earlier) return open
       latest.set(ticket.id, open)
       if (earlier !== undefined) {
-        this.grant(open, { footprint: new Footprint(), shadows: [...earlier.shadows.values()] })
+        this.grant(open, { footprint: new LockSet(), shadows: [...earlier.shadows.values()] })
       }
       return open
     },
@@ -116,8 +115,8 @@ const withoutRanges = withEvaluator(({ scheduler }) => {
   scheduler.call = (entry, run) =>
     call(entry, (trial) => {
       trial.finish = () => {
-        const { footprint, shadows } = Trial.prototype.finish.call(trial)
-        return { footprint: new Footprint(footprint.locks.filter(({ _tag }) => _tag !== "Range")), shadows }
+        const { footprint, shadows } = SpeculativeRun.prototype.finish.call(trial)
+        return { footprint: new LockSet(footprint.locks.filter(({ _tag }) => _tag !== "Range")), shadows }
       }
       return run(trial)
     })

@@ -1,11 +1,11 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Cause, Deferred, Effect, Exit, Fiber, Random } from "effect"
 import { KeyValue, LockServer, Rejected, ReplicatedClient, Transaction } from "../../../src/mod.ts"
-import type { Procedure } from "../../../src/replicated/client/Command.ts"
+import type { Procedure } from "../../../src/replicated/client/calls.ts"
 import { clientClosed } from "../../../src/replicated/client/errors.ts"
 import type { Transport } from "../../../src/replicated/client/Transport.ts"
 import { Queues } from "../../../src/services/stores/queue/service.ts"
-import { RateLimits } from "../../../src/services/stores/rate-limiter/service.ts"
+import { RateLimits } from "../../../src/services/stores/rateLimiter.ts"
 import { TestCluster } from "../../../src/testing/mod.ts"
 import { Bank, Overdrawn, Till } from "./services.ts"
 

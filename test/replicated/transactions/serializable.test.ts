@@ -1,7 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Random, type Schema } from "effect"
 import type { Ticket } from "../../../src/replicated/wire/transactions.ts"
-import { type Asked, Desk, elsewhere } from "./Desk.ts"
+import { type Asked, elsewhere, RequestQueue } from "./Desk.ts"
 import { Bank, Till } from "./services.ts"
 
 type Step = readonly [name: string, payload: Schema.Json]
@@ -35,7 +35,7 @@ interface Running {
 }
 
 /** Interleaves transactions. Returns the calls of those that commit, in the order of their commits. */
-const interleave = (draw: Draw, desk: Desk, between: () => void) => {
+const interleave = (draw: Draw, desk: RequestQueue, between: () => void) => {
   const committed: Running["calls"] = []
   const begin = (): Running => ({ ticket: desk.begin(draw(2) === 0 ? null : elsewhere), calls: [] })
   const running = Array.from({ length: 4 }, begin)
@@ -69,7 +69,7 @@ describe("interleaved transactions", () => {
   it("get the answers, and leave the state, that they would one after another", () => {
     let [calls, allWaits] = [0, 0]
     for (const seed of seeds) {
-      const [desk, serial] = [new Desk(Bank, Till), new Desk(Bank, Till)]
+      const [desk, serial] = [new RequestQueue(Bank, Till), new RequestQueue(Bank, Till)]
       const { committed, waits } = interleave(drawOf(seed), desk, () => {})
       const expected = committed.map(([step]) => serial.call(undefined, ...step))
       expect(committed.map(([, { result }]) => result), `seed ${seed}`).toEqual(expected)
@@ -82,7 +82,7 @@ describe("interleaved transactions", () => {
 
   it("go the same way on a machine that keeps starting from snapshots", () => {
     for (const seed of seeds.slice(0, 4)) {
-      const [steady, restarted] = [new Desk(Bank, Till), new Desk(Bank, Till)]
+      const [steady, restarted] = [new RequestQueue(Bank, Till), new RequestQueue(Bank, Till)]
       const images: Array<ReadonlyArray<string>> = []
       interleave(drawOf(seed), steady, () => images.push(steady.bench.image))
       interleave(drawOf(seed), restarted, () => {

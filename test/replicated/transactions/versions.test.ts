@@ -3,7 +3,7 @@ import { expect, it } from "@effect/vitest"
 import { Schema } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Migration, ReadOnly, ReplicatedService, Table } from "@synod/synod"
-import { Desk, elsewhere } from "./Desk.ts"
+import { elsewhere, RequestQueue } from "./Desk.ts"
 
 const Old = Schema.Struct({ id: Schema.Int, n: Schema.Int })
 
@@ -39,7 +39,7 @@ const row = { id: 1, n: 5, note: "new" }
 it.each([["an older version", [version(Old)]], ["no such service", []]])(
   "commits all that it has promised, under a leader with %s",
   (_, services) => {
-    const desk = new Desk(New)
+    const desk = new RequestQueue(New)
     const ticket = desk.begin(elsewhere)
     desk.call(ticket, "S.Set", { row })
     desk.restart(services)
@@ -59,7 +59,7 @@ for (const [committer, services] of Object.entries(versions)) {
     ["drops such a field with its row", versions.older, true, { id: 1, n: 7 }],
     ["drops a field that its version knows", versions.newer, false, { id: 1, n: 7 }],
   ])(`%s, if a leader with ${committer} code commits`, (_, writer, removes, expected) => {
-    const desk = new Desk(New)
+    const desk = new RequestQueue(New)
     desk.call(undefined, "S.Set", { row })
     desk.restart(writer)
     const ticket = desk.begin(elsewhere)
@@ -73,7 +73,7 @@ for (const [committer, services] of Object.entries(versions)) {
 }
 
 it("holds up a migration, which then converts its rows too", () => {
-  const desk = new Desk(version(Old))
+  const desk = new RequestQueue(version(Old))
   const ticket = desk.begin(elsewhere)
   desk.call(ticket, "S.Set", { row: { id: 1, n: 5 } })
   const convert = ({ id, n }: typeof Old.Type) => ({ id, n: 100 * n })
@@ -85,7 +85,7 @@ it("holds up a migration, which then converts its rows too", () => {
 })
 
 it("a call that has waited for it is refused by a leader that lacks the procedure", () => {
-  const desk = new Desk(New)
+  const desk = new RequestQueue(New)
   const ticket = desk.begin()
   desk.call(ticket, "S.Set", { row })
   const waiting = desk.ask(undefined, "S.Set", { row })

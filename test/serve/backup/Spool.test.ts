@@ -1,6 +1,6 @@
 import { expect, it } from "vitest"
 import * as Text from "../../../src/model/Text.ts"
-import { Spool } from "../../../src/serve/backup/Spool.ts"
+import { Spool } from "../../../src/serve/backup/Reader.ts"
 
 it("parts beyond its room leave the memory, and come back as they were", () => {
   const [spool, parts] = [new Spool(4), ["kept", "é\n\uD83D", "\uDE00", ""]]

@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer"
 import { NodeId } from "../../../src/model/NodeId.ts"
 import { Slot } from "../../../src/model/Slot.ts"
-import type { Decided } from "../../../src/protocols/log/restore.ts"
+import type { Decided } from "../../../src/protocols/log/Engine.ts"
 import { encode, type Origin } from "../../../src/serve/backup/format.ts"
 
 export const origin: Origin = {

@@ -1,6 +1,6 @@
 import { expect, it } from "@effect/vitest"
 import { Effect, FileSystem, Logger, PlatformError } from "effect"
-import { checkLocal } from "../../../src/serve/disk/local.ts"
+import { checkLocal } from "../../../src/serve/ServerDisk.ts"
 
 const mounts = `/dev/vda / ext4 rw 0 0
 files:/export /mnt/shared\\040files nfs4 rw 0 0

@@ -1,15 +1,15 @@
 import { expect, it } from "@effect/vitest"
 import { Context, Effect } from "effect"
 import { Replica } from "../../../src/replicated/mod.ts"
-import { mostDiskBytes } from "../../../src/serve/disk/room.ts"
-import { Parts } from "../../../src/serve/Parts.ts"
+import { ServeParts } from "../../../src/serve/node.ts"
+import { maxDiskBytes } from "../../../src/serve/ServerDisk.ts"
 import { KeyValue } from "../../../src/services/keyvalue/mod.ts"
 import { founder, machines, simulate } from "../simulated.ts"
 
 const GiB = 2 ** 30
 
 it("a node leaves a GiB and a tenth of its space free, but uses a third of a small disk", () => {
-  expect([mostDiskBytes(4 * GiB, 6 * GiB), mostDiskBytes(100, 200), mostDiskBytes(0, Infinity)]).toEqual([
+  expect([maxDiskBytes(4 * GiB, 6 * GiB), maxDiskBytes(100, 200), maxDiskBytes(0, Infinity)]).toEqual([
     8 * GiB,
     100,
     Infinity,
@@ -21,9 +21,11 @@ it.effect.each(["a", "b"])(
   (node) =>
     simulate(Effect.gen(function* () {
       let used = 0
-      const replica: Parts["replica"] = (options) =>
+      const replica: ServeParts["replica"] = (options) =>
         Replica.layer({ ...options, diskBytes: Effect.sync(() => used), mostDiskBytes: Effect.succeed(100) })
-      const small = founder(node, "abc", { references: Context.make(Parts, { ...Parts.defaultValue(), replica }) })
+      const small = founder(node, "abc", {
+        references: Context.make(ServeParts, { ...ServeParts.defaultValue(), replica }),
+      })
       const { has, on, put } = yield* machines({ a: founder("a"), b: founder("b"), c: founder("c"), [node]: small })
       yield* put("c", "old")
       used = 100

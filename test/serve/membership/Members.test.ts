@@ -1,11 +1,11 @@
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Exit, FileSystem, Result } from "effect"
-import * as Disk from "../../../src/serve/disk/sqlite.ts"
-import { load } from "../../../src/serve/settings/load.ts"
-import { Members } from "../../../src/serve/membership/Members.ts"
 import * as Membership from "../../../src/model/Membership.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
+import { Members } from "../../../src/serve/membership/Members.ts"
+import { sqliteLayer } from "../../../src/serve/ServerDisk.ts"
+import { load } from "../../../src/serve/settings/load.ts"
 import { Storage, StorageError } from "../../../src/storage/mod.ts"
 import { SqliteDisk } from "../../../src/storage/sqlite/mod.ts"
 import { set } from "../../storage/model.ts"
@@ -46,7 +46,7 @@ const live = Effect.fnUntraced(function* (directory: string, { follows, meets, m
   })
   return yield* life.pipe(
     Effect.provide(membersOf(settings)),
-    Effect.provide(Disk.layer(settings)),
+    Effect.provide(sqliteLayer(settings)),
     Effect.mapError((error) => typeof error === "string" ? error : error.message),
     Effect.result,
   )
@@ -104,7 +104,7 @@ describe("The members of a node's cluster", () => {
           write([set("Replica.promised/", { round: 1, node: "b" })])
           yield* sync
           expect(yield* (yield* SqliteDisk).membership).toBeUndefined()
-        }).pipe(Effect.provide(Disk.layer(settings)))
+        }).pipe(Effect.provide(sqliteLayer(settings)))
         const alone = yield* live(directory, { members: "a" })
         expect(alone).toEqual(Result.fail(expect.stringContaining("b has led this node's cluster, but is not among a")))
         expect(yield* live(directory, { members: "abc" })).toEqual(Result.succeed({ names: "abc", warnings: [] }))
@@ -161,7 +161,7 @@ it.effect.each(
       yield* life.pipe(
         Effect.provide(membersOf(settings)),
         Effect.provideServiceEffect(SqliteDisk, breakable),
-        Effect.provide(Disk.layer(settings)),
+        Effect.provide(sqliteLayer(settings)),
       )
     })),
 )

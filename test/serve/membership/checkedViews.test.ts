@@ -2,13 +2,13 @@
 import { expect, it } from "@effect/vitest"
 import { Effect, Layer, Stream } from "effect"
 import { summaryOf } from "../../../src/cli/members.ts"
-import { AddressBook } from "../../../src/serve/membership/AddressBook.ts"
-import * as CheckedViews from "../../../src/serve/membership/checkedViews.ts"
-import { Members } from "../../../src/serve/membership/Members.ts"
 import { NodeId, Slot, View } from "../../../src/model/mod.ts"
 import type { Change } from "../../../src/model/Reconfiguration.ts"
 import { NotConfirmed, ReplicatedLog, Views } from "../../../src/protocols/mod.ts"
 import * as Client from "../../../src/replicated/mod.ts"
+import { AddressBook } from "../../../src/serve/membership/AddressBook.ts"
+import * as CheckedViews from "../../../src/serve/membership/checkedViews.ts"
+import { Members } from "../../../src/serve/membership/Members.ts"
 import { run } from "../../services/LocalReplica.ts"
 
 const [a, b, c] = [NodeId.NodeId.make("a"), NodeId.NodeId.make("b"), NodeId.NodeId.make("c")]

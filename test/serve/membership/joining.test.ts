@@ -3,10 +3,10 @@ import { expect, it } from "@effect/vitest"
 import { Effect, Result } from "effect"
 import { NodeId } from "../../../src/model/NodeId.ts"
 import { ReplicatedClient } from "../../../src/replicated/mod.ts"
-import * as Disk from "../../../src/serve/disk/sqlite.ts"
 import type { Reach } from "../../../src/serve/membership/lookUp.ts"
 import { Members } from "../../../src/serve/membership/Members.ts"
 import { builtIn } from "../../../src/serve/protocols.ts"
+import { sqliteLayer } from "../../../src/serve/ServerDisk.ts"
 import { load } from "../../../src/serve/settings/load.ts"
 import { TestCluster } from "../../../src/testing/mod.ts"
 import { temporaryDirectory } from "../../cli/program.ts"
@@ -35,7 +35,7 @@ it.live("a node that joins asks again if it hears only of a view from before its
     const members = Members.layer(settings, { catalog: 0, reach, protocols: builtIn, newDiskId: Effect.succeed("d") })
     const { self } = yield* Members.pipe(
       Effect.provide(members),
-      Effect.provide(Disk.layer({ ...settings, disk: "replaced" })),
+      Effect.provide(sqliteLayer({ ...settings, disk: "replaced" })),
     )
     expect(self.host).toBe("d")
   }).pipe(Effect.provide(NodeFileSystem.layer)))

@@ -4,9 +4,9 @@ import { Context, Effect, Fiber, Layer, Schema, Stream } from "effect"
 import { Rpc, RpcGroup } from "effect/rpc"
 import { Members, ReplicatedService } from "@synod/synod"
 import { ReplicatedLog } from "../../../src/protocols/ReplicatedLog.ts"
-import { Parts } from "../../../src/serve/Parts.ts"
-import type { Program } from "../../../src/testing/cluster/Process.ts"
+import { ServeParts } from "../../../src/serve/node.ts"
 import * as Site from "../../../src/testing/cluster/Site.ts"
+import type { Program } from "../../../src/testing/cluster/Site.ts"
 import { founderOfCommands, id, joiner, machines, simulate } from "../simulated.ts"
 
 const Counter = ReplicatedService.make("Counter", {
@@ -21,10 +21,10 @@ const Counter = ReplicatedService.make("Counter", {
 })
 
 /** The replica of this node takes three seconds to come to its first entry, as after a long snapshot. */
-const slowly = Context.make(Parts, {
-  ...Parts.defaultValue(),
+const slowly = Context.make(ServeParts, {
+  ...ServeParts.defaultValue(),
   replica: (options) =>
-    Layer.updateService(Parts.defaultValue().replica(options), ReplicatedLog, (log) => ({
+    Layer.updateService(ServeParts.defaultValue().replica(options), ReplicatedLog, (log) => ({
       ...log,
       follow: (from, take) => Effect.delay(log.follow(from, take), "3 seconds"),
     })),

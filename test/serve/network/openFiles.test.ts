@@ -1,6 +1,6 @@
 /** The number of clients that a node has room for. */
 import { expect, it } from "vitest"
-import { roomIn } from "../../../src/serve/network/openFiles.ts"
+import { roomIn } from "../../../src/serve/network/ServerNetwork.ts"
 
 const limits = (files: number | string) =>
   `Limit                     Soft Limit           Hard Limit           Units\n` +

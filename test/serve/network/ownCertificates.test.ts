@@ -7,11 +7,11 @@ import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { expect, it } from "@effect/vitest"
 import { Effect, FileSystem } from "effect"
 import { TestClock } from "effect/testing"
+import { watchOwnCertificates } from "../../../src/serve/network/certificates.ts"
 import { load } from "../../../src/serve/settings/load.ts"
-import * as OwnCertificates from "../../../src/serve/network/ownCertificates.ts"
+import { boot, temporaryDirectory } from "../../cli/program.ts"
 import { makeAuthority, makeIdentity, type Usages } from "../../network/websocket/certificates.ts"
 import { loggedTo } from "../../support/loggedTo.ts"
-import { boot, temporaryDirectory } from "../../cli/program.ts"
 
 const authority = await makeAuthority()
 const expiry = new Date("2031-05-04T00:00:00Z")
@@ -45,7 +45,7 @@ const watched = Effect.fnUntraced(function* (host: string, named: string, days: 
   yield* TestClock.setTime(daysBefore(days).getTime())
   const lines: Array<string> = []
   const settings = yield* load({ flags, environment: {} })
-  yield* loggedTo(lines, OwnCertificates.watch(settings))
+  yield* loggedTo(lines, watchOwnCertificates(settings))
   return lines
 }, Effect.provide(NodeFileSystem.layer))
 

@@ -5,7 +5,7 @@ import { NodeId, Slot, View } from "../../../src/model/mod.ts"
 import { ReplicatedLog } from "../../../src/protocols/mod.ts"
 import { Replica } from "../../../src/replicated/mod.ts"
 import { AddressBook } from "../../../src/serve/membership/AddressBook.ts"
-import { Seat, type SeatService } from "../../../src/serve/membership/Seat.ts"
+import { NodeIdentity, type SeatService } from "../../../src/serve/membership/Members.ts"
 import { routes } from "../../../src/serve/network/routes.ts"
 
 const slot = Slot.Slot.make(9)
@@ -52,10 +52,15 @@ it.effect("/ready at a node that was removed says so", () =>
   Effect.gen(function* () {
     const view = View.first([{ node: NodeId.NodeId.make("a"), address: "h:1:2" }], "raft")
     const members = { book: new AddressBook(view, []), self: { id: NodeId.NodeId.make("b") } } as SeatService
-    const answer = routes(yield* ReplicatedLog, yield* Replica, Context.make(Seat, members), () => expect.unreachable())
-    const response = yield* Effect.promise(() => answer(new Request("http://localhost/ready")))
+    const answer = routes(yield* ReplicatedLog, yield* Replica, Context.make(NodeIdentity, members), () =>
+      expect.unreachable())
+    const response = yield* Effect.promise(() =>
+      answer(new Request("http://localhost/ready"))
+    )
     expect([
       response.status,
-      yield* Effect.promise(() => response.text()),
+      yield* Effect.promise(() =>
+        response.text()
+      ),
     ]).toEqual([503, expect.stringContaining("was removed")])
   }).pipe(Effect.provide(follower(false))))

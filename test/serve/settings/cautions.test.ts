@@ -3,8 +3,8 @@ import { readFileSync, writeFileSync } from "node:fs"
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { expect, it } from "@effect/vitest"
 import { Effect, FileSystem, Option } from "effect"
-import { cautionsOf } from "../../../src/serve/settings/cautions.ts"
 import { load, selfOf } from "../../../src/serve/settings/load.ts"
+import { cautionsOf } from "../../../src/serve/settings/settings.ts"
 import { run, temporaryDirectory } from "../../cli/program.ts"
 
 const flags = { node: "a", members: "a=127.0.0.1:0:7200", secret: "x".repeat(32), directory: "/data" }

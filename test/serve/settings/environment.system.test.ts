@@ -1,6 +1,6 @@
 /** Environment variables that are not in UTF-8. */
 import { expect, it } from "vitest"
-import { garbledIn } from "../../../src/serve/settings/environment.ts"
+import { garbledIn } from "../../../src/serve/settings/load.ts"
 import { execute, running, synodItself } from "../../cli/program.ts"
 
 const latin1 = (text: string) => Uint8Array.from(text, (character) => character.charCodeAt(0))

@@ -3,7 +3,7 @@ import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Option, Redacted } from "effect"
 import { createServer } from "node:http"
-import { make } from "../../../src/serve/network/sockets.ts"
+import { makeSockets } from "../../../src/serve/network/ServerNetwork.ts"
 import { parse } from "../../../src/serve/settings/load.ts"
 import { otherClustersOf } from "../../../src/serve/settings/otherClusters.ts"
 
@@ -82,7 +82,7 @@ describe("the other clusters of a node", () => {
         const address = `127.0.0.1:${typeof bound === "object" && bound?.port}`
         const own = { token: "own", operatorToken: "the operator's" }
         const settings = yield* parse({ ...required, ...own, ...tokens, clusters: `tokyo=${address}` })
-        const { reachOther } = yield* (yield* make).portsOf(settings)
+        const { reachOther } = yield* (yield* makeSockets).portsOf(settings)
         for (const other of yield* otherClustersOf(settings)) {
           const { connect } = (yield* reachOther(other))(address)
           const nothing = { opened: () => {}, responded: () => {}, silent: () => {} }

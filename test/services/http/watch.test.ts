@@ -1,8 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Fiber, Schema, Stream } from "effect"
 import { TestClock } from "effect/testing"
-import * as EventId from "../../../src/services/http/EventId.ts"
-import { textOf } from "../../../src/services/http/events.ts"
+import { EventId, eventIdOf, textOf } from "../../../src/services/http/events.ts"
 import { eventsOf, served } from "./fixture.ts"
 
 const bodyOf = (event: Record<string, string> | undefined) => JSON.parse(event?.["data"] ?? "null")
@@ -125,16 +124,16 @@ describe("the id of an event", () => {
   it("is the revision if it is read as a number, as nodes of the first release do", () => {
     for (const index of [1, 2, 12, 999_999, 2 ** 31, 2 ** 52 + 1, Number.MAX_SAFE_INTEGER - 1]) {
       for (const epoch of [undefined, 0, 1, 2 ** 32 - 1]) {
-        const id = EventId.of({ index, epoch })
+        const id = eventIdOf({ index, epoch })
         expect(Number(id)).toBe(index)
-        expect(Schema.decodeSync(EventId.EventId)(id)).toEqual({ index, epoch })
+        expect(Schema.decodeSync(EventId)(id)).toEqual({ index, epoch })
       }
     }
   })
 
   it("cannot be anything else", () => {
     for (const id of ["", "-1", "a", "1.5", "1.", "1e3", " 1", "1.00000000000000001"]) {
-      expect(() => Schema.decodeSync(EventId.EventId)(id)).toThrow()
+      expect(() => Schema.decodeSync(EventId)(id)).toThrow()
     }
   })
 })

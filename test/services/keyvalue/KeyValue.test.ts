@@ -1,9 +1,9 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Random } from "effect"
 import { TestClock } from "effect/testing"
+import { KeyValue } from "../../../src/services/keyvalue/KeyValue.ts"
 import type { Change, Condition, Write } from "../../../src/services/keyvalue/model.ts"
 import type { LimitExceeded } from "../../../src/services/LimitExceeded.ts"
-import { KeyValue } from "../../../src/services/keyvalue/KeyValue.ts"
 import { run } from "../LocalReplica.ts"
 
 const withStore = <A, E>(program: (kv: Effect.Success<typeof KeyValue.client>) => Effect.Effect<A, E>) =>

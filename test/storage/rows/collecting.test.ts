@@ -1,6 +1,6 @@
 /** When a node prompts the garbage collector. */
 import { expect, it } from "vitest"
-import { claims } from "../../../src/storage/rows/rocksdb/collecting.ts"
+import { claims } from "../../../src/storage/rows/collecting.ts"
 
 const prompts = (sizesMiB: ReadonlyArray<number>, hasStore = true) => {
   const next = claims()

@@ -3,7 +3,7 @@ import { describe, expect, it } from "@effect/vitest"
 import { Effect, Random, type Scope } from "effect"
 import { type Attachment, type Interval, type Pair, type RowStore, under } from "../../../src/model/RowStore.ts"
 import type { Engine } from "../../../src/storage/rows/Engine.ts"
-import { Stores } from "../../../src/storage/rows/Stores.ts"
+import { Stores } from "../../../src/storage/rows/Store.ts"
 import { between, oneOf } from "../../support/chance.ts"
 
 export const pairsOf = (store: RowStore, interval = under(""), reverse = false, limit = 300) => {

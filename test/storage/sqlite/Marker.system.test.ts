@@ -1,7 +1,7 @@
 import { readdirSync, readlinkSync, truncateSync } from "node:fs"
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
-import { Marker } from "../../../src/storage/sqlite/Marker.ts"
+import { Marker } from "../../../src/storage/sqlite/Directory.ts"
 import { serve } from "../../../src/storage/sqlite/serve.ts"
 import { set } from "../model.ts"
 import { opening, optionsFor, temporaryDirectory } from "./fixture.ts"

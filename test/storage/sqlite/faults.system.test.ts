@@ -10,13 +10,13 @@ import { Effect, Schema } from "effect"
 import { fileURLToPath } from "node:url"
 import { vi } from "vitest"
 import { argumentsFor } from "../../../src/internal/process/program.ts"
-import { DirectoryRefused } from "../../../src/storage/sqlite/mod.ts"
 import { explain } from "../../../src/storage/sqlite/failures.ts"
 import { filesOf } from "../../../src/storage/sqlite/files.ts"
 import { Records } from "../../../src/storage/sqlite/journal/Records.ts"
+import { DirectoryRefused } from "../../../src/storage/sqlite/mod.ts"
+import { needs } from "../../support/programs.ts"
 import { applyAll, change, set } from "../model.ts"
 import { optionsFor, syncEach, temporaryDirectory, using } from "./fixture.ts"
-import { needs } from "../../support/programs.ts"
 
 needs("prlimit")
 

@@ -4,10 +4,10 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { Effect, type Scope } from "effect"
 import { NodeId } from "../../../src/model/NodeId.ts"
+import type { Write } from "../../../src/storage/mod.ts"
 import { open, type Options } from "../../../src/storage/sqlite/Directory.ts"
 import { filesOf, segmentOf, segmentsIn } from "../../../src/storage/sqlite/files.ts"
 import { serve } from "../../../src/storage/sqlite/serve.ts"
-import type { Write } from "../../../src/storage/mod.ts"
 
 export const temporaryDirectory: Effect.Effect<string, never, Scope.Scope> = Effect.acquireRelease(
   Effect.sync(() => mkdtempSync(join(tmpdir(), "synod-"))),

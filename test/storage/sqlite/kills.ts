@@ -4,6 +4,7 @@
  * Usage: `kills.ts [KILLS] [SEED]` (`deno task soak`).
  */
 import { argumentsFor } from "../../../src/internal/process/program.ts"
+import { between, oneOf } from "../../support/chance.ts"
 import { spawn } from "node:child_process"
 import { text } from "node:stream/consumers"
 import { mkdtempSync, rmSync } from "node:fs"
@@ -12,7 +13,6 @@ import { join } from "node:path"
 import process from "node:process"
 import { Effect, Random, Schema } from "effect"
 import { fileURLToPath } from "node:url"
-import { between, oneOf } from "../../support/chance.ts"
 
 const Line = Schema.fromJsonString(Schema.Union([
   Schema.TaggedStruct("Recovered", { number: Schema.Int }),

@@ -10,10 +10,8 @@ import { Confirm, Confirmed, Handover, ReadAt, ReadIndex } from "../../../src/pr
 import { Blank } from "../../../src/protocols/log/ordered/rejoin.ts"
 import { nothing } from "../../../src/protocols/log/state.ts"
 import { raft } from "../../../src/protocols/raft/layer.ts"
-import { Vote } from "../../../src/protocols/raft/messages.ts"
-import { Confirmations } from "../../../src/testing/campaign/log/Confirmations.ts"
-import { Copies } from "../../../src/testing/campaign/log/Copies.ts"
-import { Votes } from "../../../src/testing/campaign/log/Votes.ts"
+import { Vote } from "../../../src/protocols/raft/state.ts"
+import { Confirmations, Copies, Votes } from "../../../src/testing/campaign/log/replicaChecks.ts"
 import { Situations } from "../../../src/testing/campaign/Situations.ts"
 import { together } from "../../../src/testing/campaign/watchedCluster.ts"
 

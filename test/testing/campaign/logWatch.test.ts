@@ -1,17 +1,17 @@
 /** Cases that the watch of Multi-Paxos must report, and that never occur with correct replicas. */
 import { describe, expect, it } from "@effect/vitest"
-import { Situations } from "../../../src/testing/campaign/Situations.ts"
-import { logSituations as situations } from "../../../src/testing/campaign/claims.ts"
-import { Watch } from "../../../src/testing/campaign/log/Watch.ts"
 import * as Address from "../../../src/model/Address.ts"
 import * as Ballot from "../../../src/model/Ballot.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
 import * as Slot from "../../../src/model/Slot.ts"
-import type { Internal } from "../../../src/protocols/multipaxos/Action.ts"
-import { multiPaxos } from "../../../src/protocols/multipaxos/layer.ts"
-import { Accepted, Promise } from "../../../src/protocols/multipaxos/messages.ts"
 import { Decided, Leading, Snapshotted } from "../../../src/protocols/log/events.ts"
 import { Handover, Heartbeat } from "../../../src/protocols/log/messages.ts"
+import { multiPaxos } from "../../../src/protocols/multipaxos/layer.ts"
+import { Accepted, Promise } from "../../../src/protocols/multipaxos/messages.ts"
+import type { Internal } from "../../../src/protocols/multipaxos/state.ts"
+import { logSituations as situations } from "../../../src/testing/campaign/claims.ts"
+import { LogChecker } from "../../../src/testing/campaign/log/Checker.ts"
+import { Situations } from "../../../src/testing/campaign/Situations.ts"
 
 const [a, b] = [NodeId.make("a"), NodeId.make("b")]
 
@@ -21,7 +21,7 @@ const watching = (quorum = 1) => {
     situations: new Situations<string>(situations),
     violated: (what: string) => void violations.push(what),
   }
-  return { violations, watch: new Watch(stage, multiPaxos, { phase1: quorum, phase2: quorum }) }
+  return { violations, watch: new LogChecker(stage, multiPaxos, { phase1: quorum, phase2: quorum }) }
 }
 
 /** The violations after a leader has sent these messages to a peer. */

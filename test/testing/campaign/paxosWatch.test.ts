@@ -1,8 +1,8 @@
 import { expect, it } from "vitest"
-import { Situations } from "../../../src/testing/campaign/Situations.ts"
-import { situations, Watch } from "../../../src/testing/campaign/paxos/Watch.ts"
 import * as Address from "../../../src/model/Address.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
+import { PaxosChecker, situations } from "../../../src/testing/campaign/paxos/Checker.ts"
+import { Situations } from "../../../src/testing/campaign/Situations.ts"
 
 const [a, b] = [NodeId.make("a"), NodeId.make("b")]
 
@@ -10,7 +10,7 @@ const [a, b] = [NodeId.make("a"), NodeId.make("b")]
 const watching = () => {
   const violations: Array<string> = []
   const stage = { situations: new Situations<string>(situations), violated: (what: string) => violations.push(what) }
-  const watch = new Watch(stage, 2)
+  const watch = new PaxosChecker(stage, 2)
   const proposer = Address.make(b, "Proposer", "i")
   const acceptor = Address.make(a, "Acceptor", "i")
   const says = (from: Address.Address, message: object) =>

@@ -5,7 +5,7 @@ import { NodeId } from "../../../src/model/NodeId.ts"
 import type { Envelope } from "../../../src/network/Network.ts"
 import { Day, Plan, raft, type Tampering, withNodeCount } from "../../../src/testing/campaign/mod.ts"
 import type { Schedule } from "../../../src/testing/faults/mod.ts"
-import { kindOf } from "../../../src/testing/simulation/Cues.ts"
+import { kindOf } from "../../../src/testing/simulation/TriggeredFault.ts"
 
 const c = NodeId.make("c")
 

@@ -9,8 +9,8 @@ import { raft } from "../../../src/protocols/raft/mod.ts"
 import { Entered, Report } from "../../../src/protocols/reconfiguration/messages.ts"
 import * as Setup from "../../../src/protocols/reconfiguration/Setup.ts"
 import { Situations } from "../../../src/testing/campaign/Situations.ts"
-import { BareWatch } from "../../../src/testing/campaign/views/BareWatch.ts"
-import { situations } from "../../../src/testing/campaign/views/Watch.ts"
+import { situations } from "../../../src/testing/campaign/views/Checker.ts"
+import { BareViewChecker } from "../../../src/testing/campaign/views/checks.ts"
 import { ballot, id, options, slot } from "../../protocols/log/Replicas.ts"
 import { first, inView, Nodes, viewOf } from "../../protocols/reconfiguration/Nodes.ts"
 
@@ -38,7 +38,7 @@ const proposal = receives(Propose({ client: a, request: 0, command: "x" }))
 const violationsOf = (steps: ReadonlyArray<Step>): ReadonlyArray<string> => {
   const violations: Array<string> = []
   const stage = { situations: new Situations<string>(situations), violated: (what: string) => violations.push(what) }
-  const watch = new BareWatch(stage, Setup.make({ protocols: [raft], first, address: "" }, options(3)), () => {})
+  const watch = new BareViewChecker(stage, Setup.make({ protocols: [raft], first, address: "" }, options(3)), () => {})
   for (const step of ["new disk" as const, ...steps]) {
     if (step === "new disk") watch.loaded(b.node, { cells: new Map(), logs: new Map() })
     else watch.observe(step)

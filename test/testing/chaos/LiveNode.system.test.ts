@@ -3,12 +3,12 @@ import { readFileSync } from "node:fs"
 import { describe, expect, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { fileURLToPath } from "node:url"
-import * as LiveNode from "../../../src/testing/chaos/LiveNode.ts"
-import { sizeOf } from "../../../src/storage/sqlite/files.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
+import { sizeOf } from "../../../src/storage/sqlite/files.ts"
+import * as LiveNode from "../../../src/testing/chaos/LiveNode.ts"
 import { temporaryDirectory } from "../../storage/sqlite/fixture.ts"
-import { until } from "./echo.ts"
 import { needs } from "../../support/programs.ts"
+import { until } from "./echo.ts"
 
 needs("prlimit", "setpriv")
 

@@ -7,8 +7,8 @@ import { Effect } from "effect"
 import { fileURLToPath } from "node:url"
 import { argumentsFor } from "../../../src/internal/process/program.ts"
 import { temporaryDirectory } from "../../storage/sqlite/fixture.ts"
-import { until } from "./echo.ts"
 import { needs } from "../../support/programs.ts"
+import { until } from "./echo.ts"
 
 needs("prlimit", "setpriv")
 

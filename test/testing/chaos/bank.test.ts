@@ -5,11 +5,17 @@ import { ReplicatedClient, type ReplicatedClientService } from "../../../src/rep
 import * as Wire from "../../../src/replicated/wire/transactions.ts"
 import { Addresses, clustersOf } from "../../../src/testing/chaos/Addresses.ts"
 import * as BankLoad from "../../../src/testing/chaos/bank/BankLoad.ts"
-import { accounts, branches, openingBalance, receiptOf } from "../../../src/testing/chaos/bank/books.ts"
+import {
+  accounts,
+  branches,
+  type Evidence,
+  judge,
+  openingBalance,
+  type Ordered,
+  receiptOf,
+} from "../../../src/testing/chaos/bank/BankLoad.ts"
 import { drawAcross } from "../../../src/testing/chaos/bank/draw.ts"
-import { type Evidence, judge, type Ordered } from "../../../src/testing/chaos/bank/verdict.ts"
-import { ofBuiltIn } from "../../../src/testing/chaos/draw.ts"
-import { refusal } from "../../../src/testing/chaos/NotLive.ts"
+import { ofBuiltIn, refusal } from "../../../src/testing/chaos/draw.ts"
 import { TestCluster } from "../../../src/testing/mod.ts"
 
 /** Lets clients work for some seconds of virtual time, and returns the verdict. */

@@ -1,8 +1,8 @@
 import { readdirSync, statSync } from "node:fs"
 import { describe, expect, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { DirectoryRefused } from "../../../src/storage/sqlite/failures.ts"
 import { damage, lose, setWritable } from "../../../src/testing/chaos/disk.ts"
-import { DirectoryRefused } from "../../../src/storage/sqlite/DirectoryRefused.ts"
 import { set } from "../../storage/model.ts"
 import { optionsFor, syncEach, temporaryDirectory, using } from "../../storage/sqlite/fixture.ts"
 

@@ -1,10 +1,9 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Random } from "effect"
-import { draw } from "../../../src/testing/chaos/draw.ts"
-import { isNeverLive, refusal } from "../../../src/testing/chaos/NotLive.ts"
+import { NodeId } from "../../../src/model/NodeId.ts"
+import { draw, isNeverLive, refusal } from "../../../src/testing/chaos/draw.ts"
 import { classOf } from "../../../src/testing/faults/Fault.ts"
 import type { Fault } from "../../../src/testing/faults/mod.ts"
-import { NodeId } from "../../../src/model/NodeId.ts"
 
 const [a, b, c] = [NodeId.make("a"), NodeId.make("b"), NodeId.make("c")]
 const drawn = (seed: number) => Random.withSeed(draw([a, b, c], 60_000), seed)

@@ -1,8 +1,7 @@
 /** Two ends of a connection through a proxy: one that sends, and one that returns everything and records it. */
 import { Effect, type Scope } from "effect"
 import { connect, createServer, type Socket } from "node:net"
-import { Direction } from "../../../src/testing/chaos/links/Direction.ts"
-import { hostname, listen } from "../../../src/testing/chaos/links/Proxy.ts"
+import { Direction, hostname, listen } from "../../../src/testing/chaos/Proxy.ts"
 
 /** The end that sends through the proxy. */
 export interface Talker {

@@ -1,8 +1,7 @@
 import { expect, it } from "@effect/vitest"
 import { Effect, Random } from "effect"
-import { freePorts, portsFrom } from "../../../src/testing/chaos/freePorts.ts"
-import { Direction } from "../../../src/testing/chaos/links/Direction.ts"
-import { listen } from "../../../src/testing/chaos/links/Proxy.ts"
+import { freePorts, portsFrom } from "../../../src/testing/chaos/Addresses.ts"
+import { Direction, listen } from "../../../src/testing/chaos/Proxy.ts"
 
 it.live("runs with the same seed choose different ports, so they can run side by side", () =>
   Effect.gen(function* () {

@@ -2,12 +2,12 @@
 import process from "node:process"
 import { Effect } from "effect"
 import { fileURLToPath } from "node:url"
-import * as NodeProcess from "../../../src/testing/chaos/NodeProcess.ts"
+import { startNodeProcess } from "../../../src/testing/chaos/LiveNode.ts"
 
 const [directory = ""] = process.argv.slice(2)
 
 const program = Effect.gen(function* () {
-  const { pid } = yield* NodeProcess.start({
+  const { pid } = yield* startNodeProcess({
     program: fileURLToPath(new URL("./fakeNode.ts", import.meta.url)),
     env: { SYNOD_DIRECTORY: `${directory}/a`, SYNOD_DISK: "new" },
     log: `${directory}/a.log`,

@@ -1,7 +1,7 @@
 /** Checks the verdict on a live cluster, with one mistake in each run. */
 import { Cause, Exit } from "effect"
 import { describe, expect, it } from "vitest"
-import { type Evidence, judge } from "../../../src/testing/chaos/keyValueVerdict.ts"
+import { type Evidence, judge } from "../../../src/testing/chaos/KeyValueLoad.ts"
 
 /** One put, acknowledged, then found by a reader. */
 const sound: Evidence = {

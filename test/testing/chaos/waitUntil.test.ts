@@ -1,7 +1,7 @@
 /** Checks the time that a cluster has to recover, which is longer on an overloaded computer. */
 import { describe, expect, it } from "@effect/vitest"
 import { Clock, Effect } from "effect"
-import { waitUntil } from "../../../src/testing/chaos/waitUntil.ts"
+import { waitUntil } from "../../../src/testing/chaos/Load.ts"
 import { live } from "../../support/seeds.ts"
 
 /**

@@ -1,7 +1,7 @@
 /** Generates histories of transactions from a database that is correct by construction, or that reads old rows. */
 import { Effect } from "effect"
-import { type Model, Models, Transactions } from "../../../src/testing/checking/mod.ts"
 import { between, oneOf, pick } from "../../../src/testing/campaign/chance.ts"
+import { type Model, Models, Transactions } from "../../../src/testing/checking/mod.ts"
 
 /** A model, random transactions for it, and a database that was written without it. */
 export interface Workload<S, I, O> {

@@ -10,7 +10,7 @@ import type { Protocol } from "../../../src/protocols/Protocol.ts"
 import { viewstamped } from "../../../src/protocols/viewstamped/mod.ts"
 import { Role, send } from "../../../src/role/mod.ts"
 import * as Compare from "../../../src/testing/compare/Compare.ts"
-import { crossing } from "../../../src/testing/compare/sections/conflicts.ts"
+import { crossing } from "../../../src/testing/compare/sections.ts"
 import { casPaxos, chain, fastPaxos } from "../../../src/variants/mod.ts"
 
 const regions: Compare.Topology = {

@@ -5,7 +5,7 @@ import {
   formatElapsed,
   formatNumber,
   isNumeric,
-} from "../../../src/testing/compare/report/figure.ts"
+} from "../../../src/testing/compare/report/Report.ts"
 import { section } from "./fixture.ts"
 
 describe("figure", () => {

@@ -1,8 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import { html, withCode } from "../../../src/testing/compare/report/html.ts"
-import { plotSvg } from "../../../src/testing/compare/report/plot.ts"
-import { scaleOf } from "../../../src/testing/compare/report/scale.ts"
-import { style } from "../../../src/testing/compare/report/style.ts"
+import { html, plotSvg, scaleOf, style, withCode } from "../../../src/testing/compare/report/html.ts"
 import { plots, report } from "./fixture.ts"
 
 const page = html(report, withCode)

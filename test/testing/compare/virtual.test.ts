@@ -5,10 +5,11 @@ import { paxos } from "../../../src/protocols/paxos/mod.ts"
 import type { Protocol } from "../../../src/protocols/Protocol.ts"
 import { raft } from "../../../src/protocols/raft/mod.ts"
 import { viewstamped } from "../../../src/protocols/viewstamped/mod.ts"
-import { fiveRegions, threeRegions } from "../../../src/testing/compare/regions/published.ts"
 import {
+  fiveRegions,
   quorumRoundTripMs,
   roundTripMs,
+  threeRegions,
   type Topology,
   uniform,
 } from "../../../src/testing/compare/regions/Topology.ts"

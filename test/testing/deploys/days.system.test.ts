@@ -1,11 +1,11 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { machineSituations } from "../../../src/testing/campaign/deploys/machine.ts"
+import { machineSituations } from "../../../src/testing/campaign/deploys.ts"
 import { Day, deploys, keyValue, Plan, type Subject, withNodeCount } from "../../../src/testing/campaign/mod.ts"
+import { mishapSituations } from "../../../src/testing/campaign/node/situations.ts"
 import { customerSituations } from "../../../src/testing/deploys/Customers.ts"
 import { rolloutSituations } from "../../../src/testing/deploys/Rollouts.ts"
 import { synod, temporaryDirectory } from "../../cli/program.ts"
-import { mishapSituations } from "../../../src/testing/campaign/node/situations.ts"
 
 /** Simulates days of one node with mishaps, which must pass, until they have reached these situations. */
 const reach = Effect.fnUntraced(function* (subject: Subject, situations: ReadonlyArray<string>) {

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest"
-import { Pairs } from "../../../src/testing/explore/Pairs.ts"
+import { Pairs } from "../../../src/testing/explore/Parts.ts"
 
 const indices = Array.from({ length: 70 }, (_, i) => i)
 

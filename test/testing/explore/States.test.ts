@@ -1,5 +1,5 @@
 import { expect, it } from "vitest"
-import { States } from "../../../src/testing/explore/States.ts"
+import { States } from "../../../src/testing/explore/Search.ts"
 
 it("States: each row keeps its id and its first parent, over several pages", () => {
   const states = new States(2)

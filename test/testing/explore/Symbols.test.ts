@@ -1,6 +1,6 @@
 import { expect, it } from "vitest"
 import { NodeId } from "../../../src/model/NodeId.ts"
-import { Symbols } from "../../../src/testing/explore/Symbols.ts"
+import { Symbols } from "../../../src/testing/explore/Steps.ts"
 
 const [a, b] = [NodeId.make("a"), NodeId.make("b")]
 

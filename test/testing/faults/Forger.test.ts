@@ -2,8 +2,8 @@ import { describe, expect, it } from "@effect/vitest"
 import { Effect, Random } from "effect"
 import * as Signed from "../../../src/model/Signed.ts"
 import { Dice } from "../../../src/testing/faults/Dice.ts"
-import { Forger } from "../../../src/testing/faults/Forger.ts"
-import { simulatedKeys } from "../../../src/testing/simulation/simulatedKeys.ts"
+import { Forger } from "../../../src/testing/faults/Liar.ts"
+import { simulatedKeys } from "../../../src/testing/simulation/World.ts"
 import { a, b, nodes } from "./fixture.ts"
 
 const keys = simulatedKeys(a)

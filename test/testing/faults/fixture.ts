@@ -1,8 +1,8 @@
 /** Drawn schedules, and one fault of each tag. */
 import { Effect, Random } from "effect"
-import { Draw, type Fault, type Schedule } from "../../../src/testing/faults/mod.ts"
-import { amongPeers } from "../../../src/testing/faults/Lying.ts"
 import { NodeId } from "../../../src/model/NodeId.ts"
+import { amongPeers } from "../../../src/testing/faults/Kinds.ts"
+import { Draw, type Fault, type Schedule } from "../../../src/testing/faults/mod.ts"
 
 export const id = (name: string): NodeId => NodeId.make(name)
 export const [a, b, c] = [id("a"), id("b"), id("c")] as const

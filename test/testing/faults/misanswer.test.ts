@@ -1,7 +1,7 @@
 import { expect, it } from "@effect/vitest"
 import { Attested, statements, Submit } from "../../../src/replicated/wire/signed.ts"
-import { misanswering } from "../../../src/testing/faults/misanswer.ts"
-import { simulatedKeys } from "../../../src/testing/simulation/simulatedKeys.ts"
+import { misanswering } from "../../../src/testing/faults/Liar.ts"
+import { simulatedKeys } from "../../../src/testing/simulation/World.ts"
 import { a } from "./fixture.ts"
 
 const keys = simulatedKeys(a)

@@ -4,8 +4,8 @@ import * as Address from "../../../src/model/Address.ts"
 import type { NodeId } from "../../../src/model/NodeId.ts"
 import { Link } from "../../../src/network/mod.ts"
 import { Network } from "../../../src/network/Network.ts"
-import { Cluster, Simulation } from "../../../src/testing/simulation/mod.ts"
 import { Storage } from "../../../src/storage/Storage.ts"
+import { Cluster, Simulation } from "../../../src/testing/simulation/mod.ts"
 import { countOf, heartbeats, id, nodes } from "./heartbeat.ts"
 
 const [a, b, c] = [id("a"), id("b"), id("c")]

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Clock, Effect, Fiber } from "effect"
-import type { Fault } from "../../../src/testing/faults/mod.ts"
 import { Storage, type Write } from "../../../src/storage/Storage.ts"
+import type { Fault } from "../../../src/testing/faults/mod.ts"
 import { a, type Bare, during, onBare } from "./bare.ts"
 
 const cellsOf = ({ load }: Bare) => Effect.map(load(a), ({ cells }) => Array.from(cells.keys()))

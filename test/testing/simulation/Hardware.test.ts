@@ -1,7 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Clock, Effect, Fiber } from "effect"
-import { Cluster, Nemesis, Simulation } from "../../../src/testing/simulation/mod.ts"
 import { Timers } from "../../../src/internal/time/Timers.ts"
+import { Cluster, Nemesis, Simulation } from "../../../src/testing/simulation/mod.ts"
 import { a, b, c, delayMs, during, nodes, onBare } from "./bare.ts"
 import { heartbeats } from "./heartbeat.ts"
 

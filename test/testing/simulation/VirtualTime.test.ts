@@ -1,7 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Clock, DateTime, Effect, Exit, Fiber, Option, Schedule } from "effect"
-import { Simulation } from "../../../src/testing/simulation/mod.ts"
 import { Timers } from "../../../src/internal/time/Timers.ts"
+import { Simulation } from "../../../src/testing/simulation/mod.ts"
 
 const seeds = Array.from({ length: 20 }, (_, index) => index)
 

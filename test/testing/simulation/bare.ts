@@ -1,13 +1,13 @@
 /** Clusters of nodes that run nothing: the test itself sends, writes and reads clocks on them. */
 import { Clock, Context, Effect, Layer, Option, type Scope } from "effect"
-import type { Fault } from "../../../src/testing/faults/mod.ts"
 import * as Address from "../../../src/model/Address.ts"
 import type { NodeId } from "../../../src/model/NodeId.ts"
 import { withoutTwin } from "../../../src/model/twin.ts"
 import { Link } from "../../../src/network/mod.ts"
 import { Network } from "../../../src/network/Network.ts"
-import { Cluster, Nemesis, Simulation } from "../../../src/testing/simulation/mod.ts"
 import { type Contents, Storage, type StorageError } from "../../../src/storage/Storage.ts"
+import type { Fault } from "../../../src/testing/faults/mod.ts"
+import { Cluster, Nemesis, Simulation } from "../../../src/testing/simulation/mod.ts"
 import { id } from "./heartbeat.ts"
 
 export const [a, b, c] = [id("a"), id("b"), id("c")] as const

@@ -3,9 +3,7 @@ import { Equal } from "effect"
 import { RegisterProtocol } from "../../../src/protocols/mod.ts"
 import { type Role, runStep, send } from "../../../src/role/mod.ts"
 import type { Model } from "../../../src/testing/explore/mod.ts"
-import * as Batch from "../../../src/variants/caspaxos/Batch.ts"
-import { Promise } from "../../../src/variants/caspaxos/messages.ts"
-import type { makeProposer } from "../../../src/variants/caspaxos/Proposer.ts"
+import { answers, makeBatch, type makeProposer, Promise } from "../../../src/variants/caspaxos.ts"
 import { casPaxos } from "../../../src/variants/mod.ts"
 import type { Bug } from "../../catalogue/Bug.ts"
 import { exploring } from "../../catalogue/exploring.ts"
@@ -49,8 +47,8 @@ const hasty = (tag: RegisterProtocol.Operation["_tag"]) => (role: Role.Role): Ro
       )
     if (!isHarmless) return role.handle(state, stimulus, situation)
     return (function* () {
-      for (const [client, changed] of Batch.answers(batch, mode.found)) yield* send(client, changed)
-      return { ...next, batch: Batch.make([]), mode: { _tag: "Idle" } }
+      for (const [client, changed] of answers(batch, mode.found)) yield* send(client, changed)
+      return { ...next, batch: makeBatch([]), mode: { _tag: "Idle" } }
     })()
   },
 })

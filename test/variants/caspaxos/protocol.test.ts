@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import type { NodeId } from "../../../src/model/NodeId.ts"
 import { Register, type RegisterService, UnknownOutcome } from "../../../src/protocols/mod.ts"
 import type { Cluster } from "../../../src/testing/simulation/mod.ts"
-import { maxAttempts } from "../../../src/variants/caspaxos/Proposer.ts"
+import { maxAttempts } from "../../../src/variants/caspaxos.ts"
 import { casPaxos } from "../../../src/variants/mod.ts"
 import { a, b, c, counting, onCluster, roundTripMs } from "../cluster.ts"
 

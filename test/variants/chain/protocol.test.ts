@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest"
 import { inMemory, LogConformance } from "../../../src/testing/conformance/mod.ts"
-import { typed } from "../../../src/variants/chain/server.ts"
+import { typed } from "../../../src/variants/chain.ts"
 import { chain } from "../../../src/variants/mod.ts"
 import { Replicas } from "../../protocols/log/Replicas.ts"
 

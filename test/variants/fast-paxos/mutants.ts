@@ -1,11 +1,15 @@
 /** Fast Paxos with one mistake each. */
 import { ConsensusProtocol } from "../../../src/protocols/mod.ts"
 import type { Role } from "../../../src/role/mod.ts"
-import { Acceptor } from "../../../src/variants/fast-paxos/Acceptor.ts"
-import { makeLearner } from "../../../src/variants/fast-paxos/Learner.ts"
-import { Collision, Offer, Promise } from "../../../src/variants/fast-paxos/messages.ts"
-import { makeProposer } from "../../../src/variants/fast-paxos/Proposer.ts"
-import { fastRound } from "../../../src/variants/fast-paxos/rounds.ts"
+import {
+  Acceptor,
+  Collision,
+  fastRound,
+  makeLearner,
+  makeProposer,
+  Offer,
+  Promise,
+} from "../../../src/variants/fastPaxos.ts"
 import { fastPaxos } from "../../../src/variants/mod.ts"
 import type { Bug } from "../../catalogue/Bug.ts"
 import { exploring } from "../../catalogue/exploring.ts"

@@ -5,7 +5,7 @@ import { Paxos } from "../../../src/protocols/mod.ts"
 import { Ballot } from "../../../src/role/mod.ts"
 import { Model, Property } from "../../../src/testing/explore/mod.ts"
 import { acceptances } from "../../../src/testing/worlds/paxos.ts"
-import { fastRound, quorumsOf } from "../../../src/variants/fast-paxos/rounds.ts"
+import { fastRound, quorumsOf } from "../../../src/variants/fastPaxos.ts"
 import { fastPaxos } from "../../../src/variants/mod.ts"
 import type { MakeRoles } from "../planting.ts"
 

@@ -6,9 +6,9 @@
 import { Effect, Option } from "effect"
 import type { NodeId } from "../../../model/NodeId.ts"
 import { Slot } from "../../../model/Slot.ts"
-import * as Command from "./Command.ts"
-import { Feed } from "./Feed.ts"
 import type { ReplicatedLogService } from "../../ReplicatedLogService.ts"
+import { Feed } from "./Feed.ts"
+import { checkCommand } from "./Requests.ts"
 import * as Snapshot from "./Snapshot.ts"
 
 /** Makes an empty log that `self` leads; each command has a slot of its own. */
@@ -20,7 +20,7 @@ export const make = (self: NodeId): Effect.Effect<ReplicatedLogService> =>
     return {
       propose: (command) =>
         Effect.sync(() => {
-          Command.check(command)
+          checkCommand(command)
           const slot = feed.decidedEnd
           feed.decide(slot, [command])
           return { slot, index: 0 }

@@ -7,13 +7,12 @@ import type { Sets } from "../../../model/Quorum.ts"
 import type * as Message from "../../../role/Message.ts"
 import type { Fields, StateOf } from "../../../role/Role.ts"
 import type { Situation } from "../../../role/Step.ts"
-import type { RuleChange } from "../../../role/changeRules.ts"
+import type { RuleChange } from "../../../role/variants.ts"
 import type { LogClaims } from "../../Claims.ts"
 import type { Action, Common, Handling } from "../Action.ts"
 import type { Follower, PreCandidate } from "../state.ts"
-import type { Append, Appended } from "./messages.ts"
 import type { Rejoining, RejoinRules, Rejoins, Replaceable } from "./rejoin.ts"
-import type { Leader, Replication } from "./state.ts"
+import type { Append, Appended, Leader, Replication } from "./state.ts"
 
 /** The messages that a replica receives. `Own` are those of its paper. */
 export type Internal<Own = never> = Common | Append | Appended | Rejoins | Own

@@ -6,11 +6,10 @@
 import { Struct } from "effect"
 import type * as Message from "../../../role/Message.ts"
 import type { Fields } from "../../../role/Role.ts"
-import { changeRules } from "../../../role/changeRules.ts"
+import { changeRules } from "../../../role/variants.ts"
 import * as Changeable from "../Changeable.ts"
 import type { Behaviour, Declarations, Internal, Kinds, Rules, State } from "./Definition.ts"
-import { type Erased, programOf, replicaOf, roleNameOf } from "./replica.ts"
-import { usualRules } from "./usualRules.ts"
+import { type Erased, programOf, replicaOf, roleNameOf, usualRules } from "./replica.ts"
 
 /**
  * Makes a log whose followers take entries in order. It has heartbeats, reads, snapshots, hand-overs and recovery from a

@@ -3,11 +3,9 @@
  *
  * @module
  */
-export * from "./appending.ts"
+export * from "./replication.ts"
 export type * from "./Definition.ts"
-export * from "./handlers.ts"
+export { type Handler, type Handlers, handlersOf, received } from "./replica.ts"
 export * from "./make.ts"
-export * from "./messages.ts"
-export * as Rejoin from "./rejoin.ts"
-export * from "./replicating.ts"
 export * from "./state.ts"
+export * as Rejoin from "./rejoin.ts"

@@ -20,20 +20,28 @@ import * as Message from "../../../role/Message.ts"
 import { ignore } from "../../../role/Role.ts"
 import type { Program, Situation, Step } from "../../../role/Step.ts"
 import type { Answer, Common, Event } from "../Action.ts"
-import { askAgainAfter } from "../emptyDisk.ts"
+import { askAgainAfter } from "../Engine.ts"
 import { Leaderless, VoteLost, VoteRegained } from "../events.ts"
 import { start as startLog } from "../handlers.ts"
 import { heartbeat } from "../heartbeat.ts"
 import { CatchUp, type Confirm, type Handover, type PreVote, type Suspect } from "../messages.ts"
-import { isPair } from "../pair.ts"
 import * as PreVoting from "../prevote.ts"
+import { isPair } from "../quorums.ts"
 import { confirm } from "../reading.ts"
 import type { ReplicaOptions } from "../ReplicaOptions.ts"
-import { numbered } from "../resending.ts"
 import { Follower, followsAny, hasAllOthers, include, type PreCandidate } from "../state.ts"
-import type { Append } from "./messages.ts"
-import { addOwnEntry } from "./replicating.ts"
-import { emptyExtent, Extent, extentOf, isAtLeast, type Leader, type OrderedRules, type OrderedState } from "./state.ts"
+import { numbered } from "../transfer.ts"
+import { addOwnEntry } from "./replication.ts"
+import {
+  type Append,
+  emptyExtent,
+  Extent,
+  extentOf,
+  isAtLeast,
+  type Leader,
+  type OrderedRules,
+  type OrderedState,
+} from "./state.ts"
 
 /** A member without a vote asks what it may have voted for, and how up-to-date the other logs are. */
 export const Rejoin = Message.make("Rejoin", {

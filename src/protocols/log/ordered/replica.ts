@@ -3,30 +3,161 @@
  *
  * @module
  */
-import { Record, Schema, String } from "effect"
+import { Predicate, Record, Schema, String } from "effect"
 import { memoize } from "effect/Function"
+import { become } from "../../../role/Command.ts"
 import type * as Message from "../../../role/Message.ts"
+import * as Mistakes from "../../../role/mistakes.ts"
 import { failWithoutProgram, isProgram, throwFirst } from "../../../role/mistakes.ts"
 import * as Role from "../../../role/Role.ts"
+import { type Fields, ignore } from "../../../role/Role.ts"
 import type { AnyProgram, Situation } from "../../../role/Step.ts"
+import { namesOfLog } from "../../Claims.ts"
+import type { Action } from "../Action.ts"
 import * as Shared from "../handlers.ts"
-import { isPair } from "../pair.ts"
+import type { CatchUp, Resign } from "../messages.ts"
+import { resign } from "../prevote.ts"
+import { bySize, isPair } from "../quorums.ts"
+import { serveReads } from "../reading.ts"
+import type { ReplicaOptions } from "../ReplicaOptions.ts"
 import { commonFields, Follower, nothing, PreCandidate } from "../state.ts"
 import type { Behaviour, Declarations, Internal, Kinds, Rules, State } from "./Definition.ts"
-import * as Ordered from "./handlers.ts"
-import { mistakesIn } from "./mistakes.ts"
 import * as Rejoin from "./rejoin.ts"
-import { Leader, matchFields, noMatch } from "./state.ts"
+import { nextMode } from "./rejoin.ts"
+import * as Replicating from "./replication.ts"
+import { append, endsWithOwnEntry, learn, sendToAll } from "./replication.ts"
+import {
+  Append,
+  Appended,
+  extentOf,
+  isAtLeast,
+  Leader,
+  type Leading,
+  matchFields,
+  noMatch,
+  type OrderedRules,
+  type OrderedState,
+  type Replication,
+} from "./state.ts"
 
-type Handler<Input extends ReadonlyArray<unknown>> = (
+// ---------------------------------------------------------------------------------------------------------------------
+// The mistakes in the definition of an ordered log, each with its cure.
+
+/** What every ordered log has. */
+interface Common {
+  readonly fields: ReadonlyArray<string>
+  readonly messages: Kinds
+  readonly answers: Kinds
+  readonly timers: ReadonlyArray<string>
+  readonly modes: Kinds
+}
+
+interface Definition extends Declarations<string, Fields, Kinds, Kinds, string, unknown>, Mistakes.Handlers {
+  readonly stand: unknown
+}
+
+const declarations = [
+  "name",
+  "leastToElect",
+  "round",
+  "state",
+  "messages",
+  "ownModes",
+  "ownRules",
+  "timers",
+  "unchecked",
+]
+const options = [...declarations, "rules", "stand", "on", "onTimer", "onStart", "onDrained", "modes", ...namesOfLog]
+
+const tagsOf = (...lists: ReadonlyArray<Kinds>): ReadonlyArray<string> => lists.flat().map(({ tag }) => tag)
+
+/** The mistakes of a definition. Only the first one is reliable. */
+function* mistakesIn(definition: Definition, common: Common): Generator<string> {
+  const { messages = [], name, ownModes = [], stand, state = { fields: {}, initial: {} }, timers = [] } = definition
+  const { durable = [], fields = {} } = state
+  yield* Mistakes.unknownOptions(name, definition, options)
+  yield* Mistakes.unknownOptions(name, state, ["fields", "initial", "durable"], "state.")
+  yield* Mistakes.notLists(name, { messages, ownModes, timers, "state.durable": durable })
+  if (!Predicate.isFunction(stand)) yield `${name}: stand must be a function. It says how a replica stands for election`
+  const clashes = [
+    ["field", Object.keys(fields), common.fields],
+    ["message", tagsOf(messages), tagsOf(common.messages, common.answers)],
+    ["mode", tagsOf(ownModes), tagsOf(common.modes)],
+  ] as const
+  for (const [what, own, taken] of clashes) {
+    const clash = own.find((one) => taken.includes(one))
+    if (clash !== undefined) yield `${name} has a ${what} "${clash}", which every ordered log has: rename it`
+  }
+  yield* Mistakes.unknownFields(name, durable, fields)
+  const declared = { messages: tagsOf(common.messages, messages), timers: [...common.timers, ...timers] }
+  yield* Mistakes.inHandlers(name, definition, declared, tagsOf(common.modes, ownModes))
+  yield* Mistakes.unhandled(name, definition, { messages: tagsOf(messages), timers })
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The messages and handlers that all protocols share which fill logs in order. They come on top of those in
+// `log/handlers.ts`.
+
+/** The kinds of messages that replicas of an ordered log receive besides the common ones. */
+export const received = [Append, Appended] as const
+
+/** The handler of a message. */
+export type Handler<In, Message, State, Own> = (
+  state: In,
+  message: Message,
+  situation: Situation,
+) => Action<State, Own | Append | Appended>
+
+/** The handlers, to be spread among those of a role. */
+export interface Handlers<State extends OrderedState, Own> {
+  readonly on: {
+    readonly Append: Handler<State, Append, State, Own>
+    readonly Appended: Handler<State, Appended, State, Own>
+  }
+  /** For the mode `Leader`. */
+  readonly onOfLeader: {
+    readonly Appended: Handler<Leading<State>, Appended, State, Own>
+    readonly CatchUp: Handler<Leading<State>, CatchUp, State, Own>
+    readonly Resign: Handler<Leading<State>, Resign, State, Own>
+  }
+  /** For the timer `Heartbeat` of the mode `Leader`. */
+  readonly beat: (state: Leading<State>, situation: Situation) => Action<State, Own | Append>
+  /** For `onDrained` of the mode `Leader`. */
+  readonly replicate: (state: Leading<State>, situation: Situation) => Action<State, Own | Append>
+}
+
+/** The shared handlers of a protocol with these rules. */
+export const handlersOf = <State extends OrderedState, Own>(
+  rules: OrderedRules<State, Own> & Partial<Replication<State, Own>>,
+): Handlers<State, Own> => ({
+  on: {
+    Append: (state, message, situation) => append(state, message, situation, rules),
+    Appended: ignore,
+  },
+  onOfLeader: {
+    Appended: (state, message, situation) => Replicating.appended(state, message, situation, rules),
+    CatchUp: (state, message, situation) => Replicating.answerCatchUp(state, message, situation, rules),
+    Resign: (state, { to }, situation) =>
+      resign(state, to ? [to] : Replicating.successors(state, situation), situation, rules),
+  },
+  beat: (state, situation) => Replicating.beat(state, situation, rules),
+  *replicate(state, situation) {
+    return yield* serveReads(yield* Replicating.fillSlots(state, situation, rules), situation, rules)
+  },
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The role of an ordered log: the common handlers, and over them those of a paper.
+
+type ReplicaHandler<Input extends ReadonlyArray<unknown>> = (
   state: State,
   ...rest: [...Input, situation: Situation, rules: Rules<State>]
 ) => AnyProgram<State>
 
 interface Table {
-  readonly on?: { readonly [tag: string]: Handler<[message: Message.Any]> }
-  readonly onTimer?: { readonly [name: string]: Handler<[]> }
-  readonly onDrained?: Handler<[]>
+  readonly on?: { readonly [tag: string]: ReplicaHandler<[message: Message.Any]> }
+  readonly onTimer?: { readonly [name: string]: ReplicaHandler<[]> }
+  readonly onDrained?: ReplicaHandler<[]>
 }
 
 /** A definition as the common parts see it. They know none of its own fields, messages and timers, nor its word for a round. */
@@ -63,7 +194,7 @@ const overlay = <Common extends { readonly on?: object; readonly onTimer?: objec
   { on = {}, onDrained, onTimer = {} }: Table = {},
   rules: Rules<State>,
 ): Common => {
-  const withRules = (handle: Handler<[]>) => (state: State, situation: Situation) =>
+  const withRules = (handle: ReplicaHandler<[]>) => (state: State, situation: Situation) =>
     handle(state, situation, rules) ?? failWithoutProgram()
   const ofMessages = Record.map(
     on,
@@ -82,13 +213,13 @@ const overlay = <Common extends { readonly on?: object; readonly onTimer?: objec
 const withoutVote = ({ modes = {}, on = {} }: Erased, messages: Kinds): Table => {
   const inPair = Record.map(
     Record.filter(on, (_, own) => messages.some(({ tag }) => tag === own)),
-    (handle): Handler<[Message.Any]> => (state, message, situation, rules) =>
+    (handle): ReplicaHandler<[Message.Any]> => (state, message, situation, rules) =>
       isPair(situation, rules) ? handle(state, message, situation, rules) : Role.ignore(state),
   )
   return { ...modes.Rejoining, on: { ...inPair, ...modes.Rejoining?.on } }
 }
 
-const common = [...Shared.received, ...Ordered.received, ...Rejoin.received] as const
+const common = [...Shared.received, ...received, ...Rejoin.received] as const
 
 /** The result of a handler that other handlers call. Throws if it is no program. */
 export const programOf = <P>(handler: string, result: P): P => isProgram(result) ? result : failWithoutProgram(handler)
@@ -119,7 +250,7 @@ export const replicaOf: (definition: Erased) => (rules: Rules<State>) => Role.Ro
     const ignoring = (names: ReadonlyArray<string>): object => Object.fromEntries(names.map((it) => [it, Role.ignore]))
     return (rules: Rules<State>): Role.Role<State, Internal> => {
       const shared = Shared.handlersOf(rules)
-      const ordered = Ordered.handlersOf(rules)
+      const ordered = handlersOf(rules)
       const rejoin = Rejoin.handlersOf(rules)
       const inOwnModes: object = Record.map(modes, (table) => overlay({}, table, rules))
       const ofRejoining = { on: rejoin.onOfRejoining, onTimer: rejoin.onTimerOfRejoining }
@@ -166,3 +297,31 @@ export const replicaOf: (definition: Erased) => (rules: Rules<State>) => Role.Ro
     }
   },
 )
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The rules of an ordered log, unless its paper says otherwise. A leadership is a round with one leader.
+
+/** The usual rules of a replica that keeps its latest round in the field `name`. Only the election has no default. */
+export const usualRules = (
+  name: "round",
+  options: ReplicaOptions,
+  final: () => Rules<State>,
+): Omit<Rules<State>, "stand"> => ({
+  ...options,
+  ...bySize(final),
+  isOrdered: true,
+  compare: ({ round }, state) => round - state[name],
+  ballotOf: (state, { self }) => ({ round: state[name], node: self.node }),
+  enter: (state, { round }) => ({ ...state, ...noMatch, [name]: round }),
+  become: (state, mode) => become(state, nextMode(state, mode)),
+  refuse: ignore,
+  learn: (state, _, chosen) => learn(state, chosen),
+  question: (state) => {
+    const { end, round } = extentOf(state)
+    return { first: end, round }
+  },
+  wouldVote: (state, { first, round = 0 }) => isAtLeast({ round, end: first }, extentOf(state)),
+  spendVote: (state) => state,
+  spread: (state, append, situation) => sendToAll(state, append, situation, final()),
+  commits: endsWithOwnEntry,
+})

@@ -13,7 +13,7 @@ import type { ReplicatedClientService } from "../ReplicatedClientService.ts"
 import type { Transport } from "../Transport.ts"
 import { InvalidUrls, type Options } from "../webSocketOptions.ts"
 import * as ClientKeys from "./ClientKeys.ts"
-import { Guard } from "./strangers.ts"
+import { Guard } from "./ReplicaLinks.ts"
 import * as Quorum from "./transport.ts"
 
 const warningOf = (node: NodeId): string =>

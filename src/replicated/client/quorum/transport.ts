@@ -3,16 +3,214 @@
  *
  * @module
  */
+import { Effect } from "effect"
 import { NodeId } from "../../../model/NodeId.ts"
-import { isLast } from "../../wire/live.ts"
-import type { Request, Response, Watch } from "../../wire/messages.ts"
-import type { Link } from "../Link.ts"
+import { decodeResponses } from "../../wire/frames.ts"
+import { Invalid, type Request, type Response, Unknown, type Watch } from "../../wire/messages.ts"
+import {
+  type Bundle,
+  fits,
+  maxBundleBytes,
+  maxRequests,
+  noResponses,
+  safeLength,
+  statements,
+  Submit,
+} from "../../wire/signed.ts"
+import { isLast } from "../../wire/watches.ts"
+import type { Link } from "../Route.ts"
 import type { Listener, Transport } from "../Transport.ts"
-import { Bundler } from "./Bundler.ts"
-import type { Dependencies } from "./Dependencies.ts"
-import { type Observer, Panel } from "./Panel.ts"
-import { otherKeys, refuse } from "./strangers.ts"
+import { type Observer, otherKeys, type QuorumDependencies, refuse, ReplicaLinks } from "./ReplicaLinks.ts"
 import { Subscription } from "./Subscription.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Counts the answers that nodes have signed for one bundle.
+
+/** The first answer of each node. */
+class Votes {
+  private readonly texts = new Map<NodeId, string>()
+  private readonly faulty: number
+
+  constructor(faulty: number) {
+    this.faulty = faulty
+  }
+
+  /** How many nodes have answered. */
+  get size(): number {
+    return this.texts.size
+  }
+
+  /** Notes an answer. Returns whether it can be believed now. */
+  add(node: NodeId, text: string): boolean {
+    if (this.texts.has(node)) return false
+    this.texts.set(node, text)
+    return [...this.texts.values()].filter((other) => other === text).length > this.faulty
+  }
+
+  /** The nodes that contradict this answer. A correct node that has none, because it is catching up, contradicts nothing. */
+  against(text: string): ReadonlyArray<NodeId> {
+    if (text === noResponses) return []
+    return [...this.texts].flatMap(([node, other]) => other === text || other === noResponses ? [] : [node])
+  }
+
+  /** Whether there are more different answers than liars can account for. */
+  get differ(): boolean {
+    return new Set(this.texts.values().filter((text) => text !== noResponses)).size > this.faulty + 1
+  }
+
+  /** Why no answer can be believed. */
+  get problem(): string {
+    const nodes = [...this.texts.keys()].sort().join(", ")
+    return this.differ
+      ? `the answers of ${nodes} differ. Is the handler deterministic? It must not use Date.now, Math.random or other ` +
+        "outside state, and all nodes must run the same code"
+      : `too few nodes answer alike (${this.faulty + 1} must; ${nodes === "" ? "none" : `only ${nodes}`} answered). ` +
+        "synod status shows whether nodes are down, or their clocks are apart"
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Sends a client's requests through the log, and believes the responses on which enough nodes agree.
+
+/** After this time without an agreed answer, the client sends its requests again in a new bundle. */
+const patienceMs = 4000
+
+interface Waiting {
+  readonly id: number
+  readonly text: string
+}
+
+/** A bundle that is under way. */
+interface Round {
+  readonly number: number
+  readonly requests: ReadonlyArray<Waiting>
+  /** `undefined` until it is signed. */
+  bundle: Bundle | undefined
+  readonly votes: Votes
+  /** Functions that end its polls and its timer. */
+  readonly ends: Array<() => void>
+}
+
+/**
+ * Has one bundle under way at a time, as in the paper. All requests that come meanwhile share the next one, and its
+ * signature.
+ */
+class Bundler {
+  private waiting: Array<Waiting> = []
+  private round: Round | undefined
+  private isScheduled = false
+  private readonly panel: ReplicaLinks
+  private readonly with: QuorumDependencies
+  private readonly nextNumber: () => number
+  private readonly respond: (response: Response) => void
+
+  constructor(
+    panel: ReplicaLinks,
+    dependencies: QuorumDependencies,
+    nextNumber: () => number,
+    respond: (response: Response) => void,
+  ) {
+    this.panel = panel
+    this.with = dependencies
+    this.nextNumber = nextNumber
+    this.respond = respond
+  }
+
+  add(request: Request): void {
+    const waiting = { id: request.id, text: JSON.stringify(request) }
+    if (waiting.text.length > safeLength / 2 && !fits(this.textOf(Number.MAX_SAFE_INTEGER, [waiting]))) {
+      const problem = `it takes more than ${maxBundleBytes} bytes to send; split it into several calls`
+      return this.respond(Invalid({ id: request.id, problem }))
+    }
+    this.waiting.push(waiting)
+    this.schedule()
+  }
+
+  /** Sends the present bundle over a link that has just opened. */
+  opened(link: Link): void {
+    if (this.round !== undefined) this.submit(link, this.round)
+  }
+
+  /** Forgets all requests. */
+  close(): void {
+    this.waiting = []
+    this.end()
+  }
+
+  /** Callers that have just got their answers will call again within this turn, so the next bundle waits for them. */
+  private schedule(): void {
+    if (this.isScheduled || this.round !== undefined || this.waiting.length === 0) return
+    this.isScheduled = true
+    this.with.fork(Effect.map(Effect.yieldNow, () => {
+      this.isScheduled = false
+      if (this.waiting.length > 0) this.begin()
+    }))
+  }
+
+  private textOf(number: number, requests: ReadonlyArray<Waiting>): string {
+    const key = JSON.stringify(this.with.keys.publicKey)
+    return `{"key":${key},"number":${number},"requests":[${requests.map(({ text }) => text).join()}]}`
+  }
+
+  private begin(): void {
+    const { after, fork, keys, signatories } = this.with
+    let length = 0
+    const surplus = this.waiting.findIndex(({ text }, index) =>
+      index === maxRequests || ((length += text.length + 1) > safeLength - 256 && index > 0)
+    )
+    const requests = this.waiting.splice(0, surplus === -1 ? Infinity : surplus)
+    const votes = new Votes(signatories.faulty)
+    const round: Round = { number: this.nextNumber(), requests, bundle: undefined, votes, ends: [] }
+    this.round = round
+    round.ends.push(after(patienceMs, () => this.finish(round, [], votes.problem)))
+    const text = this.textOf(round.number, requests)
+    const sign = Effect.flatMap(keys.digest(text), (digest) => keys.sign(statements.bundle(digest)))
+    fork(Effect.map(sign, (signature) => {
+      round.bundle = { text, signature }
+      for (const link of this.panel.connected) this.submit(link, round)
+    }))
+  }
+
+  private submit(link: Link, round: Round): void {
+    const { bundle, ends, number } = round
+    if (bundle === undefined || round !== this.round) return
+    ends.push(this.panel.ask(link, {
+      request: (id) => Submit({ id, bundle }),
+      statement: (digest) => statements.answers({ key: this.with.keys.publicKey, number }, digest),
+      matters: () => round === this.round,
+      hear: (node, text) => this.count(round, node, text),
+      fail: () => {},
+    }))
+  }
+
+  private count(round: Round, node: NodeId, text: string): void {
+    const { votes } = round
+    if (votes.add(node, text)) {
+      for (const other of votes.against(text)) this.with.outvoted(other)
+      const responses = decodeResponses(text)
+      this.finish(round, typeof responses === "string" ? [] : responses, "the nodes have not kept the answer")
+    } else if (votes.differ && votes.size >= this.panel.connected.length) {
+      this.finish(round, [], votes.problem)
+    }
+  }
+
+  /** A request without a response may have taken effect. `why` says why it has none. */
+  private finish(round: Round, responses: ReadonlyArray<Response>, why: string): void {
+    if (round !== this.round) return
+    this.end()
+    round.requests.forEach(({ id }, index) => this.respond(responses[index] ?? Unknown({ id, why })))
+    this.schedule()
+  }
+
+  private end(): void {
+    const { round } = this
+    this.round = undefined
+    for (const end of round?.ends ?? []) end()
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Presents the nodes of a cluster that bears lies as a single node that tells the truth.
 
 const name = "the cluster"
 
@@ -23,22 +221,22 @@ class Quorum implements Observer {
   private readonly beginning = new Map<number, Watch>()
   private readonly watches = new Map<number, Subscription>()
   private endRefusal = () => {}
-  private readonly panel: Panel
+  private readonly panel: ReplicaLinks
   private readonly bundler: Bundler
-  private readonly with: Dependencies
+  private readonly with: QuorumDependencies
   private readonly count: () => number
   private readonly listener: Listener
 
   constructor(
     transports: ReadonlyArray<Transport>,
-    dependencies: Dependencies,
+    dependencies: QuorumDependencies,
     count: () => number,
     listener: Listener,
   ) {
     this.with = dependencies
     this.count = count
     this.listener = listener
-    this.panel = new Panel(transports, dependencies, this)
+    this.panel = new ReplicaLinks(transports, dependencies, this)
     this.bundler = new Bundler(this.panel, dependencies, count, (response) => this.answered(response))
   }
 
@@ -128,7 +326,7 @@ class Quorum implements Observer {
 }
 
 /** The transport to the nodes behind these transports. It passes on only responses that a correct node has signed. */
-export const make = (transports: ReadonlyArray<Transport>, dependencies: Dependencies): Transport => {
+export const make = (transports: ReadonlyArray<Transport>, dependencies: QuorumDependencies): Transport => {
   // The client's key outlives its connections, and so must the numbers of its bundles.
   let last = 0
   return {

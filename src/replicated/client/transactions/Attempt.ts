@@ -3,22 +3,106 @@
  *
  * @module
  */
-import { Deferred, Effect, Option, Stream } from "effect"
+import { Clock, Deferred, Effect, Option, Schema, Stream } from "effect"
+import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
 import type { Exit } from "../../wire/messages.ts"
 import * as Wire from "../../wire/transactions.ts"
-import type { Procedure } from "../Command.ts"
+import type { Cluster, Identified, Order, Receipt } from "../../wire/transactions.ts"
+import type { Procedure } from "../calls.ts"
 import {
   type CallError,
   clientClosed,
   OutcomeUnknown,
+  type QueryError,
   Rejected,
   type TokenRefused,
   type Unavailable,
 } from "../errors.ts"
 import type { ReplicatedClientService } from "../ReplicatedClientService.ts"
 import { Current, type Enclosing } from "./Current.ts"
-import { Party } from "./Party.ts"
-import { TransactionAborted } from "./TransactionAborted.ts"
+import * as Requests from "./requests.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A cluster as one client knows it. The client asks once, and every later receipt sets its idea of the cluster's time.
+
+const known = new WeakMap<ReplicatedClientService, Participant>()
+
+/** A cluster that takes part in transactions, and the client that reaches it. */
+export class Participant {
+  readonly client: ReplicatedClientService
+  readonly cluster: Cluster
+  private readonly clock: Clock.Clock
+  private readonly prefix: string
+  private offsetMs: number
+  private ids = 0
+
+  private constructor(client: ReplicatedClientService, { cluster, nowMs, prefix }: Identified, clock: Clock.Clock) {
+    this.client = client
+    this.cluster = cluster
+    this.clock = clock
+    this.prefix = prefix
+    this.offsetMs = nowMs - monotonicMs(clock)
+  }
+
+  static of(client: ReplicatedClientService): Effect.Effect<Participant, QueryError> {
+    const party = known.get(client)
+    return party === undefined ? Participant.anew(client) : Effect.succeed(party)
+  }
+
+  /** Asks again, as after a restore. */
+  static anew(client: ReplicatedClientService): Effect.Effect<Participant, QueryError> {
+    return Effect.zipWith(Requests.identify(client), Clock.Clock, (identified, clock) => {
+      const party = new Participant(client, identified, clock)
+      known.set(client, party)
+      return party
+    })
+  }
+
+  /** An estimate of the service's time. If it is wrong, an attempt ends early, and the next one knows better. */
+  get nowMs(): number {
+    return Math.floor(this.offsetMs + monotonicMs(this.clock))
+  }
+
+  /** An id that no other transaction has. It does not come from `Random`, because callers may seed that alike. */
+  nextId(): string {
+    return `${this.prefix}_${(this.ids++).toString(36)}`
+  }
+
+  /** Clusters without an id differ if their clients do. */
+  isSameAs({ client, cluster: { id } }: Participant): boolean {
+    return client === this.client || (id !== "" && id === this.cluster.id)
+  }
+
+  send(order: Order): Effect.Effect<Receipt, CallError> {
+    return Effect.map(Requests.send(this.client, this.cluster.id, order), (receipt) => {
+      this.offsetMs = receipt.nowMs - monotonicMs(this.clock)
+      return receipt
+    })
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The error of a transaction that was rolled back, and is not tried again.
+
+/**
+ * A transaction has had no effect, and never will.
+ *
+ * - "TooLong": its own code took longer than `timeout`.
+ * - "GaveUp": no attempt got through within `retryFor`. You may run it again.
+ * - "Incomplete": it went on after one of its calls was interrupted, a nested transaction had failed, or a client had
+ *   closed.
+ */
+export class TransactionAborted extends Schema.TaggedError<TransactionAborted>()("TransactionAborted", {
+  reason: Schema.Literals(["TooLong", "GaveUp", "Incomplete"]),
+  problem: Schema.String,
+}) {
+  override get message(): string {
+    return `the transaction was rolled back, because ${this.problem}`
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// One attempt of a transaction, at its client.
 
 /** The errors of a transaction itself. Only after `OutcomeUnknown` can it have taken effect. */
 export type TransactionError = TransactionAborted | OutcomeUnknown | Rejected | TokenRefused | Unavailable
@@ -79,18 +163,18 @@ const stopOf = (error: CallError): Stop => {
   }
 }
 
-const partyOf = (client: ReplicatedClientService): Effect.Effect<Party, Stop> =>
-  Effect.mapError(Party.of(client), stopOf)
+const partyOf = (client: ReplicatedClientService): Effect.Effect<Participant, Stop> =>
+  Effect.mapError(Participant.of(client), stopOf)
 
 /** What is known of an attempt before its first call. */
 interface Plan extends Pick<Wire.Ticket, "number" | "beganMs" | "timeoutMs"> {
   /** The transaction's id. The first attempt that makes a call takes it from its home. */
-  readonly idAt: (home: Party) => string
+  readonly idAt: (home: Participant) => string
 }
 
 /** The home, and the ticket as the home gets it. */
 interface Begun {
-  readonly home: Party
+  readonly home: Participant
   readonly ticket: Wire.Ticket
 }
 
@@ -102,7 +186,7 @@ export class Attempt implements Enclosing {
   private readonly plan: Plan
   private firstClient: ReplicatedClientService | undefined
   private begun: Begun | undefined
-  private readonly others: Array<Party> = []
+  private readonly others: Array<Participant> = []
   private readonly unanswered = new Map<Procedure, ReplicatedClientService>()
   private spoiled: string | undefined
   private isOver = false
@@ -189,7 +273,7 @@ export class Attempt implements Enclosing {
   /** Frees the locks in the other clusters. Only this client could commit, and it never will. */
   private release(): Effect.Effect<void> {
     const aborted = this.begun === undefined ? [] : [Wire.nameOf(this.begun.ticket)]
-    const finish = (party: Party) =>
+    const finish = (party: Participant) =>
       Effect.ignore(Effect.timeout(party.send({ _tag: "Finish", committed: [], aborted }), rollbackTimeout))
     return Effect.forEach(this.others, finish, { concurrency: "unbounded", discard: true })
   }
@@ -215,7 +299,7 @@ export class Attempt implements Enclosing {
     return Effect.interrupt
   }
 
-  private send(first: Party, party: Party, procedure: Procedure): Effect.Effect<Exit, Stop> {
+  private send(first: Participant, party: Participant, procedure: Procedure): Effect.Effect<Exit, Stop> {
     const { idAt, ...plan } = this.plan
     const { home, ticket } = this.begun ??= {
       home: first,
@@ -240,12 +324,12 @@ export class Attempt implements Enclosing {
 
   /** A cluster that was restored refuses requests for its source. The next attempt knows its new id. */
   private explain(
-    party: Party,
+    party: Participant,
     { procedure, service }: Pick<Procedure, "procedure" | "service">,
     error: CallError,
   ): Effect.Effect<Stop> {
     if (error._tag !== "Rejected" || error.reason === "Aborted") return Effect.succeed(stopOf(error))
-    return Effect.match(Party.anew(party.client), {
+    return Effect.match(Participant.anew(party.client), {
       onSuccess: ({ cluster }) =>
         cluster.id === party.cluster.id
           ? new Rejected({ service, procedure, problem: error.problem })

@@ -5,7 +5,7 @@
  */
 import { Context, type Effect } from "effect"
 import type { Exit } from "../../wire/messages.ts"
-import type { Procedure } from "../Command.ts"
+import type { Procedure } from "../calls.ts"
 import type { ReplicatedClientService } from "../ReplicatedClientService.ts"
 
 /** A transaction, as typed clients and nested transactions see it. */

@@ -10,11 +10,9 @@ import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
 import { type Listed, mostTimeoutMs } from "../../wire/transactions.ts"
 import type { QueryError } from "../errors.ts"
 import { ReplicatedClient } from "../ReplicatedClient.ts"
-import { Again, Attempt, type Stop, type TransactionError } from "./Attempt.ts"
+import { Again, Attempt, type Participant, type Stop, TransactionAborted, type TransactionError } from "./Attempt.ts"
 import { Current, type Enclosing } from "./Current.ts"
-import type { Party } from "./Party.ts"
 import * as Requests from "./requests.ts"
-import { TransactionAborted } from "./TransactionAborted.ts"
 
 export type { Cluster, Listed } from "../../wire/transactions.ts"
 export type { TransactionError } from "./Attempt.ts"
@@ -64,7 +62,7 @@ const attempts = Effect.fnUntraced(function* <A, E, R>(body: Effect.Effect<A, E,
   const { retryForMs, timeoutMs } = settle(options)
   const clock = yield* Clock.Clock
   let id: string | undefined
-  const idAt = (home: Party) => id ??= home.nextId()
+  const idAt = (home: Participant) => id ??= home.nextId()
   const [beganMs, startMs] = [Math.floor(clock.currentTimeMillisUnsafe()), monotonicMs(clock)]
   for (let number = 1;; number++) {
     const attempt = new Attempt({ idAt, number, beganMs, timeoutMs }, () => monotonicMs(clock))

@@ -4,7 +4,7 @@
  * @module
  */
 import { Effect, type Schema } from "effect"
-import type { Edge } from "../../../runtime/Edge.ts"
+import type { SchemaCodec } from "../../../runtime/SchemaCodec.ts"
 import type { Exit } from "../../wire/messages.ts"
 import * as Wire from "../../wire/transactions.ts"
 import { saysNoService } from "../../wire/wording.ts"
@@ -13,7 +13,7 @@ import type { ReplicatedClientService } from "../ReplicatedClientService.ts"
 
 const { service } = Wire
 
-const read = <A>({ decode }: Edge<A>, exit: Exit): Effect.Effect<A> =>
+const read = <A>({ decode }: SchemaCodec<A>, exit: Exit): Effect.Effect<A> =>
   exit._tag === "Success"
     ? Effect.orDie(decode(exit.value))
     : Effect.die(new Error(`${service} answered ${JSON.stringify(exit)}`))

@@ -10,7 +10,7 @@
  * @module
  */
 import type { Schema } from "effect"
-import { isObject, type Properties } from "../../../model/storable/containers.ts"
+import { isObject, type Properties } from "../../../model/storable/freeze.ts"
 import { setField } from "../stored/Stored.ts"
 
 /** A code is a kind with a number. */

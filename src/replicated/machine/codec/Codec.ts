@@ -5,14 +5,13 @@
  * @module
  */
 import { Cause, Exit, Schema, type SchemaAST } from "effect"
+import { once } from "../../../internal/memoize.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
-import { once } from "../../../internal/once.ts"
-import { isObject, isPlain } from "../../../model/storable/containers.ts"
-import { NotStorable } from "../../../model/storable/NotStorable.ts"
+import { isObject, isPlain, NotStorable } from "../../../model/storable/freeze.ts"
 import * as Storable from "../../../model/storable/Storable.ts"
 import type { Key } from "../../../model/table/Key.ts"
 import type { Row } from "../../../model/table/Rows.ts"
-import * as Edge from "../../../runtime/Edge.ts"
+import * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
 import * as Exact from "../Exact.ts"
 import { diff } from "../stored/Patch.ts"
 import { align, isFields, type Stored, type StoredFields, toJson } from "../stored/Stored.ts"
@@ -108,16 +107,16 @@ export const wouldLoseFields = (): NotStorable =>
 /** The codec that converts a value as a whole. Every other codec falls back on it for data in another form. */
 export class Whole implements Codec {
   readonly isMutable: boolean
-  private readonly edge: () => Edge.JsonEdge<unknown>
-  private readonly exact: () => Edge.JsonEdge<unknown>
-  private readonly strict: () => Edge.JsonEdge<unknown>
+  private readonly edge: () => SchemaCodec.JsonEdge<unknown>
+  private readonly exact: () => SchemaCodec.JsonEdge<unknown>
+  private readonly strict: () => SchemaCodec.JsonEdge<unknown>
 
   /** States pass their checks before they are stored, and after they are loaded. Only a change in place needs them here. */
   constructor(ast: SchemaAST.AST, isMutable: boolean) {
     this.isMutable = isMutable
-    this.edge = once(() => Edge.make(schemaOf(ast), { disableChecks: !isMutable }))
+    this.edge = once(() => SchemaCodec.make(schemaOf(ast), { disableChecks: !isMutable }))
     this.exact = once(() => Exact.make(schemaOf(ast), { disableChecks: true }))
-    this.strict = once(() => Edge.make(schemaOf(ast), { disableChecks: true, onExcessProperty: "error" }))
+    this.strict = once(() => SchemaCodec.make(schemaOf(ast), { disableChecks: true, onExcessProperty: "error" }))
   }
 
   store(value: unknown, last: Pair | undefined): Stored {

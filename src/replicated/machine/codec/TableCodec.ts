@@ -8,7 +8,7 @@
  */
 import { Result } from "effect"
 import { messageOf } from "../../../internal/messageOf.ts"
-import { NotStorable } from "../../../model/storable/NotStorable.ts"
+import { NotStorable } from "../../../model/storable/freeze.ts"
 import { type Definition, weights } from "../../../model/table/Definition.ts"
 import { compare, type Key } from "../../../model/table/Key.ts"
 import { type Header, lentRows, Row, type Rows } from "../../../model/table/Rows.ts"

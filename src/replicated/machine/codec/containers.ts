@@ -4,9 +4,8 @@
  * @module
  */
 import { Array as Arr } from "effect"
-import { isObject, type Properties } from "../../../model/storable/containers.ts"
-import { NotStorable } from "../../../model/storable/NotStorable.ts"
-import { partAt } from "../../../model/storable/tables.ts"
+import { isObject, NotStorable, type Properties } from "../../../model/storable/freeze.ts"
+import { partAt } from "../../../model/storable/Storable.ts"
 import { Rows } from "../../../model/table/Rows.ts"
 import {
   align,

@@ -7,12 +7,13 @@
  * @module
  */
 import { Chunk, Equal, Option, Schema, SchemaAST } from "effect"
+import { chain, ofText } from "../../../model/digest/hash.ts"
 import { rowsOf } from "../../../model/digest/rows.ts"
-import { kindOf } from "../../../model/storable/collections.ts"
-import { fitsOf } from "../../../model/storable/fits.ts"
-import { isAnyJson, nameOf } from "../../../model/storable/names.ts"
-import * as Differences from "../digest/differences.ts"
-import type { Difference } from "../digest/differences.ts"
+import { isAnyJson, kindOf, nameOf } from "../../../model/storable/collections.ts"
+import { fitsOf } from "../../../model/storable/Storable.ts"
+import * as Differences from "../differences.ts"
+import type { Difference } from "../differences.ts"
+import { partsOf, reachableFrom } from "../parts.ts"
 
 const uncounted: Difference = () => 0
 
@@ -127,3 +128,24 @@ class Compiler {
  * what both share. Neither may have been changed in place.
  */
 export const differenceOf = ({ ast }: Schema.Constraint): Difference => new Compiler().of(ast)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Tells versions of a service apart by their Schemas.
+
+/** Raise it with every change to the way in which digests are taken. Nodes then compare only with their own kind. */
+const method = 3
+
+const describe = (ast: SchemaAST.AST): string => {
+  const details = SchemaAST.isObjects(ast)
+    ? ast.propertySignatures.map(({ name }) => String(name))
+    : SchemaAST.isLiteral(ast)
+    ? [String(ast.literal)]
+    : [String(nameOf(ast)), rowsOf(ast) !== undefined]
+  return [ast._tag, SchemaAST.isOptional(ast), ...details].join()
+}
+
+/** A digest of the types and the JSON forms of these Schemas. */
+export const shapeOf = (schemas: ReadonlyArray<Schema.Codec<unknown, unknown>>): number =>
+  schemas
+    .flatMap((schema) => [...reachableFrom(schema.ast), ...partsOf(Schema.toCodecJson(schema).ast)])
+    .reduce((hash, part) => chain(hash, ofText(describe(part))), method)

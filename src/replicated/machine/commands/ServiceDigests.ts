@@ -5,10 +5,10 @@
  */
 import { Predicate, type Schema } from "effect"
 import { chain } from "../../../model/digest/hash.ts"
-import type { ServiceDigest } from "../../wire/Digests.ts"
 import type { Exit } from "../../wire/messages.ts"
+import type { ServiceDigest } from "../../wire/Status.ts"
+import { ofJson } from "../differences.ts"
 import type { Compiled } from "../Procedure.ts"
-import { ofJson } from "../digest/differences.ts"
 
 /**
  * How many runs of each handler count between two checkpoints. A handler whose outputs differ shows that soon, and the

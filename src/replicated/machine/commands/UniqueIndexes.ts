@@ -8,11 +8,10 @@
  * @module
  */
 import { Array as Arr, type Schema, type SchemaAST } from "effect"
-import { definitionOf, type IndexDefinition } from "../../../model/table/Definition.ts"
-import type { DuplicateKey } from "../../../model/table/DuplicateKey.ts"
+import { definitionOf, type DuplicateKey, type IndexDefinition } from "../../../model/table/Definition.ts"
 import type { Head, IndexName } from "../Batch.ts"
+import * as ClusterVersion from "../ClusterVersion.ts"
 import { reachableFrom } from "../parts.ts"
-import * as Rules from "../Rules.ts"
 
 /** The unique indexes of all tables in a state, also of tables within rows. */
 export const uniqueIndexesIn = ({ ast }: Schema.Constraint): ReadonlyArray<IndexDefinition> => {
@@ -73,7 +72,7 @@ export class UniqueIndexes {
   }
 
   /** Begins a batch. One that names nothing is from a version without tables, or else it is trusted. */
-  enter({ rules = Rules.first, unique = rules < Rules.withTables ? [] : this.names }: Head): void {
+  enter({ rules = ClusterVersion.first, unique = rules < ClusterVersion.withTables ? [] : this.names }: Head): void {
     if (unique.length + this.names.length + this.latest.length === 0 && !this.hasChanged) return
     const surplus = (service: string, index: string) =>
       count(this.names, service, index) - count(unique, service, index)

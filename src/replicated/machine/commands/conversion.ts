@@ -4,16 +4,15 @@
  * @module
  */
 import { Iterable } from "effect"
-import { partAt } from "../../../model/storable/tables.ts"
+import { partAt } from "../../../model/storable/Storable.ts"
 import { Rows } from "../../../model/table/Rows.ts"
 import { TableValue } from "../../../model/table/value.ts"
 import type { Context } from "../codec/Codec.ts"
 import type { TableCodec } from "../codec/TableCodec.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
-import { costOfRow, type Work } from "../snapshot/Work.ts"
-import { difference, digestOf } from "../stored/digest.ts"
+import { costOfRow, type Work } from "../snapshot/json.ts"
 import { apply, diff, whole } from "../stored/Patch.ts"
-import { untransformed } from "../stored/Stored.ts"
+import { difference, digestOf, untransformed } from "../stored/Stored.ts"
 import { type Data, raw, readerOf, unused } from "../StoredState.ts"
 import { decodedStateOf } from "./CommandEvaluator.ts"
 

@@ -7,10 +7,10 @@
  * @module
  */
 import { Exit, Predicate, Schema } from "effect"
-import { CheckedJson } from "../../../model/CheckedJson.ts"
-import * as Edge from "../../../runtime/Edge.ts"
+import { CheckedJson } from "../../../model/Json.ts"
+import * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
 import { Batch, type Call, type Entry, headFields } from "../Batch.ts"
-import * as Rules from "../Rules.ts"
+import * as ClusterVersion from "../ClusterVersion.ts"
 
 const Numbers = Schema.mutable(Schema.Array(Schema.Natural))
 
@@ -30,8 +30,8 @@ const Run = Schema.Tuple([
 type Run = typeof Run.Type
 
 /** It has no `entries`, so an older version stops at it, instead of taking it for a tick. */
-const packed = Edge.make(Schema.Struct({ ...headFields, runs: Schema.Array(Run) }))
-const whole = Edge.make(Batch)
+const packed = SchemaCodec.make(Schema.Struct({ ...headFields, runs: Schema.Array(Run) }))
+const whole = SchemaCodec.make(Batch)
 
 const isPlainCall = (entry: Entry): entry is Call =>
   entry._tag === "Call" && entry.provided === undefined && entry.keys === undefined && entry.transaction === undefined
@@ -65,8 +65,8 @@ const unpack = (runs: ReadonlyArray<Run>): ReadonlyArray<Call> => {
 
 /** The command of a batch. */
 export const toCommand = (batch: Batch): Schema.Json => {
-  const { entries, rules = Rules.first } = batch
-  const isPacked = rules >= Rules.packed && entries.length > 1 && entries.every(isPlainCall)
+  const { entries, rules = ClusterVersion.first } = batch
+  const isPacked = rules >= ClusterVersion.packed && entries.length > 1 && entries.every(isPlainCall)
   return isPacked ? packed.encode({ ...batch, runs: pack(entries) }) : whole.encode(batch)
 }
 

@@ -5,9 +5,9 @@
  */
 import { Schema } from "effect"
 import { chain } from "../../../model/digest/hash.ts"
-import type { ServiceDigest } from "../../wire/Digests.ts"
+import type { ServiceDigest } from "../../wire/Status.ts"
 import type { Batch } from "../Batch.ts"
-import { ofJson } from "../digest/differences.ts"
+import { ofJson } from "../differences.ts"
 import type { Evaluation } from "../Evaluator.ts"
 import { UnsupportedEntry } from "../UnsupportedEntry.ts"
 import type { CommandEvaluator } from "./CommandEvaluator.ts"

@@ -8,12 +8,11 @@ import { ChangeHistory } from "../Changes.ts"
 import type { Compiled } from "../Procedure.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
 import { ServiceRecord } from "../ServiceRecord.ts"
-import type { StateMachineImage } from "../snapshot/StateMachineImage.ts"
-import type { Work } from "../snapshot/Work.ts"
-import { Shadow } from "../transactions/Shadow.ts"
+import type { StateMachineImage } from "../snapshot/Image.ts"
+import type { Work } from "../snapshot/json.ts"
+import { UncommittedWrites } from "../transactions/UncommittedWrites.ts"
 import { UnsupportedEntry } from "../UnsupportedEntry.ts"
-import { decodedStateOf, type ServiceImage } from "./CommandEvaluator.ts"
-import { DecodedState } from "./DecodedState.ts"
+import { DecodedState, decodedStateOf, type ServiceImage } from "./CommandEvaluator.ts"
 
 /** The rows of large tables are encoded only when the image is written. */
 export const imageOf = (service: ServiceInstance, { history, name }: ServiceRecord): ServiceImage => ({
@@ -50,13 +49,13 @@ export function* restoring(
     const image = images.find((image) => image.name === name)
     if (image !== undefined) refuseMigrations(service)
     const state = yield* DecodedState.restoring(service, image)
-    for (const shadow of shadows) if (shadow.service === name) check(Shadow.restore(shadow), service)
+    for (const shadow of shadows) if (shadow.service === name) check(UncommittedWrites.restore(shadow), service)
     restored.push([new ServiceRecord(name, new ChangeHistory(subjects, image?.changes)), state])
   }
   return restored
 }
 
-const check = (shadow: Shadow, service: Compiled): void => {
+const check = (shadow: UncommittedWrites, service: Compiled): void => {
   try {
     shadow.decode(service)
   } catch (error) {

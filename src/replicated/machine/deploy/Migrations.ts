@@ -4,14 +4,14 @@
  * @module
  */
 import { Array as Arr, Predicate, Schema, SchemaAST } from "effect"
-import { Rows } from "../../../model/table/Rows.ts"
-import { diff } from "../stored/Patch.ts"
-import { once } from "../../../internal/once.ts"
+import { once } from "../../../internal/memoize.ts"
 import * as Storable from "../../../model/storable/Storable.ts"
-import { partAt } from "../../../model/storable/tables.ts"
+import { partAt } from "../../../model/storable/Storable.ts"
+import { Rows } from "../../../model/table/Rows.ts"
 import { type Context, faultOf } from "../codec/Codec.ts"
 import { Codecs } from "../codec/Codecs.ts"
 import type { Obstacle } from "../Obstacle.ts"
+import { diff } from "../stored/Patch.ts"
 import { fieldOf, isFields, isRows, pathTo, type Stored, type StoredFields, withPart } from "../stored/Stored.ts"
 import type { Migration } from "./Migration.ts"
 

@@ -7,13 +7,9 @@
  */
 import { Iterable } from "effect"
 import type { Interval } from "../../../model/RowStore.ts"
-import type { Contents } from "../../../model/table/Contents.ts"
-import { type Entry, order } from "../../../model/table/Index.ts"
-import { InHeap } from "../../../model/table/InHeap.ts"
-import { compare, type Key } from "../../../model/table/Key.ts"
-import { merged } from "../../../model/table/merging.ts"
-import { all, type Span, spanOf } from "../../../model/table/Range.ts"
-import { keptTooLong, type Row } from "../../../model/table/Rows.ts"
+import { type Contents, duplicatesIn, type Entry, InHeap, order } from "../../../model/table/Contents.ts"
+import { all, compare, type Cursor, type Key, type Span, spanOf } from "../../../model/table/Key.ts"
+import { keptTooLong, merged, type Row, type Rows } from "../../../model/table/Rows.ts"
 import type { Visit } from "../../../model/table/tree.ts"
 import { rowsWithin } from "../stored/Stored.ts"
 import type { Base, Change, Progress } from "./Base.ts"
@@ -228,4 +224,36 @@ export class OnStore implements Contents<Row> {
 const ownEntry = (text: string): Entry => {
   const key = Keys.decode(text)
   return { indexKey: key, key }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Reads a whole table while calls go on. A version in a store does not last that long, so each page may come from a later one.
+
+const [perPage, lengthPerPage] = [256, 2 ** 20]
+
+/** The rows of a table. It leaves out those that a later migration has converted, or a later write has replaced unread. */
+export function* rowsOf(rows: Rows): Generator<readonly [Key, Row]> {
+  const { contents, header } = rows
+  if (!(contents instanceof OnStore)) return yield* rows.entries()
+  for (let after: Cursor | undefined, recent; (recent = contents.recent) !== undefined;) {
+    const page: Array<readonly [Key, Row]> = []
+    let length = 0
+    for (const pair of recent.rows(spanOf({ after }))) {
+      after = [pair[0], pair[0]]
+      if (page.push(pair) === perPage || (length += pair[1].length) > lengthPerPage) break
+    }
+    if (page.length === 0) return
+    yield* page.filter(([, { data, version }]) => data !== undefined && version <= header.migrations.length)
+  }
+}
+
+/** The neighbours in an index that have the same key, for each page. Pages overlap, so both of a pair are from one version. */
+export function* duplicatesOf(contents: OnStore, index: string): Generator<ReadonlyArray<readonly [Entry, Entry]>> {
+  for (let after: Cursor | undefined, recent; (recent = contents.recent) !== undefined;) {
+    const page = Iterator.from(recent.entries(spanOf({ index, after }))).take(perPage + 1).toArray()
+    yield [...duplicatesIn(page)]
+    const last = page[perPage - 1]
+    if (last === undefined) return
+    after = [last.indexKey, last.key]
+  }
 }

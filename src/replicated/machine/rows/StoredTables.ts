@@ -3,22 +3,173 @@
  *
  * @module
  */
-import { type RowStore, under } from "../../../model/RowStore.ts"
-import { partAt } from "../../../model/storable/tables.ts"
-import { InHeap } from "../../../model/table/InHeap.ts"
-import { all } from "../../../model/table/Range.ts"
+import { Schema } from "effect"
+import { isArray } from "../../../model/Json.ts"
+import { type RowStore, type RowStores, under } from "../../../model/RowStore.ts"
+import { partAt } from "../../../model/storable/Storable.ts"
+import { InHeap } from "../../../model/table/Contents.ts"
+import { all, Key } from "../../../model/table/Key.ts"
 import { type Row, Rows } from "../../../model/table/Rows.ts"
+import type * as Batch from "../Batch.ts"
 import type { ServiceRecord } from "../ServiceRecord.ts"
-import { costOfRow, type Work } from "../snapshot/Work.ts"
-import { digestOf } from "../stored/digest.ts"
-import { type Stored, withPart } from "../stored/Stored.ts"
-import { Base, type Progress } from "./Base.ts"
+import { costOfRow, type Work } from "../snapshot/json.ts"
+import { digestOf, isFields, isRows, rowsWithin, type Stored, withPart } from "../stored/Stored.ts"
+import { Base, encode, type Progress, RowCache } from "./Base.ts"
+import * as Keys from "./keys.ts"
 import { ownerOf } from "./keys.ts"
-import { OnStore } from "./OnStore.ts"
-import { type Place, type Placed, tablesIn } from "./placing.ts"
-import { Prefetcher } from "./Prefetcher.ts"
-import { RowCache } from "./RowCache.ts"
-import type { TableImage } from "./StoreImage.ts"
+import { maxInnerRows, OnStore } from "./OnStore.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Reads rows just before the calls that will want them. Many at once take a fraction of the time that they take one by one, between
+// handlers. Most calls name their row in a field of their payload, and each batch shows which fields those are. A wrong guess only
+// costs time.
+
+/** A write or a read. */
+type Call = Pick<Batch.Call, "procedure" | "payload"> & { readonly _tag: "Call" | "Query" }
+type Entry = Batch.Entry | Call
+
+/** Fewer calls gain nothing. More could keep a node waiting for a cold disk for too long. */
+const [minCalls, callsAtOnce] = [8, 64]
+
+/** How many fields of a payload to try, and the longest that may be a key. */
+const [maxFields, maxKeyLength] = [16, 128]
+
+/** A field of a payload that holds a key in a space of the store. */
+interface Hint {
+  readonly field: string
+  readonly space: string
+}
+
+const fieldsOf = ({ payload }: Call): Schema.JsonObject =>
+  typeof payload === "object" && payload !== null && !isArray(payload) ? payload : { payload }
+
+const keyIn = (call: Call, { field, space }: Hint): string | undefined => {
+  const key = fieldsOf(call)[field]
+  const mayBeKey = typeof key === "number" || (typeof key === "string" && key.length <= maxKeyLength)
+  return mayBeKey ? space + Keys.encode(key) : undefined
+}
+
+const isCall = (entry: Entry): entry is Call => entry._tag === "Call" || entry._tag === "Query"
+
+const byProcedure = (entries: ReadonlyArray<Entry>): ReadonlyMap<string, ReadonlyArray<Call>> =>
+  Map.groupBy(entries.filter(isCall), ({ procedure }) => procedure)
+
+/** The guesses of one leader. */
+export class Prefetcher {
+  private readonly hints = new Map<string, ReadonlyArray<Hint>>()
+  private readonly store: RowStore
+  private readonly spaces: () => ReadonlyArray<string>
+  /** The calls that are running, by their procedure. */
+  private calls: ReadonlyMap<string, ReadonlyArray<Call>> = new Map()
+
+  constructor(store: RowStore, spaces: () => ReadonlyArray<string>) {
+    this.store = store
+    this.spaces = spaces
+  }
+
+  /** Call it before each entry of a batch. */
+  before(entries: ReadonlyArray<Entry>, at: number): void {
+    if (at % callsAtOnce !== 0 || entries.length - at < minCalls) return
+    this.learn()
+    this.calls = byProcedure(entries.slice(at, at + callsAtOnce))
+    if (this.calls.size === 0) return
+    const keys: Array<string | undefined> = []
+    for (const [procedure, calls] of this.calls) {
+      this.hints.get(procedure)?.forEach((hint) => keys.push(...calls.map((call) => keyIn(call, hint))))
+    }
+    this.store.prefetch(keys.filter((key) => key !== undefined))
+  }
+
+  /** Call it after a batch. Rows from the cache never reach the store, so a procedure whose rows are there loses its hints. */
+  learn(): void {
+    if (this.calls.size === 0) return
+    const asked: ReadonlyArray<unknown> = this.store.endPrefetch()
+    for (const [procedure, [call]] of this.calls) {
+      if (call === undefined) throw new Error("a group has no calls")
+      const fields = Object.keys(fieldsOf(call)).slice(0, maxFields)
+      const hints = this.spaces().flatMap((space) => fields.map((field) => ({ field, space })))
+      this.hints.set(procedure, hints.filter((hint) => asked.includes(keyIn(call, hint))))
+    }
+    this.calls = new Map()
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Finds the tables that can move into a store: those to which only fields lead.
+
+/** Where a table is. */
+interface Place {
+  readonly service: string
+  readonly path: ReadonlyArray<string>
+}
+
+/** A table in its place. */
+interface Placed extends Place {
+  readonly rows: Rows
+}
+
+function* within(stored: Stored | undefined, service: string, path: ReadonlyArray<string>): Generator<Placed> {
+  if (isRows(stored, "Table")) yield { service, path, rows: stored }
+  else if (isFields(stored)) {
+    for (const name in stored) {
+      if (typeof stored[name] === "object") yield* within(stored[name], service, [...path, name])
+    }
+  }
+}
+
+/** All such tables. */
+const tablesIn = (records: ReadonlyMap<string, ServiceRecord>): ReadonlyArray<Placed> =>
+  records.values().flatMap(({ data, name }) => within(data.stored, name, [])).toArray()
+
+/** The length that a table would have in a store, by a sample. */
+const lengthOf = ({ contents, size }: Rows): number => {
+  let [length, count] = [0, 0]
+  contents.sample(32, (_, row) => {
+    if (row !== undefined && rowsWithin(row.stored) <= maxInnerRows) length += encode(row).length + overhead
+    count++
+  })
+  return count === 0 ? 0 : size * length / count
+}
+
+/** What a row takes in the heap besides its text, roughly. */
+const overhead = 128
+
+/** The largest tables in the heap, until the others have at most this length together. Tiny ones would gain nothing. */
+export const tooLarge = (records: ReadonlyMap<string, ServiceRecord>, maxLength: number): ReadonlyArray<Placed> => {
+  const measured = tablesIn(records).filter(({ rows }) => rows.contents instanceof InHeap)
+    .map((table) => ({ table, length: lengthOf(table.rows) })).sort((a, b) => a.length - b.length)
+  let sum = 0
+  return measured.filter(({ length }) => (sum += length) > maxLength && 256 * length > maxLength).map(({ table }) =>
+    table
+  )
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// What a snapshot says about the tables in a store. In the states, each of these has only its added rows.
+
+const TableImage = Schema.Struct({
+  service: Schema.String,
+  path: Schema.Array(Schema.String),
+  id: Schema.Natural,
+  size: Schema.Natural,
+  weight: Schema.Number,
+  outdated: Schema.Natural,
+  digest: Schema.Int,
+  hidden: Schema.Array(Key),
+})
+/** A table: its place, the number of its base, its sums, and the keys of its hidden rows. */
+type TableImage = typeof TableImage.Type
+
+/** The checkpoint, and its tables. */
+export const StoreImage = Schema.Struct({
+  name: Schema.String,
+  parts: Schema.Natural,
+  tables: Schema.Array(TableImage),
+})
+export type StoreImage = typeof StoreImage.Type
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The tables that a replica keeps in its store.
 
 type Records = ReadonlyMap<string, ServiceRecord>
 
@@ -167,4 +318,28 @@ export class StoredTables {
     }
     return true
   }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Builds a store from a snapshot of another node, or from a backup.
+
+/** A part of rows takes about as long as reading this much JSON. */
+const costOfPart = 131_072
+
+/** Takes the parts that follow the image. */
+export function* importing(
+  stores: RowStores,
+  image: StoreImage,
+  parts: Iterable<string>,
+  cachedLength: number,
+): Work<StoredTables> {
+  const store = stores.open()
+  let count = 0
+  for (const part of parts) {
+    store.take(part)
+    count++
+    yield costOfPart
+  }
+  if (count !== image.parts) throw new Error(`it has ${count} of the ${image.parts} parts of its rows`)
+  return new StoredTables(store, cachedLength)
 }

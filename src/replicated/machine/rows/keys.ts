@@ -10,9 +10,8 @@
  */
 import { Array as Arr, String as Str } from "effect"
 import { type Interval, under } from "../../../model/RowStore.ts"
-import type { Entry } from "../../../model/table/Index.ts"
-import type { Key, Part } from "../../../model/table/Key.ts"
-import type { Span } from "../../../model/table/Range.ts"
+import type { Entry } from "../../../model/table/Contents.ts"
+import type { Key, Part, Span } from "../../../model/table/Key.ts"
 
 const bits = new DataView(new ArrayBuffer(8))
 const sign = 0x80000000

@@ -7,14 +7,70 @@
  * @module
  */
 import { Cause, Exit, Option, Schema } from "effect"
+import { Sha256 } from "../../../internal/hashes.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
 import { maxPartLength } from "../../../protocols/ReplicatedLog.ts"
-import * as Edge from "../../../runtime/Edge.ts"
-import { Sha256 } from "../../../internal/sha256.ts"
-import { read } from "./JsonReader.ts"
-import { cut, LazyJson, listed, piecesOf } from "./JsonWriter.ts"
-import { StateMachineImage } from "./StateMachineImage.ts"
-import { finish, type Work } from "./Work.ts"
+import * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
+import { IndexName } from "../Batch.ts"
+import { Chain } from "../chain/Chain.ts"
+import { ServiceImage } from "../commands/CommandEvaluator.ts"
+import { Limits } from "../Limits.ts"
+import * as LogDigest from "../LogDigest.ts"
+import { StoreImage } from "../rows/StoredTables.ts"
+import { RecordImage } from "../ServiceRecord.ts"
+import { SessionImage } from "../Sessions.ts"
+import { TransactionsImage } from "../transactions/Transactions.ts"
+import { cut, finish, LazyJson, listed, piecesOf, read, type Work } from "./json.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// What a snapshot holds.
+
+/** The contents of a snapshot: the whole state machine. */
+export interface StateMachineImage {
+  readonly nowMs: number
+  readonly dateMs?: number
+  readonly ordinal: number
+  readonly batches: number
+  readonly origin: string
+  readonly since: number
+  readonly history?: LogDigest.LogDigest
+  readonly adoptedRules?: number
+  /** The unique indexes that the latest batch named, if any. */
+  readonly unique?: ReadonlyArray<IndexName>
+  readonly limits: Limits
+  readonly sessions: ReadonlyArray<SessionImage>
+  /** Checked in slices, when it is restored. */
+  readonly remembered?: ReadonlyArray<unknown>
+  /** Only where nodes may lie; see `replica/byzantine/Signers.ts`. */
+  readonly signers?: ReadonlyArray<readonly [signer: string, number: number, usedMs: number]>
+  readonly transactions?: TransactionsImage
+  /** The services while the log holds commands, and once it holds write sets. */
+  readonly services: ReadonlyArray<ServiceImage>
+  readonly stored?: { readonly chain: Chain; readonly records: ReadonlyArray<RecordImage> }
+  readonly store?: StoreImage
+}
+export const StateMachineImage: Schema.Codec<StateMachineImage, unknown> = Schema.Struct({
+  nowMs: Schema.Natural,
+  dateMs: Schema.optionalKey(Schema.Int),
+  ordinal: Schema.Natural,
+  batches: Schema.Natural,
+  origin: Schema.String,
+  since: Schema.Natural,
+  history: Schema.optionalKey(LogDigest.LogDigest),
+  adoptedRules: Schema.optionalKey(Schema.Natural),
+  unique: Schema.optionalKey(Schema.Array(IndexName)),
+  limits: Limits,
+  sessions: Schema.Array(SessionImage),
+  remembered: Schema.optionalKey(Schema.Array(Schema.Any)),
+  signers: Schema.optionalKey(Schema.Array(Schema.Tuple([Schema.String, Schema.Natural, Schema.Natural]))),
+  transactions: Schema.optionalKey(TransactionsImage),
+  services: Schema.Array(ServiceImage),
+  stored: Schema.optionalKey(Schema.Struct({ chain: Chain, records: Schema.Array(RecordImage) })),
+  store: Schema.optionalKey(StoreImage),
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Writes a state machine as text, for snapshots.
 
 /** A snapshot that this replica cannot start from: it is damaged, has another format, or belongs to other services. */
 export class InvalidImage extends Schema.TaggedError<InvalidImage>()("InvalidImage", { problem: Schema.String }) {
@@ -49,8 +105,8 @@ const Header = Schema.Struct({
   sha256: Schema.String,
 })
 
-const header = Edge.make(Header)
-const image = Edge.make(StateMachineImage)
+const header = SchemaCodec.make(Header)
+const image = SchemaCodec.make(StateMachineImage)
 
 /** Four texts of this length fit on a page of V8's heap, but only three of the longest permitted parts. */
 const usualLength = maxPartLength - 336

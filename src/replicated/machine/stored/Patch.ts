@@ -5,7 +5,7 @@
  * @module
  */
 import { Schema } from "effect"
-import { InHeap } from "../../../model/table/InHeap.ts"
+import { InHeap } from "../../../model/table/Contents.ts"
 import { isSame, type Key } from "../../../model/table/Key.ts"
 import { type Header, type IndexKeys, noKeys, Row, Rows } from "../../../model/table/Rows.ts"
 import { align, fieldOf, isFields, isFlat, isList, setField, type Stored, type StoredFields } from "./Stored.ts"

@@ -6,11 +6,9 @@
  */
 import { Iterable, Schema } from "effect"
 import { noKeys, Row, Rows } from "../../../model/table/Rows.ts"
-import { itemsAtOnce, itemsOf, LazyJson, listed, piecesOf } from "../snapshot/JsonWriter.ts"
-import { costOfRow, type Work } from "../snapshot/Work.ts"
-import { digestOf } from "./digest.ts"
+import { costOfRow, itemsAtOnce, itemsOf, LazyJson, listed, piecesOf, type Work } from "../snapshot/json.ts"
 import { apply, isBracketed, type Patch } from "./Patch.ts"
-import { isFields, isFlat, isList, setField, type Stored } from "./Stored.ts"
+import { digestOf, isFields, isFlat, isList, setField, type Stored } from "./Stored.ts"
 
 /** It is lazy until it is written. */
 export type StoredImage = Patch | LazyJson

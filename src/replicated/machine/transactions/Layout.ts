@@ -4,13 +4,13 @@
  * @module
  */
 import { Equal, Schema, SchemaAST } from "effect"
-import { isObject, isPlain, type Properties } from "../../../model/storable/containers.ts"
-import { once } from "../../../internal/once.ts"
+import { once } from "../../../internal/memoize.ts"
+import { isObject, isPlain, type Properties } from "../../../model/storable/freeze.ts"
 import * as Storable from "../../../model/storable/Storable.ts"
-import { partAt } from "../../../model/storable/tables.ts"
+import { partAt } from "../../../model/storable/Storable.ts"
 import { type Definition, definitionOf } from "../../../model/table/Definition.ts"
 import { TableValue } from "../../../model/table/value.ts"
-import type * as Edge from "../../../runtime/Edge.ts"
+import type * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
 import * as Exact from "../Exact.ts"
 
 /** A table that every state has: the state itself, or a required field of its structs and classes. */
@@ -19,7 +19,7 @@ export interface Place {
   readonly name: string
   readonly path: ReadonlyArray<string>
   readonly definition: Definition
-  readonly row: Edge.JsonEdge<unknown>
+  readonly row: SchemaCodec.JsonEdge<unknown>
   /** Checks and freezes a row. */
   readonly keep: (row: unknown) => unknown
 }
@@ -90,9 +90,9 @@ export const tableAt = (state: unknown, { name, path }: Place): TableValue => {
 export class Layout {
   readonly places: ReadonlyArray<Place>
   private readonly root: Node | undefined
-  private readonly edge: Edge.JsonEdge<unknown>
+  private readonly edge: SchemaCodec.JsonEdge<unknown>
 
-  constructor({ ast }: Schema.Constraint, edge: Edge.JsonEdge<unknown>) {
+  constructor({ ast }: Schema.Constraint, edge: SchemaCodec.JsonEdge<unknown>) {
     this.root = nodeOf(ast, [])
     this.places = this.root === undefined ? [] : placesIn(this.root)
     this.edge = edge

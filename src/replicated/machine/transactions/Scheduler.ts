@@ -7,26 +7,30 @@
 import type { Ticket } from "../../wire/transactions.ts"
 import { type Answer, done } from "../answers.ts"
 import type { Call } from "../Batch.ts"
-import type { Moment } from "../Moment.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
 import type { Kept } from "../Sessions.ts"
-import type { TransactionRecords } from "./TransactionRecords.ts"
-import { bounded, Footprint, type Lock } from "./Footprint.ts"
+import type { Timestamp } from "../Timestamp.ts"
 import { onGrid, waitMs } from "./limits.ts"
-import type { Claim, Rank } from "./LockTable.ts"
-import { OpenTransaction } from "./OpenTransaction.ts"
-import type { Shadow } from "./Shadow.ts"
-import { type Effects, Transactions } from "./Transactions.ts"
-import { Trial } from "./Trial.ts"
-import { type Job, nameOfJob, Waiter } from "./Waiters.ts"
+import { bounded, type Claim, type Lock, LockSet, type Rank } from "./locks.ts"
+import { SpeculativeRun } from "./SpeculativeRun.ts"
+import {
+  type Effects,
+  type Job,
+  nameOfJob,
+  OpenTransaction,
+  type TransactionRecords,
+  Transactions,
+  Waiter,
+} from "./Transactions.ts"
+import type { UncommittedWrites } from "./UncommittedWrites.ts"
 
 /** The state machine, as the scheduler sees it. */
 export interface Runner {
-  readonly moment: Moment
+  readonly moment: Timestamp
   /** `undefined` if this node lacks the service. */
   readonly instanceOf: (service: string) => ServiceInstance | undefined
   /** Lets the changes of a single call take effect, or those of a transaction. */
-  readonly commit: (shadow: Shadow, as: "asItIs" | "committed") => void
+  readonly commit: (shadow: UncommittedWrites, as: "asItIs" | "committed") => void
   /** Applies a call again, within its session. */
   readonly call: (call: Call) => Answer
   readonly runDue: (service: ServiceInstance) => void
@@ -74,17 +78,17 @@ export class Scheduler {
   }
 
   /** Runs a call, within its transaction or by itself. Returns its exit, or an answer that must not be kept. */
-  call(call: Call, run: (trial: Trial) => Kept | Answer): Kept | Answer {
+  call(call: Call, run: (trial: SpeculativeRun) => Kept | Answer): Kept | Answer {
     if (this.transactions.waiters.find(call) !== undefined) return waiting
     if (call.transaction !== undefined) return this.callWithin(call.transaction, call, run)
-    const trial = new Trial()
+    const trial = new SpeculativeRun()
     const kept = run(trial)
     return "_tag" in kept ? kept : this.settle(call, trial) ?? kept
   }
 
   /** The trial for due work. All that a service must put off runs in the turn of the first. */
-  trialOfDueWork(service: ServiceInstance): Trial {
-    return new Trial(
+  trialOfDueWork(service: ServiceInstance): SpeculativeRun {
+    return new SpeculativeRun(
       undefined,
       (trial) => this.settle({ _tag: "Due", name: service.service.name }, trial) === undefined,
     )
@@ -94,7 +98,7 @@ export class Scheduler {
   awaitLocks(name: string, locks: ReadonlyArray<Lock>): Answer {
     const job: Job = { _tag: "Read", name }
     if (this.transactions.waiters.find(job) !== undefined) return waiting
-    const answer = this.waitIfLocked(job, new Footprint(locks))
+    const answer = this.waitIfLocked(job, new LockSet(locks))
     if (answer === undefined) this.late.push([nameOfJob(job), done])
     return answer ?? waiting
   }
@@ -119,7 +123,7 @@ export class Scheduler {
     this.woken = undefined
   }
 
-  private callWithin(ticket: Ticket, call: Call, run: (trial: Trial) => Kept | Answer): Kept | Answer {
+  private callWithin(ticket: Ticket, call: Call, run: (trial: SpeculativeRun) => Kept | Answer): Kept | Answer {
     const { transactions } = this
     const open = transactions.join(ticket)
     if (typeof open === "string") return aborted(open)
@@ -128,7 +132,7 @@ export class Scheduler {
         return aborted(`it began under another version of "${name}"`)
       }
     }
-    const trial = new Trial(open.shadows)
+    const trial = new SpeculativeRun(open.shadows)
     const kept = run(trial)
     // It must not hold its locks while it waits for a deploy: a migration may wait for them.
     if ("_tag" in kept) return kept._tag === "Unavailable" && kept.isFinal !== true ? aborted(kept.why) : kept
@@ -147,14 +151,14 @@ export class Scheduler {
   }
 
   /** Lets a trial outside any transaction take effect. If it must wait, returns the answer that says so. */
-  private settle(job: Job, trial: Trial): Answer | undefined {
+  private settle(job: Job, trial: SpeculativeRun): Answer | undefined {
     const { footprint, shadows } = trial.finish()
     const answer = this.waitIfLocked(job, footprint)
     if (answer === undefined) shadows.forEach((shadow) => this.runner.commit(shadow, "asItIs"))
     return answer
   }
 
-  private waitIfLocked(job: Job, footprint: Footprint): Answer | undefined {
+  private waitIfLocked(job: Job, footprint: LockSet): Answer | undefined {
     const { runner: { moment: { nowMs } }, transactions } = this
     if (transactions.locks.rivalsOf(footprint).length === 0) return undefined
     const earlier = transactions.waiters.find(job) ?? (this.woken?.name === nameOfJob(job) ? this.woken : undefined)
@@ -168,7 +172,7 @@ export class Scheduler {
   }
 
   /** A job outside any transaction wounds nobody. So it counts as younger than all holders, whatever their clocks say. */
-  private rankOf(job: Job, footprint: Footprint, earlier: Waiter | undefined): Rank {
+  private rankOf(job: Job, footprint: LockSet, earlier: Waiter | undefined): Rank {
     const { dateMs, nowMs } = this.runner.moment
     const youngest = this.transactions.locks.rivalsOf(footprint).findLast((rival) => rival instanceof OpenTransaction)
     const beganMs = Math.max(earlier?.rank.beganMs ?? dateMs ?? nowMs, (youngest?.rank.beganMs ?? -Infinity) + 1)

@@ -7,19 +7,466 @@
  *
  * @module
  */
-import { type Attempt, type Fate, nameOf, type Order, type Ticket } from "../../wire/transactions.ts"
-import type { Footprint } from "./Footprint.ts"
-import { ofAll } from "./limits.ts"
-import { byAge, type Claim, type Rank } from "./LockTable.ts"
-import { type Grant, OpenTransaction } from "./OpenTransaction.ts"
-import type { Shadow } from "./Shadow.ts"
-import { TransactionRecords, type TransactionWrite } from "./TransactionRecords.ts"
-import { Waiter } from "./Waiters.ts"
+import { Schema } from "effect"
+import * as JsonLength from "../../../model/JsonLength.ts"
+import { Attempt, Cluster, type Fate, nameOf, type Order, Ticket } from "../../wire/transactions.ts"
+import { Call } from "../Batch.ts"
+import { ofAll, ofOne, ofWaiters, onGrid } from "./limits.ts"
+import { bounded, byAge, type Claim, Lock, LockSet, LockTable, Rank } from "./locks.ts"
+import { UncommittedImage, UncommittedWrites } from "./UncommittedWrites.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// What a cluster keeps of an attempt until it ends: its locks, and its changes.
+
+/** The part of a snapshot for an open transaction. */
+const OpenImage = Schema.Struct({
+  ticket: Ticket,
+  sinceMs: Schema.Natural,
+  calls: Schema.Natural,
+  isWounded: Schema.Boolean,
+  locks: Schema.Array(Lock),
+  shadows: Schema.Array(UncommittedImage),
+})
+type OpenImage = typeof OpenImage.Type
+
+/** The locks that a call needs, and its changes. */
+export interface Grant {
+  readonly footprint: LockSet
+  readonly shadows: ReadonlyArray<UncommittedWrites>
+}
+
+/** A later attempt counts as older than an earlier one, and so never waits for what that has left behind. */
+const rankOf = ({ beganMs, id, number }: Ticket): Rank => ({
+  beganMs,
+  name: `${id} ${String(Number.MAX_SAFE_INTEGER - number).padStart(16, "0")}`,
+})
+
+const lengthOf = (footprint: LockSet, shadows: Iterable<UncommittedWrites>): number => {
+  let sum = footprint.length
+  for (const { length } of shadows) sum += length
+  return sum
+}
+
+/** An attempt that has called this cluster. It is prepared at all times: whatever it has been answered, it can commit. */
+export class OpenTransaction implements Claim {
+  readonly ticket: Ticket
+  readonly name: string
+  readonly rank: Rank
+  /** The service's time of its first call. */
+  readonly sinceMs: number
+  footprint: LockSet = new LockSet()
+  readonly shadows: Map<string, UncommittedWrites> = new Map()
+  /** Whether an older transaction waits for it, so that its home is asked to abort it. */
+  isWounded = false
+  private calls = 0
+
+  constructor(ticket: Ticket, sinceMs: number) {
+    this.ticket = ticket
+    this.name = nameOf(ticket)
+    this.rank = rankOf(ticket)
+    this.sinceMs = sinceMs
+  }
+
+  static restore(image: OpenImage): OpenTransaction {
+    const open = new OpenTransaction(image.ticket, image.sinceMs)
+    open.calls = image.calls
+    open.isWounded = image.isWounded
+    for (const lock of image.locks) open.footprint.add(lock)
+    for (const shadow of image.shadows) open.shadows.set(shadow.service, UncommittedWrites.restore(shadow))
+    return open
+  }
+
+  get image(): OpenImage {
+    const { calls, footprint: { locks }, isWounded, shadows, sinceMs, ticket } = this
+    return { ticket, sinceMs, calls, isWounded, locks, shadows: Array.from(shadows.values(), ({ image }) => image) }
+  }
+
+  /** Whether this cluster decides. */
+  get isAtHome(): boolean {
+    return this.ticket.home === null
+  }
+
+  /** When this cluster aborts it. Only its home ever does. */
+  get expiryMs(): number {
+    const { deadlineMs, timeoutMs } = this.ticket
+    return this.isAtHome ? onGrid(Math.min(deadlineMs, this.sinceMs + timeoutMs)) : Infinity
+  }
+
+  get length(): number {
+    return lengthOf(this.footprint, this.shadows.values())
+  }
+
+  /** The limit that one more call with this result would break, if any. */
+  excessOf({ footprint, shadows }: Grant): string | undefined {
+    if (this.calls >= ofOne.calls) return `makes more than ${ofOne.calls} calls`
+    if (this.footprint.size + footprint.size > ofOne.locks) return `needs more than ${ofOne.locks} locks`
+    if (this.length + lengthOf(footprint, shadows) > ofOne.length) {
+      return `changes more than ${ofOne.length} characters of JSON`
+    }
+    return undefined
+  }
+
+  /** Takes over the locks and the changes of a call. */
+  add({ footprint, shadows }: Grant): void {
+    this.calls++
+    if (this.footprint.size === 0) this.footprint = footprint
+    else this.footprint.merge(footprint)
+    for (const shadow of shadows) {
+      const earlier = this.shadows.get(shadow.service)
+      if (earlier === undefined) this.shadows.set(shadow.service, shadow)
+      else earlier.merge(shadow)
+    }
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// What a home remembers of attempts that have ended, and for how long.
+//
+// An abort is remembered until the attempt's deadline, and no attempt begins or commits after that. A commit is remembered
+// until all other clusters have finished it, so none of them asks again. An attempt without a record has therefore not
+// begun if its deadline is still ahead, and is aborted otherwise.
+
+const Untold = Schema.Struct({ sinceMs: Schema.Natural, clusters: Schema.Array(Cluster) })
+/** A commit that other clusters have yet to finish. */
+type Untold = typeof Untold.Type
+
+/** The part of a snapshot for the decisions. */
+const DecisionsImage = Schema.Struct({
+  aborted: Schema.Array(Schema.Tuple([Schema.String, Schema.Natural])),
+  committed: Schema.Array(
+    Schema.Tuple([Schema.String, Untold]),
+  ),
+})
+type DecisionsImage = typeof DecisionsImage.Type
+
+/** The decisions of one cluster. */
+class Decisions {
+  readonly aborted: Map<string, number>
+  readonly committed: Map<string, Untold>
+
+  constructor(image?: DecisionsImage) {
+    this.aborted = new Map(image?.aborted)
+    this.committed = new Map(image?.committed)
+  }
+
+  get image(): DecisionsImage {
+    return { aborted: [...this.aborted], committed: [...this.committed] }
+  }
+
+  get isEmpty(): boolean {
+    return this.aborted.size === 0 && this.committed.size === 0
+  }
+
+  fateOf(attempt: Attempt, nowMs: number): Fate {
+    const name = nameOf(attempt)
+    if (this.committed.has(name)) return "committed"
+    return this.aborted.has(name) || nowMs >= attempt.deadlineMs ? "aborted" : "open"
+  }
+
+  commit(attempt: Attempt, clusters: ReadonlyArray<Cluster>, nowMs: number): void {
+    if (clusters.length > 0) this.committed.set(nameOf(attempt), { sinceMs: nowMs, clusters })
+  }
+
+  /** Returns when the record expires. */
+  abort(attempt: Attempt, nowMs: number): number {
+    if (nowMs >= attempt.deadlineMs) return Infinity
+    const untilMs = onGrid(attempt.deadlineMs)
+    this.aborted.set(nameOf(attempt), untilMs)
+    return untilMs
+  }
+
+  /** Notes that the cluster with this id has finished a commit. */
+  told(name: string, id: string): void {
+    const untold = this.committed.get(name)
+    if (untold === undefined) return
+    const clusters = untold.clusters.filter((cluster) => cluster.id !== id)
+    if (clusters.length === 0) this.committed.delete(name)
+    else this.committed.set(name, { ...untold, clusters })
+  }
+
+  /** Forgets old aborts. Returns when the next one expires. */
+  expire(nowMs: number): number {
+    let nextMs = Infinity
+    for (const [name, untilMs] of this.aborted) {
+      if (untilMs <= nowMs) this.aborted.delete(name)
+      else nextMs = Math.min(nextMs, untilMs)
+    }
+    return nextMs
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The work that waits for locks, the oldest first. It is part of the replicated state, so it runs in the very entry that
+// frees its locks, and nothing younger can slip in between.
+
+/** A call; a read that a replica holds back; or the due work of a service. */
+export type Job = Call | { readonly _tag: "Read" | "Due"; readonly name: string }
+
+/** The part of a snapshot for a waiter. */
+interface WaiterImage {
+  readonly job: Job
+  readonly rank: Rank
+  readonly locks: ReadonlyArray<Lock>
+  readonly expiryMs: number | null
+}
+const WaiterImage: Schema.Codec<WaiterImage, unknown> = Schema.Struct({
+  job: Schema.Union([Call.schema, Schema.Struct({ _tag: Schema.Literals(["Read", "Due"]), name: Schema.String })]),
+  rank: Rank,
+  locks: Schema.Array(Lock),
+  expiryMs: Schema.NullOr(Schema.Natural),
+})
+
+/** The same for all entries of one job. */
+export const nameOfJob = (job: Job): string =>
+  job._tag === "Call" ? `Call ${job.session} ${job.request}` : `${job._tag} ${job.name}`
+
+/** A job, and the locks that it needed when it last ran. */
+export class Waiter implements Claim {
+  readonly job: Job
+  readonly name: string
+  readonly rank: Rank
+  readonly footprint: LockSet
+  readonly expiryMs: number
+  readonly length: number
+  /** A claim that it waits for. While that exists, there is no need to look at the lock table. */
+  behind: Claim | undefined
+
+  constructor(job: Job, rank: Rank, footprint: LockSet, expiryMs: number) {
+    this.job = job
+    this.name = nameOfJob(job)
+    this.rank = rank
+    this.footprint = footprint
+    this.expiryMs = expiryMs
+    this.length = footprint.length + (job._tag === "Call" ? JsonLength.of(job.payload) : 0)
+  }
+
+  static restore({ expiryMs, job, locks, rank }: WaiterImage): Waiter {
+    return new Waiter(job, rank, new LockSet(locks), expiryMs ?? Infinity)
+  }
+
+  get image(): WaiterImage {
+    const { expiryMs, footprint: { locks }, job, rank } = this
+    return { job, rank, locks, expiryMs: expiryMs === Infinity ? null : expiryMs }
+  }
+}
+
+/** A queue of waiters. */
+class Waiters {
+  private readonly queue: Array<Waiter> = []
+  private readonly byName = new Map<string, Waiter>()
+  private length = 0
+
+  /** A copy, the oldest first. */
+  get all(): ReadonlyArray<Waiter> {
+    return [...this.queue]
+  }
+
+  get isEmpty(): boolean {
+    return this.queue.length === 0
+  }
+
+  get isFull(): boolean {
+    return this.queue.length >= ofWaiters.count || this.length >= ofWaiters.length
+  }
+
+  find(job: Job): Waiter | undefined {
+    return this.isEmpty ? undefined : this.byName.get(nameOfJob(job))
+  }
+
+  has(waiter: Waiter): boolean {
+    return this.byName.get(waiter.name) === waiter
+  }
+
+  /** The calls of one transaction. */
+  of({ name }: Rank): ReadonlyArray<Waiter> {
+    return this.queue.filter(({ rank }) => rank.name === name)
+  }
+
+  add(waiter: Waiter): void {
+    this.queue.splice(this.queue.findLastIndex(({ rank }) => byAge(rank, waiter.rank) <= 0) + 1, 0, waiter)
+    this.byName.set(waiter.name, waiter)
+    this.length += waiter.length
+  }
+
+  /** Takes a job out of the queue. */
+  take(name: string): Waiter {
+    const waiter = this.byName.get(name)
+    if (waiter === undefined) throw new Error(`the job "${name}" does not wait`)
+    this.queue.splice(this.queue.indexOf(waiter), 1)
+    this.byName.delete(waiter.name)
+    this.length -= waiter.length
+    return waiter
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// What replicas hold of transactions: the open ones, their locks, the queue for those locks, and the decisions.
+
+/** The part of a snapshot for transactions. */
+export const TransactionsImage = Schema.Struct({
+  open: Schema.Array(OpenImage),
+  waiters: Schema.Array(WaiterImage),
+  decisions: DecisionsImage,
+})
+export type TransactionsImage = typeof TransactionsImage.Type
+
+const name = Schema.String
+
+/** A change to the records. */
+export type TransactionWrite =
+  | { readonly _tag: "Joined"; readonly ticket: Ticket }
+  | {
+    readonly _tag: "Granted"
+    readonly name: string
+    readonly locks: ReadonlyArray<Lock>
+    readonly shadows: ReadonlyArray<UncommittedImage>
+  }
+  | { readonly _tag: "Wounded" | "Ended" | "Dequeued"; readonly name: string }
+  | { readonly _tag: "Enqueued"; readonly waiter: WaiterImage }
+  | { readonly _tag: "Committed"; readonly attempt: Attempt; readonly others: ReadonlyArray<Cluster> }
+  | { readonly _tag: "Aborted"; readonly attempt: Attempt }
+  | { readonly _tag: "Told"; readonly name: string; readonly cluster: string }
+  | { readonly _tag: "Expired" }
+export const TransactionWrite: Schema.Codec<TransactionWrite, unknown> = Schema.Union([
+  Schema.TaggedStruct("Joined", { ticket: Ticket }),
+  Schema.TaggedStruct("Granted", { name, locks: Schema.Array(Lock), shadows: Schema.Array(UncommittedImage) }),
+  Schema.TaggedStruct("Wounded", { name }),
+  Schema.TaggedStruct("Ended", { name }),
+  Schema.TaggedStruct("Enqueued", { waiter: WaiterImage }),
+  Schema.TaggedStruct("Dequeued", { name }),
+  Schema.TaggedStruct("Committed", { attempt: Attempt, others: Schema.Array(Cluster) }),
+  Schema.TaggedStruct("Aborted", { attempt: Attempt }),
+  Schema.TaggedStruct("Told", { name, cluster: Schema.String }),
+  Schema.TaggedStruct("Expired", {}),
+])
+
+/** The records of one cluster. */
+export class TransactionRecords {
+  readonly open: Map<string, OpenTransaction> = new Map()
+  /** The open transactions whose home must be asked to abort them. */
+  readonly wounded: Set<OpenTransaction> = new Set()
+  readonly locks: LockTable<OpenTransaction | Waiter> = new LockTable()
+  readonly waiters: Waiters = new Waiters()
+  readonly decisions: Decisions
+  /** Nothing expires before this time. */
+  nextExpiryMs: number = Infinity
+  protected length = 0
+
+  constructor(image?: TransactionsImage) {
+    this.decisions = new Decisions(image?.decisions)
+    image?.open.forEach((open) => this.enter(OpenTransaction.restore(open)))
+    image?.waiters.forEach((waiter) => this.addWaiter(Waiter.restore(waiter)))
+    this.findExpiry(-Infinity)
+  }
+
+  /** `undefined` if there is nothing to keep. */
+  get image(): TransactionsImage | undefined {
+    const { decisions, open, waiters } = this
+    return open.size === 0 && waiters.isEmpty && decisions.isEmpty ? undefined : {
+      open: Array.from(open.values(), ({ image }) => image),
+      waiters: waiters.all.map(({ image }) => image),
+      decisions: decisions.image,
+    }
+  }
+
+  /** The claims that stand in the way of these locks, the oldest first: all holders, and older waiters. */
+  obstaclesTo({ footprint, rank }: Claim): ReadonlyArray<OpenTransaction | Waiter> {
+    return this.locks.rivalsOf(footprint, rank.name).filter((rival) =>
+      rival instanceof OpenTransaction || byAge(rival.rank, rank) < 0
+    )
+  }
+
+  /**
+   * The locks for which a read must wait; `undefined` if its answer is good. Another cluster may have committed a transaction
+   * that is still open here. One that is decided here hides nothing. Neither does one that got its locks after the read had
+   * its turn for them, since it cannot have committed before the read began.
+   */
+  locksToAwait(footprint: LockSet, awaited: ReadonlyArray<Lock> = []): ReadonlyArray<Lock> | undefined {
+    const mayBeCommitted = (rival: Claim) => rival instanceof OpenTransaction && !rival.isAtHome
+    return this.locks.rivalsOf(footprint.without(awaited)).some(mayBeCommitted) ? bounded(footprint).locks : undefined
+  }
+
+  write(write: TransactionWrite, nowMs: number): void {
+    switch (write._tag) {
+      case "Joined":
+        return this.enter(new OpenTransaction(write.ticket, nowMs))
+      case "Granted": {
+        const grant = { footprint: new LockSet(write.locks), shadows: write.shadows.map(UncommittedWrites.restore) }
+        return this.addGrant(this.named(write.name), grant)
+      }
+      case "Wounded":
+        this.named(write.name).isWounded = true
+        return void this.wounded.add(this.named(write.name))
+      case "Ended":
+        return this.remove(this.named(write.name))
+      case "Enqueued":
+        return this.addWaiter(Waiter.restore(write.waiter))
+      case "Dequeued":
+        return this.locks.delete(this.waiters.take(write.name))
+      case "Committed":
+        return this.decisions.commit(write.attempt, write.others, nowMs)
+      case "Aborted":
+        return this.expireAt(this.decisions.abort(write.attempt, nowMs))
+      case "Told":
+        return this.decisions.told(write.name, write.cluster)
+      case "Expired":
+        return this.findExpiry(nowMs)
+    }
+  }
+
+  protected named(name: string): OpenTransaction {
+    const open = this.open.get(name)
+    if (open === undefined) throw new Error(`the transaction ${name} is not open`)
+    return open
+  }
+
+  protected addGrant(open: OpenTransaction, grant: Grant): void {
+    this.length -= open.length
+    open.add(grant)
+    this.length += open.length
+    this.locks.add(open, grant.footprint)
+  }
+
+  protected addWaiter(waiter: Waiter): void {
+    this.waiters.add(waiter)
+    this.locks.add(waiter)
+    this.expireAt(waiter.expiryMs)
+  }
+
+  private enter(open: OpenTransaction): void {
+    this.open.set(open.name, open)
+    this.locks.add(open)
+    this.length += open.length
+    if (open.isWounded) this.wounded.add(open)
+    this.expireAt(open.expiryMs)
+  }
+
+  private remove(open: OpenTransaction): void {
+    this.open.delete(open.name)
+    this.wounded.delete(open)
+    this.locks.delete(open)
+    this.length -= open.length
+  }
+
+  /** Forgets old aborts too. */
+  private findExpiry(nowMs: number): void {
+    this.nextExpiryMs = this.decisions.expire(nowMs)
+    for (const { expiryMs } of [...this.open.values(), ...this.waiters.all]) this.expireAt(expiryMs)
+  }
+
+  private expireAt(ms: number): void {
+    this.nextExpiryMs = Math.min(this.nextExpiryMs, onGrid(ms))
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The transactions of one cluster: two-phase locking with wound-wait (Rosenkrantz, Stearns and Lewis, 1978), and its side
+// of two-phase commit.
 
 /** What transactions do to the rest of the state machine. */
 export interface Effects {
   readonly nowMs: () => number
-  readonly commit: (shadows: Iterable<Shadow>) => void
+  readonly commit: (shadows: Iterable<UncommittedWrites>) => void
   /** A waiter has left the queue without its turn: its transaction has ended, or its time is over. */
   readonly dismiss: (waiter: Waiter) => void
 }
@@ -71,7 +518,7 @@ export class Transactions extends TransactionRecords {
   }
 
   /** Aborts the younger holders of these locks. One with another home keeps them until that has agreed. */
-  wound(footprint: Footprint, rank: Rank): void {
+  wound(footprint: LockSet, rank: Rank): void {
     for (const rival of this.locks.rivalsOf(footprint, rank.name)) {
       if (!(rival instanceof OpenTransaction) || byAge(rival.rank, rank) < 0) continue
       if (rival.isAtHome) this.abort(rival.ticket)

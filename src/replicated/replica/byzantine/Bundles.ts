@@ -5,16 +5,100 @@
  * @module
  */
 import { Predicate } from "effect"
-import type { Key } from "../../machine/Remembered.ts"
-import type { StateMachine } from "../../machine/StateMachine.ts"
+import type { Keys } from "../../../model/Keys.ts"
+import type { NodeId } from "../../../model/NodeId.ts"
+import type { Key } from "../../machine/IdempotencyCache.ts"
+import type { Work } from "../../machine/snapshot/json.ts"
+import type { StateMachine, StateMachineImage } from "../../machine/StateMachine.ts"
 import { type Contents, decodeContents } from "../../wire/frames.ts"
+import * as Members from "../../wire/members.ts"
 import type { Call, Request } from "../../wire/messages.ts"
+import type { Signatories } from "../../wire/Signatories.ts"
 import { type Bundle, fits, maxRequests, publicKeyIn, statements } from "../../wire/signed.ts"
-import { keysOf } from "../gate/keys.ts"
+import * as Transactions from "../../wire/transactions.ts"
+import { keysOf } from "../ClientConnection.ts"
 import { checkPayload } from "../payloads.ts"
-import type { NodeKeys } from "./NodeKeys.ts"
-import { Recent } from "./Recent.ts"
-import { refusalOf } from "./refused.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The keys with which a replica checks clients and other nodes, and signs its answers.
+
+/** The keys of a node in a cluster that bears lies. */
+export interface NodeKeys extends Keys {
+  readonly signatories: Signatories
+  /** The public keys of the only clients that may use the cluster. Default: any client may. */
+  readonly allowed?: ReadonlySet<string> | undefined
+  /** Whether the owner of a client's public key has signed this text. False for a malformed key. */
+  readonly verifyClient: (publicKey: string, text: string, signature: string) => boolean
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A cache that is bounded by the length of its values.
+
+/** What a value takes besides its text. */
+const recentOverhead = 512
+
+/** Keeps the latest values, and at least one. */
+export class Recent<A> {
+  private readonly kept = new Map<string, { readonly value: A; readonly length: number }>()
+  private length = 0
+  private readonly most: number
+
+  constructor(most: number) {
+    this.most = most
+  }
+
+  get(key: string): A | undefined {
+    return this.kept.get(key)?.value
+  }
+
+  set(key: string, value: A, length: number): void {
+    this.delete(key)
+    for (const oldest of this.kept.keys()) {
+      if (this.length + length <= this.most) break
+      this.delete(oldest)
+    }
+    this.kept.set(key, { value, length: length + recentOverhead })
+    this.length += length + recentOverhead
+  }
+
+  private delete(key: string): void {
+    this.length -= this.kept.get(key)?.length ?? 0
+    this.kept.delete(key)
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The requests that a single node would carry out, and that a cluster whose nodes may lie therefore refuses.
+
+/** Says that something would rest on the word of one node. */
+export const trustsOneNode = (what: string): string =>
+  `${what} would trust a single node, so a cluster whose nodes may lie refuses that (docs/byzantine.md)`
+
+/** The services that other replicas answer outside their state machine, each with its refusal. */
+export const refusedServices: ReadonlyMap<string, string> = new Map([
+  [
+    Members.service,
+    `${trustsOneNode("listing or changing the members or the protocol")}: synod status shows the nodes`,
+  ],
+  [Transactions.service, trustsOneNode("a transaction")],
+])
+
+/** The requests that work here, and their fields. So one that is added later is refused until it is listed. */
+const kinds: ReadonlySet<string> = new Set(["Open", "Call", "Query", "KeepAlive", "Close", "Watch"])
+const fields: ReadonlySet<string> = new Set([
+  ...["_tag", "id", "session", "request", "settled", "service", "procedure", "payload", "isFirst", "idempotencyKey"],
+  ...["consistency", "isLive", "from", "epoch", "topics", "headers", "span"],
+])
+
+/** Why a request must not be in a bundle; `undefined` if it may. */
+const refusalOf = (request: Request): string | undefined => {
+  if (!kinds.has(request._tag)) return trustsOneNode(`the request ${request._tag}`)
+  for (const name in request) if (!fields.has(name)) return trustsOneNode(`a request with "${name}"`)
+  return "service" in request ? refusedServices.get(request.service) : undefined
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Decides whether a client's bundle may enter the log.
 
 /** A bundle that has been read. */
 export interface Opened extends Contents {
@@ -117,5 +201,145 @@ export class Bundles {
         "Send it as the Schema encodes it, with all defaults, as a typed client does"
     }
     return keysOf(call, checked, undefined)
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Makes each bundle take effect at most once. A session does that for a call that has run. But a call that was refused
+// leaves no trace there, and a faulty primary could order it again after its client has heard that nothing was done.
+
+type Image = NonNullable<StateMachineImage["signers"]>
+
+/** The number of each client's latest bundle. It is kept at least as long as the client's sessions. */
+export class Signers {
+  /** The least recently used first. */
+  private latest = new Map<string, { readonly number: number; readonly usedMs: number }>()
+
+  /** Whether a bundle can no longer take effect. */
+  isSpent({ number, signer }: { readonly signer: string; readonly number: number }): boolean {
+    return number <= (this.latest.get(signer)?.number ?? -1)
+  }
+
+  spend(signer: string, number: number, nowMs: number): void {
+    this.latest.delete(signer)
+    this.latest.set(signer, { number, usedMs: nowMs })
+  }
+
+  /** Forgets the clients that have been silent since this time. */
+  expire(sinceMs: number): void {
+    for (const [signer, { usedMs }] of this.latest) {
+      if (usedMs > sinceMs) return
+      this.latest.delete(signer)
+    }
+  }
+
+  get image(): Image {
+    return Array.from(this.latest, ([signer, { number, usedMs }]) => [signer, number, usedMs])
+  }
+
+  restore(image: Image = []): void {
+    this.latest = new Map(image.map(([signer, number, usedMs]) => [signer, { number, usedMs }]))
+  }
+}
+
+/** A state machine whose snapshots hold these signers too. */
+export const keeping = (Machine: typeof StateMachine, signers: Signers): typeof StateMachine =>
+  class extends Machine {
+    override get image(): StateMachineImage {
+      return { ...super.image, signers: signers.image }
+    }
+
+    override *restoring(image: StateMachineImage): Work<void> {
+      yield* super.restoring(image)
+      signers.restore(image.signers)
+    }
+  }
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The bundles that wait for the log at one node.
+
+/** The most that may wait, in UTF-16 units, with an allowance for each bundle. */
+const [maxLength, poolOverhead] = [2 ** 24, 1024]
+
+const lengthOf = ({ bundle }: Verified): number => bundle.text.length + poolOverhead
+
+interface Waiting {
+  readonly verified: Verified
+  readonly sinceMs: number
+}
+
+/** Holds the latest bundle of each client, and the latest relay of each node. */
+export class Pool {
+  /** By signer, the oldest first. */
+  private readonly waiting = new Map<string, Waiting>()
+  private length = 0
+  /** Each node has room of its own. Otherwise a client could fill the primary's pool, and have the backups suspect it. */
+  private readonly relayed = new Map<NodeId, ReadonlyArray<Verified>>()
+  private readonly signers: Signers
+
+  constructor(signers: Signers) {
+    this.signers = signers
+  }
+
+  get isEmpty(): boolean {
+    return this.waiting.size === 0
+  }
+
+  /** Adds a bundle, if there is room and it can still take effect. */
+  add(verified: Verified, nowMs: number): void {
+    const { number, signer } = verified
+    if (this.signers.isSpent(verified) || number <= (this.waiting.get(signer)?.verified.number ?? -1)) return
+    this.delete(signer)
+    if (this.length + lengthOf(verified) > maxLength) return
+    this.waiting.set(signer, { verified, sinceMs: nowMs })
+    this.length += lengthOf(verified)
+  }
+
+  /** Takes the bundles that a node relays, in place of its earlier ones. */
+  relay(from: NodeId, bundles: ReadonlyArray<Verified>, nowMs: number): void {
+    this.relayed.set(from, bundles)
+    for (const verified of bundles) this.add(verified, nowMs)
+  }
+
+  /** Call it after a bundle of this client has been applied. */
+  applied(signer: string): void {
+    const waiting = this.waiting.get(signer)
+    if (waiting !== undefined && this.signers.isSpent(waiting.verified)) this.delete(signer)
+  }
+
+  /** Drops the bundles that are spent, and those that came before this time. A client that still waits has sent another. */
+  sweep(beforeMs: number): void {
+    for (const [signer, { sinceMs, verified }] of this.waiting) {
+      if (sinceMs < beforeMs || this.signers.isSpent(verified)) this.delete(signer)
+    }
+  }
+
+  /** The bundles that came no later than this time, the oldest first. */
+  *since(untilMs: number): Generator<Verified> {
+    for (const { sinceMs, verified } of this.waiting.values()) {
+      if (sinceMs > untilMs) return
+      yield verified
+    }
+  }
+
+  /** The bundles in the order in which a primary proposes them. One relay comes first, and the nodes take turns. */
+  *inOrder(): Generator<Verified> {
+    for (const [node, bundles] of this.relayed) {
+      this.relayed.delete(node)
+      yield* bundles.filter((verified) => !this.signers.isSpent(verified))
+      break
+    }
+    yield* this.since(Infinity)
+  }
+
+  /** Whether a relay waits for its turn. */
+  get hasRelays(): boolean {
+    return this.relayed.size > 0
+  }
+
+  private delete(signer: string): void {
+    const waiting = this.waiting.get(signer)
+    if (waiting !== undefined) this.length -= lengthOf(waiting.verified)
+    this.waiting.delete(signer)
   }
 }

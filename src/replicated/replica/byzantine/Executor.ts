@@ -9,10 +9,9 @@ import type { Batch, Entry } from "../../machine/Batch.ts"
 import { type Answer, type StateMachine, UnsupportedEntry } from "../../machine/StateMachine.ts"
 import * as messages from "../../wire/messages.ts"
 import { checkPayload, responseTo } from "../payloads.ts"
-import type { Watch, Watches } from "../Watches.ts"
-import type { Bundles, Opened } from "./Bundles.ts"
+import type { Watcher, Watches } from "../Watches.ts"
+import type { Bundles, Opened, Signers } from "./Bundles.ts"
 import * as Proposal from "./Proposal.ts"
-import type { Signers } from "./Signers.ts"
 
 /** The parts that an executor works with. */
 export interface Dependencies {
@@ -34,7 +33,7 @@ export interface Applied extends Opened {
 }
 
 /** The most that the reads of one batch may return, in UTF-16 units. Its bundles share that. */
-const mostRead = 2 ** 23
+const maxRead = 2 ** 23
 
 /** Finding the position of a watch takes about as long as a read of this length. */
 const watchLength = 8192
@@ -60,7 +59,7 @@ export class Executor {
 
   /** The responses to a bundle of the latest batch, as JSON. */
   responsesTo({ requests, steps }: Applied, { seed }: Batch, answers: ReadonlyArray<Answer>): string {
-    let room = mostRead / this.applied.length
+    let room = maxRead / this.applied.length
     const texts = steps.map((step, index) => {
       if (typeof step === "number") {
         const [answer, id] = [answers[step], requests[index]?.id]
@@ -95,7 +94,7 @@ export class Executor {
       first = response
       watches.end(watch)
     }
-    const watch: Watch = { id, service, topics, respond, onEnd: () => {} }
+    const watch: Watcher = { id, service, topics, respond, onEnd: () => {} }
     const history = machine.records.get(service)?.history
     if (history !== undefined) {
       watches.begin(watch, from === null ? null : { index: Math.max(from, 1) - 1, epoch }, history)

@@ -5,16 +5,16 @@
  */
 import { Cause, Exit, Schema } from "effect"
 import { NodeId } from "../../../model/NodeId.ts"
-import * as Edge from "../../../runtime/Edge.ts"
+import * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
 import { IndexName } from "../../machine/Batch.ts"
+import * as ClusterVersion from "../../machine/ClusterVersion.ts"
+import { Key } from "../../machine/IdempotencyCache.ts"
 import * as Limits from "../../machine/Limits.ts"
-import { Key } from "../../machine/Remembered.ts"
-import * as Rules from "../../machine/Rules.ts"
 import type { Fullness } from "../../machine/Service.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
-import { Name } from "../../wire/Caller.ts"
+import { Name } from "../../wire/calls.ts"
 import { isWithin, maxDepth } from "../../wire/Depth.ts"
-import { Bundle, maxBundleBytes, maxRequests, mostAheadMs, mostBehindMs } from "../../wire/signed.ts"
+import { Bundle, maxAheadMs, maxBehindMs, maxBundleBytes, maxRequests } from "../../wire/signed.ts"
 import { checkPayload, Growth, refusalOfGrowth } from "../payloads.ts"
 import { type Bundles, isSame, type Verified } from "./Bundles.ts"
 
@@ -45,7 +45,7 @@ const Proposal = Schema.Struct({
 /** A proposal without bundles is a tick. It declares no lengths: each replica measures them. */
 export type Proposal = typeof Proposal.Type
 
-export const edge: Edge.JsonEdge<Proposal> = Edge.make(Proposal, { onExcessProperty: "error" })
+export const edge: SchemaCodec.JsonEdge<Proposal> = SchemaCodec.make(Proposal, { onExcessProperty: "error" })
 
 /** A backup agrees that memory is full, or is not, within this fraction of its own. */
 const leeway = 0.1
@@ -85,9 +85,11 @@ const problemWithHead = (
   { full, limits, nowMs, rules, unique }: Proposal,
   { limits: ownLimits, machine, memory, wallMs }: Own,
 ): string | undefined => {
-  if (nowMs > wallMs + mostAheadMs) return `its time is ${nowMs - wallMs} ms ahead of this node's clock`
-  if (nowMs < wallMs - mostBehindMs) return `its time is ${wallMs - nowMs} ms behind this node's clock`
-  if (rules !== Rules.withCommands) return `it follows rules ${rules}, and this node rules ${Rules.withCommands}`
+  if (nowMs > wallMs + maxAheadMs) return `its time is ${nowMs - wallMs} ms ahead of this node's clock`
+  if (nowMs < wallMs - maxBehindMs) return `its time is ${wallMs - nowMs} ms behind this node's clock`
+  if (rules !== ClusterVersion.withCommands) {
+    return `it follows rules ${rules}, and this node rules ${ClusterVersion.withCommands}`
+  }
   if (JSON.stringify(unique) !== JSON.stringify(machine.uniqueIndexes)) return "it names other unique indexes"
   if (limits !== undefined && !Limits.equals(limits, ownLimits)) {
     return 'it sets other limits than those of this node: give all nodes the same "quota"'

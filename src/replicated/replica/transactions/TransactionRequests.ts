@@ -3,24 +3,133 @@
  *
  * @module
  */
-import { Cause, Effect, Exit, type Schema } from "effect"
+import { Cause, Effect, Exit, Result, type Schema } from "effect"
 import * as JsonLength from "../../../model/JsonLength.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
-import type { Edge } from "../../../runtime/Edge.ts"
-import * as Rules from "../../machine/Rules.ts"
+import type { SchemaCodec } from "../../../runtime/SchemaCodec.ts"
+import * as ClusterVersion from "../../machine/ClusterVersion.ts"
 import type { StateMachine } from "../../machine/StateMachine.ts"
+import { OpenTransaction, type TransactionRecords, type Waiter } from "../../machine/transactions/Transactions.ts"
 import type * as messages from "../../wire/messages.ts"
 import * as Wire from "../../wire/transactions.ts"
-import type { CommonRules } from "../CommonRules.ts"
+import {
+  type Attempt,
+  type Cluster,
+  type End,
+  type Listed,
+  nameOf,
+  type Order,
+  type Receipt,
+} from "../../wire/transactions.ts"
+import type { ServiceClock } from "../clocks.ts"
 import type { Host } from "../Host.ts"
 import type { Leaders } from "../Leaders.ts"
 import type { Outcome, Proposer, Resolve } from "../Proposer.ts"
 import type { Reads } from "../Reads.ts"
-import type { ServiceClock } from "../ServiceClock.ts"
-import type { Clusters, Unreachable } from "./Clusters.ts"
-import type { Courier } from "./Courier.ts"
-import { end } from "./ending.ts"
-import { list } from "./listing.ts"
+import type { CommonRules } from "../versions.ts"
+import type { Clusters, CommitCoordinator, Unreachable } from "./CommitCoordinator.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Ends a transaction for an operator. The operator's outcome counts only if the other cluster does not answer.
+
+/** How long another cluster has to answer. Twice that fits into a client's default timeout. */
+const answerTimeout = "4 seconds"
+
+const finish = ({ name, outcome }: End): Order => ({
+  _tag: "Finish",
+  committed: outcome === "committed" ? [name] : [],
+  aborted: outcome === "aborted" ? [name] : [],
+})
+
+/** The answer of another cluster; `undefined` if it gives none. */
+const answerOf = (clusters: Clusters, to: Cluster, order: Order): Effect.Effect<Receipt | undefined> =>
+  Effect.map(Effect.result(Effect.timeout(clusters.send(to, order), answerTimeout)), Result.getOrUndefined)
+
+const endOpen = Effect.fnUntraced(function* (clusters: Clusters, attempt: Attempt, home: Cluster | null, end: End) {
+  const ask: Order = { _tag: "Ask", attempts: [{ attempt, aborts: end.outcome === "aborted" }] }
+  const receipt = home === null ? yield* clusters.send(null, ask) : yield* answerOf(clusters, home, ask)
+  const found = receipt?.found[0]
+  const fate = found === undefined || (found === "open" && end.outcome === "aborted") ? end.outcome : found
+  if (fate === "open") return "its home answers, and only its client can commit it there; abort it, or wait"
+  if (home !== null) yield* clusters.send(null, finish({ ...end, outcome: fate }))
+  return fate === end.outcome ? undefined : `its home has ${fate} it, and so has this cluster now`
+})
+
+const endCommitted = Effect.fnUntraced(function* (clusters: Clusters, untold: ReadonlyArray<Cluster>, end: End) {
+  if (end.outcome === "aborted") return "it is committed, and cannot be aborted any more"
+  yield* Effect.forEach(untold, (cluster) =>
+    Effect.andThen(
+      answerOf(clusters, cluster, finish(end)),
+      clusters.send(null, { _tag: "Forget", cluster: cluster.id, names: [end.name] }),
+    ), { concurrency: "unbounded" })
+  return undefined
+})
+
+/** Returns the reason if the transaction has not ended as the operator asked. */
+const end = (
+  { decisions, open }: TransactionRecords,
+  clusters: Clusters,
+  wish: End,
+): Effect.Effect<string | undefined, Unreachable> => {
+  const ticket = open.get(wish.name)?.ticket
+  if (ticket !== undefined) return endOpen(clusters, ticket, ticket.home, wish)
+  const untold = decisions.committed.get(wish.name)
+  if (untold !== undefined) return endCommitted(clusters, untold.clusters, wish)
+  return Effect.succeed("this cluster has no such transaction; synod transactions lists those that it has")
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Shows an operator the transactions of a cluster.
+
+const nameOfClaim = (claim: OpenTransaction | Waiter): string => {
+  if (claim instanceof OpenTransaction) return claim.name
+  const { job } = claim
+  if (job._tag !== "Call") return job._tag === "Read" ? "a read" : `due work of ${job.name}`
+  return job.transaction === undefined ? `a call of ${job.service}.${job.procedure}` : nameOf(job.transaction)
+}
+
+/** The most transactions ahead of it that are named for one call. */
+const maxNamed = 8
+
+/** All transactions that are open or untold, the oldest first. */
+const list = (
+  transactions: TransactionRecords,
+  nowMs: number,
+  problemWith: (cluster: Cluster) => string | undefined,
+): ReadonlyArray<Listed> => {
+  const waiters = Map.groupBy(transactions.waiters.all, ({ rank }) => rank.name)
+  const obstaclesOf = (waiter: Waiter) => transactions.obstaclesTo(waiter).slice(0, maxNamed).map(nameOfClaim)
+  const ageOf = (sinceMs: number) => Math.max(Math.round(nowMs - sinceMs), 0)
+  const open = Array.from(
+    transactions.open.values(),
+    ({ footprint, name, rank, sinceMs, ticket: { home } }): Listed => ({
+      name,
+      state: "open",
+      home,
+      ageMs: ageOf(sinceMs),
+      services: footprint.locks.flatMap(({ _tag, service }) => _tag === "Shared" ? [service] : []),
+      locks: footprint.size,
+      waitsFor: [...new Set(waiters.get(rank.name)?.flatMap(obstaclesOf))],
+      untold: [],
+      problem: (home && problemWith(home)) ?? null,
+    }),
+  )
+  const committed = Array.from(transactions.decisions.committed, ([name, { clusters, sinceMs }]): Listed => ({
+    name,
+    state: "committed",
+    home: null,
+    ageMs: ageOf(sinceMs),
+    services: [],
+    locks: 0,
+    waitsFor: [],
+    untold: clusters,
+    problem: clusters.map(problemWith).find((problem) => problem !== undefined) ?? null,
+  }))
+  return [...open, ...committed].sort((a, b) => b.ageMs - a.ageMs)
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Checks the requests about transactions before they reach the log, and answers those that need no entry.
 
 /** The parts of the replica that it works with. */
 export interface Dependencies {
@@ -36,7 +145,7 @@ export interface Dependencies {
   readonly host: Host | undefined
   /** A replica without them has only transactions of its own cluster. */
   readonly clusters: Clusters | undefined
-  readonly courier: Courier | undefined
+  readonly courier: CommitCoordinator | undefined
   readonly maxPayloadLength: number
   readonly fork: (effect: Effect.Effect<void>) => void
 }
@@ -70,13 +179,13 @@ export class TransactionRequests {
   take(request: Request, resolve: Resolve, proceed: (call: Enlisted) => void): void {
     const { host, leaders: { leader }, rules, self } = this.with
     if (leader !== self) return resolve({ _tag: "NotLeader", leader })
-    const why = rules.need(Rules.withTransactions)
+    const why = rules.need(ClusterVersion.withTransactions)
     if (why !== undefined) {
-      return resolve({ _tag: "Unavailable", why, isFinal: rules.areUnknown(Rules.withTransactions) })
+      return resolve({ _tag: "Unavailable", why, isFinal: rules.areUnknown(ClusterVersion.withTransactions) })
     }
     const { id, name } = host?.identity() ?? { name: "", id: "" }
     if (id === null) return resolve({ _tag: "Unavailable", why: "the cluster has no id yet" })
-    const read = <A>({ decode }: Edge<A>, use: (payload: A) => void) => {
+    const read = <A>({ decode }: SchemaCodec<A>, use: (payload: A) => void) => {
       const exit = decode(request.payload)
       if (Exit.isSuccess(exit)) use(exit.value)
       else resolve(invalid(`the payload does not match its Schema: ${Cause.prettyErrors(exit.cause)[0]?.message}`))

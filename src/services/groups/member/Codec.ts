@@ -6,8 +6,16 @@
 import { Effect, type Equivalence, Predicate, Result, Schema } from "effect"
 import type { Definition, SharedState } from "../Definition.ts"
 import { TooLarge, Undecodable } from "../errors.ts"
-import { mostLength, mostStateLength } from "../limits.ts"
-import { nameOf } from "./nameOf.ts"
+import { maxLength, maxStateLength } from "../limits.ts"
+import type { Peer } from "../Member.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// How an error names a member.
+
+export const nameOf = ({ id, name }: Peer): string => `member ${name === "" ? id : name}`
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The values of a group as text.
 
 export interface Codec<A> {
   /** Throws if the value does not match the Schema. */
@@ -19,7 +27,7 @@ const codecOf = <A>(
   group: string,
   what: string,
   schema: Schema.Codec<A, unknown>,
-  { isExact = false, most = mostLength } = {},
+  { isExact = false, most = maxLength } = {},
 ): Codec<A> => {
   const json = Schema.fromJsonString(Schema.toCodecJson(schema))
   const encode = Schema.encodeResult(json)
@@ -92,7 +100,7 @@ export const compile = <Name extends string, Message, State, Question, Answer>(
     },
     // A member that dropped unknown fields would compute another state than the others, and hand that to newcomers.
     message: codecOf<Message>(group, "message", message, { isExact: hasState }),
-    state: codecOf(group, "state", schema, { isExact: true, most: mostStateLength }),
+    state: codecOf(group, "state", schema, { isExact: true, most: maxStateLength }),
     question: codecOf<Question>(group, "question", question),
     answer: codecOf<Answer>(group, "answer", answer),
     agree: Schema.toEquivalence<Answer>(answer),

@@ -6,7 +6,7 @@
 import { Array as Arr, Deferred, type Equivalence, Exit, Option } from "effect"
 import { type MembershipError, NoAnswer } from "../errors.ts"
 import type { Peer, Reply } from "../Member.ts"
-import { nameOf } from "./nameOf.ts"
+import { nameOf } from "./Codec.ts"
 
 /** How far a poll has come. */
 export interface Tally<Answer> {

@@ -3,24 +3,122 @@
  *
  * @module
  */
-import { Cause, type Context, Deferred, Effect, Exit, Result, type Scope } from "effect"
+import {
+  Cause,
+  type Context,
+  Deferred,
+  Effect,
+  Exit,
+  Fiber,
+  Latch,
+  Option,
+  Result,
+  type Scope,
+  Semaphore,
+} from "effect"
 import * as Transaction from "../../../replicated/client/transactions/Transaction.ts"
+import { type Connection, forkUntil, type Loss, type Order } from "../Connection.ts"
 import type { JoinOptions } from "../Definition.ts"
 import { Expelled, type JoinError, type MembershipError, TooSlow } from "../errors.ts"
 import { checkCapacity, usualCapacity } from "../limits.ts"
-import type { Asked, Event, Listener, Member, Office } from "../Member.ts"
-import type { Connection, Order } from "../process/Connection.ts"
-import { forkUntil } from "../process/forkUntil.ts"
-import type { Loss } from "../process/Loss.ts"
-import type { Notice } from "../service/messages.ts"
-import { Arrival } from "./Arrival.ts"
-import type { Compiled } from "./Codec.ts"
-import { answering, unlessAnswering } from "./Desk.ts"
+import type { Asked, AskError, Event, Listener, Member, Office, Peer, View } from "../Member.ts"
+import type { Notice } from "../service.ts"
+import type { Codec, Compiled } from "./Codec.ts"
+import { Arrival } from "./handover.ts"
 import { Inbox, read } from "./Inbox.ts"
-import { Membership } from "./Membership.ts"
-import { makeAssign } from "./Office.ts"
+import { answering, Membership, unlessAnswering } from "./Membership.ts"
 import * as Poll from "./Poll.ts"
+import type { Rule } from "./Poll.ts"
 import { Requests } from "./Requests.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// How a coordinator hands out work. Each worker has one job at a time, so a slow one gets fewer. One that fails a job
+// rests for a while. Otherwise a broken worker would always be free, and take nearly all jobs.
+
+/** The part of a membership that the coordinator needs. */
+interface Coordinator {
+  readonly self: Peer
+  readonly view: View
+  awaitView(isWanted: (view: View) => boolean): Effect.Effect<View>
+}
+
+/** The worker's answer, or none if it has left. */
+const unlessLeft = <Answer>(): Rule<Answer, Option.Option<Answer>> => ({ failures, replies: [reply], waiting }) => {
+  if (waiting > 0) return undefined
+  return failures.length > 0
+    ? Option.none()
+    : Option.some(Option.map(Option.fromUndefinedOr(reply), (one) => one.answer))
+}
+
+/** The rest after a failed job. It doubles with each further failure in a row. */
+const [shortestRestMs, longestRestMs] = [250, 30_000]
+
+/** Makes `Office.assign`. */
+const makeAssign = Effect.fnUntraced(function* <Question, Answer>(
+  coordinator: Coordinator,
+  requests: Pick<Requests<never, Question, Answer>, "assign">,
+  codec: Codec<Question>,
+  lost: Effect.Effect<never, AskError>,
+): Effect.fn.Return<(question: Question) => Effect.Effect<Answer, AskError>, never, Scope.Scope> {
+  const scope = yield* Effect.scope
+  const busy = new Set<Peer>()
+  const rests = new WeakMap<Peer, { readonly ms: number; isOver: boolean }>()
+  const [line, changed] = [yield* Semaphore.make(1), yield* Latch.make()]
+  const follow = Effect.suspend(() => {
+    const { view } = coordinator
+    return Effect.andThen(changed.open, coordinator.awaitView((next) => next !== view))
+  })
+  yield* Effect.forkScoped(Effect.forever(follow))
+
+  /** If all workers rest, the jobs are probably at fault, so none has to. */
+  const freeWorker = (): Peer | undefined => {
+    const workers = coordinator.view.members.filter(({ answers, id }) => answers && id !== coordinator.self.id)
+    const fit = workers.filter((worker) => rests.get(worker)?.isOver !== false)
+    return (fit.length > 0 ? fit : workers).find((worker) => !busy.has(worker))
+  }
+  const untilFree: Effect.Effect<void> = Effect.suspend(() => {
+    if (freeWorker() !== undefined) return Effect.void
+    changed.closeUnsafe()
+    return Effect.andThen(changed.await, untilFree)
+  })
+  const startRest = (worker: Peer) => {
+    const last = rests.get(worker)
+    const rest = { ms: last === undefined ? shortestRestMs : Math.min(2 * last.ms, longestRestMs), isOver: false }
+    rests.set(worker, rest)
+    return Effect.sleep(rest.ms).pipe(
+      Effect.map(() => rest.isOver = true),
+      Effect.andThen(changed.open),
+      Effect.forkIn(scope),
+    )
+  }
+
+  /** If the caller stops waiting, the job is cancelled. The worker stays busy until it has stopped. */
+  const attempt = (job: string): Effect.Effect<Option.Option<Answer>, AskError> =>
+    Effect.uninterruptibleMask((restore) =>
+      Effect.flatMap(restore(line.withPermit(untilFree)), () => {
+        const worker = freeWorker()
+        if (worker === undefined) return Effect.succeedNone
+        busy.add(worker)
+        const unwanted = Deferred.makeUnsafe<void>()
+        return requests.assign(job, unlessLeft(), worker, Deferred.await(unwanted)).pipe(
+          Effect.tap(() => Effect.sync(() => rests.delete(worker))),
+          Effect.tapErrorTag("NoAnswer", () => startRest(worker)),
+          Effect.ensuring(Effect.andThen(Effect.sync(() => busy.delete(worker)), changed.open)),
+          Effect.forkIn(scope, { startImmediately: true }),
+          Effect.flatMap((fiber) =>
+            Effect.onInterrupt(restore(Fiber.join(fiber)), () => Deferred.succeed(unwanted, undefined))
+          ),
+        )
+      })
+    )
+  const insist = (job: string): Effect.Effect<Answer, AskError> =>
+    Effect.flatMap(attempt(job), Option.match({ onSome: Effect.succeed, onNone: () => insist(job) }))
+  return (job) =>
+    Effect.raceFirst(lost, Effect.flatMap(Effect.suspend(() => Effect.fromResult(codec.encode(job))), insist))
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The life of a member: it joins, takes part, and leaves when it fails or its scope closes.
 
 /** The options of a member, and what it does in its group. */
 export interface Role<State, Question, Answer, R> extends JoinOptions<State, Question, Answer, R> {

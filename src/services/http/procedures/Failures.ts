@@ -5,12 +5,12 @@
  */
 import { Exit, Predicate, Schema, SchemaAST } from "effect"
 import type { ProblemDetails } from "effect/http/ProblemDetails"
-import * as Edge from "../../../runtime/Edge.ts"
+import * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
 
 /** One kind of error, and the members of its problem that never change. */
 export interface Failure {
   readonly schema: Schema.Codec<unknown, unknown>
-  readonly decode: Edge.Edge<unknown>["decode"]
+  readonly decode: SchemaCodec.SchemaCodec<unknown>["decode"]
   readonly type: string
   readonly title: string
   readonly status: number
@@ -43,7 +43,7 @@ export const of = (service: string, errors: Schema.Top, otherwise: number): Read
     const schema = Schema.make<Schema.Codec<unknown, unknown>>(ast)
     const asked = statusOf(ast) ?? otherwise
     const status = asked >= 400 && asked < 600 ? asked : otherwise
-    return { ...namesOf(service, tagOf(schema)), schema, decode: Edge.make(schema).decode, status }
+    return { ...namesOf(service, tagOf(schema)), schema, decode: SchemaCodec.make(schema).decode, status }
   })
 
 /** The status of a procedure's errors, unless their Schemas ask for another. */

@@ -13,7 +13,7 @@ import { Compacted, Ended } from "../events.ts"
 import { ofCalls, ofCluster } from "../problems.ts"
 import type { Failure } from "./Failures.ts"
 import { type Endpoint, noContent, type Offer, root } from "./Offer.ts"
-import * as Watch from "./watch.ts"
+import { headers, query } from "./routes.ts"
 
 const pathOf = (...names: ReadonlyArray<string>): `/${string}` =>
   `${root}/${names.map((name) => encodeURIComponent(name).replaceAll("*", "%2A")).join("/")}`
@@ -62,8 +62,8 @@ const ofChanges = ({ changes, name, topics }: Offer["service"], denials: Readonl
   })
   // A procedure may be called "watch" too.
   return HttpApiEndpoint.get("/watch", pathOf(name, "watch"), {
-    query: topics === undefined ? { index: Watch.query.index } : Watch.query,
-    headers: Watch.headers,
+    query: topics === undefined ? { index: query.index } : query,
+    headers: headers,
     success: HttpApiSchema.StreamSse({ events: Schema.Union([Changes, Compacted, Ended]) }),
     error: errorsOf(denials, ofCluster),
   }).annotateMerge(OpenApi.annotations({

@@ -3,19 +3,184 @@
  *
  * @module
  */
-import { Context, Effect, type Layer } from "effect"
+import { Cause, Context, Effect, Exit, type Layer, Predicate, Result, Schema, Stream } from "effect"
+import * as OpenApi from "effect/http-api/OpenApi"
 import * as HttpRouter from "effect/http/HttpRouter"
 import { HttpServerRequest, ParsedSearchParams } from "effect/http/HttpServerRequest"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as ProblemDetails from "effect/http/ProblemDetails"
-import * as OpenApi from "effect/http-api/OpenApi"
+import { once } from "../../../internal/memoize.ts"
+import { messageOf } from "../../../internal/messageOf.ts"
+import { Unavailable } from "../../../replicated/client/errors.ts"
 import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
+import type { ReplicatedClientService } from "../../../replicated/client/ReplicatedClientService.ts"
 import type { Any } from "../../../replicated/machine/Service.ts"
-import { blank } from "../problems.ts"
-import { Access } from "./Access.ts"
-import { call, type Cluster, type Posted } from "./call.ts"
+import { isWithin, maxDepth } from "../../../replicated/wire/Depth.ts"
+import type { DirectResponse, DirectRoute, DirectRoutes, HeaderFields } from "../../../replicated/wire/http.ts"
+import type * as messages from "../../../replicated/wire/messages.ts"
+import type { Changed } from "../../../replicated/wire/messages.ts"
+import { noJson, refusalOfBody, refusalOfHeaders } from "../elsewhere.ts"
+import { compacted, EventId, eventIdOf, type Part, respond, startTimeout } from "../events.ts"
+import { callWithKey, type Versions } from "../idempotency.ts"
+import { blank, clusterProblemOf } from "../problems.ts"
+import * as Failures from "./Failures.ts"
 import * as Offer from "./Offer.ts"
-import { watch } from "./watch.ts"
+import { Access, callerOf, type Endpoint, noContent } from "./Offer.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Calls a procedure for an HTTP request.
+
+/** Where calls go. */
+interface Cluster {
+  readonly client: ReplicatedClientService
+  readonly versions: Versions
+}
+
+/** A request that has arrived completely. */
+interface Posted {
+  readonly headers: HeaderFields
+  readonly body: Uint8Array
+  readonly access: Access
+}
+
+type Payload = Result.Result<Schema.Json, ProblemDetails.ProblemDetails>
+
+const callRefuse = (detail: string): Payload => Result.fail(blank(400, detail))
+
+const decoder = new TextDecoder()
+
+/** An empty body counts as an empty object. */
+const jsonOf = ({ body, headers }: Posted): Payload => {
+  const text = decoder.decode(body)
+  if (text === "") return Result.succeed({})
+  if (!/^application\/json\s*(;|$)/i.test(headers["content-type"] ?? "")) return Result.fail(noJson)
+  try {
+    return Result.succeed(JSON.parse(text))
+  } catch (error) {
+    return callRefuse(`the body is not JSON: ${messageOf(error)}`)
+  }
+}
+
+const isEmpty = (json: Schema.Json): boolean =>
+  json === null || (Predicate.isObject(json) && Object.keys(json).length === 0)
+
+/** The replicas check the payload too, but their refusal does not say whether the caller is at fault. */
+const payloadFor = ({ decode }: Endpoint, json: Schema.Json): Payload => {
+  if (decode === undefined) {
+    return isEmpty(json) ? Result.succeed(null) : callRefuse("this procedure takes no payload: send no body")
+  }
+  if (!isWithin(json, maxDepth)) return callRefuse(`the payload nests deeper than ${maxDepth} levels: make it flatter`)
+  const decoded = decode(json)
+  if (Exit.isSuccess(decoded)) return Result.succeed(json)
+  return callRefuse(`the payload does not match its Schema: ${Cause.prettyErrors(decoded.cause)[0]?.message}`)
+}
+
+const responseTo = (
+  service: string,
+  { denials, failures, rpc, status }: Endpoint,
+  exit: messages.Exit,
+): HttpServerResponse.HttpServerResponse => {
+  switch (exit._tag) {
+    case "Success":
+      return status === noContent ? HttpServerResponse.empty() : HttpServerResponse.jsonUnsafe(exit.value, { status })
+    case "Failure":
+      return ProblemDetails.toResponse(Failures.problemOf(service, exit.isDenial ? denials : failures, exit.error))
+    case "Died":
+      // The defect may show data that is not meant for this caller.
+      return ProblemDetails.toResponse(blank(500, `${service}.${rpc._tag} died: the log says why`))
+  }
+}
+
+/** Calls the procedure with the request's payload, and answers with its result. */
+const call = (
+  { client, versions }: Cluster,
+  { service: { name: service } }: Offer.Offer,
+  endpoint: Endpoint,
+  posted: Posted,
+): Effect.Effect<HttpServerResponse.HttpServerResponse> => {
+  const [{ isReadOnly, rpc }, { access, headers }] = [endpoint, posted]
+  const payload = Result.flatMap(jsonOf(posted), (json) => payloadFor(endpoint, json))
+  if (Result.isFailure(payload)) return Effect.succeed(ProblemDetails.toResponse(payload.failure))
+  const asked = { service, procedure: rpc._tag, payload: payload.success, ...callerOf(rpc, access, headers) }
+  return Effect.match(
+    isReadOnly
+      ? Effect.map(client.query(asked, "linearizable"), ({ exit }) => exit)
+      : callWithKey(client, versions, asked, headers),
+    {
+      onFailure: (error) => ProblemDetails.toResponse(clusterProblemOf(error)),
+      onSuccess: (exit) => responseTo(service, endpoint, exit),
+    },
+  )
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Streams the changes of a service as server-sent events.
+
+const text = Schema.optional(Schema.String)
+
+/** The parameters of a watch: one topic or a range of topics, and the index of the first changes. */
+export const query = { topic: text, prefix: text, from: text, to: text, index: Schema.optional(Schema.Natural) }
+
+/** The headers of a watch. */
+export const headers = { "last-event-id": Schema.optional(EventId) }
+
+const decodeQuery = Schema.decodeUnknownEffect(Schema.toCodecStringTree(Schema.Struct(query)), {
+  onExcessProperty: "error",
+})
+const decodeHeaders = Schema.decodeUnknownEffect(Schema.Struct(headers))
+
+const malformed = ({ message }: { readonly message: string }) => blank(400, message)
+
+const partOf = ({ changes, epoch, index }: Changed): Part => {
+  const id = eventIdOf({ index, epoch })
+  return changes.length === 0 ? { id } : { event: "changes", id, data: JSON.stringify({ index, changes }) }
+}
+
+/** What the request asks to watch. */
+const askedOf = Effect.fnUntraced(function* (service: Offer.Offer["service"]) {
+  const { index, topic, ...range } = yield* Effect.mapError(decodeQuery(yield* ParsedSearchParams), malformed)
+  const { "last-event-id": last } = yield* Effect.mapError(decodeHeaders((yield* HttpServerRequest).headers), malformed)
+  const hasRange = Object.keys(range).length > 0
+  if (hasRange && topic !== undefined) return yield* Effect.fail(blank(400, "give a topic or a range, not both"))
+  const topics = hasRange ? range : topic
+  if (topics !== undefined && service.topics === undefined) {
+    return yield* Effect.fail(blank(400, `${service.name} names no topics: watch all its changes`))
+  }
+  return { topics, epoch: last?.epoch, from: last === undefined ? index ?? null : last.index + 1 }
+})
+
+/** Streams the changes after an event, from an index on, or from now on. */
+const watch = Effect.fnUntraced(function* ({ service, watch }: Offer.Offer) {
+  if (watch === undefined) return yield* Effect.fail(blank(404, `${service.name} declares no changes to watch`))
+  const { from, ...asked } = yield* askedOf(service)
+  const options = {
+    ...asked,
+    ...callerOf(watch.rpc, yield* Access, (yield* HttpServerRequest).headers),
+    progress: true,
+  }
+  const pull = yield* (yield* ReplicatedClient).watch(service.name, from, options).pipe(
+    Stream.map(partOf),
+    Stream.catchTag("ChangesCompacted", (error) => Stream.succeed(compacted(error))),
+    Stream.toPull,
+  )
+  // A watch with progress begins at once. Until then, a refusal can still set the status.
+  const first = yield* pull.pipe(
+    Effect.catchTag("Done", Effect.die),
+    Effect.timeoutOrElse({
+      duration: startTimeout,
+      orElse: () => Effect.fail(new Unavailable({ problem: "no node started the watch in time" })),
+    }),
+    Effect.mapError((error) =>
+      error._tag === "Rejected" && error.denial !== undefined
+        ? Failures.problemOf(service.name, watch.denials, error.denial)
+        : clusterProblemOf(error)
+    ),
+  )
+  return respond(Stream.concat(Stream.fromArray(first), Stream.fromPull(Effect.succeed(pull))))
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The routes of any service: one for each procedure, and one for its changes.
 
 const missing = (what: string, name: string, known: Iterable<string>) =>
   Effect.fail(blank(404, `there is no ${what} "${name}": use ${[...known].join(", ") || "another name"}`))
@@ -83,3 +248,39 @@ export const layer = (
       withClient(Effect.catch(Effect.flatMap(offer, watch), respond)),
     )
   }))
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Lets a node's port call procedures without the router. Only the plain spelling of a path leads here. The router takes all
+// others, and ends at the same checks and the same `call`.
+
+/** No URL parser changes such a name. */
+const isPlain = (name: string): boolean => /^\w[\w.-]*$/.test(name)
+
+const toDirect = ({ body, headers, status }: HttpServerResponse.HttpServerResponse): DirectResponse => {
+  const text = body._tag === "Empty" ? "" : body._tag === "Uint8Array" ? body.text : undefined
+  if (text === undefined) throw new Error("the answer of a procedure is not a text")
+  return { status, headers, text }
+}
+
+/** The routes of these services. Each is prepared for its first request. */
+export const directRoutes = (
+  services: ReadonlyArray<Any>,
+  cluster: Cluster,
+  accessOf: (guest: string | undefined) => Access,
+): DirectRoutes => {
+  const routeTo = (offer: () => Offer.Offer, procedure: string): DirectRoute => ({ body, guest, headers }) => {
+    const refusal = refusalOfHeaders("POST", headers) ?? refusalOfBody(body, headers)
+    if (refusal !== undefined) return Effect.succeed(toDirect(refusal))
+    const endpoint = offer().endpoints.get(procedure)
+    if (endpoint === undefined) throw new Error(`${procedure} is declared, but has no endpoint`)
+    return Effect.map(call(cluster, offer(), endpoint, { headers, body, access: accessOf(guest) }), toDirect)
+  }
+  const routes = new Map<string, DirectRoute>()
+  for (const service of services.filter(({ name }) => isPlain(name))) {
+    const offer = once(() => Offer.make(service))
+    for (const name of service.rpcs.requests.keys().filter(isPlain)) {
+      routes.set(`${Offer.root}/${service.name}/${name}`, routeTo(offer, name))
+    }
+  }
+  return (method, target) => method === "POST" ? routes.get(target) : undefined
+}

@@ -7,8 +7,7 @@
 import { Schema } from "effect"
 import { unchecked } from "../../../model/storable/Storable.ts"
 import * as Table from "../../../model/Table.ts"
-import { keyOf } from "../rows.ts"
-import { Millis } from "../time.ts"
+import { keyOf, Millis } from "../rows.ts"
 
 export const Entity = Schema.Struct({ entityType: Schema.String, entityId: Schema.String })
 

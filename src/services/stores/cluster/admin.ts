@@ -8,10 +8,9 @@ import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Table from "../../../model/Table.ts"
 import { ReadOnly } from "../../../replicated/mod.ts"
-import { keyOf, sweep, sweptRows, without } from "../rows.ts"
-import { Millis } from "../time.ts"
+import { keyOf, Millis, sweep, sweptRows, without } from "../rows.ts"
 import type { Message } from "./Mail.ts"
-import * as Mailing from "./mailing.ts"
+import { discard, endedBefore, repliesOf } from "./messages.ts"
 import type { Handlers, State } from "./State.ts"
 
 const entityType = Schema.String
@@ -40,12 +39,12 @@ const purge = (state: State, requests: Iterable<Message>): readonly [State, Purg
   let { mail } = state
   let [room, purged] = [sweptRows, 0]
   for (const request of requests) {
-    const replies = Array.from(Iterable.take(Mailing.repliesOf(mail, request, "all"), room + 1))
+    const replies = Array.from(Iterable.take(repliesOf(mail, request, "all"), room + 1))
     if (replies.length >= room) {
       mail = { ...mail, replies: without(mail.replies, replies.slice(0, -1)) }
       return [{ ...state, mail }, { purged, hasMore: true }]
     }
-    mail = Mailing.discard(mail, [request])
+    mail = discard(mail, [request])
     room -= 1 + replies.length
     purged++
   }
@@ -72,6 +71,6 @@ export const handlers: Handlers<typeof Procedures> = {
     return purge(state, Table.range(state.mail.messages, { index: "entity", prefix }))
   },
   *PurgeEnded(state, { beforeMs, entityType, limit = Infinity }) {
-    return purge(state, Iterable.take(Mailing.endedBefore(state.mail, entityType, beforeMs), limit))
+    return purge(state, Iterable.take(endedBefore(state.mail, entityType, beforeMs), limit))
   },
 }

@@ -9,12 +9,24 @@ import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Table from "../../../model/Table.ts"
 import { ReadOnly } from "../../../replicated/mod.ts"
-import { fitting, keyOf, sweep } from "../rows.ts"
-import { Millis } from "../time.ts"
-import * as Claims from "./claims.ts"
+import { fitting, keyOf, Millis, sweep } from "../rows.ts"
 import { Address, Entity, keyOfAddress, type Message } from "./Mail.ts"
-import * as Mailing from "./mailing.ts"
-import { deliveryOf, isOpenTo, ofMessages } from "./ofMessages.ts"
+import {
+  claim,
+  claimedIn,
+  deliveryOf,
+  discard,
+  dueAt,
+  endedBefore,
+  isOpenTo,
+  mailingPending,
+  ofMessages,
+  readyFor,
+  reopen,
+  repliesOf,
+  requestsOf,
+  unclaim,
+} from "./messages.ts"
 import { asked, claiming, delivery, replying, saving, Strings } from "./procedures.ts"
 import type { Handlers } from "./State.ts"
 
@@ -41,7 +53,7 @@ export const handlers: Handlers<typeof Procedures> = {
   Save: (state, envelope, call) => ofMessages.Post(state, envelope, call),
   SaveReplies: (state, replies, call) => ofMessages.Answer(state, replies, call),
   *Reopen(state, asked) {
-    const [mail] = Mailing.reopen(state.mail, asked, Infinity)
+    const [mail] = reopen(state.mail, asked, Infinity)
     return [{ ...state, mail }, undefined]
   },
   *Claim(state, asked) {
@@ -49,29 +61,29 @@ export const handlers: Handlers<typeof Procedures> = {
     const entities = asked.entities && new Set(asked.entities)
     const isWanted = (message: Message) =>
       isOpen(message.shard) && message.deliverAtMs <= nowMs && (entities?.has(keyOfAddress(message)) ?? true)
-    const oldest = [Claims.readyFor(state.mail, isOpen, null), Claims.dueAt(state.mail, nowMs)]
+    const oldest = [readyFor(state.mail, isOpen, null), dueAt(state.mail, nowMs)]
       .flatMap((messages) => Array.from(Iterable.take(Iterable.filter(messages, isWanted), limit)))
       .sort((a, b) => a.order - b.order)
     const claimed = fitting(oldest.slice(0, limit), ({ json }) => json.length)
-    const mail = Claims.claim(state.mail, claimed, nowMs)
+    const mail = claim(state.mail, claimed, nowMs)
     return [{ ...state, mail }, claimed.map((message) => deliveryOf(mail, message))]
   },
   *UnclaimShards(state, { shards }) {
-    return [{ ...state, mail: Claims.unclaim(state.mail, Claims.claimedIn(state.mail, shards)) }, undefined]
+    return [{ ...state, mail: unclaim(state.mail, claimedIn(state.mail, shards)) }, undefined]
   },
   *UnclaimEntities(state, { entities }) {
-    return [{ ...state, mail: Claims.unclaim(state.mail, Claims.claimedIn(state.mail, [], entities)) }, undefined]
+    return [{ ...state, mail: unclaim(state.mail, claimedIn(state.mail, [], entities)) }, undefined]
   },
   *SweepEntity(state, { entityId, entityType }) {
     const requests = sweep(Table.range(state.mail.messages, { index: "entity", prefix: keyOf(entityType, entityId) }))
-    return [{ ...state, mail: Mailing.discard(state.mail, requests) }, requests.length]
+    return [{ ...state, mail: discard(state.mail, requests) }, requests.length]
   },
   *SweepEnded(state, { beforeMs, entityType, limit }) {
-    const requests = sweep(Iterable.take(Mailing.endedBefore(state.mail, entityType, beforeMs), limit))
-    return [{ ...state, mail: Mailing.discard(state.mail, requests) }, requests.length]
+    const requests = sweep(Iterable.take(endedBefore(state.mail, entityType, beforeMs), limit))
+    return [{ ...state, mail: discard(state.mail, requests) }, requests.length]
   },
   *Pending(state, { nowMs, requestIds }) {
-    return [state, Mailing.pending(state.mail, requestIds, nowMs).map((request) => deliveryOf(state.mail, request))]
+    return [state, mailingPending(state.mail, requestIds, nowMs).map((request) => deliveryOf(state.mail, request))]
   },
   *Requests(state, { entityId, entityType, tag }) {
     const requests = Table.range(state.mail.messages, { index: "entity", equals: keyOf(entityType, entityId, tag) })
@@ -79,8 +91,8 @@ export const handlers: Handlers<typeof Procedures> = {
   },
   *Replies(state, { requestIds, which }) {
     const replies = Iterable.flatMap(
-      Mailing.requestsOf(state.mail, requestIds),
-      (request) => Mailing.repliesOf(state.mail, request, which),
+      requestsOf(state.mail, requestIds),
+      (request) => repliesOf(state.mail, request, which),
     )
     return [state, Array.from(replies, ({ json }) => json)]
   },

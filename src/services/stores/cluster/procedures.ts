@@ -7,10 +7,9 @@ import { Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { ReadOnly } from "../../../replicated/mod.ts"
-import { Embedded } from "../Embedded.ts"
-import { Millis } from "../time.ts"
-import { Holder } from "./locks.ts"
+import { Embedded, Millis } from "../rows.ts"
 import { Address, Entity, Envelope, Reply } from "./Mail.ts"
+import { Holder } from "./State.ts"
 
 /** A runner tried to reply for a shard that another runner has taken over. */
 export class ShardLost extends Schema.TaggedError<ShardLost>()("ShardLost", { shard: Schema.String }) {

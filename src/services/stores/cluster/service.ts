@@ -4,21 +4,103 @@
  *
  * @module
  */
-import { Iterable, Record, Struct } from "effect"
+import { Clock, Effect, Iterable, Metric, Record, Struct } from "effect"
 import * as Table from "../../../model/Table.ts"
-import { NonTransactional } from "../../../replicated/machine/NonTransactional.ts"
+import { NonTransactional } from "../../../replicated/machine/annotations.ts"
 import { ReplicatedService } from "../../../replicated/mod.ts"
-import { fromReserve, letIn, whileReserveIsAmple } from "../letIn.ts"
-import { without } from "../rows.ts"
+import { find, foreverMs, fromReserve, letIn, sweep, whileReserveIsAmple, without } from "../rows.ts"
 import * as Admin from "./admin.ts"
-import { Locks } from "./locks.ts"
 import { noMail } from "./Mail.ts"
-import { ofMessages } from "./ofMessages.ts"
-import { ofRunners } from "./ofRunners.ts"
+import { claimedIn, ofMessages, unclaim } from "./messages.ts"
 import * as Older from "./older.ts"
 import { OfMessages, OfRunners } from "./procedures.ts"
-import { expire, Runners } from "./runners.ts"
-import { State } from "./State.ts"
+import {
+  acquired,
+  expire,
+  type Handlers,
+  held,
+  type Holder,
+  isFenced,
+  keepListed,
+  type Lock,
+  Locks,
+  machineIdAfter,
+  release,
+  Runners,
+  State,
+  takenOver,
+} from "./State.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The handlers behind `RunnerStorage`.
+
+const lostLocks = Metric.counter("synod_shard_lost_locks_total", {
+  description: "Locks of shards that were taken from a silent runner.",
+  incremental: true,
+})
+
+function* reportLosses(lost: ReadonlyArray<Lock>, heir: Holder) {
+  yield* Metric.update(lostLocks, lost.length)
+  for (const [address, { length }] of Map.groupBy(lost, ({ holder }) => holder.address)) {
+    yield* Effect.logWarning(`runner ${address} fell silent, and lost ${length} of its shards to ${heir.address}`)
+  }
+}
+
+const ofRunners: Handlers<typeof OfRunners> = {
+  *Register(state, { listedMs, ...runner }) {
+    const machineId = find(state.runners, runner.address)?.machineId ??
+      machineIdAfter(state.runners, state.lastMachineId)
+    const runners = Table.set(state.runners, {
+      ...runner,
+      machineId,
+      expiresAtMs: (yield* Clock.currentTimeMillis) + listedMs,
+    })
+    return [{ ...state, runners, lastMachineId: Math.max(machineId, state.lastMachineId) }, machineId]
+  },
+  *Unregister(state, { address }) {
+    const gone = Iterable.filter(state.runners, (runner) => runner.address === address || runner.isSilent === true)
+    return [{ ...state, runners: without(state.runners, gone) }, undefined]
+  },
+  *SetHealth(state, { address, isHealthy }) {
+    return [
+      { ...state, runners: Table.modify(state.runners, address, (runner) => ({ ...runner, isHealthy })) },
+      undefined,
+    ]
+  },
+  *Runners(state) {
+    const listed = Array.from(state.runners).filter(({ isSilent }) => !isSilent)
+    return [state, listed.map(({ isHealthy, json }) => [json, isHealthy] as const)]
+  },
+  *Acquire(state, asked, { dateMs }) {
+    const nowMs = yield* Clock.currentTimeMillis
+    const granted = acquired(state.locks, asked, nowMs)
+    const locks = Table.setMany(state.locks, granted)
+    yield* reportLosses(granted.flatMap((lock) => takenOver(state.locks, lock) ?? []), asked.holder)
+    // The former holder will not handle the messages that it has read. The new one frees those beyond the first portion.
+    const claimed = claimedIn(state.mail, granted.map(({ shard }) => shard))
+    const mail = unclaim(state.mail, dateMs === undefined ? claimed : sweep(claimed))
+    const others = asked.shards.filter((shard) => isFenced(locks, shard, asked.holder.process))
+    const freeAtMs = others.reduce((first, shard) => Math.min(first, find(locks, shard)?.expiresAtMs ?? 0), foreverMs)
+    return [{ ...state, locks, mail }, {
+      granted: granted.map(({ fencingToken, shard }) => ({ shard, fencingToken })),
+      freeInMs: freeAtMs - nowMs,
+    }]
+  },
+  *Refresh(state, asked) {
+    const nowMs = yield* Clock.currentTimeMillis
+    const kept = held(state.locks, asked)
+    const locks = Table.setMany(state.locks, kept.map((lock) => ({ ...lock, expiresAtMs: nowMs + asked.leaseMs })))
+    const runners = keepListed(state.runners, asked.holder.address, nowMs + asked.listedMs)
+    return [{ ...state, locks, runners }, kept.map(({ shard }) => shard)]
+  },
+  *Release(state, { call, holder, shard }) {
+    const shards = shard === null ? Array.from(state.locks, ({ shard }) => shard) : [shard]
+    return [{ ...state, locks: release(state.locks, { holder, shards }, call) }, undefined]
+  },
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The runners, locks and messages of Effect Cluster.
 
 const handlers = { ...ofRunners, ...ofMessages, ...Admin.handlers, ...Older.handlers }
 

@@ -3,20 +3,78 @@
  *
  * @module
  */
-import { Option, Schema } from "effect"
+import { Iterable, Option, Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Table from "../../../model/Table.ts"
 import { ReadOnly, type ReplicatedService } from "../../../replicated/mod.ts"
-import { pageOfNames } from "../counting.ts"
-import { Embedded } from "../Embedded.ts"
-import { find, keyOf, sweptRows, without } from "../rows.ts"
-import { Millis } from "../time.ts"
-import { type Element, placeOf, sinceMsOf, type State, stateOf, store } from "./Element.ts"
-import { JobNotFound, JobState, WrongJobState } from "./operators.ts"
+import { Embedded, find, keyOf, Millis, pageOfNames, secondsOf, sweptRows, without } from "../rows.ts"
+import {
+  dateMsOf,
+  type Element,
+  enqueue,
+  giveUp,
+  type Now,
+  nowOf,
+  placeOf,
+  sinceMsOf,
+  type State,
+  stateOf,
+  store,
+} from "./Element.ts"
+import { JobNotFound, JobState, type Tally, WrongJobState } from "./operators.ts"
 import { reasonLength } from "./procedures.ts"
-import { queuesOf, tallyOf } from "./tallies.ts"
-import { dateMsOf, enqueue, giveUp, type Now, nowOf } from "./transitions.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Counts jobs by queue and state, for operators and for metrics. Each count costs O(log n).
+
+/** The queues that have jobs, after a given one. */
+const queuesOf = ({ elements }: State, after?: string): Iterable<string> =>
+  Iterable.unfold(after, (last) =>
+    Option.map(
+      Table.first(elements, { index: "queue", gt: last === undefined ? undefined : [last] }),
+      ({ queue }) => [queue, queue],
+    ))
+
+/** Counts the jobs of a queue that are in a state, up to the date `latestMs`. */
+const tallyOf = (
+  { elements }: State,
+  queue: string,
+  state: JobState,
+  dateMs: number,
+  latestMs = Number.MAX_SAFE_INTEGER,
+): Tally => {
+  const range = { index: "queue", prefix: [queue, state], lte: [queue, state, latestMs] } as const
+  // Jobs of unknown age come first.
+  const oldest = Option.getOrUndefined(Table.first(elements, { ...range, gt: [queue, state, 0] }))
+  return { queue, state, count: Table.count(elements, range), ageMs: oldest ? dateMs - sinceMsOf(oldest) : null }
+}
+
+/** One series for each queue and each of these states. */
+const gaugeOf = (
+  description: string,
+  states: ReadonlyArray<JobState>,
+  measure: (tally: Tally) => number,
+): ReplicatedService.Gauge<State> => ({
+  description,
+  read: (all, { dateMs }) =>
+    Iterable.flatMap(
+      queuesOf(all),
+      (queue) => states.map((state) => [{ queue, state }, measure(tallyOf(all, queue, state, dateMs))]),
+    ),
+})
+
+export const gauges: ReplicatedService.Gauges<State> = {
+  synod_queue_jobs: gaugeOf("jobs of a queue in a state", JobState.literals, ({ count }) => count),
+  synod_queue_oldest_seconds: gaugeOf(
+    "how long the oldest job has waited for a worker, or 0",
+    ["ready"],
+    ({ ageMs }) => secondsOf(ageMs),
+  ),
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The procedures with which operators see and mend the jobs of queues.
 
 const name = { queue: Schema.String, id: Schema.String }
 
@@ -37,7 +95,7 @@ const jobOf = (element: Element, now: Now): typeof Job.Type => ({
   lastError: element.lastError ?? null,
 })
 
-const Tally = Schema.Struct({
+const AdminTally = Schema.Struct({
   queue: Schema.String,
   state: JobState,
   count: Schema.Natural,
@@ -55,7 +113,7 @@ export const Procedures = RpcGroup.make(
       olderThanMs: Schema.optionalKey(Millis),
       after: Schema.optionalKey(Schema.String),
     },
-    success: Schema.Struct({ tallies: Schema.Array(Tally), next: Schema.NullOr(Schema.String) }),
+    success: Schema.Struct({ tallies: Schema.Array(AdminTally), next: Schema.NullOr(Schema.String) }),
   }).annotate(ReadOnly, true),
   /** A page of jobs. Those of one queue and state come oldest first. Pass `next` as `after`, with the same filter. */
   Rpc.make("List", {

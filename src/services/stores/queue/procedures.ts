@@ -6,9 +6,8 @@
 import { Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
-import { NonTransactional } from "../../../replicated/machine/NonTransactional.ts"
-import { Embedded } from "../Embedded.ts"
-import { Millis } from "../time.ts"
+import { NonTransactional } from "../../../replicated/machine/annotations.ts"
+import { Embedded, Millis } from "../rows.ts"
 
 /** A node is full, so the reason of a failure is not kept. `Settle` ends the attempt without one. */
 export class NoRoom extends Schema.TaggedError<NoRoom>()("NoRoom", {}) {}

@@ -5,18 +5,139 @@
  *
  * @module
  */
-import { Clock, Schema } from "effect"
+import { Clock, Effect, Metric, Schema } from "effect"
+import type * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Table from "../../../model/Table.ts"
-import { NonTransactional } from "../../../replicated/machine/NonTransactional.ts"
+import { NonTransactional } from "../../../replicated/machine/annotations.ts"
 import { ReplicatedService } from "../../../replicated/mod.ts"
-import { fromReserve, letIn } from "../letIn.ts"
-import { sweep } from "../rows.ts"
+import { freshId } from "../../Leases.ts"
+import { find, fromReserve, keyOf, letIn, sweep, without } from "../rows.ts"
 import * as Admin from "./admin.ts"
-import { Elements, State, store } from "./Element.ts"
-import { isDurable, NoRoom, Procedures } from "./procedures.ts"
-import { gauges } from "./tallies.ts"
-import { release } from "./transitions.ts"
-import { handlers } from "./working.ts"
+import { gauges } from "./admin.ts"
+import {
+  complete,
+  dateMsOf,
+  type Element,
+  Elements,
+  enqueue,
+  giveBack,
+  giveUp,
+  heldWith,
+  lease,
+  type Now,
+  nowOf,
+  readyIn,
+  release,
+  State,
+  store,
+} from "./Element.ts"
+import { isDurable, nameOf, NoRoom, type Outcome, Procedures } from "./procedures.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The handlers for producers and workers.
+
+type Rpcs = RpcGroup.Rpcs<typeof Procedures>
+type Handler<Tag extends string> = ReplicatedService.Handler<State, Extract<Rpcs, { readonly _tag: Tag }>, string>
+
+const counter = (name: string, description: string) => (queue: string) =>
+  Metric.update(Metric.counter(name, { description, incremental: true, attributes: { queue } }), 1)
+
+const countFailure = counter("synod_queue_failures_total", "Attempts at a job that failed.")
+const countLostLease = counter("synod_queue_lost_leases_total", "Jobs that were taken from a silent worker.")
+
+/** The most elements without attempts that one call gives up. */
+const maxGivenUp = 100
+
+function* add(...[state, { delayMs, replacesEnded, ...offered }, call]: Parameters<Handler<"Add">>) {
+  const known = find(state.elements, keyOf(offered.queue, offered.id))
+  if (known !== undefined && !(replacesEnded && "atMs" in known.stage)) {
+    return [state, known.stage._tag === "Completed", []] as const
+  }
+  const element = enqueue(state.elements, { ...offered, order: state.offers, attempts: 0 }, delayMs, yield* nowOf(call))
+  const [next, , filled] = store({ ...state, offers: state.offers + 1 }, element)
+  return [next, false, filled] as const
+}
+
+/** Takes a ready element from the worker whose lease has run out, if there is one. */
+function* reclaim(element: Element): ReplicatedService.Program<Element> {
+  if (!("ticket" in element.stage)) return element
+  const lastError = `its worker fell silent in attempt ${element.attempts}, and lost the lease`
+  yield* Effect.logWarning(`${nameOf(element.queue, element.id)}: ${lastError}`)
+  yield* countLostLease(element.queue)
+  return { ...element, lastError }
+}
+
+const take: Handler<"Claim" | "Take"> = function* (state, { leaseMs, maxAttempts, queue }, call) {
+  const now = yield* nowOf(call)
+  let { elements } = state
+  let givenUp = 0
+  for (const ready of readyIn(state.elements, queue)) {
+    // The signal makes the worker ask again.
+    if (givenUp === maxGivenUp && now.dateMs !== undefined) return [{ ...state, elements }, null, [queue]]
+    const element = yield* reclaim(ready)
+    if (element.attempts >= maxAttempts) {
+      elements = Table.set(elements, giveUp(element, now))
+      givenUp++
+      continue
+    }
+    const [ticket, attempts] = [yield* freshId, element.attempts + 1]
+    elements = Table.set(elements, lease({ ...element, attempts }, ticket, leaseMs, now))
+    return [{ ...state, elements }, { ticket, id: element.id, json: element.json, attempts }]
+  }
+  return [{ ...state, elements }, null]
+}
+
+function* settle(state: State, element: Element, outcome: Outcome, now: Now) {
+  switch (outcome._tag) {
+    case "Completed":
+      return element.isNamed
+        ? store(state, complete(element, now))
+        : [{ ...state, elements: Table.remove(state.elements, keyOf(element.queue, element.id)) }, undefined] as const
+    case "Interrupted":
+      return store(state, giveBack(element))
+    case "Failed":
+      yield* countFailure(element.queue)
+      return store(state, giveUp(element, now))
+    case "Retry":
+      yield* countFailure(element.queue)
+      return store(state, enqueue(state.elements, element, outcome.delayMs, now))
+  }
+}
+
+const handlers: ReplicatedService.Handlers<Rpcs, State, string> = {
+  Add: add,
+  *Offer(...asked) {
+    const [next, , filled] = yield* add(...asked)
+    return [next, undefined, filled]
+  },
+  Claim: take,
+  Take: take,
+  *Renew(state, { leaseMs, tickets }, call) {
+    const now = yield* nowOf(call)
+    const renewed = tickets.flatMap((ticket) => {
+      const element = heldWith(state.elements, ticket)
+      return element === undefined ? [] : [lease(element, ticket, leaseMs, now)]
+    })
+    return [{ ...state, elements: Table.setMany(state.elements, renewed) }, undefined]
+  },
+  *Settle(state, { outcome, ticket }, call) {
+    const element = heldWith(state.elements, ticket)
+    return element === undefined ? [state, undefined] : yield* settle(state, element, outcome, yield* nowOf(call))
+  },
+  *Fail(state, { outcome, reason, ticket }, call) {
+    const element = heldWith(state.elements, ticket)
+    if (element === undefined) return [state, undefined]
+    return yield* settle(state, { ...element, lastError: reason }, outcome, yield* nowOf(call))
+  },
+  *Sweep(state, { ageMs, ended }, call) {
+    const latestMs = dateMsOf(yield* nowOf(call)) - ageMs
+    const old = sweep(Table.range(state.elements, { index: "ended", prefix: [ended], lte: [ended, latestMs] }))
+    return [{ ...state, elements: without(state.elements, old) }, old.length]
+  },
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Queues as a replicated service.
 
 /** The service behind `PersistedQueueStore`. */
 export const Queues = ReplicatedService.make("EffectQueues", {

@@ -8,17 +8,69 @@ import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Table from "../../../model/Table.ts"
 import { ReadOnly, type ReplicatedService } from "../../../replicated/mod.ts"
-import { pageOfNames } from "../counting.ts"
-import { Embedded } from "../Embedded.ts"
-import { find, keyOf, sweptRows, without } from "../rows.ts"
-import { Millis } from "../time.ts"
-import { pageOf } from "./answers.ts"
-import { abort, clear, startOver } from "./endings.ts"
+import { Embedded, find, keyOf, Millis, pageOfNames, secondsOf, sweptRows, without } from "../rows.ts"
 import { ageMsOf, type Execution, keyOfStep, type State, statusOf, withoutSetbacks } from "./Execution.ts"
-import { ExecutionNotFound, Status, WrongExecutionState } from "./operators.ts"
+import { ExecutionNotFound, Status, type Tally, WrongExecutionState } from "./operators.ts"
 import { Page } from "./procedures.ts"
-import { inState, tallyOf, workflowsOf } from "./tallies.ts"
-import { andThen, answering, type Moved, resume, store } from "./transitions.ts"
+import { abort, andThen, answering, clear, type Moved, pageOf, resume, startOver, store } from "./transitions.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Counts executions by workflow and state, for operators and for metrics. Each count costs O(log n).
+
+/** The workflows that have executions, after a given one. */
+const workflowsOf = ({ executions }: State, after?: string): Iterable<string> =>
+  Iterable.unfold(after, (last) =>
+    Option.map(
+      // In a key, the length of an id follows the workflow, and a colon comes after all digits.
+      Table.first(executions, { gt: last === undefined ? undefined : `${keyOf(last)}:` }),
+      ({ workflow }) => [workflow, workflow],
+    ))
+
+/** The executions of a workflow that are in a state, and have been since `latestMs` if that is given. */
+const inState = (workflow: string, state: Status, latestMs?: number) =>
+  ({
+    index: "status",
+    prefix: [state, workflow],
+    lte: latestMs === undefined ? undefined : [state, workflow, latestMs] as const,
+  }) as const
+
+const tallyOf = (
+  { executions }: State,
+  workflow: string,
+  state: Status,
+  nowMs: number,
+  latestMs?: number,
+): Tally => {
+  const range = inState(workflow, state, latestMs)
+  const oldest = Option.getOrUndefined(Table.first(executions, range))
+  return { workflow, state, count: Table.count(executions, range), ageMs: oldest ? ageMsOf(oldest, nowMs) : null }
+}
+
+/** One series for each workflow and each of these states. */
+const gaugeOf = (
+  description: string,
+  states: ReadonlyArray<Status>,
+  measure: (tally: Tally) => number,
+): ReplicatedService.Gauge<State> => ({
+  description,
+  read: (all, { nowMs }) =>
+    Iterable.flatMap(
+      workflowsOf(all),
+      (workflow) => states.map((state) => [{ workflow, state }, measure(tallyOf(all, workflow, state, nowMs))]),
+    ),
+})
+
+export const gauges: ReplicatedService.Gauges<State> = {
+  synod_workflow_executions: gaugeOf("executions of a workflow in a state", Status.literals, ({ count }) => count),
+  synod_workflow_oldest_seconds: gaugeOf(
+    "how long the oldest execution has waited for a runner, or 0",
+    ["ready", "retrying"],
+    ({ ageMs }) => secondsOf(ageMs),
+  ),
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The procedures with which operators see and mend executions.
 
 const named = { workflow: Schema.String, id: Schema.String }
 
@@ -31,7 +83,7 @@ const Summary = Schema.Struct({
   lastError: Schema.NullOr(Schema.String),
 })
 
-const Tally = Schema.Struct({
+const AdminTally = Schema.Struct({
   workflow: Schema.String,
   state: Status,
   count: Schema.Natural,
@@ -50,7 +102,7 @@ export const Procedures = RpcGroup.make(
       olderThanMs: Schema.optionalKey(Millis),
       after: Schema.optionalKey(Schema.String),
     },
-    success: Schema.Struct({ tallies: Schema.Array(Tally), next: Schema.NullOr(Schema.String) }),
+    success: Schema.Struct({ tallies: Schema.Array(AdminTally), next: Schema.NullOr(Schema.String) }),
   }).annotate(ReadOnly, true),
   // Within a state and a workflow, the oldest come first.
   Rpc.make("List", {

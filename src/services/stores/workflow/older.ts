@@ -9,12 +9,10 @@ import * as RpcGroup from "effect/rpc/RpcGroup"
 import * as Table from "../../../model/Table.ts"
 import { ReadOnly, type ReplicatedService } from "../../../replicated/mod.ts"
 import { freshId } from "../../Leases.ts"
-import { find, fitting, keyOf, without } from "../rows.ts"
-import { Millis } from "../time.ts"
-import { resultOf } from "./answers.ts"
+import { find, fitting, keyOf, Millis, without } from "../rows.ts"
 import { type Execution, Interruption, keyOfStep, type Running, signal, type State, Step } from "./Execution.ts"
 import { RunLost } from "./procedures.ts"
-import { announceEnd, answering, complete, enqueue, hasReady, start, store } from "./transitions.ts"
+import { announceEnd, answering, complete, enqueue, hasReady, resultOf, start, store } from "./transitions.ts"
 
 const [key, ticket, name, json] = [Schema.String, Schema.String, Schema.String, Schema.String]
 

@@ -7,8 +7,7 @@ import { Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
 import { ReadOnly } from "../../../replicated/mod.ts"
-import { Embedded } from "../Embedded.ts"
-import { Millis } from "../time.ts"
+import { Embedded, Millis } from "../rows.ts"
 import { Interruption, Step, Trace } from "./Execution.ts"
 
 /** The ticket of a run is void: another runner has the execution, or an operator has ended it. */

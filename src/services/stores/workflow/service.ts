@@ -6,30 +6,43 @@
  */
 import { Clock, Effect, Option, Record, Schema } from "effect"
 import * as Table from "../../../model/Table.ts"
-import { NonTransactional } from "../../../replicated/machine/NonTransactional.ts"
+import { NonTransactional } from "../../../replicated/machine/annotations.ts"
 import { ReplicatedService } from "../../../replicated/mod.ts"
 import { freshId } from "../../Leases.ts"
-import { fromReserve, letIn, whileReserveIsAmple } from "../letIn.ts"
-import { find, fitting, keyOf } from "../rows.ts"
+import { find, fitting, fromReserve, keyOf, letIn, whileReserveIsAmple } from "../rows.ts"
 import * as Admin from "./admin.ts"
-import { assignedLength, assignmentOf, newsOf, pageOf, resultOf } from "./answers.ts"
-import { clear, end, retryChild, tidy } from "./endings.ts"
+import { gauges } from "./admin.ts"
 import { type Execution, initial, keyOfStep, signal, State, withoutSetbacks } from "./Execution.ts"
-import { countFailure, extended, fence, heldBy, lapse, noteLoss, postpone, take } from "./leases.ts"
 import * as Older from "./older.ts"
 import { Procedures } from "./procedures.ts"
-import { gauges } from "./tallies.ts"
 import {
   andThen,
   answering,
+  assignedLength,
+  assignmentOf,
+  clear,
   complete,
+  countFailure,
+  end,
   enqueue,
+  extended,
+  fence,
   fire,
   hasReady,
+  heldBy,
+  lapse,
   type Moved,
+  newsOf,
+  noteLoss,
+  pageOf,
+  postpone,
+  resultOf,
   resume,
+  retryChild,
   start,
   store,
+  take,
+  tidy,
 } from "./transitions.ts"
 
 /** Moves on an execution whose time has come. */

@@ -5,14 +5,190 @@
  * @module
  */
 import { Schema } from "effect"
+import * as JsonText from "../../../model/JsonText.ts"
 import { longLength, LongText, type Source } from "../../../model/Text.ts"
-import type { Contents, Write } from "../../contract.ts"
+import type { Contents, Write } from "../../Storage.ts"
 import { Damage } from "../failures.ts"
 import { type Files, remove, segmentOf, segmentsIn } from "../files.ts"
 import { type Change, Meta } from "../Meta.ts"
-import { Catalog, type LogPlaces, type Place } from "./Catalog.ts"
-import * as Lines from "./lines.ts"
 import { type Extent, segmentBytes, Segments } from "./Segments.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The records in a frame, one to a line: what it is about, a tab, and its value. Both are JSON, which has neither tabs nor line
+// breaks. A record replaces all earlier ones about the same thing.
+
+const Subject = Schema.Union([
+  Schema.Tuple([Schema.Literal("meta")]),
+  Schema.Tuple([Schema.Literals(["cell", "no cell"]), Schema.String]),
+  Schema.Tuple([Schema.Literal("bounds"), Schema.String, Schema.Natural, Schema.Natural]),
+  Schema.Tuple([Schema.Literal("entry"), Schema.String, Schema.Natural]),
+])
+/** What a record is about. The bounds of a log drop the entries outside them. */
+type Subject = typeof Subject.Type
+
+const decodeSubject = Schema.decodeUnknownSync(Subject)
+
+/** A record, with its text. */
+interface Line {
+  readonly subject: Subject
+  readonly text: string
+}
+
+const makeLines = (subject: Subject, value: unknown): Line => {
+  const json: string | undefined = JsonText.stringify(value)
+  if (json === undefined) throw new TypeError(`the value of ${JSON.stringify(subject)} is not JSON`)
+  return { subject, text: `${JSON.stringify(subject)}\t${json}` }
+}
+
+const parseLine = (text: string): Line => ({
+  subject: decodeSubject(JSON.parse(text.slice(0, text.indexOf("\t")))),
+  text,
+})
+
+const valueIn = (text: string): unknown => JSON.parse(text.slice(text.indexOf("\t") + 1))
+
+/** Adds the records of a write. */
+const addLine = (lines: Array<Line>, write: Write): void => {
+  if (write._tag === "SetCell") {
+    const { cell, value } = write
+    return void lines.push(value === undefined ? makeLines(["no cell", cell], null) : makeLines(["cell", cell], value))
+  }
+  lines.push(makeLines(["bounds", write.log, write.firstIndex, write.endIndex], null))
+  for (const { index, value } of write.writes) lines.push(makeLines(["entry", write.log, index], value))
+}
+
+/** The text of a frame. */
+const joinLines = (lines: ReadonlyArray<Line>): string => lines.reduce((all, { text }) => `${all}${text}\n`, "")
+
+/** The texts of the lines in a frame. */
+const splitLines = (text: string): ReadonlyArray<string> => text.split("\n").slice(0, -1)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Knows where the current records of a journal are, and how much of each segment they take.
+
+/** Where a record is. */
+interface Place {
+  frame: Extent
+  line: number
+  /** In UTF-16 units, like all lengths here. */
+  readonly length: number
+  /** False once a later record has replaced it. */
+  isCurrent: boolean
+  /** The text that is read from here. */
+  held: WeakRef<LongText> | undefined
+}
+
+/** The records of a log. While a journal is replayed, entries may come before any bounds. */
+interface LogPlaces {
+  firstIndex: number
+  endIndex: number
+  bounds: Place | undefined
+  readonly entries: Map<number, Place>
+}
+
+/** The records of a segment that are current, or that a text may depend on. */
+interface Usage {
+  readonly places: Set<Place>
+  length: number
+  currentLength: number
+}
+
+/** The places of all current records. */
+class Catalog {
+  meta: Place | undefined
+  readonly cells: Map<string, Place> = new Map()
+  readonly logs: Map<string, LogPlaces> = new Map()
+  /** The length of all records, and of the current ones. */
+  length = 0
+  currentLength = 0
+  private readonly segments = new Map<number, Usage>()
+
+  usageOf(segment: number): Usage {
+    let usage = this.segments.get(segment)
+    if (usage === undefined) this.segments.set(segment, usage = { places: new Set(), length: 0, currentLength: 0 })
+    return usage
+  }
+
+  /** Takes the next record. */
+  add({ subject, text: { length } }: Line, frame: Extent, line: number): void {
+    const place: Place = { frame, line, length, isCurrent: true, held: undefined }
+    this.count(place)
+    switch (subject[0]) {
+      case "entry":
+        return this.set(this.logNamed(subject[1]).entries, subject[2], place)
+      case "bounds":
+        return this.bound(this.logNamed(subject[1]), subject[2], subject[3], place)
+      case "cell":
+        return this.set(this.cells, subject[1], place)
+      case "no cell":
+        // Segments go in order, so the cell's older records never outlast this one.
+        this.outdate(place)
+        return this.set(this.cells, subject[1], undefined)
+      case "meta":
+        this.outdate(this.meta)
+        this.meta = place
+    }
+  }
+
+  /** Forgets a segment, whose current records have become the first lines of this frame. */
+  move(segment: number, places: ReadonlyArray<Place>, frame: Extent): void {
+    const { currentLength, length } = this.usageOf(segment)
+    this.length -= length
+    this.currentLength -= currentLength
+    this.segments.delete(segment)
+    places.forEach((place, line) => this.count(Object.assign(place, { frame, line })))
+  }
+
+  private logNamed(name: string): LogPlaces {
+    let log = this.logs.get(name)
+    if (log === undefined) {
+      this.logs.set(name, log = { firstIndex: 0, endIndex: Infinity, bounds: undefined, entries: new Map() })
+    }
+    return log
+  }
+
+  private bound(log: LogPlaces, firstIndex: number, endIndex: number, place: Place): void {
+    this.dropEntries(log, log.firstIndex, firstIndex)
+    this.dropEntries(log, endIndex, log.endIndex)
+    this.outdate(log.bounds)
+    log.firstIndex = firstIndex
+    log.endIndex = endIndex
+    log.bounds = place
+  }
+
+  private dropEntries({ entries }: LogPlaces, from: number, to: number): void {
+    if (to - from <= entries.size) {
+      for (let index = from; index < to; index++) this.set(entries, index, undefined)
+    } else for (const index of entries.keys()) if (index >= from && index < to) this.set(entries, index, undefined)
+  }
+
+  private set<K>(places: Map<K, Place>, key: K, place: Place | undefined): void {
+    this.outdate(places.get(key))
+    if (place === undefined) places.delete(key)
+    else places.set(key, place)
+  }
+
+  private count(place: Place): void {
+    const usage = this.usageOf(place.frame.segment)
+    usage.places.add(place)
+    usage.length += place.length
+    usage.currentLength += place.length
+    this.length += place.length
+    this.currentLength += place.length
+  }
+
+  private outdate(place: Place | undefined): void {
+    if (place === undefined) return
+    const usage = this.usageOf(place.frame.segment)
+    place.isCurrent = false
+    if (place.held === undefined) usage.places.delete(place)
+    usage.currentLength -= place.length
+    this.currentLength -= place.length
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The cells and logs of a node, in a journal.
 
 /** Runs a read that takes place long after a load, and handles its failure. */
 export type Guard = (read: Source) => string
@@ -46,7 +222,7 @@ export class Records {
   static replay(files: Files): Records {
     const records = new Records(new Segments(files, 0))
     records.segments.replay((text, frame) =>
-      Lines.split(text).forEach((line, at) => records.catalog.add(Lines.parse(line), frame, at))
+      splitLines(text).forEach((line, at) => records.catalog.add(parseLine(line), frame, at))
     )
     return records
   }
@@ -72,11 +248,11 @@ export class Records {
   sync(writes: ReadonlyArray<Write>, change?: Change): void {
     const { catalog, isTimeToClean, segments, segments: { oldest } } = this
     const moved = isTimeToClean ? this.vacate(oldest) : none
-    const lines = moved.map((place) => Lines.parse(this.textAt(place)))
-    for (const write of writes) Lines.add(lines, write)
+    const lines = moved.map((place) => parseLine(this.textAt(place)))
+    for (const write of writes) addLine(lines, write)
     const meta = change && { ...this.meta, ...change }
-    if (meta !== undefined) lines.push(Lines.make(["meta"], meta))
-    const frame = segments.append(Lines.join(lines), isTimeToClean ? oldest + 1 : oldest)
+    if (meta !== undefined) lines.push(makeLines(["meta"], meta))
+    const frame = segments.append(joinLines(lines), isTimeToClean ? oldest + 1 : oldest)
     if (isTimeToClean) catalog.move(oldest, moved, frame)
     lines.forEach((line, at) => at >= moved.length && catalog.add(line, frame, at))
     if (meta !== undefined) this.known = meta
@@ -152,11 +328,11 @@ export class Records {
   }
 
   private valueAt(place: Place): unknown {
-    return Lines.valueIn(this.textAt(place))
+    return valueIn(this.textAt(place))
   }
 
   private textAt({ frame, line }: Place): string {
-    if (this.cached?.frame !== frame) this.cached = { frame, lines: Lines.split(this.segments.textAt(frame)) }
+    if (this.cached?.frame !== frame) this.cached = { frame, lines: splitLines(this.segments.textAt(frame)) }
     const text = this.cached.lines[line]
     if (text === undefined) throw new Damage("a frame of the journal has changed")
     return text

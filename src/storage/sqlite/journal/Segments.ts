@@ -19,9 +19,83 @@ import {
   renameSync,
 } from "node:fs"
 import { basename } from "node:path"
+import { crc32 } from "node:zlib"
 import { Damage } from "../failures.ts"
 import { type Files, ownerOnly, remove, segmentOf, segmentsIn, withFile, writeWhole } from "../files.ts"
-import * as Frames from "./frames.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A frame holds what one sync has written: a header, and a text in UTF-8.
+//
+// A segment may be a file that was used before, so other bytes can follow its last frame. They never pass for one: a checksum
+// depends on the number of its segment, and each frame names the checksum of the one before it.
+
+/** What a frame says about itself. */
+interface Header {
+  /** How many syncs there were, including this one. */
+  readonly syncs: number
+  /** The checksum of the frame before it. */
+  readonly previous: number
+  /** The first segment that is still needed. */
+  readonly oldest: number
+}
+
+/** An intact frame. */
+interface Frame extends Header {
+  readonly checksum: number
+  /** All of it, with the header. */
+  readonly bytes: Buffer
+}
+
+/** Where each field begins. Numbers are little-endian. */
+const at = { checksum: 0, length: 4, previous: 8, oldest: 12, syncs: 16, text: 24 } as const
+
+/** Most frames fit in here, and need no memory of their own. */
+const scratch = Buffer.alloc(2 ** 21)
+
+const checksumOf = (bytes: Buffer, segment: number): number => crc32(bytes.subarray(at.length), segment)
+
+/** Makes a frame for a segment. Its bytes are valid until the next call. */
+export const encodeFrame = (segment: number, { oldest, previous, syncs }: Header, text: string): Frame => {
+  const room = at.text + 3 * text.length <= scratch.length ? scratch : Buffer.alloc(at.text + Buffer.byteLength(text))
+  const bytes = room.subarray(0, at.text + room.write(text, at.text))
+  bytes.writeUInt32LE(bytes.length, at.length)
+  bytes.writeUInt32LE(previous, at.previous)
+  bytes.writeUInt32LE(oldest, at.oldest)
+  bytes.writeDoubleLE(syncs, at.syncs)
+  const checksum = checksumOf(bytes, segment)
+  bytes.writeUInt32LE(checksum, at.checksum)
+  return { syncs, previous, oldest, checksum, bytes }
+}
+
+/** The frame with which these bytes of a segment begin, if any. */
+const decodeFrame = (segment: number, rest: Buffer): Frame | undefined => {
+  if (rest.length < at.text) return undefined
+  const [length, checksum] = [rest.readUInt32LE(at.length), rest.readUInt32LE(at.checksum)]
+  const bytes = rest.subarray(0, length)
+  if (length < at.text || length > rest.length || checksum !== checksumOf(bytes, segment)) return undefined
+  const [previous, oldest] = [bytes.readUInt32LE(at.previous), bytes.readUInt32LE(at.oldest)]
+  return { syncs: bytes.readDoubleLE(at.syncs), previous, oldest, checksum, bytes }
+}
+
+export const textOf = ({ bytes }: Frame): string => bytes.toString("utf8", at.text)
+
+/** Whether a frame was written right after another. */
+const follows = (frame: Frame, last: Pick<Frame, "checksum" | "syncs">): boolean =>
+  frame.syncs === last.syncs + 1 && frame.previous === last.checksum
+
+/** The frames of a segment, up to the first that is missing or torn. */
+export const allIn = (segment: number, bytes: Buffer): ReadonlyArray<Frame> => {
+  const frames: Array<Frame> = []
+  for (let rest = bytes;;) {
+    const [frame, last] = [decodeFrame(segment, rest), frames.at(-1)]
+    if (frame === undefined || (last !== undefined && !follows(frame, last))) return frames
+    frames.push(frame)
+    rest = rest.subarray(frame.bytes.length)
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The files of a journal: a sequence of frames, cut into numbered segments.
 
 /** A segment ends with the frame that makes it this long. */
 export const segmentBytes = 4 * 2 ** 20
@@ -53,7 +127,7 @@ interface Open {
 export class Segments {
   /** The first segment that is needed. */
   oldest = 1
-  private last: Pick<Frames.Frame, "checksum" | "syncs">
+  private last: Pick<Frame, "checksum" | "syncs">
   private tail: Extent = { segment: 1, offset: 0, length: 0 }
   private writer: Open | undefined
   private reader: Open | undefined
@@ -106,7 +180,7 @@ export class Segments {
     const { last, tail } = this
     const isFull = tail.offset + tail.length >= segmentBytes
     const segment = isFull ? tail.segment + 1 : tail.segment
-    const { bytes, checksum, syncs } = Frames.encode(segment, {
+    const { bytes, checksum, syncs } = encodeFrame(segment, {
       syncs: last.syncs + 1,
       previous: last.checksum,
       oldest,
@@ -128,7 +202,7 @@ export class Segments {
 
   /** Reads and checks a frame. */
   textAt(extent: Extent): string {
-    return Frames.textOf(this.frameAt(extent))
+    return textOf(this.frameAt(extent))
   }
 
   close(): void {
@@ -143,25 +217,25 @@ export class Segments {
   private replaySegment(segment: number, visit: (text: string, extent: Extent) => void): void {
     const frames = this.framesIn(segment)
     if (frames[0] === undefined) throw this.damage(segment, "is damaged at its start")
-    if (segment > this.oldest && !Frames.follows(frames[0], this.last)) {
+    if (segment > this.oldest && !follows(frames[0], this.last)) {
       throw this.damage(segment - 1, `is damaged after sync ${this.syncs}, or is from an older copy`)
     }
     let offset = 0
     for (const frame of frames) {
       this.last = { checksum: frame.checksum, syncs: frame.syncs }
-      visit(Frames.textOf(frame), this.tail = { segment, offset, length: frame.bytes.length })
+      visit(textOf(frame), this.tail = { segment, offset, length: frame.bytes.length })
       offset += frame.bytes.length
     }
   }
 
-  private framesIn(segment: number): ReadonlyArray<Frames.Frame> {
-    return Frames.allIn(segment, readFileSync(segmentOf(this.files, segment)))
+  private framesIn(segment: number): ReadonlyArray<Frame> {
+    return allIn(segment, readFileSync(segmentOf(this.files, segment)))
   }
 
-  private frameAt({ length, offset, segment }: Extent): Frames.Frame {
+  private frameAt({ length, offset, segment }: Extent): Frame {
     if (this.reader?.segment !== segment) this.reader = this.open(segment, constants.O_RDONLY, this.reader)
     const bytes = Buffer.allocUnsafe(length)
-    const frame = Frames.decode(segment, bytes.subarray(0, readSync(this.reader.file, bytes, 0, length, offset)))
+    const frame = decodeFrame(segment, bytes.subarray(0, readSync(this.reader.file, bytes, 0, length, offset)))
     if (frame === undefined) throw this.damage(segment, `is damaged at byte ${offset}`)
     return frame
   }

@@ -3,23 +3,304 @@
  *
  * @module
  */
-import { Effect, Schedule, type Scope, Stream } from "effect"
+import { Data, Deferred, Effect, Exit, Option, Predicate, Random, Schedule, type Scope, Stream } from "effect"
 import { messageOf } from "../../../internal/messageOf.ts"
+import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
+import { Timers } from "../../../internal/time/Timers.ts"
+import { Recorder } from "../../../model/Trace.ts"
+import type { CallError } from "../../../replicated/client/errors.ts"
 import { make, ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import type { ReplicatedClientService } from "../../../replicated/client/ReplicatedClientService.ts"
+import * as Transaction from "../../../replicated/client/transactions/Transaction.ts"
 import type { Transport } from "../../../replicated/client/Transport.ts"
-import { Bank } from "../../bank/Bank.ts"
+import type { TypedClient } from "../../../replicated/client/TypedClient.ts"
+import { type Balances, Bank, type Procedures } from "../../bank/Bank.ts"
+import { BankHistory, type Models } from "../../checking/mod.ts"
 import { clientPortOf } from "../../cluster/Site.ts"
-import type { Dice } from "../../faults/Dice.ts"
+import { Dice } from "../../faults/Dice.ts"
 import type { Deployment } from "../node/Deployment.ts"
-import { forwarding } from "../node/forwarding.ts"
-import { scattering } from "../node/scattering.ts"
+import { forwarding, scattering } from "../node/transports.ts"
+import { mayBeDone } from "../services/Workload.ts"
 import type { Stage } from "../Subject.ts"
-import { allOf, drawAudit, drawDuel, drawPlain, drawTransfer, type Errand } from "./errands.ts"
-import type { Ledger } from "./Ledger.ts"
-import { Line } from "./Line.ts"
-import { type Both, both, cities, type City, type Mix, otherThan } from "./Mix.ts"
-import { Teller } from "./Teller.ts"
+import {
+  allOf,
+  cityOf,
+  drawAudit,
+  drawDuel,
+  drawPlain,
+  drawTransfer,
+  type Errand,
+  inCoins,
+  type Input,
+  type Ledger,
+  type Operation,
+  type Outcome,
+  total,
+} from "./Ledger.ts"
+import { type BankStage, type Both, both, cities, type City, type Mix, otherThan } from "./Mix.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A client of both banks. It writes into the ledger what it asks, and what it hears.
+
+/** The error with which a transaction gives up by itself: a withdrawal was refused, or an audit found another total. */
+class Objection extends Data.TaggedError("Objection") {}
+
+/** How a transaction runs. */
+interface Manner extends Transaction.Options {
+  /** Runs between two steps. */
+  readonly pause: Effect.Effect<void>
+}
+
+const balancesIn = ({ calls }: Operation): Balances =>
+  Object.fromEntries(calls.flatMap(({ output }) => typeof output === "object" && output ? Object.entries(output) : []))
+
+const outcomeOf = (exit: Exit.Exit<unknown, { readonly _tag: string }>, { mayCommit }: Operation): Outcome => {
+  if (Exit.isSuccess(exit)) return "committed"
+  const error = Option.getOrUndefined(Exit.findErrorOption(exit))
+  if (error instanceof Objection) return "rolled back"
+  return mayCommit && (error === undefined || mayBeDone(error)) ? "unknown" : "failed"
+}
+
+/** Makes one operation at a time. */
+class Teller {
+  readonly #name: string
+  readonly #banks: Both<TypedClient<Procedures>>
+  readonly #ledger: Ledger
+  readonly #stage: BankStage
+
+  constructor(name: string, banks: Both<TypedClient<Procedures>>, ledger: Ledger, stage: BankStage) {
+    this.#name = name
+    this.#banks = banks
+    this.#ledger = ledger
+    this.#stage = stage
+  }
+
+  /** Makes a call outside any transaction. */
+  plain(input: Input): Effect.Effect<Operation, CallError> {
+    return Effect.suspend(() => {
+      const operation = this.#ledger.begin(this.#name)
+      operation.mayCommit = true
+      return Effect.as(this.#call(input, operation), operation).pipe(Effect.onExit((exit) =>
+        Effect.sync(() => {
+          if (Exit.isFailure(exit)) operation.calls.push({ input })
+          this.#ledger.end(operation, outcomeOf(exit, operation))
+        })
+      ))
+    })
+  }
+
+  /** Runs an errand as a transaction. Succeeds if that commits, or gives up by itself. */
+  transact(
+    errand: Errand,
+    { pause, ...options }: Manner,
+  ): Effect.Effect<void, CallError | Transaction.TransactionError> {
+    return Effect.suspend(() => {
+      const attempts: Array<Operation> = []
+      const attempt = Effect.suspend(() => {
+        const [earlier, operation] = [attempts.at(-1), this.#ledger.begin(this.#name)]
+        if (earlier !== undefined) this.#ledger.end(earlier, "failed")
+        attempts.push(operation)
+        return this.#attempt(errand, operation, pause)
+      })
+      return Transaction.run(attempt, options).pipe(
+        Effect.onExit((exit) => Effect.sync(() => this.#conclude(errand, attempts, exit))),
+        Effect.catchTag("Objection", () => Effect.void),
+      )
+    })
+  }
+
+  readonly #attempt = Effect.fnUntraced(
+    { self: this },
+    function* ({ isAudit, steps }: Errand, operation: Operation, pause: Effect.Effect<void>) {
+      const call = (input: Input) =>
+        Effect.filterOrFail(this.#call(input, operation), (output) => output !== false, () => new Objection())
+      for (const [at, step] of steps.entries()) {
+        if (at > 0) yield* pause
+        yield* Effect.forEach(step, call, { concurrency: "unbounded", discard: true })
+      }
+      const reads = [{ seenBy: operation.memo, balances: inCoins(balancesIn(operation)) }]
+      if (isAudit && BankHistory.violations({ total, reads }).length > 0) return yield* new Objection()
+      operation.mayCommit = true
+    },
+  )
+
+  #conclude({ isAudit }: Errand, attempts: ReadonlyArray<Operation>, exit: Exit.Exit<void, { readonly _tag: string }>) {
+    const { reached } = this.#stage.situations
+    const last = attempts.at(-1)
+    if (last === undefined) return
+    const outcome = outcomeOf(exit, last)
+    this.#ledger.end(last, outcome)
+    if (
+      Option.exists(
+        Exit.findErrorOption(exit),
+        (error) => Predicate.hasProperty(error, "reason") && error.reason === "TooLong",
+      )
+    ) {
+      reached("a client that stalled until its transaction timed out")
+    }
+    if (outcome === "failed" || outcome === "unknown") return
+    if (isAudit) {
+      this.#ledger.audited(last.memo, balancesIn(last))
+      return reached("an audit of all accounts")
+    }
+    if (outcome === "rolled back") return reached("a withdrawal that was refused")
+    const isSpread = new Set(last.calls.map(({ input }) => cityOf(input))).size > 1
+    reached(isSpread ? "a commit over two clusters" : "a commit within one cluster")
+    if (attempts.length > 1) reached("a commit at a later attempt")
+  }
+
+  #call(input: Input, { calls, memo }: Operation): Effect.Effect<Models.BankOutput, CallError> {
+    return Effect.tap(this.#send(input, memo), (output) => Effect.sync(() => calls.push({ input, output })))
+  }
+
+  #send(input: Input, memo: string): Effect.Effect<Models.BankOutput, CallError> {
+    const bank = this.#banks[cityOf(input)]
+    switch (input._tag) {
+      case "Deposit":
+        return Effect.as(bank.Deposit({ ...input, memo }), null)
+      case "Withdraw":
+        return bank.Withdraw({ ...input, memo }).pipe(
+          Effect.as(true),
+          Effect.catchTag("Overdrawn", () => Effect.succeed(false)),
+        )
+      case "Balance":
+        return bank.Balance(input)
+      case "Range":
+        return bank.Range(input)
+    }
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The way to a cluster, from a client or from the nodes of another cluster. The nemesis does not reach such connections,
+// so a line has troubles of its own.
+
+/** Each completes the sentence "The line from a to b …". */
+const troubles = ["is cut", "loses answers", "delays requests", "delays answers"] as const
+type Trouble = typeof troubles[number]
+
+/** Longer than most timeouts of calls and of transactions. */
+const longestMs = 6000
+
+/** How long a client may take to notice that its connection is dead. */
+const noticeMs = 2000
+
+interface World {
+  readonly dice: Dice
+  readonly timers: Timers
+  readonly nowMs: () => number
+}
+
+/** Runs each task after its delay, but never before an earlier one. */
+const inOrder = ({ nowMs, timers }: World): (delayMs: number, task: () => void) => void => {
+  const queue: Array<() => void> = []
+  let lastMs = 0
+  return (delayMs, task) => {
+    lastMs = Math.max(lastMs, nowMs() + delayMs)
+    queue.push(task)
+    timers.after(lastMs - nowMs(), () => queue.shift()?.())
+  }
+}
+
+/** As with TCP, messages arrive in order, and a connection that loses one is dead. */
+export class FaultyTransport {
+  readonly #name: string
+  readonly #latencyMs: number
+  readonly #world: World
+  #trouble: Trouble | undefined
+  /** The longest delay while the trouble is one. */
+  #delayMs = 0
+  #onCall: (() => void) | undefined
+
+  private constructor(name: string, latencyMs: number, world: World) {
+    this.#name = name
+    this.#latencyMs = latencyMs
+    this.#world = world
+  }
+
+  /** Half of all lines have this latency, and the others almost none. So a message can overtake one on another line. */
+  static readonly make: (from: string, to: string, latencyMs: number) => Effect.Effect<FaultyTransport> = Effect
+    .fnUntraced(
+      function* (from, to, latencyMs) {
+        const nowMs = yield* Effect.clockWith((clock) => Effect.succeed(() => monotonicMs(clock)))
+        const world = { dice: new Dice(yield* Random.Random), timers: yield* Timers, nowMs }
+        return new FaultyTransport(`the line from ${from} to ${to}`, world.dice.oneOf(2, latencyMs), world)
+      },
+    )
+
+  /** Has troubles until it is interrupted. Each begins with one of the next few calls, so that it hits every step. */
+  readonly suffer: (everyMs: number) => Effect.Effect<never> = Effect.fnUntraced({ self: this }, function* (everyMs) {
+    const [{ dice }, recorder] = [this.#world, yield* Recorder]
+    const fault = this.#name
+    yield* Effect.addFinalizer(() => Effect.sync(() => this.#onCall = undefined))
+    while (true) {
+      yield* Effect.sleep(dice.below(2 * everyMs))
+      const [trouble, hasBegun] = [dice.oneOf<Trouble>(...troubles), yield* Deferred.make<void>()]
+      let calls = dice.below(4)
+      this.#onCall = () => {
+        if (calls-- > 0) return
+        this.#onCall = undefined
+        this.#trouble = trouble
+        this.#delayMs = dice.spread(300, longestMs)
+        recorder?.({ _tag: "FaultBegan", fault, label: `${fault} ${trouble}`, nodes: [] })
+        Deferred.doneUnsafe(hasBegun, Effect.void)
+      }
+      yield* Effect.ensuring(
+        Effect.andThen(Deferred.await(hasBegun), Effect.sleep(dice.spread(500, longestMs))),
+        Effect.sync(() => {
+          if (this.#trouble !== undefined) recorder?.({ _tag: "FaultEnded", fault })
+          this.#trouble = undefined
+        }),
+      )
+    }
+  }, Effect.scoped)
+
+  /** The same transport, over this line. Nothing leaves a client that `isDead`. */
+  carrying({ address, connect }: Transport, isDead: () => boolean = () => false): Transport {
+    const { dice } = this.#world
+    const delayBy = (trouble: Trouble) => dice.below(this.#trouble === trouble ? this.#delayMs : this.#latencyMs)
+    return {
+      address,
+      connect: ({ lost, opened, responded, silent }) => {
+        const [out, back] = [inOrder(this.#world), inOrder(this.#world)]
+        let [isBroken, isOver] = [false, false]
+        const tell = (delayMs: number, event: () => void) => back(delayMs, () => isOver ? undefined : event())
+        const lose = (delayMs: number, problem: Parameters<typeof lost>[0]) => {
+          if (isBroken) return
+          isBroken = true
+          out(0, () => close())
+          tell(delayMs, () => lost(problem))
+        }
+        const passes = (...fatal: ReadonlyArray<Trouble>): boolean => {
+          const isFatal = isDead() || fatal.some((trouble) => trouble === this.#trouble)
+          if (isFatal) lose(dice.below(noticeMs), "it has fallen silent")
+          return !isBroken
+        }
+        const close = connect({
+          opened: (node, send, cluster) => {
+            const carry: typeof send = (request) => {
+              if (request._tag === "Call") this.#onCall?.()
+              if (passes("is cut")) out(delayBy("delays requests"), () => send(request))
+            }
+            if (passes("is cut")) tell(delayBy("delays answers"), () => opened(node, carry, cluster))
+          },
+          responded: (response) => {
+            if (passes("is cut", "loses answers")) tell(delayBy("delays answers"), () => responded(response))
+          },
+          silent: () => isBroken ? undefined : tell(0, silent),
+          lost: (problem) => lose(0, problem),
+        })
+        return () => {
+          isOver = true
+          lose(0, "it is closed")
+        }
+      },
+    }
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The load of a day: clients that work, stall and die, and those that must get through once faults have ended.
 
 /** What the clients of a day work with. */
 export interface Surroundings {
@@ -29,7 +310,7 @@ export interface Surroundings {
   readonly dice: Dice
   readonly stage: Stage
   /** Gives a line its troubles, until faults end. */
-  readonly expose: (line: Line) => Effect.Effect<void>
+  readonly expose: (line: FaultyTransport) => Effect.Effect<void>
   readonly isCalm: () => boolean
   /** Stands between a teller and each of its clients. */
   readonly client: (own: ReplicatedClientService) => ReplicatedClientService
@@ -53,7 +334,7 @@ export class Customers {
   /** Works until it is interrupted. When its client dies, a new one takes over. */
   readonly customer: (index: number) => Effect.Effect<never> = Effect.fnUntraced({ self: this }, function* (index) {
     const { clusters, expose, mix, stage } = this.#with
-    const lines = yield* Effect.all(both((city) => Line.make(`customer ${index}`, city, mix.latencyMs)))
+    const lines = yield* Effect.all(both((city) => FaultyTransport.make(`customer ${index}`, city, mix.latencyMs)))
     yield* Effect.forEach(cities, (city) => expose(lines[city]))
     const life = Effect.gen({ self: this }, function* () {
       let isDead = false

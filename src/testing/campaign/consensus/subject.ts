@@ -3,15 +3,111 @@
  *
  * @module
  */
+import { Effect, Random } from "effect"
+import type { NodeId } from "../../../model/NodeId.ts"
 import { majority } from "../../../model/Quorum.ts"
 import { nearestSize } from "../../../protocols/Claims.ts"
+import { Consensus } from "../../../protocols/Consensus.ts"
 import type { ConsensusProtocol } from "../../../protocols/consensus/ConsensusProtocol.ts"
-import { followsPaxos } from "../paxos/followsPaxos.ts"
-import * as Paxos from "../paxos/Watch.ts"
-import type { Subject } from "../Subject.ts"
-import type { Tampering } from "../Tampering.ts"
-import { ConsensusClients, situations } from "./ConsensusClients.ts"
-import { ofRoles } from "./ofRoles.ts"
+import { ConsensusHistory } from "../../checking/mod.ts"
+import type { Cluster } from "../../simulation/mod.ts"
+import * as Paxos from "../paxos/Checker.ts"
+import { followsPaxos } from "../paxos/Checker.ts"
+import type { Stage, Subject, Tampering } from "../Subject.ts"
+import type { Judged } from "../Verdict.ts"
+import { type Clients, currentInstances, type Mix, ofRoles } from "./ofRoles.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The clients of a simulated consensus protocol, and everything that they observe.
+
+/** The situations that a campaign of any consensus protocol should reach. */
+const situations = [
+  "a proposal with an unknown outcome",
+  "a proposal that lost to another",
+] as const
+
+/** Clients of a consensus protocol. They record what they propose and learn. */
+class ConsensusClients implements Clients, ConsensusHistory.ConsensusHistory {
+  readonly proposed = new Map<string, Set<string>>()
+  readonly learned: Array<ConsensusHistory.Learned> = []
+  #count = 0
+  readonly #on: Cluster.Cluster<Consensus, unknown>["on"]
+  readonly #mix: Pick<Mix, "instances" | "thinkMs" | "turnMs">
+  readonly #stage: Stage
+  /** A liar may propose any value, so validity cannot be judged. */
+  readonly #hasLiars: boolean
+
+  constructor(
+    { on }: Cluster.Cluster<Consensus, unknown>,
+    mix: Pick<Mix, "instances" | "thinkMs" | "turnMs">,
+    stage: Stage,
+    hasLiars = false,
+  ) {
+    this.#hasLiars = hasLiars
+    this.#on = on
+    this.#mix = mix
+    this.#stage = stage
+  }
+
+  /** Proposes for all current instances at a node until it has learned their values. */
+  insist(node: NodeId): Effect.Effect<void> {
+    return Effect.flatMap(currentInstances(this.#mix), (instances) => this.#settle(node, instances))
+  }
+
+  /** Proposes for all instances of the day at a node until it has learned their values. */
+  insistOnAll(node: NodeId): Effect.Effect<void> {
+    return Effect.suspend(() => this.#settle(node, [...this.proposed.keys()]))
+  }
+
+  /** Proposes at a node from time to time, for a random current instance, over all the node's lives. */
+  client(node: NodeId): Effect.Effect<never> {
+    const think = Effect.flatMap(Random.nextBetween(0, 2 * this.#mix.thinkMs), Effect.sleep)
+    const instance = Effect.flatMap(currentInstances(this.#mix), (instances) => Effect.orDie(Random.choice(instances)))
+    const proposal = Effect.flatMap(instance, (instance) => this.#propose(node, instance))
+    return Effect.forever(Effect.andThen(think, Effect.forkChild(proposal)))
+  }
+
+  verdict(): ReadonlyArray<string> {
+    return ConsensusHistory.violations(this)
+  }
+
+  judged(): Judged {
+    const what = this.#hasLiars ? "agreement on an instance" : "agreement and validity of an instance"
+    return { [what]: new Set(this.learned.map(({ instance }) => instance)).size }
+  }
+
+  /** Proposes a new value. Returns whether the node has learned the chosen value. */
+  #propose(node: NodeId, instance: string): Effect.Effect<boolean> {
+    return Effect.suspend(() => {
+      const value = `${node}${this.#count++}`
+      this.proposed.set(instance, (this.proposed.get(instance) ?? new Set()).add(value))
+      const proposal = this.#on(node)(Effect.flatMap(Consensus, ({ propose }) => propose(instance, value)))
+      return Effect.match(proposal, {
+        onSuccess: (chosen) => {
+          if (chosen !== value) this.#stage.situations.reached("a proposal that lost to another")
+          if (this.#hasLiars) this.proposed.get(instance)?.add(String(chosen))
+          return this.learned.push({ learner: node, instance, value: String(chosen) }) > 0
+        },
+        onFailure: () => {
+          this.#stage.situations.reached("a proposal with an unknown outcome")
+          return false
+        },
+      })
+    })
+  }
+
+  #settle(node: NodeId, instances: ReadonlyArray<string>): Effect.Effect<void> {
+    const settle = (instance: string): Effect.Effect<void> =>
+      Effect.flatMap(
+        this.#propose(node, instance),
+        (isDone) => isDone ? Effect.void : Effect.andThen(Effect.sleep(1), settle(instance)),
+      )
+    return Effect.forEach(instances, settle, { concurrency: "unbounded", discard: true })
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Any protocol for consensus as the subject of a campaign.
 
 /**
  * A protocol for consensus as a subject. It is judged by what its clients learn. If its roles follow Paxos, their
@@ -26,7 +122,7 @@ export const ofConsensus = (protocol: ConsensusProtocol, tampering?: Tampering):
     clients: (cluster, mix, stage, liars) => new ConsensusClients(cluster, mix, stage, liars.length > 0),
     checks: ({ canLoseDisks, nodes, quorums }, stage, liars) =>
       isPaxos && liars.length === 0 && !canLoseDisks && followsPaxos(protocol, nodes, quorums)
-        ? { watchers: [new Paxos.Watch(stage, quorums.phase2)], judged: { "the roles' messages and disks": 1 } }
+        ? { watchers: [new Paxos.PaxosChecker(stage, quorums.phase2)], judged: { "the roles' messages and disks": 1 } }
         : { watchers: [], judged: { "the roles' messages and disks": 0 } },
   }, tampering)
 }

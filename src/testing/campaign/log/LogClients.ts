@@ -3,10 +3,11 @@
  *
  * @module
  */
+import crc32 from "crc-32"
 import { Effect, Option, Queue, Random, type Schema, Stream } from "effect"
-import type { LogHistory } from "../../checking/mod.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import * as Slot from "../../../model/Slot.ts"
+import { maxWait } from "../../../protocols/log/transfer.ts"
 import {
   type Compacted,
   type DecidedSlot,
@@ -14,11 +15,67 @@ import {
   ReplicatedLog,
   type ReplicatedLogService,
 } from "../../../protocols/ReplicatedLog.ts"
+import type { LogHistory } from "../../checking/mod.ts"
 import type { Cluster } from "../../simulation/mod.ts"
-import { between, oneOf } from "../chance.ts"
-import { awaitBusy, type Rhythm } from "../quiet.ts"
+import { awaitBusy, between, oneOf, type Rhythm } from "../chance.ts"
 import type { Stage } from "../Subject.ts"
-import * as Applied from "./Applied.ts"
+import { boundMs, electionTimeoutMs } from "./Mix.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The state that a reader of a simulated log computes, and its snapshots.
+
+/** The number of commands, and a digest of them. */
+interface Applied {
+  readonly count: number
+  readonly digest: number
+}
+
+/** How readers make snapshots. */
+export interface Snapshots {
+  /** The number of slots between two snapshots of a node. */
+  readonly compactEvery: number
+  /** The length of one part of a snapshot, in characters. */
+  readonly partLength: number
+}
+
+/** The state before the first command. */
+export const nothingApplied: Applied = { count: 0, digest: 0 }
+
+/** The state after one more command. */
+export const appliedAfter = ({ count, digest }: Applied, { command, index, slot }: LogHistory.Placed): Applied => ({
+  count: count + 1,
+  digest: crc32.str(`${slot}.${index} ${command}`, digest),
+})
+
+/** The length of a snapshot grows with the log, up to about this many characters. */
+const maxLength = 3900
+
+/** The parts of a snapshot. */
+export const toParts = ({ count, digest }: Applied, { partLength }: Snapshots): ReadonlyArray<string> => {
+  // No two snapshots have a part in common, so a mixture of them has a wrong checksum.
+  const filling = "".padEnd(Math.min(20 * count, maxLength), `${digest} `)
+  const image = JSON.stringify({ count, digest, filling })
+  const length = Math.ceil(image.length / partLength)
+  return Array.from({ length }, (_, part) => image.slice(part * partLength, (part + 1) * partLength))
+}
+
+/** The state in a snapshot. */
+export const fromParts = (parts: ReadonlyArray<string>): Applied => JSON.parse(parts.join(""))
+
+/** About how long a slot is, for a log that asks for snapshots by length. */
+const slotLength = 1200
+
+/** Whether to make a snapshot of the slots below `end`. Where nodes may lie, all must choose the same slots. */
+export const isDue = (
+  { byzantine }: ReplicatedLogService,
+  { compactEvery }: Snapshots,
+  last: number,
+  end: Slot.Slot,
+): boolean =>
+  byzantine === undefined ? end - last >= compactEvery : byzantine.isSnapshotDue(end, compactEvery * slotLength)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The clients and readers of a simulated log, and everything that they observe.
 
 /** The situations that a campaign of any replicated log should reach. */
 export const situations = [
@@ -30,7 +87,7 @@ export const situations = [
 ] as const
 
 /** How the clients and readers behave. */
-export interface Habits extends Applied.Snapshots {
+export interface Habits extends Snapshots {
   /** The average time between two requests of a client, in milliseconds. */
   readonly thinkMs: number
   readonly rhythm: Rhythm
@@ -182,7 +239,7 @@ export class LogClients implements LogHistory.LogHistory {
     return Effect.gen({ self: this }, function* () {
       const snapshot = Option.getOrUndefined(yield* log.snapshot)
       const end = snapshot?.end ?? Slot.Slot.make(0)
-      const received = snapshot === undefined ? [] : this.#restore(node, Applied.fromParts(snapshot.parts))
+      const received = snapshot === undefined ? [] : this.#restore(node, fromParts(snapshot.parts))
       const reading = { reader: `reader ${this.readings.length} at ${node}`, told: received }
       this.readings.push(reading)
       this.#latest.set(node, reading)
@@ -197,11 +254,11 @@ export class LogClients implements LogHistory.LogHistory {
           this.#receive(received, { slot, index, command: String(command) })
         }
         this.#compacting.delete(node)
-        if (!Applied.isDue(log, this.#habits, compacted, end)) return Effect.void
+        if (!isDue(log, this.#habits, compacted, end)) return Effect.void
         this.#compacting.add(node)
         compacted = end
         const count = received.length
-        return log.compact({ end, parts: Applied.toParts({ count, digest: this.#digest(count) }, this.#habits) })
+        return log.compact({ end, parts: toParts({ count, digest: this.#digest(count) }, this.#habits) })
       }
       const all = Stream.runForEach(follows ? followed(log, end) : log.decidedSlots(end), takeSlot)
       const again = ({ first }: Compacted) => {
@@ -216,12 +273,12 @@ export class LogClients implements LogHistory.LogHistory {
     const count = received.length
     received.push(placed)
     if (received.length <= this.#log.length) return
-    const { digest } = Applied.after({ count, digest: this.#digest(count) }, placed)
+    const { digest } = appliedAfter({ count, digest: this.#digest(count) }, placed)
     this.#log.push({ last: placed, digest })
   }
 
   /** The commands that the reader behind this snapshot had received. */
-  #restore(node: NodeId, { count, digest }: Applied.Applied): Array<LogHistory.Placed> {
+  #restore(node: NodeId, { count, digest }: Applied): Array<LogHistory.Placed> {
     this.#stage.situations.reached("a reader that restarted from a snapshot")
     if (count > this.#log.length || digest !== this.#digest(count)) {
       this.#stage.violated(`the snapshot of ${node} does not match the ${count} commands that it stands for`)
@@ -233,3 +290,37 @@ export class LogClients implements LogHistory.LogHistory {
     return count === 0 ? 0 : this.#log[count - 1]?.digest ?? 0
   }
 }
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Waits for the readers of a log after the restart of all nodes.
+//
+// A reader waits for each of its snapshots, and a leader holds a snapshot back while a follower may still be copying the
+// old one. If the follower gets its last slots in another way, the leader notices that only by a timeout. So a reader that
+// waits for a snapshot has that much longer to finish.
+
+type Readers = Pick<LogClients, "hasReadAll" | "isCompacting">
+
+const until = (isOver: () => boolean): Effect.Effect<void> =>
+  Effect.asVoid(Effect.repeat(Effect.sleep(electionTimeoutMs / 10), { until: isOver }))
+
+const allRead = (readers: Readers, nodes: ReadonlyArray<NodeId>): Effect.Effect<void> =>
+  until(() => nodes.every((node) => readers.hasReadAll(node)))
+
+/** Waits until each reader has read everything, or is held up by a snapshot. */
+export const awaitReaders = (readers: Readers, nodes: ReadonlyArray<NodeId>): Effect.Effect<void> =>
+  Effect.timeoutOrElse(allRead(readers, nodes), {
+    duration: boundMs - electionTimeoutMs,
+    orElse: () => until(() => nodes.every((node) => readers.hasReadAll(node) || readers.isCompacting(node))),
+  })
+
+/** Reports a violation unless the readers that were held up finish too. */
+export const checkHeldReaders: (
+  readers: Readers,
+  nodes: ReadonlyArray<NodeId>,
+  stage: Pick<Stage, "violated">,
+) => Effect.Effect<void> = Effect.fnUntraced(function* (readers, nodes, { violated }) {
+  const held = nodes.filter((node) => !readers.hasReadAll(node) && readers.isCompacting(node))
+  const limitMs = maxWait * electionTimeoutMs
+  if (held.length === 0 || Option.isSome(yield* Effect.timeoutOption(allRead(readers, held), limitMs))) return
+  violated(`the reader at ${held.join(", ")} still waits for a snapshot after another ${limitMs} ms`, "liveness")
+})

@@ -7,8 +7,7 @@ import { Effect, Random } from "effect"
 import { bearsLies, type Claims, type LogClaims } from "../../../protocols/Claims.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import type { Pace } from "../../../protocols/log/settings.ts"
-import { oneOf } from "../chance.ts"
-import { drawRhythm, type Rhythm } from "../quiet.ts"
+import { drawRhythm, oneOf, type Rhythm } from "../chance.ts"
 import { drawSizes, type Sizes, spareOf } from "../sizes.ts"
 
 /** The longest time that a follower waits for its leader, as by default. */

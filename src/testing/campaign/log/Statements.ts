@@ -6,15 +6,15 @@
  */
 import type { NodeId } from "../../../model/NodeId.ts"
 import type { TraceEvent } from "../../../model/Trace.ts"
-import { mostLiars } from "../../../protocols/Claims.ts"
+import { maxLiars } from "../../../protocols/Claims.ts"
 import { Decided } from "../../../protocols/log/events.ts"
 import { Resign } from "../../../protocols/log/messages.ts"
 import * as M from "../../../protocols/pbft/messages.ts"
 import type { Accepted, Prepared } from "../../../protocols/pbft/statements.ts"
 import { is } from "../../../role/Message.ts"
+import type { logSituations } from "../claims.ts"
 import type { Stage } from "../Subject.ts"
 import type { Watcher } from "../watchedCluster.ts"
-import type { logSituations } from "../claims.ts"
 
 /** The situations that a campaign of such a protocol should reach. */
 export const situations = [
@@ -114,7 +114,7 @@ export class Statements implements Watcher {
     if (statement._tag === "Accepted") return this.#accepts(node, statement, isRival)
     if (isRival) this.#stage.violated(`correct nodes have prepared different batches ${where}`)
     const { length } = this.#members
-    const isCommitted = 2 * (signers.size + this.#liars.length) > length + mostLiars(length)
+    const isCommitted = 2 * (signers.size + this.#liars.length) > length + maxLiars(length)
     if (isCommitted && !this.#committed.has(slot)) this.#committed.set(slot, statement)
   }
 

@@ -5,7 +5,7 @@
  */
 import { Effect } from "effect"
 import type { Stage } from "../Subject.ts"
-import type { Traffic } from "../Traffic.ts"
+import type { Traffic } from "../watchedCluster.ts"
 import { electionTimeoutMs } from "./Mix.ts"
 
 /** How long the cluster may take to calm down after its last call, and how long its traffic is measured then. */

@@ -3,29 +3,59 @@
  *
  * @module
  */
-import { Clock, Effect, Layer, type Scope } from "effect"
+import { Clock, Effect, Layer, Option, Random, type Scope, Stream } from "effect"
 import { monotonicMs } from "../../../internal/time/monotonicMs.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
+import * as Slot from "../../../model/Slot.ts"
 import { bearsLies } from "../../../protocols/Claims.ts"
 import { heartbeat, phiAccrual } from "../../../protocols/failure-detector/mod.ts"
 import type { Options, Refused } from "../../../protocols/log/layer.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
-import type { ReplicatedLog } from "../../../protocols/ReplicatedLog.ts"
+import { ReplicatedLog, type ReplicatedLogService } from "../../../protocols/ReplicatedLog.ts"
 import type { Cluster } from "../../simulation/mod.ts"
-import { calm } from "../chance.ts"
-import type { Stage } from "../Subject.ts"
-import type { Tampering } from "../Tampering.ts"
-import type { Traffic } from "../Traffic.ts"
-import { names, together, watchedCluster } from "../watchedCluster.ts"
-import { accomplice } from "./accomplice.ts"
-import { Confirmations } from "./Confirmations.ts"
-import { Copies } from "./Copies.ts"
-import type { Habits } from "./LogClients.ts"
+import { between, calm } from "../chance.ts"
+import type { Stage, Tampering } from "../Subject.ts"
+import { names, together, type Traffic, watchedCluster } from "../watchedCluster.ts"
+import { LogChecker } from "./Checker.ts"
+import { appliedAfter, fromParts, type Habits, isDue, nothingApplied, toParts } from "./LogClients.ts"
 import { electionTimeoutMs, type Mix } from "./Mix.ts"
+import { Confirmations, Copies, quorumsOf, vocabularyOf, Votes } from "./replicaChecks.ts"
 import { Statements } from "./Statements.ts"
-import { quorumsOf, vocabularyOf } from "./vocabulary.ts"
-import { Votes } from "./Votes.ts"
-import { Watch } from "./Watch.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The client of a lying node. It proposes and makes snapshots, so that the node and its twin have something to lie about.
+// Nobody judges what it gets.
+
+const propose = Effect.fnUntraced(function* (log: ReplicatedLogService, node: NodeId, { thinkMs }: Habits) {
+  yield* Effect.sleep(yield* Random.nextBetween(0, 4 * thinkMs))
+  yield* Effect.forkChild(log.propose(`${node}-${yield* between(0, 1_000_000)}`))
+})
+
+/** Reads until the log has dropped the next slot. */
+const read = Effect.fnUntraced(function* (log: ReplicatedLogService, habits: Habits) {
+  const snapshot = Option.getOrUndefined(yield* log.snapshot)
+  let applied = snapshot === undefined ? nothingApplied : fromParts(snapshot.parts)
+  let compacted = snapshot?.end ?? Slot.Slot.make(0)
+  yield* Stream.runForEach(log.decidedSlots(compacted), ({ commands, slot }) => {
+    for (const [index, command] of commands.entries()) {
+      applied = appliedAfter(applied, { slot, index, command: String(command) })
+    }
+    if (!isDue(log, habits, compacted, Slot.advance(slot))) return Effect.void
+    compacted = Slot.advance(slot)
+    return log.compact({ end: compacted, parts: toParts(applied, habits) })
+  })
+})
+
+/** Runs on a node for as long as its log does. */
+const accomplice = (node: NodeId, habits: Habits): Layer.Layer<never, never, ReplicatedLog> =>
+  Layer.effectDiscard(Effect.gen(function* () {
+    const log = yield* ReplicatedLog
+    yield* Effect.forkScoped(Effect.forever(propose(log, node, habits)))
+    yield* Effect.forkScoped(Effect.forever(Effect.catchTag(read(log, habits), "Compacted", () => Effect.sleep(1))))
+  }))
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Starts a simulated cluster of a replicated log.
 
 /** Nodes keep running, however often their roles crash. */
 export const restarts = { max: Infinity, within: "1 second" } as const
@@ -95,7 +125,7 @@ export const startCluster = (
         : [],
     ]
     const watcher = together(
-      new Watch(stage, protocol, own),
+      new LogChecker(stage, protocol, own),
       ...isCommon && liars.length === 0 ? amongCorrect() : [],
       ...signs ? [new Statements(stage, members, liars)] : [],
     )

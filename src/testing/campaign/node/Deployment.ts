@@ -3,27 +3,220 @@
  *
  * @module
  */
-import { Context, Deferred, Effect, FiberSet, type Scope } from "effect"
+import { Context, Deferred, Effect, FiberSet, Layer, Predicate, Schema, type Scope } from "effect"
+import { memoize } from "effect/Function"
+import { Rpc, RpcGroup } from "effect/rpc"
+import { Timers } from "../../../internal/time/Timers.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
+import type { TraceEvent } from "../../../model/Trace.ts"
 import * as View from "../../../model/View.ts"
 import type { NetworkService } from "../../../network/Network.ts"
+import type { Admission } from "../../../network/websocket/mod.ts"
+import { VoteRegained } from "../../../protocols/log/events.ts"
+import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
+import { between, Entered } from "../../../protocols/reconfiguration/messages.ts"
+import { ReplicatedLog, type ReplicatedLogService } from "../../../protocols/ReplicatedLog.ts"
 import { atClientPort } from "../../../replicated/client/Discovery.ts"
-import { warningOf } from "../../../replicated/replica/Diverged.ts"
-import { Machine } from "../../../replicated/replica/Machine.ts"
+import * as Catalogs from "../../../replicated/machine/catalog.ts"
+import type { StateMachine } from "../../../replicated/machine/StateMachine.ts"
+import { Replica, ReplicatedService } from "../../../replicated/mod.ts"
+import { Machine } from "../../../replicated/replica/core.ts"
+import { warningOf } from "../../../replicated/replica/divergence.ts"
 import { pauseMs } from "../../../replicated/replica/PeerMonitor.ts"
+import { is } from "../../../role/Message.ts"
 import { HeapShare } from "../../../serve/memory.ts"
-import { Parts } from "../../../serve/Parts.ts"
-import type { Failure, Program } from "../../cluster/Process.ts"
+import { ServeParts } from "../../../serve/node.ts"
+import { builtIn, including, type Protocols } from "../../../serve/protocols.ts"
+import { readyMade, type Services } from "../../../serve/services.ts"
+import type { Contents } from "../../../storage/Storage.ts"
 import * as Site from "../../cluster/Site.ts"
+import type { Failure, Options, Program } from "../../cluster/Site.ts"
 import { calm } from "../chance.ts"
+import * as Log from "../log/Checker.ts"
 import { lease } from "../log/cluster.ts"
-import type { Route } from "../services/clients.ts"
-import type { Stage } from "../Subject.ts"
-import { watchedCluster } from "../watchedCluster.ts"
+import type { Route } from "../services/Workload.ts"
+import type { Stage, Tampering } from "../Subject.ts"
+import * as Views from "../views/Checker.ts"
+import { isEmpty, Traffic, watchedCluster, type Watcher } from "../watchedCluster.ts"
 import { foundersOf, machinesOf, type Mix, strangersOf } from "./Mix.ts"
-import { announcing, partsOf, protocolsOf, type Software } from "./software.ts"
-import { Traffic } from "../Traffic.ts"
-import { Watch } from "./Watch.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Watches deployed nodes: their views, and in view 1 also the rules of their protocol.
+
+const ofViews = new Set<unknown>(between.map(({ tag }) => tag))
+
+/** An event as it would be without views; `undefined` for a message of the views themselves. */
+const withoutViews = (event: TraceEvent): TraceEvent | undefined => {
+  if (event._tag !== "Sent") return event
+  const { message } = event
+  if (Predicate.hasProperty(message, "_tag") && ofViews.has(message._tag)) return undefined
+  if (!Predicate.hasProperty(message, "inView") || !Predicate.hasProperty(message, "message")) return event
+  return message.inView === 1 ? { ...event, message: message.message } : undefined
+}
+
+/** Passes the events of nodes on to the watches of views and of logs. */
+class NodeChecker implements Watcher {
+  /** The nodes that run on an old copy of their disks. Their events contradict their past, and reach nobody. */
+  readonly excused = new Set<NodeId>()
+  /** How often a node has got its vote back on a new disk. */
+  regained = 0
+  readonly #stage: Stage
+  readonly #first: View.View
+  /** The nodes that have had a vote, and those of them that have lost their disks since. */
+  readonly #voters = new Set<NodeId>()
+  readonly #lost = new Set<NodeId>()
+  readonly #views: Views.ViewChecker
+  readonly #log: Watcher
+  readonly #others: ReadonlyArray<Watcher>
+
+  /** All replicas of a node share the role of the first of its `protocols`. */
+  constructor(
+    stage: Stage,
+    first: View.View,
+    protocol: LogProtocol,
+    host: LogProtocol,
+    others: ReadonlyArray<Watcher>,
+  ) {
+    const [role] = host.latest.split(".")
+    this.#stage = stage
+    this.#first = first
+    this.#views = new Views.ViewChecker(stage, first)
+    this.#log = new Log.LogChecker(stage, { ...protocol, latest: protocol.latest.replace(/^[^.]+/, `${role}`) })
+    this.#others = [this.#views, ...others]
+  }
+
+  /** The latest view that any node has entered. */
+  get latest(): View.View {
+    return this.#views.latest
+  }
+
+  observe(traced: TraceEvent): void {
+    const node = traced._tag === "Sent" ? traced.from.node : traced._tag === "Emitted" ? traced.self.node : undefined
+    if (node !== undefined && this.excused.has(node)) return
+    if (traced._tag !== "Emitted") return this.#pass(traced)
+    const { event, self } = traced
+    if (is(VoteRegained, event)) this.#regained(self.node)
+    // Each node takes the addresses of view 1 from its own settings.
+    else if (is(Entered, event) && event.view.number === 1) {
+      this.#pass({ ...traced, event: Entered({ view: this.#first }) })
+    } else this.#pass(traced)
+  }
+
+  loaded(node: NodeId, found: Contents, isFirst: boolean): void {
+    if (this.excused.has(node)) return
+    if (isFirst && isEmpty(found) && this.#voters.has(node)) this.#lost.add(node)
+    for (const watcher of this.#others) watcher.loaded(node, found, isFirst)
+    if (this.latest.number === 1) this.#log.loaded(node, found, isFirst)
+  }
+
+  #pass(event: TraceEvent): void {
+    for (const watcher of this.#others) watcher.observe(event)
+    const bare = this.latest.number === 1 ? withoutViews(event) : undefined
+    if (bare !== undefined) this.#log.observe(bare)
+  }
+
+  /** Every node starts without a vote, so only a second one counts. */
+  #regained(node: NodeId): void {
+    this.#voters.add(node)
+    if (!this.#lost.delete(node)) return
+    this.regained++
+    this.#stage.situations.reached("a vote lost with a disk and regained")
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A service that only the operator calls, to probe the cluster and to load it. It leaves the subject's state alone.
+
+/** Counts its writes, and holds one text. */
+export const Probe = ReplicatedService.make("OperatorProbe", {
+  rpcs: RpcGroup.make(
+    Rpc.make("Write"),
+    Rpc.make("Store", { payload: { text: Schema.String } }),
+    Rpc.make("Read").annotate(ReplicatedService.ReadOnly, true),
+  ),
+  state: Schema.Struct({ writes: Schema.Natural, text: Schema.String }),
+  initial: { writes: 0, text: "" },
+  handlers: {
+    *Write(state) {
+      return [{ ...state, writes: state.writes + 1 }, undefined]
+    },
+    *Store(state, { text }) {
+      return [{ ...state, text }, undefined]
+    },
+    *Read(state) {
+      return [state, undefined]
+    },
+  },
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// What the nodes of a day run: the deployed node, varied by the day's mix and by planted bugs.
+
+/** What a subject runs on its nodes. */
+export interface Software {
+  /** Each takes the place of a ready-made service of its name. */
+  readonly services: Services
+  /** Those of a node that starts now, if the nodes run different versions. */
+  readonly servicesAt?: (node: NodeId) => Services
+  /** Limits the time of a batch. Default: no limit. */
+  readonly within?: NonNullable<Timers["within"]>
+  readonly machine: typeof StateMachine
+  /** The protocol with which the cluster starts. */
+  readonly protocol: LogProtocol
+  readonly tampering: Tampering | undefined
+  readonly log: (log: ReplicatedLogService) => ReplicatedLogService
+  /** The settings that name this cluster and others, and the way to those. */
+  readonly neighbours?: { readonly settings: Program["settings"]; readonly reach: NonNullable<Options["elsewhere"]> }
+}
+
+/** The part of it that is the same on all days. */
+export type Base = Omit<Software, "services" | "machine">
+
+const tight = { window: 3, maxBatch: 10, maxPending: 100, maxTransfer: 10, maxParts: 3, keep: 0 }
+
+const tightened = (protocol: LogProtocol): LogProtocol => ({
+  ...protocol,
+  engineOf: (options) => protocol.engineOf({ ...options, ...tight }),
+})
+
+// Codecs are compiled once for each list of protocols, so all days share these lists.
+const besideBuiltIn = memoize((protocol: LogProtocol): Protocols =>
+  Effect.runSync(Effect.orElseSucceed(including([protocol]), (): Protocols => [protocol]))
+)
+const allTightened = memoize(([first, ...rest]: Protocols): Protocols => [tightened(first), ...rest.map(tightened)])
+
+/** The protocols that the nodes know. One that clashes with the built-in ones, as a copy with a planted bug does, runs alone. */
+export const protocolsOf = ({ protocol }: Software): Protocols =>
+  builtIn.includes(protocol) ? builtIn : besideBuiltIn(protocol)
+
+/** The services that the replicas run, in place of the ready-made ones. */
+const servicesOf = ({ services: own }: Software): Services => [
+  ...readyMade.filter(({ name }) => !own.some((service) => service.name === name)),
+  ...own,
+  Probe,
+]
+
+/** Lets a node name those services to its peers. A leader holds calls back while a member seems to run others. */
+const announcing = (software: Software): (own: Admission) => Admission => {
+  const catalog = Catalogs.digestOf(Catalogs.of(servicesOf(software)))
+  return (own) => ({ ...own, introduce: (peer) => Effect.map(own.introduce(peer), (told) => ({ ...told, catalog })) })
+}
+
+const timersOf = ({ within }: Software): Layer.Layer<never> =>
+  within === undefined ? Layer.empty : Layer.effect(Timers, Effect.map(Timers, (timers) => ({ ...timers, within })))
+
+/** The parts of each node. */
+const partsOf = (software: Software, { pace, sessionTimeToLiveMs }: Mix): ServeParts => ({
+  protocols: () => pace === "tight" ? allTightened(protocolsOf(software)) : protocolsOf(software),
+  replica: (options) =>
+    Layer.provide(
+      Replica.layer({ ...options, services: servicesOf(software), limits: { sessionTimeToLiveMs } }),
+      Layer.effect(ReplicatedLog, Effect.map(ReplicatedLog, software.log)),
+    ).pipe(Layer.provide(timersOf(software))),
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The machines of a day as their operator has them: what is installed on each, and how to start and stop it.
 
 /** Turns the usual program of a machine into the one that it runs. */
 export type Installation = (usual: Program) => Program
@@ -35,7 +228,7 @@ export const usual: Installation = (same) => same
 class Inventory {
   readonly installed: Map<NodeId, Installation>
   readonly traffic = new Traffic()
-  readonly watch: Watch
+  readonly watch: NodeChecker
   readonly #mix: Mix
   readonly #software: Software
 
@@ -44,7 +237,7 @@ class Inventory {
     const founders = foundersOf(mix)
     const first = View.first(founders.map((node) => ({ node, address: Site.addressOf(node) })), protocol.name)
     this.installed = new Map(founders.map((node) => [node, initial]))
-    this.watch = new Watch(stage, first, protocol, protocolsOf(software)[0], [this.traffic])
+    this.watch = new NodeChecker(stage, first, protocol, protocolsOf(software)[0], [this.traffic])
     this.#mix = mix
     this.#software = software
   }
@@ -62,7 +255,7 @@ class Inventory {
       ...this.#software.neighbours?.settings,
     }
     const software = { ...this.#software, services: this.#software.servicesAt?.(node) ?? this.#software.services }
-    const references = Context.make(Parts, partsOf(software, this.#mix)).pipe(
+    const references = Context.make(ServeParts, partsOf(software, this.#mix)).pipe(
       Context.add(Machine, this.#software.machine),
       // The tables of a day are tiny. On days with many snapshots, they still move into the store.
       Context.add(HeapShare, 0.05),
@@ -84,7 +277,7 @@ const watchAlarms = Effect.fnUntraced(function* ({ statusOf }: Site.Site, machin
 /** Running machines. */
 export interface Deployment {
   readonly site: Site.Site
-  readonly watch: Watch
+  readonly watch: NodeChecker
   readonly traffic: Traffic
   /** The members of the latest view. */
   readonly members: () => ReadonlyArray<NodeId>

@@ -10,7 +10,7 @@ import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { problemWithFounders } from "../../../serve/protocols.ts"
 import { oneOf, pick } from "../chance.ts"
 import * as LogMix from "../log/Mix.ts"
-import { drawEveryMs } from "../log/operator.ts"
+import { drawEveryMs } from "../log/subject.ts"
 import { neededOf, spareOf } from "../sizes.ts"
 import type { Setup } from "../Subject.ts"
 

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Deferred, Effect, Random, Schedule, Stream } from "effect"
+import { Deferred, Effect, Fiber, Option, Random, Schedule, Stream } from "effect"
 import type { Membership } from "../../../model/Membership.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import type { Change, ChangeRefused, Progress } from "../../../model/Reconfiguration.ts"
@@ -13,13 +13,15 @@ import type { CallError } from "../../../replicated/client/errors.ts"
 import * as Members from "../../../replicated/client/Members.ts"
 import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import type { Status } from "../../../replicated/wire/messages.ts"
-import { membershipOn } from "../../cluster/disk.ts"
-import { addressOf } from "../../cluster/Site.ts"
+import { needsViewService } from "../../../serve/protocols.ts"
+import { addressOf, membershipOn } from "../../cluster/Site.ts"
+import { pick } from "../chance.ts"
+import { checkCalm } from "../log/calming.ts"
+import { boundMs } from "../log/Mix.ts"
 import type { Stage } from "../Subject.ts"
-import type { NodeSituation } from "./situations.ts"
-import type { Deployment } from "./Deployment.ts"
+import { type Deployment, Probe, protocolsOf, type Software } from "./Deployment.ts"
 import { machinesOf, type Mix } from "./Mix.ts"
-import { Probe } from "./Probe.ts"
+import type { NodeSituation } from "./situations.ts"
 
 /** The time between two attempts, and between two looks at the cluster. */
 const again = Schedule.spaced("200 millis")
@@ -147,5 +149,86 @@ export class Operator {
   expectMembers(expected: ReadonlyArray<NodeId>, after: string): void {
     const [wanted, found] = [expected, this.deployment.members()].map((nodes) => nodes.toSorted().join(", "))
     if (wanted !== found) this.stage.violated(`after ${after}, the members are ${found} instead of ${wanted}`)
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Orderly changes of the members and the protocol, one after the other.
+
+/** Starts a node on an idle machine, and brings it into the cluster. */
+export const join = (operator: Operator, node: NodeId, change: Change = add(node)): Effect.Effect<void> =>
+  Effect.andThen(operator.deployment.start(node), operator.insist(change))
+
+/** Makes one change that the cluster can bear, by the claims of its first protocol. The others bear as much. */
+export const change = Effect.fnUntraced(function* (operator: Operator, software: Software) {
+  const { deployment, mix, spare } = operator
+  const { nodesThatMayFail, sizes } = software.protocol
+  const known = protocolsOf(software)
+  const protocols = known.map(({ name }) => name).filter((name) => !needsViewService(known, name))
+  const members = deployment.members()
+  const [old, protocol] = [yield* pick(members), yield* pick(protocols)]
+  const canShrink = members.length > sizes.least && nodesThatMayFail(members.length - 1) >= mix.canLose
+  yield* yield* pick([
+    operator.insist({ _tag: "Protocol", protocol }),
+    ...canShrink ? [operator.remove(old)] : [],
+    ...spare === undefined ? [] : [
+      ...members.length < sizes.most ? [join(operator, spare)] : [],
+      Effect.andThen(join(operator, spare, replace(old, spare)), deployment.wipe(old)),
+    ],
+  ])
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// What must hold once faults have ended: the operator finishes, every member votes, and the traffic calms down.
+
+/** How long the operator may take to cure an accident: several commands, each of which may wait for an election. */
+const cureMs = 4 * boundMs
+
+/** How long a member may take to vote again: an election, and then its catching up. */
+const voteMs = 2 * boundMs
+
+/** How long the recovery may take. */
+export const recoveryMs: number = cureMs + voteMs
+
+/** Checks the recovery of a day. */
+export class Recovery {
+  /** The machines that are healed, and that have all peers which they need. */
+  readonly healed = new Set<NodeId>()
+  readonly #operator: Operator
+  readonly #violated: Stage["violated"]
+
+  constructor(operator: Operator) {
+    this.#operator = operator
+    this.#violated = operator.stage.violated
+  }
+
+  /** Lets the operator finish its work, and waits until all healed members vote. */
+  readonly begin = Effect.fnUntraced({ self: this }, function* (work: Fiber.Fiber<void>) {
+    const operator = this.#operator
+    const { members, traffic } = operator.deployment
+    traffic.begin()
+    yield* Deferred.succeed(operator.faultsEnded, undefined)
+    if (Option.isNone(yield* Effect.timeoutOption(Fiber.join(work), cureMs))) {
+      this.#violated(`${cureMs} ms after the last fault, the operator is still ${operator.doing}`, "liveness")
+      yield* Fiber.interrupt(work)
+    }
+    yield* this.votes(() => members().filter((node) => this.healed.has(node)), "the last fault")
+  })
+
+  /** Waits until these nodes vote. */
+  readonly votes = Effect.fnUntraced({ self: this }, function* (nodes: () => ReadonlyArray<NodeId>, after: string) {
+    const { statusOf, until } = this.#operator.deployment.site
+    if (Option.isSome(yield* Effect.timeoutOption(until(nodes, ({ votes }) => votes), voteMs))) return
+    const others = yield* Effect.filter(
+      nodes(),
+      (node) => Effect.map(statusOf(node), (status) => status?.votes !== true),
+    )
+    this.#violated(`${voteMs} ms after ${after}, ${others.join(", ")} still had no vote`, "liveness")
+  })
+
+  /** Checks the bytes that the recovery has cost, and those of an idle cluster. Call it once the load has stopped. */
+  get checkTraffic(): Effect.Effect<void> {
+    const { deployment: { traffic }, mix, stage } = this.#operator
+    return checkCalm(traffic, machinesOf(mix).length, stage, { calmMs: 1000, idleSeconds: 2 })
   }
 }

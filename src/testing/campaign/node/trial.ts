@@ -3,20 +3,105 @@
  *
  * @module
  */
-import { Deferred, Effect, Fiber, type Scope } from "effect"
+import { Deferred, Effect, Fiber, Random, type Schema, type Scope } from "effect"
 import type { NodeId } from "../../../model/NodeId.ts"
+import {
+  LeaderChanged,
+  Overloaded,
+  ProposalTimeout,
+  type ReplicatedLogService,
+} from "../../../protocols/ReplicatedLog.ts"
+import { toPart } from "../../../replicated/machine/chain/Chain.ts"
 import { isFounded } from "../../cluster/Site.ts"
-import * as Resigning from "../log/operator.ts"
+import { oneOf, pick } from "../chance.ts"
+import { startOperator } from "../log/subject.ts"
+import type { Situations } from "../Situations.ts"
 import type { Stage, Trial } from "../Subject.ts"
-import { lastRelease } from "./accidents/lastRelease.ts"
-import { happen } from "./accidents/happen.ts"
-import { change } from "./changes.ts"
+import { happen, lastRelease } from "./accidents.ts"
 import * as Deployment from "./Deployment.ts"
-import { withMishaps } from "./Mishaps.ts"
+import type { Software } from "./Deployment.ts"
 import { foundersOf, membersOf, type Mix } from "./Mix.ts"
-import { add, Operator } from "./Operator.ts"
-import { Recovery } from "./Recovery.ts"
-import type { Software } from "./software.ts"
+import { add, change, Operator, Recovery } from "./Operator.ts"
+import { mishapSituations } from "./situations.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Lets a log do often what its contract allows, and what the protocols seldom do: it refuses, loses, repeats and reorders
+// the write sets of its leader.
+
+const [refused, lost, overtaken, repeated, late, deposed] = mishapSituations
+
+type Situation = typeof mishapSituations[number]
+type Proposal = ReturnType<ReplicatedLogService["propose"]>
+
+const inDoubt: Proposal = Effect.flatMap(
+  Random.nextBoolean,
+  (isSilent) => Effect.fail(isSilent ? new ProposalTimeout() : new LeaderChanged()),
+)
+
+/** The mishaps of one node's log. */
+class Mishaps {
+  readonly #log: ReplicatedLogService
+  readonly #situations: Situations<Situation>
+  /** Proposals that go out along with a later one. */
+  readonly #strays: Array<Proposal> = []
+  #count = 0
+
+  constructor(log: ReplicatedLogService, situations: Situations<Situation>) {
+    this.#log = log
+    this.#situations = situations
+  }
+
+  propose(command: Schema.Json, likelihood: number): Proposal {
+    const usual = Effect.suspend(() => this.#log.propose(command))
+    return Effect.flatMap(Random.next, (chance) => {
+      this.#count++
+      if (chance < likelihood) return Effect.flatMap(pick(mishapSituations), (kind) => this.#strike(kind, usual))
+      const stray = chance < 0.5 ? this.#strays.shift() : undefined
+      return stray === undefined
+        ? usual
+        : Effect.andThen(Effect.forkChild(Effect.ignore(stray), { startImmediately: true }), usual)
+    })
+  }
+
+  #strike(kind: Situation, usual: Proposal): Proposal {
+    const count = this.#count
+    const reached = Effect.sync(() => this.#situations.reached(kind))
+    const linger = Effect.flatMap(oneOf(5, 30, 300), Effect.sleep)
+    const fallBehind = Effect.flatMap(linger, () => this.#count > count ? reached : Effect.void)
+    const stray = Effect.sync(() => this.#strays.push(Effect.tap(usual, reached)))
+    switch (kind) {
+      case refused:
+        return Effect.andThen(fallBehind, Effect.fail(new Overloaded()))
+      case lost:
+        return Effect.andThen(fallBehind, inDoubt)
+      case overtaken:
+        return Effect.andThen(fallBehind, usual)
+      case repeated:
+        return Effect.tap(usual, stray)
+      case late:
+        return linger.pipe(Effect.andThen(stray), Effect.andThen(inDoubt))
+      case deposed:
+        return this.#log.resign.pipe(Effect.andThen(usual), Effect.tap(reached))
+    }
+  }
+}
+
+/** The same log, in which a write set has a mishap with the present likelihood. */
+const withMishaps = (
+  log: ReplicatedLogService,
+  likelihood: () => number,
+  situations: Situations<Situation>,
+): ReplicatedLogService => {
+  const mishaps = new Mishaps(log, situations)
+  return {
+    ...log,
+    propose: (command) =>
+      likelihood() > 0 && toPart(command) !== undefined ? mishaps.propose(command, likelihood()) : log.propose(command),
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A day of deployed nodes with their operator, for any load on them.
 
 /** The clients of a day. */
 export interface Load {
@@ -85,7 +170,7 @@ export const start: (
       if (mix.founding === "calm") yield* setUp
       const { callers, insist, look } = loadOf(deployment)
       const calling = yield* Effect.forEach(callers, (caller) => Effect.forkScoped(caller))
-      const stopLoad = Fiber.interruptAll([...calling, ...yield* Resigning.start(site, mix.resignEveryMs)])
+      const stopLoad = Fiber.interruptAll([...calling, ...yield* startOperator(site, mix.resignEveryMs)])
       const working = yield* Effect.forkScoped(
         Effect.catchDefect(
           Effect.andThen(setUp, work(operator, software)),

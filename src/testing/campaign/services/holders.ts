@@ -4,10 +4,10 @@
  * @module
  */
 import { Clock, Effect, Random } from "effect"
-import { LockHistory } from "../../checking/mod.ts"
 import type { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
 import { Election } from "../../../services/election/mod.ts"
 import { LockServer } from "../../../services/lock/mod.ts"
+import { LockHistory } from "../../checking/mod.ts"
 import { oneOf } from "../chance.ts"
 import type { Stage, Subject } from "../Subject.ts"
 import { ofService, type Options } from "./subject.ts"

@@ -4,13 +4,12 @@
  * @module
  */
 import { Effect, Random } from "effect"
-import { Models } from "../../checking/mod.ts"
 import { type Expectation, KeyValue } from "../../../services/keyvalue/mod.ts"
+import { Models } from "../../checking/mod.ts"
 import { oneOf } from "../chance.ts"
 import type { Stage, Subject } from "../Subject.ts"
-import { Operations } from "./Operations.ts"
 import { ofService, type Options } from "./subject.ts"
-import type { Workload } from "./Workload.ts"
+import { Operations, type Workload } from "./Workload.ts"
 
 const situations = [
   "a swap that found the expected value",

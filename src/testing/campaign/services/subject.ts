@@ -3,30 +3,305 @@
  *
  * @module
  */
-import { Context, Effect } from "effect"
+import { Clock, Context, Effect, Fiber, Random, Schedule } from "effect"
+import { messageOf } from "../../../internal/messageOf.ts"
+import { Keyring } from "../../../model/Keys.ts"
+import type { NodeId } from "../../../model/NodeId.ts"
+import { twinOf } from "../../../model/twin.ts"
 import { bearsLies } from "../../../protocols/Claims.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { multiPaxos } from "../../../protocols/multipaxos/layer.ts"
 import type { ReplicatedLogService } from "../../../protocols/ReplicatedLog.ts"
+import { ReplicatedClient } from "../../../replicated/client/ReplicatedClient.ts"
+import type { ReplicatedClientService } from "../../../replicated/client/ReplicatedClientService.ts"
 import type { Invariant } from "../../../replicated/Invariant.ts"
+import type { StateMachine } from "../../../replicated/machine/StateMachine.ts"
+import { Machine } from "../../../replicated/replica/core.ts"
 import type * as ReplicatedService from "../../../replicated/ReplicatedService.ts"
-import { oneOf } from "../chance.ts"
+import { readyMade } from "../../../serve/services.ts"
+import * as SimulatedKeys from "../../cluster/keys.ts"
+import * as Site from "../../cluster/Site.ts"
+import { awaitBusy, calm, oneOf } from "../chance.ts"
 import { reachable, serviceClaims } from "../claims.ts"
-import type { Deployment } from "../node/Deployment.ts"
-import { forwarding } from "../node/forwarding.ts"
+import { LogChecker } from "../log/Checker.ts"
+import { boundMs, boundMsOf, drawFor as mixDrawFor } from "../log/Mix.ts"
+import { vocabularyOf } from "../log/replicaChecks.ts"
+import * as Statements from "../log/Statements.ts"
+import { drawEveryMs, startOperator } from "../log/subject.ts"
+import type { Base, Deployment } from "../node/Deployment.ts"
 import { drawFor, limitsOf, machinesOf, type Mix } from "../node/Mix.ts"
-import { recoveryMs } from "../node/Recovery.ts"
-import { scattering } from "../node/scattering.ts"
+import { recoveryMs } from "../node/Operator.ts"
 import { lenient, mishapSituations, nodeSituations } from "../node/situations.ts"
-import type { Base } from "../node/software.ts"
+import { forwarding, scattering, withTwin, withWrongAnswers } from "../node/transports.ts"
 import { type Load, start } from "../node/trial.ts"
-import type { Setup, Stage, Subject } from "../Subject.ts"
-import type { Tampering } from "../Tampering.ts"
-import { claimsAmongLiars, drawAmongLiars } from "./amongLiars.ts"
-import { answerMs, loadOf } from "./load.ts"
-import { begin } from "./Play.ts"
+import { spareOf } from "../sizes.ts"
+import type { Setup, Stage, Subject, Tampering, Trial } from "../Subject.ts"
+import { names, together, watchedCluster } from "../watchedCluster.ts"
+import { Audit } from "./audit/Audit.ts"
+import { Calls } from "./audit/Calls.ts"
+import { Journal, writingTo } from "./audit/Journal.ts"
+import { drawInputs, RandomCaller, randomCalls, type Variety } from "./randomCalls.ts"
 import { type Script, scriptOf, Surroundings } from "./Script.ts"
-import type { MakeWorkload } from "./Workload.ts"
+import { Clients, type MakeWorkload, type Route, timeoutMs, type Workload } from "./Workload.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A script on one day: its workload, and all that judges it.
+
+/** A script on one day. */
+interface Play extends Pick<Workload, "act" | "look"> {
+  /** The state machine for the nodes. */
+  readonly machine: typeof StateMachine
+  /** Records the calls of a client under this name. */
+  readonly recording: (own: ReplicatedClientService, client: string) => ReplicatedClientService
+  readonly judges: Pick<Trial, "judged" | "told" | "verdict">
+}
+
+/** Clients have few payloads, so that their calls meet on the same objects. The calls without a cluster are many more. */
+const [ofClients, ofMachine] = [{ count: 6, size: 2 }, { count: 24, size: 4 }]
+
+/** A caller has random numbers of its own, so that the faults of the day do not change them. */
+const drawCaller = Effect.fnUntraced(function* ({ called }: Script, variety: Variety) {
+  const inputs = yield* Effect.forEach(called, (service) => drawInputs(service, variety))
+  return new RandomCaller(inputs.flat(), yield* Random.withSeed(Effect.service(Random.Random), yield* Random.nextInt))
+})
+
+const workloadOf = (script: Script, stage: Stage): Effect.Effect<readonly [Workload, RandomCaller | undefined]> =>
+  script.workload === undefined
+    ? Effect.zipWith(
+      drawCaller(script, ofClients),
+      drawCaller(script, ofMachine),
+      (clients, alone) => [randomCalls(clients), alone],
+    )
+    : Effect.succeed([script.workload(stage), undefined])
+
+/** Begins a day. */
+const begin: (script: Script, stage: Stage) => Effect.Effect<Play> = Effect.fnUntraced(
+  function* (script, stage) {
+    const [{ act, look, told, verdict }, caller] = yield* workloadOf(script, stage)
+    // The journal knows the services only once a node has started.
+    let made: Audit | undefined
+    const makeAudit = (): Audit => new Audit({ script, journal, calls, caller }, stage)
+    const audit = () => made ??= makeAudit()
+    // A defect may end the day, so its audit cannot wait.
+    const explain = (where: string): boolean => {
+      if (made !== undefined || journal.position === 0) return false
+      const early = makeAudit()
+      early.replayLog()
+      if (early.hasFailed) made = early
+      return early.hasExplained(where)
+    }
+    const journal = new Journal(stage, yield* Clock.Clock, explain)
+    const calls = new Calls(journal)
+    return {
+      act,
+      look,
+      machine: writingTo(journal),
+      recording: (own, client) => calls.recording(own, client),
+      judges: {
+        verdict: Effect.sync(() => {
+          audit().run()
+          return verdict()
+        }),
+        judged: () => ({
+          ...script.workload && { "the workload's own checks": 1 },
+          ...audit().judged,
+          ...Object.fromEntries(script.omitted.map((what) => [what, 0])),
+        }),
+        told: told ?? (() => audit().told),
+      },
+    }
+  },
+)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Runs a workload on the clients of a day.
+
+/** A call may wait at an isolated node until its client gives up, and so may the next one. */
+export const answerMs: number = boundMs + 2 * timeoutMs
+
+/** The pause between two attempts of an operation that must succeed. */
+const spaced = Schedule.spaced("20 millis")
+
+/** The clients of a workload. `via` may replace the client of the caller with this index. */
+const loadOf = (
+  play: Pick<Play, "act" | "look" | "recording">,
+  mix: Pick<Mix, "clients" | "rhythm" | "thinkMs">,
+  route: () => Route,
+  stage: Stage,
+  via: (own: ReplicatedClientService, index: number) => ReplicatedClientService,
+): Load => {
+  const pool = new Clients(route, stage)
+  const think = Effect.flatMap(Random.next, (drawn) => Effect.sleep(2 * drawn * mix.thinkMs))
+  const pause = Effect.andThen(think, awaitBusy(mix.rhythm))
+  let count = 0
+  const named = <A>(use: (client: string) => Effect.Effect<A>) => Effect.suspend(() => use(`c${count++}`))
+  let hasDied = false
+  /** A workload that dies fails the day, which goes on so that it can be judged. */
+  const attempt = (act: Play["act"], name: string) =>
+    Effect.scoped(Effect.suspend(() => act(name))).pipe(
+      Effect.updateService(ReplicatedClient, (own) => play.recording(own, name)),
+      Effect.catchDefect((defect) =>
+        Effect.sync(() => {
+          if (!hasDied) stage.violated(`client ${name} died: ${messageOf(defect)}`, "defect")
+          hasDied = true
+        })
+      ),
+    )
+  const insist = (act: Play["act"]) =>
+    named((name) => Effect.asVoid(Effect.orDie(pool.as(Effect.retry(attempt(act, name), { schedule: spaced })))))
+  const caller = (index: number) =>
+    named((name) => {
+      const call = Effect.andThen(pause, Effect.ignore(attempt(play.act, name)))
+      // A client keeps to the cluster that it finds first, so it looks before an accident can mislead it.
+      const calls = Effect.andThen(ReplicatedClient.use(({ status }) => status), Effect.forever(call))
+      return pool.as(Effect.updateService(calls, ReplicatedClient, (own) => via(own, index)))
+    })
+  return {
+    callers: Array.from({ length: mix.clients }, (_, index) => caller(index)),
+    insist: insist(play.act),
+    look: insist(play.look),
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A day of a service on deployed nodes that may lie. Their members are fixed, so their operator only asks for handovers.
+
+const wrongAnswer = "a wrong answer that a liar signed"
+
+const toldByNodes = ["Twin", "Equivocate", "Misreport", "Resend", "Misanswer"] as const
+
+/** A client sends each call to all nodes, and nobody changes the members. */
+const unreachable: ReadonlySet<string> = new Set([
+  ...nodeSituations,
+  ...mishapSituations,
+  "a call retried on another node",
+])
+
+/** How the claims of a service change on a protocol that bears lies. */
+const claimsAmongLiars = (
+  { bears, situations }: Subject,
+  protocol: LogProtocol,
+): Pick<Subject, "bears" | "situations" | "takesLiars"> => ({
+  takesLiars: true,
+  bears: [...bears, "response", "arbitrary"],
+  situations: [
+    ...situations.filter((situation) => !unreachable.has(situation)),
+    ...vocabularyOf(protocol).signs ? Statements.situations : [],
+    wrongAnswer,
+  ],
+})
+
+const drawMix = Effect.fnUntraced(function* ({ protocol }: Base) {
+  const { maxDown, minority, nodes, quorums, rhythm, syncMs, thinkMs } = yield* mixDrawFor(protocol)
+  const own = yield* Effect.all({
+    clients: oneOf(1, 3, 5),
+    pace: oneOf("default", "tight", "tight"),
+    snapshotBytes: oneOf(10_000, 10_000, 50_000, 1_000_000),
+    resignEveryMs: drawEveryMs,
+  })
+  return { nodes, minority, syncMs, thinkMs, rhythm, maxDown, canLose: spareOf(protocol, { nodes, quorums }), ...own }
+})
+
+/** Its replicas keep no slots below a snapshot, so one that lags needs the snapshot. */
+const tightened = (protocol: LogProtocol): LogProtocol => ({
+  ...protocol,
+  layer: (options) => protocol.layer({ ...options, pace: { ...options.pace, keep: 0, maxParts: 3, maxTransfer: 10 } }),
+})
+
+/** What runs on a day, and who judges it. */
+interface Day extends Base {
+  readonly mix: Effect.Success<ReturnType<typeof drawMix>>
+  readonly script: Script
+  readonly play: Play
+  readonly stage: Stage
+  readonly liars: ReadonlyArray<NodeId>
+}
+
+/** Starts the nodes. Only the correct ones write to the journal of the day, and only they must keep running. */
+const startSite = ({ liars, mix, play, protocol, script, stage, tampering }: Day) => {
+  const nodes = names(mix.nodes)
+  const settings = { members: Site.membersOf(nodes), protocol: protocol.name, snapshotBytes: mix.snapshotBytes }
+  const program = {
+    settings,
+    protocols: [mix.pace === "tight" ? tightened(protocol) : protocol],
+    services: script.services.filter((one) => !readyMade.includes(one)),
+  }
+  const watcher = together(
+    new LogChecker(stage, protocol),
+    ...vocabularyOf(protocol).signs ? [new Statements.Statements(stage, nodes, liars)] : [],
+  )
+  return Site.make({
+    ...{ nodes, links: calm, syncTime: mix.syncMs },
+    programOf: (node) => ({
+      ...{ ...program, node },
+      references: liars.includes(node) ? Context.empty() : Context.make(Machine, play.machine),
+    }),
+    // The nemesis restarts a node whose disk has failed.
+    onFailure: (node, { error, hasDiskFailed }) =>
+      Effect.sync(() => {
+        if (!hasDiskFailed && !liars.includes(node)) stage.violated(`${node} stopped: ${error.message}`)
+      }),
+  }, (options) => watchedCluster({ ...options, defects: 0, liars }, watcher, tampering))
+}
+
+/** Clients talk to all nodes, liars included. */
+const routeOf = Effect.fnUntraced(function* (site: Site.Site, { liars, stage }: Day): Effect.fn.Return<Route> {
+  const keyring = yield* Keyring
+  const reach = (node: NodeId) => {
+    const [direct, keys] = [site.reach(Site.clientPortOf(node)), keyring(node)]
+    if (!liars.includes(node) || keys === undefined) return direct
+    site.assign(twinOf(node), twinOf(node))
+    return withWrongAnswers(withTwin(direct, site.reach(Site.clientPortOf(twinOf(node)))), keys, (truth) => {
+      const told = site.liar(node)?.answers(truth) ?? truth
+      if (told !== truth) stage.situations.reached(wrongAnswer)
+      return told
+    })
+  }
+  return {
+    transports: site.nodes.map(reach),
+    transportTo: () => undefined,
+    makeClient: SimulatedKeys.clientOf(site.nodes),
+  }
+})
+
+/** Draws such a day. */
+const drawAmongLiars: (base: Base, script: Script) => Effect.Effect<Setup> = Effect.fnUntraced(
+  function* (base, script) {
+    const mix = yield* drawMix(base)
+    const { canLose, maxDown, minority, nodes } = mix
+    const boundMs = boundMsOf(base.protocol, nodes) + answerMs
+    return {
+      ...{ mix, nodes: names(nodes), minority, away: canLose, boundMs, restoreMs: boundMs },
+      // Drift would part the wall clocks for good, and a node with gaps on its disk only stops.
+      limits: { canLose, canLoseDisks: false, maxDown, maxDrift: 0, lies: toldByNodes },
+      start: Effect.fnUntraced(function* (given, liars = []) {
+        const [play, stage] = [yield* begin(script, given), lenient(given)]
+        const day = { ...base, mix, script, play, stage, liars }
+        const site = yield* startSite(day)
+        const route = yield* routeOf(site, day)
+        const { callers, insist, look } = loadOf(play, mix, () => route, stage, (own) => own)
+        const calling = yield* Effect.forEach(callers, (caller) => Effect.forkScoped(caller))
+        const operators = yield* startOperator(site, mix.resignEveryMs)
+        const correct = site.nodes.filter((node) => !liars.includes(node))
+        const catchUp = Effect.flatMap(Effect.forEach(correct, site.statusOf), (all) => {
+          const end = Math.max(...all.map((status) => status?.decided ?? 0))
+          return site.until(() => correct, ({ decided }) => decided >= end)
+        })
+        return {
+          ...play.judges,
+          cluster: site,
+          insist: () => insist,
+          rest: Fiber.interruptAll([...calling, ...operators]),
+          settle: Effect.andThen(look, catchUp),
+          judged: () => ({ ...play.judges.judged?.(), "the amount of traffic between the nodes": 0 }),
+        }
+      }),
+    }
+  },
+)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A replicated service as the subject of a campaign, on the node that you deploy.
 
 /** How to test a service. */
 export interface Options {

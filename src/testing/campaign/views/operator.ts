@@ -13,7 +13,7 @@ import type { Cluster } from "../../simulation/mod.ts"
 import { oneOf, pick } from "../chance.ts"
 import { boundMs } from "../log/Mix.ts"
 import type { Stage } from "../Subject.ts"
-import type { Watch } from "./Watch.ts"
+import type { ViewChecker } from "./Checker.ts"
 
 /** The situations that the operator should bring about. */
 export const situations = [
@@ -33,7 +33,7 @@ export interface Habits {
   readonly protocols: ReadonlyArray<string>
 }
 
-const someMemberOf = (watch: Watch): Effect.Effect<NodeId> =>
+const someMemberOf = (watch: ViewChecker): Effect.Effect<NodeId> =>
   Effect.suspend(() => pick(View.namesOf(watch.latest.members)))
 
 const shrinks = (change: Change, { members }: View.View): boolean =>
@@ -46,7 +46,7 @@ const isTrueOf = (view: View.View, change: Change): boolean => {
 }
 
 /** Takes one step of a change, and returns whether it is done. If so, that must be true of a view that was current meanwhile. */
-const step = Effect.fnUntraced(function* (change: Change, watch: Watch, { violated }: Stage) {
+const step = Effect.fnUntraced(function* (change: Change, watch: ViewChecker, { violated }: Stage) {
   const earliest = watch.latest.number
   const { isDone, view } = yield* (yield* Views).advance(change)
   if (isDone && (view < earliest || !isTrueOf(watch.view(view), change))) {
@@ -57,7 +57,7 @@ const step = Effect.fnUntraced(function* (change: Change, watch: Watch, { violat
 
 /** Changes the protocol of a healthy cluster, and adds a node if there is one left. */
 export const finish = Effect.fnUntraced(
-  function* (cluster: Cluster.Cluster<Views, unknown>, { protocols }: Habits, watch: Watch, stage: Stage) {
+  function* (cluster: Cluster.Cluster<Views, unknown>, { protocols }: Habits, watch: ViewChecker, stage: Stage) {
     const { latest } = watch
     const protocol = yield* pick(protocols.filter((name) => name !== latest.protocol))
     const spare = cluster.nodes.filter((node) => !View.lists(latest, node)).slice(0, 1)
@@ -83,7 +83,7 @@ export const finish = Effect.fnUntraced(
 export const operate = (
   cluster: Cluster.Cluster<Views, unknown>,
   { changeEveryMs, leastMembers, protocols }: Habits,
-  watch: Watch,
+  watch: ViewChecker,
   stage: Stage,
 ): Effect.Effect<never> => {
   const { reached } = stage.situations

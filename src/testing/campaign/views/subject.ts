@@ -4,7 +4,6 @@
  * @module
  */
 import { Effect, Fiber, Queue, Random } from "effect"
-import { LogHistory } from "../../checking/mod.ts"
 import type { NodeId } from "../../../model/NodeId.ts"
 import { majority } from "../../../model/Quorum.ts"
 import * as View from "../../../model/View.ts"
@@ -14,19 +13,18 @@ import { raft } from "../../../protocols/raft/layer.ts"
 import { layer } from "../../../protocols/reconfiguration/layer.ts"
 import * as Setup from "../../../protocols/reconfiguration/Setup.ts"
 import { viewstamped } from "../../../protocols/viewstamped/layer.ts"
+import { LogHistory } from "../../checking/mod.ts"
 import { between, calm, oneOf } from "../chance.ts"
 import { checkCalm } from "../log/calming.ts"
 import { lease, restarts } from "../log/cluster.ts"
 import * as LogClients from "../log/LogClients.ts"
 import { boundMs, drawFor, electionTimeoutMs } from "../log/Mix.ts"
-import { drawNodeCount } from "../nodeCount.ts"
-import type { Stage, Subject, Trial } from "../Subject.ts"
-import type { Tampering } from "../Tampering.ts"
-import { Traffic } from "../Traffic.ts"
-import { names, watchedCluster } from "../watchedCluster.ts"
-import { BareWatch } from "./BareWatch.ts"
+import { drawNodeCount } from "../sizes.ts"
+import type { Stage, Subject, Tampering, Trial } from "../Subject.ts"
+import { names, Traffic, watchedCluster } from "../watchedCluster.ts"
+import { situations } from "./Checker.ts"
+import { BareViewChecker } from "./checks.ts"
 import * as Operator from "./operator.ts"
-import { situations } from "./Watch.ts"
 
 const protocols = [multiPaxos, raft, viewstamped] as const
 
@@ -67,7 +65,7 @@ const start = Effect.fnUntraced(function* (mix: Effect.Success<typeof drawMix>, 
     layer({ ...options, id, address: id, rejoin: isReplaced && View.lists(first, id) })
   const sealing = yield* Queue.unbounded<NodeId>()
   const setup = Setup.make({ first, protocols, address: "" }, yield* settle(majority(1)))
-  const watcher = new BareWatch(stage, setup, (node) => Queue.offerUnsafe(sealing, node))
+  const watcher = new BareViewChecker(stage, setup, (node) => Queue.offerUnsafe(sealing, node))
   const watch = watcher.views
   const traffic = new Traffic()
   const cluster = yield* watchedCluster(

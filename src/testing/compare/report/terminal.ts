@@ -5,9 +5,17 @@
  */
 import { DateTime } from "effect"
 import { markdownTable } from "markdown-table"
-import { formatCell, formatColumn, formatElapsed, isNumeric } from "./figure.ts"
 import { describe } from "./Machine.ts"
-import type { BenchReport, Section, SuiteResult, Table } from "./Report.ts"
+import {
+  type BenchReport,
+  formatCell,
+  formatColumn,
+  formatElapsed,
+  isNumeric,
+  type Section,
+  type SuiteResult,
+  type Table,
+} from "./Report.ts"
 
 const wide = /[\p{Script=Han}\p{Script=Hiragana}\p{Script=Katakana}\p{Script=Hangul}\p{Emoji_Presentation}]/u
 

@@ -8,7 +8,7 @@ import type { Box, Page } from "../../../trace/page/dom.ts"
 import { byId } from "../../../trace/page/main.ts"
 import { box, clip } from "../../../trace/page/panel.ts"
 import type { Picture } from "../../../trace/page/picture.ts"
-import type { Group, Offer, Row, Section, Sight, Verdict } from "../api.ts"
+import type { MenuSection, Offer, Row, Section, Sight, Verdict } from "../api.ts"
 
 /** What the parts of the menu need. */
 export interface Menu {
@@ -20,7 +20,7 @@ export interface Menu {
 }
 
 /** A row: its node, what the step would do there, and its buttons. */
-export const rowOf = ({ page, take }: Menu, { detail, title }: Group, { label, note, offers }: Row): Box => {
+export const rowOf = ({ page, take }: Menu, { detail, title }: MenuSection, { label, note, offers }: Row): Box => {
   const buttons = offers.map((offer) => {
     const button = box(page, "button", offer.verb.toLowerCase().replace(/ .*/, ""), offer.verb)
     button.disabled = !offer.isAllowed
@@ -36,7 +36,7 @@ export const rowOf = ({ page, take }: Menu, { detail, title }: Group, { label, n
 }
 
 /** A message, a timer or an action, with its rows. */
-export const groupOf = (menu: Menu, group: Group): Box => {
+export const groupOf = (menu: Menu, group: MenuSection): Box => {
   const { page, picture } = menu
   const { detail, rows, title } = group
   const sample = detail !== "" && picture.tags.includes(title) ? [sampleOf(page, picture, title)] : []

@@ -7,13 +7,22 @@ import type { Schema } from "effect"
 import { majority } from "../../../model/Quorum.ts"
 import { Decided, Learn, Propose } from "../../../protocols/consensus/messages.ts"
 import { patience, receiverOf, type Roles } from "../../../protocols/Roles.ts"
+import { emittedIn, sentIn } from "../../explore/Judge.ts"
 import * as Model from "../../explore/Model.ts"
-import { emittedIn, sentIn } from "../../explore/narrow.ts"
 import { always, sometimes, type View } from "../../explore/Property.ts"
-import { askedAtStart } from "./asked.ts"
-import { type Cast, everyTimer, freeOf, hasten, world, type Worlds, worstNetwork } from "./Cast.ts"
-import { outageOf } from "./outage.ts"
-import { type Achievement, restarting } from "./restarting.ts"
+import {
+  type Achievement,
+  askedAtStart,
+  everyTimer,
+  freeOf,
+  hasten,
+  outageOf,
+  restarting,
+  world,
+  type WorldConfig,
+  type Worlds,
+  worstNetwork,
+} from "./WorldConfig.ts"
 
 interface Values {
   readonly values: ReadonlySet<Schema.Json>
@@ -33,7 +42,7 @@ const isDecided = ({ history }: View<Values>): boolean => history.values.size > 
 const decision: Achievement<Values> = { what: "a value is decided", count: ({ values }) => values.size }
 
 /** The standard worlds of consensus. */
-export const ofConsensus = ({ makeRoles }: Roles, cast: Cast): Worlds => {
+export const ofConsensus = ({ makeRoles }: Roles, cast: WorldConfig): Worlds => {
   const { claims, crashes, first, last, members, second, values } = cast
   const roles = makeRoles({ size: members.length, quorums: majority(members.length), patience })
   const [proposer, learner] = [receiverOf(roles, Propose({ value: null })), receiverOf(roles, Learn({}))]

@@ -4,36 +4,202 @@
  * @module
  */
 import { Equal, Schema } from "effect"
-import { majority } from "../../../model/Quorum.ts"
-import type { Engine } from "../../../protocols/log/Engine.ts"
+import { majority, type Quorums } from "../../../model/Quorum.ts"
+import type { Engine, Replaceable } from "../../../protocols/log/Engine.ts"
 import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
 import { Propose, ReadIndex } from "../../../protocols/log/messages.ts"
-import type { Replaceable } from "../../../protocols/log/restore.ts"
 import { PreCandidate } from "../../../protocols/log/state.ts"
 import { cancelTimer } from "../../../role/Command.ts"
 import { ignore, type Role } from "../../../role/Role.ts"
 import * as Model from "../../explore/Model.ts"
 import type { View } from "../../explore/Property.ts"
-import { impatient, small } from "../log.ts"
+import { impatient, small, wipeable } from "../log.ts"
 import { compaction, ofSnapshots } from "../logSnapshots.ts"
-import { wipeable } from "../wipeable.ts"
-import { askedAtStart, client } from "./asked.ts"
-import { type Cast, freeOf, hasten, type Sketch, type StandardWorld, world, type Worlds, worstNetwork } from "./Cast.ts"
 import {
   type Annals,
   annals,
   decision,
   isAnswered,
   isDecided,
+  misfitOf,
   ofDecisions,
   ofReads,
   reaches,
   takesOver,
 } from "./logProperties.ts"
-import { misfitOf } from "./misfit.ts"
-import { type Scene, scenesOf } from "./logScenes.ts"
-import { outageOf } from "./outage.ts"
-import { restarting } from "./restarting.ts"
+import {
+  askedAtStart,
+  client,
+  freeOf,
+  hasten,
+  outageOf,
+  restarting,
+  type Sketch,
+  type StandardWorld,
+  world,
+  type WorldConfig,
+  type Worlds,
+  worstNetwork,
+} from "./WorldConfig.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The situations in which a log must stay safe. One world with every fault would be far too large, so each has a few.
+
+/** What sets a world of a log apart. */
+interface Scene {
+  readonly name: string
+  readonly about: string
+  /** As in `StandardWorld`. */
+  readonly takesCommands?: boolean
+  /** The commands that wait at each node when it starts. */
+  readonly commands: ReadonlyArray<readonly [node: string, command: string]>
+  /** The commands that clients send to the first leader, at any moment. Default: none. */
+  readonly requests?: ReadonlyArray<string>
+  /**
+   * How often the election timer of each node may fire. Default: once at the first leader, before it has heard of
+   * another, and once at the next node.
+   */
+  readonly elections?: { readonly [node: string]: number }
+  /** How often each of the other timers may fire. Default: never. */
+  readonly timers?: number
+  /** The nodes at which heartbeats arrive. They make a world much larger. Default: none. */
+  readonly heartbeats?: ReadonlyArray<string>
+  /** The nodes at which every message arrives at once. Default: none. */
+  readonly prompt?: ReadonlyArray<string>
+  /** How many slots one message may hold. Default: all. */
+  readonly maxTransfer?: number
+  /** The node that may move the first slot into a snapshot, at any moment after deciding it. */
+  readonly compacts?: string
+  /** The node that may crash and restart. */
+  readonly restarts?: string
+  /** The nodes that clients ask for a read index, one after the other. The last read follows a decision. */
+  readonly readers?: ReadonlyArray<string>
+  /** The node that may lose its disk. */
+  readonly wiped?: string
+  /** Whether a second node must be able to lead. Default: false. */
+  readonly takesOver?: boolean
+  /** Default: majorities. */
+  readonly quorums?: Quorums
+}
+
+/** The node that leads after the first leader's time is over. */
+const heirOf = ({ claims, first, second }: WorldConfig): string => claims.failOver ? second : first
+
+/** The last of several commands waits at the heir, and the others at the first leader. */
+const inTurn = (cast: WorldConfig): Scene["commands"] =>
+  cast.values.map((command, i, { length }) => [i > 0 && i === length - 1 ? heirOf(cast) : cast.first, command])
+
+function* ofElections(cast: WorldConfig): Generator<Scene> {
+  const { first, members, second, values } = cast
+  yield {
+    name: "takeover",
+    takesCommands: true,
+    about: "Two nodes time out at any moment, while commands wait.",
+    commands: inTurn(cast),
+    heartbeats: [first],
+    takesOver: heirOf(cast) !== first && cast.claims.firstLeader !== "nobody",
+  }
+  yield {
+    name: "backlog",
+    takesCommands: true,
+    about: `The node ${second} lags and times out, and each message holds one slot. The others get messages at once.`,
+    commands: [...values.map((command) => [first, command] as const), [heirOf(cast), "more"]],
+    maxTransfer: 1,
+    prompt: members.filter((node) => node !== second),
+  }
+  yield {
+    name: "timers",
+    about: "One command waits, and every timer may fire once.",
+    commands: [[first, "x"]],
+    elections: { [first]: 1 },
+    timers: 1,
+    heartbeats: members,
+  }
+  yield {
+    name: "snapshot",
+    about: `Two nodes time out, and ${first} may compact a slot that ${second} lacks. The others get messages at once.`,
+    commands: [[first, "x"], [heirOf(cast), "y"]],
+    compacts: first,
+    heartbeats: members,
+    prompt: members.filter((node) => node !== second),
+  }
+}
+
+function* ofCrashes(cast: WorldConfig): Generator<Scene> {
+  const { crashes, first, last, members, second, values } = cast
+  if (crashes === 0) return
+  yield {
+    name: "follower-crash",
+    takesCommands: true,
+    about: `Two nodes time out while commands wait, and ${last} crashes and restarts.`,
+    commands: inTurn(cast),
+    restarts: last,
+  }
+  yield {
+    name: "leader-crash",
+    takesCommands: true,
+    about: `The leader gets commands, and may crash and lead again. Only ${second} gets its messages late.`,
+    commands: [],
+    requests: values,
+    elections: { [first]: 1 + crashes },
+    restarts: first,
+    prompt: members.filter((node) => node !== second),
+  }
+}
+
+function* logScenesOfReads(cast: WorldConfig): Generator<Scene> {
+  const { claims: { failOver }, first, last } = cast
+  yield {
+    name: "old-reads",
+    about: "A client reads twice at the first leader, while another node times out.",
+    commands: [[heirOf(cast), "x"]],
+    readers: [first, first],
+  }
+  yield {
+    name: "new-reads",
+    about: `A client reads at a leader that may have ${
+      failOver ? "taken over" : "restarted"
+    }. ${last} gets messages at once.`,
+    commands: [[first, "x"]],
+    readers: [heirOf(cast)],
+    prompt: [last],
+    ...!failOver && { restarts: first },
+  }
+}
+
+/** The scenes that the claims of a protocol call for. */
+function* scenesOf(protocol: LogProtocol, cast: WorldConfig): Generator<Scene> {
+  const { first, last, members: { length }, second } = cast
+  yield* ofElections(cast)
+  yield* ofCrashes(cast)
+  if (protocol.reads !== "none") yield* logScenesOfReads(cast)
+  const phase1 = protocol.leastToElect?.(length) ?? 1
+  if (protocol.flexibleQuorums && phase1 < majority(length).phase1) {
+    yield {
+      name: "quorums",
+      takesCommands: true,
+      about:
+        `A quorum of ${phase1} elects. Two nodes time out, ${second} may crash, and ${last} gets messages at once.`,
+      commands: inTurn(cast),
+      restarts: second,
+      prompt: [last],
+      quorums: { phase1, phase2: length - phase1 + 1 },
+    }
+  }
+  if (protocol.disksThatMayBeLost(length) > 0 && last !== first) {
+    yield {
+      name: "lost-disk",
+      about: `The node ${last} loses its disk and rejoins, while others time out.`,
+      commands: [[first, "x"]],
+      // If it stood for election, it would need a second nonce to tell the votes for its two lives apart.
+      ...last === second && { elections: { [first]: 1 } },
+      wiped: last,
+    }
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The standard worlds of a replicated log.
 
 /** The command that a client proposes after its node has restarted. */
 const again = (command: string): string => `${command} again`
@@ -89,7 +255,7 @@ const routine = ["Heartbeat", "Lease", "Rejoin"]
 
 /** The network and the timers of a scene. */
 const conditionsOf = (
-  { claims, first, second }: Cast,
+  { claims, first, second }: WorldConfig,
   role: Role,
   { elections, prompt = [], timers = 0, wiped }: Scene,
 ): Pick<Sketch, "network" | "timely" | "urgent" | "urgentOnes" | "timers"> => {
@@ -113,7 +279,7 @@ const conditionsOf = (
 const copiesOf = ({ nodesThatMayFail }: LogProtocol, size: number): number => Math.min(nodesThatMayFail(size) + 1, size)
 
 /** What the replicas of a scene never get or do. */
-function* omissionsOf({ first, members }: Cast, { elections, heartbeats = [] }: Scene, skipsPreVotes: boolean) {
+function* omissionsOf({ first, members }: WorldConfig, { elections, heartbeats = [] }: Scene, skipsPreVotes: boolean) {
   const unheard = members.filter((node) => !heartbeats.includes(node))
   yield "forwarded requests"
   if (unheard.length > 0) yield `heartbeats to ${unheard.join(", ")}`
@@ -121,7 +287,7 @@ function* omissionsOf({ first, members }: Cast, { elections, heartbeats = [] }: 
   if (elections === undefined) yield `elections that node ${first} begins after the first round`
 }
 
-const staged = (protocol: LogProtocol, cast: Cast, scene: Scene): StandardWorld => {
+const staged = (protocol: LogProtocol, cast: WorldConfig, scene: Scene): StandardWorld => {
   const { crashes, first, members } = cast
   const { commands, compacts, elections, heartbeats = [], readers = [], requests = [], restarts, wiped } = scene
   const { maxTransfer = 10, quorums = majority(members.length) } = scene
@@ -171,7 +337,7 @@ const staged = (protocol: LogProtocol, cast: Cast, scene: Scene): StandardWorld 
 }
 
 /** The first leader decides a command, nodes stop for good, and the others must decide another one. */
-const progress = (protocol: LogProtocol, cast: Cast): StandardWorld => {
+const progress = (protocol: LogProtocol, cast: WorldConfig): StandardWorld => {
   const { first, members } = cast
   const { role } = protocol.engineOf({ ...small, quorums: majority(members.length) })
   const outage = outageOf(cast, [role])
@@ -191,7 +357,7 @@ const progress = (protocol: LogProtocol, cast: Cast): StandardWorld => {
 }
 
 /** The replicas as they are, with a client for each command at each node. */
-const free = (protocol: LogProtocol, cast: Cast): StandardWorld => {
+const free = (protocol: LogProtocol, cast: WorldConfig): StandardWorld => {
   const { members, values } = cast
   const maxPending = members.length * values.length
   const engine = protocol.engineOf({ ...small, maxPending, quorums: majority(members.length) })
@@ -209,7 +375,7 @@ const free = (protocol: LogProtocol, cast: Cast): StandardWorld => {
 }
 
 /** The worlds of a log. */
-export const ofLog = (protocol: LogProtocol, cast: Cast): Worlds => {
+export const ofLog = (protocol: LogProtocol, cast: WorldConfig): Worlds => {
   const opening = progress(protocol, cast)
   return {
     standard: [opening, ...Array.from(scenesOf(protocol, cast), (scene) => staged(protocol, cast, scene))],

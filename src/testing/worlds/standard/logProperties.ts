@@ -3,17 +3,19 @@
  *
  * @module
  */
-import { Equal } from "effect"
+import { Effect, Equal } from "effect"
 import * as Log from "../../../model/Log.ts"
-import type { Engine } from "../../../protocols/log/Engine.ts"
+import type { Engine, Replaceable } from "../../../protocols/log/Engine.ts"
 import { Leading } from "../../../protocols/log/events.ts"
 import { agree, valid } from "../../../protocols/log/invariants.ts"
-import type { Replaceable } from "../../../protocols/log/restore.ts"
+import { InvalidModel } from "../../explore/InvalidModel.ts"
+import { emittedIn, Judge } from "../../explore/Judge.ts"
+import * as Layout from "../../explore/Layout.ts"
 import type * as Model from "../../explore/Model.ts"
-import { emittedIn } from "../../explore/narrow.ts"
 import { always, type Property, sometimes, type View } from "../../explore/Property.ts"
+import { Walker } from "../../explore/Walker.ts"
 import { linearizableReads, type Read, type Readings, readings } from "../logReads.ts"
-import type { Achievement } from "./restarting.ts"
+import type { Achievement, WorldConfig } from "./WorldConfig.ts"
 
 /** The decisions, the reads, and every leadership that a replica has announced. */
 export interface Annals extends Readings {
@@ -94,3 +96,36 @@ export const takesOver: Property<Annals> = sometimes(
   "a second node leads",
   ({ history }) => new Set(Object.values(history.leaders).flat()).size > 1,
 )
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Finds a log in which another member leads from the start than its claims say. Its worlds would give every node the
+// wrong part.
+
+/** The members that lead in every way in which the world can start. */
+const leadersAtStart = (walker: Walker<Annals>, members: ReadonlyArray<string>): ReadonlyArray<string> => {
+  const { steps } = walker.starts()
+  return members.filter((node) => {
+    const leads = ({ history }: View<Annals>) => Object.values(history.leaders).flat().includes(node)
+    const judge = new Judge(walker.tables, `whether ${node} leads`, leads)
+    return steps.length > 0 && steps.every(({ row }) => judge.holds(row))
+  })
+}
+
+/** What is wrong with the claim `firstLeader`, and its cure. A model that is invalid is left for its search to report. */
+export const misfitOf = (
+  world: Model.Model,
+  { claims, first, members }: WorldConfig,
+): Effect.Effect<string | undefined> =>
+  Effect.gen(function* () {
+    if (claims.firstLeader === "nobody") return undefined
+    const model: Model.Model<Annals> = { ...world, history: annals }
+    const leaders = leadersAtStart(new Walker(model, yield* Layout.make(model)), members)
+    const rival = leaders.find((node) => node !== first)
+    if (rival === undefined) return undefined
+    return leaders.length > 1
+      ? `${leaders.join(" and ")} lead from the start: let only one member lead, or claim firstLeader: "nobody"`
+      : `${rival} leads from the start, and not ${first}: claim firstLeader: ${members.indexOf(rival)}`
+  }).pipe(
+    Effect.catchTag("InvalidModel", () => Effect.undefined),
+    Effect.catchDefect((defect) => defect instanceof InvalidModel ? Effect.undefined : Effect.die(defect)),
+  )

@@ -8,12 +8,21 @@ import { majority } from "../../../model/Quorum.ts"
 import { apply, Change, Changed, type Operation } from "../../../protocols/register/messages.ts"
 import type { RegisterProtocol } from "../../../protocols/register/RegisterProtocol.ts"
 import { patience, receiverOf } from "../../../protocols/Roles.ts"
+import { sentIn } from "../../explore/Judge.ts"
 import * as Model from "../../explore/Model.ts"
-import { sentIn } from "../../explore/narrow.ts"
 import { always, sometimes, type View } from "../../explore/Property.ts"
-import { type Cast, everyTimer, freeOf, hasten, world, type Worlds, worstNetwork } from "./Cast.ts"
-import { outageOf } from "./outage.ts"
-import { type Achievement, restarting } from "./restarting.ts"
+import {
+  type Achievement,
+  everyTimer,
+  freeOf,
+  hasten,
+  outageOf,
+  restarting,
+  world,
+  type WorldConfig,
+  type Worlds,
+  worstNetwork,
+} from "./WorldConfig.ts"
 
 /** An operation that a client has asked for. */
 interface Call {
@@ -75,7 +84,7 @@ const isAnswered = ({ history }: View<Ledger>): boolean => answered(history.call
 const answer: Achievement<Ledger> = { what: "an operation is answered", count: ({ calls }) => answered(calls).length }
 
 /** The standard worlds of a register. */
-export const ofRegister = ({ makeRoles, swaps }: RegisterProtocol, cast: Cast): Worlds => {
+export const ofRegister = ({ makeRoles, swaps }: RegisterProtocol, cast: WorldConfig): Worlds => {
   const { claims, crashes, first, last, members, second, values } = cast
   const roles = makeRoles({ size: members.length, quorums: majority(members.length), patience })
   const read: Operation = { _tag: "Read" }

@@ -7,11 +7,11 @@ import { Effect, Schema } from "effect"
 import { messageOf } from "../../../internal/messageOf.ts"
 import { bearsLies, nearestSize, problemWithSize } from "../../../protocols/Claims.ts"
 import type { Protocol } from "../../../protocols/Protocol.ts"
-import { type Cast, castOf, names, type Size, type StandardWorld, type Worlds } from "./Cast.ts"
 import { ofConsensus } from "./consensus.ts"
 import { ofLiars } from "./liars.ts"
 import { ofLog } from "./log.ts"
 import { ofRegister } from "./register.ts"
+import { castOf, names, type Size, type StandardWorld, type WorldConfig, type Worlds } from "./WorldConfig.ts"
 
 /** The protocol has no standard world like the one that was asked for. */
 export class NotExplorable extends Schema.TaggedError<NotExplorable>()("NotExplorable", {
@@ -35,7 +35,7 @@ function* problems(protocol: Protocol, size: Size): Generator<string> {
 }
 
 /** Throws if the roles cannot be made, or cannot serve the clients. */
-const worldsOf = (protocol: Protocol, cast: Cast): Worlds => {
+const worldsOf = (protocol: Protocol, cast: WorldConfig): Worlds => {
   switch (protocol.kind) {
     case "log":
       return bearsLies(protocol) ? ofLiars(protocol, cast) : ofLog(protocol, cast)

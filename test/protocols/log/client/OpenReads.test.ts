@@ -1,7 +1,7 @@
 import { Effect, Exit } from "effect"
 import { expect, it } from "vitest"
 import { Slot } from "../../../../src/model/Slot.ts"
-import { OpenReads } from "../../../../src/protocols/log/client/OpenReads.ts"
+import { OpenReads } from "../../../../src/protocols/log/client/Requests.ts"
 import { Hand } from "../../../internal/time/Hand.ts"
 
 const timeoutMs = 1000

@@ -1,4 +1,5 @@
 import { expect, it } from "vitest"
+import { sequencer } from "../../../../examples/fixed-sequencer.ts"
 import * as Address from "../../../../src/model/Address.ts"
 import * as Log from "../../../../src/model/Log.ts"
 import { NodeId } from "../../../../src/model/NodeId.ts"
@@ -6,13 +7,12 @@ import { majority } from "../../../../src/model/Quorum.ts"
 import { Slot } from "../../../../src/model/Slot.ts"
 import * as Image from "../../../../src/protocols/log/Image.ts"
 import { Compact, Confirmed, Heartbeat, Part, Propose } from "../../../../src/protocols/log/messages.ts"
-import { Append, Appended } from "../../../../src/protocols/log/ordered/messages.ts"
+import type { Internal, State } from "../../../../src/protocols/log/ordered/mod.ts"
+import { Append, Appended } from "../../../../src/protocols/log/ordered/state.ts"
 import type { Message } from "../../../../src/role/mod.ts"
 import type { Stimulus } from "../../../../src/role/Role.ts"
 import { runStep } from "../../../../src/role/runStep.ts"
 import type { Output } from "../../../../src/role/Step.ts"
-import type { Internal, State } from "../../../../src/protocols/log/ordered/mod.ts"
-import { sequencer } from "../../../../examples/fixed-sequencer.ts"
 
 const [a, b, c] = [NodeId.make("a"), NodeId.make("b"), NodeId.make("c")] as const
 const members = [a, b, c]

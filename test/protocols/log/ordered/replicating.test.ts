@@ -1,7 +1,7 @@
 import { Schema } from "effect"
 import { describe, expect, it } from "vitest"
 import { CatchUp, Compact } from "../../../../src/protocols/log/messages.ts"
-import { Append, Appended } from "../../../../src/protocols/log/ordered/messages.ts"
+import { Append, Appended } from "../../../../src/protocols/log/ordered/state.ts"
 import { type Internal, makeReplica, type RaftState } from "../../../../src/protocols/raft/mod.ts"
 import * as Viewstamped from "../../../../src/protocols/viewstamped/mod.ts"
 import { among, ballot, Replicas, slot, to } from "../Replicas.ts"

@@ -2,8 +2,7 @@
  * A small world for an ordered log: the leader `a` and two followers.
  */
 import { Schema } from "effect"
-import { Model } from "../../../../src/testing/explore/mod.ts"
-import { always, sometimes } from "../../../../src/testing/explore/Property.ts"
+import { sequencer } from "../../../../examples/fixed-sequencer.ts"
 import * as Address from "../../../../src/model/Address.ts"
 import { majority } from "../../../../src/model/Quorum.ts"
 import { Decided } from "../../../../src/protocols/log/events.ts"
@@ -16,8 +15,9 @@ import {
   valid,
 } from "../../../../src/protocols/log/invariants.ts"
 import { Propose } from "../../../../src/protocols/log/messages.ts"
+import { Model } from "../../../../src/testing/explore/mod.ts"
+import { always, sometimes } from "../../../../src/testing/explore/Property.ts"
 import { small } from "../../../../src/testing/worlds/log.ts"
-import { sequencer } from "../../../../examples/fixed-sequencer.ts"
 
 const isDecided = Schema.is(Decided.schema)
 

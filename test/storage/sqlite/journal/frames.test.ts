@@ -1,13 +1,13 @@
 import { Buffer } from "node:buffer"
 import { expect, it } from "vitest"
-import * as Frames from "../../../../src/storage/sqlite/journal/frames.ts"
+import { allIn, encodeFrame, textOf } from "../../../../src/storage/sqlite/journal/Segments.ts"
 
 const frameOf = (segment: number, syncs: number, previous: number, text: string) => {
-  const frame = Frames.encode(segment, { syncs, previous, oldest: 1 }, text)
+  const frame = encodeFrame(segment, { syncs, previous, oldest: 1 }, text)
   return { ...frame, bytes: Buffer.from(frame.bytes) }
 }
 const textsIn = (segment: number, ...frames: ReadonlyArray<{ bytes: Buffer }>) =>
-  Frames.allIn(segment, Buffer.concat(frames.map(({ bytes }) => bytes))).map(Frames.textOf)
+  allIn(segment, Buffer.concat(frames.map(({ bytes }) => bytes))).map(textOf)
 
 const first = frameOf(3, 2 ** 40, 0, "naïve 😀")
 const second = frameOf(3, 2 ** 40 + 1, first.checksum, "")

@@ -1,6 +1,10 @@
 import { expect, it } from "vitest"
-import type { Asked } from "../../../../src/testing/campaign/services/audit/Calls.ts"
-import { type Given, matchCalls, matchReads } from "../../../../src/testing/campaign/services/audit/matching.ts"
+import {
+  type Asked,
+  type Given,
+  matchCalls,
+  matchReads,
+} from "../../../../src/testing/campaign/services/audit/Calls.ts"
 
 const exitOf = (value: number) => ({ _tag: "Success", value }) as const
 

@@ -4,29 +4,148 @@
  *
  * @module
  */
-import { Exit } from "effect"
-import type { Procedure } from "../../../../replicated/client/Command.ts"
+import { Array, Exit } from "effect"
+import type { Procedure } from "../../../../replicated/client/calls.ts"
+import type { Batch, Call, Entry } from "../../../../replicated/machine/Batch.ts"
 import { propsOf } from "../../../../replicated/machine/Middleware.ts"
-import type { Entry } from "../../../../replicated/machine/Batch.ts"
 import type { Answer } from "../../../../replicated/machine/StateMachine.ts"
+import { timeOf } from "../../../../replicated/machine/Timestamp.ts"
 import { isWaiting } from "../../../../replicated/machine/transactions/Scheduler.ts"
-import { nameOfJob } from "../../../../replicated/machine/transactions/Waiters.ts"
+import { nameOfJob } from "../../../../replicated/machine/transactions/Transactions.ts"
 import type * as messages from "../../../../replicated/wire/messages.ts"
+import { drop } from "../../../faults/drop.ts"
 import { localeUsedBy } from "../../../simulation/RealWorldTraps.ts"
 import type { ClientOperations, Stage } from "../../Subject.ts"
 import type { Judged } from "../../Verdict.ts"
-import type { RandomCaller } from "../RandomCaller.ts"
-import { mayBeRefusal } from "../refusals.ts"
+import { type Leaf, leavesOf, mapLeaves, mayBeRefusal, type RandomCaller } from "../randomCalls.ts"
 import type { Script } from "../Script.ts"
-import { callAtRandom, reachDeadlines } from "./alone.ts"
-import type { Asked, Calls } from "./Calls.ts"
-import type { Failure } from "./Failure.ts"
-import { fewestCalls } from "./fewestCalls.ts"
+import { type Asked, type Calls, type Given, isSame, matchCalls, matchReads } from "./Calls.ts"
+import {
+  afterTheDay,
+  callInWords,
+  exitInWords,
+  type Failure,
+  failureInWords,
+  harm,
+  impure,
+  type Logged,
+  partsOf,
+  type Step,
+  stepsAsOperations,
+} from "./Failure.ts"
 import { type Applied, type Journal, type Read, withLate } from "./Journal.ts"
-import { type Given, isSame, matchCalls, matchReads } from "./matching.ts"
-import type { Logged } from "./orders.ts"
 import { checkOf, commits, dueWorkOf, type Program, Replay, requestOf, successOf, withoutSession } from "./Replay.ts"
-import { afterTheDay, callInWords, exitInWords, failureInWords, harm, impure, stepsAsOperations } from "./words.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Tests services on one state machine, without a cluster. That is quick enough for long chains of calls, and it can skip
+// the time until a deadline.
+
+/** How many calls to make on each day. */
+const calls = 500
+
+/** How many deadlines to reach after the last call, and how far ahead one may be. */
+const [maxDeadlines, horizonMs] = [100, 366 * 86_400_000]
+
+/** When a service is next due; `undefined` if none is soon enough. */
+const dueMs = (replay: Replay): number | undefined => {
+  const nextMs = Math.min(replay.serviceDue, timeOf(replay.dateDue, replay))
+  return nextMs < replay.nowMs + horizonMs ? Math.max(replay.nowMs, Math.ceil(nextMs)) : undefined
+}
+
+/** Goes from deadline to deadline. New batches follow the rules of `last`. */
+const reachDeadlines = (replay: Replay, last: Batch): void => {
+  for (let count = 0; count < maxDeadlines && replay.failure === undefined; count++) {
+    const nowMs = dueMs(replay)
+    if (nowMs === undefined) return
+    replay.tick({ ...last, nowMs })
+  }
+}
+
+/** Makes random calls until one fails, and returns how many. Now and then it waits for the next deadline. */
+const callAtRandom = (replay: Replay, last: Batch, caller: RandomCaller): number => {
+  const { random } = caller
+  let request = 0
+  while (request < calls && replay.failure === undefined) {
+    const soonMs = replay.nowMs + Math.floor(random.nextDoubleUnsafe() ** 4 * 1000)
+    const nowMs = random.nextDoubleUnsafe() < 0.03 ? dueMs(replay) ?? soonMs : soonMs
+    const batch = { ...last, nowMs, seed: random.nextIntUnsafe() }
+    const input = caller.next()
+    const exit = replay.perform(batch, withoutSession(input.call, input.provided, request++))
+    if (exit === undefined) throw new Error("a call has met a lock, although there are no transactions")
+    caller.learn(input, exit)
+  }
+  return request
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Searches for the fewest calls that cause a failure. They run on one state machine, which is far quicker than a day.
+
+/** How many steps the search may take in all: some seconds. */
+const maxSteps = 200_000
+
+/** Without earlier calls, a call may return another id. Later calls then need the new one in place of the old. */
+class Renaming {
+  readonly #names = new Map<Leaf, Leaf>()
+  readonly #types: ReadonlyArray<string>
+
+  /** It renames only leaves of these types. */
+  constructor(types: ReadonlyArray<string>) {
+    this.#types = types
+  }
+
+  learn(before: messages.Exit, now: messages.Exit | undefined): void {
+    if (before._tag !== "Success" || now?._tag !== "Success") return
+    for (const [[old], [renamed]] of Array.zip(leavesOf(before.value), leavesOf(now.value))) {
+      if (this.#types.includes(typeof old)) this.#names.set(old, renamed)
+    }
+  }
+
+  /** The call stays as it is if its Schema would refuse the new names. */
+  of(call: Call, replay: Replay): Call {
+    const payload = mapLeaves(call.payload, (leaf) => this.#names.get(leaf) ?? leaf)
+    const located = replay.find(call.service, call.procedure)
+    const isValid = typeof located !== "string" && Exit.isSuccess(located.procedure.payload.decode(payload))
+    return isValid ? { ...call, payload } : call
+  }
+}
+
+const failureOf = (program: Program, steps: ReadonlyArray<Step>, renaming: Renaming): Failure | undefined => {
+  const replay = new Replay(program)
+  for (const { batch, ran } of steps.flatMap(partsOf)) {
+    if (replay.failure !== undefined) break
+    if (ran === undefined) replay.tick(batch)
+    else renaming.learn(ran.exit, replay.perform(batch, renaming.of(ran.call, replay), ran.ordinal))
+  }
+  return replay.failure
+}
+
+/** A number may be an id or an amount, so there is more than one way to rename. */
+const renamed = [["string"], ["string", "number"], []]
+
+/** The same failure after steps of which none can be left out; `undefined` if its steps do not cause it again. */
+const fewestCalls = (program: Program, failure: Failure): Failure | undefined => {
+  let smallest = failure
+  let taken = 0
+  const fails = (steps: ReadonlyArray<Step>) =>
+    renamed.some((types) => {
+      taken += steps.flatMap(partsOf).length
+      const found = failureOf(program, steps, new Renaming(types))
+      if (found?.where !== failure.where) return false
+      smallest = found
+      return true
+    })
+  if (!fails(failure.steps)) return undefined
+  // A step that was needed only for its renaming is not needed in the next round.
+  for (let before = Infinity; smallest.steps.length < before;) {
+    before = smallest.steps.length
+    const search = drop(smallest.steps, (steps) => steps)
+    for (let next = search.next(); next.done !== true && taken < maxSteps;) next = search.next(fails(next.value))
+  }
+  return smallest
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Judges a day of services.
 
 /** What a day has left to judge. */
 export interface Evidence {

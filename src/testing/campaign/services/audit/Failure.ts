@@ -3,9 +3,17 @@
  *
  * @module
  */
+import { Exit } from "effect"
+import { counted } from "../../../../internal/counted.ts"
+import type { Procedure } from "../../../../replicated/client/calls.ts"
 import type { Batch, Call } from "../../../../replicated/machine/Batch.ts"
 import type { Compiled } from "../../../../replicated/machine/Procedure.ts"
-import type { Exit } from "../../../../replicated/wire/messages.ts"
+import type * as messages from "../../../../replicated/wire/messages.ts"
+import type { Exit as WireExit } from "../../../../replicated/wire/messages.ts"
+import * as Wire from "../../../../replicated/wire/transactions.ts"
+import type { SchemaCodec } from "../../../../runtime/SchemaCodec.ts"
+import { words } from "../../../../trace/words.ts"
+import type { ClientOperations } from "../../Subject.ts"
 
 /** A call, a whole transaction, or work that was due, with all that it takes from the log. */
 export interface Step {
@@ -22,7 +30,7 @@ export interface Ran {
   readonly call: Call
   /** With the seed, it decides the call's random numbers. */
   readonly ordinal: number
-  readonly exit: Exit
+  readonly exit: WireExit
 }
 
 /** The steps that a step consists of, in their order. */
@@ -40,4 +48,126 @@ export interface Failure {
   readonly states: ReadonlyArray<readonly [service: Compiled, state: unknown]>
   /** Those of the twin, if they differ. */
   readonly twinStates: Failure["states"]
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Describes calls, answers and failures for the author of a service.
+
+/** The most steps to print, and the most characters of a value. */
+const [maxSteps, maxLength] = [40, 2000]
+
+const short = (text: string): string => text.length > maxLength ? `${text.slice(0, maxLength)}…` : text
+
+/** Why a simulation reports what a cluster with one leader can bear. */
+export const harm = "Such code spoils the seeds of a simulation, and would split a cluster under PBFT."
+
+/** What to look for if two machines differ. */
+export const impure = `Does a handler depend on anything but its state, its payload, Clock and Random? ${harm}`
+
+/** Explains the times of steps that no client has taken. */
+export const afterTheDay =
+  "This happened after the day, on a machine without a cluster, whose clock skips to deadlines."
+
+/** Such as `Bank.Withdraw {amount 3}`. */
+export const callInWords = ({ payload, procedure, service }: Procedure): string =>
+  `${service}.${procedure}${payload === null ? "" : ` ${short(words(payload))}`}`
+
+/** Such as `fails with Poor {balance 1}`. */
+export const exitInWords = (exit: WireExit): string => {
+  if (exit._tag === "Success") return exit.value === null ? "ok" : short(words(exit.value))
+  return exit._tag === "Failure" ? `fails with ${short(words(exit.error))}` : `dies: ${exit.defect}`
+}
+
+const entryInWords = (call: Call): string =>
+  callInWords(call) + (call.provided === undefined ? "" : ` with ${short(words(call.provided))}`)
+
+const ranInWords = ({ call, exit }: Ran): string =>
+  call.service === Wire.service ? "it commits" : `${entryInWords(call)}: ${exitInWords(exit)}`
+
+const stepInWords = (step: Step): string => {
+  const calls = partsOf(step).flatMap(({ ran }) => ran ? [ranInWords(ran)] : [])
+  const what = step.before === undefined ? calls : ["a transaction runs", ...calls]
+  return `  at ${step.batch.nowMs} ms: ${what.join("\n    ") || "the work that is due runs"}`
+}
+
+const stateInWords = ([{ name, state }, value]: Failure["states"][number]): string =>
+  `state of ${name} is then ${short(words(state.encode(value)))}`
+
+const callsIn = ({ steps }: Failure): number =>
+  steps.flatMap(partsOf).filter(({ ran }) => ran !== undefined && ran.call.service !== Wire.service).length
+
+const headingOf = (first: Failure, smallest: Failure | undefined): string => {
+  if (smallest === undefined) return `It came after ${counted(callsIn(first), "call")}:`
+  if (smallest.steps.length === 0) return "It needs no call and no fault."
+  if (callsIn(smallest) === callsIn(first)) return `It takes ${counted(callsIn(first), "call")}, and no fault:`
+  const verb = callsIn(smallest) === 1 ? "is" : "are"
+  return `${callsIn(smallest)} of ${counted(callsIn(first), "call")} ${verb} enough, without any fault:`
+}
+
+/** The failure, the fewest calls that cause it if those are known, and the states that they leave. */
+export const failureInWords = (first: Failure, smallest: Failure | undefined): string => {
+  const { states, steps, twinStates, what } = smallest ?? first
+  return [
+    what,
+    headingOf(first, smallest),
+    ...steps.length > maxSteps ? [`  ${counted(steps.length - maxSteps, "step")}, and then`] : [],
+    ...steps.slice(-maxSteps).map(stepInWords),
+    ...states.map((state) => `The ${stateInWords(state)}`),
+    ...twinStates.map((state) => `On the second machine, the ${stateInWords(state)}`),
+  ].join("\n")
+}
+
+/** The steps of a failure as a trace shows them. The last one is the wrong one. */
+export const stepsAsOperations = ({ steps }: Failure): ClientOperations => ({
+  operations: steps.map(({ batch: { nowMs }, ran }, id) => ({
+    id,
+    invokedAt: nowMs,
+    endedAt: nowMs,
+    outcome: "ok",
+    ...ran
+      ? { client: "caller", label: entryInWords(ran.call), result: exitInWords(ran.exit) }
+      : { client: "time", label: "the work that is due runs" },
+  })),
+  wrong: steps.length === 0 ? [] : [steps.length - 1],
+  isWithoutCluster: true,
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Reads the steps of transactions in a log.
+
+/** A call as the log holds it. */
+export interface Logged extends Procedure {
+  readonly transaction?: Wire.Ticket | undefined
+}
+
+/** An order, and how the home found its attempts. */
+interface CarriedOut extends Pick<Wire.Receipt, "found"> {
+  readonly order: Wire.Order
+}
+
+const read = <A>({ decode }: SchemaCodec<A>, json: Procedure["payload"]): A => {
+  const exit = decode(json)
+  if (Exit.isFailure(exit)) throw new Error(`${JSON.stringify(json)} is no message of ${Wire.service}`)
+  return exit.value
+}
+
+/** The order that a call of the log has carried out, if it is one. */
+export const orderIn = ({ payload, service }: Procedure, exit: messages.Exit): CarriedOut | undefined =>
+  service === Wire.service && exit._tag === "Success"
+    ? { order: read(Wire.order(), payload), found: read(Wire.receipt(), exit.value).found }
+    : undefined
+
+/**
+ * A client's request as the log would hold it. Of the requests about transactions, only calls and commits concern a
+ * service; for the others it returns `undefined`.
+ */
+export const asLogged = (request: Procedure): Logged | undefined => {
+  if (request.service !== Wire.service) return request
+  if (request.procedure === "Call") {
+    const { payload, procedure, service, ticket } = read(Wire.call(), request.payload)
+    return { service, procedure, payload, transaction: ticket }
+  }
+  if (request.procedure !== "Order") return undefined
+  const { order } = read(Wire.addressed(), request.payload)
+  return order._tag === "Commit" ? { ...request, payload: Wire.order().encode(order) } : undefined
 }

@@ -3,23 +3,123 @@
  *
  * @module
  */
-import type { Procedure } from "../../../../replicated/client/Command.ts"
+import type { Procedure } from "../../../../replicated/client/calls.ts"
 import type { Invariant } from "../../../../replicated/Invariant.ts"
 import type { Batch, Call } from "../../../../replicated/machine/Batch.ts"
+import { CommandEvaluator } from "../../../../replicated/machine/commands/CommandEvaluator.ts"
 import type { Evaluation } from "../../../../replicated/machine/Evaluator.ts"
 import type { Limits } from "../../../../replicated/machine/Limits.ts"
 import type { Compiled } from "../../../../replicated/machine/Procedure.ts"
+import type { ServiceInstance } from "../../../../replicated/machine/ServiceInstance.ts"
+import type { Kept } from "../../../../replicated/machine/Sessions.ts"
+import { type Answer, StateMachine } from "../../../../replicated/machine/StateMachine.ts"
+import type { SpeculativeRun } from "../../../../replicated/machine/transactions/SpeculativeRun.ts"
 import type { Exit } from "../../../../replicated/wire/messages.ts"
 import * as Wire from "../../../../replicated/wire/transactions.ts"
 import { RealWorld } from "../../../simulation/SimulationError.ts"
-import type { Failure, Step } from "./Failure.ts"
-import { defectInWords, type Read } from "./Journal.ts"
-import { isSame } from "./matching.ts"
-import { orderIn } from "./orders.ts"
-import { Stepwise, type Turn } from "./Stepwise.ts"
-import { withPlace } from "./thrown.ts"
-import { type Likeness, refuseCopy, Twin } from "./Twin.ts"
-import { exitInWords, impure } from "./words.ts"
+import { isSame } from "./Calls.ts"
+import { exitInWords, type Failure, impure, orderIn, type Ran, type Step } from "./Failure.ts"
+import { defectInWords, type Read, withPlace } from "./Journal.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// An evaluator that pauses wherever a state may have changed: after due work, after each call, and after each commit.
+
+/** A call has run. It does not count if a lock was in its way: then it runs again in its turn, or never. */
+interface Turn extends Ran {
+  readonly counts: boolean
+}
+
+/** The base of a replay and of its twin. It runs commands, so it shares nothing with the way in which the nodes store states. */
+abstract class Stepwise extends CommandEvaluator {
+  /** The exit of the latest handler. */
+  #exit: Exit | undefined
+
+  /** Called before each call and after each batch, and with its turn after each call. */
+  protected abstract paused(turn?: Turn): void
+
+  constructor(...parts: ConstructorParameters<typeof StateMachine>) {
+    super(new StateMachine(...parts))
+    this.settle()
+  }
+
+  override evaluate(batch: Batch): Evaluation {
+    const evaluation = super.evaluate(batch)
+    this.paused()
+    return evaluation
+  }
+
+  /** Runs a call without a session. Returns `undefined` if it does not count. */
+  take(call: Call, seed: number, ordinal: number): Exit | undefined {
+    this.ordinal = ordinal
+    const kept = this.schedule(call, seed)
+    return "_tag" in kept ? undefined : kept.exit
+  }
+
+  protected override schedule(call: Call, seed: number): Kept | Answer {
+    this.paused()
+    const { ordinal } = this
+    this.#exit = undefined
+    const kept = super.schedule(call, seed)
+    const exit = "_tag" in kept ? this.#exit : kept.exit
+    this.paused(exit && { call, ordinal, exit, counts: !("_tag" in kept) })
+    return kept
+  }
+
+  protected override run(call: Call, seed: number, trial?: SpeculativeRun): Kept | Answer {
+    const kept = super.run(call, seed, trial)
+    if (!("_tag" in kept)) this.#exit = kept.exit
+    return kept
+  }
+
+  protected instanceOf(name: string): ServiceInstance {
+    const instance = this.services.get(name)
+    if (instance === undefined) throw new Error(`the nodes do not run the service "${name}"`)
+    return instance
+  }
+
+  /** The digests of a state, and of the answers and changes since the last call of this method. */
+  protected takeDigests(name: string): string {
+    const instance = this.instanceOf(name)
+    const { outputs, state } = this.digestOf(instance)
+    instance.digests?.checkpointed()
+    return `${state} ${outputs}`
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A second state machine that takes the same steps as a replay. If the two differ, a handler is not deterministic.
+
+/** Makes a change in place a defect. */
+const refuseCopy = (_: string, why: Error): never => {
+  throw why
+}
+
+/** What the twin was like at one pause. */
+interface Likeness {
+  readonly turn: Turn | undefined
+  /** By the name of each service under test. */
+  readonly services: ReadonlyMap<string, { readonly state: unknown; readonly digests: string }>
+}
+
+/** It takes each batch before the replay does, and leaves a likeness for each pause. */
+class Twin extends Stepwise {
+  /** The oldest first. The replay takes them out. */
+  readonly likenesses: Array<Likeness> = []
+  readonly #tested: ReadonlyArray<string>
+
+  constructor(services: ReadonlyArray<Compiled>, tested: ReadonlyArray<string>) {
+    super(services, () => {}, () => {}, refuseCopy)
+    this.#tested = tested
+  }
+
+  protected paused(turn?: Turn): void {
+    const of = (name: string) => ({ digests: this.takeDigests(name), state: this.instanceOf(name).value })
+    this.likenesses.push({ turn, services: new Map(this.#tested.map((name) => [name, of(name)])) })
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A state machine without a cluster, which checks invariants after every call and commit, and compares itself with a twin.
 
 /** What to replay, and what to check. */
 export interface Program {

@@ -1,0 +1,295 @@
+/**
+ * `synod simulate`: tests protocols and services in simulated days with faults.
+ *
+ * @module
+ */
+import { Duration, Effect, Option } from "effect"
+import { Argument, CliError, Command, Flag } from "effect/cli"
+import { workerName } from "../self.ts"
+import { exitWith, runCommand, usageError } from "./ending.ts"
+import { boolean, count, countOr, duration, json, protocol, text, withJson, withOtherwise } from "./flags.ts"
+import * as Modules from "./modules.ts"
+
+const parseSchedule = (value: string) =>
+  Effect.mapError(
+    Effect.flatMap(Modules.simulate, ({ decodeSchedule }) => decodeSchedule(value)),
+    ({ message }) =>
+      new CliError.InvalidValue({
+        option: "schedule",
+        value,
+        expected: `Schema validation failed: ${message}`,
+        kind: "flag",
+      }),
+  )
+
+export const simulateCommand = Command.make(
+  "simulate",
+  {
+    protocol: text(
+      "protocol",
+      "NAME",
+      "Only this protocol, such as raft. With --service: also that service on it. NAME-twins runs all scenarios of Twins on a log",
+    )
+      .pipe(Flag.optional),
+    service: text(
+      "service",
+      "NAME",
+      "Only this service, such as key-value or KeyValue (default: every protocol and service)",
+    ).pipe(
+      Flag.optional,
+    ),
+    nodes: count("nodes", "COUNT", "How many nodes each day has (default: the seed draws 1 to 5)").pipe(Flag.optional),
+    liars: Flag.Int("liars").pipe(
+      Flag.withMetavar("COUNT"),
+      Flag.withDescription(
+        "How many nodes lie on each day, of 3 × COUNT + 1 without --nodes (default: up to as many as the protocol tolerates)",
+      ),
+      Flag.optional,
+    ),
+    seeds: count(
+      "seeds",
+      "COUNT",
+      "How many days to simulate of each (default: 100, or no limit with --minutes)",
+    )
+      .pipe(Flag.optional),
+    from: Flag.Int("from").pipe(
+      Flag.withMetavar("SEED"),
+      Flag.withDescription(withOtherwise("The first seed", 0)),
+      Flag.withDefault(0),
+    ),
+    minutes: count("minutes", "COUNT", "Stop after this much real time").pipe(Flag.optional),
+    duration: duration("duration", "How long faults strike on each day, in simulated time", "60 seconds"),
+    keepsGoing: boolean("keep-going", "Continue after a failed day"),
+    seed: Flag.Int("seed").pipe(
+      Flag.withMetavar("SEED"),
+      Flag.withDescription("Repeat only the day of this seed"),
+      Flag.optional,
+    ),
+    schedule: text(
+      "schedule",
+      "JSON",
+      "With --seed: use these faults instead of those that the seed draws. The day winds down after the last one",
+    ).pipe(
+      Flag.mapEffect(parseSchedule),
+      Flag.optional,
+    ),
+    trace: text(
+      "trace",
+      "FILE",
+      "Where to write the trace of the day, for synod trace. Without --seed: of a failed day (default: NAME-SEED.trace.json)",
+    ).pipe(Flag.optional),
+    json,
+  },
+  Effect.fnUntraced(function* ({ duration, json: _, minutes, protocol, schedule, seed, seeds, service, ...rest }) {
+    const { campaign, checkTogether, day } = yield* runCommand(Modules.simulate)
+    const ofCampaigns = {
+      "--seeds": Option.isSome(seeds),
+      "--from": rest.from !== 0,
+      "--minutes": Option.isSome(minutes),
+      "--keep-going": rest.keepsGoing,
+    }
+    const options = { ...rest, protocol, service, durationMs: Duration.toMillis(duration) }
+    const lived = Option.isSome(seed) ? day({ ...options, schedule, seed: seed.value }) : campaign({
+      ...options,
+      seeds,
+      withinMs: Option.match(minutes, { onNone: () => Infinity, onSome: (minutes) => minutes * 60_000 }),
+    })
+    yield* runCommand(
+      checkTogether({ schedule, seed }, ofCampaigns).pipe(
+        Effect.andThen(lived),
+        Effect.map((isWell) => exitWith(isWell ? 0 : 1)),
+      ),
+    )
+  }),
+).pipe(
+  withJson,
+  Command.withDescription(
+    "Tests protocols and services in simulated days with faults, each drawn from a seed, on all cores",
+  ),
+)
+
+export const workerCommand = Command.make(
+  workerName,
+  {},
+  () => runCommand(Effect.flatMap(Modules.simulate, ({ worker }) => worker)),
+).pipe(Command.unlisted)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// `synod explore`: checks every behaviour of a protocol in small worlds.
+
+const exitCodes = { holds: 0, violated: 1, "not exhausted": 2, "too small": 2 } as const
+
+export const exploreCommand = Command.make(
+  "explore",
+  {
+    protocol: text("protocol", "NAME", "The protocol, such as raft (default: those that this program passes to main)")
+      .pipe(Flag.optional),
+    world: text("world", "NAME", "Only this world, such as progress (default: all of them)").pipe(Flag.optional),
+    nodes: count(
+      "nodes",
+      "COUNT",
+      "How many nodes there are (default: 3, or the nearest size that the protocol allows)",
+    )
+      .pipe(Flag.optional),
+    commands: count("commands", "COUNT", "How many commands, values or writes compete (default: 2)").pipe(
+      Flag.optional,
+    ),
+    crashes: Flag.Int("crashes").pipe(
+      Flag.withMetavar("COUNT"),
+      Flag.withDescription("How often a node may crash and restart (default: 1)"),
+      Flag.optional,
+    ),
+    maxStates: countOr(5_000_000, "max-states", "COUNT", "Give up a world after this many states"),
+    trace: text("trace", "FILE", "Where to write the steps to a violation, for synod trace").pipe(Flag.optional),
+    serve: boolean("serve", "Serve a page on which you choose each step, instead of checking every behaviour"),
+    port: Flag.Int("port").pipe(
+      Flag.withMetavar("PORT"),
+      Flag.withDescription("With --serve: the port on 127.0.0.1, or 0 for any free one (default: 7300)"),
+      Flag.optional,
+    ),
+    json,
+  },
+  Effect.fnUntraced(function* ({ json: _, port, serve, ...options }) {
+    if (!serve && Option.isSome(port)) return yield* usageError("synod explore", "--port needs --serve")
+    if (serve && Option.isSome(options.trace)) {
+      return yield* usageError("synod explore", "--serve writes no trace. Leave out --trace, and share the page's link")
+    }
+    const Explore = yield* runCommand(Modules.explore)
+    if (serve) return yield* runCommand(Explore.serve(options, port))
+    exitWith(exitCodes[yield* runCommand(Explore.explore(options))])
+  }),
+).pipe(
+  withJson,
+  Command.withDescription(
+    "Checks every behaviour of a protocol in small worlds. Exits with 1 on a violation, and with 2 if a world is not proven",
+  ),
+)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// `synod compare`: measures the commit latency of protocols side by side.
+
+export const compareCommand = Command.make(
+  "compare",
+  {
+    protocols: text(
+      "protocol",
+      "NAME",
+      "A protocol to show beside Paxos and Multi-Paxos. Repeat it for more (default: the program's own, or else all)",
+    ).pipe(Flag.atLeast(0)),
+    regions: text(
+      "regions",
+      "FILE",
+      "A CSV table of round trips in ms, with the regions across and down (default: three and five regions of the world)",
+    ).pipe(Flag.optional),
+    leader: text("leader", "REGION", "Where the leader is (default: the first region, and for conflicts the best one)")
+      .pipe(Flag.optional),
+    nodes: countOr(3, "nodes", "COUNT", "How many nodes count round trips and run live. Regions have one node each"),
+    quick: boolean("quick", "Take fewer samples. The figures are noisier"),
+    isSimulated: boolean("simulated", "Run no live nodes. The figures are then the same on every machine"),
+    output: text("output", "DIRECTORY", withOtherwise("Where to write compare.html and compare.json", "here"))
+      .pipe(Flag.withAlias("o"), Flag.withDefault(".")),
+    json,
+  },
+  ({ json: _, ...options }) =>
+    runCommand(Effect.flatMap(Modules.compare, ({ compare }) => compare(options))).pipe(
+      Effect.map((isWell) => exitWith(isWell ? 0 : 1)),
+    ),
+).pipe(
+  withJson,
+  Command.withDescription(
+    "Compares protocols: round trips, messages and syncs per commit, latency by region and by rate of conflicts",
+  ),
+)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// `synod chaos`: breaks a live cluster and checks it.
+
+export const chaosCommand = Command.make(
+  "chaos",
+  {
+    options: {
+      seconds: countOr(60, "seconds", "SECONDS", "How long faults strike", 86_400),
+      nodes: count("nodes", "COUNT", withOtherwise("How many nodes a cluster has", "3, or the fewest that work"), 7)
+        .pipe(Flag.optional),
+      seed: Flag.Int("seed").pipe(
+        Flag.withMetavar("SEED"),
+        Flag.withDescription("Draw the same faults again. Their effects still depend on timing"),
+        Flag.optional,
+      ),
+      service: Flag.Literals("service", ["key-value", "lock-server", "bank", "deploys"]).pipe(
+        Flag.withMetavar("NAME"),
+        Flag.withDescription(withOtherwise("Which service the clients use. The bank has two clusters", "key-value")),
+        Flag.withDefault("key-value" as const),
+      ),
+      protocol,
+      liars: Flag.Int("liars").pipe(
+        Flag.withMetavar("COUNT"),
+        Flag.withDescription(withOtherwise("How many nodes lie", "as many as the protocol tolerates")),
+        Flag.filter((value) => value >= 0, () => "a whole number, 0 or more"),
+        Flag.optional,
+      ),
+      port: count("port", "PORT", withOtherwise("The first port for nodes and proxies", "any free ones"), 65_000).pipe(
+        Flag.optional,
+      ),
+      viewService: text(
+        "view-service",
+        "ADDRESSES",
+        "Where a view service for primary-backup runs. No fault strikes it",
+      ).pipe(Flag.optional),
+      changeEvery: count(
+        "change-every",
+        "SECONDS",
+        "Also change the protocol this often, or with five nodes the members",
+      ).pipe(Flag.optional),
+      keepData: text("keep-data", "PATH", "Keep disks, logs and histories in this directory, even if the run passes")
+        .pipe(
+          Flag.optional,
+        ),
+    },
+    json,
+  },
+  ({ options }) => runCommand(Effect.flatMap(Modules.chaos, ({ chaos }) => chaos(options))),
+).pipe(
+  withJson,
+  Command.withDescription(
+    "Breaks a cluster of processes on this computer while clients use it, and checks what they observe",
+  ),
+)
+
+/** A node with one version of the service that `chaos --service deploys` uses. Only `chaos` starts it. */
+export const depotCommand = Command.make(
+  "chaos-depot",
+  { number: Argument.Int("number") },
+  ({ number }) => runCommand(Effect.flatMap(Modules.chaosDepot, ({ serveDepot }) => serveDepot(number))),
+).pipe(Command.unlisted)
+
+/** A node that lies. Only `chaos` starts it. */
+export const liarCommand = Command.make(
+  "chaos-liar",
+  { orders: Argument.File("orders", { mustExist: true }) },
+  ({ orders }) => runCommand(Effect.flatMap(Modules.chaosLiar, ({ liar }) => liar(orders))),
+).pipe(Command.unlisted)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// `synod trace`: draws a trace.
+
+export const traceCommand = Command.make(
+  "trace",
+  {
+    files: Argument.String("file").pipe(
+      Argument.withDescription("A trace, or the files of several nodes from their --trace-directory"),
+      Argument.variadic({ min: 1 }),
+    ),
+    output: text("output", "FILE", "Where to write it (default: beside the first file, ending in .html)")
+      .pipe(
+        Flag.withAlias("o"),
+        Flag.optional,
+      ),
+    shiviz: boolean("shiviz", "Write a log for ShiViz instead of a page. It is printed, unless --output is given"),
+  },
+  (options) => runCommand(Effect.flatMap(Modules.trace, ({ trace }) => trace(options))),
+).pipe(
+  Command.withDescription(
+    "Draws a trace as a web page with a space-time diagram. The page needs no other files",
+  ),
+)

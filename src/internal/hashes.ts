@@ -1,0 +1,31 @@
+/**
+ * Computes SHA-256, for folders whose code must be pure.
+ *
+ * @module
+ */
+import type { Hash } from "node:crypto"
+import { builtin } from "./builtin.ts"
+
+const { createHash } = builtin("node:crypto")
+
+/** The SHA-256 of a text in UTF-8, which may come in parts. */
+export class Sha256 {
+  private readonly hash: Hash = createHash("sha256")
+
+  add(part: string): void {
+    this.hash.update(part)
+  }
+
+  /** Ends the text, and returns its hash as hexadecimal digits. */
+  hex(): string {
+    return this.hash.digest("hex")
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Computes CRC-32, for folders whose code must be pure.
+
+const zlib = builtin("node:zlib")
+
+/** The CRC-32 of a text in UTF-8. `before` is that of all text before it. */
+export const crc32 = (text: string, before: number): number => zlib.crc32(text, before)

@@ -1,0 +1,23 @@
+/**
+ * Makes a value when it is first needed.
+ *
+ * @module
+ */
+
+/** A function that calls `make` the first time, and returns the same result from then on. */
+export const once = <A extends object>(make: () => A): () => A => {
+  let made: A | undefined
+  return () => made ??= make()
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Remembers the last result of a function.
+
+/** The same function, which does not run again for the input that it had last. */
+export const memoizeLast = <A, Input = string>(compute: (input: Input) => A): (input: Input) => A => {
+  let last: { readonly input: Input; readonly result: A } | undefined
+  return (input) => {
+    if (last === undefined || last.input !== input) last = { input, result: compute(input) }
+    return last.result
+  }
+}

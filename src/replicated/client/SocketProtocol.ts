@@ -1,0 +1,104 @@
+/**
+ * What a client says and hears on an open WebSocket, whichever library provides it.
+ *
+ * @module
+ */
+import { Option, Schema } from "effect"
+import type { Timers } from "../../internal/time/Timers.ts"
+import type { NodeId } from "../../model/NodeId.ts"
+import { Closed } from "../../network/websocket/Closed.ts"
+import * as Heartbeat from "../../network/websocket/Heartbeat.ts"
+import { decodeResponses, decodeWelcome, Outbox } from "../wire/frames.ts"
+import { Invalid, type Request } from "../wire/messages.ts"
+import type { Listener } from "./Transport.ts"
+
+/** How long a node may take to accept a connection, and then to send its welcome. */
+export const welcomeMs = 3000
+
+/** How often to ping a node. After three pings without a sign of life the client gives up the connection. */
+const heartbeatMs = 1000
+
+/** An open WebSocket. */
+export interface Socket {
+  readonly send: (frame: string) => void
+  /** Asks the node for a sign of life. */
+  readonly ping: () => void
+  readonly close: (why: Closed) => void
+}
+
+/** The client's side of a connection. */
+export interface SocketProtocol {
+  /** Call this at every sign of life of the node. */
+  readonly heard: () => void
+  readonly receive: (frame: string) => void
+  /** Sends the waiting requests now. */
+  readonly flush: () => void
+  readonly stop: () => void
+}
+
+/** Waits for the node's welcome, then passes on its responses. Closes the socket if the node is silent or makes no sense. */
+export const start = (timers: Timers, { opened, responded, silent }: Listener, socket: Socket): SocketProtocol => {
+  const outbox = new Outbox(socket.send)
+  const heartbeat = Heartbeat.start(timers, heartbeatMs, {
+    beat: (silentBeats) => {
+      socket.ping()
+      if (silentBeats > 0) silent()
+    },
+    silence: () => socket.close(new Closed({ end: "Silent", problem: "it has fallen silent" })),
+  })
+  const hurry = timers.after(
+    welcomeMs,
+    () =>
+      socket.close(new Closed({ end: "TooSlow", problem: "it did not say who it is: is this a port for clients?" })),
+  )
+  const malformed = (problem: string) => socket.close(new Closed({ end: "Malformed", problem }))
+  const hear = (frame: string) => {
+    const decoded = decodeResponses(frame)
+    if (typeof decoded === "string") return malformed(decoded)
+    for (const response of decoded) responded(response)
+  }
+  let receive = (frame: string) => {
+    const welcome = decodeWelcome(frame)
+    if (typeof welcome === "string") return malformed(welcome)
+    hurry()
+    receive = hear
+    opened(welcome.node, sender(outbox, welcome, responded), welcome.cluster)
+  }
+  return {
+    heard: heartbeat.heard,
+    receive: (frame) => receive(frame),
+    flush: () => outbox.flush(),
+    stop: () => {
+      hurry()
+      heartbeat.stop()
+    },
+  }
+}
+
+/** Sends requests. A request that is too long for the node fails here, because the node would close the connection. */
+const sender = (
+  outbox: Outbox,
+  { frameBytes, node }: { readonly frameBytes: number; readonly node: NodeId },
+  responded: Listener["responded"],
+) =>
+(request: Request): void => {
+  const text = JSON.stringify(request)
+  // A UTF-16 unit takes at most three bytes in UTF-8. Three times the length also covers the brackets around the
+  // request.
+  const mostBytes = 3 * text.length
+  const bytes = mostBytes < frameBytes ? mostBytes : new TextEncoder().encode(text).length + 2
+  if (bytes <= frameBytes) return outbox.push(text)
+  const problem = `it takes ${bytes} bytes to send, and node "${node}" takes ${frameBytes}; split it into several calls`
+  responded(Invalid({ id: request.id, problem }))
+}
+
+/** How much to read of an answer that explains why a connection was refused. */
+export const problemLength = 1024
+
+const decodeProblem = Schema.decodeOption(Schema.fromJsonString(Schema.Struct({ detail: Schema.String })))
+
+/** Says why a connection was refused. Nodes send a problem (RFC 9457); a proxy in between may send a line of text. */
+export const refusalOf = (status: number | undefined, body: string): string => {
+  const reason = Option.match(decodeProblem(body), { onNone: () => body, onSome: ({ detail }) => detail })
+  return `it answered ${status}: ${reason.slice(0, problemLength).trim()}`
+}

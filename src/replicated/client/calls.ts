@@ -1,0 +1,406 @@
+/**
+ * A call that may change the state. It takes effect once, however often the client sends it.
+ *
+ * @module
+ */
+import { Effect, type Schema } from "effect"
+import type { Timers } from "../../internal/time/Timers.ts"
+import * as JsonLength from "../../model/JsonLength.ts"
+import type { Caller } from "../wire/calls.ts"
+import * as Members from "../wire/members.ts"
+import {
+  type Answered,
+  type Call,
+  Close,
+  type Exit,
+  KeepAlive,
+  Open,
+  type Query as QueryMessage,
+  type Request,
+} from "../wire/messages.ts"
+import { type CallError, OutcomeUnknown, type QueryError, Rejected, SessionExpired, Unavailable } from "./errors.ts"
+import {
+  type Answer,
+  type InFlightLimiter,
+  type PendingRequest,
+  Question,
+  rejectionOf,
+  Waiting,
+} from "./PendingRequest.ts"
+import type { Route } from "./Route.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A client session. It makes a call take effect once, even if the client sends it twice.
+
+/** An open session, and the numbers of its calls. */
+class Session {
+  /** The name that the replicas gave it. */
+  readonly name: string
+  /** All calls with lower numbers are settled: answered, or given up. */
+  settled = 0
+  private next = 0
+  /** Settled calls with higher numbers. */
+  private readonly over = new Set<number>()
+
+  constructor(name: string) {
+    this.name = name
+  }
+
+  /** Returns the number for a new call. */
+  number(): number {
+    return this.next++
+  }
+
+  /** Notes that a call is settled. */
+  settle(number: number): void {
+    if (number === this.settled) this.settled++
+    else this.over.add(number)
+    while (this.over.delete(this.settled)) this.settled++
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Provides the session for calls. It opens one for the first call, keeps it alive, and replaces it when it has expired.
+
+/** A call that needs a session. */
+interface Member extends PendingRequest {
+  /** Puts the call into a session. */
+  readonly join: (session: Session) => void
+  /** Fails the call, because no session can be opened. */
+  readonly refuse: (problem: string, reason?: Rejected["reason"]) => void
+}
+
+/** How many times the client uses its session within the time after which an unused session expires. */
+const beatsPerLife = 3
+
+/** How long a closing client waits until its session is closed. After that the session expires by itself. */
+const farewell = "1 second"
+
+/** The session of a client, if one is open. */
+export class Sessions {
+  private readonly route: Route
+  private readonly after: Timers["after"]
+  private current: Session | undefined
+  private opening: PendingRequest | undefined
+  private waiting = new Set<Member>()
+  private cancelBeat: () => void = () => {}
+  private beat: PendingRequest | undefined
+
+  constructor(route: Route, after: Timers["after"]) {
+    this.route = route
+    this.after = after
+  }
+
+  /** Sends a call in a session, and opens one first if necessary. */
+  ask(member: Member): void {
+    if (this.current !== undefined) return this.enter(member, this.current)
+    this.waiting.add(member)
+    if (this.opening !== undefined) return
+    this.opening = new Question((id) => Open({ id }), (answer) => this.opened(answer))
+    this.route.ask(this.opening)
+  }
+
+  /** Forgets a call whose caller has gone. */
+  forget(member: Member): void {
+    this.waiting.delete(member)
+  }
+
+  /** Leaves a session that the replicas no longer know. */
+  expired(session: Session): void {
+    if (session === this.current) this.leave()
+  }
+
+  /** Closes the session, if one is open and a replica can be reached. */
+  readonly close: Effect.Effect<void> = Effect.suspend(() => {
+    this.opening?.end()
+    const session = this.current?.name
+    this.leave()
+    if (session === undefined || !this.route.isOpen) return Effect.void
+    return Effect.ignore(Effect.timeout(
+      Effect.callback<void>((resume) => {
+        this.route.ask(new Question((id) => Close({ id, session }), () => resume(Effect.void)))
+      }),
+      farewell,
+    ))
+  })
+
+  private opened(answer: Answer): void {
+    this.opening = undefined
+    const { waiting } = this
+    this.waiting = new Set()
+    if (answer._tag === "TokenRefused") {
+      for (const member of waiting) member.answer(answer)
+      return
+    }
+    if (answer._tag !== "Opened") {
+      const { problem, reason } = rejectionOf(answer, "Open")
+      for (const member of waiting) member.refuse(problem, reason)
+      return
+    }
+    const session = new Session(answer.session)
+    this.current = session
+    this.keepAlive(session, answer.timeToLiveMs / beatsPerLife)
+    for (const member of waiting) this.enter(member, session)
+  }
+
+  private enter(member: Member, session: Session): void {
+    if (member.isOver) return
+    member.join(session)
+    this.route.ask(member)
+  }
+
+  private keepAlive(session: Session, intervalMs: number): void {
+    this.cancelBeat = this.after(intervalMs, () => {
+      this.keepAlive(session, intervalMs)
+      // The last request is still under way, and repeats until it is answered.
+      if (this.beat !== undefined) return
+      this.beat = new Question((id) => KeepAlive({ id, session: session.name }), ({ _tag }) => {
+        this.beat = undefined
+        if (_tag === "NoSession") this.expired(session)
+      })
+      this.route.ask(this.beat)
+    })
+  }
+
+  private leave(): void {
+    this.cancelBeat()
+    this.beat?.end()
+    this.beat = undefined
+    this.current = undefined
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A call that may change the state.
+
+/** A procedure, its service, and its payload. */
+export interface Procedure extends Caller {
+  readonly service: string
+  readonly procedure: string
+  readonly payload: Schema.Json
+  /**
+   * Calls of one procedure and caller with the same key take effect once within an hour, whichever clients make them. A
+   * query needs none.
+   */
+  readonly idempotencyKey?: string | undefined
+}
+
+/** A call that is under way. */
+export class Command extends Waiting<Exit, CallError> implements Member {
+  private readonly procedure: Procedure
+  private readonly sessions: Sessions
+  private readonly route: Route
+  private session: Session | undefined
+  private number = 0
+  /** Whether an attempt ended without a known outcome. */
+  private isInDoubt = false
+
+  constructor(
+    procedure: Procedure,
+    sessions: Sessions,
+    route: Route,
+    turns: InFlightLimiter,
+    resume: (outcome: Effect.Effect<Exit, CallError>) => void,
+  ) {
+    super(JsonLength.of(procedure.payload), turns, resume)
+    this.procedure = procedure
+    this.sessions = sessions
+    this.route = route
+  }
+
+  begin(): void {
+    this.sessions.ask(this)
+  }
+
+  join(session: Session): void {
+    this.session = session
+    this.number = session.number()
+  }
+
+  refuse(problem: string, reason?: Rejected["reason"]): void {
+    const { procedure, service } = this.procedure
+    // Another node may have taken the call, because nodes of different versions accept different requests.
+    this.finish(
+      Effect.fail(
+        this.isInDoubt
+          ? this.outcomeUnknown(problem)
+          : new Rejected({ service, procedure, problem, ...reason && { reason } }),
+      ),
+    )
+  }
+
+  request(id: number): Request {
+    const { guest, headers, idempotencyKey, payload, procedure, service, span } = this.procedure
+    const { name: session = "", settled = 0 } = this.session ?? {}
+    const isFirst = !this.isInDoubt
+    const call: Call = {
+      _tag: "Call",
+      id,
+      session,
+      request: this.number,
+      settled,
+      service,
+      procedure,
+      payload,
+      isFirst,
+    }
+    return (guest ?? headers ?? idempotencyKey ?? span) === undefined
+      ? call
+      : { ...call, guest, headers, idempotencyKey, span }
+  }
+
+  protected take(answer: Answer): void {
+    switch (answer._tag) {
+      case "Answered":
+        return this.finish(Effect.succeed(answer.exit))
+      case "NoSession":
+        return this.leaveSession()
+      case "Unavailable":
+        return this.finish(
+          Effect.fail(
+            this.isInDoubt
+              ? this.outcomeUnknown(answer.why)
+              : new Unavailable({ problem: answer.why, isRefused: true }),
+          ),
+        )
+      case "Invalid":
+        return this.refuse(answer.problem, answer.reason === "Token" ? undefined : answer.reason)
+      case "TokenRefused":
+        return this.finish(Effect.fail(this.isInDoubt ? this.outcomeUnknown(answer.message) : answer))
+      default:
+        return this.refuse(`it answered ${answer._tag} to a call`)
+    }
+  }
+
+  override doubt(): void {
+    this.isInDoubt = true
+  }
+
+  override end(): void {
+    this.sessions.forget(this)
+    // The caller has gone, so the call must not take effect later. The next call tells the replicas that this one is
+    // settled.
+    this.session?.settle(this.number)
+    super.end()
+  }
+
+  protected giveUp(): void {
+    const { problem } = this.route
+    const isUnknown = this.isInDoubt || this.at !== undefined
+    this.finish(Effect.fail(isUnknown ? this.outcomeUnknown(problem) : new Unavailable({ problem })))
+  }
+
+  private outcomeUnknown(problem: string): OutcomeUnknown {
+    const { procedure, service } = this.procedure
+    return new OutcomeUnknown({ service, procedure, problem })
+  }
+
+  /** Leaves a session that has expired. The call moves to the next session if it cannot have taken effect. */
+  private leaveSession(): void {
+    const { procedure, service } = this.procedure
+    if (this.session !== undefined) this.sessions.expired(this.session)
+    if (this.isInDoubt) return this.finish(Effect.fail(new SessionExpired({ service, procedure })))
+    this.session = undefined
+    this.sessions.ask(this)
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A call of a read-only procedure.
+
+/**
+ * A linearizable read sees everything that was acknowledged before it began. A stale read sees the present state of one
+ * replica.
+ */
+export type Consistency = QueryMessage["consistency"]
+
+/** A read that is under way. */
+export class Query extends Waiting<Answered, QueryError> {
+  private readonly procedure: Procedure
+  private readonly consistency: Consistency
+  private readonly route: Route
+  private isSent = false
+
+  constructor(
+    procedure: Procedure,
+    consistency: Consistency,
+    route: Route,
+    turns: InFlightLimiter,
+    resume: (outcome: Effect.Effect<Answered, QueryError>) => void,
+  ) {
+    super(JsonLength.of(procedure.payload), turns, resume)
+    this.procedure = procedure
+    this.consistency = consistency
+    this.route = route
+  }
+
+  begin(): void {
+    this.route.ask(this)
+  }
+
+  request(id: number): Request {
+    this.isSent = true
+    return { _tag: "Query", id, ...this.procedure, consistency: this.consistency }
+  }
+
+  protected take(answer: Answer): void {
+    if (answer._tag === "Answered") return this.finish(Effect.succeed(answer))
+    if (answer._tag === "TokenRefused") return this.finish(Effect.fail(answer))
+    if (answer._tag === "Unavailable") return this.finish(Effect.fail(new Unavailable({ problem: answer.why })))
+    const { procedure, service } = this.procedure
+    this.finish(Effect.fail(new Rejected({ service, procedure, ...rejectionOf(answer, "a query") })))
+  }
+
+  protected giveUp(): void {
+    const { isSent, procedure: { procedure, service }, route: { problem } } = this
+    // A change of the members travels as a query, because it is safe to repeat.
+    const mayTakeEffect = isSent && service === Members.service && procedure === "Advance"
+    this.finish(Effect.fail(new Unavailable({ problem, ...mayTakeEffect && { mayTakeEffect } })))
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Lets requests pass those that wait for locks. A lane holds only so many requests, counted from its oldest, so one that
+// waits would soon stop all others, and with them the commit that it waits for.
+
+/** The limit on requests under way, and the session of the calls among them. */
+interface Lane {
+  readonly turns: InFlightLimiter
+  readonly sessions: Sessions
+}
+
+const maxLanes = 32
+
+/** The lanes for one kind of request. Nearly every client needs only the first. */
+export class Lanes {
+  private readonly lanes: Array<Lane> = []
+  private readonly make: () => Lane
+
+  constructor(make: () => Lane) {
+    this.make = make
+  }
+
+  get all(): ReadonlyArray<Lane> {
+    return this.lanes
+  }
+
+  /** A lane that is full makes a plain request wait, which protects the nodes. One that is only held up does not. */
+  get forPlain(): Lane {
+    for (const lane of this.lanes) if (!lane.turns.isHeldUp) return lane
+    return this.another()
+  }
+
+  /** A request of a transaction must not wait here, because the requests ahead of it may wait for its locks. */
+  forTransaction(length: number): Lane {
+    for (const lane of this.lanes) if (lane.turns.startsAtOnce(length)) return lane
+    return this.another()
+  }
+
+  private another(): Lane {
+    const last = this.lanes.at(maxLanes - 1)
+    if (last !== undefined) return last
+    const lane = this.make()
+    this.lanes.push(lane)
+    return lane
+  }
+}

@@ -1,0 +1,320 @@
+/**
+ * A watch of a service. It delivers each change once, whichever nodes send it.
+ *
+ * @module
+ */
+import { Array as Arr, Effect, Stream } from "effect"
+import type { Timers } from "../../internal/time/Timers.ts"
+import type { Caller } from "../wire/calls.ts"
+import {
+  type Answered,
+  Changed,
+  type Exit,
+  type Request,
+  Unwatch,
+  Watch,
+  type Watching as WatchingMessage,
+} from "../wire/messages.ts"
+import type { Topics } from "../wire/watches.ts"
+import type { Procedure } from "./calls.ts"
+import { ChangesCompacted, type QueryError, Rejected, Unavailable, type WatchError } from "./errors.ts"
+import { type Answer, PendingRequest, rejectionOf } from "./PendingRequest.ts"
+import type { Route } from "./Route.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A live query. It delivers the present answer, and later ones as the state changes (`wire/live.ts`).
+
+/** How often to ask a node that does not know live queries. */
+const pollMs = 500
+
+/** Something that fails when its client closes. */
+export interface Reading {
+  readonly fail: (error: Unavailable) => void
+}
+
+/** A live query that is under way. It asks again only when its reader waits, so a slow reader costs the nodes nothing. */
+class LiveQuery extends PendingRequest implements Reading {
+  private readonly procedure: Procedure
+  private readonly route: Route
+  private readonly after: Timers["after"]
+  /** The JSON of the latest answer. */
+  private latest: string | undefined
+  private unread: Exit | undefined
+  private failure: QueryError | undefined
+  private isOutdated = true
+  /** Whether a node has answered the present request, and waits for the state to change. */
+  private isAnswered = false
+  private wake: (() => void) | undefined
+  private cancelPoll: () => void = () => {}
+
+  constructor(procedure: Procedure, route: Route, after: Timers["after"]) {
+    super()
+    this.procedure = procedure
+    this.route = route
+    this.after = after
+  }
+
+  request(id: number): Request {
+    this.isAnswered = false
+    return { ...this.procedure, _tag: "Query", id, consistency: "linearizable", isLive: true }
+  }
+
+  override farewell(id: number): Request | undefined {
+    return this.isAnswered ? Unwatch({ id }) : undefined
+  }
+
+  answer(answer: Answer): void {
+    switch (answer._tag) {
+      case "Answered":
+        return this.take(answer)
+      case "Outdated":
+        return this.outdate()
+      case "TokenRefused":
+        return this.fail(answer)
+      case "Unavailable":
+        return this.fail(new Unavailable({ problem: answer.why }))
+      default: {
+        const { procedure, service } = this.procedure
+        return this.fail(new Rejected({ service, procedure, ...rejectionOf(answer, "a query") }))
+      }
+    }
+  }
+
+  /** Waits for an answer that differs from the last one. */
+  readonly read: Effect.Effect<readonly [Exit], QueryError> = Effect.callback((resume) => {
+    this.wake = () => {
+      const { failure, unread } = this
+      const next = unread === undefined ? failure && Effect.fail(failure) : Effect.succeed([unread] as const)
+      if (next === undefined) return this.refresh()
+      this.wake = this.unread = undefined
+      resume(next)
+    }
+    this.wake()
+    return Effect.sync(() => this.wake = undefined)
+  })
+
+  fail(error: QueryError): void {
+    this.failure = error
+    this.end()
+    this.wake?.()
+  }
+
+  override end(): void {
+    super.end()
+    this.cancelPoll()
+  }
+
+  private take({ exit, isLive = false }: Answered): void {
+    this.isAnswered = true
+    if (!isLive) this.cancelPoll = this.after(pollMs, () => this.outdate())
+    const text = JSON.stringify(exit)
+    if (text === this.latest) return
+    this.latest = text
+    this.unread = exit
+    this.wake?.()
+  }
+
+  private outdate(): void {
+    this.isOutdated = true
+    this.wake?.()
+  }
+
+  private refresh(): void {
+    if (!this.isOutdated) return
+    this.isOutdated = false
+    this.route.ask(this)
+  }
+}
+
+/** Streams the answers to a query. While the stream is read, the query is in `open`. */
+export const live = (
+  procedure: Procedure,
+  route: Route,
+  after: Timers["after"],
+  open: Set<Reading>,
+): Stream.Stream<Exit, QueryError> =>
+  Stream.unwrap(Effect.map(
+    Effect.acquireRelease(
+      Effect.sync(() => {
+        const query = new LiveQuery(procedure, route, after)
+        open.add(query)
+        return query
+      }),
+      (query) =>
+        Effect.sync(() => {
+          open.delete(query)
+          query.end()
+        }),
+    ),
+    ({ read }) => Stream.fromPull(Effect.succeed(read)),
+  ))
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A watch of a service.
+
+/**
+ * The most changes that wait for a slow reader. Beyond that the client pauses the watch until the reader has caught up.
+ */
+const capacity = 1024
+
+/** Options of a watch. */
+export interface WatchOptions extends Caller {
+  /**
+   * The epoch of the last change before the first one, if known. It lets a node notice that its cluster does not have
+   * that change.
+   */
+  readonly epoch?: number | undefined
+  /** The topics to watch. A node of an older version still sends all changes. Default: all changes. */
+  readonly topics?: Topics | undefined
+  /** Whether to deliver empty changes too, which show how far the watch has come. Default: no. */
+  readonly progress?: boolean | undefined
+  /** Whether to watch at the node that answers this client's calls. Default: no. */
+  readonly atLeader?: boolean | undefined
+}
+
+interface Watched extends WatchOptions {
+  readonly service: string
+  /** The index of the first changes; `null` for only new ones. */
+  readonly from: number | null
+}
+
+/** A watch that is under way. */
+export class Watching extends PendingRequest {
+  private readonly watched: Watched
+  private readonly route: Route
+  /** The next index that the reader needs; `null` until a replica has named one. */
+  private next: number | null
+  private epoch: number | undefined
+  private hasBegun = false
+  private unread: Array<Changed> = []
+  private failure: Effect.Effect<never, WatchError> | undefined
+  private wake: () => void = () => {}
+
+  constructor(watched: Watched, route: Route) {
+    super()
+    this.watched = watched
+    this.next = watched.from
+    this.epoch = watched.epoch
+    this.route = route
+  }
+
+  request(id: number): Request {
+    const { guest, headers, service, span, topics } = this.watched
+    return Watch({ id, service, from: this.next, epoch: this.epoch, topics, guest, headers, span })
+  }
+
+  override farewell(id: number): Request {
+    return Unwatch({ id })
+  }
+
+  answer(answer: Answer): void {
+    const { service } = this.watched
+    switch (answer._tag) {
+      case "Watching":
+        return this.reach(answer)
+      case "Changed":
+        return this.take(answer)
+      case "ChangesCompacted": {
+        const { epoch, first, isVoid, next } = answer
+        const isTold = this.watched.progress === true && next !== undefined
+        return this.fail(
+          new ChangesCompacted({
+            service,
+            first,
+            ...isVoid === true ? { isVoid } : {},
+            ...isTold ? { end: { index: next - 1, epoch } } : {},
+          }),
+        )
+      }
+      case "Answered": {
+        const { exit } = answer
+        const problem = exit._tag === "Died" ? exit.defect : "its middleware denied it"
+        const denial = exit._tag === "Failure" && { denial: exit.error }
+        return this.fail(new Rejected({ service, procedure: "watch", problem, ...denial }))
+      }
+      case "TokenRefused":
+        return this.fail(answer)
+      case "Unavailable":
+        return this.fail(new Unavailable({ problem: answer.why }))
+      default: {
+        return this.fail(new Rejected({ service, procedure: "watch", ...rejectionOf(answer, "a watch") }))
+      }
+    }
+  }
+
+  /** Waits for changes that the reader has not seen, and returns them. */
+  readonly read: Effect.Effect<Arr.NonEmptyReadonlyArray<Changed>, WatchError> = Effect.suspend(() => {
+    const { unread } = this
+    if (!Arr.isArrayNonEmpty(unread)) return this.failure ?? Effect.andThen(this.told, this.read)
+    this.unread = []
+    if (unread.length >= capacity && this.failure === undefined) this.route.ask(this)
+    return Effect.succeed(unread)
+  })
+
+  private readonly told = Effect.callback<void>((resume) => {
+    this.wake = () => resume(Effect.void)
+    // Changes may have come since the reader looked, because its fiber yields at times.
+    if (this.unread.length > 0 || this.failure !== undefined) this.wake()
+  })
+
+  /** The watch has received all changes below `next`. */
+  private reach({ epoch, id, next }: WatchingMessage): void {
+    const isFurther = this.next === null || next > this.next
+    if (isFurther || epoch !== undefined) this.epoch = epoch
+    if (isFurther) this.next = next
+    const isNews = isFurther || !this.hasBegun
+    this.hasBegun = true
+    if (isNews && this.watched.progress === true) this.tell(Changed({ id, index: next - 1, epoch, changes: [] }))
+  }
+
+  private take(changed: Changed): void {
+    if (this.next !== null && changed.index < this.next) return
+    this.next = changed.index + 1
+    this.epoch = changed.epoch
+    this.tell(changed)
+  }
+
+  private tell(changed: Changed): void {
+    // Only the latest progress matters to the reader.
+    if (this.unread.at(-1)?.changes.length === 0) this.unread.pop()
+    this.unread.push(changed)
+    if (this.unread.length >= capacity) this.at?.link.forget(this)
+    this.wake()
+  }
+
+  /** Ends the watch with an error, after the reader has seen all earlier changes. */
+  fail(error: WatchError): void {
+    this.failure = Effect.fail(error)
+    this.wake()
+  }
+}
+
+/** Streams the watched changes. While the stream is read, the watch is in `open`. */
+export const watch = (
+  route: Route,
+  watched: Watched,
+  open: Set<Reading>,
+): Stream.Stream<Changed, WatchError> => {
+  const { from, service } = watched
+  if (from !== null && !(Number.isSafeInteger(from) && from >= 0)) {
+    // A node would treat such a request as malformed, and close the connection.
+    const problem = `changes are numbered from 1 on; watch from a whole number that is not negative, not from ${from}`
+    return Stream.fail(new Rejected({ service, procedure: "watch", problem }))
+  }
+  return Stream.unwrap(Effect.map(
+    Effect.acquireRelease(
+      Effect.sync(() => {
+        const watching = new Watching(watched, route)
+        open.add(watching)
+        route.ask(watching)
+        return watching
+      }),
+      (watching) =>
+        Effect.sync(() => {
+          open.delete(watching)
+          watching.end()
+        }),
+    ),
+    ({ read }) => Stream.fromPull(Effect.succeed(read)),
+  ))
+}

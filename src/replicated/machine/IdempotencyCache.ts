@@ -1,0 +1,166 @@
+/**
+ * Remembers the answers to calls with a key, so that such a call takes effect once, whichever client repeats it. The key
+ * is the `primaryKey` of a procedure, or the `Idempotency-Key` of an HTTP request.
+ *
+ * @module
+ */
+import { Cause, Exit as Outcome, Schema } from "effect"
+import { Sha256 } from "../../internal/hashes.ts"
+import * as Log from "../../model/Log.ts"
+import { compare } from "../../model/table/Key.ts"
+import * as Tree from "../../model/table/tree.ts"
+import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
+import { Exit } from "../wire/calls.ts"
+import type { Limits } from "./Limits.ts"
+import type { Work } from "./snapshot/json.ts"
+
+/** How long an answer is remembered, in the service's time. Old entries depend on it, so only new rules can change it. */
+export const rememberedMs = 3_600_000
+
+/** The longest key that a caller may choose. */
+export const maxKeyLength = 255
+
+const minuteMs = 60_000
+
+/** The most old answers that one batch drops. That is twice what a batch can add. */
+const droppedAtOnce = 1024
+
+const keyFields = {
+  name: Schema.String,
+  /** A repeated call must have this payload. If absent, any will do. */
+  payload: Schema.optionalKey(Schema.String),
+  /** The address of the guest who calls. */
+  guest: Schema.optionalKey(Schema.String),
+}
+
+/** The key of a call. Its parts are digests, so they are short, and the log does not show what a client chose. */
+export const Key = Schema.Struct(keyFields)
+export type Key = typeof Key.Type
+
+/** The first 128 bits of the SHA-256 of a value. */
+export const digestOf = (json: Schema.Json): string => {
+  const hash = new Sha256()
+  hash.add(JSON.stringify(json))
+  return hash.hex().slice(0, 32)
+}
+
+interface Row extends Key {
+  readonly untilMs: number
+  /** Its length in a snapshot, in UTF-16 units, roughly. */
+  readonly length: number
+  readonly exit: Exit
+}
+const rows = SchemaCodec.make<Row>(
+  Schema.Struct({ ...keyFields, untilMs: Schema.Natural, length: Schema.Natural, exit: Exit }),
+)
+
+/** The length of a row without its answer. */
+const keyLength = 128
+
+/** The state of a key: its answer, "new" if the call must be applied now, or the reason why it must not be. */
+export type Known = Exit | "new" | "reused" | "no room"
+
+/**
+ * The remembered answers. None is forgotten early: when there is no room, calls with new keys are refused. Guests have
+ * room of their own, and one address may take as much of it as all leave free.
+ */
+export class IdempotencyCache {
+  private byName = Tree.loader<string>(compare)<Row>([], [])
+  /** The oldest first. */
+  private queue = Log.empty<Row>()
+  private length = 0
+  private guestsLength = 0
+  private byGuest = new Map<string, number>()
+
+  /** A copy that can change by itself. It shares the rows, however many they are. */
+  copy(): IdempotencyCache {
+    const copy = new IdempotencyCache()
+    copy.byName = this.byName.clone()
+    copy.queue = this.queue
+    copy.length = this.length
+    copy.guestsLength = this.guestsLength
+    copy.byGuest = new Map(this.byGuest)
+    return copy
+  }
+
+  /** Reads the part of a snapshot. */
+  static *restoring(image: ReadonlyArray<unknown> = []): Work<IdempotencyCache> {
+    const remembered = new IdempotencyCache()
+    for (const json of image) {
+      const row = rows.decode(json)
+      if (Outcome.isFailure(row)) throw Cause.squash(row.cause)
+      remembered.add(row.value)
+      yield row.value.length
+    }
+    return remembered
+  }
+
+  get isEmpty(): boolean {
+    return Log.isEmpty(this.queue)
+  }
+
+  /** When to drop old answers, if no batch comes before. Whole minutes spare the log an entry for each of them. */
+  get nextExpiryMs(): number {
+    return Math.ceil((this.oldest?.untilMs ?? Infinity) / minuteMs) * minuteMs
+  }
+
+  get image(): ReadonlyArray<unknown> {
+    return Log.slice(this.queue, this.queue.firstIndex, this.queue.endIndex)
+  }
+
+  knows({ name }: Key, nowMs: number): boolean {
+    return (this.byName.get(name)?.untilMs ?? 0) > nowMs
+  }
+
+  /** The state of the first key that is not new, and the new keys before it. */
+  find(keys: ReadonlyArray<Key>, nowMs: number, limits: Limits): readonly [Known, fresh: ReadonlyArray<Key>] {
+    for (const [index, key] of keys.entries()) {
+      const known = this.stateOf(key, nowMs, limits)
+      if (known !== "new") return [known, keys.slice(0, index)]
+    }
+    return ["new", keys]
+  }
+
+  private stateOf({ guest, name, payload }: Key, nowMs: number, { answersLength }: Limits): Known {
+    const row = this.byName.get(name)
+    if (row !== undefined && row.untilMs > nowMs) return row.payload === payload ? row.exit : "reused"
+    const hasRoom = guest === undefined
+      ? this.length < answersLength
+      : (this.byGuest.get(guest) ?? 0) < answersLength / 4 - this.guestsLength
+    return hasRoom ? "new" : "no room"
+  }
+
+  /** Remembers an answer of this length. A call that died has changed nothing, and may be tried again. */
+  keep(key: Key, exit: Exit, length: number, nowMs: number): void {
+    if (exit._tag !== "Died") this.add({ ...key, untilMs: nowMs + rememberedMs, length: keyLength + length, exit })
+  }
+
+  /** Drops some of the answers whose time is over. */
+  expire(nowMs: number): void {
+    for (let dropped = 0; dropped < droppedAtOnce; dropped++) {
+      const row = this.oldest
+      if (row === undefined || row.untilMs > nowMs) break
+      this.queue = Log.dropBefore(this.queue, this.queue.firstIndex + 1)
+      this.count(row, -row.length)
+      if (this.byName.get(row.name) === row) this.byName.delete(row.name)
+    }
+  }
+
+  private get oldest(): Row | undefined {
+    return Log.get(this.queue, this.queue.firstIndex)
+  }
+
+  private add(row: Row): void {
+    this.byName.set(row.name, row)
+    this.queue = Log.append(this.queue, row)
+    this.count(row, row.length)
+  }
+
+  private count({ guest }: Row, length: number): void {
+    if (guest === undefined) return void (this.length += length)
+    this.guestsLength += length
+    const own = (this.byGuest.get(guest) ?? 0) + length
+    if (own === 0) this.byGuest.delete(guest)
+    else this.byGuest.set(guest, own)
+  }
+}

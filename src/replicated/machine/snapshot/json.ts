@@ -1,0 +1,323 @@
+/**
+ * Reads JSON from parts of its text, without joining them all.
+ *
+ * @module
+ */
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Long work that can pause between its steps.
+
+/** After each step it yields what the step has cost, as the characters of JSON that take as long to write or read. */
+export type Work<A> = Generator<number, A, void>
+
+/** What a row of a table costs, roughly, where its length is not at hand. */
+export const costOfRow = 512
+
+/** Does steps until they have cost this much, or until the work is done. */
+export const advance = <A>(work: Work<A>, cost: number): IteratorResult<number, A> => {
+  let result = work.next()
+  for (let left = cost; result.done !== true && (left -= result.value) > 0;) result = work.next()
+  return result
+}
+
+/** Does all steps at once. */
+export const finish = <A>(work: Work<A>): A => {
+  for (;;) {
+    const result = work.next()
+    if (result.done === true) return result.value
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Reads JSON from parts of its text, without joining them all.
+
+/** How much text to read at a time. A longer value is read item by item. */
+const windowLength = 524_288
+
+/** Returns the same value as `JSON.parse` of the joined parts. There must be no white space between the tokens. */
+export const read = (parts: Iterable<string>, window: number = windowLength): Work<unknown> =>
+  new Reader(parts[Symbol.iterator](), window).whole()
+
+const quote = 0x22
+const comma = 0x2c
+const bracket = 0x5b
+const backslash = 0x5c
+const closingBracket = 0x5d
+const brace = 0x7b
+const closingBrace = 0x7d
+
+/** Most strings are shorter. For them, a loop ends sooner than `indexOf` starts. */
+const shortLength = 64
+
+/** The index of the quote that ends the string that starts at `from`; -1 if the text ends before it. */
+const endOfString = (text: string, from: number): number => {
+  let at = from + 1
+  for (; at < from + shortLength; at++) {
+    const unit = text.charCodeAt(at)
+    if (unit === quote) return at
+    if (unit === backslash) at++
+  }
+  for (let end = text.indexOf('"', at); end !== -1; end = text.indexOf('"', end + 1)) {
+    let first = end
+    while (first > at && text.charCodeAt(first - 1) === backslash) first--
+    if ((end - first) % 2 === 0) return end
+  }
+  return -1
+}
+
+/** The index after the value that starts at `from`; `undefined` if the text ends too early to know it. */
+const endOfValue = (text: string, from: number): number | undefined => {
+  let depth = 0
+  for (let at = from; at < text.length; at++) {
+    const unit = text.charCodeAt(at)
+    if (unit === quote) {
+      at = endOfString(text, at)
+      if (at === -1) return undefined
+      if (depth === 0) return at + 1
+    } else if (unit === bracket || unit === brace) {
+      depth++
+    } else if (unit === closingBracket || unit === closingBrace) {
+      // At depth 0, this bracket ends the list or object around a number.
+      if (depth === 0) return at
+      if (--depth === 0) return at + 1
+    } else if (unit === comma && depth === 0) {
+      return at
+    }
+  }
+  return undefined
+}
+
+/** The index after the last complete value of the list that continues at `from`; `from` if no value is complete. */
+const endOfValues = (text: string, from: number): number => {
+  let end = from
+  for (let next: number | undefined = endOfValue(text, from); next !== undefined; next = endOfValue(text, next + 1)) {
+    end = next
+    if (text.charCodeAt(next) !== comma) break
+  }
+  return end
+}
+
+class Reader {
+  private readonly parts: Iterator<string>
+  private readonly window: number
+  private hasAllParts = false
+  /** The text taken from the parts so far, and the start of its unread rest. */
+  private text = ""
+  private at = 0
+
+  constructor(parts: Iterator<string>, window: number) {
+    this.parts = parts
+    this.window = window
+  }
+
+  *whole(): Work<unknown> {
+    this.look(this.window + 1)
+    return this.hasAllParts ? JSON.parse(this.text) : yield* this.value()
+  }
+
+  private *value(): Work<unknown> {
+    for (let ahead = this.window / 4;; ahead *= 2) {
+      this.look(ahead)
+      const end = endOfValue(this.text, this.at) ?? (this.hasAllParts ? this.text.length : undefined)
+      if (end !== undefined) return yield* this.parse(this.take(end))
+      const first = this.text.charCodeAt(this.at)
+      if (first === bracket) return yield* this.array()
+      if (first === brace) return yield* this.object()
+    }
+  }
+
+  private *parse(text: string): Work<unknown> {
+    yield text.length
+    return JSON.parse(text)
+  }
+
+  private *array(): Work<ReadonlyArray<unknown>> {
+    const items: Array<unknown> = []
+    let isGuessing = true
+    do {
+      this.skip()
+      this.look(this.window / 4)
+      const from = this.at
+      const guessed: ReadonlyArray<unknown> | undefined = isGuessing ? this.guess() : undefined
+      isGuessing = guessed !== undefined
+      if (guessed !== undefined) {
+        for (const item of guessed) items.push(item)
+        yield this.at - from
+        continue
+      }
+      const end = endOfValues(this.text, this.at)
+      if (end === this.at) {
+        items.push(yield* this.value())
+      } else {
+        const text = this.take(end)
+        for (const item of JSON.parse(`[${text}]`)) items.push(item)
+        yield text.length
+      }
+    } while (this.isListGoingOn())
+    return items
+  }
+
+  /**
+   * Takes the items of a list up to the last place that looks like the border of two objects. That saves a search, which takes
+   * as long as parsing. The text before any other place is not a list, and then it takes nothing.
+   */
+  private guess(): ReadonlyArray<unknown> | undefined {
+    const end = this.text.lastIndexOf("},{") + 1
+    if (end <= this.at) return undefined
+    try {
+      const items = JSON.parse(`[${this.text.slice(this.at, end)}]`)
+      this.at = end
+      return items
+    } catch (error) {
+      if (error instanceof SyntaxError) return undefined
+      throw error
+    }
+  }
+
+  private *object(): Work<object> {
+    const object: { [name: string]: unknown } = {}
+    do {
+      this.skip()
+      const name = String(yield* this.value())
+      this.skip()
+      const value = yield* this.value()
+      // An assignment to `__proto__` would set the prototype.
+      if (name !== "__proto__") object[name] = value
+      else Object.defineProperty(object, name, { value, configurable: true, enumerable: true, writable: true })
+    } while (this.isListGoingOn())
+    return object
+  }
+
+  /** Whether the list continues. Stays at a comma, and skips a closing bracket. */
+  private isListGoingOn(): boolean {
+    this.look(1)
+    if (this.text.charCodeAt(this.at) === comma) return true
+    this.skip()
+    return false
+  }
+
+  /** Skips one punctuation character. */
+  private skip(): void {
+    this.look(1)
+    this.at++
+  }
+
+  private take(end: number): string {
+    const text = this.text.slice(this.at, end)
+    this.at = end
+    return text
+  }
+
+  /** Makes sure that at least `least` characters are at hand, or all that remain. */
+  private look(least: number): void {
+    let ahead = this.text.length - this.at
+    if (ahead >= least || this.hasAllParts) return
+    const texts = [this.text.slice(this.at)]
+    // Takes more than necessary, so that the rest is rarely copied.
+    while (ahead < Math.max(least, this.window)) {
+      const next = this.parts.next()
+      if (next.done === true) {
+        this.hasAllParts = true
+        break
+      }
+      texts.push(next.value)
+      ahead += next.value.length
+    }
+    this.text = texts.join("")
+    this.at = 0
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Writes JSON in pieces, so that no text is as long as the whole.
+
+/** Longer arrays are written this many items at a time. */
+export const itemsAtOnce = 16
+
+/** Objects are split down to this level, which is the level of the lists and records in a service's state. */
+const levels = 4
+
+/** A value whose JSON is made only when it is written. */
+export class LazyJson {
+  readonly pieces: () => Iterable<string>
+
+  constructor(pieces: () => Iterable<string>) {
+    this.pieces = pieces
+  }
+
+  toJSON(): unknown {
+    return JSON.parse(Array.from(this.pieces()).join(""))
+  }
+}
+
+/**
+ * Writes JSON in pieces that end between tokens. The joined pieces equal the result of `JSON.stringify`. With a `depth` of
+ * `Infinity` it looks at every item, and so finds all lazy values.
+ */
+export function* piecesOf(json: unknown, depth: number = levels): Generator<string> {
+  if (typeof json !== "object" || json === null) yield JSON.stringify(json ?? null)
+  else if (json instanceof LazyJson) yield* json.pieces()
+  else if (Array.isArray(json) && json.length > itemsAtOnce && depth < Infinity) yield* listed("[", chunksOf(json), "]")
+  else if (depth === 0) yield JSON.stringify(json)
+  else if (Array.isArray(json)) yield* listed("[", json.map((item) => piecesOf(item, depth - 1)), "]")
+  else yield* listed("{", membersOf(json, depth - 1), "}")
+}
+
+/** Writes the pieces of several values between brackets, with commas. */
+export function* listed(open: string, parts: Iterable<Iterable<string>>, close: string): Generator<string> {
+  let before = open
+  for (const pieces of parts) {
+    yield before
+    yield* pieces
+    before = ","
+  }
+  yield before === open ? open + close : close
+}
+
+function* chunksOf(items: ReadonlyArray<unknown>): Generator<Iterable<string>> {
+  for (let from = 0; from < items.length; from += itemsAtOnce) yield [itemsOf(items.slice(from, from + itemsAtOnce))]
+}
+
+/** The JSON of an array without its brackets. */
+export const itemsOf = (items: ReadonlyArray<unknown>): string => JSON.stringify(items).slice(1, -1)
+
+function* membersOf(object: object, depth: number): Generator<Iterable<string>> {
+  // JSON omits undefined properties.
+  for (const [name, value] of Object.entries(object)) if (value !== undefined) yield memberOf(name, value, depth)
+}
+
+function* memberOf(name: string, value: unknown, depth: number): Generator<string> {
+  yield `${JSON.stringify(name)}:`
+  yield* piecesOf(value, depth)
+}
+
+const isHighSurrogate = (text: string, at: number): boolean => (text.charCodeAt(at) & 0xFC00) === 0xD800
+
+/**
+ * Cuts pieces into parts of one length. A part is one character shorter if it would otherwise split a surrogate pair.
+ */
+export function* cut(pieces: Iterable<string>, partLength: number): Generator<string> {
+  let held: Array<string> = []
+  let length = 0
+  for (const piece of pieces) {
+    let from = 0
+    while (length + piece.length - from > partLength) {
+      const end = from + partLength - length
+      const to = isHighSurrogate(piece, end - 1) ? end - 1 : end
+      yield join([...held, piece.slice(from, to)])
+      from = to
+      held = []
+      length = 0
+    }
+    held.push(piece.slice(from))
+    length += piece.length - from
+  }
+  yield join(held)
+}
+
+/**
+ * Joins texts into one that shares no memory with them. A slice would keep the whole text in memory from which it was
+ * cut.
+ */
+const join = ([first = "", ...rest]: ReadonlyArray<string>): string =>
+  [first.slice(0, 1), first.slice(1), ...rest].join("")

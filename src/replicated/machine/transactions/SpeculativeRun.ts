@@ -1,0 +1,167 @@
+/**
+ * A run of a handler that takes no effect by itself. It shows which locks the handler needs, and what it would change.
+ *
+ * @module
+ */
+import { compare, type Key } from "../../../model/table/Key.ts"
+import type { Row } from "../../../model/table/Rows.ts"
+import type { Observer, Scan, TableValue } from "../../../model/table/value.ts"
+import type { Isolation, Step } from "../Frame.ts"
+import type { Call } from "../Service.ts"
+import type { ServiceInstance } from "../ServiceInstance.ts"
+import { diff } from "../stored/Patch.ts"
+import { type Place, tableAt } from "./Layout.ts"
+import { type Lock, LockSet, rangeOf, type WriteLock } from "./locks.ts"
+import type { Grant } from "./Transactions.ts"
+import { UncommittedWrites } from "./UncommittedWrites.ts"
+import { Result } from "effect"
+
+/** Notes the reads of one table. A handler may store the table in a row, so the notes end with the run. */
+class Reads implements Observer {
+  private notes: { readonly keys: Array<Key>; readonly scans: Array<Scan> } | undefined = { keys: [], scans: [] }
+
+  read(key: Key): void {
+    this.notes?.keys.push(copyOf(key))
+  }
+
+  scanned(scan: Scan): void {
+    this.notes?.scans.push(scan)
+  }
+
+  /** Stops noting, and adds the locks for all notes. */
+  lock(footprint: LockSet, service: string, table: string): void {
+    const { notes } = this
+    if (notes === undefined) throw new Error("a trial has ended twice")
+    this.notes = undefined
+    for (const key of notes.keys) footprint.add({ _tag: "Read", service, table, key })
+    for (const { last = null, range } of notes.scans) {
+      footprint.add({ _tag: "Range", service, table, range: rangeOf(range), last })
+    }
+  }
+}
+
+/** A service that the run has reached. */
+interface Visit {
+  /** The state that its first handler was given, with observed tables. */
+  readonly given: unknown
+  readonly reads: ReadonlyMap<Place, Reads>
+  readonly shadow: UncommittedWrites
+  /** The locks for its changes. */
+  locks: ReadonlyArray<Lock>
+}
+
+const copyOf = (key: Key): Key => typeof key === "object" ? [...key] : key
+
+/** The keys of both versions of a row in the indexes. */
+const indexedOf = ({ definition }: TableValue, now: Row | undefined, before: Row | undefined): WriteLock["indexed"] =>
+  definition.indexes.flatMap((index) => {
+    const [to, from] = [now?.keyIn(index.name), before?.keyIn(index.name)]
+    const keys = to !== undefined && from !== undefined && compare(to, from) === 0 ? [to] : [to, from]
+    return keys.flatMap((key) => key === undefined ? [] : [[index.name, key] as const])
+  })
+
+/** The surroundings of one run. */
+export class SpeculativeRun implements Isolation<ServiceInstance> {
+  private readonly visits = new Map<ServiceInstance, Visit>()
+  private readonly pending: ReadonlyMap<string, UncommittedWrites> | undefined
+  private readonly onCommit: ((trial: SpeculativeRun) => boolean) | undefined
+
+  /**
+   * A call of a transaction runs on top of its `pending` changes. `onCommit` is called when the handler has succeeded, and
+   * returns whether its changes have taken effect.
+   */
+  constructor(pending?: ReadonlyMap<string, UncommittedWrites>, onCommit?: (trial: SpeculativeRun) => boolean) {
+    this.pending = pending
+    this.onCommit = onCommit
+  }
+
+  stateOf(instance: ServiceInstance): unknown {
+    return this.visit(instance).given
+  }
+
+  /** In a transaction, an index is true only while nobody else changes the service, unless that is stamped later. */
+  callOf(instance: ServiceInstance, call: Call): Call {
+    if (this.pending === undefined) return call
+    const index = call.index + (this.pending.get(instance.service.name)?.indexes ?? 0)
+    const within = { ...call, pendingCalls: index - instance.nextIndex }
+    if (instance.service.stamp !== undefined) return { ...within, index: instance.nextIndex }
+    const { shadow } = this.visit(instance)
+    return {
+      ...within,
+      get index() {
+        shadow.hasSeenIndex = true
+        return index
+      },
+    }
+  }
+
+  commit(steps: ReadonlyArray<Step<ServiceInstance>>): boolean {
+    // All that can fail comes first, since the commit of a transaction cannot.
+    const latest = new Map(steps.map((step) => [step.service, step]))
+    const compared = Array.from(
+      latest,
+      ([service, { state }]) => [this.visit(service), this.compare(service, state)] as const,
+    )
+    for (const [visit, { locks, shadow }] of compared) {
+      visit.shadow.merge(shadow)
+      visit.locks = locks
+    }
+    for (const { changes, encoded, service } of steps) this.visit(service).shadow.publish({ changes, encoded })
+    return this.onCommit?.(this) ?? true
+  }
+
+  /** Ends the run. */
+  finish(): Grant {
+    const footprint = new LockSet()
+    for (const [{ service: { name } }, visit] of this.visits) {
+      footprint.add({ _tag: "Shared", service: name })
+      for (const lock of visit.locks) footprint.add(lock)
+      if (visit.shadow.hasSeenIndex) footprint.add({ _tag: "Exclusive", service: name })
+      // Only now, because encoding a row reads the tables within it.
+      for (const [place, reads] of visit.reads) reads.lock(footprint, name, place.name)
+    }
+    const shadows = Array.from(this.visits.values(), ({ shadow }) => shadow)
+    return { footprint, shadows: shadows.filter(({ isEmpty }) => !isEmpty) }
+  }
+
+  private visit(instance: ServiceInstance): Visit {
+    const known = this.visits.get(instance)
+    if (known !== undefined) return known
+    const shadow = this.pending?.get(instance.service.name)
+    const state = shadow === undefined ? instance.value : shadow.valueOn(instance)
+    const reads = new Map<Place, Reads>()
+    const given = instance.service.layout().withTables(state, (place) => {
+      const observer = new Reads()
+      reads.set(place, observer)
+      return tableAt(state, place).observedBy(observer)
+    })
+    const visit = { given, reads, shadow: new UncommittedWrites(instance.service.name), locks: [] }
+    this.visits.set(instance, visit)
+    return visit
+  }
+
+  private compare(instance: ServiceInstance, latest: unknown): Pick<Visit, "locks" | "shadow"> {
+    const [{ given, reads }, { layout, name: service }] = [this.visit(instance), instance.service]
+    const [shadow, locks] = [new UncommittedWrites(service), new Array<Lock>()]
+    if (!layout().haveSameRest(latest, given)) shadow.rest = instance.state.restOf(latest)
+    let isReplaced = false
+    for (const [place, observer] of reads) {
+      const [table, old] = [tableAt(latest, place), tableAt(given, place)]
+      isReplaced ||= table.observer !== observer
+      if (table === old) continue
+      table.rows.visitDifferences(old.rows, (key, now, last) => {
+        // A handler may replace a row that it cannot read.
+        const [row, before] = [table.read(key, now), Result.getOrUndefined(Result.try(() => old.read(key, last)))]
+        const json = row === undefined ? undefined : place.row.encode(row)
+        // Equal rows are the same object at some replicas only, and all must take the same locks.
+        if (before !== undefined && JSON.stringify(json) === JSON.stringify(place.row.encode(before))) return
+        const stored = now && instance.state.storedRow(place, key, now, last)
+        const differs = stored !== undefined && stored !== row && diff(stored, json) !== undefined
+        shadow.write(place.name, { key, row, json, stored: differs ? stored : undefined })
+        locks.push({ _tag: "Write", service, table: place.name, key, indexed: indexedOf(table, now, last) })
+      })
+    }
+    if (isReplaced || shadow.rest !== undefined) locks.push({ _tag: "Exclusive", service })
+    return { shadow, locks }
+  }
+}

@@ -1,0 +1,237 @@
+/**
+ * Locks, and which of them conflict.
+ *
+ * @module
+ */
+import { Schema } from "effect"
+import { type AnyRange, compare, Cursor, Key, type Side, sideOf } from "../../../model/table/Key.ts"
+import { ofOne } from "./limits.ts"
+
+/** Every call has one on each service that it runs: shared, or exclusive if it changes more than rows. */
+export interface ServiceLock {
+  readonly _tag: "Shared" | "Exclusive"
+  readonly service: string
+}
+
+/** On a key that was looked up, whether or not a row has it. */
+export interface ReadLock {
+  readonly _tag: "Read"
+  readonly service: string
+  readonly table: string
+  readonly key: Key
+}
+
+/** On a range, up to the last position that was read. No row can enter it, leave it, or change within it. */
+export interface RangeLock {
+  readonly _tag: "Range"
+  readonly service: string
+  readonly table: string
+  readonly range: AnyRange
+  readonly last: Cursor | null
+}
+
+/** On a row that was set or removed. `indexed` has its keys in the indexes, before the change and after it. */
+export interface WriteLock {
+  readonly _tag: "Write"
+  readonly service: string
+  readonly table: string
+  readonly key: Key
+  readonly indexed: ReadonlyArray<readonly [index: string, key: Key]>
+}
+
+export type Lock = ServiceLock | ReadLock | RangeLock | WriteLock
+
+const bound = Schema.optionalKey(Key)
+const Range = Schema.Struct({
+  index: Schema.optionalKey(Schema.String),
+  ...{ equals: bound, prefix: bound, gt: bound, gte: bound, lt: bound, lte: bound },
+  reverse: Schema.optionalKey(Schema.Boolean),
+  after: Schema.optionalKey(Cursor),
+})
+const onTable = { service: Schema.String, table: Schema.String }
+export const Lock: Schema.Codec<Lock, unknown> = Schema.Union([
+  Schema.Struct({ _tag: Schema.Literals(["Shared", "Exclusive"]), service: Schema.String }),
+  Schema.TaggedStruct("Read", { ...onTable, key: Key }),
+  Schema.TaggedStruct("Range", { ...onTable, range: Range, last: Schema.NullOr(Cursor) }),
+  Schema.TaggedStruct("Write", { ...onTable, key: Key, indexed: Schema.Array(Schema.Tuple([Schema.String, Key])) }),
+])
+
+const rangeFields = Object.keys(Range.fields)
+
+/** A copy of a handler's query as a lock holds it: without other fields, and without those that are `undefined`. */
+export const rangeOf = (query: AnyRange): AnyRange =>
+  JSON.parse(JSON.stringify({ ...query, reverse: query.reverse === true }, rangeFields))
+
+/** A lock on a range, ready to test rows. */
+interface Scan {
+  readonly lock: RangeLock
+  readonly side: Side
+}
+
+const covers = ({ lock: { last, range, service, table }, side }: Scan, write: WriteLock): boolean => {
+  if (write.service !== service || write.table !== table) return false
+  const { indexed, key } = write
+  const includes = (indexKey: Key) =>
+    side(indexKey, key) === 0 &&
+    (last === null || (range.reverse === true ? -1 : 1) * (compare(indexKey, last[0]) || compare(key, last[1])) <= 0)
+  return range.index === undefined
+    ? includes(key)
+    : indexed.some(([index, indexKey]) => index === range.index && includes(indexKey))
+}
+
+/**
+ * A set of locks. It bears marks by which the lock table finds it, and knows the marks of the sets that it conflicts
+ * with. For a range, the marks only narrow the search.
+ */
+export class LockSet {
+  readonly marks: Set<string> = new Set()
+  /** Any footprint with one of these marks conflicts with this one. */
+  readonly opposed: Set<string> = new Set()
+  /** A footprint with one of these marks conflicts if the two `overlap`. */
+  readonly suspect: Set<string> = new Set()
+  /** The length of the locks' JSON, roughly. */
+  length = 0
+  private readonly byName = new Map<string, Lock>()
+  private readonly scans: Array<Scan> = []
+  private readonly writes: Array<WriteLock> = []
+
+  constructor(locks: Iterable<Lock> = []) {
+    for (const lock of locks) this.add(lock)
+  }
+
+  get size(): number {
+    return this.byName.size
+  }
+
+  get locks(): ReadonlyArray<Lock> {
+    return [...this.byName.values()]
+  }
+
+  add(lock: Lock): void {
+    const { _tag, service } = lock
+    if (lock._tag === "Read" || lock._tag === "Write") return this.addRow(lock)
+    if (lock._tag === "Range") return this.addRange(lock)
+    const name = `${_tag} ${service}`
+    if (!this.isNew(name, lock)) return
+    this.marks.add(name)
+    this.opposed.add(`${_tag === "Shared" ? "Exclusive" : "Shared"} ${service}`)
+  }
+
+  /** Adds all locks of another footprint. */
+  merge(other: LockSet): void {
+    for (const [name, lock] of other.byName) if (!this.byName.has(name)) this.add(lock)
+  }
+
+  /** Its locks, apart from those that these cover. */
+  without(locks: ReadonlyArray<Lock>): LockSet {
+    if (locks.length === 0) return this
+    const { byName: covered } = new LockSet(locks)
+    const others = this.byName.entries().filter(([name, { service }]) =>
+      !covered.has(name) && !covered.has(`Exclusive ${service}`)
+    )
+    return new LockSet(others.map(([, lock]) => lock))
+  }
+
+  /** Whether one of the two writes within a range of the other. */
+  overlaps(other: LockSet): boolean {
+    const hits = (reader: LockSet, writer: LockSet) =>
+      reader.scans.some((scan) => writer.writes.some((write) => covers(scan, write)))
+    return hits(this, other) || hits(other, this)
+  }
+
+  private addRow(lock: ReadLock | WriteLock): void {
+    const table = `${lock.service} ${lock.table}`
+    const row = `${table} ${JSON.stringify(lock.key)}`
+    const [read, write] = [`Read ${row}`, `Write ${row}`]
+    if (!this.isNew(lock._tag === "Read" ? read : `${write} ${JSON.stringify(lock.indexed)}`, lock)) return
+    this.opposed.add(write)
+    if (lock._tag === "Read") return void this.marks.add(read)
+    this.writes.push(lock)
+    this.marks.add(write).add(`Writes ${table}`)
+    this.opposed.add(read)
+    this.suspect.add(`Ranges ${table}`)
+  }
+
+  private addRange(lock: RangeLock): void {
+    const table = `${lock.service} ${lock.table}`
+    if (!this.isNew(`Range ${table} ${JSON.stringify([lock.range, lock.last])}`, lock)) return
+    this.scans.push({ lock, side: sideOf(lock.range) })
+    this.marks.add(`Ranges ${table}`)
+    this.suspect.add(`Writes ${table}`)
+  }
+
+  private isNew(name: string, lock: Lock): boolean {
+    if (this.byName.has(name)) return false
+    this.byName.set(name, lock)
+    this.length += name.length
+    return true
+  }
+}
+
+/** If a waiter needs too many locks, it waits for the whole services instead. */
+export const bounded = (footprint: LockSet): LockSet =>
+  footprint.size <= ofOne.locks ? footprint : new LockSet(
+    footprint.locks.flatMap(({ _tag, service }): ReadonlyArray<Lock> =>
+      _tag === "Shared" ? [{ _tag, service }, { _tag: "Exclusive", service }] : []
+    ),
+  )
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Who holds which locks, and who waits for which.
+
+/** The place of a transaction, or of a plain call, in the order of age. The same name means the same owner. */
+export const Rank = Schema.Struct({ beganMs: Schema.Int, name: Schema.String })
+export type Rank = typeof Rank.Type
+
+/** Negative if `a` is older. */
+export const byAge = (a: Rank, b: Rank): number =>
+  a.beganMs - b.beganMs || (a.name === b.name ? 0 : a.name < b.name ? -1 : 1)
+
+/** Locks that are held, or waited for. */
+export interface Claim {
+  readonly rank: Rank
+  readonly footprint: LockSet
+}
+
+/** Finds the claims that conflict with a footprint, at a cost that follows its size and their number. */
+export class LockTable<C extends Claim> {
+  private readonly byMark = new Map<string, Set<C>>()
+
+  get isEmpty(): boolean {
+    return this.byMark.size === 0
+  }
+
+  /** Whether somebody claims a lock in this service. */
+  concerns(service: string): boolean {
+    return this.byMark.has(`Shared ${service}`)
+  }
+
+  /** Enters a claim, or the part by which its footprint has grown. */
+  add(claim: C, { marks }: LockSet = claim.footprint): void {
+    for (const mark of marks) {
+      const claims = this.byMark.get(mark)
+      if (claims === undefined) this.byMark.set(mark, new Set([claim]))
+      else claims.add(claim)
+    }
+  }
+
+  delete(claim: C): void {
+    for (const mark of claim.footprint.marks) {
+      const claims = this.byMark.get(mark)
+      if (claims?.delete(claim) === true && claims.size === 0) this.byMark.delete(mark)
+    }
+  }
+
+  /** The claims of other owners that conflict with a footprint, the oldest first. */
+  rivalsOf(footprint: LockSet, owner?: string): ReadonlyArray<C> {
+    const rivals = new Set<C>()
+    const gather = (marks: ReadonlySet<string>, conflicts: (claim: C) => boolean) => {
+      for (const mark of marks) {
+        this.byMark.get(mark)?.forEach((claim) => claim.rank.name !== owner && conflicts(claim) && rivals.add(claim))
+      }
+    }
+    gather(footprint.opposed, () => true)
+    gather(footprint.suspect, (claim) => footprint.overlaps(claim.footprint))
+    return [...rivals].sort((a, b) => byAge(a.rank, b.rank))
+  }
+}

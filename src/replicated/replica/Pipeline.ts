@@ -1,0 +1,397 @@
+/**
+ * The leader's way from requests to write sets in the log.
+ *
+ * It evaluates each batch on top of those that are still under way, and answers only when a batch is installed. If one is lost
+ * or in doubt, it drops all that was computed after it, and starts again from the installed state. It never gives a write set
+ * another predecessor: a call is evaluated again, and its session keeps it to once.
+ *
+ * A node sends no heartbeats while a handler runs. So a long handler would cost it the leadership, and then its successor too.
+ * Therefore a batch first gets only a short time. If that is not enough, the leader puts a *hold* into the log, which asks all
+ * other leaders to wait for its next batch. Then it evaluates with the handler's full time limit, and proposes the result
+ * whether or not it still leads. Safety does not depend on holds, only on the chain.
+ *
+ * @module
+ */
+import { Cause, Effect, Option, Schedule, type Schema } from "effect"
+import type { Timers } from "../../internal/time/Timers.ts"
+import type { ProposeError, ReplicatedLogService } from "../../protocols/ReplicatedLog.ts"
+import type { Batch, Entry } from "../machine/Batch.ts"
+import { idOf, type Link, maxHeaderLength, type Part, toCommands } from "../machine/chain/Chain.ts"
+import * as ClusterVersion from "../machine/ClusterVersion.ts"
+import type { IsCommon, Suspect } from "../machine/deploy/Upkeep.ts"
+import type { Evaluation, Run } from "../machine/Evaluator.ts"
+import type { LeaderEvaluator } from "../machine/LeaderEvaluator.ts"
+import type { MachineState } from "../machine/MachineState.ts"
+import type { Answer, StateMachine } from "../machine/StateMachine.ts"
+import type { WriteSet } from "../machine/WriteSet.ts"
+import type { NotLeader, Unknown } from "../wire/messages.ts"
+import { overrun, Spoilers } from "./Overruns.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Requests on their way into the log, and what can become of them.
+
+/** The outcome of a request. */
+export type Outcome = Answer | Omit<NotLeader, "id"> | Omit<Unknown, "id">
+
+/** Receives the outcome. Called once, unless the replica stops first. */
+export type Resolve = (outcome: Outcome) => void
+
+/** An entry, and who waits for it. */
+export interface Request {
+  readonly entry: Entry
+  /** The length of its JSON in UTF-16 units, roughly. */
+  readonly length: number
+  readonly resolve: Resolve
+}
+
+/** A batch, and a request for each of its entries. */
+export interface Draft {
+  readonly batch: Batch
+  readonly requests: ReadonlyArray<Request>
+}
+
+/** The requests that have no batch yet. */
+export interface Queue {
+  /** Whether neither a request nor a tick waits. */
+  readonly isEmpty: boolean
+  /** Makes the batch that follows a state, with at most so many requests. */
+  take(rules: number, after: Pick<MachineState, "batches" | "limits">, most?: number): Draft
+  /** Takes back requests whose batch can never count. */
+  retry(requests: ReadonlyArray<Request>): void
+  resolve(requests: ReadonlyArray<Request>, outcomeAt: (index: number) => Outcome): void
+  /** Looks for something to propose, at the end of this turn of the event loop. */
+  wake(): void
+}
+
+export const unknown: Outcome = { _tag: "Unknown" }
+export const unavailable = (why: string): Outcome => ({ _tag: "Unavailable", why })
+
+/** The outcome of the requests in a command that the log has not confirmed. */
+export const outcomeOf = (cause: Cause.Cause<ProposeError>): Outcome => {
+  const error = Option.getOrUndefined(Cause.findErrorOption(cause))
+  const isInDoubt = error === undefined || error._tag === "ProposalTimeout" || error._tag === "LeaderChanged"
+  return isInDoubt ? unknown : unavailable(error.message)
+}
+
+/** The answer to the entry at an index. */
+export const answerIn = (answers: ReadonlyArray<Answer>) => (index: number): Answer => {
+  const answer = answers[index]
+  if (answer === undefined) throw new Error(`entry ${index} of a batch has no answer`)
+  return answer
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The leader's way from requests to write sets in the log.
+
+/** The parts that a pipeline works with. */
+export interface Dependencies {
+  readonly log: ReplicatedLogService
+  readonly machine: StateMachine
+  readonly timers: Timers
+  /** A monotonic clock. */
+  readonly nowMs: () => number
+  /** Identifies this run of the replica. */
+  readonly origin: string
+  /** All slots below are installed. */
+  readonly installedEnd: () => number
+  readonly isCommon: IsCommon
+  readonly isDeploying: () => boolean
+  /** Runs an effect on its own fiber. It ends with the replica at the latest. */
+  readonly fork: (effect: Effect.Effect<void>) => void
+}
+
+/** A batch takes no further entries after the first time, and needs a hold after the second: half an election timeout. */
+const [enoughMs, briefMs] = [25, 250]
+
+/** How long a hold lasts for work without a limit, and how much longer than the work, so that its result can arrive. */
+const [longestMs, marginMs] = [30_000, 3000]
+
+/** The pause before a command is proposed again, or the log is tried after it has refused one. */
+const pauseMs = 100
+
+/** The rest after a slice of upkeep. Without one, a node would hardly look at its sockets. */
+const restMs = 2
+
+/** A write set under way. */
+interface Sent {
+  readonly id: string
+  readonly evaluation: Evaluation
+  readonly requests: ReadonlyArray<Request>
+  /** Whether it is proposed again if in doubt, with nothing after it. That is for one that was dear to make. */
+  readonly isAlone: boolean
+  readonly hasUpkeep: boolean
+}
+
+/** The write sets of one replica. */
+export class Pipeline {
+  /** It has evaluated exactly the installed batches and those in `sent`. */
+  evaluator: LeaderEvaluator | undefined
+  /** The indexes in which an inspection has found other keys than this program gives. */
+  readonly suspects: Array<Suspect> = []
+  private readonly sent: Array<Sent> = []
+  /** The time that the next batch needs, and whether the log has granted it. */
+  private hold: { readonly limitMs: number; readonly isGranted: boolean } | undefined
+  /** Ends the wait for the holder of another hold, or for a log that has refused a command. */
+  private endPause: (() => void) | undefined
+  private isResting = false
+  private isThrottled = false
+  private partLength = 524_288
+  private readonly spoilers = new Spoilers(() => this.with.nowMs())
+  private readonly with: Dependencies
+  private readonly queue: Queue
+
+  constructor(dependencies: Dependencies, queue: Queue) {
+    this.with = dependencies
+    this.queue = queue
+  }
+
+  /** Whether other leaders wait for this node's next batch. */
+  get holdsLog(): boolean {
+    return this.hold?.isGranted === true
+  }
+
+  /** Whether a leader has something to do besides its requests. */
+  get hasWork(): boolean {
+    return this.hold !== undefined || this.evaluator?.upkeep.isDone !== true
+  }
+
+  /** How many write sets are evaluated and not yet installed. */
+  get underWay(): number {
+    return this.sent.length
+  }
+
+  /** Holds back further batches, or lets them go on. */
+  throttle(isOn: boolean): void {
+    if (this.isThrottled && !isOn) this.queue.wake()
+    this.isThrottled = isOn
+  }
+
+  /** Goes on from the installed state, whose tables have moved. The write sets under way are installed as a follower would. */
+  renew(): void {
+    this.evaluator = undefined
+    for (const { evaluation } of this.sent) evaluation.states = []
+  }
+
+  /** Proposes the next batch, if there is one and nothing is in its way. */
+  advance(): Effect.Effect<void> {
+    const { evaluator, sent, with: { installedEnd, log } } = this
+    if (this.endPause !== undefined || sent.at(-1)?.isAlone === true) return Effect.void
+    if (this.isThrottled && !this.holdsLog) return Effect.void
+    if (evaluator !== undefined) return this.proposeNext(evaluator)
+    return Effect.flatMap(log.status, ({ decided }) => {
+      if (sent.length > 0 || (installedEnd() < decided && !this.holdsLog) || !this.with.machine.takesWriteSets) {
+        return Effect.void
+      }
+      return this.hold?.isGranted === false ? this.askForHold(this.hold.limitMs) : this.proposeNext(this.fork())
+    })
+  }
+
+  /** The evaluation of the write set that the log has just completed, if that is still at hand. */
+  evaluationOf(id: string): Evaluation | undefined {
+    return this.sent[0]?.id === id ? this.sent[0].evaluation : undefined
+  }
+
+  /** Notes a part in the log that has completed no write set. */
+  passed({ id }: Part, { _tag }: Link): void {
+    if (_tag === "Skipped") this.drop(id, unknown)
+    else if (this.endPause !== undefined) this.pause(marginMs)
+  }
+
+  /** Answers the requests of an installed write set. After that of anybody else, none of those under way can count. */
+  installed({ head, holdMs }: WriteSet, own: Evaluation | undefined): void {
+    this.resume()
+    const first = own !== undefined && this.sent[0]?.evaluation === own ? this.sent.shift() : undefined
+    if (first !== undefined) {
+      if (holdMs !== undefined) this.hold = { limitMs: holdMs - marginMs, isGranted: true }
+      if (first.hasUpkeep) this.restFromUpkeep()
+      return this.queue.resolve(first.requests, answerIn(first.evaluation.answers))
+    }
+    this.abandon()
+    if (holdMs !== undefined && head.origin !== this.with.origin) this.pause(holdMs)
+    for (const { requests } of this.sent.splice(0)) this.queue.retry(requests)
+  }
+
+  /** Drops the evaluator, because this node does not lead. */
+  abandon(): void {
+    this.evaluator = this.hold = undefined
+  }
+
+  /** Ends all requests under way as unknown. */
+  forget(): void {
+    this.abandon()
+    this.resume()
+    this.drop(this.sent[0]?.id, unknown)
+  }
+
+  private fork(): LeaderEvaluator {
+    const { spoilers, with: { isDeploying, machine } } = this
+    return this.evaluator = machine.fork({ isDeploying, overrunOf: (run) => spoilers.defectOf(run) })
+  }
+
+  private proposeNext(evaluator: LeaderEvaluator): Effect.Effect<void> {
+    const { holdsLog, queue, sent, with: { isCommon, timers } } = this
+    for (let suspect; (suspect = this.suspects.pop()) !== undefined;) evaluator.upkeep.distrust(suspect)
+    // One slice at a time leaves room for calls.
+    const task = evaluator.upkeep.isDone || (this.isResting && !holdsLog) || sent.some(({ hasUpkeep }) => hasUpkeep)
+      ? undefined
+      : evaluator.upkeep.next(isCommon)
+    if (task?.mayBeLong !== true || holdsLog || timers.within === undefined) task?.run()
+    else if (Option.isNone(timers.within(briefMs / 2, task.run))) return this.need(longestMs)
+    if (queue.isEmpty && !holdsLog && task === undefined && !evaluator.hasNews) return Effect.void
+    const draft = queue.take(ClusterVersion.withWriteSets, evaluator)
+    const evaluation = this.evaluate(evaluator, draft)
+    if (evaluation === undefined) return this.stopped(evaluator, draft)
+    if (evaluator.spoiled !== undefined) return this.blame(evaluator.spoiled.runs, evaluator.spoiled.defect, draft)
+    const taken = evaluation.answers.length
+    if (taken < draft.requests.length) queue.retry(draft.requests.slice(taken))
+    else if (!queue.isEmpty) queue.wake()
+    this.hold = undefined
+    return this.send(evaluation, draft.requests.slice(0, taken), holdsLog, task !== undefined)
+  }
+
+  /** Returns `undefined` if the time was up. */
+  private evaluate(evaluator: LeaderEvaluator, { batch }: Draft): Evaluation | undefined {
+    const { machine: { tables }, nowMs, timers: { within } } = this.with
+    const isTimed = within !== undefined && evaluator.isTimed(batch)
+    // With a store, even the shortest handler may wait for the disk.
+    if (!isTimed && tables === undefined) return evaluator.evaluate(batch)
+    const untilMs = within === undefined ? Infinity : nowMs() + enoughMs
+    const takes = (index: number) => {
+      if (index > 0 && nowMs() > untilMs) return false
+      tables?.prefetcher.before(batch.entries, index)
+      return true
+    }
+    const run = () => evaluator.evaluate(batch, takes)
+    const evaluation = isTimed ? Option.getOrUndefined(within(this.hold?.limitMs ?? briefMs, run)) : run()
+    tables?.prefetcher.learn()
+    return evaluation
+  }
+
+  /** The handler that was running gets its full time. If it has had that, it dies when the batch is evaluated again. */
+  private stopped({ running }: LeaderEvaluator, draft: Draft): Effect.Effect<void> {
+    const { hold, queue } = this
+    const limitMs = running === undefined || running.limitMs === Infinity ? longestMs : running.limitMs
+    if (hold === undefined || hold.limitMs < limitMs) {
+      queue.retry(draft.requests)
+      return this.need(Math.max(Math.ceil(limitMs), briefMs))
+    }
+    return this.blame(running === undefined ? [] : [running], overrun(limitMs), draft)
+  }
+
+  /** Has a batch evaluated again, in which these runs die at once. If they have done so already, the fault lies elsewhere. */
+  private blame(runs: ReadonlyArray<Run>, defect: Error, { requests }: Draft): Effect.Effect<void> {
+    const fresh = runs.filter((run) => this.spoilers.defectOf(run) === undefined)
+    this.evaluator = undefined
+    for (const run of fresh) this.spoilers.add(run, defect)
+    if (fresh.length > 0) return Effect.sync(() => this.queue.retry(requests))
+    const why = `a batch has failed outside its handlers, in deadlines.next or a Schema: ${defect.message}`
+    this.hold = undefined
+    this.queue.resolve(requests, () => unavailable(why))
+    return Effect.logError(why)
+  }
+
+  private need(limitMs: number): Effect.Effect<void> {
+    this.evaluator = undefined
+    this.hold = { limitMs, isGranted: false }
+    this.queue.wake()
+    return Effect.void
+  }
+
+  /** A hold runs nothing, so the time must not pass: something may be due. */
+  private askForHold(limitMs: number): Effect.Effect<void> {
+    const { machine, machine: { dateMs, nowMs, ordinal } } = this.with
+    const { entries: _, ...drafted } = this.queue.take(ClusterVersion.withWriteSets, machine, 0).batch
+    const head = { ...drafted, nowMs, dateOffsetMs: (dateMs ?? nowMs) - nowMs }
+    const nothing = { entries: 0, dueRows: 0, clients: [], transactions: [], services: [], published: [] }
+    const writeSet = { head, ordinal, ...nothing, holdMs: limitMs + marginMs }
+    return this.send({ writeSet, answers: [], late: [], states: [] }, [], false, false)
+  }
+
+  private send(
+    evaluation: Evaluation,
+    requests: Sent["requests"],
+    wasHeld: boolean,
+    hasUpkeep: boolean,
+  ): Effect.Effect<void> {
+    const { sent, with: { log, machine } } = this
+    // A handler may have caught the error of a row that could not be read.
+    const failure = machine.tables?.store.failure
+    if (failure !== undefined) return Effect.die(failure)
+    const id = idOf(evaluation.writeSet.head)
+    const commands = toCommands(evaluation.writeSet, sent.at(-1)?.id ?? machine.chain.last, this.partLength)
+    const only = commands.length === 1 && !wasHeld ? commands[0] : undefined
+    sent.push({ id, evaluation, requests, isAlone: only === undefined, hasUpkeep })
+    const proposed: Effect.Effect<unknown, ProposeError> = only === undefined
+      ? this.insist(id, commands)
+      : log.propose(only)
+    return Effect.matchCause(proposed, {
+      onSuccess: () => {},
+      onFailure: (cause) => this.failed(id, cause, only === undefined),
+    })
+  }
+
+  /** Proposes one part after the other, each until it is decided. An exact copy does no harm. */
+  private insist(id: string, commands: ReadonlyArray<Schema.Json>): Effect.Effect<void, ProposeError> {
+    const propose = (command: Schema.Json) =>
+      Effect.suspend(() =>
+        this.sent.some((one) => one.id === id) ? Effect.asVoid(this.with.log.propose(command)) : Effect.void
+      )
+    const again = {
+      while: ({ _tag }: ProposeError) => _tag !== "CommandTooLong" && _tag !== "ProposalTimeout",
+      schedule: Schedule.spaced(pauseMs),
+      times: marginMs / pauseMs,
+    }
+    const attempt = (command: Schema.Json, afterMs: number) =>
+      Effect.retry(afterMs === 0 ? propose(command) : Effect.delay(propose(command), afterMs), again)
+    // After a long handler the connections may be dead, and the hold would end before the log gives up.
+    const delaysOf = (at: number) => at === 0 ? [0, marginMs / 4, marginMs / 2] : [0]
+    return Effect.forEach(
+      commands,
+      (command, at) => Effect.raceAllFirst(delaysOf(at).map((ms) => attempt(command, ms))),
+      { discard: true },
+    )
+  }
+
+  private failed(id: string, cause: Cause.Cause<ProposeError>, wasRepeated: boolean): void {
+    const error = Option.getOrUndefined(Cause.findErrorOption(cause))
+    const shorter = error?._tag === "CommandTooLong" ? error.maxLength - maxHeaderLength : 0
+    if (shorter > 1) this.partLength = Math.min(this.partLength, shorter)
+    const outcome = shorter > 1 ? undefined : wasRepeated ? unknown : outcomeOf(cause)
+    if (this.drop(id, outcome) && outcome?._tag === "Unavailable") this.pause(pauseMs)
+  }
+
+  /** Gives up a write set and all after it. Without an outcome, their requests are evaluated again. */
+  private drop(id: string | undefined, outcome: Outcome | undefined): boolean {
+    const at = this.sent.findIndex((one) => one.id === id)
+    if (at < 0) return false
+    this.evaluator = undefined
+    for (const { requests } of this.sent.splice(at)) {
+      if (outcome === undefined) this.queue.retry(requests)
+      else this.queue.resolve(requests, () => outcome)
+    }
+    this.queue.wake()
+    return true
+  }
+
+  private pause(ms: number): void {
+    this.resume()
+    this.endPause = this.wakeAfter(ms, () => this.endPause = undefined)
+  }
+
+  private restFromUpkeep(): void {
+    this.isResting = true
+    this.wakeAfter(restMs, () => this.isResting = false)
+  }
+
+  private wakeAfter(ms: number, prepare: () => void): () => void {
+    return this.with.timers.after(ms, () => {
+      prepare()
+      this.queue.wake()
+    })
+  }
+
+  private resume(): void {
+    this.endPause?.()
+    this.endPause = undefined
+  }
+}

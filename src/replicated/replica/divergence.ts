@@ -1,0 +1,221 @@
+/**
+ * Compares the digests of replicas, and decides whether this one has to stop.
+ *
+ * A replica stops only if a majority of the members agree against it, and have never been seen to differ among
+ * themselves. So if a handler gives each replica another result, two that agree by chance cannot bring the others down
+ * one after the other.
+ *
+ * @module
+ */
+import { Schema } from "effect"
+import { NodeId } from "../../model/NodeId.ts"
+import type { StateMachine } from "../machine/StateMachine.ts"
+import type { Checkpoint, Digests, Divergence } from "../wire/Status.ts"
+
+/** One digest of a checkpoint. */
+interface Fact {
+  /** What it is the digest of, apart from its slots. */
+  readonly topic: string
+  readonly service: string | null
+  /** `undefined` if it covers all slots below `end`. */
+  readonly from: number | undefined
+  readonly end: number
+  readonly digest: number
+}
+
+/** The facts of a run of a replica, oldest first. Two facts can be compared if their keys are equal. */
+interface Report {
+  readonly node: NodeId
+  readonly run: string
+  readonly facts: ReadonlyMap<string, Fact>
+}
+
+const reportOf = (node: NodeId, { checkpoints, run }: Digests): Report => {
+  const facts = checkpoints.flatMap(({ end, from, log, services }): ReadonlyArray<Fact> => [
+    ...log === null ? [] : [{ topic: `log ${log.since}`, service: null, from: undefined, end, digest: log.digest }],
+    ...services.flatMap(({ name: service, outputs, schemas, state }) => [
+      ...state === null ? [] : [{ topic: `state ${schemas} ${service}`, service, from: undefined, end, digest: state }],
+      { topic: `outputs ${schemas} ${service}`, service, from, end, digest: outputs },
+    ]),
+  ])
+  return { node, run, facts: new Map(facts.map((fact) => [`${fact.from} ${fact.end} ${fact.topic}`, fact])) }
+}
+
+/** The first difference between two replicas. Its cause lies after the last checkpoint at which they agreed. */
+const firstDifference = (one: Report, other: Report): Divergence | undefined => {
+  const agreed = new Map<string, number>()
+  for (const [key, { digest, end, from, service, topic }] of one.facts) {
+    const theirs = other.facts.get(key)?.digest
+    if (theirs === digest) agreed.set(topic, end)
+    else if (theirs !== undefined) {
+      return { nodes: [one.node, other.node], service, from: from ?? agreed.get(topic) ?? 0, end }
+    }
+  }
+  return undefined
+}
+
+/** A difference, and the runs of the two replicas. */
+interface Finding {
+  readonly divergence: Divergence
+  readonly runs: readonly [string, string]
+}
+
+/** This replica differs from these, which are a majority. */
+export interface Outvoted extends Omit<Divergence, "nodes"> {
+  readonly majority: ReadonlyArray<NodeId>
+}
+
+/** The differences that a replica has seen. Each stays until one of its two nodes restarts, or leaves the cluster. */
+export class Comparison {
+  private findings: ReadonlyArray<Finding> = []
+  private readonly self: NodeId
+
+  constructor(self: NodeId) {
+    this.self = self
+  }
+
+  get divergences(): ReadonlyArray<Divergence> {
+    return this.findings.map(({ divergence }) => divergence)
+  }
+
+  /** Compares the digests of all nodes that have answered, this one included. `listed` are the members and the learners. */
+  compare(
+    heard: ReadonlyMap<NodeId, Digests>,
+    members: ReadonlyArray<NodeId>,
+    listed: ReadonlyArray<NodeId>,
+  ): Outvoted | undefined {
+    const reports = listed.flatMap((node) => {
+      const digests = heard.get(node)
+      return digests === undefined ? [] : [reportOf(node, digests)]
+    })
+    this.findings = this.findings.filter(({ divergence: { nodes }, runs }) =>
+      nodes.every((node, side) => listed.includes(node) && (heard.get(node)?.run ?? runs[side]) === runs[side])
+    )
+    for (const [index, one] of reports.entries()) {
+      for (const other of reports.slice(index + 1)) {
+        const divergence = this.between(one.node, other.node) === undefined ? firstDifference(one, other) : undefined
+        if (divergence !== undefined) this.findings = [...this.findings, { divergence, runs: [one.run, other.run] }]
+      }
+    }
+    const own = reports.find(({ node }) => node === this.self)
+    const voters = reports.filter(({ node }) => members.includes(node))
+    return own === undefined || this.findings.length === 0 ? undefined : this.outvote(own, voters, members.length)
+  }
+
+  private between(one: NodeId, other: NodeId): Divergence | undefined {
+    return this.divergences.find(({ nodes }) => one !== other && nodes.includes(one) && nodes.includes(other))
+  }
+
+  private outvote(own: Report, voters: ReadonlyArray<Report>, members: number): Outvoted | undefined {
+    for (const [key, { digest }] of own.facts) {
+      for (const voter of voters) {
+        const theirs = voter.facts.get(key)?.digest
+        const divergence = theirs === undefined || theirs === digest ? undefined : this.between(own.node, voter.node)
+        if (divergence === undefined) continue
+        const majority = [voter.node]
+        for (const { facts, node } of voters) {
+          const joins = node !== voter.node && facts.get(key)?.digest === theirs
+          if (joins && majority.every((other) => this.between(node, other) === undefined)) majority.push(node)
+        }
+        const { end, from, service } = divergence
+        if (2 * majority.length > members) return { majority, service, from, end }
+      }
+    }
+    return undefined
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Takes the digests of a state machine at slots on which all replicas agree without a word: after each slot that takes
+// the service's time into another second.
+
+/** Peers ask every few seconds, so they see each checkpoint several times. */
+const kept = 12
+
+const secondOf = ({ nowMs }: StateMachine): number => Math.floor(nowMs / 1000)
+
+/** The latest checkpoints of a replica. */
+export class Checkpoints {
+  private taken: ReadonlyArray<Checkpoint> = []
+  private from = 0
+  private end = 0
+  private second = 0
+  private readonly machine: StateMachine
+
+  constructor(machine: StateMachine) {
+    this.machine = machine
+  }
+
+  /** The latest checkpoints, and the present digests. Replicas that are at rest can compare those. */
+  get latest(): ReadonlyArray<Checkpoint> {
+    return this.end === this.taken.at(-1)?.end ? this.taken : [...this.taken, this.present]
+  }
+
+  /** Notes that the slots below `end` are applied. */
+  applied(end: number): void {
+    this.end = end
+    if (secondOf(this.machine) === this.second) return
+    this.taken = [...this.taken, this.present].slice(-kept)
+    this.begin()
+  }
+
+  /** Notes that a snapshot of the slots below `end` has replaced the state. */
+  restored(end: number): void {
+    this.end = end
+    this.taken = []
+    this.begin()
+  }
+
+  private get present(): Checkpoint {
+    const { history } = this.machine
+    return {
+      from: this.from,
+      end: this.end,
+      log: history === undefined ? null : { since: history.since, digest: history.digest },
+      services: this.machine.digests(),
+    }
+  }
+
+  private begin(): void {
+    this.from = this.end
+    this.second = secondOf(this.machine)
+    this.machine.commands?.services.forEach(({ digests }) => digests?.checkpointed())
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Tells the operator that replicas differ, and what to do.
+
+const where = ({ end, from, service }: Omit<Divergence, "nodes">): string => {
+  const slots = end - from > 1 ? `slots ${from} to ${end - 1}` : end === 0 ? "its initial state" : `slot ${end - 1}`
+  return `${service === null ? "in the log" : `in service "${service}"`}, because of ${slots}`
+}
+
+const causeOf = (service: string | null): string =>
+  service === null
+    ? "A disk has lost writes, or was replaced by a copy"
+    : "Check the disks and the memory. Before rules 3, also check that all nodes run the same code, and that its " +
+      "handlers use no Date.now, Math.random or other outside state"
+
+/** The warning about two replicas that differ. */
+export const warningOf = (divergence: Divergence): string =>
+  `${divergence.nodes.join(" and ")} differ ${where(divergence)}. ${
+    causeOf(divergence.service)
+  }. A node that differs from ` +
+  "a majority stops by itself; otherwise see docs/divergence.md"
+
+/** This replica differs from a majority: in a service, or in its log (`null`). The cause lies in the slots from `from` up to `end`. */
+export class Diverged extends Schema.TaggedError<Diverged>()("Diverged", {
+  node: NodeId,
+  majority: Schema.Array(NodeId),
+  service: Schema.NullOr(Schema.String),
+  from: Schema.Natural,
+  end: Schema.Natural,
+}) {
+  override get message(): string {
+    return `${this.node} differs from the majority (${this.majority.join(", ")}) ${where(this)}. ${
+      causeOf(this.service)
+    }. ` +
+      `Then move its directory away, and start ${this.node} on an empty one with --disk replaced (docs/divergence.md)`
+  }
+}

@@ -1,0 +1,204 @@
+/**
+ * The leader's part in two-phase commit. It tells other clusters of commits, and asks the homes of open transactions to
+ * abort those that are wounded, or what has become of those that linger. Every order is safe to repeat, so a new leader
+ * just starts over.
+ *
+ * @module
+ */
+import { Effect } from "effect"
+import type { Timers } from "../../../internal/time/Timers.ts"
+import type { StateMachine } from "../../machine/StateMachine.ts"
+import type { OpenTransaction, TransactionRecords } from "../../machine/transactions/Transactions.ts"
+import type { Cluster, Order, Receipt } from "../../wire/transactions.ts"
+import type { ServiceClock } from "../clocks.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// How a replica reaches the clusters with which it shares transactions.
+
+/** Why a cluster cannot be reached. */
+export interface Unreachable {
+  readonly problem: string
+  /** Whether only the operator can cure it. */
+  readonly isFinal: boolean
+}
+
+/**
+ * The clusters that a node's settings name, and its own.
+ *
+ * @internal
+ */
+export interface Clusters {
+  /** Whether `check` has succeeded for this cluster. */
+  readonly knows: (cluster: Cluster) => boolean
+  /** Finds out whether the settings lead to this cluster. */
+  readonly check: (cluster: Cluster) => Effect.Effect<void, Unreachable>
+  /** Sends an order, and waits for its entry. `null` is the node's own cluster. After a failure it may still take effect. */
+  readonly send: (to: Cluster | null, order: Order) => Effect.Effect<Receipt, Unreachable>
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The leader's part in two-phase commit.
+
+/** The parts that a courier works with. */
+export interface Dependencies {
+  readonly machine: StateMachine
+  readonly clusters: Clusters
+  readonly clock: ServiceClock
+  readonly after: Timers["after"]
+  readonly fork: (effect: Effect.Effect<void>) => void
+}
+
+/** How often the leader asks about lingering transactions, and deletes the records of commits that others have finished. */
+const roundMs = 250
+
+/** The most attempts in one order. */
+const maxAtOnce = 1024
+
+/** The business with one other cluster. One order of each kind is under way at most. */
+interface Line {
+  readonly cluster: Cluster
+  /** The commits that it has finished, until the log says so. */
+  readonly told: Set<string>
+  readonly busy: Set<Errand>
+  problem: string | undefined
+}
+
+type Errand = "tell" | "ask" | "forget"
+
+/** Works while its replica leads. */
+export class CommitCoordinator {
+  private isLeading = false
+  private cancelRound: (() => void) | undefined
+  /** The transactions with another home that were open in the last round. */
+  private seen: ReadonlySet<OpenTransaction> = new Set()
+  private readonly lines = new Map<string, Line>()
+  private readonly with: Dependencies
+
+  constructor(dependencies: Dependencies) {
+    this.with = dependencies
+  }
+
+  lead(isLeading: boolean): void {
+    this.isLeading = isLeading
+    this.cancelRound?.()
+    this.cancelRound = undefined
+    this.advanced()
+  }
+
+  /** Why the latest order to a cluster has failed, if it has. */
+  problemWith({ id }: Cluster): string | undefined {
+    return this.lines.get(id)?.problem
+  }
+
+  /** Call it after the state machine has changed. */
+  advanced(): void {
+    const { decisions: { committed }, open, wounded } = this.transactions
+    if (!this.isLeading || (open.size === 0 && committed.size === 0)) return
+    this.tell()
+    this.ask(wounded)
+    this.cancelRound ??= this.with.after(roundMs, () => this.round())
+  }
+
+  private get transactions(): TransactionRecords {
+    return this.with.machine.transactions
+  }
+
+  private round(): void {
+    this.cancelRound = undefined
+    const visitors = new Set(this.transactions.open.values().filter(({ isAtHome }) => !isAtHome))
+    this.ask(visitors.values().filter((open) => open.isWounded || this.seen.has(open)))
+    this.seen = visitors
+    for (const line of this.lines.values()) this.forget(line)
+    this.advanced()
+  }
+
+  private tell(): void {
+    const news = new Map<Line, Array<string>>()
+    for (const [name, { clusters }] of this.transactions.decisions.committed) {
+      for (const cluster of clusters) {
+        const line = this.lineTo(cluster)
+        if (!line.busy.has("tell") && !line.told.has(name)) addTo(news, line, name)
+      }
+    }
+    for (const [line, committed] of news) {
+      const order = this.with.clusters.send(line.cluster, { _tag: "Finish", committed, aborted: [] })
+      this.run(line, "tell", Effect.map(order, () => committed.forEach((name) => line.told.add(name))))
+    }
+  }
+
+  private forget(line: Line): void {
+    if (line.told.size === 0 || line.busy.has("forget")) return
+    const names = [...line.told]
+    const order = this.with.clusters.send(null, { _tag: "Forget", cluster: line.cluster.id, names })
+    this.run(line, "forget", Effect.map(order, () => names.forEach((name) => line.told.delete(name))))
+  }
+
+  private ask(about: Iterable<OpenTransaction>): void {
+    const questions = new Map<Line, Array<OpenTransaction>>()
+    for (const open of about) {
+      const line = open.ticket.home && this.lineTo(open.ticket.home)
+      if (line !== null && !line.busy.has("ask")) addTo(questions, line, open)
+    }
+    for (const [line, asked] of questions) this.run(line, "ask", this.resolve(line.cluster, asked))
+  }
+
+  /**
+   * Asks the home of these transactions, and finishes those that have ended. It has those aborted whose time is over, since
+   * a home that no call has reached knows only their deadline, which may be far ahead.
+   */
+  private resolve(home: Cluster, asked: ReadonlyArray<OpenTransaction>): Effect.Effect<unknown, Unreachable> {
+    const { send } = this.with.clusters
+    const { nowMs } = this.with.clock
+    const attempts = asked.map(({ isWounded, sinceMs, ticket }) => ({
+      attempt: ticket,
+      aborts: isWounded || nowMs >= sinceMs + ticket.timeoutMs,
+    }))
+    return Effect.flatMap(send(home, { _tag: "Ask", attempts }), ({ found }) => {
+      const fates = found.map((fate, at) => fate === "open" && attempts[at]?.aborts === true ? "aborted" : fate)
+      const namesOf = (fate: string) => asked.filter((_, at) => fates[at] === fate).map(({ name }) => name)
+      const [committed, aborted] = [namesOf("committed"), namesOf("aborted")]
+      return committed.length + aborted.length === 0 ? Effect.void : send(null, { _tag: "Finish", committed, aborted })
+    })
+  }
+
+  /** After a failure the line rests for a round. */
+  private run(line: Line, errand: Errand, work: Effect.Effect<unknown, Unreachable>): void {
+    const next = () => {
+      line.busy.delete(errand)
+      this.advanced()
+    }
+    line.busy.add(errand)
+    this.with.fork(Effect.matchEffect(work, {
+      onSuccess: () =>
+        Effect.sync(() => {
+          if (errand !== "forget") line.problem = undefined
+          next()
+        }),
+      onFailure: ({ problem }) =>
+        Effect.andThen(this.note(line, errand, problem), Effect.map(Effect.sleep(roundMs), next)),
+    }))
+  }
+
+  private note(line: Line, errand: Errand, problem: string): Effect.Effect<void> {
+    if (errand === "forget") return Effect.void
+    const isNew = line.problem === undefined
+    line.problem = problem
+    return isNew
+      ? Effect.logWarning(`transactions with cluster "${line.cluster.name}" keep their locks for now: ${problem}`)
+      : Effect.void
+  }
+
+  private lineTo(cluster: Cluster): Line {
+    const known = this.lines.get(cluster.id)
+    if (known !== undefined) return known
+    const line: Line = { cluster, told: new Set(), busy: new Set(), problem: undefined }
+    this.lines.set(cluster.id, line)
+    return line
+  }
+}
+
+const addTo = <A>(lists: Map<Line, Array<A>>, line: Line, item: A): void => {
+  const list = lists.get(line)
+  if (list === undefined) lists.set(line, [item])
+  else if (list.length < maxAtOnce) list.push(item)
+}

@@ -1,0 +1,239 @@
+/**
+ * Finds the rules for new batches while a cluster is upgraded node by node.
+ *
+ * @module
+ */
+import type { NodeId } from "../../model/NodeId.ts"
+import * as View from "../../model/View.ts"
+import type { Call } from "../machine/Batch.ts"
+import * as Catalogs from "../machine/catalog.ts"
+import * as ClusterVersion from "../machine/ClusterVersion.ts"
+import type { StateMachine } from "../machine/StateMachine.ts"
+import type { Unavailable } from "../wire/messages.ts"
+import type { Catalog } from "../wire/Status.ts"
+import type { Host } from "./Host.ts"
+
+/** The latest rules that another replica knows. */
+interface Known {
+  readonly node: NodeId
+  readonly rules: number
+}
+
+/**
+ * The latest rules that all replicas know. A replica stops at a batch whose rules it does not know, so later rules than
+ * `Rules.assumed` must be adopted: a leader names them once every member and learner has said that it knows them. From
+ * then on the log remembers them, and the nodes refuse peers that do not know them.
+ */
+export class CommonRules {
+  private readonly known = new Map<NodeId, number>()
+  private adopted: number | undefined
+  /** The latest rules that an entry of this replica has needed. */
+  private needed = ClusterVersion.first
+  private readonly given: number | undefined
+  private awaitsOthers: boolean
+  private readonly host: Host | undefined
+  private readonly machine: StateMachine
+
+  /**
+   * Without a host, nobody keeps older replicas out. So the replica adopts rules only if an entry needs them, or if its log
+   * is new, or if its options name them.
+   */
+  constructor(
+    host: Host | undefined,
+    machine: StateMachine,
+    { others, rules }: { readonly others?: unknown; readonly rules?: number },
+  ) {
+    this.given = rules
+    this.awaitsOthers = others !== undefined
+    this.host = host
+    this.machine = machine
+  }
+
+  /** The rules for new batches. */
+  get latest(): number {
+    const { adoptedRules = ClusterVersion.first } = this.machine
+    if (adoptedRules === ClusterVersion.latest || this.machine.commands === undefined) return ClusterVersion.latest
+    const alone = this.given ??
+      (this.machine.batches === 0 && !this.awaitsOthers ? ClusterVersion.latest : ClusterVersion.assumed)
+    const common = Math.min(
+      this.given ?? ClusterVersion.latest,
+      this.host?.commonRules() ?? alone,
+      ...this.known.values(),
+    )
+    return Math.max(common, adoptedRules, this.needed)
+  }
+
+  /** Whether some node has said that it does not know these rules. */
+  areUnknown(rules: number): boolean {
+    return this.latest < rules && this.known.values().some((known) => known < rules)
+  }
+
+  /** Why no entry can depend on these rules yet; `undefined` if one can. */
+  obstacleTo(rules: number): string | undefined {
+    if (this.latest >= rules || (this.host === undefined && !this.areUnknown(rules))) return undefined
+    const why = "some member runs an older version of Synod, or has never been up; start this version on every member"
+    const mayBeBehind = this.machine.batches === 0 && !this.areUnknown(rules)
+    return mayBeBehind ? `this node has no data yet, so try again or ask another one. If that lasts, ${why}` : why
+  }
+
+  /** Makes new batches follow these rules, unless there is an obstacle. Returns that. */
+  need(rules: number): string | undefined {
+    const obstacle = this.obstacleTo(rules)
+    if (obstacle === undefined) this.needed = Math.max(this.needed, rules)
+    return obstacle
+  }
+
+  /** Whether later rules than `Rules.assumed` can ever be adopted. */
+  get canAdopt(): boolean {
+    return this.host !== undefined
+  }
+
+  /** Notes which rules other replicas know. Those that do not answer keep their last ones, while they are listed. */
+  hear(others: ReadonlyArray<Known>, isListed: (node: NodeId) => boolean): void {
+    this.awaitsOthers = false
+    for (const { node, rules } of others) this.known.set(node, rules)
+    for (const node of this.known.keys()) if (!isListed(node)) this.known.delete(node)
+  }
+
+  /** Call it after the state machine has changed. */
+  observe(): void {
+    const { adoptedRules } = this.machine
+    if (adoptedRules === undefined || adoptedRules === this.adopted) return
+    this.adopted = adoptedRules
+    this.host?.adopted(adoptedRules)
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Knows which versions of the services the other nodes run. A migration waits for all of them. While the log holds commands,
+// so does a call that would stop one of them.
+
+/** Why a call must not go into the log. */
+export type Refusal = Pick<Unavailable, "why" | "isFinal">
+
+/** The parts that the check works with. */
+interface CommonServicesDependencies {
+  readonly self: NodeId
+  readonly own: Catalog
+  /** The digest of each peer's catalog, from the moment that it connects. A peer of an older version gives none. */
+  readonly digests: ReadonlyMap<NodeId, number>
+  readonly view: () => View.View | undefined
+  readonly nowMs: () => number
+}
+
+/** Calls wait so long for the catalog of a member. If it has failed since it connected, it must not hold them up. */
+const patienceMs = 5000
+
+/** What a node has last said about its services. */
+interface Heard {
+  readonly catalog: Catalog
+  /** The digest with which it had connected by then. */
+  readonly digest: number | undefined
+}
+
+/** The services of the other nodes, as far as they differ from this node's. */
+export class CommonServices {
+  private readonly digest: number
+  private readonly heard = new Map<NodeId, Heard>()
+  private readonly awaitedSince = new Map<NodeId, number>()
+  private readonly checks = new Map<string, Catalogs.PayloadCheck>()
+  private readonly with: CommonServicesDependencies
+
+  constructor(dependencies: CommonServicesDependencies) {
+    this.with = dependencies
+    this.digest = Catalogs.digestOf(dependencies.own)
+  }
+
+  /** Notes the catalogs of other nodes. Those that do not answer keep their last one, while they are listed. */
+  hear(
+    others: ReadonlyArray<{ readonly node: NodeId; readonly services?: Catalog | undefined }>,
+    isListed: (node: NodeId) => boolean,
+  ): void {
+    for (const { node, services: catalog } of others) {
+      if (catalog === undefined) continue
+      this.heard.set(node, { catalog, digest: this.with.digests.get(node) })
+      this.awaitedSince.delete(node)
+    }
+    for (const node of this.heard.keys()) if (!isListed(node)) this.heard.delete(node)
+  }
+
+  /** Whether some member may run other versions than this node. */
+  get isDeploying(): boolean {
+    return this.others.some((node) => this.with.digests.get(node) !== this.digest)
+  }
+
+  /** The members that are not known to have a migration of this node's. */
+  lacking(service: string, migration: string): ReadonlyArray<NodeId> {
+    return this.others.filter((node) => {
+      const [digest, heard] = [this.with.digests.get(node), this.heard.get(node)]
+      const theirs = heard?.digest === digest ? heard?.catalog.find(({ name }) => name === service) : undefined
+      return digest !== this.digest && theirs?.migrations?.includes(migration) !== true
+    })
+  }
+
+  private get others(): ReadonlyArray<NodeId> {
+    const view = this.with.view()
+    return view === undefined ? [] : View.namesOf(view.members).filter((node) => node !== this.with.self)
+  }
+
+  /** Refuses a call that a member or a learner could not apply. */
+  refusalOf(call: Call): Refusal | undefined {
+    const { digests } = this.with
+    for (const [node, digest] of digests) {
+      const refusal = this.refusalAt(node, digest, call)
+      if (refusal !== undefined) return refusal
+    }
+    for (const node of this.heard.keys()) {
+      const refusal = digests.has(node) ? undefined : this.refusalAt(node, undefined, call)
+      if (refusal !== undefined) return refusal
+    }
+    return undefined
+  }
+
+  private refusalAt(node: NodeId, digest: number | undefined, call: Call): Refusal | undefined {
+    const view = digest === this.digest ? undefined : this.with.view()
+    if (view === undefined || !View.lists(view, node)) return undefined
+    const heard = this.heard.get(node)
+    // The node may have restarted with other services since it was heard.
+    const isUnheard = heard === undefined || (heard.digest !== undefined && heard.digest !== digest)
+    if (isUnheard && View.find(view.members, node) !== undefined && this.awaits(node)) {
+      return { why: `node "${node}" runs other versions of the services, and has not yet said which` }
+    }
+    const lack = heard && this.lackOf(heard.catalog, call)
+    if (lack === undefined) return undefined
+    const cure = "Finish the deploy, so that all nodes run the same version (see synod status)"
+    return { why: `node "${node}" could not apply this call: ${lack}. ${cure}`, isFinal: true }
+  }
+
+  private awaits(node: NodeId): boolean {
+    const nowMs = this.with.nowMs()
+    const since = this.awaitedSince.get(node) ?? nowMs
+    this.awaitedSince.set(node, since)
+    return nowMs - since < patienceMs
+  }
+
+  private lackOf(catalog: Catalog, { payload, procedure, service }: Call): string | undefined {
+    const [theirs, own] = [catalog, this.with.own].map((services) => services.find(({ name }) => name === service))
+    if (theirs === undefined) return `it has no service "${service}"`
+    const kind = own?.reads !== undefined && Object.hasOwn(own.reads, procedure) ? "reads" : "payloads"
+    const { [kind]: payloads, provided, version } = theirs
+    if (payloads === undefined) return undefined
+    const what = `its "${service}" (version ${version})`
+    const text = Object.hasOwn(payloads, procedure) ? payloads[procedure] : undefined
+    if (text === undefined) {
+      return `${what} has no procedure "${procedure}" that ${kind === "reads" ? "only reads" : "writes"}`
+    }
+    // Its handler may need a value that this node's middleware does not provide, or read it in another way.
+    if (provided !== undefined && JSON.stringify(provided) !== JSON.stringify(own?.provided)) {
+      return `the middleware of ${what} provides other values`
+    }
+    if (JSON.stringify(theirs.unique) !== JSON.stringify(own?.unique)) {
+      return `${what} has other unique indexes`
+    }
+    if (text === null || text === own?.[kind]?.[procedure]) return undefined
+    const check = this.checks.get(text) ?? Catalogs.checkOf(text)
+    this.checks.set(text, check)
+    const problem = check(payload)
+    return problem && `${what} refuses the payload of "${procedure}" (${problem.replace(/\s+/g, " ")})`
+  }
+}

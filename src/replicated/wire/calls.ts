@@ -1,0 +1,57 @@
+/**
+ * What a call, a query or a watch says about its caller. Headers and spans end at the node that receives them.
+ *
+ * @module
+ */
+import { Schema } from "effect"
+import { CheckedJson } from "../../model/Json.ts"
+
+/** What a request says about its caller. Older programs neither send nor read these fields. */
+export interface Caller {
+  /** For middleware, by their names in lower case. */
+  readonly headers?: { readonly [name: string]: string } | undefined
+  /** The span in which the caller waits. */
+  readonly span?: { readonly traceId: string; readonly spanId: string; readonly sampled: boolean } | undefined
+  /**
+   * Set by a node for a guest, which is a caller without the node's token. It stands for the guest's network address. The
+   * request then reaches only an open service, and counts towards that address's share.
+   */
+  readonly guest?: string | undefined
+}
+
+/** A name that a program has made. */
+export const Name: Schema.String = Schema.String.check(Schema.isMaxLength(64))
+
+/** The fields of a `Caller`. */
+export const fields: { readonly [Field in keyof Caller]-?: Schema.Codec<Caller[Field], unknown> } = {
+  headers: Schema.optional(Schema.Record(Schema.String, Schema.String)),
+  span: Schema.optional(Schema.Struct({ traceId: Name, spanId: Name, sampled: Schema.Boolean })),
+  guest: Schema.optional(Name),
+}
+
+/** The most that the headers of a request may take, in UTF-16 units of JSON, roughly. */
+export const maxHeadersLength = 16_384
+
+/** A guest that opens a session. `secret` becomes part of the session's name, so that no other guest can guess that. */
+export const Guest = Schema.Struct({ address: Name, secret: Name })
+export type Guest = typeof Guest.Type
+
+/** The end of the name of a guest's session. */
+export const nonceOf = ({ secret }: Guest): string => `guest-${secret}`
+
+/** Whether a session with this name can be that of a guest. */
+export const isOfGuest = (session: string): boolean => /^\w{1,16}-guest-\w{1,64}$/.test(session)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The outcome of a procedure, as clients receive it and replicas keep it.
+
+/**
+ * The outcome of a procedure. Values and errors are in the JSON of their Schemas. `isDenial` says that middleware
+ * failed, and the handler did not run. A defect has a `value` if its procedure has a Schema for defects.
+ */
+export const Exit = Schema.Union([
+  Schema.TaggedStruct("Success", { value: CheckedJson }),
+  Schema.TaggedStruct("Failure", { error: CheckedJson, isDenial: Schema.optionalKey(Schema.Boolean) }),
+  Schema.TaggedStruct("Died", { defect: Schema.String, value: Schema.optionalKey(CheckedJson) }),
+])
+export type Exit = typeof Exit.Type

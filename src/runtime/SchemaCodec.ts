@@ -1,0 +1,51 @@
+/**
+ * The Schema edge: converts values where they enter or leave a role's memory.
+ *
+ * @module
+ */
+// Compiled codecs are faster: decoding a ballot's message took 226 ns interpreted, and 88 ns compiled (`deno task bench
+// core`).
+import "effect/schema/SchemaJITCompiler/enable"
+import { Cause, Exit, Schema, type SchemaAST } from "effect"
+import { Copier } from "./plain.ts"
+
+/** Converts values to and from the JSON that their Schema describes. */
+export interface SchemaCodec<A> {
+  /** Whether the value matches the Schema. */
+  readonly admits: (value: unknown) => boolean
+  /** Throws if the value does not match the Schema: the caller has a bug. */
+  readonly encode: (value: A) => unknown
+  /** Fails if the input does not match the Schema: the sender is at fault. */
+  readonly decode: (input: unknown) => Exit.Exit<A, Schema.SchemaError>
+}
+
+/** An edge that really encodes: its output is JSON. */
+export interface JsonEdge<A> extends SchemaCodec<A> {
+  readonly encode: (value: A) => Schema.Json
+}
+
+/** Makes the edge of a Schema. Only values that are not plain, and errors, need its whole codec. */
+export const make = <A>(schema: Schema.Codec<A, unknown>, options?: SchemaAST.ParseOptions): JsonEdge<A> => {
+  const json = Schema.toCodecJson(schema)
+  const [encode, decode] = [Schema.encodeSync(json, options), Schema.decodeUnknownExit(json, options)]
+  const [is, plain] = [Schema.is(schema), new Copier<A>(schema.ast, options)]
+  const withoutOptions = options === undefined ? plain : new Copier(schema.ast)
+  return {
+    admits: (value) => withoutOptions.copy(value) !== undefined || is(value),
+    encode: (value) => {
+      const copied = plain.copy(value)
+      return copied === undefined ? encode(value) : copied
+    },
+    decode: (input) => {
+      const copied = plain.copy(input)
+      return copied === undefined ? decode(input) : Exit.succeed(copied)
+    },
+  }
+}
+
+/** Copies a value by encoding and decoding it. The copy shares nothing with the original. */
+export const copy = <A>({ decode, encode }: JsonEdge<A>, value: A): A => {
+  const copied = decode(structuredClone(encode(value)))
+  if (Exit.isFailure(copied)) throw Cause.squash(copied.cause)
+  return copied.value
+}

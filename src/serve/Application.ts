@@ -1,0 +1,353 @@
+/**
+ * What an author's program runs on a node besides its services: background work and HTTP routes.
+ *
+ * @module
+ */
+import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
+import * as NodePath from "@effect/platform-node-shared/NodePath"
+import {
+  Cause,
+  Clock,
+  Context,
+  Deferred,
+  Effect,
+  Fiber,
+  type FileSystem,
+  Layer,
+  Option,
+  type Path,
+  Predicate,
+  type Scope,
+  Stream,
+} from "effect"
+import * as Etag from "effect/http/Etag"
+import * as FindMyWay from "effect/http/FindMyWay"
+import * as HttpEffect from "effect/http/HttpEffect"
+import * as HttpPlatform from "effect/http/HttpPlatform"
+import * as HttpRouter from "effect/http/HttpRouter"
+import * as HttpServerError from "effect/http/HttpServerError"
+import { HttpServerRequest } from "effect/http/HttpServerRequest"
+import { messageOf } from "../internal/messageOf.ts"
+import { Timers } from "../internal/time/Timers.ts"
+import type { NodeId } from "../model/NodeId.ts"
+import { InvalidReplica, ReplicatedClient, type ReplicatedClientService } from "../replicated/mod.ts"
+import * as Guards from "../replicated/replica/Guards.ts"
+import { Election, type ElectionError } from "../services/election/Election.ts"
+import { nameLength } from "../services/LimitExceeded.ts"
+import { isReserved, type OwnRoute, type OwnRoutes, reserved } from "./network/routes.ts"
+import type { Services } from "./services.ts"
+
+/** One run of a singleton. */
+export interface Run {
+  /**
+   * A fencing token, higher than that of every earlier run. A node that was paused may act after its run is over. So send
+   * the token along, and let the receiver refuse one that is lower than the highest it has seen.
+   */
+  readonly token: number
+  /** The node on which it runs. */
+  readonly node: NodeId
+}
+
+/**
+ * Work that runs on one node at a time. It is interrupted when its node stops or may have lost its lease, and then starts
+ * on another node. If it fails, it is logged and starts again. If it returns, its scope stays open, and it runs again only
+ * after such a move.
+ */
+export type Singleton = (run: Run) => Effect.Effect<unknown, unknown, ReplicatedClient | Scope.Scope>
+
+/** The services that routes and their handlers may use. */
+export type RouteServices =
+  | ReplicatedClient
+  | FileSystem.FileSystem
+  | Path.Path
+  | HttpPlatform.HttpPlatform
+  | Etag.Generator
+
+/** A layer that adds routes to Effect's `HttpRouter`, such as `HttpRouter.add("GET", "/", page)`. */
+export type Routes = Layer.Layer<
+  never,
+  unknown,
+  | HttpRouter.HttpRouter
+  | RouteServices
+  | HttpRouter.Request<"Requires" | "GlobalRequires", RouteServices>
+  | HttpRouter.Request<"Error" | "GlobalError", unknown>
+>
+
+/** Background work and routes. Give every node the same. */
+export interface Application {
+  /** Work that runs on one node at a time, by its name. Default: none. */
+  readonly singletons?: { readonly [name: string]: Singleton } | undefined
+  /** HTTP routes on the port for clients. They need the nodes' token, if there is one. Default: none. */
+  readonly routes?: Routes | undefined
+  /**
+   * Routes that need no token, such as a web page. Their client may do everything, so they must check their callers
+   * themselves. Default: none.
+   */
+  readonly openRoutes?: Routes | undefined
+}
+
+/** The names of these options. */
+export const names: ReadonlyArray<keyof Application> = ["singletons", "routes", "openRoutes"]
+
+/** The election that decides where a singleton runs. */
+export const electionOf = (singleton: string): string => `singleton/${singleton}`
+
+/** The first fault in the options, with its cure; `undefined` if there is none. */
+export const problemWith = ({ singletons = {}, ...rest }: Application): string | undefined => {
+  const example = "({ token }) => effect"
+  if (!Predicate.isObject(singletons)) {
+    return `the option "singletons" must be an object, such as { outbox: ${example} }`
+  }
+  for (const [name, work] of Object.entries(singletons)) {
+    if (!Predicate.isFunction(work)) return `the singleton "${name}" must be a function, such as ${example}`
+    if (electionOf(name).length > nameLength.most) return `the name of the singleton "${name}" is too long: shorten it`
+  }
+  const wrong = (["routes", "openRoutes"] as const).find((name) => !Layer.isLayer(rest[name] ?? Layer.empty))
+  return wrong && `the option "${wrong}" must be one Layer: combine several with Layer.mergeAll`
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A client for the Layers of a node's author. The node builds those before it has a disk, so that a mistake in them leaves
+// none behind. But only then can it make its client.
+
+/** A client that stands in for the node's. */
+export interface LaterClient {
+  /** Builds something with that client. Fails with `refuse` if the build waits for the cluster. */
+  readonly build: <A, E, R>(
+    effect: Effect.Effect<A, E, R>,
+    refuse: (problem: string) => E,
+  ) => Effect.Effect<A, E, Exclude<R, ReplicatedClient>>
+  /** Its requests wait until the node has a client. */
+  readonly client: ReplicatedClientService
+  /** Lets the node's client take over. */
+  readonly connect: Layer.Layer<never, never, ReplicatedClient>
+}
+
+const standIn = (client: Effect.Effect<ReplicatedClientService>): ReplicatedClientService => ({
+  call: (procedure) => Effect.flatMap(client, ({ call }) => call(procedure)),
+  query: (...request) => Effect.flatMap(client, ({ query }) => query(...request)),
+  live: (procedure) => Stream.unwrap(Effect.map(client, ({ live }) => live(procedure))),
+  watch: (...request) => Stream.unwrap(Effect.map(client, ({ watch }) => watch(...request))),
+  status: Effect.flatMap(client, ({ status }) => status),
+  outage: Stream.unwrap(Effect.map(client, ({ outage }) => outage)),
+})
+
+/** A Layer that has waited so long for the cluster needs it to finish. A fiber that it has forked may wait longer. */
+const patience = "5 seconds"
+
+const tooEarly = "a Layer waits for the cluster, but the node cannot start before that Layer is built; " +
+  "call the cluster for each request, or in a fiber that the Layer forks"
+
+/** Makes one for a node. */
+export const makeLaterClient: Effect.Effect<LaterClient> = Effect.map(
+  Deferred.make<ReplicatedClientService>(),
+  (client) => ({
+    build: (effect, refuse) =>
+      Effect.flatMap(Deferred.make<void>(), (wanted) => {
+        const later = standIn(Effect.andThen(Deferred.succeed(wanted, undefined), Deferred.await(client)))
+        const stuck = Effect.andThen(
+          Deferred.await(wanted),
+          Effect.delay(Effect.failSync(() => refuse(tooEarly)), patience),
+        )
+        return Effect.raceFirst(Effect.provideService(effect, ReplicatedClient, later), stuck)
+      }),
+    client: standIn(Deferred.await(client)),
+    connect: Layer.effectDiscard(Effect.flatMap(ReplicatedClient, (made) => Deferred.succeed(client, made))),
+  }),
+)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Builds the middleware of a node's services, ahead of its replica.
+
+const built = Effect.fnUntraced(function* (id: NodeId, services: Services) {
+  const [client, guards] = [yield* ReplicatedClient, yield* Guards.make({ id, services })]
+  return services.map((service) => {
+    const own = guards.get(service.name)
+    if (own === undefined || (service.middleware === undefined && own.procedures.size === 0)) return service
+    return { ...service, middleware: Layer.succeedContext(Context.add(own.context, ReplicatedClient, client)) }
+  })
+})
+
+/** The services with their Layers built. Refuses a service whose middleware has no implementation. */
+export const buildMiddleware = (
+  id: NodeId,
+  services: Services,
+  later: LaterClient,
+): Effect.Effect<Services, InvalidReplica, Scope.Scope> =>
+  later.build(
+    built(id, services),
+    (problem) => new InvalidReplica({ node: id, problem: `its middleware cannot start: ${problem}` }),
+  )
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Builds an author's routes. Open and guarded routes have a router each, so a request without the token can never reach
+// a guarded one.
+
+const platform = Layer.mergeAll(HttpPlatform.layer, NodePath.layer, Etag.layerWeak).pipe(
+  Layer.provideMerge(NodeFileSystem.layer),
+)
+
+interface Address {
+  readonly method: string
+  readonly path: string
+}
+
+/** The same router, which also reports each route that it is given. */
+const reporting = (router: HttpRouter.HttpRouter, report: (address: Address) => void): HttpRouter.HttpRouter => {
+  const reportAll = (routes: ReadonlyArray<Address>) => Effect.sync(() => routes.forEach(report))
+  return {
+    ...router,
+    add: (method, path, ...rest) => Effect.andThen(reportAll([{ method, path }]), router.add(method, path, ...rest)),
+    addAll: (routes) => Effect.andThen(reportAll(routes), router.addAll(routes)),
+    prefixed: (prefix) =>
+      reporting(
+        router.prefixed(prefix),
+        ({ method, path }) => report({ method, path: HttpRouter.prefixPath(path, prefix) }),
+      ),
+  }
+}
+
+/** Effect answers a failure with an empty 500, and would tell nobody. */
+const logFailure = Effect.fnUntraced(function* (cause: Cause.Cause<unknown>) {
+  const [{ status }] = yield* HttpServerError.causeResponse(cause)
+  if (status >= 500 && !Cause.hasInterruptsOnly(cause)) yield* Effect.logError("a route failed", cause)
+})
+
+/** The address of the caller. A web request has no place for it. */
+const RemoteAddress = Context.Reference<Option.Option<string>>("@synod/synod/serve/RemoteAddress", {
+  defaultValue: Option.none,
+})
+
+/** Builds routes. Returns their handler and their addresses. */
+const build = Effect.fnUntraced(function* (routes: Routes) {
+  const addresses: Array<Address> = []
+  const router = yield* HttpRouter.make
+  const services = Context.merge(yield* Effect.context<ReplicatedClient>(), yield* Layer.build(platform))
+  // `HttpRouter.Request` only marks what the handlers need, and they get it below.
+  const layer = Layer.fresh(routes) as Layer.Layer<never, unknown, HttpRouter.HttpRouter>
+  const provided = yield* Layer.build(layer).pipe(
+    Effect.provideService(HttpRouter.HttpRouter, reporting(router, (address) => addresses.push(address))),
+    Effect.provideContext(services),
+  )
+  const routed = Effect.tapCause(router.asHttpEffect(), logFailure)
+  const answer = Effect.flatMap(
+    RemoteAddress,
+    (remoteAddress) => Effect.updateService(routed, HttpServerRequest, (request) => request.modify({ remoteAddress })),
+  )
+  const all = Context.merge(services, provided)
+  const handle = HttpEffect.toWebHandlerWith<never, HttpRouter.GlobalProvided>(all)(answer)
+  const handler: OwnRoute["handler"] = (request, address) =>
+    handle(request, Context.make(RemoteAddress, Option.fromUndefinedOr(address)))
+  return { addresses, handler }
+})
+
+const withoutSlash = (path: string): string => path.replace(/^\//, "")
+
+/** Finds routes as one `HttpRouter` with all of them would. Throws if two have the same address. */
+const indexOf = (routes: ReadonlyArray<Address & OwnRoute>): OwnRoutes => {
+  const [index, bare] = [FindMyWay.make<OwnRoute>(), FindMyWay.make<OwnRoute>()]
+  for (const route of routes) {
+    const add = (to: FindMyWay.Router<OwnRoute>, path: string) =>
+      route.method === "*"
+        ? to.all(`/${withoutSlash(path)}`, route)
+        : to.on(route.method, `/${withoutSlash(path)}`, route)
+    add(index, route.path)
+    // `/shop/*` also serves `/shop`, unless that has a route of its own.
+    if (route.path.endsWith("/*")) add(bare, route.path.slice(0, -2))
+  }
+  const find = (method: string, path: string) => {
+    const [found, atBare] = [index.find(method, path), bare.find(method, path)]
+    return (found === undefined || "*" in found.params ? atBare ?? found : found)?.handler
+  }
+  return (method, { pathname }) =>
+    isReserved(pathname) ? undefined : find(method, pathname) ?? (method === "HEAD" ? find("GET", pathname) : undefined)
+}
+
+const checkFree = ({ method, path }: Address) =>
+  isReserved(path)
+    ? Effect.fail(`${method} ${path} clashes with the node's own routes: use a path outside ${reserved.join(", ")}`)
+    : Effect.void
+
+const buildAll = Effect.fnUntraced(function* ({ openRoutes = Layer.empty, routes = Layer.empty }: Application) {
+  const all: Array<Address & OwnRoute> = []
+  for (const [layer, isOpen] of [[routes, false], [openRoutes, true]] as const) {
+    const { addresses, handler } = yield* build(layer)
+    all.push(...addresses.map(({ method, path }) => ({ method, path, isOpen, handler })))
+  }
+  yield* Effect.forEach(all, checkFree)
+  return indexOf(all)
+})
+
+/** Builds the routes. They answer until the scope closes. */
+export const makeRouter = (
+  application: Application,
+  later: LaterClient,
+): Effect.Effect<OwnRoutes, Error, Scope.Scope> =>
+  later.build(buildAll(application), (problem) => problem).pipe(
+    Effect.catchDefect(Effect.fail),
+    Effect.mapError((cause) => new Error(`your routes cannot start: ${messageOf(cause)}`, { cause })),
+  )
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Runs work on one node at a time. Every node campaigns for each singleton, and the master runs it.
+
+/** The first and the longest pause between the campaigns of a node. Each failure in a row doubles it. */
+const firstPauseMs = 250
+const longestPauseMs = 15_000
+
+/** How long a node that stops waits for its work to end and to resign. After that, the lease runs out by itself. */
+const stopMs = 3000
+
+/** Runs the work until it fails. Its finalizers run before the node resigns, and so before the next run starts. */
+const perform = (work: Singleton, run: Run) =>
+  Effect.logInfo(`starts here, with token ${run.token}`).pipe(
+    Effect.andThen(() => work(run)),
+    Effect.andThen(Effect.never),
+    Effect.scoped,
+    Effect.catchCause((cause) => Effect.logError("failed, and will start again", cause)),
+  )
+
+/** The node reports by itself that it reaches no majority. */
+const report = (error: ElectionError) => {
+  switch (error._tag) {
+    case "LeaseLost":
+      return Effect.logWarning("was interrupted, because this node could not renew its lease")
+    case "Unavailable":
+    case "OutcomeUnknown":
+    case "SessionExpired":
+      return Effect.logDebug(`waits for the cluster: ${error.message}`)
+    default:
+      return Effect.logWarning(`cannot start here: ${error.message}`)
+  }
+}
+
+const campaign = Effect.fnUntraced(function* (name: string, work: Singleton, node: NodeId) {
+  let pauseMs = firstPauseMs
+  const term = Effect.fnUntraced(function* (token: number) {
+    const startMs = yield* Clock.currentTimeMillis
+    yield* perform(work, { token, node })
+    const isInRow = (yield* Clock.currentTimeMillis) - startMs < longestPauseMs
+    pauseMs = isInRow ? Math.min(2 * pauseMs, longestPauseMs) : firstPauseMs
+  })
+  while (true) {
+    yield* Effect.catch(Election.campaign(electionOf(name), node)(({ token }) => term(token)), report)
+    yield* Effect.sleep(pauseMs)
+  }
+}, (effect, name) => Effect.annotateLogs(effect, "singleton", name))
+
+/** Takes part in running the singletons until the scope closes. */
+export const runSingletons: (
+  singletons: { readonly [name: string]: Singleton },
+  node: NodeId,
+) => Effect.Effect<void, never, ReplicatedClient | Scope.Scope> = Effect.fnUntraced(function* (singletons, node) {
+  const { after } = yield* Timers
+  const tooLate = Effect.callback<void>((resume) => Effect.sync(after(stopMs, () => resume(Effect.void))))
+  const all = Effect.forEach(Object.entries(singletons), ([name, work]) => campaign(name, work, node), {
+    concurrency: "unbounded",
+  })
+  // Not a fiber of the scope, which would wait for it without a limit.
+  yield* Effect.acquireRelease(
+    Effect.forkDetach(Effect.interruptible(all)),
+    (fiber) => Effect.raceFirst(Fiber.interrupt(fiber), tooLate),
+  )
+})

@@ -1,0 +1,180 @@
+/**
+ * How a newcomer inherits the state. Every member keeps the state as of the newcomer's view until it sees the handover. The
+ * oldest one sends it, in pieces. If that one leaves, the next begins again.
+ *
+ * Members whose definition has no `state` take no part in this.
+ *
+ * The oldest member serves newcomers in the order in which they came. So if it has no state itself, nobody has one.
+ *
+ * @module
+ */
+import { Cause, Effect, Latch, Option, Result, Schema } from "effect"
+import type { Seat } from "../Connection.ts"
+import { type JoinError, TooLarge, TooSlow, type Undecodable } from "../errors.ts"
+import { maxLength } from "../limits.ts"
+import type { Peer } from "../Member.ts"
+import type { Notice } from "../service.ts"
+import type { Codec } from "./Codec.ts"
+import { Backlog } from "./Inbox.ts"
+
+/** The text of a handover: `null` if the pieces are complete, or the reason why there are none. */
+const Outcome = Schema.fromJsonString(Schema.toCodecJson(Schema.Union([Schema.Null, TooLarge, Schema.String])))
+
+/** The message of a failure, short enough for a letter. */
+export const summaryOf = (cause: Cause.Cause<unknown>): string =>
+  Cause.prettyErrors(cause).map(({ message }) => message).join("; ").slice(0, 1024)
+
+/** The side of the older members. */
+export class Bequests<State> {
+  /** The states that newcomers wait for, by their ids. */
+  private readonly owed = new Map<number, { readonly state: State }>()
+  /** The youngest newcomer that this member has begun to serve. */
+  private served = 0
+  private readonly hasWork = Latch.makeUnsafe()
+  private readonly codec: Codec<State>
+  private readonly post: Seat["post"]
+
+  /** Sends the states. */
+  readonly run: Effect.Effect<never> = Effect.forever(Effect.gen({ self: this }, function* () {
+    yield* this.hasWork.await
+    this.hasWork.closeUnsafe()
+    for (const [newcomer, { state }] of this.owed) {
+      if (newcomer <= this.served) continue
+      this.served = newcomer
+      yield* this.give(newcomer, state)
+    }
+  }))
+
+  constructor(codec: Codec<State>, post: Seat["post"]) {
+    this.codec = codec
+    this.post = post
+  }
+
+  owe(newcomer: number, state: State): void {
+    this.owed.set(newcomer, { state })
+  }
+
+  /** The newcomer has its state, or has left. */
+  settle(newcomer: number): void {
+    this.owed.delete(newcomer)
+  }
+
+  /** Call it at the oldest member. */
+  serve(): void {
+    this.hasWork.openUnsafe()
+  }
+
+  /** A state that cannot be sent is the newcomer's problem. If it ended the giver, one join would end all members in turn. */
+  private give(number: number, state: State): Effect.Effect<void> {
+    const pieces = Effect.gen({ self: this }, function* () {
+      const whole = yield* Effect.fromResult(this.codec.encode(state))
+      for (let at = 0; at < whole.length && this.owed.has(number); at += maxLength) {
+        yield* this.post(number, { kind: "piece", number, text: whole.slice(at, at + maxLength) })
+      }
+      return null
+    })
+    return pieces.pipe(
+      Effect.catch(Effect.succeed),
+      Effect.catchDefect((defect) => Effect.succeed(summaryOf(Cause.die(defect)))),
+      Effect.flatMap((outcome) =>
+        this.post(null, { kind: "handover", number, text: Schema.encodeSync(Outcome)(outcome) })
+      ),
+    )
+  }
+}
+
+/** The side of a newcomer. It looks at the notices from its own view on. */
+export class Heir<State> {
+  private pieces: Array<string> = []
+  /** The older members that are still there, the oldest first. */
+  private elders: ReadonlyArray<number>
+  private readonly id: number
+  private readonly codec: Codec<State>
+
+  constructor(id: number, elders: ReadonlyArray<number>, codec: Codec<State>) {
+    this.id = id
+    this.elders = elders
+    this.codec = codec
+  }
+
+  /** Returns `undefined` while it must wait, and no state if no older member is left. */
+  receive(notice: Notice): Result.Result<Option.Option<State>, TooLarge | Undecodable> | undefined {
+    if (notice._tag === "Left") {
+      const [giver] = this.elders
+      this.elders = this.elders.filter((id) => !notice.members.includes(id))
+      if (this.elders[0] !== giver) this.pieces = []
+    }
+    if (this.elders.length === 0) return Result.succeed(Option.none())
+    if (notice._tag !== "Sent") return undefined
+    for (const { kind, number, text } of notice.letters) {
+      if (number !== this.id) continue
+      if (kind === "piece") this.pieces.push(text)
+      if (kind === "handover") return this.finish(Schema.decodeSync(Outcome)(text))
+    }
+    return undefined
+  }
+
+  private finish(outcome: typeof Outcome.Type): Result.Result<Option.Option<State>, TooLarge | Undecodable> {
+    if (typeof outcome === "string") throw new Error(`the oldest member cannot encode the group's state: ${outcome}`)
+    return outcome === null ? Result.map(this.codec.decode(this.pieces.join("")), Option.some) : Result.fail(outcome)
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A newcomer until it has its state. It keeps what the group does meanwhile.
+
+/** A notice, and its place in the order of the process. */
+interface Placed {
+  readonly notice: Notice
+  readonly place: number
+}
+
+/** What a member starts with. */
+export interface Start<State> {
+  readonly self: Peer
+  readonly elders: ReadonlyArray<Peer>
+  readonly inherited: Option.Option<State>
+  /** Begins with its own view. */
+  readonly missed: Backlog<Placed>
+}
+
+export class Arrival<State> {
+  private elders: ReadonlyArray<Peer> | undefined
+  private joined: { readonly self: Peer; readonly heir: Heir<State> } | undefined
+  private readonly missed: Backlog<Placed>
+  private readonly codec: Codec<State>
+
+  constructor(codec: Codec<State>, capacity: number) {
+    this.codec = codec
+    this.missed = new Backlog(capacity)
+  }
+
+  /** Returns `undefined` while the newcomer must wait. */
+  receive(notice: Notice, place: number): Result.Result<Start<State>, JoinError> | undefined {
+    if (notice._tag === "Welcomed") return void (this.elders = notice.elders)
+    const { elders, missed } = this
+    if (elders === undefined) throw new Error(`a newcomer got ${notice._tag} before its welcome`)
+    const { heir, self } = this.joined ??= this.join(notice, elders)
+    if (!this.keep(notice, place, self)) {
+      return Result.fail(new TooSlow({ group: notice.group, problem: "too much was sent before it had the state" }))
+    }
+    const state = notice._tag === "Joined" && notice.member === self && !self.hasState
+      ? Result.succeed(Option.none())
+      : heir.receive(notice)
+    return state && Result.map(state, (inherited) => ({ self, elders, inherited, missed }))
+  }
+
+  private join(notice: Notice, elders: ReadonlyArray<Peer>) {
+    if (notice._tag !== "Joined") throw new Error(`a newcomer got ${notice._tag} before its first view`)
+    const donors = elders.filter(({ hasState }) => hasState).map(({ id }) => id)
+    return { self: notice.member, heir: new Heir(notice.member.id, donors, this.codec) }
+  }
+
+  private keep(notice: Notice, place: number, self: Peer): boolean {
+    if (notice._tag !== "Sent") return this.missed.add({ notice, place }, 0)
+    const letters = notice.letters.filter(({ kind }) => kind !== "piece")
+    if (letters.length === 0 || (notice.to ?? self.id) !== self.id) return true
+    const length = letters.reduce((sum, { text }) => sum + text.length, 0)
+    return this.missed.add({ notice: { ...notice, letters }, place }, length)
+  }
+}

@@ -1,0 +1,262 @@
+/**
+ * Days on which the nodes get other versions of a service, while faults strike.
+ *
+ * @module
+ */
+import { Deferred, Effect, Fiber, Option, Random } from "effect"
+import type { Timers } from "../../internal/time/Timers.ts"
+import * as JsonLength from "../../model/JsonLength.ts"
+import type { NodeId } from "../../model/NodeId.ts"
+import type { Rows } from "../../model/table/Rows.ts"
+import type { LogProtocol } from "../../protocols/log/LogProtocol.ts"
+import { CommandTooLong } from "../../protocols/ReplicatedLog.ts"
+import { type Link, type Part, toPart } from "../../replicated/machine/chain/Chain.ts"
+import type { LeaderEvaluator, Policy } from "../../replicated/machine/LeaderEvaluator.ts"
+import { StateMachine } from "../../replicated/machine/StateMachine.ts"
+import { isFields, isRows } from "../../replicated/machine/stored/Stored.ts"
+import { Customers, customerSituations, type Stock } from "../deploys/Customers.ts"
+import { depot } from "../deploys/Depot.ts"
+import { generationOf, perGeneration } from "../deploys/orders.ts"
+import { Rollouts, rolloutSituations } from "../deploys/Rollouts.ts"
+import { between, oneOf } from "./chance.ts"
+import { serviceClaims } from "./claims.ts"
+import type { Deployment, Software } from "./node/Deployment.ts"
+import * as NodeMix from "./node/Mix.ts"
+import { lenient, mishapSituations } from "./node/situations.ts"
+import * as Node from "./node/trial.ts"
+import { defectInWords } from "./services/audit/Journal.ts"
+import { loadOn, setupOf, Under } from "./services/subject.ts"
+import { Clients } from "./services/Workload.ts"
+import type { Stage, Subject, Trial } from "./Subject.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Which version of the depot each machine of a day runs, and how far the data has been migrated.
+
+/** The versions of a day. */
+class Fleet {
+  /** The most migrations that any node has installed. */
+  generation = 0
+  /** The versions that machines have got, in order. Each begins with version 0. */
+  readonly #given: Array<readonly [node: NodeId, version: number]> = []
+
+  versionOf(node: NodeId): number {
+    return this.#given.findLast(([own]) => own === node)?.[1] ?? 0
+  }
+
+  /** Whether a machine has ever had a version with so many migrations. */
+  hasHad(node: NodeId, generation: number): boolean {
+    return this.#given.some(([own, version]) => own === node && generationOf(version) >= generation)
+  }
+
+  /** Takes effect when the machine next starts. */
+  give(node: NodeId, version: number): void {
+    this.#given.push([node, version])
+  }
+
+  /** Also restarts the machine, unless it is down. */
+  install({ restartIfUp }: Deployment, node: NodeId, version: number): Effect.Effect<void> {
+    return Effect.andThen(Effect.sync(() => this.give(node, version)), restartIfUp(node))
+  }
+
+  /** Keeps these machines at a version that fits the data. A newer one would wait for members that may stay away. */
+  keepFit(deployment: Deployment, nodes: ReadonlyArray<NodeId>): Effect.Effect<never> {
+    const mend = (node: NodeId) =>
+      generationOf(this.versionOf(node)) === this.generation
+        ? Effect.void
+        : this.install(deployment, node, this.generation * perGeneration + this.versionOf(node) % perGeneration)
+    return Effect.forever(Effect.andThen(Effect.forEach(nodes, mend), Effect.sleep("1 second")))
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Counts the situations that only a state machine can see, and reports the defects of services.
+
+/** The situations that machines should meet. */
+export const machineSituations = [
+  "a write set that did not count",
+  "a write set in several parts",
+  "a write set that broke off between its parts",
+  "a hold for a slow batch",
+  "a migration",
+  "a migration in several slices",
+  "a migration that was resumed",
+  "an index that was rebuilt in several slices",
+  "a leader that was too old for the data",
+  "a leader with a migration that had not begun",
+] as const
+
+const rowsOf = ({ records }: StateMachine): Rows | undefined => {
+  const stored = records.get(depot(0).name)?.data.stored
+  const rows = stored !== undefined && isFields(stored) ? stored.items : undefined
+  return rows !== undefined && isRows(rows, "Table") ? rows : undefined
+}
+
+const generationIn = ({ records }: StateMachine): number => records.get(depot(0).name)?.data.migrations.length ?? 0
+
+/** The same machine, which tells `onMigrated` how many migrations the data has had, and whether it is the first data. */
+const counting = (
+  Base: typeof StateMachine,
+  { situations, violated }: Stage,
+  onMigrated: (generation: number, isFirst: boolean) => void,
+): typeof StateMachine => {
+  const counted = new Set<string>()
+  /** Every node meets each write set, and again after a restart. */
+  const reached = (situation: typeof machineSituations[number], id: string) => {
+    if (!counted.has(situation + id)) situations.reached(situation)
+    counted.add(situation + id)
+  }
+  return class extends Base {
+    constructor(...[services, , ...rest]: ConstructorParameters<typeof Base>) {
+      super(services, (where, defect) => violated(defectInWords(where, defect), "defect"), ...rest)
+    }
+
+    override link(part: Part): Link {
+      const [{ partial }, link] = [this.chain, super.link(part)]
+      if (link._tag === "Skipped") reached("a write set that did not count", part.id)
+      else if (partial && partial.id !== part.id) reached("a write set that broke off between its parts", partial.id)
+      else if (link._tag === "Complete" && part.count > 1) reached("a write set in several parts", part.id)
+      return link
+    }
+
+    override fork(policy: Policy): LeaderEvaluator {
+      const [{ last }, rows] = [this.chain, rowsOf(this)]
+      const ahead = Number(this.services.get(depot(0).name)?.service.migrations.names.length) - generationIn(this)
+      if (ahead < 0) reached("a leader that was too old for the data", last)
+      else if (ahead > 0) reached("a leader with a migration that had not begun", last)
+      else if (rows !== undefined && rows.outdated > 0) reached("a migration that was resumed", last)
+      return super.fork(policy)
+    }
+
+    override install(...[writeSet, own]: Parameters<StateMachine["install"]>): void {
+      const [{ last }, before, generation] = [this.chain, rowsOf(this), generationIn(this)]
+      super.install(writeSet, own)
+      if (writeSet.holdMs !== undefined) reached("a hold for a slow batch", last)
+      if (generationIn(this) > generation) onMigrated(generationIn(this), before === undefined)
+      const after = rowsOf(this)
+      if (before === undefined || after === undefined) return
+      if (generationIn(this) > generation) reached("a migration", last)
+      if (after.size <= 512) return
+      if (before.outdated > 0 && after.outdated === 0) reached("a migration in several slices", last)
+      if (!("shelf" in before.header.built) && "shelf" in after.header.built) {
+        reached("an index that was rebuilt in several slices", last)
+      }
+    }
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Days on which the nodes get other versions of a service, while faults strike.
+
+/** Where a test can plant a bug. */
+export interface Bug {
+  /** The state machine of the nodes. */
+  readonly machine?: typeof StateMachine
+}
+
+interface Mix extends NodeMix.Mix {
+  readonly stock: Stock
+  readonly deployEveryMs: number
+  /** The longest command that the log takes; `null` for the protocol's own limit. */
+  readonly maxLength: number | null
+  /** The likelihood that a batch runs out of time, so that its leader asks for a hold. */
+  readonly slowBatches: number
+}
+
+/** A table that gets new indexes at once, one of three slices, and one that does not fit into a command. */
+const [small, large, heavy] = [{ count: 12, padding: 0 }, { count: 1100, padding: 0 }, { count: 600, padding: 900 }]
+
+const drawMix: (protocol: LogProtocol) => Effect.Effect<Mix> = Effect.fnUntraced(function* (protocol) {
+  const usual = yield* NodeMix.drawFor(protocol)
+  const stock = yield* oneOf(small, small, small, small, small, large, large, heavy)
+  return {
+    ...usual,
+    stock,
+    accident: null,
+    clients: Math.max(usual.clients, 3),
+    thinkMs: Math.min(usual.thinkMs, 300),
+    rhythm: { ...usual.rhythm, quietMs: Math.min(usual.rhythm.quietMs, 2000) },
+    mishaps: yield* oneOf(0, 0.03, 0.1, 0.25),
+    deployEveryMs: yield* oneOf(3000, 6000, 12_000),
+    maxLength: stock === small ? yield* oneOf(null, null, 500) : null,
+    slowBatches: yield* oneOf(0, 0, 0, 0.02),
+  }
+})
+
+const limitedTo = (maxLength: number | null): Software["log"] => (log) => ({
+  ...log,
+  propose: (command) =>
+    maxLength !== null && toPart(command) !== undefined && JsonLength.of(command) > maxLength
+      ? Effect.fail(new CommandTooLong({ length: JsonLength.of(command), maxLength }))
+      : log.propose(command),
+})
+
+/** Virtual time stands still during a batch. Here a slow one counts as a second, which is too long without a hold. */
+const slowIf = (isSlow: () => boolean): NonNullable<Timers["within"]> => (limitMs, run) =>
+  Option.filter(Option.some(run()), () => limitMs > 1000 || !isSlow())
+
+/** Each client begins a few operations shortly after one another, so that several batches are under way. */
+const loadOf = (customers: Customers, mix: Mix, stage: Stage, deployment: Deployment): Node.Load => {
+  const one = Effect.flatMap(between(0, 20), (ms) => Effect.delay(Effect.ignore(customers.act), ms))
+  const burst = Effect.flatMap(oneOf(1, 2, 4), (count) => Effect.replicateEffect(one, count, { concurrency: count }))
+  const of = (act: typeof customers.look) =>
+    loadOn(deployment, { act: () => act, look: () => customers.look, recording: (same) => same }, mix, stage)
+  const follow = new Clients(deployment.route, stage).as(customers.follow)
+  return { ...of(customers.probe), callers: [...of(burst).callers, follow] }
+}
+
+/** Notes a migration. Unless the members change, each of them must have had it. */
+const noting = (fleet: Fleet, mix: Mix, { violated }: Stage) => (generation: number, isFirst: boolean): void => {
+  fleet.generation = Math.max(fleet.generation, generation)
+  const lacking = NodeMix.foundersOf(mix).find((node) => !fleet.hasHad(node, generation))
+  if (isFirst || lacking === undefined || mix.changeEveryMs !== null) return
+  violated(`migration ${generation} has begun, although ${lacking} has never had it`)
+}
+
+/** Whether a single member that fits the data is enough, because all are healed and the others hand over to it. */
+const isOneEnough = ({ canLose, changeEveryMs, minority }: Mix, { failOver, handOver }: LogProtocol): boolean =>
+  canLose === 0 && changeEveryMs === null && minority === "recovers too" && failOver && handOver
+
+const judgesOf = (customers: Customers): Pick<Trial, "judged" | "verdict"> => ({
+  verdict: Effect.sync(() => customers.verdict()),
+  judged: () => ({
+    "a call or a transaction, against the watches and a model": customers.seen.errands.length,
+    "a read or a refusal, against that model": customers.seen.reads.length,
+  }),
+})
+
+const start = Effect.fnUntraced(function* (mix: Mix, protocol: LogProtocol, bug: Bug, stage: Stage) {
+  const { situations: { reached }, violated } = stage
+  const [fleet, rollouts, customers] = [new Fleet(), new Rollouts(), new Customers(mix.stock, { reached, violated })]
+  const [nodes, random, calm] = [NodeMix.machinesOf(mix), yield* Random.Random, yield* Deferred.make<void>()]
+  const isSlow = () => !Deferred.isDoneUnsafe(calm) && random.nextDoubleUnsafe() < mix.slowBatches
+  const software: Software = {
+    ...{ protocol, services: [depot(0)], tampering: undefined, log: limitedTo(mix.maxLength) },
+    ...mix.slowBatches > 0 && { within: slowIf(isSlow) },
+    servicesAt: (node) => [depot(fleet.versionOf(node))],
+    machine: counting(bug.machine ?? StateMachine, stage, noting(fleet, mix, stage)),
+  }
+  const { deployment, ...trial } = yield* Node.start(mix, software, stage, (at) => loadOf(customers, mix, stage, at))
+  const install = fleet.install.bind(fleet, deployment)
+  const deploying = yield* rollouts.run({ nodes, everyMs: mix.deployEveryMs, install, reached }).pipe(
+    Effect.raceFirst(Deferred.await(calm)),
+    Effect.andThen(fleet.keepFit(deployment, isOneEnough(mix, protocol) ? nodes.slice(0, 1) : nodes)),
+    Effect.forkScoped,
+  )
+  // The restart of all nodes is the last deploy.
+  const finish = Effect.map(Fiber.interrupt(deploying), () => nodes.forEach((node) => fleet.give(node, rollouts.final)))
+  const faultsEnded = () => void Deferred.doneUnsafe(calm, Effect.void)
+  return { ...trial, ...judgesOf(customers), faultsEnded, rest: Effect.andThen(trial.rest, finish) } satisfies Trial
+})
+
+/** Deploys of one service's versions as a subject. `bug` can plant a bug. */
+export const deploys = (bug: Bug = {}): Subject => ({
+  name: "deploys",
+  takesProtocol: true,
+  needsWriteSets: true,
+  ...serviceClaims([...rolloutSituations, ...machineSituations, ...mishapSituations, ...customerSituations]),
+  draw: Effect.gen(function* () {
+    const protocol = yield* Under
+    const mix = yield* drawMix(protocol)
+    return setupOf(mix, (stage) => start(mix, protocol, bug, lenient(stage)))
+  }),
+})

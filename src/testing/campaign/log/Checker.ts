@@ -1,0 +1,292 @@
+/**
+ * Checks the messages and disks of the replicas of a log against their protocol. It shares only the messages with the
+ * implementation.
+ *
+ * @module
+ */
+import { Equal, Schema } from "effect"
+import * as Ballot from "../../../model/Ballot.ts"
+import type { NodeId } from "../../../model/NodeId.ts"
+import * as Quorum from "../../../model/Quorum.ts"
+import { partAt } from "../../../model/storable/Storable.ts"
+import { Rows } from "../../../model/table/Rows.ts"
+import type { TraceEvent } from "../../../model/Trace.ts"
+import type { Event } from "../../../protocols/log/Action.ts"
+import { Entry } from "../../../protocols/log/Entry.ts"
+import type { Snapshotted } from "../../../protocols/log/events.ts"
+import * as Image from "../../../protocols/log/Image.ts"
+import type { LogProtocol } from "../../../protocols/log/LogProtocol.ts"
+import * as SnapshotImage from "../../../replicated/machine/snapshot/Image.ts"
+import { finish } from "../../../replicated/machine/snapshot/json.ts"
+import { restoring } from "../../../replicated/machine/stored/image.ts"
+import { difference } from "../../../replicated/machine/stored/Stored.ts"
+import type { Contents } from "../../../storage/Storage.ts"
+import type { Stage } from "../Subject.ts"
+import { isEmpty, unplannedCrash } from "../watchedCluster.ts"
+import { ofStored, ReplicaWatcher, type Said, votes } from "./replicaChecks.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Compares the snapshots that two nodes have made of the same slots.
+
+type SnapshotsParts = ReadonlyArray<string>
+
+const hasStore = ([header]: SnapshotsParts): boolean =>
+  header?.startsWith('{"format":"synod services","version":7,') === true
+
+/** An image with digests in place of its states. */
+const digested = (parts: SnapshotsParts): string => {
+  const { store, stored, ...rest } = SnapshotImage.decode(parts)
+  const records = stored?.records.map(({ state: image, ...record }) => {
+    const state = image === undefined ? undefined : finish(restoring(image))
+    store?.tables.forEach(({ digest, path, service }) => {
+      const rows = service === record.name ? partAt(state, path) : undefined
+      if (rows instanceof Rows) rows.digest = digest
+    })
+    return { ...record, state: difference(state, undefined) }
+  })
+  return JSON.stringify([rest, stored?.chain, records])
+}
+
+/** They must have the same text, except that each node decides for itself which rows are in its store. */
+const areSame = (one: SnapshotsParts, other: SnapshotsParts): boolean =>
+  one.join("") === other.join("") || ((hasStore(one) || hasStore(other)) && digested(one) === digested(other))
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Checks the messages and disks of the replicas of a log against their protocol.
+
+/** What a node has claimed to others, over all its lives. */
+class Claims {
+  /** The lowest ballot that it may still accept. */
+  promised = Ballot.zero
+  /** The ballot in which it last accepted each slot. */
+  readonly accepted = new Map<number, Ballot.Ballot>()
+  /** The next slot that it will decide, in its current life. */
+  nextSlot = 0
+  /** The end of the latest snapshot that it has reported. */
+  snapshotEnd = 0
+  /** The ballot in which it leads, as far as it knows. */
+  leads: Ballot.Ballot | undefined
+  /** The last ballot that it handed over. */
+  handedOver = Ballot.zero
+  /** The other nodes whose votes it has received, by ballot. */
+  readonly voters = new Map<string, Set<NodeId>>()
+  /** The other nodes whose acceptances it has received, by ballot and slot. */
+  readonly acceptors = new Map<string, Set<NodeId>>()
+}
+
+/**
+ * The messages that only a leader sends. It must not send them after a handover, when its peers no longer rely on it
+ * (handover.ts).
+ */
+const ofLeaders: ReadonlySet<Said["_tag"]> = new Set([
+  "Accept",
+  "Append",
+  "Heartbeat",
+  "Confirm",
+  "Learn",
+  "Part",
+])
+
+const decodeImage = Schema.decodeUnknownSync(Image.Image)
+const decodeEntry = Schema.decodeUnknownSync(Entry)
+
+/**
+ * Checks the invariants of a protocol at every event:
+ *
+ * - promises and ballots never decrease, and the disk holds what a node has claimed;
+ * - a ballot has one leader, which has the votes of a quorum, and is silent once it has handed over;
+ * - a slot has one decision, for ever, and nodes decide the slots in order;
+ * - snapshots of the same slots are equal.
+ */
+export class LogChecker extends ReplicaWatcher {
+  readonly #claims = new Map<NodeId, Claims>()
+  /** The leader of each ballot. */
+  readonly #leaders = new Map<string, NodeId>()
+  readonly #log: Array<ReadonlyArray<Schema.Json>> = []
+  /** The first snapshot that any node reported for each end. */
+  readonly #snapshots = new Map<number, { readonly node: NodeId; readonly parts: ReadonlyArray<string> }>()
+  /** The ballot in which each slot was last proposed. */
+  readonly #proposed = new Map<number, Ballot.Ballot>()
+
+  readonly #quorums: Quorum.Quorums
+
+  constructor(stage: Stage, protocol: LogProtocol, quorums: Quorum.Quorums = Quorum.majority(1)) {
+    super(stage, protocol)
+    this.#quorums = quorums
+  }
+
+  override observe(event: TraceEvent): void {
+    const crash = unplannedCrash(event)
+    if (crash !== undefined) this.#violated(crash)
+    if (event._tag === "Started") this.#begins(event.node)
+    else if (event._tag === "Restarted" && event.self.role === this.replica) this.#begins(event.self.node)
+    super.observe(event)
+  }
+
+  /** Checks that the disk holds everything that a node has claimed. A node with an empty disk starts without claims. */
+  override loaded(node: NodeId, found: Contents, isFirst: boolean): void {
+    // When a later role starts, such as a failure detector, the replica may have claimed more since the disk was read.
+    if (!isFirst) return
+    const { cells, logs } = found
+    if (isEmpty(found)) this.#claims.delete(node)
+    const claims = this.#claimsOf(node)
+    const promised = ofStored(cells.get(this.protocol.latest) ?? 0)
+    if (Ballot.isLessThan(promised, claims.promised)) {
+      this.#violated(
+        `${node} promised ${Ballot.format(claims.promised)}, but its disk has ${Ballot.format(promised)}`,
+      )
+    }
+    if (!this.vocabulary.isCommon) return
+    const log = logs.get(`${this.replica}.log/`)
+    const snapshot = cells.get(`${this.replica}.snapshot/`)
+    const { end } = snapshot === undefined ? Image.none : decodeImage(snapshot)
+    if (log !== undefined && log.firstIndex > end) {
+      this.#violated(`${node} has a log from slot ${log.firstIndex} on, but a snapshot only of the slots below ${end}`)
+    }
+    if (end < claims.snapshotEnd) {
+      this.#violated(
+        `${node} had a snapshot of the slots below ${claims.snapshotEnd}, but its disk has one of those below ${end}`,
+      )
+    }
+    for (const [slot, ballot] of claims.accepted) {
+      if (log !== undefined && slot < log.firstIndex) {
+        claims.accepted.delete(slot)
+        continue
+      }
+      const stored = log?.entries[slot - log.firstIndex]
+      if (stored === undefined || Ballot.isLessThan(decodeEntry(stored).ballot, ballot)) {
+        this.#violated(`${node} accepted slot ${slot} in ${Ballot.format(ballot)}, but its disk does not have it`)
+      }
+    }
+  }
+
+  #begins(node: NodeId): void {
+    const claims = this.#claimsOf(node)
+    claims.nextSlot = 0
+    claims.leads = undefined
+  }
+
+  protected override sent(node: NodeId, _to: NodeId, message: Said): void {
+    const ballot = this.ballotOf(message)
+    if (ballot === undefined) return
+    const claims = this.#claimsOf(node)
+    if (Ballot.isLessThan(ballot, claims.promised)) {
+      this.#violated(`${node} promised ${Ballot.format(claims.promised)}, but then sent ${JSON.stringify(message)}`)
+    }
+    claims.promised = Ballot.max(claims.promised, ballot)
+    if (message._tag === "Accepted") claims.accepted.set(message.slot, message.ballot)
+    if (message._tag === "Handover") {
+      if (!Ballot.equals(ballot, claims.handedOver)) this.stage.situations.reached("a leader that hands over")
+      claims.handedOver = ballot
+    } else if (ofLeaders.has(message._tag) && Ballot.equals(ballot, claims.handedOver)) {
+      this.#violated(`${node} handed over ${Ballot.format(ballot)}, but then sent ${JSON.stringify(message)}`)
+    }
+    if (message._tag === "Accept") this.#proposes(message.slot, ballot)
+    if (message._tag === "Append") {
+      for (const offset of message.entries.keys()) this.#proposes(message.first + offset, ballot)
+    }
+  }
+
+  protected override received(from: NodeId, node: NodeId, message: Said): void {
+    const ballot = this.ballotOf(message)
+    if (ballot === undefined || from === node) return
+    const { acceptors, voters } = this.#claimsOf(node)
+    const add = (all: Map<string, Set<NodeId>>, key: string) =>
+      all.set(key, (all.get(key) ?? new Set<NodeId>()).add(from))
+    if (votes.has(message._tag)) add(voters, Ballot.format(ballot))
+    if (message._tag === "Accepted") add(acceptors, `${Ballot.format(ballot)} ${message.slot}`)
+  }
+
+  #proposes(slot: number, ballot: Ballot.Ballot): void {
+    const before = this.#proposed.get(slot)
+    this.#proposed.set(slot, ballot)
+    if (before !== undefined && Ballot.isLessThan(before, ballot)) {
+      this.stage.situations.reached("a slot proposed again in a higher ballot")
+    }
+  }
+
+  protected override emitted(node: NodeId, event: Event): void {
+    switch (event._tag) {
+      case "Leading":
+        return this.#leads(node, event.ballot)
+      case "Leaderless":
+      case "Following": {
+        const claims = this.#claimsOf(node)
+        const isDeposed = claims.leads !== undefined && !Ballot.equals(this.rank(claims.leads), claims.handedOver)
+        if (isDeposed && event._tag === "Leaderless") {
+          this.stage.situations.reached("a leader that steps down before another takes over")
+        }
+        claims.leads = undefined
+        return
+      }
+      case "Decided":
+        return this.#decides(node, event.slot, event.commands)
+      case "Snapshotted":
+        return this.#snapshotted(node, event)
+      case "SnapshotRefused":
+        return this.#violated(`${node} received parts of different snapshots`)
+      case "VoteRegained":
+        return this.stage.situations.reached("a vote lost with a disk and regained")
+    }
+  }
+
+  #snapshotted(node: NodeId, { end, first, parts }: Snapshotted): void {
+    const claims = this.#claimsOf(node)
+    if (first > claims.nextSlot && claims.nextSlot > 0) {
+      this.stage.situations.reached("a snapshot installed by a replica that was behind")
+    }
+    claims.nextSlot = Math.max(claims.nextSlot, first)
+    claims.snapshotEnd = end
+    const known = this.#snapshots.get(end)
+    if (known === undefined) this.#snapshots.set(end, { node, parts })
+    else if (!areSame(known.parts, parts)) {
+      this.#violated(`applied state: ${known.node} and ${node} have different snapshots of the slots below ${end}`)
+    }
+  }
+
+  #leads(node: NodeId, led: Ballot.Ballot): void {
+    const ballot = Ballot.format(this.rank(led))
+    const leader = this.#leaders.get(ballot) ?? node
+    const isFirst = this.#leaders.size === 0
+    if (!this.#leaders.has(ballot) && !isFirst && this.#proposed.size > this.#log.length) {
+      this.stage.situations.reached("a new leader while slots are in flight")
+    }
+    this.#leaders.set(ballot, leader)
+    this.#claimsOf(node).leads = led
+    if (leader !== node) this.#violated(`both ${leader} and ${node} lead in ${ballot}`)
+    // A protocol that votes by other messages is not judged here.
+    const { phase1 } = this.#quorums
+    const voters = this.#claimsOf(node).voters.get(ballot)
+    if (voters !== undefined && voters.size + 1 < phase1) {
+      this.#violated(`${node} leads in ${ballot} with the votes of ${voters.size + 1} nodes, but needs ${phase1}`)
+    }
+  }
+
+  #decides(node: NodeId, slot: number, commands: ReadonlyArray<Schema.Json>): void {
+    const claims = this.#claimsOf(node)
+    if (slot !== claims.nextSlot) this.#violated(`${node} decides slot ${slot} instead of ${claims.nextSlot}`)
+    claims.nextSlot = slot + 1
+    if (claims.leads !== undefined && this.vocabulary.tags.has("Accepted")) {
+      const count = 1 + (claims.acceptors.get(`${Ballot.format(claims.leads)} ${slot}`)?.size ?? 0)
+      const { phase2 } = this.#quorums
+      if (count < phase2) this.#violated(`${node} takes slot ${slot} as chosen with ${count} of ${phase2} acceptances`)
+    }
+    const known = this.#log[slot]
+    if (known === undefined) this.#log[slot] = commands
+    else if (!Equal.equals(known, commands)) {
+      this.#violated(
+        `${node} decides ${JSON.stringify(commands)} for slot ${slot}, but others decided ${JSON.stringify(known)}`,
+      )
+    }
+  }
+
+  #claimsOf(node: NodeId): Claims {
+    const claims = this.#claims.get(node) ?? new Claims()
+    this.#claims.set(node, claims)
+    return claims
+  }
+
+  #violated(violation: string): void {
+    this.stage.violated(violation)
+  }
+}

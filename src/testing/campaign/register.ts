@@ -1,0 +1,183 @@
+/**
+ * Any protocol for registers as the subject of a campaign.
+ *
+ * @module
+ */
+import { Clock, Effect, Predicate, Random, Schedule, type Schema } from "effect"
+import type { NodeId } from "../../model/NodeId.ts"
+import type { RegisterClaims } from "../../protocols/Claims.ts"
+import { Register, type RegisterService } from "../../protocols/Register.ts"
+import type { RegisterProtocol } from "../../protocols/register/RegisterProtocol.ts"
+import { Models } from "../checking/mod.ts"
+import type { Cluster } from "../simulation/mod.ts"
+import { oneOf, pick } from "./chance.ts"
+import { type Clients, currentInstances, type Mix, ofRoles } from "./consensus/ofRoles.ts"
+import { Operations } from "./services/Workload.ts"
+import type { ClientOperations, Stage, Subject, Tampering } from "./Subject.ts"
+import type { Judged } from "./Verdict.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The clients of simulated registers, and everything that they observe.
+
+/** The situations that a campaign of a protocol for registers should reach. */
+const situationsOf = ({ swaps }: RegisterClaims): ReadonlyArray<string> => [
+  "a call with an unknown outcome",
+  ...swaps ? ["a swap that found the expected value", "a swap that found another value"] : [],
+  "a read of a value whose write had an unknown outcome",
+]
+
+/** With fewer completed calls during the faults, nearly any history is linearizable. Such a day proves nothing. */
+const fewestCalls = 20
+
+type Input = Extract<Models.KeyValueInput, { readonly _tag: "Get" | "Put" | "CompareAndSwap" }>
+
+/** Clients write only texts. Any other value fits no order, also as its JSON. */
+const textOf = (value: Schema.Json): string | null =>
+  value === null || Predicate.isString(value) ? value : JSON.stringify(value)
+
+const perform = (register: RegisterService, input: Input): Effect.Effect<Models.KeyValueOutput, unknown> => {
+  switch (input._tag) {
+    case "Get":
+      return Effect.map(register.read(input.name), textOf)
+    case "Put":
+      return Effect.as(register.write(input.name, input.value), null)
+    case "CompareAndSwap":
+      return register.compareAndSwap(input.name, input.expected, input.value)
+  }
+}
+
+/** Clients of registers. Each value is written only once, so that a write which takes effect twice can be seen. */
+class RegisterClients implements Clients {
+  readonly #operations = new Operations({ ...Models.keyValue, name: "register" })
+  /** For each register in use, the value that a client has seen or written last. */
+  readonly #latest = new Map<string, string | null>()
+  /** The values of writes with unknown outcomes. */
+  readonly #doubtful = new Set<string>()
+  #values = 0
+  #insisted = 0
+  #completed = 0
+  #completedInFaults = 0
+  readonly #cluster: Cluster.Cluster<Register, unknown>
+  readonly #mix: Mix
+  readonly #stage: Stage
+  /** A swap, or a write if the protocol has no swaps. */
+  readonly #change: "Put" | "CompareAndSwap"
+
+  constructor(cluster: Cluster.Cluster<Register, unknown>, mix: Mix, stage: Stage, { swaps }: RegisterClaims) {
+    this.#cluster = cluster
+    this.#mix = mix
+    this.#stage = stage
+    this.#change = swaps ? "CompareAndSwap" : "Put"
+  }
+
+  /** Two clients per node. All clients wake at the same moments, so that their calls compete. */
+  client(node: NodeId): Effect.Effect<never> {
+    const periodMs = 4 * this.#mix.thinkMs
+    const burst = Effect.fnUntraced({ self: this }, function* (client: string) {
+      yield* Effect.sleep(periodMs - (yield* Clock.currentTimeMillis) % periodMs + (yield* Random.nextBetween(1, 30)))
+      if (yield* Random.nextBoolean) return
+      const name = yield* pick((yield* currentInstances(this.#mix)).slice(0, 2))
+      for (let calls = 0; calls < 3; calls++) {
+        const _tag = yield* oneOf<Input["_tag"]>("Get", "Get", "Put", this.#change)
+        yield* this.#call(client, node, this.#input(_tag, client, name))
+      }
+    })
+    return Effect.raceFirst(Effect.forever(burst(`${node}1`)), Effect.forever(burst(`${node}2`)))
+  }
+
+  /** Every other call is a swap, so that a protocol which claims swaps must complete them. */
+  insist(node: NodeId): Effect.Effect<void> {
+    const name = `${node}.last`
+    const _tag = this.#insisted++ % 2 === 0 ? this.#change : "Put"
+    return this.#repeat(Effect.suspend(() => this.#call(name, node, this.#input(_tag, node, name))))
+  }
+
+  insistOnAll(node: NodeId): Effect.Effect<void> {
+    const read = (name: string) => this.#repeat(this.#call(`${node}/${name}`, node, { _tag: "Get", name }))
+    return Effect.suspend(() =>
+      Effect.forEach([...this.#latest.keys()], read, { concurrency: "unbounded", discard: true })
+    )
+  }
+
+  faultsEnded(): void {
+    this.#completedInFaults = this.#completed
+  }
+
+  verdict(): ReadonlyArray<string> {
+    return this.#operations.verdict()
+  }
+
+  judged(): Judged {
+    return {
+      "linearizability of calls during faults": this.#completedInFaults < fewestCalls ? 0 : this.#completedInFaults,
+    }
+  }
+
+  told(): ClientOperations {
+    return this.#operations.told()
+  }
+
+  #value(client: string): string {
+    return `${client}-${this.#values++}`
+  }
+
+  #input(_tag: Input["_tag"], client: string, name: string): Input {
+    if (_tag === "Get") return { _tag, name }
+    const value = this.#value(client)
+    return _tag === "Put" ? { _tag, name, value } : { _tag, name, value, expected: this.#latest.get(name) ?? null }
+  }
+
+  #repeat(call: Effect.Effect<boolean>): Effect.Effect<void> {
+    return Effect.asVoid(Effect.repeat(call, { schedule: Schedule.spaced(1), until: (isDone) => isDone }))
+  }
+
+  /** Makes and records a call, unless its node is down. Returns whether the call has completed. */
+  #call(client: string, node: NodeId, input: Input): Effect.Effect<boolean> {
+    return Effect.gen({ self: this }, function* () {
+      const { on, up } = this.#cluster
+      if (!(yield* up).includes(node)) return false
+      if (!this.#latest.has(input.name)) this.#latest.set(input.name, null)
+      const call = on(node)(Effect.flatMap(Register, (register) => perform(register, input)))
+      // No error says that a call had no effect. So it stays open, and may take effect at any later time.
+      const open = Effect.mapError(call, () => ({ _tag: "OutcomeUnknown" }))
+      return yield* Effect.match(this.#operations.note(client, input, open), {
+        onSuccess: (output) => {
+          this.#returned(input, output)
+          return true
+        },
+        onFailure: () => {
+          this.#stage.situations.reached("a call with an unknown outcome")
+          if (input._tag !== "Get") this.#doubtful.add(input.value)
+          return false
+        },
+      })
+    })
+  }
+
+  #returned(input: Input, output: Models.KeyValueOutput): void {
+    const { reached } = this.#stage.situations
+    this.#completed++
+    if (input._tag === "CompareAndSwap") {
+      reached(output === true ? "a swap that found the expected value" : "a swap that found another value")
+    }
+    if (input._tag !== "Get" && output !== false) this.#latest.set(input.name, input.value)
+    if (!Predicate.isString(output)) return
+    this.#latest.set(input.name, output)
+    if (this.#doubtful.has(output)) reached("a read of a value whose write had an unknown outcome")
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Any protocol for registers as the subject of a campaign.
+
+/** A protocol for registers as a subject. What its clients observe must be linearizable. `tampering` can plant a bug. */
+export const ofRegister = (protocol: RegisterProtocol, tampering?: Tampering): Subject =>
+  ofRoles(
+    protocol,
+    {
+      layer: protocol.layer,
+      situations: situationsOf(protocol),
+      clients: (cluster, mix, stage) => new RegisterClients(cluster, mix, stage, protocol),
+    },
+    tampering,
+  )

@@ -1,0 +1,424 @@
+/**
+ * The ready-made models.
+ *
+ * @module
+ */
+import { Equal, Schema } from "effect"
+import { answers, type Model, perName, refused } from "./Model.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The values of the ready-made models, and how to describe them.
+
+/** A string or a number; `null` means that there is no value. */
+export const Value = Schema.Union([Schema.String, Schema.Finite, Schema.Null])
+export type Value = typeof Value.Type
+
+/** Describes a value. */
+const show = (value: Value): string => value === null ? "nothing" : JSON.stringify(value)
+
+/**
+ * Describes an input and its output. For a `null` output it adds `nothing`, or leaves the output out if that is absent.
+ */
+const describeCall = (input: string, output: Schema.Json | undefined, nothing?: string): string => {
+  if (output === undefined) return `${input}: ?`
+  if (output === null) return nothing === undefined ? input : `${input}: ${nothing}`
+  return `${input}: ${JSON.stringify(output)}`
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A bank with named accounts. A transfer is a transaction of a withdrawal and a deposit.
+
+/** Whole amounts of money, by account. */
+export type Balances = { readonly [account: string]: number }
+
+/** The operations of a bank. A range includes `from` and excludes `to`; a missing bound does not limit it. */
+export type BankInput =
+  | { readonly _tag: "Deposit"; readonly account: string; readonly amount: number }
+  | { readonly _tag: "Withdraw"; readonly account: string; readonly amount: number }
+  | { readonly _tag: "Balance"; readonly account: string }
+  | { readonly _tag: "Range"; readonly from?: string; readonly to?: string }
+
+/** The output of an operation. */
+export type BankOutput = Balances | number | boolean | null
+
+type Accounts = ReadonlyMap<string, number>
+
+const account = Schema.String
+const amount = Schema.Natural
+const bound = Schema.optionalKey(Schema.String)
+
+const sorted = (accounts: Accounts) => [...accounts].sort(([a], [b]) => a < b ? -1 : 1)
+
+const step = (accounts: Accounts, input: BankInput, output: BankOutput | undefined): ReadonlyArray<Accounts> => {
+  if (input._tag === "Range") {
+    const { from = "", to } = input
+    const found = [...accounts].filter(([name]) => from <= name && (to === undefined || name < to))
+    return output === undefined || Equal.equals(output, Object.fromEntries(found)) ? [accounts] : refused
+  }
+  const balance = accounts.get(input.account)
+  switch (input._tag) {
+    case "Balance":
+      return answers(output, balance ?? null, accounts)
+    case "Deposit":
+      return answers(output, null, new Map(accounts).set(input.account, (balance ?? 0) + input.amount))
+    case "Withdraw":
+      if (balance === undefined || balance < input.amount) return answers(output, false, accounts)
+      return answers(output, true, new Map(accounts).set(input.account, balance - input.amount))
+  }
+}
+
+/**
+ * A bank that starts with these balances. A deposit opens the account if necessary, and returns `null`. A withdrawal
+ * returns whether the account had enough, and changes nothing if not. `Balance` returns `null` if there is no such
+ * account, and `Range` the `Balances` of the accounts within its bounds.
+ */
+export const bank = (initial: Balances): Model<ReadonlyMap<string, number>, BankInput, BankOutput> => ({
+  name: "bank",
+  input: Schema.Union([
+    Schema.TaggedStruct("Deposit", { account, amount }),
+    Schema.TaggedStruct("Withdraw", { account, amount }),
+    Schema.TaggedStruct("Balance", { account }),
+    Schema.TaggedStruct("Range", { from: bound, to: bound }),
+  ]),
+  output: Schema.Union([Schema.Record(Schema.String, Schema.Int), Schema.Int, Schema.Boolean, Schema.Null]),
+  initial: new Map(Object.entries(initial)),
+  step,
+  key: (accounts) => JSON.stringify(sorted(accounts)),
+  describe: (input, output) => {
+    switch (input._tag) {
+      case "Deposit":
+        return describeCall(`deposit ${input.amount} to ${input.account}`, output)
+      case "Withdraw":
+        return describeCall(`withdraw ${input.amount} from ${input.account}`, output)
+      case "Balance":
+        return describeCall(`balance of ${input.account}`, output, "nothing")
+      case "Range":
+        return describeCall(`range ${input.from ?? ""}..${input.to ?? ""}`, output)
+    }
+  },
+  show: (accounts) => JSON.stringify(Object.fromEntries(sorted(accounts))),
+  isRead: ({ _tag }) => _tag === "Balance" || _tag === "Range",
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A register that holds one value.
+
+/** The operations of a register. */
+export type RegisterInput =
+  | { readonly _tag: "Read" }
+  | { readonly _tag: "Write"; readonly value: Value }
+
+/** The Schemas of these operations. */
+const registerInputs = [
+  Schema.TaggedStruct("Read", {}),
+  Schema.TaggedStruct("Write", { value: Value }),
+] as const
+
+/** A read returns the last value written, or `null` at first. A write returns `null`. */
+export const register: Model<Value, RegisterInput, Value> = {
+  name: "register",
+  input: Schema.Union(registerInputs),
+  output: Value,
+  initial: null,
+  step: (state, input, output) =>
+    input._tag === "Read" ? answers(output, state, state) : answers(output, null, input.value),
+  key: JSON.stringify,
+  describe: (input, output) =>
+    input._tag === "Read"
+      ? describeCall("read", output, "nothing")
+      : describeCall(`write ${show(input.value)}`, output),
+  show,
+  isRead: ({ _tag }) => _tag === "Read",
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A register with compare-and-swap.
+
+/** The operations of a register with compare-and-swap. */
+export type CasRegisterInput =
+  | RegisterInput
+  | { readonly _tag: "CompareAndSwap"; readonly expected: Value; readonly value: Value }
+
+/**
+ * Reads and writes as `register` does. A swap writes only if it finds the expected value, and returns whether it did.
+ */
+export const casRegister: Model<Value, CasRegisterInput, Value | boolean> = {
+  name: "compare-and-swap register",
+  input: Schema.Union([
+    ...registerInputs,
+    Schema.TaggedStruct("CompareAndSwap", { expected: Value, value: Value }),
+  ]),
+  output: Schema.Union([Value, Schema.Boolean]),
+  initial: null,
+  step: (state, input, output) => {
+    switch (input._tag) {
+      case "Read":
+        return answers(output, state, state)
+      case "Write":
+        return answers(output, null, input.value)
+      case "CompareAndSwap":
+        return state === input.expected ? answers(output, true, input.value) : answers(output, false, state)
+    }
+  },
+  key: register.key,
+  describe: (input, output) => {
+    switch (input._tag) {
+      case "Read":
+        return describeCall("read", output, "nothing")
+      case "Write":
+        return describeCall(`write ${show(input.value)}`, output)
+      case "CompareAndSwap":
+        return describeCall(`swap ${show(input.expected)} for ${show(input.value)}`, output)
+    }
+  },
+  show,
+  isRead: ({ _tag }) => _tag === "Read",
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A key-value store of strings.
+
+/** The operations of a key-value store, by key. */
+export type KeyValueInput =
+  | { readonly _tag: "Get"; readonly name: string }
+  | { readonly _tag: "Put"; readonly name: string; readonly value: string }
+  | { readonly _tag: "Append"; readonly name: string; readonly value: string }
+  | { readonly _tag: "Delete"; readonly name: string }
+  | {
+    readonly _tag: "CompareAndSwap"
+    readonly name: string
+    readonly expected: string | null
+    readonly value: string
+  }
+
+/** The output of an operation. */
+export type KeyValueOutput = string | boolean | null
+
+const keyValueName = Schema.String
+const value = Schema.String
+const Found = Schema.NullOr(Schema.String)
+
+const entry: Model<string | null, KeyValueInput, KeyValueOutput> = {
+  name: "key-value store",
+  input: Schema.Union([
+    Schema.TaggedStruct("Get", { name: keyValueName }),
+    Schema.TaggedStruct("Put", { name: keyValueName, value }),
+    Schema.TaggedStruct("Append", { name: keyValueName, value }),
+    Schema.TaggedStruct("Delete", { name: keyValueName }),
+    Schema.TaggedStruct("CompareAndSwap", { name: keyValueName, expected: Found, value }),
+  ]),
+  output: Schema.Union([Found, Schema.Boolean]),
+  initial: null,
+  step: (state, input, output) => {
+    switch (input._tag) {
+      case "Get":
+        return answers(output, state, state)
+      case "Put":
+        return answers(output, null, input.value)
+      case "Append":
+        return answers(output, null, (state ?? "") + input.value)
+      case "Delete":
+        return answers(output, state !== null, null)
+      case "CompareAndSwap":
+        return state === input.expected ? answers(output, true, input.value) : answers(output, false, state)
+    }
+  },
+  key: (state) => state === null ? "" : `=${state}`,
+  describe: (input, output) => {
+    switch (input._tag) {
+      case "Get":
+        return describeCall(`get ${input.name}`, output, "nothing")
+      case "Put":
+        return describeCall(`put ${input.name} ${show(input.value)}`, output)
+      case "Append":
+        return describeCall(`append ${input.name} ${show(input.value)}`, output)
+      case "Delete":
+        return describeCall(`delete ${input.name}`, output)
+      case "CompareAndSwap":
+        return describeCall(`swap ${input.name} ${show(input.expected)} for ${show(input.value)}`, output)
+    }
+  },
+  show,
+  isRead: ({ _tag }) => _tag === "Get",
+}
+
+/**
+ * A get returns the value, or `null` if there is none. A put and an append return `null`. A delete returns whether
+ * there was a value, and a swap whether it found the expected one.
+ */
+export const keyValue: Model<ReadonlyMap<string, string | null>, KeyValueInput, KeyValueOutput> = perName(entry)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Named lists of values. A list shows the order of all appends to it, which makes it a sharp test of isolation.
+
+/** The operations on lists, by name. */
+export type ListsInput =
+  | { readonly _tag: "Read"; readonly name: string }
+  | { readonly _tag: "Write"; readonly name: string; readonly value: Value }
+  | { readonly _tag: "Append"; readonly name: string; readonly value: Value }
+
+/** The output of an operation. */
+export type ListsOutput = ReadonlyArray<Value> | null
+
+const listsName = Schema.String
+
+const list: Model<ReadonlyArray<Value>, ListsInput, ListsOutput> = {
+  name: "lists",
+  input: Schema.Union([
+    Schema.TaggedStruct("Read", { name: listsName }),
+    Schema.TaggedStruct("Write", { name: listsName, value: Value }),
+    Schema.TaggedStruct("Append", { name: listsName, value: Value }),
+  ]),
+  output: Schema.NullOr(Schema.Array(Value)),
+  initial: [],
+  step: (values, input, output) => {
+    if (input._tag === "Read") {
+      const fits = output === undefined || output?.length === values.length && output.every((v, i) => v === values[i])
+      return fits ? [values] : refused
+    }
+    if (output !== undefined && output !== null) return refused
+    return [input._tag === "Write" ? [input.value] : [...values, input.value]]
+  },
+  key: JSON.stringify,
+  describe: (input, output) =>
+    input._tag === "Read"
+      ? describeCall(`read ${input.name}`, output, "null")
+      : describeCall(`${input._tag.toLowerCase()} ${show(input.value)} to ${input.name}`, output),
+  show: (values) => JSON.stringify(values),
+  isRead: ({ _tag }) => _tag === "Read",
+}
+
+/**
+ * A read returns the whole list, which is empty at first. An append adds a value, and a write replaces the list with a
+ * single value. Both return `null`.
+ */
+export const lists: Model<ReadonlyMap<string, ReadonlyArray<Value>>, ListsInput, ListsOutput> = perName(list)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Locks with fencing tokens.
+
+/** The operations of a lock server, by the name of a lock. An owner can hold a lock only once at a time. */
+export type LockInput =
+  | { readonly _tag: "Acquire"; readonly name: string; readonly owner: string }
+  | { readonly _tag: "Release"; readonly name: string; readonly owner: string }
+
+/** The owner of the lock, and the last token that is known to have been given. */
+export interface LockState {
+  readonly owner: string | null
+  readonly token: number
+}
+
+const one: Model<LockState, LockInput, number | boolean | null> = {
+  name: "lock",
+  input: Schema.Union([
+    Schema.TaggedStruct("Acquire", { name: Schema.String, owner: Schema.String }),
+    Schema.TaggedStruct("Release", { name: Schema.String, owner: Schema.String }),
+  ]),
+  output: Schema.Union([Schema.Finite, Schema.Boolean, Schema.Null]),
+  initial: { owner: null, token: -Infinity },
+  step: (state, { _tag, owner }, output) => {
+    const { token } = state
+    if (_tag === "Release") {
+      return state.owner === owner ? answers(output, true, { owner: null, token }) : answers(output, false, state)
+    }
+    if (state.owner !== null) return answers(output, null, state)
+    // Tokens rise, but the server decides by how much. An unknown token cannot be compared.
+    if (output === undefined) return [{ owner, token }]
+    return typeof output === "number" && output > token ? [{ owner, token: output }] : refused
+  },
+  key: ({ owner, token }) => `${token}${owner === null ? "" : `=${owner}`}`,
+  describe: ({ _tag, name, owner }, output) =>
+    _tag === "Acquire"
+      ? describeCall(`${owner} acquires ${name}`, output, "busy")
+      : describeCall(`${owner} releases ${name}`, output),
+  show: ({ owner, token }) => {
+    const last = token === -Infinity ? "" : `, last token ${token}`
+    return owner === null ? `free${last}` : `held by ${owner}${last}`
+  },
+  isRead: () => false,
+}
+
+/**
+ * An acquisition returns a token higher than all before it, or `null` if the lock is held. A release returns whether
+ * the owner held the lock. In this model a lock is lost only by a release; if leases can expire, use `LockHistory`.
+ */
+export const lock: Model<ReadonlyMap<string, LockState>, LockInput, number | boolean | null> = perName(one)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A first-in, first-out queue.
+
+/** The operations of a queue. */
+export type QueueInput =
+  | { readonly _tag: "Enqueue"; readonly value: string | number }
+  | { readonly _tag: "Dequeue" }
+
+/** A dequeue removes and returns the oldest value, or returns `null` if the queue is empty. */
+export const queue: Model<ReadonlyArray<string | number>, QueueInput, Value> = {
+  name: "queue",
+  input: Schema.Union([
+    Schema.TaggedStruct("Enqueue", { value: Schema.Union([Schema.String, Schema.Finite]) }),
+    Schema.TaggedStruct("Dequeue", {}),
+  ]),
+  output: Value,
+  initial: [],
+  step: (state, input, output) => {
+    if (input._tag === "Enqueue") return answers(output, null, [...state, input.value])
+    const [first = null, ...rest] = state
+    return answers(output, first, first === null ? state : rest)
+  },
+  key: JSON.stringify,
+  describe: (input, output) =>
+    input._tag === "Enqueue"
+      ? describeCall(`enqueue ${show(input.value)}`, output)
+      : describeCall("dequeue", output, "nothing"),
+  show: (state) => state.length === 0 ? "empty" : state.map(show).join(", "),
+  isRead: () => false,
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A set of strings.
+
+/** The operations of a set. */
+export type SetInput =
+  | { readonly _tag: "Add"; readonly value: string }
+  | { readonly _tag: "Remove"; readonly value: string }
+  | { readonly _tag: "Has"; readonly value: string }
+  | { readonly _tag: "Elements" }
+
+/** The output of an operation. Elements are sorted by their UTF-16 code units. */
+export type SetOutput = boolean | ReadonlyArray<string>
+
+/**
+ * `Add` and `Remove` return whether they changed the set, `Has` whether it contains the value, `Elements` all values.
+ */
+export const set: Model<ReadonlyArray<string>, SetInput, SetOutput> = {
+  name: "set",
+  input: Schema.Union([
+    Schema.TaggedStruct("Add", { value: Schema.String }),
+    Schema.TaggedStruct("Remove", { value: Schema.String }),
+    Schema.TaggedStruct("Has", { value: Schema.String }),
+    Schema.TaggedStruct("Elements", {}),
+  ]),
+  output: Schema.Union([Schema.Boolean, Schema.Array(Schema.String)]),
+  initial: [],
+  step: (state, input, output) => {
+    if (input._tag === "Elements") {
+      return output === undefined || JSON.stringify(output) === JSON.stringify(state) ? [state] : refused
+    }
+    if (typeof output === "object") return refused
+    const has = state.includes(input.value)
+    switch (input._tag) {
+      case "Add":
+        return answers(output, !has, has ? state : [...state, input.value].sort())
+      case "Remove":
+        return answers(output, has, has ? state.filter((value) => value !== input.value) : state)
+      case "Has":
+        return answers(output, has, state)
+    }
+  },
+  key: JSON.stringify,
+  describe: (input, output) =>
+    describeCall(input._tag === "Elements" ? "elements" : `${input._tag.toLowerCase()} ${show(input.value)}`, output),
+  show: (state) => state.length === 0 ? "empty" : state.map(show).join(", "),
+  isRead: ({ _tag }) => _tag === "Has" || _tag === "Elements",
+}

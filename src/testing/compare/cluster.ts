@@ -1,0 +1,321 @@
+/**
+ * Starts a protocol of any kind so that it commits commands, with its leader in a chosen place.
+ *
+ * @module
+ */
+import { AsyncLocalStorage } from "node:async_hooks"
+import {
+  Array as EffectArray,
+  Clock,
+  Context,
+  Effect,
+  Exit,
+  FileSystem,
+  Layer,
+  Option,
+  Random,
+  Redacted,
+  Schema,
+  type Scope,
+  Stream,
+} from "effect"
+import { NodeId } from "../../model/NodeId.ts"
+import { majority } from "../../model/Quorum.ts"
+import { type Links, Network } from "../../network/mod.ts"
+import { make as makeNetwork, type WebSocketNetworkService } from "../../network/websocket/mod.ts"
+import type { ConsensusProtocol } from "../../protocols/consensus/ConsensusProtocol.ts"
+import type { LogProtocol } from "../../protocols/log/LogProtocol.ts"
+import type { Protocol } from "../../protocols/Protocol.ts"
+import type { RegisterProtocol } from "../../protocols/register/RegisterProtocol.ts"
+import { makeDisk, Storage } from "../../storage/mod.ts"
+import { SqliteStorage } from "../../storage/sqlite/mod.ts"
+import { at } from "./at.ts"
+import type { Latency } from "./report/Latency.ts"
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The timeouts of a group under measurement. None of them ends while all goes well.
+
+/** Times in milliseconds. */
+interface Timing {
+  /** For a log. Its election timeouts are multiples of this. */
+  readonly heartbeatMs: number
+  /** For the other protocols. */
+  readonly patience: { readonly timeout: number; readonly backoff: number; readonly poll: number }
+  /** After this long without a leader or a commit, the measurement gives up. */
+  readonly limitMs: number
+}
+
+/** For machines that are near each other, in real time. The limits are longer than any pause of a busy machine. */
+export const nearby: Timing = {
+  heartbeatMs: 100,
+  patience: { timeout: 1000, backoff: 10, poll: 1000 },
+  limitMs: 30_000,
+}
+
+/**
+ * For a simulated network. A commit fits between two heartbeats, even if it visits every node several times. A phase
+ * that takes four times the longest round trip has failed. A proposer whose ballot is rejected waits for up to one such
+ * round trip before it tries again.
+ */
+export const timingFor = (nodes: number, longestRoundTripMs: number): Timing => {
+  const heartbeatMs = Math.max(nearby.heartbeatMs, Math.ceil(10 * nodes * longestRoundTripMs))
+  return {
+    heartbeatMs,
+    patience: { timeout: 4 * longestRoundTripMs, backoff: longestRoundTripMs / 2, poll: 4 * longestRoundTripMs },
+    limitMs: 100 * heartbeatMs,
+  }
+}
+
+/** Fails with the problem if the effect does not end within the limit. */
+export const inTime = <A, E, R>(
+  effect: Effect.Effect<A, E, R>,
+  { limitMs }: Pick<Timing, "limitMs">,
+  problem: string,
+): Effect.Effect<A, E | Error, R> =>
+  Effect.timeoutOrElse(effect, { duration: limitMs, orElse: () => Effect.fail(new Error(problem)) })
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The error of a group whose leader is not in the chosen place.
+
+/** Another member leads than the chosen one. */
+export class WrongLeader extends Schema.TaggedError<WrongLeader>()("WrongLeader", {
+  found: Schema.String,
+  chosen: Schema.String,
+}) {
+  override get message(): string {
+    return `${this.found} leads, and not ${this.chosen}: correct its claim firstLeader`
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Machines for the nodes of a group, all in this process. Each has a disk, and a network that connects it with the others.
+
+/** Names for this many nodes. */
+export const membersOf = (nodes: number): ReadonlyArray<NodeId> =>
+  EffectArray.makeBy(nodes, (index) => NodeId.make(`node-${index}`))
+
+/** The network and the disk of one node. */
+export interface Host {
+  readonly id: NodeId
+  readonly services: Context.Context<Network | Storage>
+}
+
+/** Machines whose disks and network are in memory. Without `links`, the network has no delays. */
+export const inMemory = (nodes: number, links?: Links): Effect.Effect<ReadonlyArray<Host>, never, Scope.Scope> =>
+  Effect.map(
+    Layer.build(Network.layerMemory(links)),
+    (network) => membersOf(nodes).map((id) => ({ id, services: Context.add(network, Storage, makeDisk().storage) })),
+  )
+
+const cluster = "bench"
+
+/** Starts a WebSocket network on loopback for each member, and returns once all of them are connected. */
+export const connectedNetworks = Effect.fnUntraced(function* (members: ReadonlyArray<NodeId>) {
+  const secret = Redacted.make(crypto.randomUUID())
+  const networks = new Map<NodeId, WebSocketNetworkService>()
+  for (const self of members) {
+    const peers = Object.fromEntries([...networks].map(([peer, { url }]) => [peer, url]))
+    const network = yield* makeNetwork({ self, peers, secret, cluster, listen: { hostname: "127.0.0.1", port: 0 } })
+    for (const { connect } of networks.values()) yield* connect(self, network.url)
+    networks.set(self, network)
+  }
+  for (const { peers } of networks.values()) {
+    while ((yield* peers).some(({ isConnected }) => !isConnected)) yield* Effect.sleep(1)
+  }
+  return [...networks.values()]
+})
+
+/** Machines with real disks, connected by WebSockets. The disks lie under `parent` until the scope closes. */
+export const live = Effect.fnUntraced(function* (nodes: number, parent: string) {
+  const files = yield* FileSystem.FileSystem
+  const directory = yield* files.makeTempDirectoryScoped({ directory: parent, prefix: "compare-disks-" })
+  const members = membersOf(nodes)
+  const networks = yield* connectedNetworks(members)
+  return yield* Effect.forEach(EffectArray.zip(members, networks), ([id, network]) => {
+    const disk = SqliteStorage.layer({ directory: `${directory}/${id}`, cluster, node: id, start: "new" })
+    return Effect.map(
+      Layer.build(disk),
+      (storage): Host => ({ id, services: Context.add(storage, Network, network) }),
+    )
+  })
+})
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Starts a protocol of any kind so that it commits commands, with its leader in a chosen place.
+
+/**
+ * Proposes a command, and returns once the node knows that it is chosen. Commands with the same subject compete for one
+ * instance or one register. Default: a subject of its own.
+ */
+export type Commit = (command: Schema.Json, subject?: string) => Effect.Effect<void, unknown>
+
+/** Whether messages between nodes pass their Schema, or are passed by reference. */
+export type Edge = "checked" | "unchecked"
+
+/** How to start a group. */
+export interface Options {
+  /** The index of the machine that leads, if the protocol has a leader. Default: 0. */
+  readonly leader?: number
+  /** Default: that of machines that are near each other. */
+  readonly timing?: Timing
+  /** Default: "checked". */
+  readonly edge?: Edge
+}
+
+/** A node that has started. */
+export interface Member {
+  readonly commit: Commit
+  /** Waits until the node knows its leader. Fails if that is the wrong one, or figures would have wrong labels. */
+  readonly ready: Effect.Effect<void, unknown>
+}
+
+/** Whether one member has a part of its own that can be placed. Only a log lets us decide an election. */
+export const hasLeader = ({ firstLeader, kind }: Protocol): boolean =>
+  typeof firstLeader === "number" || (firstLeader === "elected" && kind === "log")
+
+/** Every node gets the same members, and the same leader. */
+interface Seat {
+  readonly node: Required<Pick<Parameters<LogProtocol["make"]>[0], "id" | "members" | "quorums" | "edge" | "timeout">>
+  readonly leader: NodeId | undefined
+  readonly timing: Timing
+}
+
+const ofLog = Effect.fnUntraced(function* (protocol: LogProtocol, { leader, node, timing: { heartbeatMs } }: Seat) {
+  // No other node stands, however long the process is held up.
+  const timeoutMs = heartbeatMs * (leader === undefined || leader === node.id ? 30 : 864_000)
+  const log = yield* protocol.make({
+    ...node,
+    pace: { heartbeat: heartbeatMs, electionTimeout: [timeoutMs, timeoutMs] },
+  })
+  const known = Effect.map(Stream.runHead(Stream.filter(log.leaderChanges, Option.isSome)), Option.flatten)
+  const follows = (chosen: NodeId) =>
+    Effect.flatMap(
+      known,
+      (found) =>
+        Option.contains(found, chosen)
+          ? Effect.void
+          : Effect.fail(new WrongLeader({ found: Option.getOrElse(found, () => "nobody"), chosen })),
+    )
+  return {
+    commit: (command) => Effect.asVoid(log.propose(command)),
+    ready: leader === undefined ? Effect.void : follows(leader),
+  } satisfies Member
+})
+
+/** If another command is chosen in an instance, the node proposes its own again in the next one. */
+const ofConsensus = Effect.fnUntraced(function* (protocol: ConsensusProtocol, { node, timing: { patience } }: Seat) {
+  const { propose } = yield* protocol.make({ ...node, patience })
+  let commands = 0
+  const commit: Commit = (command, subject) => {
+    const name = `${node.id}.${++commands}`
+    const attempt = (slot: number): ReturnType<Commit> =>
+      Effect.flatMap(
+        propose(`${subject ?? name}.${slot}`, [name, command]),
+        (chosen) => Array.isArray(chosen) && chosen[0] === name ? Effect.void : attempt(slot + 1),
+      )
+    return attempt(0)
+  }
+  return { commit, ready: Effect.void } satisfies Member
+})
+
+/** If another write gets in its way, the node waits for a random time and writes again. */
+const ofRegister = Effect.fnUntraced(function* (protocol: RegisterProtocol, { node, timing: { patience } }: Seat) {
+  const { write } = yield* protocol.make({ ...node, patience })
+  const pause = Effect.flatMap(Random.nextBetween(0, 2 * patience.backoff), Effect.sleep)
+  let commands = 0
+  const commit: Commit = (command, key = `${node.id}.${++commands}`) =>
+    Effect.catch(write(key, command), () => Effect.andThen(pause, commit(command, key)))
+  return { commit, ready: Effect.void } satisfies Member
+})
+
+/**
+ * Starts the node on one of these machines. The members follow the order of the machines. If the protocol claims one of
+ * them as its first leader, that order is turned to put this member on the leader's machine.
+ */
+export const startNode = (
+  protocol: Protocol,
+  id: NodeId,
+  machines: ReadonlyArray<NodeId>,
+  { edge = "checked", leader = 0, timing = nearby }: Options = {},
+): Effect.Effect<Member, unknown, Network | Storage | Scope.Scope> => {
+  const size = machines.length
+  const turn = typeof protocol.firstLeader === "number" ? leader - protocol.firstLeader % size : 0
+  const members = machines.map((_, index) => at(machines, (index + turn + size) % size))
+  const seat: Seat = {
+    // The callers limit the time, so that they can say what took too long.
+    node: { id, members, quorums: majority(size), edge, timeout: 2 * timing.limitMs },
+    leader: hasLeader(protocol) ? at(machines, leader) : undefined,
+    timing,
+  }
+  switch (protocol.kind) {
+    case "log":
+      return ofLog(protocol, seat)
+    case "consensus":
+      return ofConsensus(protocol, seat)
+    case "register":
+      return ofRegister(protocol, seat)
+  }
+}
+
+/** Starts a node on each machine, and returns their `Commit` once every node knows the leader. */
+export const start: (
+  protocol: Protocol,
+  machines: ReadonlyArray<Host>,
+  options?: Options,
+) => Effect.Effect<ReadonlyArray<Commit>, unknown, Scope.Scope> = Effect.fnUntraced(
+  function* (protocol, machines, options = {}) {
+    const ids = machines.map(({ id }) => id)
+    const members = yield* Effect.forEach(
+      machines,
+      ({ id, services }) => Effect.provideContext(startNode(protocol, id, ids, options), services),
+    )
+    const problem = "its nodes did not learn of a leader: check its claim firstLeader"
+    yield* inTime(Effect.forEach(members, ({ ready }) => ready), options.timing ?? nearby, problem)
+    return members.map(({ commit }) => commit)
+  },
+)
+
+// ---------------------------------------------------------------------------------------------------------------------
+// A closed loop of clients: each proposes its next command once its last one is committed.
+
+/** The load on a group. */
+interface Load {
+  readonly commit: Commit
+  /** How many clients propose at the same time. */
+  readonly clients: number
+  /** Records the time of each commit. */
+  readonly latency: Latency
+  /** Whether to stop. It is called after each commit, with the number of commits and the elapsed time. */
+  readonly isOver: (committed: number, elapsedNanos: bigint) => boolean
+}
+
+/**
+ * Loads a group, and returns the number of committed commands per second. Each command has its own fiber. It starts in the
+ * asynchronous context of the loop, as if the request came from outside and not from the last command.
+ */
+export const load: (load: Load) => Effect.Effect<number, unknown> = Effect.fnUntraced(
+  function* ({ clients, commit, isOver, latency }) {
+    const { monotonicTimeNanosUnsafe: now } = yield* Clock.Clock
+    const runFork = Effect.runForkWith(yield* Effect.context<never>())
+    const startedAt = now()
+    let committed = 0
+    yield* Effect.callback<void, unknown>((resume) => {
+      const outside = AsyncLocalStorage.snapshot()
+      let proposing = clients
+      const propose = (client: number): void => {
+        const proposedAt = now()
+        const command = { _tag: "Increment", counter: client, by: 1 }
+        outside(() => runFork(commit(command))).addObserver((exit) => {
+          if (Exit.isFailure(exit)) return resume(Exit.failCause(exit.cause))
+          const committedAt = now()
+          latency.record(committedAt - proposedAt)
+          committed++
+          if (!isOver(committed, committedAt - startedAt)) propose(client)
+          else if (--proposing === 0) resume(Effect.void)
+        })
+      }
+      for (let client = 0; client < clients; client++) propose(client)
+    })
+    return committed / (Number(now() - startedAt) / 1e9)
+  },
+)
