@@ -5,7 +5,7 @@
  */
 export * from "./Command.ts"
 export { decline } from "./runStep.ts"
-export * from "./invariant.ts"
+export * from "../internal/invariant.ts"
 export * as Message from "./Message.ts"
 export type { Overrides, Replaced } from "./variants.ts"
 export * as Role from "./Role.ts"

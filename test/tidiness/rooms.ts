@@ -25,7 +25,7 @@ const room = (
 export const rooms: ReadonlyArray<Room> = [
   room("pure helpers", [], {
     files:
-      /^src\/internal\/(rows\/|(bindMetric|counted|InFlight|lazy|memoize|messageOf|options|redacted|TaggedError)\.ts$)/,
+      /^src\/internal\/(rows\/|(bindMetric|counted|InFlight|invariant|lazy|memoize|messageOf|options|redacted|TaggedError)\.ts$)/,
     pure: true,
   }),
   room("modules of Node", [], { files: /^src\/internal\/builtin\.ts$/ }),

@@ -10,7 +10,7 @@ import * as JsonLength from "../../model/JsonLength.ts"
 import * as JsonText from "../../model/JsonText.ts"
 import * as Log from "../../model/Log.ts"
 import type { Slot } from "../../model/Slot.ts"
-import { violated } from "../../role/invariant.ts"
+import { violated } from "../../internal/invariant.ts"
 import type { ReplicaOptions } from "./ReplicaOptions.ts"
 
 /** The commands in a slot, in order, and the leadership in which they were proposed. A no-op has no commands. */

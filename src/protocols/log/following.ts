@@ -6,7 +6,7 @@
 import { type Ballot, format } from "../../model/Ballot.ts"
 import type { NodeId } from "../../model/NodeId.ts"
 import { cancelTimer, emit, setTimer } from "../../role/Command.ts"
-import { invariant } from "../../role/invariant.ts"
+import { invariant } from "../../internal/invariant.ts"
 import type { Situation } from "../../role/Step.ts"
 import type { Action, Rules } from "./Action.ts"
 import { Following, Leaderless } from "./events.ts"

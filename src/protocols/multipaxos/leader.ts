@@ -17,7 +17,7 @@ import {
   type SendOptions,
   setTimer,
 } from "../../role/Command.ts"
-import { invariant, violated } from "../../role/invariant.ts"
+import { invariant, violated } from "../../internal/invariant.ts"
 import { ignore } from "../../role/Role.ts"
 import type { Situation } from "../../role/Step.ts"
 import { sendParts, sentSlots } from "../log/catchUp.ts"

@@ -6,7 +6,7 @@
 import { Schema } from "effect"
 import * as Ballot from "../../model/Ballot.ts"
 import { broadcast, reply } from "../../role/Command.ts"
-import { invariant } from "../../role/invariant.ts"
+import { invariant } from "../../internal/invariant.ts"
 import * as Role from "../../role/Role.ts"
 import { Accept, Accepted, Ask, Nack, Prepare, Promise, Proposal } from "./messages.ts"
 import { type AcceptorRules, acceptorRules } from "./rules.ts"

@@ -8,7 +8,7 @@
 import { Schema, Struct } from "effect"
 import type { NodeId } from "../../model/NodeId.ts"
 import { broadcastToPeers, emit, randomInt, reply, send } from "../../role/Command.ts"
-import { invariant } from "../../role/invariant.ts"
+import { invariant } from "../../internal/invariant.ts"
 import * as Message from "../../role/Message.ts"
 import { type Fields, ignore, type Role, type Stimulus } from "../../role/Role.ts"
 import type { AnyProgram, Situation } from "../../role/Step.ts"

@@ -11,7 +11,7 @@ import { type Change, ChangeRefused, type Progress, type Roster } from "../../mo
 import type { Slot } from "../../model/Slot.ts"
 import * as View from "../../model/View.ts"
 import type { Network } from "../../network/Network.ts"
-import { violated } from "../../role/invariant.ts"
+import { violated } from "../../internal/invariant.ts"
 import { is } from "../../role/Message.ts"
 import type { InvalidNode } from "../../runtime/Node.ts"
 import { Storage } from "../../storage/Storage.ts"

@@ -1,4 +1,4 @@
-import { violated } from "../../role/invariant.ts"
+import { violated } from "../../internal/invariant.ts"
 
 /** The item at an index that must exist. */
 export const at = <A>(items: ReadonlyArray<A>, index: number): A =>

@@ -5,7 +5,7 @@
  */
 import { at } from "../../internal/rows/Rows.ts"
 import * as Address from "../../model/Address.ts"
-import { invariant } from "../../role/invariant.ts"
+import { invariant } from "../../internal/invariant.ts"
 import { crashable, type Slot } from "./Layout.ts"
 import { type Client, environment } from "./Model.ts"
 import { noLetter, Pairs } from "./Parts.ts"

@@ -5,7 +5,7 @@
  * @module
  */
 import { DateTime } from "effect"
-import { invariant } from "../../../role/invariant.ts"
+import { invariant } from "../../../internal/invariant.ts"
 import { describe } from "./Machine.ts"
 import {
   type Axis,

@@ -6,7 +6,7 @@
 import type { Effect } from "effect"
 import * as Address from "../../../model/Address.ts"
 import type { Claims } from "../../../protocols/Claims.ts"
-import { invariant } from "../../../role/invariant.ts"
+import { invariant } from "../../../internal/invariant.ts"
 import type * as Message from "../../../role/Message.ts"
 import { ignore, type Role } from "../../../role/Role.ts"
 import type { Situation } from "../../../role/Step.ts"

@@ -4,7 +4,7 @@
  * @module
  */
 
-/** A protocol found that something is false which its safety depends on. Its node stops, and does not restart the role. */
+/** Something is false that safety depends on. If a role finds that, its node stops, and does not restart the role. */
 export class InvariantViolation extends Error {
   override readonly name = "InvariantViolation"
 }
