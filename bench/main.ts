@@ -6,7 +6,7 @@
 import * as NodeRuntime from "@effect/platform-node-shared/NodeRuntime"
 import { Effect } from "effect"
 import { leaveAsyncContext } from "../src/runtime/AsyncContext.ts"
-import { runCommand } from "./harness/command.ts"
+import { runCommand } from "./command.ts"
 import { platform } from "./harness/platform.ts"
 import { suites } from "./suites.ts"
 

@@ -55,7 +55,7 @@ export const replicaSection: Effect.Effect<Section> = Effect.gen(function* () {
     measured:
       "Real time at a leader whose log is in memory, from the request to its answer. A put has an 8-byte key and a 256-byte " +
       "value, and queries are linearizable. All requests that are sent at once arrive in one turn of the event loop. An " +
-      "image holds the whole state as text, and the node does nothing else while it makes or reads one.",
+      "image holds the whole state as text. A running node makes and reads it in slices.",
     table: costTable("operation", costs),
   }
 })

@@ -9,10 +9,10 @@ import * as NodePath from "@effect/platform-node-shared/NodePath"
 import * as NodeStdio from "@effect/platform-node-shared/NodeStdio"
 import * as NodeTerminal from "@effect/platform-node-shared/NodeTerminal"
 import { Layer } from "effect"
-import type { Environment } from "./command.ts"
+import type { Command } from "effect/cli"
 
 /** Files, paths, standard streams, the terminal and processes. They use Node's modules, which Deno has too. */
-export const platform: Layer.Layer<Environment> = Layer.provideMerge(
+export const platform: Layer.Layer<Command.Environment> = Layer.provideMerge(
   NodeChildProcessSpawner.layer,
   Layer.mergeAll(NodeFileSystem.layer, NodePath.layer, NodeStdio.layer, NodeTerminal.layer),
 )

@@ -27,7 +27,10 @@ const gaps = ["shortest (ms)", "p99 (ms)"]
 
 const pings = { rows: { "ping interval (ms)": [100] }, without: [...gaps, "longest (ms)"] }
 
-/** The contents of `docs/benchmarks.md`. */
+/** The suites of `docs/benchmarks.md`. All others are in `bench/README.md`. */
+export const headlineSuites: ReadonlyArray<string> = ["commit-latency", "etcd", "growth", "fail-over"]
+
+/** The contents of both pages. */
 export const contents: Contents = {
   "commit-latency": [
     { title: "Round trips and milliseconds" },
@@ -39,8 +42,7 @@ export const contents: Contents = {
     {
       title: "Latency by rate of conflicts",
       rows: { protocol: ["Paxos", "Multi-Paxos", "Fast Paxos", "CASPaxos"] },
-      without: ["75% (ms)"],
-      hasNotes: true,
+      without: ["25% (ms)", "75% (ms)"],
     },
   ],
   "throughput": [{ title: "Commands per second", without: ["16 clients", "64 clients", "ratio, 16", "ratio, 64"] }],

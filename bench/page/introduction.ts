@@ -1,5 +1,5 @@
 /**
- * The written part of the page of benchmarks.
+ * The written parts of the pages of benchmarks.
  *
  * @module
  */
@@ -12,15 +12,32 @@ import { commandOf } from "./PageRefused.ts"
 /** A suite, as the table of suites lists it. */
 export type Listed = Pick<Suite, "name" | "description">
 
-/** Everything before the first suite. */
-export const introduction = (machine: Machine, suites: ReadonlyArray<Listed>): string =>
-  `<!-- Written by \`deno task bench page\` from bench/recorded and bench/page. Do not edit it here. -->
+const warning = "<!-- Written by `deno task bench page` from bench/recorded and bench/page. Do not edit it here. -->"
+
+/** Everything before the first suite of the manual's page. */
+export const headlinesIntroduction = (machine: Machine): string =>
+  `${warning}
 
 # Benchmarks
 
+\`deno task bench headlines\` measures everything on this page, in about 100 minutes. [The bench](../bench/README.md) has all other suites and
+their figures. For your own protocol or your own regions, use [\`synod compare\`](ready-made-protocols.md#comparing-protocols).
+
+Figures in simulated time are the same on every machine. All others were measured on this one:
+${describe(machine)}.
+It is noisy, so compare the figures of one suite with each other.`
+
+/** Everything before the first suite of the bench's own page. */
+export const introduction = (machine: Machine, suites: ReadonlyArray<Listed>): string =>
+  `${warning}
+
+# The bench
+
+The main figures are in [Benchmarks](../docs/benchmarks.md). This page has the others, each suite from a run of its own.
+
 \`deno task bench\` measures commit latency. \`deno task bench <suite>\` runs another suite, and \`deno task bench all\` runs every one, which
-takes over an hour. \`--quick\` gives noisier figures sooner. \`--protocol raft\` measures throughput, campaigns and clusters of \`synod serve\`
-with that protocol only. For your own protocol or your own regions, use [\`synod compare\`](comparing.md).
+takes about three hours. \`--quick\` gives noisier figures sooner. \`--protocol raft\` measures throughput, campaigns and clusters of \`synod serve\`
+with that protocol only.
 
 ${
     tableText({
@@ -30,7 +47,7 @@ ${
   }
 
 Each suite prints its tables, and writes them to \`bench/results\` as JSON and as an HTML page with plots. This page shows a selection of
-tables, rows and columns; [\`bench/recorded\`](../bench/recorded) has all of them. To renew a suite here, run
+tables, rows and columns; [\`bench/recorded\`](recorded) has all of them. To renew a suite here, run
 \`${commandOf("SUITE")}\` and then \`deno task bench page bench/results/SUITE.json\`.
 
 **Did a change cost speed?** \`deno task bench against <commit>\` runs the working tree and that commit in turns, for up to three minutes. It prints
@@ -40,4 +57,5 @@ their ratios for puts, processor time, memory and start-up, and says whether eac
 ${describe(machine)}.
 
 **Noise.** Compare figures of one run with each other rather than with figures of another run. Raft and Viewstamped Replication run the same
-code under a steady leader, so the difference between their rates shows the noise.`
+code under a steady leader, so the difference between their rates shows the noise. So do the rows of one client among the transfers,
+since a lone client has no conflicts.`

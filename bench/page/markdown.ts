@@ -4,11 +4,9 @@
  * @module
  */
 import { Effect } from "effect"
-import type { Machine } from "../../src/testing/compare/report/Report.ts"
 import { notesText, paragraphs, sectionText } from "../../src/testing/compare/report/terminal.ts"
 import type { Contents } from "./contents.ts"
 import { excerptOf } from "./excerpt.ts"
-import { introduction, type Listed } from "./introduction.ts"
 import { noPlaceFor, type PageRefused } from "./PageRefused.ts"
 import type { Completed } from "./Recording.ts"
 
@@ -27,11 +25,10 @@ const suiteText = Effect.fnUntraced(function* (contents: Contents, result: Compl
 /** The introduction, and the excerpts of each suite under its heading. */
 export const markdown = (
   contents: Contents,
-  listed: ReadonlyArray<Listed>,
-  machine: Machine,
+  introduction: string,
   results: ReadonlyArray<Completed>,
 ): Effect.Effect<string, PageRefused> =>
   Effect.map(
     Effect.forEach(results, (result) => suiteText(contents, result)),
-    (suites) => `${paragraphs(introduction(machine, listed), ...suites)}\n`,
+    (suites) => `${paragraphs(introduction, ...suites)}\n`,
   )

@@ -6,8 +6,8 @@
 import { Array as Arr, Effect, FileSystem, type PlatformError, Schema } from "effect"
 import { BenchReport, BenchReportJson } from "../../src/testing/compare/report/Report.ts"
 import type { Suites } from "../harness/Suite.ts"
-import { type Contents, contents } from "./contents.ts"
-import type { Listed } from "./introduction.ts"
+import { type Contents, contents, headlineSuites } from "./contents.ts"
+import { headlinesIntroduction, introduction, type Listed } from "./introduction.ts"
 import { markdown } from "./markdown.ts"
 import { noPlaceFor, PageRefused } from "./PageRefused.ts"
 import { lastOf, type Recording, recordingsOf, runOf } from "./Recording.ts"
@@ -15,6 +15,8 @@ import { lastOf, type Recording, recordingsOf, runOf } from "./Recording.ts"
 /** A page, and the directory of its results. */
 export interface Page {
   readonly file: string
+  /** The suites that go on a page of the manual instead. */
+  readonly headlines: { readonly file: string; readonly suites: ReadonlyArray<string> }
   /** Has a file of JSON per suite. */
   readonly recorded: string
   /** The suites, in the order of the page. */
@@ -24,7 +26,8 @@ export interface Page {
 
 /** The project's page of these suites. Its paths start at the root of the clone. */
 export const pageOf = (suites: Suites): Page => ({
-  file: "docs/benchmarks.md",
+  file: "bench/README.md",
+  headlines: { file: "docs/benchmarks.md", suites: headlineSuites },
   recorded: "bench/recorded",
   suites,
   contents,
@@ -51,7 +54,7 @@ const recordedFile = (page: Page, suite: string): string => `${page.recorded}/${
 
 /** The text of a page and its recordings, once the results in these files have replaced those of the same suites. */
 export const compose: (page: Page, given: ReadonlyArray<string>) => Effect.Effect<
-  { readonly text: string; readonly recordings: ReadonlyArray<Recording> },
+  { readonly text: string; readonly headlines: string; readonly recordings: ReadonlyArray<Recording> },
   PageRefused | PlatformError.PlatformError,
   FileSystem.FileSystem
 > = Effect.fnUntraced(function* (page, given) {
@@ -70,8 +73,12 @@ export const compose: (page: Page, given: ReadonlyArray<string>) => Effect.Effec
   const recordings = [...kept, ...fresh]
   const shown = names.filter((name) => page.contents[name]?.length !== 0)
   const { all, machine } = yield* lastOf(shown, recordings)
+  const results = all.map(({ result }) => result)
+  const headlines = results.filter(({ name }) => page.headlines.suites.includes(name))
+  const rest = results.filter((result) => !headlines.includes(result))
   return {
-    text: yield* markdown(page.contents, page.suites, machine, all.map(({ result }) => result)),
+    text: yield* markdown(page.contents, introduction(machine, page.suites), rest),
+    headlines: yield* markdown(page.contents, headlinesIntroduction(machine), headlines),
     recordings: all,
   }
 })
@@ -83,7 +90,7 @@ export const writePage: (
 ) => Effect.Effect<void, PageRefused | PlatformError.PlatformError, FileSystem.FileSystem> = Effect.fnUntraced(
   function* (page, given) {
     const files = yield* FileSystem.FileSystem
-    const { recordings, text } = yield* compose(page, given)
+    const { headlines, recordings, text } = yield* compose(page, given)
     yield* files.makeDirectory(page.recorded, { recursive: true })
     for (const recording of recordings) {
       const encoded = yield* Effect.orDie(Schema.encodeEffect(BenchReport)(runOf(recording)))
@@ -91,5 +98,6 @@ export const writePage: (
       yield* files.writeFileString(recordedFile(page, recording.result.name), `${JSON.stringify(encoded, null, 2)}\n`)
     }
     yield* files.writeFileString(page.file, text)
+    yield* files.writeFileString(page.headlines.file, headlines)
   },
 )

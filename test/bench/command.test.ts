@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Console, Effect, FileSystem, Path, Schema } from "effect"
-import { runCommand } from "../../bench/harness/command.ts"
+import { runCommand } from "../../bench/command.ts"
 import { Effort } from "../../bench/harness/Effort.ts"
 import { platform } from "../../bench/harness/platform.ts"
 import { Progress } from "../../bench/harness/Progress.ts"

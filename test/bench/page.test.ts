@@ -23,11 +23,12 @@ const both = runOf(resultOf("a"), resultOf("b"))
 
 /** A page of the suites `a` and `b` in a new folder. */
 const newPage = Effect.fnUntraced(
-  function* (ofA: ReadonlyArray<Excerpt> = [{ title }]) {
+  function* (ofA: ReadonlyArray<Excerpt> = [{ title }], headlines: ReadonlyArray<string> = []) {
     const files = yield* FileSystem.FileSystem
     const folder = yield* files.makeTempDirectoryScoped()
     const page: Page = {
       file: `${folder}/page.md`,
+      headlines: { file: `${folder}/headlines.md`, suites: headlines },
       recorded: `${folder}/recorded`,
       suites: [{ name: "a", description: "About a" }, { name: "b", description: "About b" }],
       contents: { a: ofA, b: [{ title }] },
@@ -54,6 +55,14 @@ const partOfA = (text: string): string => text.slice(text.indexOf("## Suite a"),
 
 describe("the page of benchmarks", () => {
   it.layer(platform)((it) => {
+    it.effect("leaves the figures of a headline suite to the manual's page", () =>
+      Effect.gen(function* () {
+        const { page, record } = yield* newPage([{ title }], ["b"])
+        expect((yield* record(both)).match(/^## .*/gm)).toEqual(["## Suite a"])
+        const headlines = yield* (yield* FileSystem.FileSystem).readFileString(page.headlines.file)
+        expect(headlines.match(/^## .*/gm)).toEqual(["## Suite b"])
+      }))
+
     it.effect("has the machine, and for each suite its row, its command, its chosen tables and its notes", () =>
       Effect.gen(function* () {
         const text = yield* (yield* newPage()).record(runOf(resultOf("b")), runOf(resultOf("a")))

@@ -10,9 +10,10 @@ it("the page of benchmarks has a place for every suite, and for nothing else", (
   expect(Object.keys(page.contents)).toEqual(suites.map(({ name }) => name))
 })
 
-it.effect("docs/benchmarks.md is what the recorded results give", () =>
+it.effect("both pages are what the recorded results give", () =>
   Effect.gen(function* () {
-    const { text } = yield* compose(page, [])
-    const written = yield* (yield* FileSystem.FileSystem).readFileString(page.file)
-    expect(written, "change bench/page instead of the page, and run `deno task bench page`").toBe(text)
+    const { headlines, text } = yield* compose(page, [])
+    const files = yield* FileSystem.FileSystem
+    const written = yield* Effect.forEach([page.file, page.headlines.file], (file) => files.readFileString(file))
+    expect(written, "change bench/page instead of the page, and run `deno task bench page`").toEqual([text, headlines])
   }).pipe(Effect.provide(platform)))

@@ -1,6 +1,6 @@
 import { addresses } from "./addresses.ts"
 import { arrows } from "./arrows.ts"
-import { circles } from "./circles.ts"
+import { benchCircles, circles } from "./circles.ts"
 import { entries } from "./entries.ts"
 import { groups } from "./groups.ts"
 import { assertion, noEvasion } from "./honesty.ts"
@@ -103,6 +103,14 @@ const ballot = { path: "src/model/Ballot.ts", text: `\nimport type { Slot } from
 const quorum = { path: "src/model/Quorum.ts", text: `export * from "./Ballot.ts"` }
 
 const circleCases: ReadonlyArray<Case> = [
+  about(benchCircles, "bench/a/x.ts")(`import "./y.ts"\nimport "../b/x.ts"`),
+  {
+    ...about(benchCircles, "bench/a/x.ts")(
+      `import "../b/x.ts"`,
+      "1: is in a circle of imports: bench/a → bench/b → bench/a",
+    ),
+    others: [{ path: "bench/b/y.ts", text: `import "../a/y.ts"` }],
+  },
   slot(`import { Schema } from "effect"`),
   { ...slot(`// import "./Ballot.ts"`), others: [ballot, quorum] },
   slot(`import "./Slot.ts"`, "1: is in a circle of imports: src/model/Slot.ts → src/model/Slot.ts"),

@@ -1,5 +1,5 @@
 import { posix } from "node:path"
-import { type File, isSource, type Rule } from "./rule.ts"
+import { type Fault, type File, isSource, type Rule } from "./rule.ts"
 import { importedBy, lineOf, nodesOf, parse } from "./syntax.ts"
 
 /** The files that a file imports, each with the line of the import. */
@@ -25,22 +25,40 @@ const circleFrom = (start: string, graph: ReadonlyMap<string, Imports>): Readonl
   }
 }
 
+const circlesIn = (graph: ReadonlyMap<string, Imports>): ReadonlyArray<Fault> => {
+  const reported = new Set<string>()
+  return Array.from(graph).flatMap(([path, imports]) => {
+    const circle = reported.has(path) ? undefined : circleFrom(path, graph)
+    if (circle === undefined) return []
+    for (const member of circle) reported.add(member)
+    return [{
+      path,
+      line: imports.get(circle[1] ?? path) ?? 1,
+      fault: `is in a circle of imports: ${circle.join(" → ")}`,
+      cure: "move what the files share into a file below them",
+    }]
+  })
+}
+
 /** Refuses files that import each other, directly or through others. Imports of types count too. */
 export const circles: Rule = {
   name: "no imports of src form a circle",
+  check: (tree) =>
+    circlesIn(new Map(tree.filter(({ path }) => isSource(path)).map((file) => [file.path, importsOf(file)]))),
+}
+
+const partOfBench = (path: string): string => path.split("/", 2).join("/")
+
+/** The bench has no table of arrows, so this keeps its folders in layers. */
+export const benchCircles: Rule = {
+  name: "no folders of bench import each other",
   check: (tree) => {
-    const graph = new Map(tree.filter(({ path }) => isSource(path)).map((file) => [file.path, importsOf(file)]))
-    const reported = new Set<string>()
-    return Array.from(graph).flatMap(([path, imports]) => {
-      const circle = reported.has(path) ? undefined : circleFrom(path, graph)
-      if (circle === undefined) return []
-      for (const member of circle) reported.add(member)
-      return [{
-        path,
-        line: imports.get(circle[1] ?? path) ?? 1,
-        fault: `is in a circle of imports: ${circle.join(" → ")}`,
-        cure: "move what the files share into a file below them",
-      }]
-    })
+    const files = tree.filter(({ path }) => /^bench\/.+\.ts$/.test(path))
+    const graph = new Map<string, Imports>()
+    for (const [part, own] of Map.groupBy(files, ({ path }) => partOfBench(path))) {
+      const targets = own.flatMap((file) => Array.from(importsOf(file).keys(), partOfBench))
+      graph.set(part, new Map(targets.filter((target) => target !== part).map((target) => [target, 1])))
+    }
+    return circlesIn(graph)
   },
 }

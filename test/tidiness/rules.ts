@@ -1,6 +1,6 @@
 import { addresses } from "./addresses.ts"
 import { arrows } from "./arrows.ts"
-import { circles } from "./circles.ts"
+import { benchCircles, circles } from "./circles.ts"
 import { entries } from "./entries.ts"
 import { groups } from "./groups.ts"
 import { assertion, noEvasion } from "./honesty.ts"
@@ -15,6 +15,7 @@ import { variants } from "./variants.ts"
 export const rules: ReadonlyArray<Rule> = [
   arrows,
   circles,
+  benchCircles,
   purity,
   strictness,
   size,

@@ -5,14 +5,12 @@
  */
 import { Console, Effect, Option, Schema, Struct } from "effect"
 import { Argument, CliError, Command, Flag } from "effect/cli"
-import { against } from "../against/suite.ts"
-import { allLogs, ChosenLogs, logs } from "../protocols.ts"
-import { pageOf, writePage } from "../page/page.ts"
-import { bench } from "./bench.ts"
-import type { Suite, Suites } from "./Suite.ts"
-
-/** The services that the command line needs from the platform. */
-export type Environment = Command.Environment
+import { against } from "./against/suite.ts"
+import { allLogs, ChosenLogs, logs } from "./protocols.ts"
+import { headlineSuites } from "./page/contents.ts"
+import { pageOf, writePage } from "./page/page.ts"
+import { bench } from "./harness/bench.ts"
+import type { Suite, Suites } from "./harness/Suite.ts"
 
 /** A command was given arguments or flags that it does not take. */
 export class Superfluous extends Schema.TaggedError<Superfluous>()("Superfluous", {
@@ -32,6 +30,12 @@ const asUserError = Effect.mapError((cause: Error) => new CliError.UserError({ c
 
 /** Runs every suite. */
 const everything = "all"
+
+/** Runs the suites of the manual's page. */
+const headlines = "headlines"
+
+const isChosen = (name: string, chosen: string): boolean =>
+  chosen === everything || (chosen === headlines ? headlineSuites.includes(name) : chosen === name)
 
 const listOf = (suites: ReadonlyArray<Suite>): string => {
   const width = Math.max(...suites.map(({ name }) => name.length))
@@ -86,8 +90,8 @@ const measure = <E extends Error, R>(
 
 const command = (suites: Suites) => {
   const root = Command.make("bench", {
-    suite: Argument.Literals("suite", [everything, ...suites.map(({ name }) => name)]).pipe(
-      Argument.withDescription(`The suite to run, or \`${everything}\`. Default: ${suites[0].name}`),
+    suite: Argument.Literals("suite", [everything, headlines, ...suites.map(({ name }) => name)]).pipe(
+      Argument.withDescription(`The suite to run, \`${headlines}\` or \`${everything}\`. Default: ${suites[0].name}`),
       Argument.optional,
     ),
     // It is parsed here too, so that its refusal can name the cure.
@@ -98,7 +102,7 @@ const command = (suites: Suites) => {
       const chosen = Option.getOrElse(suite, () => suites[0].name)
       const cure = "name one suite at a time, or compare with a commit by `deno task bench against COMMIT`"
       yield* refuse(chosen, Option.toArray(commit), cure)
-      yield* measure(given, Effect.succeed(suites.filter(({ name }) => chosen === everything || chosen === name)))
+      yield* measure(given, Effect.succeed(suites.filter(({ name }) => isChosen(name, chosen))))
       if (Option.isNone(suite)) yield* Console.log(`\nThere are more suites:\n\n${listOf(suites.slice(1))}\n\n${usage}`)
     }, asUserError)),
     Command.withDescription(`Measures Synod and prints tables.\n\nSuites:\n\n${listOf(suites)}`),
@@ -133,10 +137,12 @@ const command = (suites: Suites) => {
       yield* refuse("page", flagged, "it measures nothing, so name only files of results")
       const written = pageOf(suites)
       yield* writePage(written, files)
-      yield* Console.log(`Written to ${written.file} and ${written.recorded}`)
+      yield* Console.log(`Written to ${written.headlines.file}, ${written.file} and ${written.recorded}`)
     }, asUserError),
   ).pipe(
-    Command.withDescription("Records results, and writes docs/benchmarks.md from all that are recorded"),
+    Command.withDescription(
+      "Records results, and writes docs/benchmarks.md and bench/README.md from all that are recorded",
+    ),
   )
   return Command.withSubcommands(root, [compare, page])
 }
