@@ -69,10 +69,13 @@ const tells: Readonly<Record<string, RegExp>> = {
 /** Shared by the problems; prints nothing by itself. */
 const shared = "problems/tell.ts"
 
+/** The examples that are quoted elsewhere than on the page of the same name. */
+const quotedIn: Record<string, string> = { "primary-backup.ts": "docs/ready-made-protocols.md#primary-and-backup" }
+
 /** The lines that a page of docs quotes from what the example prints. */
 const quotedFrom = (example: string): ReadonlyArray<string> => {
-  const page = `docs/${basename(example, ".ts")}.md`
-  return existsSync(page)
+  const page = quotedIn[example] ?? `docs/${basename(example, ".ts")}.md`
+  return example in quotedIn || existsSync(page)
     ? blocksOf(page, "").flatMap((block) => block.split("\n").filter((line) => line !== "  …"))
     : []
 }

@@ -1,4 +1,4 @@
-/** The manifest of docs/kubernetes.md. Its pods are started on this machine as Kubernetes would start them. */
+/** The manifest docs/kubernetes.yaml. Its pods are started on this machine as Kubernetes would start them. */
 import { spawn } from "node:child_process"
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import process from "node:process"
@@ -53,12 +53,11 @@ const StatefulSet = Schema.Struct({
   }),
 })
 
-const page = readFileSync(new URL("../../docs/kubernetes.md", import.meta.url), "utf8")
-const [, indent = "", manifest = ""] = /^( *)```yaml\n(.*?)```/ms.exec(page) ?? []
+const manifest = readFileSync(new URL("../../docs/kubernetes.yaml", import.meta.url), "utf8")
 
 /** The objects of the manifest, with some texts replaced. */
 const objectsWith = (changes: ReadonlyArray<readonly [from: string | RegExp, to: string]>) =>
-  changes.reduce((text, [from, to]) => text.replaceAll(from, to), manifest.replace(new RegExp(`^${indent}`, "gm"), ""))
+  changes.reduce((text, [from, to]) => text.replaceAll(from, to), manifest)
     .split(/^---$/m).map((text) => Result.getOrThrow(Yaml.parse(text)))
 
 const find = <A>(schema: Schema.Codec<A, unknown>, objects: ReadonlyArray<unknown>): A =>

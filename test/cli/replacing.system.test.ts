@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest"
 import { command } from "./inProcess.ts"
 import { freePorts, run, type Running, temporaryDirectory } from "./program.ts"
 
-const page = readFileSync(new URL("../../docs/replacing-a-node.md", import.meta.url), "utf8")
+const page = readFileSync(new URL("../../docs/members.md", import.meta.url), "utf8")
 
 /** The arguments of a command on the page, with the given values for its flags. */
 const documented = (pattern: RegExp, values: { readonly [flag: string]: string }): ReadonlyArray<string> => {
@@ -99,7 +99,7 @@ it("A node that lost its disk stops if it is started as a second cluster of the 
   }
 })
 
-describe("docs/replacing-a-node.md", () => {
+describe("docs/members.md", () => {
   it("replaces a lost machine by one at another address", async () => {
     const { addressOf, directoryOf, configure, membersOf } = machines("abcd")
     const nodes = new Map(Array.from("abc", (name) => [name, serve(configure(name, membersOf("abc")), "new")]))

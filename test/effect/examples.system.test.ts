@@ -65,7 +65,7 @@ it("an order survives kill -9 at every step, and never goes back a step, and the
   expect(new Set(seen)).toEqual(new Set([0, 1, 3, 4]))
 
   const synod = running(synodItself).join(" ")
-  const said = commandsOf("docs/mending.md").map((line) => sh(line.replace("synod", synod), { SYNOD_NODES: nodes }))
+  const said = commandsOf("docs/workflows.md").map((line) => sh(line.replace("synod", synod), { SYNOD_NODES: nodes }))
   expect(await Promise.all([...said, run([], { SYNOD_NODES: nodes }, example("mend")).ended])).toEqual([
     expect.stringMatching(/^\| Order +(\| 0 +){5}\| 1 /m),
     "there are no such executions",

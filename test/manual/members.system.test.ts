@@ -46,7 +46,8 @@ it("the commands of the page replace every machine and the protocol under a clie
         stdio: ["ignore", "pipe", "pipe"],
       }),
     )
-  const lines = [...commandsOf("docs/members.md")]
+  // operating.system.test.ts replaces a disk.
+  const lines = commandsOf("docs/members.md").filter((line) => !line.endsWith("--disk replaced"))
   const next = () => lines.shift() ?? expect.unreachable("the page has fewer commands")
 
   const found = (name: string) => start(name, "synod serve --config /etc/synod.toml --disk new")

@@ -60,7 +60,7 @@ it("the commands of the pages found a cluster, back it up, replace a disk, and r
 
   const install = line("operating", "deno install")
   await run("a", install)
-  const larger = line("capacity", "--v8-flags")
+  const larger = line("limits", "--v8-flags")
   expect(larger.replace(/ --v8-flags=\S+/, "")).toBe(install)
   await run("a", larger.replace("--global", "--global --force"))
   const configure = (change: (settings: string) => string) => {
@@ -88,7 +88,7 @@ it("the commands of the pages found a cluster, back it up, replace a disk, and r
 
   await stop("c")
   rmSync(`${root}/c/var/lib/synod`, { recursive: true })
-  await start("c", line("replacing-a-node", "--disk replaced"))
+  await start("c", line("members", "--disk replaced"))
   await nodes.get("c")?.printed(/votes again/)
 
   await Promise.all(names.map(stop))

@@ -2,13 +2,32 @@
 import { readFileSync } from "node:fs"
 import { dirname } from "node:path/posix"
 
-/** The blocks of a page in a language, in their order, without the indentation of a list. */
+/** The headings of a text, each with its fragment as GitHub makes it. A "#" in a block of code begins a comment. */
+export const headingsOf = (text: string): ReadonlyArray<{ fragment: string; level: number; index: number }> =>
+  Array.from(text.matchAll(/^( *)```.*?^\1```$|^(#+) ([^\n]+)/gms)).flatMap(({ 2: marks, 3: title = "", index }) => {
+    const fragment = title.toLowerCase().replace(/[^\p{L}\p{N}\s_-]/gu, "").replace(/\s/g, "-")
+    return marks === undefined ? [] : [{ fragment, level: marks.length, index }]
+  })
+
+/** The text of a page. With a fragment, as in `docs/security.md#tls`, only that section and its subsections. */
+const textOf = (page: string): string => {
+  const [path = "", fragment] = page.split("#")
+  const text = readFileSync(path, "utf8")
+  if (fragment === undefined) return text
+  const headings = headingsOf(text)
+  const start = headings.find((heading) => heading.fragment === fragment)
+  if (start === undefined) throw new Error(`${path} has no heading #${fragment}`)
+  const end = headings.find(({ index, level }) => index > start.index && level <= start.level)
+  return text.slice(start.index, end?.index)
+}
+
+/** The blocks of a page or a section in a language, in their order, without the indentation of a list. */
 export const blocksOf = (page: string, language: string): ReadonlyArray<string> =>
-  Array.from(readFileSync(page, "utf8").matchAll(/^( *)```(\w*)\n(.*?)^\1```$/gms)).flatMap((
+  Array.from(textOf(page).matchAll(/^( *)```(\w*)\n(.*?)^\1```$/gms)).flatMap((
     [, indentation = "", name, code = ""],
   ) => name === language ? [code.replaceAll(new RegExp(`^${indentation}`, "gm"), "")] : [])
 
-/** The command lines of a page, in their order, without comments. */
+/** The command lines of a page or a section, in their order, without comments. */
 export const commandsOf = (page: string): ReadonlyArray<string> =>
   blocksOf(page, "sh").flatMap((block) => block.replaceAll("\\\n", " ").split("\n"))
     .map((line) => line.replace(/(^|\s+)#.*$/, "").trim())

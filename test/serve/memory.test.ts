@@ -10,7 +10,7 @@ const youngMebibytes = 96
 
 describe("The memory for data", () => {
   it("matches the manual for each heap", async () => {
-    const page = await Deno.readTextFile("docs/capacity.md")
+    const page = await Deno.readTextFile("docs/limits.md")
     const rows = [...page.matchAll(/^\| (\d+)[^|]*\| (\d+) MiB/gm)].map((
       [, heap, room],
     ) => [Number(heap), Number(room)])

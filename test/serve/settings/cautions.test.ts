@@ -1,11 +1,12 @@
 /** The warnings of a node at each start. */
-import { readFileSync, writeFileSync } from "node:fs"
+import { writeFileSync } from "node:fs"
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { expect, it } from "@effect/vitest"
 import { Effect, FileSystem, Option } from "effect"
 import { load, selfOf } from "../../../src/serve/settings/load.ts"
 import { cautionsOf } from "../../../src/serve/settings/settings.ts"
 import { run, temporaryDirectory } from "../../cli/program.ts"
+import { blocksOf } from "../../manual/page.ts"
 
 const flags = { node: "a", members: "a=127.0.0.1:0:7200", secret: "x".repeat(32), directory: "/data" }
 
@@ -58,15 +59,11 @@ it.effect.each<readonly [{ readonly [name: string]: string }, string]>([
 
 it.effect("the example in the manual causes no warning, even with the settings for TLS", () =>
   Effect.gen(function* () {
-    const block = (page: string, kind: string) => {
-      const text = readFileSync(new URL(`../../../docs/${page}.md`, import.meta.url), "utf8")
-      const [, indent = "", body = ""] = new RegExp(`^( *)\`\`\`${kind}\\n(.*?)\`\`\``, "ms").exec(text) ?? []
-      return body.replace(new RegExp(`^${indent}`, "gm"), "")
-    }
+    const block = (page: string, kind: string) => blocksOf(`docs/${page}`, kind)[0] ?? expect.unreachable(page)
     const file = yield* (yield* FileSystem.FileSystem).makeTempFileScoped()
-    writeFileSync(file, `${block("operating", "toml")}\n${block("tls", "toml")}`)
+    writeFileSync(file, `${block("operating.md", "toml")}\n${block("security.md#tls", "toml")}`)
     const secrets = Array.from(
-      block("operating", "dotenv").matchAll(/^(SYNOD_\w+)=/gm),
+      block("operating.md", "dotenv").matchAll(/^(SYNOD_\w+)=/gm),
       ([, name = ""]) => [name, "x".repeat(44)],
     )
     const settings = yield* load({ flags: {}, environment: Object.fromEntries(secrets), file })
