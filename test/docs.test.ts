@@ -2,7 +2,7 @@
 import { expect, it } from "@effect/vitest"
 import { existsSync, globSync, readFileSync } from "node:fs"
 import { basename, join } from "node:path/posix"
-import { blocksOf, commandsOf } from "./manual/page.ts"
+import { blocksOf, commandsOf, headingsOf } from "./manual/page.ts"
 import { runners } from "./manual/runners.ts"
 
 const read = (path: string): string => readFileSync(path, "utf8")
@@ -10,15 +10,12 @@ const read = (path: string): string => readFileSync(path, "utf8")
 /** Every match in a file. */
 const found = (path: string, pattern: RegExp) => Array.from(read(path).matchAll(pattern), ([text]) => ({ path, text }))
 
-/** Text without its blocks of code, in which a "#" begins a comment. */
+/** Text without its blocks of code. */
 const prose = (page: string): string => page.replace(/^( *)```.*?^\1```$/gms, "")
 
-/** The fragments of a page's headings, as GitHub makes them. */
-const fragmentsOf = (path: string): ReadonlyArray<string> =>
-  Array.from(
-    prose(read(path)).matchAll(/^#+ (.+)$/gm),
-    ([, heading = ""]) => heading.toLowerCase().replace(/[^\p{L}\p{N}\s_-]/gu, "").replace(/\s/g, "-"),
-  )
+/** Whether the file exists, and has a heading with that fragment. */
+const exists = (path: string, fragment?: string): boolean =>
+  existsSync(path) && (fragment === undefined || headingsOf(read(path)).some((it) => it.fragment === fragment))
 
 const pages = globSync(["*.md", "{docs,src,bench,examples,test}/**/*.md"])
 
@@ -33,17 +30,30 @@ const links = pages.flatMap((page) =>
 
 it("every link leads to a file, and to a heading in it", () => {
   expect(links.length).toBeGreaterThan(100)
-  const dead = links.filter(({ fragment, target }) =>
-    !existsSync(target) || (fragment !== undefined && !fragmentsOf(target).includes(fragment))
-  )
+  const dead = links.filter(({ fragment, target }) => !exists(target, fragment))
   expect(dead.map(({ link }) => link)).toEqual([])
+})
+
+it("every page and heading that a message or a comment names exists", () => {
+  const named = globSync(["deno.json", "{src,examples,bench}/**/*.ts"])
+    .flatMap((path) => found(path, /\bdocs\/[\w-]+\.md(#[\w-]+)?/g))
+  expect(named.length).toBeGreaterThan(20)
+  const dead = named.filter(({ text }) => {
+    const [page = "", fragment] = text.split("#")
+    return !exists(page, fragment)
+  })
+  expect(dead).toEqual([])
 })
 
 const manual = globSync(["*.md", "docs/*.md"])
 
-it("the README leads to every page of docs", () => {
-  const targets = links.filter(({ link }) => link.startsWith("README.md: ")).map(({ target }) => target)
-  expect(manual.filter((page) => page !== "README.md" && !targets.includes(page))).toEqual([])
+it.each([["README.md", "{*,docs/README}.md"], ["docs/README.md", "docs/*.md"]])("%s leads to all of %s", (from, to) => {
+  const targets = links.filter(({ link }) => link.startsWith(`${from}: `)).map(({ target }) => target)
+  expect(globSync(to).filter((page) => page !== from && !targets.includes(page))).toEqual([])
+})
+
+it("the README has at most 8,000 bytes", () => {
+  expect(readFileSync("README.md").length).toBeLessThanOrEqual(8000)
 })
 
 it("the README's figures are those of the page of benchmarks", () => {
@@ -114,5 +124,5 @@ it("README and docs name tasks that exist, and the Deno that runs them", () => {
 it("an image for Kubernetes gets synod by the command that installs it on a machine", () => {
   const [install = ""] = commandsOf("docs/operating.md")
   expect(install).toMatch(/^deno install /)
-  expect(blocksOf("docs/kubernetes.md", "dockerfile").join("\n")).toContain(`RUN ${install}\n`)
+  expect(blocksOf("docs/operating.md", "dockerfile").join("\n")).toContain(`RUN ${install}\n`)
 })
