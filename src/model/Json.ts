@@ -1,5 +1,5 @@
 /**
- * Checks whether a value is JSON, and whether JSON is an array.
+ * Checks and copies JSON values, faster than the general tools do.
  *
  * @module
  */
@@ -51,9 +51,6 @@ export const copyOf = (json: unknown): unknown => {
   for (const key in copy) if (typeof copy[key] === "object") copy[key] = copyOf(copy[key])
   return copy
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// JSON that was checked before.
 
 /**
  * A value that is known to be JSON, because it was checked where it was made or parsed from JSON text. Two costs go

@@ -21,8 +21,8 @@ import {
   SchemaParser,
   SchemaTransformation,
 } from "effect"
-import * as Tree from "./log/tree.ts"
-import { forEachChanged, isLogValue, LogValue } from "./log/value.ts"
+import * as Tree from "./logTree.ts"
+import { LogValue } from "./logTree.ts"
 
 /**
  * Entries at consecutive indices [firstIndex, endIndex), which are safe integers from 0.
@@ -73,7 +73,7 @@ export const fromIterable = <A>(entries: Iterable<A>, startAt: number = 0): Log<
   appendAll(empty<A>(startAt), entries)
 
 /** Whether `u` is a log. */
-export const isLog: (u: unknown) => u is Log<unknown> = isLogValue
+export const isLog: (u: unknown) => u is Log<unknown> = Tree.isLogValue
 
 /** The index of the first entry. In an empty log, the index of the next append. */
 export const firstIndex = (log: Log<unknown>): number => log.firstIndex
@@ -184,7 +184,7 @@ export const diff = <A>(before: Log<A>, after: Log<A>): LogChange<A> | undefined
   const from = Math.max(firstIndex, before.firstIndex)
   const to = Math.min(endIndex, before.endIndex)
   Tree.forEach(after, firstIndex, from, write)
-  forEachChanged(before, after, from, to, write)
+  Tree.forEachChanged(before, after, from, to, write)
   Tree.forEach(after, to, endIndex, write)
   const sameRange = firstIndex === before.firstIndex && endIndex === before.endIndex
   return sameRange && writes.length === 0 ? undefined : { firstIndex, endIndex, writes }

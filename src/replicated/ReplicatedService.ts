@@ -7,8 +7,8 @@ import { type Layer, Schema } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
 import type { ReplicatedClient } from "./client/ReplicatedClient.ts"
 import * as TypedClient from "./client/TypedClient.ts"
-import { programOf } from "./machine/EntryContext.ts"
 import * as Local from "./machine/Local.ts"
+import { programOf } from "./machine/programOf.ts"
 import type {
   Any,
   Body,
@@ -22,7 +22,7 @@ import type {
   WhenFull,
 } from "./machine/Service.ts"
 
-export { ReadOnly } from "./machine/ReadOnly.ts"
+export { ReadOnly } from "./machine/annotations.ts"
 export type { Local } from "./machine/Local.ts"
 export type * from "./machine/Service.ts"
 export { unavailable } from "./machine/Service.ts"

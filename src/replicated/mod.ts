@@ -4,7 +4,7 @@
  * @module
  */
 export * as ReplicatedService from "./ReplicatedService.ts"
-export { ReadOnly } from "./machine/ReadOnly.ts"
+export { ReadOnly } from "./machine/annotations.ts"
 export { TimeLimit } from "./machine/annotations.ts"
 export * as Migration from "./machine/deploy/Migration.ts"
 export type { Connection, ReplicaService } from "./wire/Connection.ts"
@@ -15,7 +15,7 @@ export type { Failure } from "./replica/Applier.ts"
 export { Diverged } from "./replica/divergence.ts"
 export { InvalidImage } from "./machine/snapshot/Image.ts"
 export type { Limits } from "./machine/Limits.ts"
-export { StrangeEntry, UnsupportedEntry } from "./machine/StateMachine.ts"
+export { StrangeEntry, UnsupportedEntry } from "./machine/UnsupportedEntry.ts"
 export * as messages from "./wire/messages.ts"
 export {
   type CallError,

@@ -1,5 +1,5 @@
 /**
- * The disk of a node: named durable cells and logs.
+ * The disk of a node: named durable cells and logs. Here are its contract, and a disk in memory.
  *
  * @module
  */
@@ -7,9 +7,6 @@ import { Context, type Duration, Effect, Layer, Schema } from "effect"
 import * as Log from "../model/Log.ts"
 import type { RowStores } from "../model/RowStore.ts"
 import type { LongText } from "../model/Text.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The disk of a node: named durable cells and logs.
 
 /** A change to what is stored. Values are in their Schemas' JSON encoding. */
 export type Write =
@@ -68,6 +65,16 @@ export interface StorageService {
   readonly texts?: TextStorage
   /** Without it, all tables stay in memory. */
   readonly rows?: RowStores | undefined
+}
+
+/** The disk of this node. */
+export class Storage extends Context.Service<Storage, StorageService>()("@synod/synod/storage/Storage") {
+  /**
+   * A disk in memory, empty by default. When the layer's scope closes, the node counts as crashed, and its unsynced
+   * writes are lost. To restart a node with its synced data, pass the same disk from `makeDisk` again.
+   */
+  static readonly layerMemory = (disk: MemoryDisk = makeDisk()): Layer.Layer<Storage> =>
+    Layer.effect(Storage, Effect.acquireRelease(Effect.succeed(disk.storage), () => disk.crash))
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -185,17 +192,4 @@ export const makeDisk = (options?: { readonly syncTime?: Duration.Input }): Memo
   const wait = options?.syncTime === undefined ? Effect.void : Effect.sleep(options.syncTime)
   const { crash, storage } = diskThat({ wait, settle: (writes) => ({ durable: writes, told: Effect.void }) })
   return { storage, crash: Effect.sync(crash) }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The disk of a node: named durable cells and logs.
-
-/** The disk of this node. */
-export class Storage extends Context.Service<Storage, StorageService>()("@synod/synod/storage/Storage") {
-  /**
-   * A disk in memory, empty by default. When the layer's scope closes, the node counts as crashed, and its unsynced
-   * writes are lost. To restart a node with its synced data, pass the same disk from `makeDisk` again.
-   */
-  static readonly layerMemory = (disk: MemoryDisk = makeDisk()): Layer.Layer<Storage> =>
-    Layer.effect(Storage, Effect.acquireRelease(Effect.succeed(disk.storage), () => disk.crash))
 }

@@ -3,5 +3,13 @@
  *
  * @module
  */
-export { makeDisk, type MemoryDisk } from "./Storage.ts"
-export { type Contents, Storage, StorageError, type StorageService, type TextStorage, type Write } from "./Storage.ts"
+export {
+  type Contents,
+  makeDisk,
+  type MemoryDisk,
+  Storage,
+  StorageError,
+  type StorageService,
+  type TextStorage,
+  type Write,
+} from "./Storage.ts"

@@ -26,9 +26,6 @@ import {
   type Properties,
 } from "./freeze.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Quickly finds which member of a union a value may match.
-
 /** Returns false only if the value cannot match the Schema. */
 type Fits = (value: unknown) => boolean
 
@@ -71,9 +68,6 @@ export const fitsOf = (ast: SchemaAST.AST): Fits => {
       return () => true
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Checks and freezes the new rows of a table, and finds the tables in a state.
 
 const kept = new WeakSet<TableValue>()
 
@@ -125,7 +119,7 @@ export const partAt = (state: unknown, path: ReadonlyArray<string>): unknown => 
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Checks and freezes states that are stored.
+// The check of each kind of Schema.
 
 const schemaOf = (ast: SchemaAST.AST): Schema.Codec<unknown, unknown> => Schema.make(ast)
 

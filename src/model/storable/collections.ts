@@ -69,7 +69,7 @@ const mapOf = (set: HashSet.HashSet<unknown>): HashMap.HashMap<unknown, unknown>
   "keyMap" in set && HashMap.isHashMap(set.keyMap) ? set.keyMap : undefined
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Recognizes Effect's own Schemas by name.
+// The same for every type of collection.
 
 /** The name that Effect gives to one of its own Schemas, such as "effect/schema/HashMap". */
 export const nameOf = ({ annotations }: SchemaAST.AST): unknown => {
@@ -80,9 +80,6 @@ export const nameOf = ({ annotations }: SchemaAST.AST): unknown => {
 /** Whether a Schema accepts any JSON. */
 export const isAnyJson = (ast: SchemaAST.AST): boolean =>
   ["effect/schema/Json", "effect/schema/MutableJson"].includes(String(nameOf(ast)))
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Finds the parts of a collection that differ from those of its previous version.
 
 /** A value in a collection, or the key of one. */
 export interface Part {

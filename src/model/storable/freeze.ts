@@ -1,5 +1,5 @@
 /**
- * Freezes values without looking at their Schema.
+ * Freezes values, with or without a check of their new parts. A later attempt to mutate one throws at that very place.
  *
  * @module
  */
@@ -41,7 +41,7 @@ export const isChangeInPlace = (error: unknown): error is TypeError =>
   error instanceof Frozen || (error instanceof TypeError && refusal.test(error.message))
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The error for a value that its Schema cannot store without loss.
+// Checks and freezes the new parts of an object, an array or a collection.
 
 const isName = (key: unknown): key is string => typeof key === "string" && /^[\p{L}_$][\p{L}\p{N}_$]*$/u.test(key)
 
@@ -66,10 +66,6 @@ export class NotStorable extends Error {
     return new NotStorable(this.problem, [key, ...this.path])
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Checks and freezes the new parts of an object, an array or a collection. A later attempt to mutate them throws an
-// exception at that very place.
 
 /**
  * Checks and freezes a value that replaces `before`. Parts that both share were checked before. Returns the value, or

@@ -7,10 +7,7 @@ import { all, compare, isSame, type Key, type Side, type Span } from "./Key.ts"
 import * as Tree from "./tree.ts"
 import type { Visit } from "./tree.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// A secondary index: the keys of a table's rows, in another order.
-
-/** It names its row by the key, so an index stays as it is when other fields of the row change. */
+/** An entry of an index. It names its row by the key, so it stays as it is when other fields of the row change. */
 export interface Entry {
   readonly indexKey: Key
   readonly key: Key
@@ -30,7 +27,7 @@ export function* duplicatesIn(entries: Iterable<Entry>): Generator<readonly [Ent
   }
 }
 
-/** An immutable index. */
+/** An immutable secondary index: the keys of a table's rows, in another order. */
 class Index {
   static readonly empty: Index = Index.of([])
   private readonly tree: Tree.Tree<Entry, undefined>
@@ -72,9 +69,6 @@ class Index {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Where the rows of a table and their indexes are: in the heap, or in a node's store.
-
 /** One version of the rows. In the order of a table's own keys, both keys of an entry are the same. */
 export interface Contents<Row> {
   readonly size: number
@@ -101,9 +95,6 @@ export interface Contents<Row> {
   visitDifferences(before: Contents<Row>, visit: Visit<Key, Row>): void
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Rows and indexes in trees that versions share.
-
 const loadRows = Tree.loader(compare)
 
 const noIndexes: ReadonlyMap<string, Index> = new Map()
@@ -114,7 +105,7 @@ interface Indexed {
   keyIn(index: string): Key | undefined
 }
 
-/** The contents of a table in the heap. */
+/** Rows and indexes in the heap, in trees that versions share. */
 export class InHeap<Row extends Indexed> implements Contents<Row> {
   private readonly tree: Tree.Tree<Key, Row>
   private indexes: ReadonlyMap<string, Index>

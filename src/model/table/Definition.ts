@@ -8,9 +8,6 @@ import { ofText } from "../digest/hash.ts"
 import { checked, isSame, Key } from "./Key.ts"
 import { type Header, type IndexKeys, noKeys, Row } from "./Rows.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The error for two rows with one key.
-
 /** Describes rows that have one key in a unique index, because they were stored before it. */
 export const collision = (index: string, indexKey: Key, keys: ReadonlyArray<Key | undefined>): string =>
   `the rows ${keys.map((key) => JSON.stringify(key)).join(" and ")} both have the key ${JSON.stringify(indexKey)} ` +
@@ -31,9 +28,6 @@ export class DuplicateKey extends Schema.TaggedError<DuplicateKey>()("DuplicateK
     return `${this.problem}: use another key, or remove that row first`
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// What all tables of one Schema share: how to find the keys of a row.
 
 /** What an index is made from. */
 export interface IndexDefinition {

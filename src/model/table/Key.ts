@@ -1,5 +1,5 @@
 /**
- * The keys of rows and of indexes, and their order.
+ * The keys of rows and of indexes, their order, and ranges of them.
  *
  * @module
  */

@@ -70,10 +70,10 @@ const visitSince = <Row>(latest: Edit<Row>, { to }: Edit<Row>, visit: Visit<Key,
   return true
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Walks two sorted sequences side by side.
-
-/** Yields the lower of the two next items, and which of the sequences have it. It reads no further than it must. */
+/**
+ * Walks two sorted sequences side by side. Yields the lower of the two next items, and which of the sequences have it.
+ * It reads no further than it must.
+ */
 export function* merged<A extends object, B extends object>(
   left: Iterable<A>,
   right: Iterable<B>,
@@ -94,7 +94,7 @@ export function* merged<A extends object, B extends object>(
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The contents of a table, apart from any Schema.
+// The rows themselves.
 
 /** A value as replicas hold it: JSON, in which the collections that grow are `Rows`. */
 export type Stored = null | boolean | number | string | Rows | ReadonlyArray<Stored> | StoredFields

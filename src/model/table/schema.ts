@@ -8,8 +8,7 @@ import { messageOf } from "../../internal/messageOf.ts"
 import { type ChangedRows, rows } from "../digest/rows.ts"
 import { Definition, definitionMark, definitionOf, DuplicateKey, type Options as AnyOptions } from "./Definition.ts"
 import { type Key, textOf } from "./Key.ts"
-import { typed } from "./opening.ts"
-import type { Indexes, NoIndexes, Table } from "./type.ts"
+import { type Indexes, type NoIndexes, type Table, typed } from "./type.ts"
 import { TableValue } from "./value.ts"
 
 /** For each index, a function from a row to its key there. If it returns `null` or `undefined`, the index leaves the row out. */

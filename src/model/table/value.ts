@@ -10,9 +10,6 @@ import { collision, type Definition, DuplicateKey, type IndexDefinition, weights
 import { type AnyRange, compare, type Cursor, isSame, type Key, type Span, spanAt, spanOf } from "./Key.ts"
 import { keptTooLong, type Row, Rows } from "./Rows.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Hears what a handler reads of a table, so that a transaction can lock just that.
-
 /** A range that is being read. */
 export interface Scan {
   readonly range: AnyRange
@@ -20,7 +17,7 @@ export interface Scan {
   last: Cursor | undefined
 }
 
-/** Observes a table, and all versions that are made from it. */
+/** Hears what a handler reads of a table and of its later versions, so that a transaction can lock just that. */
 export interface Observer {
   readonly read: (key: Key) => void
   readonly scanned: (scan: Scan) => void
@@ -40,9 +37,6 @@ function* scanning<Placed extends readonly [position: Cursor, row: unknown]>(
   }
   scan.last = undefined
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The class behind Table: `Rows`, as one Schema sees them.
 
 /** Receives a row that differs between two versions of a table. It is `undefined` in the one that lacks it. */
 export type Visit = (key: Key, now: unknown, before: unknown) => void

@@ -1,5 +1,6 @@
 /**
- * The history of a service's changes. Each call that changes something has an index, and the latest calls are kept.
+ * The history of a service's changes, for watches. Each call that changes something has an index, an epoch and topics.
+ * The latest calls are retained.
  *
  * @module
  */
@@ -59,16 +60,15 @@ class Epochs {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The latest index of each topic, for the topics that changed last.
-//
-// The topics are kept in two generations. When the newer one is full, the older one is dropped as a whole, which costs
-// nothing. Deleting the oldest entries of a Map one by one would become slower and slower.
-
 /** Roughly how many UTF-16 units a topic takes besides its name. */
 const overhead = 64
 
-/** The latest index of each topic. */
+/**
+ * The latest index of each topic, for the topics that changed last.
+ *
+ * The topics are kept in two generations. When the newer one is full, the older one is dropped as a whole, which costs
+ * nothing. Deleting the oldest entries of a Map one by one would become slower and slower.
+ */
 class Latest {
   /** All topics that changed at this index or later are known. */
   since: number
@@ -130,9 +130,6 @@ class Latest {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Finds the topics of changes.
-
 /** The topics of each change of a call. The list is empty if they are unknown. */
 type TopicsOfChanges = ReadonlyArray<ReadonlyArray<string>>
 
@@ -173,7 +170,7 @@ export const makeSubjects = ({ change: edge, name, topics }: Compiled, onDefect:
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The history of a service's changes.
+// The history itself.
 
 /** The changes of one call. */
 export type Changes = ReadonlyArray<Schema.Json>

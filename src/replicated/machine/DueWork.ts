@@ -7,9 +7,10 @@ import { Cause, Exit, Schema } from "effect"
 import type { Key } from "../../model/table/Key.ts"
 import * as ClusterVersion from "./ClusterVersion.ts"
 import { type DueRow, DueRows, Skipped } from "./DueRows.ts"
+import { described } from "./EntryContext.ts"
 import type { Compiled, OnDefect } from "./Procedure.ts"
 import type { Body, Call, DueOutcome } from "./Service.ts"
-import { described, type Handled, type OnCopy, type State } from "./State.ts"
+import type { Handled, OnCopy, State } from "./State.ts"
 import { timeOf, type Timestamp } from "./Timestamp.ts"
 
 /** The running service. `Frame` stands for the surroundings of one run of a handler. */

@@ -3,25 +3,25 @@
  *
  * @module
  */
-import { Clock, ConfigProvider, Context, Duration, Effect, Exit, Metric, Random } from "effect"
+import { Clock, ConfigProvider, Context, Duration, Effect, Exit, Formatter, Metric, Random } from "effect"
 import { complete, forbidden, sealed } from "../../role/runStep.ts"
 import * as ClusterVersion from "./ClusterVersion.ts"
 import { digestOf } from "./IdempotencyCache.ts"
 import { Dispatch } from "./Local.ts"
-import type { Body, Program } from "./Service.ts"
+import { programOf } from "./programOf.ts"
+import type { Body } from "./Service.ts"
 import { standIns, type TelemetrySink, type Tell, WriteOnlyMetrics } from "./telemetry.ts"
 import type { Timestamp } from "./Timestamp.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Random numbers for handlers. All replicas of all versions must draw the same ones, so they do not depend on a
-// library.
-//
-// The generator is sfc32 (C. Doty-Humphrey, PractRand). It has 128 bits of state; 32 of them are a counter, which rules
-// out short cycles.
-
 const warmUp = 12
 
-/** Draws the same numbers after each `reseed` with the same arguments. */
+/**
+ * Random numbers for handlers. All replicas of all versions must draw the same ones, so they do not depend on a
+ * library.
+ *
+ * The generator is sfc32 (C. Doty-Humphrey, PractRand). It has 128 bits of state; 32 of them are a counter, which rules
+ * out short cycles.
+ */
 export class SeededRandom {
   private a = 0
   private b = 0
@@ -29,7 +29,9 @@ export class SeededRandom {
   private counter = 0
 
   /**
-   * Starts again. `seed` is any safe integer. Each call of a log has another `ordinal`, so no two calls draw the same
+   * Starts again: the same arguments give the same numbers.
+   *
+   * `seed` is any safe integer. Each call of a log has another `ordinal`, so no two calls draw the same
    * numbers by accident.
    */
   reseed(seed: number, ordinal: number): void {
@@ -57,27 +59,6 @@ export class SeededRandom {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Brings both forms of a handler's body into one.
-
-const isEffect = <A, E, R>(body: Body<A, E, R>): body is Effect.Effect<A, E, R> => Effect.isEffect(body)
-
-function* performing<A, E, R>(effect: Effect.Effect<A, E, R>): Program<A, E, R> {
-  return yield* effect
-}
-
-/** A body as a generator. Throws if a handler has returned something else, which only untyped code can do. */
-export const programOf = <A, E, R>(body: Body<A, E, R>): Program<A, E, R> => {
-  if (isEffect(body)) return performing(body)
-  if (typeof body?.next === "function" && Symbol.iterator in body) return body
-  throw new Error(
-    "it returned neither a generator nor an Effect; write it with function* or Effect.fn, and without async",
-  )
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Runs handlers with the time and the random numbers of a log entry.
-
 const waits =
   "it suspended; a handler runs to completion by itself and waits for nothing, so leave that to a due row or a singleton"
 
@@ -88,6 +69,15 @@ const endless = `it retried or repeated more than ${maxRetries} times; give the 
 const configCure = "keep the value in the state, pass it in the payload, or let a middleware provide it"
 const noConfig = forbidden("Config, which may differ between nodes", configCure)
 const noReadings = forbidden("the value of a metric, which differs between nodes", "keep the number in the state")
+
+const noService =
+  `handlers have none of their node's services; let a middleware provide it, and give it a Schema in "provided"`
+
+/** The message of a defect, with the cure if there is a usual one. */
+export const described = (defect: unknown): string => {
+  if (!(defect instanceof Error)) return Formatter.format(defect)
+  return defect.message.startsWith("Service not found") ? `${defect.message}; ${noService}` : defect.message
+}
 
 const perform = <A, E>(effect: Effect.Effect<A, E>, services: Context.Context<never>): Exit.Exit<A, E> =>
   Exit.isExit(effect) ? effect as Exit.Exit<A, E> : complete(effect, services) ?? Exit.die(new Error(waits))

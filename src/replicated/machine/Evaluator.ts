@@ -9,8 +9,16 @@ import type { Key } from "../../model/table/Key.ts"
 import type * as messages from "../wire/messages.ts"
 import * as TransactionWire from "../wire/transactions.ts"
 import { usualLimitMs } from "./annotations.ts"
-import { type Answer, done, refusals, tooManySessions } from "./answers.ts"
-import { type Batch, type Call, type Entry, takeDecoded } from "./Batch.ts"
+import {
+  type Answer,
+  type Batch,
+  type Call,
+  done,
+  type Entry,
+  refusals,
+  takeDecoded,
+  tooManySessions,
+} from "./Batch.ts"
 import type { Frame } from "./Frame.ts"
 import type { InnerCalls } from "./InnerCalls.ts"
 import { MachineState } from "./MachineState.ts"
@@ -24,10 +32,10 @@ import type { Transactions } from "./transactions/Transactions.ts"
 import type { UncommittedWrites } from "./transactions/UncommittedWrites.ts"
 import type { ClientWrite, Publication, ServiceWrite, WriteSet } from "./WriteSet.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The services that a batch must look at. A node runs many services that its users never call, and those cost nothing.
-
-/** The services that have run or are due from the start, and those that they may call. */
+/**
+ * The services that a batch must look at: those that have run or are due from the start, and those that they may call.
+ * A node runs many services that its users never call, and those cost nothing.
+ */
 class ActiveServices {
   /** In the order of all services. */
   services: ReadonlyArray<ServiceInstance> = []
@@ -53,9 +61,6 @@ class ActiveServices {
     }
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Runs the code of services for a batch, and says what that changes.
 
 /** The outcome of a batch. Only the write set goes to other nodes. */
 export interface Evaluation {

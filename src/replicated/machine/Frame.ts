@@ -1,5 +1,6 @@
 /**
- * The surroundings of one run of a handler.
+ * What one run of a handler is given, and what its calls have done to other services. That takes effect only if the
+ * outermost handler succeeds.
  *
  * @module
  */
@@ -9,9 +10,6 @@ import type { EntryContext } from "./EntryContext.ts"
 import type { Limits } from "./Limits.ts"
 import type { Dispatch } from "./Local.ts"
 import type { Call } from "./Service.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// What the calls of one handler have done to other services. It takes effect only if that handler succeeds.
 
 /** The outcome of a handler that has succeeded. */
 export interface Step<Service> {
@@ -56,9 +54,6 @@ export class Pending<Service> {
     }
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The surroundings of one run of a handler.
 
 /** The calls that one handler makes. */
 export interface Calls<Service> {

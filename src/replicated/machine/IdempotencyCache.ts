@@ -12,7 +12,7 @@ import * as Tree from "../../model/table/tree.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import { Exit } from "../wire/calls.ts"
 import type { Limits } from "./Limits.ts"
-import type { Work } from "./snapshot/json.ts"
+import type { Work } from "./snapshot/Work.ts"
 
 /** How long an answer is remembered, in the service's time. Old entries depend on it, so only new rules can change it. */
 export const rememberedMs = 3_600_000

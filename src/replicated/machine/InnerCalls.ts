@@ -12,9 +12,6 @@ import { type Dispatch, undeclared } from "./Local.ts"
 import type { Compiled } from "./Procedure.ts"
 import type { ServiceInstance } from "./ServiceInstance.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Which services call which.
-
 const quoted = (names: ReadonlyArray<string>): string => names.map((name) => `"${name}"`).join(" uses ")
 
 /**
@@ -44,9 +41,6 @@ export const reachOf = (root: Compiled, services: ReadonlyArray<Compiled>): Read
   visit(root, [root.name])
   return [...finished].reverse()
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Runs the calls that handlers make to other services.
 
 /** What all handlers of one call share. */
 interface Shared {

@@ -7,7 +7,7 @@ import { Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import type * as RpcMiddleware from "effect/rpc/RpcMiddleware"
 import { Topics } from "../wire/watches.ts"
-import { ReadOnly } from "./ReadOnly.ts"
+import { propsOf, ReadOnly } from "./annotations.ts"
 
 /** The classes of the middleware of these procedures. */
 export type Of<Rpcs> = Rpcs extends { readonly middlewares: ReadonlySet<infer Class> } ? Class : never
@@ -20,9 +20,6 @@ export type ClientError<Rpcs> = Rpcs extends
   { readonly middlewares: ReadonlySet<{ readonly "~ClientError": infer Error }> }
   ? [Of<Rpcs>] extends [never] ? never : Error
   : never
-
-/** A procedure with its Schemas and its middleware. Every procedure of an RpcGroup has these properties. */
-export const propsOf = (rpc: Rpc.Any): Rpc.AnyWithProps => rpc as Rpc.AnyWithProps
 
 /** The Schema of the errors of a procedure and of its middleware. It needs no services. */
 export const errorOf = (rpc: Rpc.Any): Schema.Codec<unknown, unknown> => {
@@ -63,3 +60,5 @@ export const watchOf = (service: Guarded): Rpc.AnyWithProps =>
       rpc.middleware(middleware),
     watch,
   )
+
+export { propsOf } from "./annotations.ts" // FORWARD

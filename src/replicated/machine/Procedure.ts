@@ -14,7 +14,7 @@ import { isAnyJson } from "../../model/storable/collections.ts"
 import * as Storable from "../../model/storable/Storable.ts"
 import type { IndexDefinition } from "../../model/table/Definition.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
-import { defectSchemaOf, parseOptionsOf, TimeLimit } from "./annotations.ts"
+import { defectSchemaOf, parseOptionsOf, ReadOnly, TimeLimit } from "./annotations.ts"
 import { Codecs } from "./codec/Codecs.ts"
 import { differenceOf, shapeOf } from "./commands/Digest.ts"
 import { StateReader, StateWriter } from "./commands/stateCodec.ts"
@@ -26,12 +26,8 @@ import * as Exact from "./Exact.ts"
 import { errorOf, watchOf } from "./Middleware.ts"
 import { partsOf } from "./parts.ts"
 import { Provided } from "./Provided.ts"
-import { ReadOnly } from "./ReadOnly.ts"
 import type { Any, Call, Deadlines, Fullness, Gauges, Outcome, Program } from "./Service.ts"
 import { Layout } from "./transactions/Layout.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Finds Schemas with different values that have the same JSON.
 
 /**
  * Whether some part of a Schema may be both null and undefined. JSON has null for either, so a replica that starts from
@@ -47,18 +43,12 @@ const isAmbiguous = (schema: Schema.Codec<unknown, unknown>): boolean =>
 const choicesOf = ({ types }: SchemaAST.Union): ReadonlyArray<SchemaAST.AST> =>
   types.flatMap((type) => SchemaAST.isUnion(type) ? choicesOf(type) : [type])
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Finds Schemas that accept values without checking them.
-
 /**
  * Whether the JSON form of a Schema contains `Schema.Any`. Effect passes such values through unchecked: `undefined`, a
  * Date or a function would be lost or changed in a snapshot, and replicas would differ.
  */
 const isUnchecked = (schema: Schema.Codec<unknown, unknown>): boolean =>
   partsOf(Schema.toCodecJson(schema).ast).some(SchemaAST.isAny)
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A service in the form that replicas run: its Schemas are compiled, and its types erased.
 
 type Handle = (
   state: unknown,

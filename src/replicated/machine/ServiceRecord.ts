@@ -4,13 +4,14 @@
  * @module
  */
 import { Schema } from "effect"
+import type { Stored } from "../../model/table/Rows.ts"
 import type { ServiceDigest } from "../wire/Status.ts"
 import { ChangeHistory, Image as ChangesImage, type Subjects } from "./Changes.ts"
 import { Due, never } from "./DueWork.ts"
-import type { Work } from "./snapshot/json.ts"
+import type { Work } from "./snapshot/Work.ts"
 import { imageOf, restoring, StoredImage } from "./stored/image.ts"
 import { apply } from "./stored/Patch.ts"
-import { difference, type Stored } from "./stored/Stored.ts"
+import { difference } from "./stored/Stored.ts"
 import { type Data, rawIn, unused } from "./StoredState.ts"
 import type { ServiceWrite } from "./WriteSet.ts"
 

@@ -10,12 +10,6 @@ import { Exit } from "../wire/calls.ts"
 import type { Call } from "./Batch.ts"
 import type { Limits } from "./Limits.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Counts the sessions of guests, and chooses the one to end when they take too much room.
-//
-// Anybody can open such a session. If a full node refused new ones, a few guests could keep all others out. So it ends
-// an old one instead. That is safe: the client opens another, and only a call whose answer was lost fails.
-
 /** A session counts as much as answers of this length. */
 const sessionLength = 1024
 
@@ -25,7 +19,12 @@ interface Address {
   readonly sessions: Set<string>
 }
 
-/** The sessions of guests, by their addresses. */
+/**
+ * Counts the sessions of guests, and chooses the one to end when they take too much room.
+ *
+ * Anybody can open such a session. If a full node refused new ones, a few guests could keep all others out. So it ends
+ * an old one instead. That is safe: the client opens another, and only a call whose answer was lost fails.
+ */
 class GuestSessions {
   size = 0
   /** The length of all sessions and their kept answers, in UTF-16 units. */
@@ -77,9 +76,6 @@ class GuestSessions {
     return address
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Client sessions.
 
 /** The answer to a request, kept in a session. */
 export interface Kept {

@@ -6,7 +6,7 @@
  *
  * @module
  */
-import { Cause, Exit, Formatter, type Schema } from "effect"
+import { Cause, Exit, type Schema } from "effect"
 import { isChangeInPlace, NotStorable } from "../../model/storable/freeze.ts"
 import type { Key } from "../../model/table/Key.ts"
 import type { Row, Stored } from "../../model/table/Rows.ts"
@@ -146,16 +146,4 @@ export abstract class State {
     if (returned === last) return returned
     return keep(check, returned, this.isKept || last !== this.value ? last : undefined)
   }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Puts the defect of a handler into words.
-
-const noService =
-  `handlers have none of their node's services; let a middleware provide it, and give it a Schema in "provided"`
-
-/** The message of a defect, with the cure if there is a usual one. */
-export const described = (defect: unknown): string => {
-  if (!(defect instanceof Error)) return Formatter.format(defect)
-  return defect.message.startsWith("Service not found") ? `${defect.message}; ${noService}` : defect.message
 }

@@ -4,9 +4,9 @@
  *
  * @module
  */
+import type { Stored } from "../../model/table/Rows.ts"
 import type * as messages from "../wire/messages.ts"
 import type { ServiceDigest } from "../wire/Status.ts"
-import type { Answer } from "./answers.ts"
 import type { Batch, Head, IndexName } from "./Batch.ts"
 import * as Chain from "./chain/Chain.ts"
 import { idOf } from "./chain/Chain.ts"
@@ -20,30 +20,21 @@ import type { Evaluation } from "./Evaluator.ts"
 import { IdempotencyCache } from "./IdempotencyCache.ts"
 import { LeaderEvaluator, type Policy } from "./LeaderEvaluator.ts"
 import * as LogDigest from "./LogDigest.ts"
-import { type Located, MachineState } from "./MachineState.ts"
+import { MachineState } from "./MachineState.ts"
 import type { Compiled, OnDefect } from "./Procedure.ts"
 import type { StoredTables } from "./rows/StoredTables.ts"
 import type { OnChanges, OnSlowState, ServiceInstance } from "./ServiceInstance.ts"
 import { ServiceRecord } from "./ServiceRecord.ts"
 import { Sessions } from "./Sessions.ts"
 import type { StateMachineImage } from "./snapshot/Image.ts"
-import { finish, type Work } from "./snapshot/json.ts"
+import { finish, type Work } from "./snapshot/Work.ts"
 import type { OnCopy, State } from "./State.ts"
-import type { Stored } from "./stored/Stored.ts"
 import { type Data, readerOf, StoredState } from "./StoredState.ts"
 import type { TelemetrySink } from "./telemetry.ts"
 import { timeOf, type Timestamp } from "./Timestamp.ts"
 import { TransactionRecords } from "./transactions/Transactions.ts"
-import { UnsupportedEntry } from "./UnsupportedEntry.ts"
+import { refuseLater } from "./UnsupportedEntry.ts"
 import type { ServiceWrite, WriteSet } from "./WriteSet.ts"
-
-export type { Answer, Located, StateMachineImage }
-export { StrangeEntry, UnsupportedEntry } from "./UnsupportedEntry.ts"
-
-const refuseLater = (rules: number, what: string): void => {
-  if (rules <= ClusterVersion.latest) return
-  throw new UnsupportedEntry({ problem: `${what} follows rules ${rules}, which this version does not know` })
-}
 
 /** The installed state. Machines that have installed the same write sets are equal, and so are their snapshots. */
 export class StateMachine extends MachineState {
@@ -357,3 +348,11 @@ export class StateMachine extends MachineState {
     }
   }
 }
+
+export { type Answer } from "./Batch.ts" // FORWARD
+
+export { type Located } from "./MachineState.ts" // FORWARD
+
+export { StateMachineImage } from "./snapshot/Image.ts" // FORWARD
+
+export { UnsupportedEntry } from "./UnsupportedEntry.ts" // FORWARD

@@ -4,11 +4,12 @@
  *
  * @module
  */
+import { Result } from "effect"
 import * as StructuredText from "../../internal/structuredText.ts"
 import { NotStorable } from "../../model/storable/freeze.ts"
 import { partAt } from "../../model/storable/Storable.ts"
 import type { Key } from "../../model/table/Key.ts"
-import { lentRows, noKeys, Row, type Rows } from "../../model/table/Rows.ts"
+import { lentRows, noKeys, Row, type Rows, type Stored } from "../../model/table/Rows.ts"
 import { TableValue } from "../../model/table/value.ts"
 import { type Context, faultOf, type Pair } from "./codec/Codec.ts"
 import type { PlacedTable } from "./codec/Codecs.ts"
@@ -18,9 +19,8 @@ import type { Obstacle, Obstacles } from "./Obstacle.ts"
 import type { Compiled } from "./Procedure.ts"
 import { type Rest, State, type Written } from "./State.ts"
 import * as Patch from "./stored/Patch.ts"
-import { isFields, isRows, pathTo, type Stored, untransformed } from "./stored/Stored.ts"
+import { isFields, isRows, pathTo, untransformed } from "./stored/Stored.ts"
 import { type Place, tableAt } from "./transactions/Layout.ts"
-import { Result } from "effect"
 
 /** What all replicas hold of a service's state, whichever version of it they run, if any. */
 export interface Data {

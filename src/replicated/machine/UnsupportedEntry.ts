@@ -4,6 +4,7 @@
  * @module
  */
 import { Schema } from "effect"
+import * as ClusterVersion from "./ClusterVersion.ts"
 
 /**
  * The log requires something that this replica cannot do and others can. It must stop, or it would differ from them.
@@ -23,3 +24,9 @@ export class UnsupportedEntry extends Schema.TaggedError<UnsupportedEntry>()("St
 export type StrangeEntry = UnsupportedEntry
 /** @deprecated Use `UnsupportedEntry`. */
 export const StrangeEntry: typeof UnsupportedEntry = UnsupportedEntry
+
+/** Throws if a batch or a snapshot follows rules that this version does not know. */
+export const refuseLater = (rules: number, what: string): void => {
+  if (rules <= ClusterVersion.latest) return
+  throw new UnsupportedEntry({ problem: `${what} follows rules ${rules}, which this version does not know` })
+}

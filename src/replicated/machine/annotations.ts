@@ -1,13 +1,15 @@
 /**
- * Reads the annotations and options of Effect's `Rpc`. It finds annotations by their keys, since older versions of Effect
- * lack some of them.
+ * The annotations of procedures: Synod's own, and those of Effect's `Rpc`.
  *
  * @module
  */
 import { Context, type Duration, Schema, type SchemaAST } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
-import { propsOf } from "./Middleware.ts"
 
+/** A procedure with its Schemas and its middleware. Every procedure of an RpcGroup has these properties. */
+export const propsOf = (rpc: Rpc.Any): Rpc.AnyWithProps => rpc as Rpc.AnyWithProps
+
+/** Effect's annotations are found by their keys, since older versions of Effect lack some of them. */
 const ParseOptions = Context.Service<SchemaAST.ParseOptions>("effect/rpc/Rpc/ParseOptions")
 const TracingEnabled = Context.Service<string>("effect/rpc/Rpc/TracingEnabled")
 
@@ -33,8 +35,10 @@ export const attributesOf = (method: string): Record<string, unknown> => ({
   "rpc.method": method,
 })
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The annotation of procedures that take no part in transactions.
+/** Marks a procedure that never changes the state. Replicas answer it without an entry in the log. Default: false. */
+export const ReadOnly: Context.Reference<boolean> = Context.Reference("@synod/synod/replicated/ReadOnly", {
+  defaultValue: () => false,
+})
 
 /**
  * Marks a procedure that clients call at once even within `Transaction.run`, and that no rollback undoes. Use it where the
@@ -44,9 +48,6 @@ export const NonTransactional: Context.Reference<boolean> = Context.Reference(
   "@synod/synod/replicated/NonTransactional",
   { defaultValue: () => false },
 )
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The annotation that says how long a handler may run.
 
 /** The limit of due work, and of a procedure without the annotation. */
 export const usualLimitMs = 5000

@@ -19,8 +19,8 @@ import type * as Rpc from "effect/rpc/Rpc"
 import { messageOf } from "../../internal/messageOf.ts"
 import { ofText } from "../../model/digest/hash.ts"
 import type { Catalog, ServiceVersion } from "../wire/Status.ts"
+import { ReadOnly } from "./annotations.ts"
 import { uniqueIndexesIn } from "./commands/UniqueIndexes.ts"
-import { ReadOnly } from "./ReadOnly.ts"
 import type * as Service from "./Service.ts"
 
 /** Replicas refuse properties that their Schemas do not name; see `Exact.ts`. */

@@ -7,21 +7,13 @@
 import { crc32 } from "../../internal/hashes.ts"
 import * as Hash from "../../model/digest/hash.ts"
 import { mix, ofNumber, weight } from "../../model/digest/hash.ts"
-import type { ChangedRows } from "../../model/digest/rows.ts"
-import type { Kind } from "../../model/storable/collections.ts"
 import { isObject, type Properties } from "../../model/storable/freeze.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The hash of a text of any length.
 
 /** From this length on, a call into the runtime is faster than a loop. */
 const longText = 40
 
 /** Hashes a text. */
 const ofText = (text: string): number => text.length < longText ? Hash.ofText(text) : Hash.mix(crc32(text, text.length))
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The difference between the fields of two objects.
 
 /** The weighted sum of the differences between the fields of two objects. */
 type Sum = (next: Properties, last: Properties) => number
@@ -60,15 +52,8 @@ export const compiled = (fields: Fields): Sum => {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The digest of a value is a weighted sum over its parts, modulo 2^32.
-
 /** The digest of `now` minus that of `before`. The digest of `undefined` is 0. */
 export type Difference = (now: unknown, before: unknown) => number
-
-/** For values without parts. */
-export const ofLeaves = (hash: (value: unknown) => number): Difference => (now, before) =>
-  now === before ? 0 : (now === undefined ? 0 : hash(now)) - (before === undefined ? 0 : hash(before)) | 0
 
 /** A bigint counts as its digits, since both have the same JSON. */
 const ofPrimitive = (value: unknown): number => {
@@ -82,7 +67,8 @@ const ofPrimitive = (value: unknown): number => {
 export const ofPrimitives: Difference = (now, before) => now === before ? 0 : ofPrimitive(now) - ofPrimitive(before) | 0
 
 /** A container counts even if it is empty. */
-const presence = (now: unknown, before: unknown): number => Number(now !== undefined) - Number(before !== undefined)
+export const presence = (now: unknown, before: unknown): number =>
+  Number(now !== undefined) - Number(before !== undefined)
 
 const nothing: Properties = Object.freeze(Object.create(null))
 
@@ -152,48 +138,5 @@ export const ofJson: Difference = ofEither((value) =>
 const jsonArrays = ofArrays(() => ofJson)
 const jsonObjects = ofObjects(new Map(), ofJson)
 
-/** For sets. */
-export const ofSets = ({ news }: Kind, element: Difference): Difference => (now, before) => {
-  if (now === before) return 0
-  let sum = presence(now, before)
-  for (const { value } of news(now, before)) sum = sum + mix(element(value, undefined) + 1 | 0) | 0
-  for (const { value } of news(before, now)) sum = sum - mix(element(value, undefined) + 1 | 0) | 0
-  return sum
-}
-
-/** For maps. */
-export const ofMaps = ({ news }: Kind, key: Difference, value: Difference): Difference => (now, before) => {
-  if (now === before) return 0
-  let sum = presence(now, before)
-  for (const part of news(now, before)) {
-    sum = sum + Math.imul(weight(key(part.at, undefined)), part.isKey ? 1 : value(part.value, part.before)) | 0
-  }
-  // A key that is gone comes right before its value.
-  let isGone = false
-  for (const part of news(before, now)) {
-    const gone = part.isKey ? 1 : isGone ? value(part.value, undefined) : 0
-    sum = sum - Math.imul(weight(key(part.at, undefined)), gone) | 0
-    isGone = part.isKey
-  }
-  return sum
-}
-
 /** What a row adds to the digest of its collection, given its key and its own digest. */
 export const ofRow = (key: string, digest: number): number => Math.imul(weight(ofText(key)), digest)
-
-const notedRows = new WeakMap<object, number>()
-
-/** Notes what all rows of a collection add together, so that its first digest need not visit them. */
-export const noteRows = (collection: object, sum: number): void => void notedRows.set(collection, sum)
-
-/** For collections that find their changed rows themselves. */
-export const ofRows = (changed: ChangedRows, row: Difference): Difference => (now, before) => {
-  if (now === before) return 0
-  let sum = presence(now, before)
-  const noted = before === undefined && isObject(now) ? notedRows.get(now) : undefined
-  if (noted !== undefined) return sum + noted | 0
-  changed(now, before, (key, next, last) => {
-    sum = sum + ofRow(key, row(next, last)) | 0
-  })
-  return sum
-}

@@ -163,9 +163,6 @@ export class WriteOnlyMetrics extends Map<string, Series> {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The way from handlers to the loggers, the tracer and the metrics of their node.
-
 /** The node that runs a state machine. */
 export interface TelemetrySink {
   /** The origin of the batches that it proposes. */

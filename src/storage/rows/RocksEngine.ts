@@ -1,6 +1,6 @@
 /**
  * Databases of RocksDB in a directory. Each checkpoint is a directory in there, and so is each open database. They share their
- * large files by hard links. ../README.md says why it is RocksDB.
+ * large files by hard links. README.md says why it is RocksDB.
  *
  * @module
  */
@@ -183,7 +183,7 @@ const scan = (
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Databases of RocksDB in a directory.
+// The engine.
 
 /** Files that RocksDB never changes. */
 const immutable = /\.(sst|blob)$/

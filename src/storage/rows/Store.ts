@@ -1,5 +1,5 @@
 /**
- * An open store of rows, on any engine.
+ * Stores of rows on any engine: when they compact, how their checkpoints travel, and when those are deleted.
  *
  * @module
  */
@@ -144,7 +144,7 @@ class Importer {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// An open store of rows, on any engine.
+// The stores.
 
 /** The most that remembered pages may take, roughly, in UTF-16 units. */
 const maxRemembered = 2 ** 17
@@ -290,10 +290,7 @@ export class Store implements RowStore {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The checkpoints of a disk, and who still needs them.
-
-/** The stores on an engine. */
+/** The checkpoints of a disk, and who still needs them. */
 export class Stores implements RowStores {
   private readonly engine: Engine
   private readonly exporters = new Map<string, Exporter>()

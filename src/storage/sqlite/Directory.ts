@@ -1,5 +1,5 @@
 /**
- * Creates, checks and opens the directory of a node.
+ * Creates, locks and opens the directory of a node, and checks that it holds every sync that was acknowledged.
  *
  * @module
  */
@@ -36,8 +36,7 @@ import {
 } from "./files.ts"
 import * as Format from "./format.ts"
 import { inspect } from "./format.ts"
-import { Records } from "./journal/Records.ts"
-import type { Meta } from "./Meta.ts"
+import { type Meta, Records } from "./journal/Records.ts"
 import { convert, Database } from "./older.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -222,7 +221,7 @@ export class Marker {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Creates, checks and opens the directory of a node.
+// Opening.
 
 /** The directory, its owner, and its expected state. */
 export interface Options {

@@ -78,7 +78,7 @@ export const writeError = (files: Files): Error | undefined =>
     attempt(`"${files.directory}" cannot be written`, () => writeMore(files))
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Explains errors of a disk, each with its cure.
+// Errors and their cures.
 
 /** The stored data is not what was synced. */
 export class Damage extends Error {
@@ -163,9 +163,6 @@ export const explain = (cause: unknown, files?: Files, whatIfDamaged: string = c
   const problem = messageOf(unreadable ?? (asked && writeError(asked)) ?? cause)
   return { isDamage: false, problem: `${problem}; ${cureOf(problem)}` }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Why a node may not use a directory.
 
 /** Why the directory is refused. docs/disks.md says what to do about each reason. */
 export const Reason = Schema.Literals(["InUse", "Empty", "NotEmpty", "NotOurs", "TooNew", "Damaged", "Unusable"])

@@ -1,5 +1,6 @@
 /**
- * Moves the data of formats 1 to 6 into a journal. The database counts until the last step, so a conversion that is cut off starts again.
+ * Reads the data of formats 1 to 6, which README.md describes, and moves it into a journal. The database counts until
+ * the last step, so a conversion that is cut off starts again.
  *
  * @module
  */
@@ -10,11 +11,7 @@ import type { Write } from "../Storage.ts"
 import { Damage } from "./failures.ts"
 import { type Files, sizeOf } from "./files.ts"
 import * as Format from "./format.ts"
-import { Records } from "./journal/Records.ts"
-import { Meta } from "./Meta.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Reads the data of formats 1 to 6, which is in the tables of `synod.db`. ../README.md describes them.
+import { Meta, Records } from "./journal/Records.ts"
 
 type Row = { readonly [column: string]: SQLOutputValue }
 
@@ -137,9 +134,6 @@ export class Database {
     return sum
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Moves the data of formats 1 to 6 into a journal.
 
 const lengthPerSync = 2 ** 19
 

@@ -13,13 +13,9 @@ import { type Contents, StorageError, type StorageService, type Write } from "..
 import { type Directory, open, type Options } from "./Directory.ts"
 import { cureOfDamageWhileRunning, DirectoryRefused, explain, Missing } from "./failures.ts"
 import { bytesIn, ownerOnly } from "./files.ts"
-import type { Guard } from "./journal/Records.ts"
-import type { Change } from "./Meta.ts"
+import type { Guard, MetaChange } from "./journal/Records.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// What the program and the operator of a node can do with its disk, beyond the contract of Storage.
-
-/** The disk of a node, beyond the contract of Storage. */
+/** What the program and the operator of a node can do with its disk, beyond the contract of Storage. */
 export interface SqliteDiskService {
   /**
    * Whether the disk replaced a lost one and the node has not recovered yet. Then it may have forgotten a promise, and
@@ -40,9 +36,6 @@ export interface SqliteDiskService {
 
 /** The disk of this node. */
 export class SqliteDisk extends Context.Service<SqliteDisk, SqliteDiskService>()("@synod/synod/storage/SqliteDisk") {}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Serves an open directory as the disk of a node.
 
 /** Both services over one open directory. */
 export interface OpenDisk {
@@ -79,7 +72,7 @@ export const serve = ({ files, isOpen, marker, records }: Directory): OpenDisk =
       throw failed("load", cause)
     }
   }
-  const sync = (change?: Change) => {
+  const sync = (change?: MetaChange) => {
     const writes = waiting
     waiting = []
     records.sync(writes, change)

@@ -1,6 +1,6 @@
 import { expect, it } from "@effect/vitest"
 import { Schema } from "effect"
-import { finish } from "../../../src/replicated/machine/snapshot/json.ts"
+import { finish } from "../../../src/replicated/machine/snapshot/Work.ts"
 import { Deployed } from "../Deployed.ts"
 
 it.each([0, 1])("a replica that has read a snapshot stores the same data as one that has run the commands: %i", (b) => {

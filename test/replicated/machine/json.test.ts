@@ -1,7 +1,8 @@
 /** JSON that is written and read in pieces. */
-import { expect, it } from "vitest"
 import { Effect, Random } from "effect"
-import { cut, finish, piecesOf, read } from "../../../src/replicated/machine/snapshot/json.ts"
+import { expect, it } from "vitest"
+import { cut, piecesOf, read } from "../../../src/replicated/machine/snapshot/json.ts"
+import { finish } from "../../../src/replicated/machine/snapshot/Work.ts"
 
 /** Texts that are hard to cut, or whose end is hard to find. */
 const texts = [

@@ -5,7 +5,8 @@ import { Rpc, RpcGroup } from "effect/rpc"
 import { ReplicatedService, Table } from "../../../src/mod.ts"
 import { compile } from "../../../src/replicated/machine/Procedure.ts"
 import * as Image from "../../../src/replicated/machine/snapshot/Image.ts"
-import { finish, piecesOf, type Work } from "../../../src/replicated/machine/snapshot/json.ts"
+import { piecesOf } from "../../../src/replicated/machine/snapshot/json.ts"
+import { finish, type Work } from "../../../src/replicated/machine/snapshot/Work.ts"
 import { Bench } from "../Bench.ts"
 
 /** How often a row has been encoded or decoded. */

@@ -1,12 +1,12 @@
 /** The state of a service. It can always be stored whole, and only successful calls change it. */
-import { describe, expect, it } from "vitest"
 import { Effect, Random, Schema } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
+import { describe, expect, it } from "vitest"
+import { ReadOnly } from "../../../src/replicated/machine/annotations.ts"
 import * as ClusterVersion from "../../../src/replicated/machine/ClusterVersion.ts"
-import { ReadOnly } from "../../../src/replicated/machine/ReadOnly.ts"
 import * as Image from "../../../src/replicated/machine/snapshot/Image.ts"
-import { UnsupportedEntry } from "../../../src/replicated/machine/StateMachine.ts"
+import { UnsupportedEntry } from "../../../src/replicated/machine/UnsupportedEntry.ts"
 import * as ReplicatedService from "../../../src/replicated/ReplicatedService.ts"
 import { Bench, exitOf, success } from "../Bench.ts"
 

@@ -1,13 +1,14 @@
 /** Stored values, their patches, and the text of write sets, on random data. */
+import { describe, expect, it } from "@effect/vitest"
 import { spanOf } from "../../../src/model/table/Key.ts"
 import { noKeys, Row, Rows, type Stored } from "../../../src/model/table/Rows.ts"
 import { Compact } from "../../../src/replicated/machine/chain/compact.ts"
-import { finish, piecesOf } from "../../../src/replicated/machine/snapshot/json.ts"
+import { piecesOf } from "../../../src/replicated/machine/snapshot/json.ts"
+import { finish } from "../../../src/replicated/machine/snapshot/Work.ts"
 import { imageOf, restoring } from "../../../src/replicated/machine/stored/image.ts"
 import { apply, diff } from "../../../src/replicated/machine/stored/Patch.ts"
 import { difference, isFields, isList, toJson } from "../../../src/replicated/machine/stored/Stored.ts"
 import { dice } from "../Deployed.ts"
-import { describe, expect, it } from "@effect/vitest"
 
 type Dice = ReturnType<typeof dice>
 

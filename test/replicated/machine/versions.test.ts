@@ -1,10 +1,10 @@
 /** Two versions of a service on one log. The older version must not ignore what the newer one adds. */
-import { describe, expect, it } from "vitest"
 import { Effect, Schema, SchemaTransformation } from "effect"
 import * as Rpc from "effect/rpc/Rpc"
 import * as RpcGroup from "effect/rpc/RpcGroup"
+import { describe, expect, it } from "vitest"
 import { Call } from "../../../src/replicated/machine/Batch.ts"
-import { UnsupportedEntry } from "../../../src/replicated/machine/StateMachine.ts"
+import { UnsupportedEntry } from "../../../src/replicated/machine/UnsupportedEntry.ts"
 import * as ReplicatedService from "../../../src/replicated/ReplicatedService.ts"
 import { Bench, success } from "../Bench.ts"
 import { patronOn, world } from "../fixture.ts"

@@ -1,5 +1,5 @@
 /**
- * Decides which write sets of a log count.
+ * Puts write sets into commands of a log, and decides which of them count.
  *
  * A write set is right only on top of the state that it was computed from. But a log may repeat a command, lose one and keep
  * the next, or mix those of two nodes that both believe that they lead. So each write set names its predecessor, and counts
@@ -13,7 +13,7 @@ import * as JsonLength from "../../../model/JsonLength.ts"
 import type { Head } from "../Batch.ts"
 import * as ClusterVersion from "../ClusterVersion.ts"
 import { cut, piecesOf } from "../snapshot/json.ts"
-import { UnsupportedEntry } from "../UnsupportedEntry.ts"
+import { refuseLater } from "../UnsupportedEntry.ts"
 import { WriteSet } from "../WriteSet.ts"
 import { Compact, type Texts } from "./compact.ts"
 
@@ -110,9 +110,7 @@ export const toPart = (command: unknown): LoggedPart | undefined => {
   if (found === null || !areTexts(texts)) return undefined
   const { 1: rules, 2: id, 3: after, 4: index, 5: count } = found
   if (id === undefined || after === undefined) throw new Error("a header has matched without its groups")
-  if (Number(rules) > ClusterVersion.latest) {
-    throw new UnsupportedEntry({ problem: `a batch follows rules ${rules}, which this version does not know` })
-  }
+  refuseLater(Number(rules), "a batch")
   return { id, after, index: Number(index), count: Number(count), text: texts[0], texts }
 }
 

@@ -10,11 +10,11 @@ import { messageOf } from "../../../internal/messageOf.ts"
 import { isObject, isPlain, NotStorable } from "../../../model/storable/freeze.ts"
 import * as Storable from "../../../model/storable/Storable.ts"
 import type { Key } from "../../../model/table/Key.ts"
-import type { Row } from "../../../model/table/Rows.ts"
+import type { Row, Stored, StoredFields } from "../../../model/table/Rows.ts"
 import * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
 import * as Exact from "../Exact.ts"
 import { diff } from "../stored/Patch.ts"
-import { align, isFields, type Stored, type StoredFields, toJson } from "../stored/Stored.ts"
+import { align, isFields, toJson } from "../stored/Stored.ts"
 
 /** A value and its stored form. */
 export interface Pair {

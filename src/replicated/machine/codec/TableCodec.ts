@@ -11,11 +11,11 @@ import { messageOf } from "../../../internal/messageOf.ts"
 import { NotStorable } from "../../../model/storable/freeze.ts"
 import { type Definition, weights } from "../../../model/table/Definition.ts"
 import { compare, type Key } from "../../../model/table/Key.ts"
-import { type Header, lentRows, Row, type Rows } from "../../../model/table/Rows.ts"
+import { type Header, lentRows, Row, type Rows, type Stored } from "../../../model/table/Rows.ts"
 import { type Source, TableValue } from "../../../model/table/value.ts"
 import { OnStore } from "../rows/OnStore.ts"
 import { diff } from "../stored/Patch.ts"
-import { fieldOf, isFields, isRows, type Stored, untransformed } from "../stored/Stored.ts"
+import { fieldOf, isFields, isRows, untransformed } from "../stored/Stored.ts"
 import { type Codec, type Context, expect, faultOf, mustRecheck, type Pair, storeAt, type Whole } from "./Codec.ts"
 
 /** The size of a sample. A table with no more rows gets new indexes at once. */

@@ -7,8 +7,8 @@ import { Equal, HashMap, HashSet, Option, Predicate } from "effect"
 import * as Log from "../../../model/Log.ts"
 import { newEntries, newValues } from "../../../model/storable/collections.ts"
 import type { Key } from "../../../model/table/Key.ts"
-import { noKeys, Row, Rows } from "../../../model/table/Rows.ts"
-import { isFields, isList, isRows, type Stored, toJson } from "../stored/Stored.ts"
+import { noKeys, Row, Rows, type Stored } from "../../../model/table/Rows.ts"
+import { isFields, isList, isRows, toJson } from "../stored/Stored.ts"
 import {
   type Codec,
   type Context,

@@ -6,18 +6,8 @@
 import { Array as Arr } from "effect"
 import { isObject, NotStorable, type Properties } from "../../../model/storable/freeze.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
-import { Rows } from "../../../model/table/Rows.ts"
-import {
-  align,
-  fieldOf,
-  isFields,
-  isFlat,
-  isList,
-  setField,
-  type Stored,
-  type StoredFields,
-  untransformed,
-} from "../stored/Stored.ts"
+import { Rows, type Stored, type StoredFields } from "../../../model/table/Rows.ts"
+import { align, fieldOf, isFields, isFlat, isList, setField, untransformed } from "../stored/Stored.ts"
 import {
   type Codec,
   type Context,

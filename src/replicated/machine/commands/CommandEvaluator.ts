@@ -1,6 +1,6 @@
 /**
- * The evaluator of a log that holds commands: one whose members may lie, or one that an older version has written. Every
- * replica runs it, in step with the log, and all must get the same results.
+ * The evaluator of a log that holds commands, and its form of a state. Such a log has members that may lie, or an older
+ * version has written it. Every replica runs the evaluator, in step with the log, and all must get the same results.
  *
  * @module
  */
@@ -8,8 +8,7 @@ import { Cause, Equal, Exit, Schema } from "effect"
 import * as StructuredText from "../../../internal/structuredText.ts"
 import { NotStorable } from "../../../model/storable/freeze.ts"
 import type { ServiceDigest } from "../../wire/Status.ts"
-import type { Answer } from "../answers.ts"
-import type { Batch, Call, Head } from "../Batch.ts"
+import type { Answer, Batch, Call, Head } from "../Batch.ts"
 import { Image as ChangesImage } from "../Changes.ts"
 import * as ClusterVersion from "../ClusterVersion.ts"
 import { Skipped } from "../DueRows.ts"
@@ -20,16 +19,13 @@ import type { MachineState } from "../MachineState.ts"
 import type { Compiled } from "../Procedure.ts"
 import type { Result, ServiceInstance } from "../ServiceInstance.ts"
 import type { Kept } from "../Sessions.ts"
-import type { Work } from "../snapshot/json.ts"
+import type { Work } from "../snapshot/Work.ts"
 import { type Handled, type Rest, State } from "../State.ts"
 import type { SpeculativeRun } from "../transactions/SpeculativeRun.ts"
 import { UnsupportedEntry } from "../UnsupportedEntry.ts"
 import type { ServiceWrite } from "../WriteSet.ts"
-import { ServiceDigests } from "./ServiceDigests.ts"
+import { ServiceDigests } from "./Digest.ts"
 import { cureOfOldRow, type Stop, UniqueIndexes } from "./UniqueIndexes.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The state of a service where every replica runs the handlers. There it exists only as the value that they see.
 
 /** A state within a snapshot. */
 interface StateImage {
@@ -47,7 +43,7 @@ const imageFields: {
   readonly raw: Schema.optionalKey<typeof Schema.String>
 } = { state: Schema.Any, raw: Schema.optionalKey(Schema.String) }
 
-/** It follows the rules of each batch. */
+/** A state that exists only as the value that handlers see. It follows the rules of each batch. */
 export class DecodedState extends State {
   readonly value: unknown
   readonly isKept: boolean
@@ -139,9 +135,6 @@ export class DecodedState extends State {
       : this.service.keepOfCommands()
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The evaluator of a log that holds commands: one whose members may lie, or one that an older version has written.
 
 /** The part of a snapshot for a service, under rules with commands. */
 export interface ServiceImage extends StateImage, DueImage {

@@ -1,18 +1,31 @@
 /**
- * Digests of states, by their Schemas. Only what a Schema stores counts, so a state has the same digest after it was
+ * Digests by which replicas that all run the handlers compare their states, answers and changes.
+ *
+ * Only what a Schema stores counts, so a state has the same digest after it was
  * written and read again.
  *
  * Values that can change unnoticed do not count: byte arrays, and instances of classes that Effect cannot compare.
  *
  * @module
  */
-import { Chunk, Equal, Option, Schema, SchemaAST } from "effect"
-import { chain, ofText } from "../../../model/digest/hash.ts"
-import { rowsOf } from "../../../model/digest/rows.ts"
-import { isAnyJson, kindOf, nameOf } from "../../../model/storable/collections.ts"
+import { Chunk, Equal, Option, Predicate, Schema, SchemaAST } from "effect"
+import { chain, mix, ofText, weight } from "../../../model/digest/hash.ts"
+import { type ChangedRows, rowsOf } from "../../../model/digest/rows.ts"
+import { isAnyJson, type Kind, kindOf, nameOf } from "../../../model/storable/collections.ts"
+import { isObject } from "../../../model/storable/freeze.ts"
 import { fitsOf } from "../../../model/storable/Storable.ts"
-import * as Differences from "../differences.ts"
-import type { Difference } from "../differences.ts"
+import type { Exit } from "../../wire/messages.ts"
+import type { ServiceDigest } from "../../wire/Status.ts"
+import {
+  type Difference,
+  ofArrays,
+  ofEither,
+  ofJson,
+  ofObjects,
+  ofPrimitives,
+  ofRow,
+  presence,
+} from "../differences.ts"
 import { partsOf, reachableFrom } from "../parts.ts"
 
 const uncounted: Difference = () => 0
@@ -24,9 +37,54 @@ const through = (partOf: (value: unknown) => unknown, difference: Difference): D
 /** Takes the digest of a value's JSON as a whole. */
 const whole = (ast: SchemaAST.AST): Difference => {
   const encode = Schema.encodeUnknownSync(Schema.toCodecJson(Schema.make<Schema.Codec<unknown, unknown>>(ast)))
-  return Differences.ofLeaves((value) =>
-    value instanceof Date || Equal.isEqual(value) ? Differences.ofJson(encode(value), undefined) : 0
-  )
+  return ofLeaves((value) => value instanceof Date || Equal.isEqual(value) ? ofJson(encode(value), undefined) : 0)
+}
+
+/** For values without parts. */
+export const ofLeaves = (hash: (value: unknown) => number): Difference => (now, before) =>
+  now === before ? 0 : (now === undefined ? 0 : hash(now)) - (before === undefined ? 0 : hash(before)) | 0
+
+/** For sets. */
+export const ofSets = ({ news }: Kind, element: Difference): Difference => (now, before) => {
+  if (now === before) return 0
+  let sum = presence(now, before)
+  for (const { value } of news(now, before)) sum = sum + mix(element(value, undefined) + 1 | 0) | 0
+  for (const { value } of news(before, now)) sum = sum - mix(element(value, undefined) + 1 | 0) | 0
+  return sum
+}
+
+/** For maps. */
+export const ofMaps = ({ news }: Kind, key: Difference, value: Difference): Difference => (now, before) => {
+  if (now === before) return 0
+  let sum = presence(now, before)
+  for (const part of news(now, before)) {
+    sum = sum + Math.imul(weight(key(part.at, undefined)), part.isKey ? 1 : value(part.value, part.before)) | 0
+  }
+  // A key that is gone comes right before its value.
+  let isGone = false
+  for (const part of news(before, now)) {
+    const gone = part.isKey ? 1 : isGone ? value(part.value, undefined) : 0
+    sum = sum - Math.imul(weight(key(part.at, undefined)), gone) | 0
+    isGone = part.isKey
+  }
+  return sum
+}
+
+const notedRows = new WeakMap<object, number>()
+
+/** Notes what all rows of a collection add together, so that its first digest need not visit them. */
+export const noteRows = (collection: object, sum: number): void => void notedRows.set(collection, sum)
+
+/** For collections that find their changed rows themselves. */
+export const ofRows = (changed: ChangedRows, row: Difference): Difference => (now, before) => {
+  if (now === before) return 0
+  let sum = presence(now, before)
+  const noted = before === undefined && isObject(now) ? notedRows.get(now) : undefined
+  if (noted !== undefined) return sum + noted | 0
+  changed(now, before, (key, next, last) => {
+    sum = sum + ofRow(key, row(next, last)) | 0
+  })
+  return sum
 }
 
 /** Builds the difference for each part of a Schema, and remembers it. */
@@ -45,7 +103,7 @@ class Compiler {
       case "Unknown":
       case "ObjectKeyword":
         // With a transformation, such a value need not be JSON.
-        return ast.encoding === undefined ? Differences.ofJson : whole(ast)
+        return ast.encoding === undefined ? ofJson : whole(ast)
       case "Objects":
         return this.object(ast)
       case "Arrays":
@@ -57,7 +115,7 @@ class Compiler {
       case "Suspend":
         return this.onFirstUse(ast.thunk)
       default:
-        return Differences.ofPrimitives
+        return ofPrimitives
     }
   }
 
@@ -71,13 +129,13 @@ class Compiler {
       typeof name === "symbol" ? [] : [[String(name), this.of(type)] as const]
     )
     const rest = index === undefined || others.length > 0 ? undefined : this.of(index.type)
-    return Differences.ofObjects(new Map(fields), rest)
+    return ofObjects(new Map(fields), rest)
   }
 
   private array({ elements, rest }: SchemaAST.Arrays): Difference {
     const first = elements.map((element) => this.of(element))
     const [middle = uncounted, ...last] = rest.map((element) => this.of(element))
-    return Differences.ofArrays((index, length) =>
+    return ofArrays((index, length) =>
       first[index] ?? (last.length === 0 ? middle : last[index - length + last.length] ?? middle)
     )
   }
@@ -88,8 +146,8 @@ class Compiler {
       is: Schema.is(Schema.make<Schema.Codec<unknown, unknown>>(SchemaAST.toType(type))),
       difference: this.of(type),
     }))
-    if (members.every(({ difference }) => difference === Differences.ofPrimitives)) return Differences.ofPrimitives
-    return Differences.ofEither((value) => {
+    if (members.every(({ difference }) => difference === ofPrimitives)) return ofPrimitives
+    return ofEither((value) => {
       const fitting = members.filter(({ fits }) => fits(value))
       return (fitting.length === 1 ? fitting[0] : fitting.find(({ is }) => is(value)))?.difference ?? uncounted
     })
@@ -97,22 +155,22 @@ class Compiler {
 
   private declared(ast: SchemaAST.Declaration): Difference {
     const rows = rowsOf(ast)
-    if (rows !== undefined) return Differences.ofRows(rows.changed, this.onFirstUse(() => rows.row))
-    if (isAnyJson(ast)) return Differences.ofJson
+    if (rows !== undefined) return ofRows(rows.changed, this.onFirstUse(() => rows.row))
+    if (isAnyJson(ast)) return ofJson
     const [first, second = first] = ast.typeParameters
     if (first === undefined || second === undefined) return whole(ast)
     // A class that Effect made from a struct.
     if (ast.encoding?.[0]?.to === first && SchemaAST.isObjects(first)) return this.of(first)
     const kind = kindOf(ast)
     if (kind === undefined) return whole(ast)
-    const elements = () => Differences.ofArrays(() => this.of(first))
+    const elements = () => ofArrays(() => this.of(first))
     switch (nameOf(ast)) {
       case "effect/schema/ReadonlyMap":
       case "effect/schema/HashMap":
-        return Differences.ofMaps(kind, this.of(first), this.of(second))
+        return ofMaps(kind, this.of(first), this.of(second))
       case "effect/schema/ReadonlySet":
       case "effect/schema/HashSet":
-        return Differences.ofSets(kind, this.of(first))
+        return ofSets(kind, this.of(first))
       case "effect/schema/Option":
         return through((value) => Option.isOption(value) ? Option.toArray(value) : undefined, elements())
       case "effect/schema/Chunk":
@@ -129,9 +187,6 @@ class Compiler {
  */
 export const differenceOf = ({ ast }: Schema.Constraint): Difference => new Compiler().of(ast)
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Tells versions of a service apart by their Schemas.
-
 /** Raise it with every change to the way in which digests are taken. Nodes then compare only with their own kind. */
 const method = 3
 
@@ -144,8 +199,85 @@ const describe = (ast: SchemaAST.AST): string => {
   return [ast._tag, SchemaAST.isOptional(ast), ...details].join()
 }
 
-/** A digest of the types and the JSON forms of these Schemas. */
+/** A digest of the types and the JSON forms of these Schemas. It tells versions of a service apart. */
 export const shapeOf = (schemas: ReadonlyArray<Schema.Codec<unknown, unknown>>): number =>
   schemas
     .flatMap((schema) => [...reachableFrom(schema.ast), ...partsOf(Schema.toCodecJson(schema).ast)])
     .reduce((hash, part) => chain(hash, ofText(describe(part))), method)
+
+/**
+ * How many runs of each handler count between two checkpoints. A handler whose outputs differ shows that soon, and the
+ * digest of the state covers all runs.
+ */
+const sampledRuns = 32
+
+/** The digest of a state is brought up to date after so many changes, while the processor's cache still has their rows. */
+const changesAtOnce = 8
+
+/** The wording of errors and defects may change from version to version. */
+export const essenceOf = (exit: Exit): Schema.Json =>
+  exit._tag === "Success"
+    ? [exit.value]
+    : exit._tag === "Failure" && Predicate.hasProperty(exit.error, "_tag") && typeof exit.error._tag === "string"
+    ? exit.error._tag
+    : exit._tag
+
+/** What the digests need to know of a service. */
+export interface Digested {
+  readonly name: string
+  /** The digest of a frozen state, minus that of another one. */
+  readonly difference: Difference
+  /** A digest of the Schemas of its state, its answers and its changes. */
+  readonly schemas: number
+}
+
+/** The digests of one running service. */
+export class ServiceDigests {
+  /** The state whose digest was taken last. */
+  private known: unknown
+  private state = 0
+  private changes = 0
+  private outputs = 0
+  private readonly runs = new Map<string | undefined, number>()
+  private readonly service: Digested
+
+  constructor(service: Digested) {
+    this.service = service
+  }
+
+  /** Notes a run of a procedure, or of the work that is due (`undefined`). Returns whether its outputs count. */
+  samples(procedure: string | undefined): boolean {
+    const runs = this.runs.get(procedure) ?? 0
+    if (runs === sampledRuns) return false
+    this.runs.set(procedure, runs + 1)
+    return true
+  }
+
+  answered(exit: Exit): void {
+    this.outputs = chain(this.outputs, ofJson(essenceOf(exit), undefined))
+  }
+
+  changed(changes: ReadonlyArray<Schema.Json>): void {
+    this.outputs = chain(this.outputs, ofJson(changes, undefined))
+  }
+
+  /** Notes a change of the state. Returns whether its digest should be taken now. It never is until somebody asks for one. */
+  isDueAfterChange(): boolean {
+    return this.known !== undefined && ++this.changes >= changesAtOnce
+  }
+
+  /** The digests, with that of this state if it is frozen. The cost follows the change since the last call. */
+  of(state: { readonly frozen: unknown } | undefined): ServiceDigest {
+    const { difference, name, schemas } = this.service
+    this.state = this.state + difference(state?.frozen, this.known) | 0
+    this.known = state?.frozen
+    this.changes = 0
+    return { name, schemas, state: state === undefined ? null : this.state, outputs: this.outputs }
+  }
+
+  /** Begins with the outputs after a checkpoint. */
+  checkpointed(): void {
+    this.outputs = 0
+    this.runs.clear()
+  }
+}

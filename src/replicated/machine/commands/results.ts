@@ -11,7 +11,7 @@ import { ofJson } from "../differences.ts"
 import type { Evaluation } from "../Evaluator.ts"
 import { UnsupportedEntry } from "../UnsupportedEntry.ts"
 import type { CommandEvaluator } from "./CommandEvaluator.ts"
-import { essenceOf } from "./ServiceDigests.ts"
+import { essenceOf } from "./Digest.ts"
 
 /** The digests of what a batch has done to each service. Those of states can be compared only under equal Schemas. */
 export interface BatchResult {

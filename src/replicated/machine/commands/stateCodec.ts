@@ -1,5 +1,5 @@
 /**
- * Decodes a state in steps, by building its large tables first.
+ * Writes and reads a state in the JSON of its Schema, so that no large table takes one long step.
  *
  * @module
  */
@@ -13,10 +13,11 @@ import { isFromRows } from "../../../model/table/schema.ts"
 import { TableValue } from "../../../model/table/value.ts"
 import * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
 import { isMutable } from "../codec/Codecs.ts"
-import { type Difference, noteRows, ofRow } from "../differences.ts"
+import { type Difference, ofRow } from "../differences.ts"
 import * as Exact from "../Exact.ts"
-import { costOfRow, itemsAtOnce, itemsOf, LazyJson, listed, piecesOf, type Work } from "../snapshot/json.ts"
-import { differenceOf } from "./Digest.ts"
+import { itemsAtOnce, itemsOf, LazyJson, listed, piecesOf } from "../snapshot/json.ts"
+import { costOfRow, type Work } from "../snapshot/Work.ts"
+import { differenceOf, noteRows } from "./Digest.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Gives the tables within a Schema another encoding.

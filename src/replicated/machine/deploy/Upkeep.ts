@@ -14,10 +14,6 @@ import { isFlat, withPart } from "../stored/Stored.ts"
 import { StoredState } from "../StoredState.ts"
 import type { TransactionRecords } from "../transactions/Transactions.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Brings the stored rows of a service up to date with the leader's program, a slice at a time: it migrates them, and gives them
-// the index keys and weights of this version. Each row records how far it has come, so the next leader skips what is done.
-
 /** A slice ends after so many rows, or so many that need a migration, or with the row that brings it to this length. */
 const [rowsPerSlice, convertedPerSlice, lengthPerSlice] = [512, 128, 524_288]
 
@@ -31,7 +27,12 @@ const isBehind = (rows: Rows, codec: TableCodec): boolean =>
   rows.outdated > 0 || codec.incompleteIn(rows).length > 0 ||
   rows.contents.indexNames.some((name) => !Object.hasOwn(codec.definition.header.built, name))
 
-/** The sweep of one service by one leader. It visits each table once, since some rows may be beyond it. */
+/**
+ * Brings the stored rows of a service up to date with the leader's program, a slice at a time: it migrates them, and
+ * gives them the index keys and weights of this version. Each row records how far it has come, so the next leader skips what is done.
+ *
+ * A leader visits each table once, since it may be unable to convert some rows.
+ */
 class Sweep {
   private readonly cursors = new Map<TableCodec, Cursor>()
   private readonly finished = new Set<TableCodec>()
@@ -90,9 +91,6 @@ class Sweep {
 
 const withTable = (state: StoredState, path: ReadonlyArray<string>, rows: Rows): StoredState =>
   state.withData({ stored: withPart(state.stored, path, rows), migrations: state.migrations })
-
-// ---------------------------------------------------------------------------------------------------------------------
-// What a leader does to fit the stored data to its program, besides its calls.
 
 /** Whether every member runs a version of a service that has this migration. */
 export type IsCommon = (service: string, migration: string) => boolean

@@ -96,7 +96,7 @@ export class RowCache {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The rows and indexes of one table in a store.
+// The table itself.
 
 /** The text of a row is this, as JSON. Only this file writes it, and the store has checksums. */
 type Encoded = readonly [data: Patch, weight: number, version: number, digest: number, keys?: IndexKeys]

@@ -9,11 +9,11 @@ import { type RowStore, type RowStores, under } from "../../../model/RowStore.ts
 import { partAt } from "../../../model/storable/Storable.ts"
 import { InHeap } from "../../../model/table/Contents.ts"
 import { all, Key } from "../../../model/table/Key.ts"
-import { type Row, Rows } from "../../../model/table/Rows.ts"
+import { type Row, Rows, type Stored } from "../../../model/table/Rows.ts"
 import type * as Batch from "../Batch.ts"
 import type { ServiceRecord } from "../ServiceRecord.ts"
-import { costOfRow, type Work } from "../snapshot/json.ts"
-import { digestOf, isFields, isRows, rowsWithin, type Stored, withPart } from "../stored/Stored.ts"
+import { costOfRow, type Work } from "../snapshot/Work.ts"
+import { digestOf, isFields, isRows, rowsWithin, withPart } from "../stored/Stored.ts"
 import { Base, encode, type Progress, RowCache } from "./Base.ts"
 import * as Keys from "./keys.ts"
 import { ownerOf } from "./keys.ts"
@@ -145,7 +145,7 @@ export const tooLarge = (records: ReadonlyMap<string, ServiceRecord>, maxLength:
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// What a snapshot says about the tables in a store. In the states, each of these has only its added rows.
+// The tables in a store, and their part of a snapshot.
 
 const TableImage = Schema.Struct({
   service: Schema.String,
@@ -160,16 +160,13 @@ const TableImage = Schema.Struct({
 /** A table: its place, the number of its base, its sums, and the keys of its hidden rows. */
 type TableImage = typeof TableImage.Type
 
-/** The checkpoint, and its tables. */
+/** What a snapshot says about a checkpoint and its tables. In the states, each of these has only its added rows. */
 export const StoreImage = Schema.Struct({
   name: Schema.String,
   parts: Schema.Natural,
   tables: Schema.Array(TableImage),
 })
 export type StoreImage = typeof StoreImage.Type
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The tables that a replica keeps in its store.
 
 type Records = ReadonlyMap<string, ServiceRecord>
 
@@ -320,13 +317,10 @@ export class StoredTables {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Builds a store from a snapshot of another node, or from a backup.
-
 /** A part of rows takes about as long as reading this much JSON. */
 const costOfPart = 131_072
 
-/** Takes the parts that follow the image. */
+/** Builds a store from a backup or another node's snapshot. It takes the parts that follow the image. */
 export function* importing(
   stores: RowStores,
   image: StoreImage,

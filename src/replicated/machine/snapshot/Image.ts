@@ -1,5 +1,5 @@
 /**
- * Writes a state machine as text, for snapshots. Equal machines without a store have equal texts.
+ * What a snapshot holds, and its text. Equal machines without a store have equal texts.
  *
  * The first part is a header with the length and the SHA-256 of the rest. The rest is JSON, cut into parts. The parts of a
  * store's checkpoint may follow.
@@ -20,10 +20,8 @@ import { StoreImage } from "../rows/StoredTables.ts"
 import { RecordImage } from "../ServiceRecord.ts"
 import { SessionImage } from "../Sessions.ts"
 import { TransactionsImage } from "../transactions/Transactions.ts"
-import { cut, finish, LazyJson, listed, piecesOf, read, type Work } from "./json.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// What a snapshot holds.
+import { cut, LazyJson, listed, piecesOf, read } from "./json.ts"
+import { finish, type Work } from "./Work.ts"
 
 /** The contents of a snapshot: the whole state machine. */
 export interface StateMachineImage {
@@ -68,9 +66,6 @@ export const StateMachineImage: Schema.Codec<StateMachineImage, unknown> = Schem
   stored: Schema.optionalKey(Schema.Struct({ chain: Chain, records: Schema.Array(RecordImage) })),
   store: Schema.optionalKey(StoreImage),
 })
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Writes a state machine as text, for snapshots.
 
 /** A snapshot that this replica cannot start from: it is damaged, has another format, or belongs to other services. */
 export class InvalidImage extends Schema.TaggedError<InvalidImage>()("InvalidImage", { problem: Schema.String }) {

@@ -1,35 +1,12 @@
 /**
- * Reads JSON from parts of its text, without joining them all.
+ * Reads and writes JSON in pieces, so that no text is as long as the whole.
  *
  * @module
  */
+import type { Work } from "./Work.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Long work that can pause between its steps.
-
-/** After each step it yields what the step has cost, as the characters of JSON that take as long to write or read. */
-export type Work<A> = Generator<number, A, void>
-
-/** What a row of a table costs, roughly, where its length is not at hand. */
-export const costOfRow = 512
-
-/** Does steps until they have cost this much, or until the work is done. */
-export const advance = <A>(work: Work<A>, cost: number): IteratorResult<number, A> => {
-  let result = work.next()
-  for (let left = cost; result.done !== true && (left -= result.value) > 0;) result = work.next()
-  return result
-}
-
-/** Does all steps at once. */
-export const finish = <A>(work: Work<A>): A => {
-  for (;;) {
-    const result = work.next()
-    if (result.done === true) return result.value
-  }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Reads JSON from parts of its text, without joining them all.
+// Reading.
 
 /** How much text to read at a time. A longer value is read item by item. */
 const windowLength = 524_288
@@ -229,7 +206,7 @@ class Reader {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Writes JSON in pieces, so that no text is as long as the whole.
+// Writing.
 
 /** Longer arrays are written this many items at a time. */
 export const itemsAtOnce = 16
@@ -321,3 +298,5 @@ export function* cut(pieces: Iterable<string>, partLength: number): Generator<st
  */
 const join = ([first = "", ...rest]: ReadonlyArray<string>): string =>
   [first.slice(0, 1), first.slice(1), ...rest].join("")
+
+export { advance, costOfRow, finish, type Work } from "./Work.ts" // FORWARD

@@ -7,8 +7,16 @@
 import { Schema } from "effect"
 import { InHeap } from "../../../model/table/Contents.ts"
 import { isSame, type Key } from "../../../model/table/Key.ts"
-import { type Header, type IndexKeys, noKeys, Row, Rows } from "../../../model/table/Rows.ts"
-import { align, fieldOf, isFields, isFlat, isList, setField, type Stored, type StoredFields } from "./Stored.ts"
+import {
+  type Header,
+  type IndexKeys,
+  noKeys,
+  Row,
+  Rows,
+  type Stored,
+  type StoredFields,
+} from "../../../model/table/Rows.ts"
+import { align, fieldOf, isFields, isFlat, isList, setField } from "./Stored.ts"
 
 /** A primitive, or JSON in brackets, replaces the value. All other patches change it. */
 export type Patch = null | boolean | number | string | Fields | Bracketed

@@ -1,6 +1,6 @@
 /**
- * Helpers for stored values, the form in which replicas hold states. It needs no Schema, so it outlasts every version of a
- * service.
+ * Stored values, the form in which replicas hold states, and their digests. That form needs no Schema, so it outlasts
+ * every version of a service.
  *
  * @module
  */
@@ -10,8 +10,6 @@ import { partAt } from "../../../model/storable/Storable.ts"
 import { textOf } from "../../../model/table/Key.ts"
 import { type Row, Rows, type Stored, type StoredFields } from "../../../model/table/Rows.ts"
 import * as Differences from "../differences.ts"
-
-export type { Stored, StoredFields }
 
 /** The only field of an object that stands for a value whose transformation was left out; see `Codecs.ts`. */
 export const untransformed = "~untransformed"

@@ -5,10 +5,11 @@
  * @module
  */
 import { Iterable, Schema } from "effect"
-import { noKeys, Row, Rows } from "../../../model/table/Rows.ts"
-import { costOfRow, itemsAtOnce, itemsOf, LazyJson, listed, piecesOf, type Work } from "../snapshot/json.ts"
+import { noKeys, Row, Rows, type Stored } from "../../../model/table/Rows.ts"
+import { itemsAtOnce, itemsOf, LazyJson, listed, piecesOf } from "../snapshot/json.ts"
+import { costOfRow, type Work } from "../snapshot/Work.ts"
 import { apply, isBracketed, type Patch } from "./Patch.ts"
-import { digestOf, isFields, isFlat, isList, setField, type Stored } from "./Stored.ts"
+import { digestOf, isFields, isFlat, isList, setField } from "./Stored.ts"
 
 /** It is lazy until it is written. */
 export type StoredImage = Patch | LazyJson

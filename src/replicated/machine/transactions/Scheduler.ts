@@ -5,8 +5,7 @@
  * @module
  */
 import type { Ticket } from "../../wire/transactions.ts"
-import { type Answer, done } from "../answers.ts"
-import type { Call } from "../Batch.ts"
+import { type Answer, type Call, done } from "../Batch.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
 import type { Kept } from "../Sessions.ts"
 import type { Timestamp } from "../Timestamp.ts"

@@ -460,8 +460,7 @@ export class TransactionRecords {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The transactions of one cluster: two-phase locking with wound-wait (Rosenkrantz, Stearns and Lewis, 1978), and its side
-// of two-phase commit.
+// What an evaluator decides: who gets locks, who is wounded, and who commits.
 
 /** What transactions do to the rest of the state machine. */
 export interface Effects {

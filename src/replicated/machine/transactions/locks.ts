@@ -1,5 +1,5 @@
 /**
- * Locks, and which of them conflict.
+ * Locks, which of them conflict, and who holds them or waits for them.
  *
  * @module
  */
@@ -175,9 +175,6 @@ export const bounded = (footprint: LockSet): LockSet =>
       _tag === "Shared" ? [{ _tag, service }, { _tag: "Exclusive", service }] : []
     ),
   )
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Who holds which locks, and who waits for which.
 
 /** The place of a transaction, or of a plain call, in the order of age. The same name means the same owner. */
 export const Rank = Schema.Struct({ beganMs: Schema.Int, name: Schema.String })

@@ -6,11 +6,11 @@
  */
 import { Schema } from "effect"
 import * as JsonText from "../../../model/JsonText.ts"
+import { Membership } from "../../../model/Membership.ts"
 import { longLength, LongText, type Source } from "../../../model/Text.ts"
 import type { Contents, Write } from "../../Storage.ts"
 import { Damage } from "../failures.ts"
 import { type Files, remove, segmentOf, segmentsIn } from "../files.ts"
-import { type Change, Meta } from "../Meta.ts"
 import { type Extent, segmentBytes, Segments } from "./Segments.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -34,7 +34,7 @@ interface Line {
   readonly text: string
 }
 
-const makeLines = (subject: Subject, value: unknown): Line => {
+const lineOf = (subject: Subject, value: unknown): Line => {
   const json: string | undefined = JsonText.stringify(value)
   if (json === undefined) throw new TypeError(`the value of ${JSON.stringify(subject)} is not JSON`)
   return { subject, text: `${JSON.stringify(subject)}\t${json}` }
@@ -48,13 +48,13 @@ const parseLine = (text: string): Line => ({
 const valueIn = (text: string): unknown => JSON.parse(text.slice(text.indexOf("\t") + 1))
 
 /** Adds the records of a write. */
-const addLine = (lines: Array<Line>, write: Write): void => {
+const addLines = (lines: Array<Line>, write: Write): void => {
   if (write._tag === "SetCell") {
     const { cell, value } = write
-    return void lines.push(value === undefined ? makeLines(["no cell", cell], null) : makeLines(["cell", cell], value))
+    return void lines.push(value === undefined ? lineOf(["no cell", cell], null) : lineOf(["cell", cell], value))
   }
-  lines.push(makeLines(["bounds", write.log, write.firstIndex, write.endIndex], null))
-  for (const { index, value } of write.writes) lines.push(makeLines(["entry", write.log, index], value))
+  lines.push(lineOf(["bounds", write.log, write.firstIndex, write.endIndex], null))
+  for (const { index, value } of write.writes) lines.push(lineOf(["entry", write.log, index], value))
 }
 
 /** The text of a frame. */
@@ -188,7 +188,22 @@ class Catalog {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The cells and logs of a node, in a journal.
+// The journal.
+
+/** The record `meta`: the node that a directory belongs to, and its place in the cluster. */
+export const Meta = Schema.Struct({
+  /** The cluster and the node that the directory belongs to. */
+  cluster: Schema.String,
+  node: Schema.String,
+  /** Whether it replaced a lost disk, and the node has not recovered yet. */
+  isReplaced: Schema.Boolean,
+  /** The cluster's members, and the disks that they run on. Written when the node first starts with them. */
+  membership: Schema.optionalKey(Membership),
+})
+export type Meta = typeof Meta.Type
+
+/** The parts that a sync may change. */
+export type MetaChange = Partial<Pick<Meta, "isReplaced" | "membership">>
 
 /** Runs a read that takes place long after a load, and handles its failure. */
 export type Guard = (read: Source) => string
@@ -245,13 +260,13 @@ export class Records {
   }
 
   /** Makes the writes durable, in order, together with a change of the record `meta`. */
-  sync(writes: ReadonlyArray<Write>, change?: Change): void {
+  sync(writes: ReadonlyArray<Write>, change?: MetaChange): void {
     const { catalog, isTimeToClean, segments, segments: { oldest } } = this
     const moved = isTimeToClean ? this.vacate(oldest) : none
     const lines = moved.map((place) => parseLine(this.textAt(place)))
-    for (const write of writes) addLine(lines, write)
+    for (const write of writes) addLines(lines, write)
     const meta = change && { ...this.meta, ...change }
-    if (meta !== undefined) lines.push(makeLines(["meta"], meta))
+    if (meta !== undefined) lines.push(lineOf(["meta"], meta))
     const frame = segments.append(joinLines(lines), isTimeToClean ? oldest + 1 : oldest)
     if (isTimeToClean) catalog.move(oldest, moved, frame)
     lines.forEach((line, at) => at >= moved.length && catalog.add(line, frame, at))

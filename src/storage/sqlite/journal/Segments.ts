@@ -95,7 +95,7 @@ export const allIn = (segment: number, bytes: Buffer): ReadonlyArray<Frame> => {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The files of a journal: a sequence of frames, cut into numbered segments.
+// The segments.
 
 /** A segment ends with the frame that makes it this long. */
 export const segmentBytes = 4 * 2 ** 20

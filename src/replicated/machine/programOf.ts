@@ -1,0 +1,22 @@
+/**
+ * Brings both forms of a handler's body into one. Clients load this with each service, so it imports only Effect.
+ *
+ * @module
+ */
+import { Effect } from "effect"
+import type { Body, Program } from "./Service.ts"
+
+const isEffect = <A, E, R>(body: Body<A, E, R>): body is Effect.Effect<A, E, R> => Effect.isEffect(body)
+
+function* performing<A, E, R>(effect: Effect.Effect<A, E, R>): Program<A, E, R> {
+  return yield* effect
+}
+
+/** A body as a generator. Throws if a handler has returned something else, which only untyped code can do. */
+export const programOf = <A, E, R>(body: Body<A, E, R>): Program<A, E, R> => {
+  if (isEffect(body)) return performing(body)
+  if (typeof body?.next === "function" && Symbol.iterator in body) return body
+  throw new Error(
+    "it returned neither a generator nor an Effect; write it with function* or Effect.fn, and without async",
+  )
+}
