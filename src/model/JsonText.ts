@@ -18,14 +18,14 @@ interface Known {
 const known = new InFlight<unknown, Known>()
 
 /** For a shorter command, finding it in a message takes as long as writing it again. */
-const leastLength = 16_384
+const minLength = 16_384
 
 /** How deep a command may lie in a message. One that lies deeper is written again. */
 const maxDepth = 6
 
 /** Remembers a command of this `JsonLength` until `forget` is called. It must not change meanwhile. */
 export const remember = (command: Schema.Json, length: number): void => {
-  if (length >= leastLength && typeof command === "object") known.set(command, { length, text: undefined })
+  if (length >= minLength && typeof command === "object") known.set(command, { length, text: undefined })
 }
 
 /** Drops what is known of a command. */

@@ -1,5 +1,5 @@
 /**
- * The keys of a node. Like time and chance, they reach a role only from outside.
+ * The keys of a node. Like time and randomness, they reach a role only from outside.
  *
  * @module
  */

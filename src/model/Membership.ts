@@ -36,7 +36,7 @@ export const Membership = Schema.Struct({
   disk: Disk,
   /** The id of the cluster, once the node has learned it. */
   cluster: Schema.optionalKey(Lineage),
-  /** Set if the protocol bears lies. Such a cluster has no views that would name it. */
+  /** Set if the protocol tolerates Byzantine faults. Such a cluster has no views that would name it. */
   protocol: Schema.optionalKey(Schema.String),
   /** The node's latest starts on this disk. */
   starts: Schema.optionalKey(Starts.Starts),
@@ -272,7 +272,11 @@ export interface Meeting {
 }
 
 /** Why the peer cannot be a node of this cluster, whatever its disk. */
-const stranger = ({ membership, past }: Self, peer: NodeId, told: Introduction | undefined): string | undefined => {
+const clusterMismatch = (
+  { membership, past }: Self,
+  peer: NodeId,
+  told: Introduction | undefined,
+): string | undefined => {
   const { cluster, rules = 0, source } = membership
   if (cluster !== undefined && told?.starts === undefined) {
     return `${peer} runs a version whose clusters have no id, and this cluster has one: upgrade ${peer}`
@@ -326,11 +330,11 @@ const isNewcomer = (past: Past, known: Disk | null, theirs: Past, disk: Disk): b
   (theirs === "new" || (theirs === "restored" && past === "run"))
 
 /** Why such a node cannot join a member that has run, and what to do instead. */
-const newcomer = (veteran: NodeId, node: NodeId, known: Disk | null): string =>
+const newcomer = (member: NodeId, node: NodeId, known: Disk | null): string =>
   known === null
-    ? `${node} is new, and ${veteran} has run before without it. If ${node} lost its disk, start it on an empty directory ` +
+    ? `${node} is new, and ${member} has run before without it. If ${node} lost its disk, start it on an empty directory ` +
       `with --disk replaced. If "members" was edited, undo that and follow ${manual}`
-    : `${node} is new, and ${veteran} knows another disk of ${node}. If two machines are named ${node}, give one of them ` +
+    : `${node} is new, and ${member} knows another disk of ${node}. If two machines are named ${node}, give one of them ` +
       `another name. If ${node} lost its disk, start it on an empty directory with --disk replaced`
 
 /**
@@ -342,8 +346,8 @@ export const meet = (self: Self, peer: NodeId, told: Introduction | undefined): 
   const { members } = membership
   const known = diskOf(membership, peer)
   const refuse = (problem: string): Meeting => ({ membership, problem })
-  const strange = stranger(self, peer, told)
-  if (strange !== undefined) return refuse(strange)
+  const mismatch = clusterMismatch(self, peer, told)
+  if (mismatch !== undefined) return refuse(mismatch)
   if (told === undefined) {
     return (known === null || known.number === 0) && members.includes(peer)
       ? { membership: noteDisk(membership, peer, { number: 0, id: "" }) }

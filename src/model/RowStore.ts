@@ -52,7 +52,7 @@ export interface RowStore {
   scan(interval: Interval, limit: number, reverse: boolean): Page
   count(interval: Interval): number
   /** At most so many keys that are spread over a space. They need not be there. */
-  landmarks(space: string, most: number): ReadonlyArray<string>
+  landmarks(space: string, maxCount: number): ReadonlyArray<string>
   /** Takes the next part of a checkpoint from elsewhere. The store must have begun empty. */
   take(part: string): void
   /** Nothing may be set until it is done. */

@@ -105,7 +105,7 @@ const change = (log: Log.Log<unknown>, write: ChangeLog): Log.Log<unknown> =>
   )
 
 /** The durable contents of a disk. */
-class Platter {
+class DurableContents {
   private readonly cells = new Map<string, unknown>()
   private readonly logs = new Map<string, Log.Log<unknown>>()
 
@@ -151,7 +151,7 @@ export interface BehavingDisk {
 
 /** Makes an empty disk with this behaviour. */
 export const diskThat = ({ settle, wait }: Behaviour): BehavingDisk => {
-  const platter = new Platter()
+  const stored = new DurableContents()
   const waiting: Array<Write> = []
   /** How many writes no longer wait, because they are durable or a crash has lost them. */
   let gone = 0
@@ -162,19 +162,19 @@ export const diskThat = ({ settle, wait }: Behaviour): BehavingDisk => {
     return taken
   }
   return {
-    contents: () => platter.contents(),
+    contents: () => stored.contents(),
     storage: {
-      load: Effect.sync(() => platter.contents()),
+      load: Effect.sync(() => stored.contents()),
       write: (writes) => {
         for (const write of writes) waiting.push(write)
       },
       sync: Effect.suspend(() => {
         const upTo = gone + waiting.length
-        const life = crashes
+        const crashesBefore = crashes
         return Effect.flatMap(wait, () => {
-          if (life !== crashes) return Effect.never
+          if (crashesBefore !== crashes) return Effect.never
           const { durable, told } = settle(takeUpTo(upTo))
-          for (const write of durable) platter.apply(write)
+          for (const write of durable) stored.apply(write)
           return told
         })
       }),

@@ -18,12 +18,12 @@ import {
   isData,
   isObject,
   isPlain,
-  type Keep,
-  keepElements,
-  keepParts,
-  keepProperties,
   NotStorable,
   type Properties,
+  type Validate,
+  validateElements,
+  validateParts,
+  validateProperties,
 } from "./freeze.ts"
 
 /** Returns false only if the value cannot match the Schema. */
@@ -69,24 +69,24 @@ export const fitsOf = (ast: SchemaAST.AST): Fits => {
   }
 }
 
-const kept = new WeakSet<TableValue>()
+const validTables = new WeakSet<TableValue>()
 
 /** Notes that all rows of a table have passed their check. */
-export const noteKept = (table: TableValue): void => void kept.add(table)
+export const noteValidated = (table: TableValue): void => void validTables.add(table)
 
 /**
  * Checks the new rows that differ from those of the previous version. Rows from a replica's store are checked when they are
  * read. A handler that runs on a copy of the state can change a row in place, and then its keys may no longer match.
  */
-const keepRows = (now: TableValue, before: unknown, keep: Keep): void => {
+const validateRows = (now: TableValue, before: unknown, validate: Validate): void => {
   const { definition, rows } = now
   const known = before instanceof TableValue && before.definition === definition ? before : undefined
-  if (rows.isStored || (known === undefined && kept.has(now))) return
+  if (rows.isStored || (known === undefined && validTables.has(now))) return
   let isInOrder = known === undefined || !now.wasChangedInPlace
   rows.visitDifferences(rows.ifNear(known?.rows), (key, row, last) => {
     if (row === undefined || row.data !== undefined || row.value === last?.value) return
     try {
-      keep(row.value, last?.value)
+      validate(row.value, last?.value)
     } catch (error) {
       throw error instanceof NotStorable ? error.within(key) : error
     }
@@ -123,10 +123,10 @@ export const partAt = (state: unknown, path: ReadonlyArray<string>): unknown => 
 
 const schemaOf = (ast: SchemaAST.AST): Schema.Codec<unknown, unknown> => Schema.make(ast)
 
-/** Counts the values inside `value` up to `most`. Returns how many of `most` are left, and stops at 0 or at a table. */
-const countOff = (value: unknown, most: number): number => {
+/** Counts the values inside `value` up to `max`. Returns how many of `max` are left, and stops at 0 or at a table. */
+const countOff = (value: unknown, max: number): number => {
   if (value instanceof TableValue) return 0
-  let left = most - 1
+  let left = max - 1
   if (typeof value !== "object" || value === null) return left
   for (const name in value) {
     if (left <= 0) return 0
@@ -160,13 +160,13 @@ const refused = (value: unknown, cause: Cause.Cause<unknown>): Error =>
 /** Converts a value as writing and parsing JSON text would. */
 const inText = (json: unknown): unknown => typeof json === "object" ? JSON.parse(JSON.stringify(json)) : json
 
-const keepString: Keep = (now) => {
+const validateString: Validate = (now) => {
   if (typeof now === "string") return now
   throw refusal(now, "Expected string")
 }
 
 /** Checks a value by encoding it, decoding it and comparing the result. */
-const trying = (ast: SchemaAST.AST): Keep => {
+const roundTripOf = (ast: SchemaAST.AST): Validate => {
   const codec = Schema.toCodecJson(schemaOf(ast))
   const encode = Schema.encodeUnknownExit(codec)
   const decode = Schema.decodeUnknownExit(codec)
@@ -184,15 +184,15 @@ const trying = (ast: SchemaAST.AST): Keep => {
 }
 
 /** Spares most values without parts the round trip, which would give the same result. */
-const primitive = (ast: SchemaAST.AST): Keep => {
-  const [is, tryOut] = [Schema.is(schemaOf(ast)), trying(ast)]
+const primitive = (ast: SchemaAST.AST): Validate => {
+  const [is, roundTrip] = [Schema.is(schemaOf(ast)), roundTripOf(ast)]
   return (now, before) =>
-    (typeof now !== "number" || Number.isFinite(now)) && is(now) ? now === 0 ? 0 : now : tryOut(now, before)
+    (typeof now !== "number" || Number.isFinite(now)) && is(now) ? now === 0 ? 0 : now : roundTrip(now, before)
 }
 
-const keepJson: Keep = (now, before) => {
-  if (Array.isArray(now)) keepElements(now, before, keepJson)
-  else if (isObject(now) && isPlain(now)) keepProperties(now, before, () => keepJson)
+const validateJson: Validate = (now, before) => {
+  if (Array.isArray(now)) validateElements(now, before, validateJson)
+  else if (isObject(now) && isPlain(now)) validateProperties(now, before, () => validateJson)
   else if (
     typeof now === "number"
       ? !Number.isFinite(now)
@@ -205,13 +205,13 @@ const keepJson: Keep = (now, before) => {
 
 const wouldBeLost = "is not in the Schema and would be lost; add it to the Schema, or remove it"
 
-const lost: Keep = (now) => {
+const lost: Validate = (now) => {
   if (now === undefined) return now
   throw new NotStorable(wouldBeLost)
 }
 
 /** An instance of a class may have more properties than its fields. It is rebuilt from the fields alone. */
-const ignored: Keep = (now) => now
+const ignored: Validate = (now) => now
 
 /** Whether an object keeps its content in properties, unlike a Map or a Date. */
 const isOrdinary = (value: object): boolean =>
@@ -241,11 +241,11 @@ const checking = ({ checks }: SchemaAST.AST): (now: unknown) => void => {
   }
 }
 
-const json = (ast: SchemaAST.AST): Keep => {
+const json = (ast: SchemaAST.AST): Validate => {
   const check = checking(ast)
   return (now, before) => {
     check(now)
-    return keepJson(now, before)
+    return validateJson(now, before)
   }
 }
 
@@ -263,26 +263,26 @@ interface Options {
 /** Builds the check of each part of a Schema, and remembers it. */
 class Compiler {
   private readonly options: Options
-  private readonly known = new Map<SchemaAST.AST, Keep>()
+  private readonly known = new Map<SchemaAST.AST, Validate>()
 
   constructor(options: Options) {
     this.options = options
   }
 
-  keepOf(ast: SchemaAST.AST): Keep {
-    const keep = this.known.get(ast) ?? this.make(ast)
-    this.known.set(ast, keep)
-    return keep
+  validatorOf(ast: SchemaAST.AST): Validate {
+    const validate = this.known.get(ast) ?? this.make(ast)
+    this.known.set(ast, validate)
+    return validate
   }
 
-  private make(ast: SchemaAST.AST): Keep {
+  private make(ast: SchemaAST.AST): Validate {
     if (hasUncheckedMark(ast)) return (now) => now
     const definition = definitionOf(ast)
     if (definition !== undefined) return this.table(ast, definition)
     if (ast.encoding !== undefined) return this.transformed(ast)
     switch (ast._tag) {
       case "String":
-        return ast.checks === undefined ? keepString : primitive(ast)
+        return ast.checks === undefined ? validateString : primitive(ast)
       case "Number":
       case "Boolean":
       case "Null":
@@ -292,38 +292,40 @@ class Compiler {
       case "Unknown":
         return json(ast)
       case "Objects":
-        return this.object(ast, lost) ?? trying(ast)
+        return this.object(ast, lost) ?? roundTripOf(ast)
       case "Arrays":
-        return this.array(ast) ?? trying(ast)
+        return this.array(ast) ?? roundTripOf(ast)
       case "Union":
         return this.union(ast)
       case "Declaration":
-        return isAnyJson(ast) ? json(ast) : this.collection(ast) ?? trying(ast)
+        return isAnyJson(ast) ? json(ast) : this.collection(ast) ?? roundTripOf(ast)
       case "Suspend": {
-        let keep: Keep | undefined
-        return (now, before) => (keep ??= this.keepOf(ast.thunk()))(now, before)
+        let validate: Validate | undefined
+        return (now, before) => (validate ??= this.validatorOf(ast.thunk()))(now, before)
       }
       default:
-        return trying(ast)
+        return roundTripOf(ast)
     }
   }
 
-  private transformed(ast: SchemaAST.AST): Keep {
-    const tryOut = trying(ast)
+  private transformed(ast: SchemaAST.AST): Validate {
+    const roundTrip = roundTripOf(ast)
     const source = ast.encoding?.[0]?.to
     if (SchemaAST.isDeclaration(ast) && source !== undefined && source === ast.typeParameters[0]) {
       // A class that Effect made from a struct.
       const isInstance = Schema.is(schemaOf(SchemaAST.toType(ast)))
-      const keep = SchemaAST.isObjects(source) && this.object(source, ignored) || tryOut
-      return (now, before) => isInstance(now) ? keep(now, before) : tryOut(now, before)
+      const validate = SchemaAST.isObjects(source) && this.object(source, ignored) || roundTrip
+      return (now, before) => isInstance(now) ? validate(now, before) : roundTrip(now, before)
     }
-    let keep: Keep | undefined
+    let validate: Validate | undefined
     return (now, before) =>
-      countOff(now, fewParts) > 0 ? tryOut(now, before) : (keep ??= this.keepOf(SchemaAST.toType(ast)))(now, before)
+      countOff(now, fewParts) > 0
+        ? roundTrip(now, before)
+        : (validate ??= this.validatorOf(SchemaAST.toType(ast)))(now, before)
   }
 
-  /** Checks an object. `strange` handles the properties that its Schema does not name. */
-  private object(ast: SchemaAST.Objects, strange: Keep): Keep | undefined {
+  /** Checks an object. `unnamed` handles the properties that its Schema does not name. */
+  private object(ast: SchemaAST.Objects, unnamed: Validate): Validate | undefined {
     const { encodingChecks, indexSignatures: [index, ...others], propertySignatures } = ast
     if (
       encodingChecks !== undefined || others.length > 0 ||
@@ -333,8 +335,8 @@ class Compiler {
     if (isKey === undefined) return
     const fields = new Map(propertySignatures.map((field) => [field.name, this.field(field)]))
     const required = propertySignatures.filter(({ type }) => !SchemaAST.isOptional(type)).map(({ name }) => name)
-    const other = index === undefined ? strange : this.keepOf(index.type)
-    const keepOf = (name: string) => fields.get(name) ?? (isKey(name) ? other : strange)
+    const other = index === undefined ? unnamed : this.validatorOf(index.type)
+    const validatorOf = (name: string) => fields.get(name) ?? (isKey(name) ? other : unnamed)
     const dropsPrototype = this.options.bareRecords === true && fields.size === 0 && index !== undefined
     const check = checking(ast)
     return (now, before) => {
@@ -345,59 +347,59 @@ class Compiler {
       if (symbol !== undefined) throw new NotStorable(wouldBeLost, [symbol])
       const missing = required.find((name) => !(name in now))
       if (missing !== undefined) throw new NotStorable("is missing, but the Schema requires it", [missing])
-      const kept = dropsPrototype && isPlain(now) ? bare(now) : now
-      check(kept)
-      keepProperties(kept, before, keepOf)
-      return kept
+      const validated = dropsPrototype && isPlain(now) ? bare(now) : now
+      check(validated)
+      validateProperties(validated, before, validatorOf)
+      return validated
     }
   }
 
   /** `Schema.OptionFromOptionalKey` stores `None` by leaving out its key, which only a struct can do. */
-  private field(field: SchemaAST.PropertySignature): Keep {
-    const keep = this.keepOf(field.type)
-    if (field.type.encoding === undefined || this.options.refusesNone === true) return keep
-    const tryAlone = once(() => trying(new SchemaAST.Objects([field], [])))
+  private field(field: SchemaAST.PropertySignature): Validate {
+    const validate = this.validatorOf(field.type)
+    if (field.type.encoding === undefined || this.options.refusesNone === true) return validate
+    const roundTripAlone = once(() => roundTripOf(new SchemaAST.Objects([field], [])))
     return (now, before) => {
-      if (!Option.isOption(now) || Option.isSome(now)) return keep(now, before)
-      tryAlone()({ [field.name]: now }, undefined)
+      if (!Option.isOption(now) || Option.isSome(now)) return validate(now, before)
+      roundTripAlone()({ [field.name]: now }, undefined)
       return now
     }
   }
 
-  private array(ast: SchemaAST.Arrays): Keep | undefined {
+  private array(ast: SchemaAST.Arrays): Validate | undefined {
     const { elements, encodingChecks, rest: [element, ...others] } = ast
     if (encodingChecks !== undefined || elements.length > 0 || element === undefined || others.length > 0) return
-    const keep = this.keepOf(element)
+    const validate = this.validatorOf(element)
     const check = checking(ast)
     return (now, before) => {
       if (!Array.isArray(now)) throw refusal(now, "Expected array")
       check(now)
-      keepElements(now, before, keep)
+      validateElements(now, before, validate)
       return now
     }
   }
 
-  private union(ast: SchemaAST.Union): Keep {
+  private union(ast: SchemaAST.Union): Validate {
     const members = ast.types.map((type) => ({
       fits: fitsOf(type),
       is: Schema.is(schemaOf(SchemaAST.toType(type))),
-      keep: this.keepOf(type),
+      validate: this.validatorOf(type),
     }))
-    const [check, tryOut] = [checking(ast), trying(ast)]
+    const [check, roundTrip] = [checking(ast), roundTripOf(ast)]
     return (now, before) => {
       const fitting = members.filter(({ fits }) => fits(now))
       const isClear = fitting.length === 1 && ast.checks === undefined
       // A round trip would visit all rows of a table. The first member that matches is the one that stores the value.
       const member = isClear ? fitting[0] : hasTable(now) ? fitting.find(({ is }) => is(now)) : undefined
-      if (member === undefined) return tryOut(now, before)
+      if (member === undefined) return roundTrip(now, before)
       check(now)
       const isSameMember = isClear ? member.fits(before) : members.find(({ is }) => is(before)) === member
-      return member.keep(now, isSameMember ? before : undefined)
+      return member.validate(now, isSameMember ? before : undefined)
     }
   }
 
-  private table(ast: SchemaAST.AST, definition: Definition): Keep {
-    const [check, keep] = [checking(ast), this.keepOf(definition.row)]
+  private table(ast: SchemaAST.AST, definition: Definition): Validate {
+    const [check, validate] = [checking(ast), this.validatorOf(definition.row)]
     return (now, before) => {
       if (!(now instanceof TableValue) || now.definition !== definition) {
         throw new NotStorable(
@@ -405,21 +407,21 @@ class Compiler {
         )
       }
       check(now)
-      keepRows(now, before, keep)
+      validateRows(now, before, validate)
       return now
     }
   }
 
-  private collection(ast: SchemaAST.Declaration): Keep | undefined {
+  private collection(ast: SchemaAST.Declaration): Validate | undefined {
     const kind = kindOf(ast)
     const [key, value = key] = ast.typeParameters
     if (kind === undefined || key === undefined || value === undefined) return
-    const [keepKey, keepValue] = [this.keepOf(key), this.keepOf(value)]
+    const [validateKey, validateValue] = [this.validatorOf(key), this.validatorOf(value)]
     const check = checking(ast)
     return (now, before) => {
       if (!isObject(now) || !kind.is(now)) throw refusal(now, "Expected another collection")
       check(now)
-      keepParts(now, before, kind, keepKey, keepValue)
+      validateParts(now, before, kind, validateKey, validateValue)
       return now
     }
   }
@@ -451,11 +453,11 @@ export const make = <A>(
   schema: Schema.Codec<A, unknown>,
   options: Options = {},
 ): (now: A, before?: A) => A => {
-  const keep = new Compiler(options).keepOf(schema.ast)
+  const validate = new Compiler(options).validatorOf(schema.ast)
   return (now, before) => {
     try {
       // The result is the value itself, or another value of the same Schema.
-      return keep(now, before) as A
+      return validate(now, before) as A
     } catch (error) {
       if (!(error instanceof RangeError || isOverflow(error))) throw error
       throw new NotStorable("contains itself, or is nested too deeply; return a state that JSON can hold")

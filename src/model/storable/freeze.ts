@@ -71,7 +71,7 @@ export class NotStorable extends Error {
  * Checks and freezes a value that replaces `before`. Parts that both share were checked before. Returns the value, or
  * an equivalent that its Schema prefers. Throws `NotStorable` if it cannot be stored without loss.
  */
-export type Keep = (now: unknown, before: unknown) => unknown
+export type Validate = (now: unknown, before: unknown) => unknown
 
 /** The properties of an object. */
 export type Properties = { readonly [name: string]: unknown }
@@ -92,17 +92,23 @@ export const isPlain = (value: object): boolean => {
 const isKnown = (now: unknown, before: unknown): boolean => Object.is(now, before) && now !== undefined
 
 /** Checks the part at `key`, and adds the key to the path of any error. */
-const keepPart = (container: object, key: string | number, now: unknown, before: unknown, keep: Keep): void => {
+const validatePart = (
+  container: object,
+  key: string | number,
+  now: unknown,
+  before: unknown,
+  validate: Validate,
+): void => {
   try {
-    const kept = keep(now, before)
-    if (!Object.is(kept, now)) Reflect.set(container, key, kept)
+    const validated = validate(now, before)
+    if (!Object.is(validated, now)) Reflect.set(container, key, validated)
   } catch (error) {
     throw error instanceof NotStorable ? error.within(key) : error
   }
 }
 
-/** Checks the properties of an object. `keepOf` returns the check for each name. */
-export const keepProperties = (now: Properties, before: unknown, keepOf: (name: string) => Keep): void => {
+/** Checks the properties of an object. `validatorOf` returns the check for each name. */
+export const validateProperties = (now: Properties, before: unknown, validatorOf: (name: string) => Validate): void => {
   const known = isObject(before) ? before : nothing
   const inherits = !isPlain(now)
   // This loop takes half the time of one over an array of the names, and a record may have very many.
@@ -110,13 +116,13 @@ export const keepProperties = (now: Properties, before: unknown, keepOf: (name: 
     const part = now[name]
     const last = known[name]
     if (isKnown(part, last) || (inherits && !Object.hasOwn(now, name))) continue
-    keepPart(now, name, part, last, keepOf(name))
+    validatePart(now, name, part, last, validatorOf(name))
   }
   Object.freeze(now)
 }
 
 /** Checks the elements of an array. Elements that only moved, after a removal or a sort, are skipped. */
-export const keepElements = (now: ReadonlyArray<unknown>, before: unknown, keep: Keep): void => {
+export const validateElements = (now: ReadonlyArray<unknown>, before: unknown, validate: Validate): void => {
   const known: ReadonlyArray<unknown> = Array.isArray(before) ? before : []
   const longer = now.length - known.length
   let start = 0
@@ -126,16 +132,22 @@ export const keepElements = (now: ReadonlyArray<unknown>, before: unknown, keep:
   const moved = new Set(end - start > 1 ? known.slice(start, end - longer) : [])
   for (let index = start; index < end; index++) {
     const value = now[index]
-    if (!moved.has(value) && !isKnown(value, known[index])) keepPart(now, index, value, known[index], keep)
+    if (!moved.has(value) && !isKnown(value, known[index])) validatePart(now, index, value, known[index], validate)
   }
   Object.freeze(now)
 }
 
 /** Checks the keys and values of a collection. */
-export const keepParts = (now: object, before: unknown, kind: Kind, keepKey: Keep, keepValue: Keep): void => {
+export const validateParts = (
+  now: object,
+  before: unknown,
+  kind: Kind,
+  validateKey: Validate,
+  validateValue: Validate,
+): void => {
   for (const { at, before: known, isKey, value } of kind.news(now, before)) {
     try {
-      void (isKey ? keepKey : keepValue)(value, known)
+      void (isKey ? validateKey : validateValue)(value, known)
     } catch (error) {
       throw error instanceof NotStorable ? error.within(at) : error
     }

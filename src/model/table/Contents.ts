@@ -5,7 +5,6 @@
  */
 import { all, compare, isSame, type Key, type Side, type Span } from "./Key.ts"
 import * as Tree from "./tree.ts"
-import type { Visit } from "./tree.ts"
 
 /** An entry of an index. It names its row by the key, so it stays as it is when other fields of the row change. */
 export interface Entry {
@@ -16,7 +15,7 @@ export interface Entry {
 /** The order of entries. */
 export const order = (a: Entry, b: Entry): number => compare(a.indexKey, b.indexKey) || compare(a.key, b.key)
 
-const load = Tree.loader(order)
+const loadEntries = Tree.loader(order)
 
 /** The neighbours that have the same key in their index. */
 export function* duplicatesIn(entries: Iterable<Entry>): Generator<readonly [Entry, Entry]> {
@@ -38,7 +37,7 @@ class Index {
 
   /** Takes over an array of entries in any order. */
   static of(entries: Array<Entry>): Index {
-    return new Index(load(entries.sort(order), entries.map(() => undefined)))
+    return new Index(loadEntries(entries.sort(order), entries.map(() => undefined)))
   }
 
   get isEmpty(): boolean {
@@ -83,8 +82,8 @@ export interface Contents<Row> {
   entries(span: Span): Iterable<Entry>
   first(span: Span): Entry | undefined
   count(span: Span): number
-  /** Visits at most `most` rows from all over the table. */
-  sample(most: number, visit: (key: Key, row: Row | undefined) => void): void
+  /** Visits at most `maxCount` rows from all over the table. */
+  sample(maxCount: number, visit: (key: Key, row: Row | undefined) => void): void
   /** A copy that its owner may change with `put`. O(1). */
   draft(): Contents<Row>
   /** Sets or removes a row of a draft. `before` is the row that has the key now. */
@@ -92,7 +91,7 @@ export interface Contents<Row> {
   /** Whether it can be compared with another version without reading all rows from a store. */
   isNear(other: Contents<Row>): boolean
   /** Visits the rows that differ from a version that is near, in order. */
-  visitDifferences(before: Contents<Row>, visit: Visit<Key, Row>): void
+  visitDifferences(before: Contents<Row>, visit: Tree.Visit<Key, Row>): void
 }
 
 const loadRows = Tree.loader(compare)
@@ -170,8 +169,8 @@ export class InHeap<Row extends Indexed> implements Contents<Row> {
     return index === undefined ? Tree.count(this.tree, (key) => side(key, key)) : this.index(index).count(side)
   }
 
-  sample(most: number, visit: (key: Key, row: Row | undefined) => void): void {
-    Tree.sample(this.tree, most, visit)
+  sample(maxCount: number, visit: (key: Key, row: Row | undefined) => void): void {
+    Tree.sample(this.tree, maxCount, visit)
   }
 
   draft(): InHeap<Row> {

@@ -5,9 +5,8 @@
  */
 import { Effect, Schema, SchemaGetter, SchemaIssue, SchemaTransformation } from "effect"
 import { messageOf } from "../../internal/messageOf.ts"
-import { type ChangedRows, rows } from "../digest/rows.ts"
 import { Definition, definitionMark, definitionOf, DuplicateKey, type Options as AnyOptions } from "./Definition.ts"
-import { type Key, textOf } from "./Key.ts"
+import type { Key } from "./Key.ts"
 import { type Indexes, type NoIndexes, type Table, typed } from "./type.ts"
 import { TableValue } from "./value.ts"
 
@@ -50,12 +49,6 @@ export type IndexesOf<Plain, Unique, Due, DueDate = never> = KeysOf<
 /** The Schema of a table. It encodes the table as an array of its rows, in the order of their keys. */
 export interface TableSchema<Row extends Schema.Constraint, K extends Key, I extends Indexes = NoIndexes>
   extends Schema.decodeTo<Schema.declare<Table<Row["Type"], K, I>>, Schema.$Array<Row>> {}
-
-const changedRows: ChangedRows = (now, before, visit) => {
-  const last = before instanceof TableValue ? before : undefined
-  if (now instanceof TableValue) now.visitDifferences(last, (key, row, old) => visit(textOf(key), row, old))
-  else last?.visitDifferences(undefined, (key, row) => visit(textOf(key), undefined, row))
-}
 
 const transformations = new WeakSet<object>()
 
@@ -119,7 +112,6 @@ export const schema = <
     expected: "a table that was made with this Schema",
     toCodec: () => Schema.link<T>()(Schema.Array(Schema.toType(row)), transformation),
     [definitionMark]: definition,
-    ...rows(row, changedRows),
   })
   return Schema.Array(row).pipe(Schema.decodeTo(declared, transformation))
 }

@@ -155,9 +155,13 @@ export const visitDifferences = <K, V>(
   compareLevels(ours, theirs, order, visit)
 }
 
-/** Visits at most `most` pairs, spread evenly over the tree. */
-export const sample = <K, V>(tree: Tree<K, V>, most: number, visit: (key: K, value: V | undefined) => void): void => {
-  const stride = Math.ceil(tree.size / most)
+/** Visits at most `maxCount` pairs, spread evenly over the tree. */
+export const sample = <K, V>(
+  tree: Tree<K, V>,
+  maxCount: number,
+  visit: (key: K, value: V | undefined) => void,
+): void => {
+  const stride = Math.ceil(tree.size / maxCount)
   let skipped = 0
   const walk = (node: Node<K, V>): void => {
     if (skipped + node.size() < stride) skipped += node.size()

@@ -66,20 +66,20 @@ const isAscending = (keys: ReadonlyArray<Key>): boolean =>
     return next === undefined || compare(key, next) < 0
   })
 
-/** Sorts rows by their keys. `onTwin` is called when a row replaces an earlier one. */
+/** Sorts rows by their keys. `onDuplicate` is called when a row replaces an earlier one. */
 const sorted = (
   { keyOf }: Definition,
   rows: Array<unknown>,
-  onTwin: (key: Key) => void,
+  onDuplicate: (key: Key) => void,
 ): readonly [keys: Array<Key>, rows: Array<unknown>] => {
   const keys = rows.map(keyOf)
   if (isAscending(keys)) return [keys, rows]
   const pairs = keys.map((key, at) => ({ key, row: rows[at] })).sort((a, b) => compare(a.key, b.key))
   const latest = pairs.filter(({ key }, at) => {
     const next = pairs[at + 1]
-    const isTwin = next !== undefined && compare(key, next.key) === 0
-    if (isTwin) onTwin(key)
-    return !isTwin
+    const isDuplicate = next !== undefined && compare(key, next.key) === 0
+    if (isDuplicate) onDuplicate(key)
+    return !isDuplicate
   })
   return [latest.map(({ key }) => key), latest.map(({ row }) => row)]
 }
@@ -92,7 +92,7 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
   /** Only a table that a handler gets while there are locks has one. */
   readonly #observer: Observer | undefined
   #wasChangedInPlace = false
-  #twin: Key | undefined
+  #duplicateKey: Key | undefined
   /** The last look-up. A change needs the old row, which its handler has usually just read. */
   #foundKey: Key | undefined
   #found: Row | undefined
@@ -107,14 +107,14 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
 
   /**
    * Makes a table. If the rows are in the order of their keys, only the indexes need sorting. Throws a `DuplicateKey` if
-   * the rows break a unique index, or if two share a key and `twins` is "refused".
+   * the rows break a unique index, or if two share a key and `duplicates` is "refused".
    */
-  static of(definition: Definition, given: Iterable<unknown>, twins: "replaced" | "refused"): TableValue {
+  static of(definition: Definition, given: Iterable<unknown>, duplicates: "replaced" | "refused"): TableValue {
     const { header, indexes } = definition
-    let twin: Key | undefined
+    let duplicateKey: Key | undefined
     const [keys, values] = sorted(definition, Array.from(given), (key) => {
-      if (twins === "refused") throw new DuplicateKey({ index: null, key })
-      twin ??= key
+      if (duplicates === "refused") throw new DuplicateKey({ index: null, key })
+      duplicateKey ??= key
     })
     const rows = Rows.of(header, keys, values.map((value) => definition.rowOf(value, header)))
     for (const index of indexes) {
@@ -124,7 +124,7 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
       }
     }
     const table = new TableValue(definition, rows)
-    table.#twin = twin
+    table.#duplicateKey = duplicateKey
     return table
   }
 
@@ -151,8 +151,8 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
   }
 
   /** A key that two of the rows shared from which `of` has made this table. */
-  get twin(): Key | undefined {
-    return this.#twin
+  get duplicateKey(): Key | undefined {
+    return this.#duplicateKey
   }
 
   get observer(): Observer | undefined {

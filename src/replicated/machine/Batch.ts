@@ -85,69 +85,52 @@ export type Configure = typeof Configure.Type
 export type Entry = Open | Call | AwaitLocks | KeepAlive | Close | Configure
 
 /** Proposes an id for the cluster. `source` is the checksum of the backup from which it was restored, if any. */
-export interface Founding {
-  readonly id: string
-  readonly source: string | null
-}
+export const Founding = Schema.Struct({ id: Schema.String, source: Schema.NullOr(Schema.String) })
+export type Founding = typeof Founding.Type
 
 /** Names an index of some table in the state of a service. */
 export const IndexName = Schema.Tuple([Schema.String, Schema.String])
 export type IndexName = typeof IndexName.Type
 
-/**
- * Entries that are evaluated together. A batch without any is a tick: it advances the service's time, and runs what is due.
- * Up to `Rules.withCommands`, the log holds the batch itself.
- */
-export interface Batch {
-  /** The run of the replica that proposed the batch, and the batch's number within that run. */
-  readonly origin: string
-  readonly number: number
-  /** How many valid batches the proposer had applied. */
-  readonly seen: number
-  /** The service's time at the proposer, in milliseconds since 1970. */
-  readonly nowMs: number
-  /** The proposer's wall clock minus `nowMs`. Absent if they agree, as they usually do, and before `Rules.withDates`. */
-  readonly dateOffsetMs?: number
-  /** The seed for random numbers: any safe integer. */
-  readonly seed: number
-  /** The rules for applying the batch. Batches of the first release have none. */
-  readonly rules?: number
-  /**
-   * Keeps handlers from their node's environment, as `Rules.sealed` does. Set by replicas that have no host, since they
-   * never adopt those rules.
-   */
-  readonly isSealed?: boolean
-  readonly founding?: Founding
-  /** The unique indexes of the proposer's services; see `UniqueIndexes.ts`. Older versions leave it out. */
-  readonly unique?: ReadonlyArray<IndexName>
-  /** The length of the entries' JSON in UTF-16 units, roughly. */
-  readonly length: number
-  /** About the memory that the batch takes, so that only its proposer measures it. Older versions leave it out. */
-  readonly bytes?: number
-  readonly entries: ReadonlyArray<Entry>
-}
-
 /** A batch apart from its entries. */
-export type Head = Omit<Batch, "entries">
-
-/** The fields of a batch besides its entries. */
-export const headFields = {
+export const Head = Schema.Struct({
+  /** The run of the replica that proposed the batch, and the batch's number within that run. */
   origin: Schema.String,
   number: Schema.Natural,
+  /** How many valid batches the proposer had applied. */
   seen: Schema.Natural,
+  /** The service's time at the proposer, in milliseconds since 1970. */
   nowMs: Schema.Natural,
+  /** The proposer's wall clock minus `nowMs`. Absent if they agree, as they usually do, and before `ClusterVersion.withDates`. */
   dateOffsetMs: Schema.optionalKey(Schema.Int),
+  /** The seed for random numbers: any safe integer. */
   seed: Schema.Int,
+  /** The rules for applying the batch. Batches of the first release have none. */
   rules: Schema.optionalKey(Schema.Natural),
+  /**
+   * Keeps handlers from their node's environment, as `ClusterVersion.sealed` does. Set by replicas that have no host, since they
+   * never adopt those rules.
+   */
   isSealed: Schema.optionalKey(Schema.Boolean),
-  founding: Schema.optionalKey(Schema.Struct({ id: Schema.String, source: Schema.NullOr(Schema.String) })),
+  founding: Schema.optionalKey(Founding),
+  /** The unique indexes of the proposer's services; see `UniqueIndexes.ts`. Older versions leave it out. */
   unique: Schema.optionalKey(Schema.Array(IndexName)),
+  /** The length of the entries' JSON in UTF-16 units, roughly. */
   length: Schema.Natural,
+  /** About the memory that the batch takes, so that only its proposer measures it. Older versions leave it out. */
   bytes: Schema.optionalKey(Schema.Natural),
-} as const
+})
+export type Head = typeof Head.Type
 
+/**
+ * Entries that are evaluated together. A batch without any is a tick: it advances the service's time, and runs what is due.
+ * Up to `ClusterVersion.withCommands`, the log holds the batch itself.
+ */
+export interface Batch extends Head {
+  readonly entries: ReadonlyArray<Entry>
+}
 export const Batch: Schema.Codec<Batch, unknown> = Schema.Struct({
-  ...headFields,
+  ...Head.fields,
   entries: Schema.Array(Message.union([Open, Call, AwaitLocks, KeepAlive, Close, Configure])),
 })
 

@@ -20,23 +20,23 @@ import type { Compiled, OnDefect } from "./Procedure.ts"
 // epochs in the same way (KIP-101, KIP-320).
 
 /** An epoch, and the index of its first change. */
-type Begun = readonly [from: number, epoch: number]
+type EpochStart = readonly [from: number, epoch: number]
 
 /** The epochs in a snapshot. */
-const EpochsImage: Schema.Codec<ReadonlyArray<Begun>, unknown> = Schema.Array(
+const EpochsImage: Schema.Codec<ReadonlyArray<EpochStart>, unknown> = Schema.Array(
   Schema.Tuple([Schema.Natural, Schema.Natural]),
 )
 
 /** How many epochs are kept. That is far more than the number of leaders during the changes that a watch may miss. */
-const most = 1024
+const maxEpochs = 1024
 
 /** The epochs of the changes of a service. */
 class Epochs {
-  private begun: ReadonlyArray<Begun>
+  private begun: ReadonlyArray<EpochStart>
   /** The latest run. */
   private origin: string | undefined
 
-  constructor(image: ReadonlyArray<Begun> = []) {
+  constructor(image: ReadonlyArray<EpochStart> = []) {
     this.begun = image
   }
 
@@ -47,7 +47,7 @@ class Epochs {
     const epoch = CRC32.str(origin) >>> 0
     // An epoch in which nothing changed leaves no trace.
     const others = this.begun.filter(([from]) => from < next)
-    this.begun = others.at(-1)?.[1] === epoch ? others : [...others, [next, epoch] as const].slice(-most)
+    this.begun = others.at(-1)?.[1] === epoch ? others : [...others, [next, epoch] as const].slice(-maxEpochs)
   }
 
   /** The epoch of an index; `undefined` if unknown. */
@@ -55,10 +55,13 @@ class Epochs {
     return this.begun.findLast(([from]) => from <= index)?.[1]
   }
 
-  get image(): ReadonlyArray<Begun> {
+  get image(): ReadonlyArray<EpochStart> {
     return this.begun
   }
 }
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The topics of changes.
 
 /** Roughly how many UTF-16 units a topic takes besides its name. */
 const overhead = 64
@@ -69,7 +72,7 @@ const overhead = 64
  * The topics are kept in two generations. When the newer one is full, the older one is dropped as a whole, which costs
  * nothing. Deleting the oldest entries of a Map one by one would become slower and slower.
  */
-class Latest {
+class LatestByTopic {
   /** All topics that changed at this index or later are known. */
   since: number
   private newerSince: number
@@ -98,7 +101,7 @@ class Latest {
     if (known !== undefined) return known
     const before = this.older.get(topic) ?? this.since - 1
     this.length += topic.length + overhead
-    if (2 * this.length > maxLength) this.turn(index + 1)
+    if (2 * this.length > maxLength) this.rotate(index + 1)
     return before
   }
 
@@ -121,7 +124,7 @@ class Latest {
   }
 
   /** The newer generation becomes the older one. */
-  private turn(next: number): void {
+  private rotate(next: number): void {
     this.older = this.newer
     this.since = this.newerSince
     this.newer = new Map()
@@ -134,21 +137,21 @@ class Latest {
 type TopicsOfChanges = ReadonlyArray<ReadonlyArray<string>>
 
 /** Finds the topics of changes, given as the service's own values or as JSON. */
-export interface Subjects {
+export interface TopicFinder {
   readonly of: (changes: ReadonlyArray<unknown>) => TopicsOfChanges
   readonly ofJson: (changes: ReadonlyArray<Schema.Json>) => TopicsOfChanges
 }
 
 /** For a service without topics, or one that this node lacks. */
-export const noTopics: Subjects = { of: () => [], ofJson: () => [] }
+export const noTopics: TopicFinder = { of: () => [], ofJson: () => [] }
 
 /**
  * Finds topics with the service's own function. If that function throws, the change concerns every watch. Replicas need
  * not agree on topics, so the bug does no further harm.
  */
-export const makeSubjects = ({ change: edge, name, topics }: Compiled, onDefect: OnDefect): Subjects => {
+export const makeTopicFinder = ({ change: codec, name, topics }: Compiled, onDefect: OnDefect): TopicFinder => {
   if (topics === undefined) return noTopics
-  const of: Subjects["of"] = (changes) => {
+  const of: TopicFinder["of"] = (changes) => {
     try {
       // Untyped code can return anything, and every follower would refuse the write set.
       return changes.map((change) => {
@@ -163,7 +166,7 @@ export const makeSubjects = ({ change: edge, name, topics }: Compiled, onDefect:
   return {
     of,
     ofJson: (changes) => {
-      const decoded = changes.map((change) => edge.decode(change))
+      const decoded = changes.map((change) => codec.decode(change))
       return decoded.every(Exit.isSuccess) ? of(decoded.map(({ value }) => value)) : []
     },
   }
@@ -179,12 +182,12 @@ export type Changes = ReadonlyArray<Schema.Json>
  * The part of a snapshot for the changes of a service: the index of the first call kept, the changes of each call from there
  * on, and their epochs. Nodes that know only rules 0 neither write nor read the epochs.
  */
-export const Image = Schema.Struct({
+export const ChangesImage = Schema.Struct({
   first: Schema.Natural,
   kept: Schema.Array(Schema.Array(Schema.Json)),
   epochs: Schema.optional(EpochsImage),
 })
-export type Image = typeof Image.Type
+export type ChangesImage = typeof ChangesImage.Type
 
 /** The changes of one call that concern a watch, and the position of the watch after them. */
 export interface Indexed extends Position {
@@ -200,7 +203,7 @@ export interface Link {
   readonly before: number
 }
 
-interface Kept {
+interface Retained {
   readonly changes: Changes
   /** The topics of all changes; `undefined` if some are unknown. In that case the changes concern every watch. */
   readonly links: ReadonlyArray<Link> | undefined
@@ -209,7 +212,7 @@ interface Kept {
 }
 
 /** The usual call, with one change about one topic. Each outlives many collections, so it is one object and not six. */
-class Single implements Kept, Link {
+class Single implements Retained, Link {
   readonly length: number
   readonly topic: string
   readonly place = 0
@@ -239,7 +242,7 @@ type Appended = readonly [changes: Changes, limits: Limits, topics: TopicsOfChan
 /** The most calls that wait for `catchUp`. */
 const maxAppended = 1024
 
-const nothing: Kept = { changes: [], links: [], length: 0 }
+const nothing: Retained = { changes: [], links: [], length: 0 }
 
 /** The changes of a service, from index 1 on. The oldest are dropped when there are too many. */
 export class ChangeHistory {
@@ -247,17 +250,17 @@ export class ChangeHistory {
   /** The calls after the kept ones. Measuring and linking them can wait until their answers have left. */
   private readonly appended: Array<Appended> = []
   /** The changes of the index `start` are at `head`. Everything before that has been dropped. */
-  private kept: Array<Kept> = []
+  private retained: Array<Retained> = []
   private head = 0
   private length = 0
-  private readonly latest: Latest
+  private readonly latest: LatestByTopic
   private readonly epochs: Epochs
 
-  constructor(subjects: Subjects, { epochs, first, kept }: Image = { first: 1, kept: [] }) {
+  constructor(topicFinder: TopicFinder, { epochs, first, kept }: ChangesImage = { first: 1, kept: [] }) {
     this.start = first
-    this.latest = new Latest(first)
+    this.latest = new LatestByTopic(first)
     this.epochs = new Epochs(epochs)
-    for (const changes of kept) this.keep(changes, subjects.ofJson(changes), Infinity)
+    for (const changes of kept) this.retain(changes, topicFinder.ofJson(changes), Infinity)
   }
 
   /** The index of the first changes that are kept; the next index if none are kept. */
@@ -268,7 +271,7 @@ export class ChangeHistory {
 
   /** The index of the next changes. */
   get next(): number {
-    return this.start + this.kept.length - this.head + this.appended.length
+    return this.start + this.retained.length - this.head + this.appended.length
   }
 
   /** The position of a watch that has received all changes. */
@@ -284,7 +287,7 @@ export class ChangeHistory {
   /** The topics of the changes at an index; `undefined` if unknown. */
   topicsAt(index: number): ReadonlyArray<Link> | undefined {
     this.catchUp()
-    return this.kept[this.head + index - this.start]?.links
+    return this.retained[this.head + index - this.start]?.links
   }
 
   /** Starts the epoch of a replica's run. */
@@ -301,7 +304,7 @@ export class ChangeHistory {
   catchUp(): void {
     if (this.appended.length === 0) return
     for (const [changes, { historyCalls, historyLength }, topics] of this.appended.splice(0)) {
-      this.keep(changes, topics, historyLength)
+      this.retain(changes, topics, historyLength)
       while (this.next - this.start > historyCalls || this.length > historyLength) this.dropFirst()
     }
   }
@@ -324,20 +327,20 @@ export class ChangeHistory {
     return indexes?.map((index) => ({ ...this.at(index), changes: this.concerning(topics, index) }))
   }
 
-  get image(): Image {
+  get image(): ChangesImage {
     this.catchUp()
     const epochs = this.epochs.image
-    const kept = this.kept.slice(this.head).map(({ changes }) => changes)
+    const kept = this.retained.slice(this.head).map(({ changes }) => changes)
     return { first: this.first, kept, ...epochs.length === 0 ? {} : { epochs } }
   }
 
-  private keep(changes: Changes, topics: TopicsOfChanges, topicsLength: number): void {
+  private retain(changes: Changes, topics: TopicsOfChanges, topicsLength: number): void {
     const length = JsonLength.of(changes)
     const areKnown = topics.length === changes.length
     if (!areKnown) this.latest.forget(this.next)
     const change = onlyOf(changes)
     const topic = onlyOf(onlyOf(topics))
-    this.kept.push(
+    this.retained.push(
       change === undefined || topic === undefined
         ? { changes, links: areKnown ? this.link(topics, topicsLength) : undefined, length }
         : new Single(change, length, topic, this.latest.replace(topic, this.next, topicsLength)),
@@ -385,17 +388,17 @@ export class ChangeHistory {
   }
 
   private concerning(topics: Topics | undefined, index: number): Changes {
-    const { changes, links } = this.kept[this.head + index - this.first] ?? nothing
+    const { changes, links } = this.retained[this.head + index - this.first] ?? nothing
     if (topics === undefined || links === undefined || changes.length === 1) return changes
     return changes.filter((_, at) => links.some(({ place, topic }) => place === at && include(topics, topic)))
   }
 
   private dropFirst(): void {
-    this.length -= this.kept[this.head]?.length ?? 0
+    this.length -= this.retained[this.head]?.length ?? 0
     this.head++
     this.start++
-    if (2 * this.head < this.kept.length) return
-    this.kept = this.kept.slice(this.head)
+    if (2 * this.head < this.retained.length) return
+    this.retained = this.retained.slice(this.head)
     this.head = 0
   }
 }

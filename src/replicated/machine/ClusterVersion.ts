@@ -1,6 +1,8 @@
 /**
- * The rules for applying a batch. The effect of an old log entry must never change. So each batch names the rules of
- * its proposer, and all replicas follow them, even when they apply the batch again after an upgrade.
+ * The versions of the rules for applying a batch. Batches, reports and the manual call version 2 "rules 2".
+ *
+ * The effect of an old log entry must never change. So each batch names the rules of its proposer, and all replicas
+ * follow them, even when they apply the batch again after an upgrade.
  *
  * @module
  */
@@ -8,7 +10,7 @@
 /** The rules of a batch that names none. */
 export const first = 0
 
-/** The rules that a leader may name without asking. Later ones must be adopted; see `replica/CommonRules.ts`. */
+/** The rules that a leader may name without asking. Later ones are adopted once all nodes know them. */
 export const assumed = 1
 
 /** From these rules on, the ready-made services handle their due rows in portions; see `Deadlines.isReplaced`. */

@@ -60,8 +60,8 @@ export const dueTablesOf = (
 }
 
 /** The service's time of a key in one of the two indexes. */
-const timeIn = (index: DueIndex, key: Key, moment: Timestamp): number =>
-  index === "due" ? Number(key) : timeOf(Number(key), moment)
+const timeIn = (index: DueIndex, key: Key, timestamp: Timestamp): number =>
+  index === "due" ? Number(key) : timeOf(Number(key), timestamp)
 
 /** The name of a table's index in `Skipped`. */
 const skippedName = ({ name }: DueTable, index: DueIndex): string => index === "due" ? name : `${index} of ${name}`
@@ -98,14 +98,14 @@ export class DueRow {
   }
 
   /** Whether a new state has this row, as overdue as before. If it was overdue in both ways, a handler may mend either. */
-  isLeftIn(state: unknown, before: unknown, moment: Timestamp): boolean {
+  isLeftIn(state: unknown, before: unknown, timestamp: Timestamp): boolean {
     const [rows, oldRows] = [partAt(state, this.table.path), partAt(before, this.table.path)]
     if (!hasDueRows(rows) || !hasDueRows(oldRows)) return false
     return oldRows.definition.dueIndexes.every((name) => {
       const [atMs, nextMs] = [oldRows, rows].map((table) =>
         table.has(this.key) ? table.definition.index(name).keyOf(table.get(this.key)) : undefined
       )
-      return atMs === undefined || timeIn(name, atMs, moment) > moment.nowMs || nextMs === atMs
+      return atMs === undefined || timeIn(name, atMs, timestamp) > timestamp.nowMs || nextMs === atMs
     })
   }
 }
@@ -148,14 +148,14 @@ export class DueRows {
   }
 
   /** The row that is most overdue, if any. Skipped rows have their next turn only when no other row is due. */
-  firstAt(moment: Timestamp): DueRow | undefined {
+  firstAt(timestamp: Timestamp): DueRow | undefined {
     const { due, dueDate } = this.first
-    const [byTimeMs, byDateMs] = [due?.atMs ?? Infinity, timeOf(dueDate?.atMs ?? Infinity, moment)]
-    if (Math.min(byTimeMs, byDateMs) <= moment.nowMs) return byTimeMs <= byDateMs ? due : dueDate
-    if (this.skipped === undefined || this.skipped.untilMs > moment.nowMs) return undefined
+    const [byTimeMs, byDateMs] = [due?.atMs ?? Infinity, timeOf(dueDate?.atMs ?? Infinity, timestamp)]
+    if (Math.min(byTimeMs, byDateMs) <= timestamp.nowMs) return byTimeMs <= byDateMs ? due : dueDate
+    if (this.skipped === undefined || this.skipped.untilMs > timestamp.nowMs) return undefined
     this.skipped = undefined
     this.find()
-    return this.firstAt(moment)
+    return this.firstAt(timestamp)
   }
 
   /** Goes on behind a row whose handler has died, or waits for a lock. */

@@ -7,20 +7,24 @@ import { Cause, Exit, Schema } from "effect"
 import type { Key } from "../../model/table/Key.ts"
 import * as ClusterVersion from "./ClusterVersion.ts"
 import { type DueRow, DueRows, Skipped } from "./DueRows.ts"
-import { described } from "./EntryContext.ts"
+import { describeDefect } from "./EntryContext.ts"
 import type { Compiled, OnDefect } from "./Procedure.ts"
 import type { Body, Call, DueOutcome } from "./Service.ts"
 import type { Handled, OnCopy, State } from "./State.ts"
 import { timeOf, type Timestamp } from "./Timestamp.ts"
 
 /** The running service. `Frame` stands for the surroundings of one run of a handler. */
-export interface Worker<Frame> {
+export interface DueService<Frame> {
   readonly state: () => State
   /** The state that a handler gets. */
   readonly stateIn: (frame: Frame) => unknown
-  readonly run: <A>(where: string, frame: Frame, handle: (state: unknown, call: Call) => Body<A>) => Handled<A, never>
+  readonly invoke: <A>(
+    where: string,
+    frame: Frame,
+    handle: (state: unknown, call: Call) => Body<A>,
+  ) => Handled<A, never>
   /**
-   * Takes a state that is already kept. Throws, and changes nothing, if a change does not match its Schema. Returns false,
+   * Takes a state that is already frozen. Throws, and changes nothing, if a change does not match its Schema. Returns false,
    * and changes nothing, if a lock is in the way: then `resume` follows.
    */
   readonly commit: (state: unknown, changes: ReadonlyArray<unknown>, frame: Frame) => boolean
@@ -42,7 +46,7 @@ export const Due = Schema.Struct({ atMs: time, dateMs: time, deadlineMs: time, s
 export type Due = typeof Due.Type
 
 /** Nothing is due. */
-export const never: Due = { atMs: null, dateMs: null, deadlineMs: null }
+export const nothingDue: Due = { atMs: null, dateMs: null, deadlineMs: null }
 
 /** The most due rows that a service handles in one batch. Old entries depend on it, so only new rules can change it. */
 export const rowsPerBatch = 256
@@ -61,7 +65,7 @@ const stillDueProblem = "it left its row due at the same time; remove the row, o
 const inLog = (ms: number): number | null => ms < Infinity ? Math.max(ms, -Number.MAX_VALUE) : null
 
 /** Prepares a run of the handler in this place, for this row. */
-export type Next<Frame> = (where: string, key: Key) => Frame
+export type NextFrame<Frame> = (where: string, key: Key) => Frame
 
 const attempt = <A>(use: () => A): Exit.Exit<A> => {
   try {
@@ -83,11 +87,11 @@ export class DueWork<Frame> {
   /** Whether the handlers of rows have taken over the work of the deadlines. */
   private readonly isReplaced: boolean
   private readonly service: Compiled
-  private readonly worker: Worker<Frame>
+  private readonly instance: DueService<Frame>
 
-  constructor(service: Compiled, worker: Worker<Frame>) {
+  constructor(service: Compiled, instance: DueService<Frame>) {
     this.service = service
-    this.worker = worker
+    this.instance = instance
     this.isReplaced = service.deadlines?.ofState?.isReplaced === true && service.deadlines.ofRows.length > 0
     this.runsDeadlines = !this.isReplaced
     this.rows = new DueRows(service.deadlines?.ofRows)
@@ -105,7 +109,7 @@ export class DueWork<Frame> {
     return (this.runsRows ? this.rows.dueDate : undefined) ?? Infinity
   }
 
-  /** The service's time at which it next runs without a call, for either reason, as seen from this moment. */
+  /** The service's time at which it next runs without a call, for either reason, as of this timestamp. */
   nextMs(from: Timestamp): number {
     return Math.min(this.due, timeOf(this.dueDate, from))
   }
@@ -125,7 +129,7 @@ export class DueWork<Frame> {
     return holds && skipped === known.skipped ? known : { atMs, dateMs, deadlineMs, ...skipped && { skipped } }
   }
 
-  /** Starts from the worker's state. Without a deadline in the image, it asks the service. */
+  /** Starts from the service's state. Without a deadline in the image, it asks the service. */
   restore(
     { due, skipped }: { readonly due?: number | null | undefined; readonly skipped?: Skipped | undefined },
   ): void {
@@ -139,10 +143,10 @@ export class DueWork<Frame> {
     this.runsRows = rules >= ClusterVersion.dueInPortions || !this.isReplaced
   }
 
-  /** Notes a change of the worker's state. */
+  /** Notes a change of the service's state. */
   schedule(deadline?: number | null): void {
     if (this.service.deadlines === undefined) return
-    const state = this.worker.state()
+    const state = this.instance.state()
     const canRun = state.obstacle === undefined
     this.rows.follow(canRun ? state.value : undefined)
     if (deadline !== undefined || !canRun) this.knownDeadline = deadline ?? undefined
@@ -156,14 +160,14 @@ export class DueWork<Frame> {
   }
 
   /** Runs all overdue deadlines, and handles as many due rows as the batch may. */
-  run(moment: Timestamp, next: Next<Frame>): void {
-    this.runDeadlines(moment.nowMs, next)
+  runOverdue(timestamp: Timestamp, next: NextFrame<Frame>): void {
+    this.runDeadlines(timestamp.nowMs, next)
     while (this.runsRows && this.handledRows < rowsPerBatch) {
-      const row = this.rows.firstAt(moment)
+      const row = this.rows.firstAt(timestamp)
       if (row === undefined) return
       this.handledRows++
-      this.runRow(row, moment, next(`${this.service.name}.${row.table.name}`, row.key))
-      this.runDeadlines(moment.nowMs, next)
+      this.runRow(row, timestamp, next(`${this.service.name}.${row.table.name}`, row.key))
+      this.runDeadlines(timestamp.nowMs, next)
     }
   }
 
@@ -175,26 +179,26 @@ export class DueWork<Frame> {
   private nextDeadline(): number | undefined {
     const deadlines = this.service.deadlines?.ofState
     if (deadlines === undefined) return undefined
-    const [state, where] = [this.worker.state(), `${this.service.name}, when it is due`]
+    const [state, where] = [this.instance.state(), `${this.service.name}, when it is due`]
     try {
-      const { exit } = state.run(
+      const { exit } = state.passTo(
         state.value,
         (value) => attempt(() => deadlines.next(value)),
-        (why) => this.worker.onCopy(where, why),
+        (why) => this.instance.onCopy(where, why),
       )
       if (Exit.isFailure(exit)) throw Cause.squash(exit.cause)
       return exit.value
     } catch (defect) {
-      this.worker.onDefect(where, defect)
+      this.instance.onDefect(where, defect)
       return undefined
     }
   }
 
   /** After a defect no deadline is due until the state changes; otherwise the defect would repeat. */
-  private runDeadlines(nowMs: number, next: Next<Frame>): void {
+  private runDeadlines(nowMs: number, next: NextFrame<Frame>): void {
     const deadlines = this.service.deadlines?.ofState
     if (deadlines === undefined || !this.runsDeadlines) return
-    const [state, where] = [this.worker.state(), `${this.service.name}, what is due`]
+    const [state, where] = [this.instance.state(), `${this.service.name}, what is due`]
     let [runs, latest] = [0, -Infinity]
     while (this.deadline !== undefined && this.deadline <= nowMs) {
       try {
@@ -203,28 +207,30 @@ export class DueWork<Frame> {
         if (runs > maxRuns) throw new Error(endlessProblem)
         const frame = next(where, "")
         const [returned, changes = []] = this.handle(where, frame, (value, call) => deadlines.onDue(value, call))
-        const last = this.worker.stateIn(frame)
+        const last = this.instance.stateIn(frame)
         if (returned === last) throw new Error(unchangedProblem)
-        if (!this.worker.commit(state.keep(returned, last), changes, frame)) this.knownDeadline = undefined
+        if (!this.instance.commit(state.validateAndFreeze(returned, last), changes, frame)) {
+          this.knownDeadline = undefined
+        }
       } catch (defect) {
         this.knownDeadline = undefined
-        this.worker.onDefect(where, defect)
+        this.instance.onDefect(where, defect)
       }
     }
   }
 
-  private runRow(row: DueRow, moment: Timestamp, frame: Frame): void {
-    const [state, where] = [this.worker.state(), `${this.service.name}.${row.table.name}`]
+  private runRow(row: DueRow, timestamp: Timestamp, frame: Frame): void {
+    const [state, where] = [this.instance.state(), `${this.service.name}.${row.table.name}`]
     try {
       const [returned, changes = []] = this.handle(where, frame, (value, call) => row.handle(value, call))
-      const last = this.worker.stateIn(frame)
-      const kept = state.keep(returned, last)
-      if (row.isLeftIn(kept, last, moment)) throw new Error(stillDueProblem)
-      if (!this.worker.commit(kept, changes, frame)) this.rows.skip(row, moment.nowMs)
+      const last = this.instance.stateIn(frame)
+      const frozen = state.validateAndFreeze(returned, last)
+      if (row.isLeftIn(frozen, last, timestamp)) throw new Error(stillDueProblem)
+      if (!this.instance.commit(frozen, changes, frame)) this.rows.skip(row, timestamp.nowMs)
     } catch (defect) {
-      this.rows.skip(row, moment.nowMs)
-      const problem = `for the row ${JSON.stringify(row.key)}: ${described(defect)}`
-      this.worker.onDefect(where, new Error(problem, { cause: defect }))
+      this.rows.skip(row, timestamp.nowMs)
+      const problem = `for the row ${JSON.stringify(row.key)}: ${describeDefect(defect)}`
+      this.instance.onDefect(where, new Error(problem, { cause: defect }))
     }
   }
 
@@ -234,7 +240,7 @@ export class DueWork<Frame> {
     frame: Frame,
     handle: (state: unknown, call: Call) => Body<DueOutcome<unknown, unknown>>,
   ): DueOutcome<unknown, unknown> {
-    const { exit } = this.worker.run(where, frame, handle)
+    const { exit } = this.instance.invoke(where, frame, handle)
     if (Exit.isFailure(exit)) throw Cause.squash(exit.cause)
     return exit.value
   }

@@ -10,7 +10,7 @@ import { digestOf } from "./IdempotencyCache.ts"
 import { Dispatch } from "./Local.ts"
 import { programOf } from "./programOf.ts"
 import type { Body } from "./Service.ts"
-import { standIns, type TelemetrySink, type Tell, WriteOnlyMetrics } from "./telemetry.ts"
+import { type Emit, standIns, type TelemetrySink, WriteOnlyMetrics } from "./telemetry.ts"
 import type { Timestamp } from "./Timestamp.ts"
 
 const warmUp = 12
@@ -74,7 +74,7 @@ const noService =
   `handlers have none of their node's services; let a middleware provide it, and give it a Schema in "provided"`
 
 /** The message of a defect, with the cure if there is a usual one. */
-export const described = (defect: unknown): string => {
+export const describeDefect = (defect: unknown): string => {
   if (!(defect instanceof Error)) return Formatter.format(defect)
   return defect.message.startsWith("Service not found") ? `${defect.message}; ${noService}` : defect.message
 }
@@ -83,13 +83,13 @@ const perform = <A, E>(effect: Effect.Effect<A, E>, services: Context.Context<ne
   Exit.isExit(effect) ? effect as Exit.Exit<A, E> : complete(effect, services) ?? Exit.die(new Error(waits))
 
 /** The environment, as the entries of older versions have read it. Warns the first time. */
-const environment = (outlet: TelemetrySink | undefined): ConfigProvider.ConfigProvider => {
+const environment = (telemetry: TelemetrySink | undefined): ConfigProvider.ConfigProvider => {
   let hasWarned = false
   return ConfigProvider.make((path) => {
     const warning = `a handler reads ${
       path.join("_")
     } from Config, and will die once all nodes are upgraded; ${configCure}`
-    if (!hasWarned) outlet?.run(Effect.logWarning(warning))
+    if (!hasWarned) telemetry?.run(Effect.logWarning(warning))
     hasWarned = true
     return Context.get(Context.empty(), ConfigProvider.ConfigProvider).load(path)
   })
@@ -114,38 +114,38 @@ export class EntryContext {
   private mayRetry = true
   private isOwnBatch = false
   private isReading = false
-  private world: Context.Context<never>
-  private readonly sealedWorld: Context.Context<never>
-  private readonly olderWorld: Context.Context<never>
-  private readonly chance = new SeededRandom()
-  private readonly outlet: TelemetrySink | undefined
+  private defaults: Context.Context<never>
+  private readonly sealedDefaults: Context.Context<never>
+  private readonly olderDefaults: Context.Context<never>
+  private readonly random = new SeededRandom()
+  private readonly telemetry: TelemetrySink | undefined
 
-  /** Without an outlet, the logs, spans and metrics of handlers are dropped. */
-  constructor(outlet?: TelemetrySink) {
-    this.outlet = outlet
-    const tell: Tell = (effect) => {
-      if (this.isOwnBatch || this.isReading) outlet?.run(effect)
+  /** Without a sink, the logs, spans and metrics of handlers are dropped. */
+  constructor(telemetry?: TelemetrySink) {
+    this.telemetry = telemetry
+    const emit: Emit = (effect) => {
+      if (this.isOwnBatch || this.isReading) telemetry?.run(effect)
     }
-    const common = sealed(standIns(tell, () => this.nextSpanId())).pipe(
+    const common = sealed(standIns(emit, () => this.nextSpanId())).pipe(
       Context.add(Clock.Clock, this.makeClock()),
       Context.add(Random.Random, this.makeRandom()),
     )
-    this.olderWorld = Context.add(common, ConfigProvider.ConfigProvider, environment(outlet))
-    this.sealedWorld = common.pipe(
+    this.olderDefaults = Context.add(common, ConfigProvider.ConfigProvider, environment(telemetry))
+    this.sealedDefaults = common.pipe(
       Context.add(ConfigProvider.ConfigProvider, ConfigProvider.make(() => Effect.sync(noConfig))),
-      Context.add(Metric.MetricRegistry, new WriteOnlyMetrics(tell, noReadings)),
+      Context.add(Metric.MetricRegistry, new WriteOnlyMetrics(emit, noReadings)),
     )
-    this.world = this.sealedWorld
+    this.defaults = this.sealedDefaults
   }
 
   /** Begins a batch. Unless it or its rules are sealed, handlers see the environment and the metrics of their process. */
   enter(origin: string, rules: number, isSealed: boolean): void {
-    this.isOwnBatch = origin === this.outlet?.origin
+    this.isOwnBatch = origin === this.telemetry?.origin
     this.mayRetry = rules >= ClusterVersion.withRetries
-    this.world = isSealed || rules >= ClusterVersion.sealed ? this.sealedWorld : this.olderWorld
+    this.defaults = isSealed || rules >= ClusterVersion.sealed ? this.sealedDefaults : this.olderDefaults
   }
 
-  /** Sets the time and the seed. See `Chance.reseed`. `provided` comes from middleware. */
+  /** Sets the time and the seed. See `SeededRandom.reseed`. `provided` comes from middleware. */
   set({ dateMs, nowMs }: Timestamp, seed: number, ordinal: number, provided?: Context.Context<never>): void {
     this.nowMs = nowMs
     this.dateMs = dateMs
@@ -157,8 +157,8 @@ export class EntryContext {
   }
 
   /** The same for a read, which only this node runs. */
-  setForRead(moment: Timestamp, seed: number, ordinal: number, provided?: Context.Context<never>): void {
-    this.set(moment, seed, ordinal, provided)
+  setForRead(timestamp: Timestamp, seed: number, ordinal: number, provided?: Context.Context<never>): void {
+    this.set(timestamp, seed, ordinal, provided)
     this.isReading = true
   }
 
@@ -168,12 +168,16 @@ export class EntryContext {
    *
    * A handler that another one has called `inherits` its services, and draws the next of its random numbers.
    */
-  run<A, E>(begin: () => Body<A, E>, dispatch?: Dispatch, inherits?: Context.Context<never>): Exit.Exit<A, E> {
+  runToCompletion<A, E>(
+    begin: () => Body<A, E>,
+    dispatch?: Dispatch,
+    inherits?: Context.Context<never>,
+  ): Exit.Exit<A, E> {
     if (inherits === undefined) {
       this.isSeeded = false
       this.spans = this.retries = 0
     }
-    const own = inherits ?? (this.provided === undefined ? this.world : Context.merge(this.provided, this.world))
+    const own = inherits ?? (this.provided === undefined ? this.defaults : Context.merge(this.provided, this.defaults))
     const services = dispatch === undefined ? own : Context.add(own, Dispatch, dispatch)
     try {
       const program = programOf(begin())
@@ -223,10 +227,10 @@ export class EntryContext {
   private makeRandom(): Random.Random {
     const draw = () => {
       if (!this.isSeeded) {
-        this.chance.reseed(this.seed, this.ordinal)
+        this.random.reseed(this.seed, this.ordinal)
         this.isSeeded = true
       }
-      return this.chance.nextDouble()
+      return this.random.nextDouble()
     }
     const integers = Number.MAX_SAFE_INTEGER - Number.MIN_SAFE_INTEGER
     return { nextDoubleUnsafe: draw, nextIntUnsafe: () => Math.floor(draw() * integers) + Number.MIN_SAFE_INTEGER }

@@ -2,13 +2,16 @@
  * Runs the code of services for a batch, and says what that changes. An evaluator begins as a copy of the installed state, and
  * goes on from its own results. So it may be ahead of the log, and nobody else looks at it.
  *
+ * A call passes `callOnce` for its session, `schedule` for its locks, and `execute` for its payload. Then
+ * `ServiceInstance.call` runs the handler, and its result comes back to `commit`.
+ *
  * @module
  */
 import { Cause, type Context, Exit, Option } from "effect"
 import type { Key } from "../../model/table/Key.ts"
 import type * as messages from "../wire/messages.ts"
 import * as TransactionWire from "../wire/transactions.ts"
-import { usualLimitMs } from "./annotations.ts"
+import { defaultTimeLimitMs } from "./annotations.ts"
 import {
   type Answer,
   type Batch,
@@ -23,8 +26,8 @@ import type { Frame } from "./Frame.ts"
 import type { InnerCalls } from "./InnerCalls.ts"
 import { MachineState } from "./MachineState.ts"
 import type { Obstacle } from "./Obstacle.ts"
-import type { Result, ServiceInstance } from "./ServiceInstance.ts"
-import { type Kept, measure, measured, ownerOf } from "./Sessions.ts"
+import type { ServiceInstance, ServiceResult } from "./ServiceInstance.ts"
+import { type Kept, measure, measureWithin, ownerOf } from "./Sessions.ts"
 import type { State } from "./State.ts"
 import { type Late, Scheduler } from "./transactions/Scheduler.ts"
 import type { SpeculativeRun } from "./transactions/SpeculativeRun.ts"
@@ -95,10 +98,10 @@ export abstract class Evaluator extends MachineState {
     this.continueFrom(installed)
     this.active = new ActiveServices([...this.services.values()], this.inner)
     this.scheduler = new Scheduler({
-      moment: this,
+      timestamp: this,
       instanceOf: (name) => this.services.get(name),
-      commit: (shadow, as) => this.commitShadow(shadow, as),
-      call: (call) => this.call(call, this.seed),
+      commit: (writes, as) => this.commitWrites(writes, as),
+      call: (call) => this.callOnce(call, this.seed),
       runDue: (service) => this.runDue(service, this.seed),
     }, installed.transactions)
     this.transactions = this.scheduler.transactions
@@ -158,12 +161,12 @@ export abstract class Evaluator extends MachineState {
   protected abstract unsupported(problem: string): Answer
 
   /** The answer to a call that has met an obstacle. */
-  protected hindered({ why }: Obstacle): Answer {
+  protected answerToObstacle({ why }: Obstacle): Answer {
     return { _tag: "Unavailable", why }
   }
 
   /** The only way in which a state changes, whether for a call, its inner calls, due work or a transaction. */
-  protected commit(results: ReadonlyArray<Result>): void {
+  protected commit(results: ReadonlyArray<ServiceResult>): void {
     for (const { published, service, state } of results) {
       this.active.add(service)
       service.become(state)
@@ -171,13 +174,17 @@ export abstract class Evaluator extends MachineState {
         if (encoded.length === 0) continue
         if (isSampled === true) service.digests?.changed(encoded)
         service.nextIndex++
-        this.published.push({ service: service.service.name, changes: encoded, topics: service.subjects.of(changes) })
+        this.published.push({
+          service: service.service.name,
+          changes: encoded,
+          topics: service.topicFinder.of(changes),
+        })
       }
     }
   }
 
-  protected commitShadow(shadow: UncommittedWrites, as: "asItIs" | "committed"): void {
-    this.commit([shadow[as](this.inner.named(shadow.service))])
+  protected commitWrites(writes: UncommittedWrites, as: "asItIs" | "committed"): void {
+    this.commit([writes[as](this.inner.named(writes.service))])
   }
 
   protected override write(write: ClientWrite): void {
@@ -207,7 +214,7 @@ export abstract class Evaluator extends MachineState {
         return { _tag: "Opened", session, timeToLiveMs: this.limits.sessionTimeToLiveMs }
       }
       case "Call":
-        return this.call(entry, seed)
+        return this.callOnce(entry, seed)
       case "AwaitLocks":
         return this.scheduler.awaitLocks(entry.name, entry.locks)
       case "KeepAlive":
@@ -223,23 +230,24 @@ export abstract class Evaluator extends MachineState {
     }
   }
 
-  private call(entry: Call, seed: number): Answer {
+  /** Repeats the answer that the session or the key of a call has. Otherwise it schedules the call, and keeps its answer. */
+  private callOnce(entry: Call, seed: number): Answer {
     const { keys, request, session, settled } = entry
     const owner = ownerOf(entry)
     if (this.sessions.isBehind(session, this.nowMs, settled)) this.write({ _tag: "Used", session, settled })
     const known = this.sessions.find(session, request, this.limits, owner)
     if (typeof known !== "string") return { _tag: "Answered", exit: known, ageMs: 0 }
     if (known !== "new") return refusals[known]
-    if (keys === undefined) return this.keep(session, this.schedule(entry, seed))
-    const [remembered, fresh] = this.remembered.find(keys, this.nowMs, this.limits)
+    if (keys === undefined) return this.keepAnswer(session, this.schedule(entry, seed))
+    const [remembered, fresh] = this.idempotencyCache.find(keys, this.nowMs, this.limits)
     if (remembered === "reused" || remembered === "no room") return refusals[remembered]
     const kept = remembered === "new" ? this.schedule(entry, seed) : measure(request, remembered, owner)
     if ("_tag" in kept) return kept
     for (const key of fresh) this.write({ _tag: "Remembered", key, exit: kept.exit, length: kept.length })
-    return this.keep(session, kept)
+    return this.keepAnswer(session, kept)
   }
 
-  private keep(session: string, kept: Kept | Answer): Answer {
+  private keepAnswer(session: string, kept: Kept | Answer): Answer {
     if ("_tag" in kept) return kept
     const { exit, length, owner, request } = kept
     const write = { _tag: "Kept", session, request, exit, length } as const
@@ -252,7 +260,9 @@ export abstract class Evaluator extends MachineState {
     if (entry.service === TransactionWire.service) return this.carryOut(entry)
     const service = this.transactions.locks.isEmpty ? undefined : this.services.get(entry.service)
     const isFree = entry.transaction === undefined && (service === undefined || !this.mayMeetLocks(service))
-    return isFree ? this.run(entry, seed) : this.scheduler.call(entry, (trial) => this.run(entry, seed, trial))
+    return isFree
+      ? this.execute(entry, seed)
+      : this.scheduler.call(entry, (speculation) => this.execute(entry, seed, speculation))
   }
 
   private carryOut({ payload, request }: Call): Kept | Answer {
@@ -262,7 +272,8 @@ export abstract class Evaluator extends MachineState {
     return measure(request, { _tag: "Success", value: TransactionWire.receipt().encode({ found, nowMs: this.nowMs }) })
   }
 
-  protected run(entry: Call, seed: number, trial?: SpeculativeRun): Kept | Answer {
+  /** Decodes a call, and passes it to its service. */
+  protected execute(entry: Call, seed: number, speculation?: SpeculativeRun): Kept | Answer {
     const { payload, procedure: name, request } = entry
     const found = this.find(entry.service, name)
     if (typeof found === "string") return this.unsupported(found)
@@ -275,33 +286,33 @@ export abstract class Evaluator extends MachineState {
     if (typeof provided === "string") return this.unsupported(`in ${where}, ${provided}`)
     // An earlier call of the batch may have made something due.
     this.runDue(service, seed)
-    const frame = this.next({ service, where, cause: entry, limitMs }, seed, provided, trial)
+    const frame = this.nextFrame({ service, where, cause: entry, limitMs }, seed, provided, speculation)
     const decodeAgain = () => Option.getOrThrow(Exit.getSuccess(procedure.payload.decode(payload)))
-    const seal = (exit: messages.Exit) => measured(request, exit, this.limits, ownerOf(entry))
+    const seal = (exit: messages.Exit) => measureWithin(request, exit, this.limits, ownerOf(entry))
     const kept = service.call(name, procedure, decoded.value, decodeAgain, frame, seal)
-    return kept.exit._tag === "Died" && this.obstacle !== undefined ? this.hindered(this.obstacle) : kept
+    return kept.exit._tag === "Died" && this.obstacle !== undefined ? this.answerToObstacle(this.obstacle) : kept
   }
 
   private runDue(service: ServiceInstance, seed: number): void {
     if (service.dueWork.nextMs(this) > this.nowMs) return
-    service.dueWork.run(this, (where, cause) => {
-      const trial = this.mayMeetLocks(service) ? this.scheduler.trialOfDueWork(service) : undefined
-      return this.next({ service, where, cause, limitMs: usualLimitMs }, seed, undefined, trial)
+    service.dueWork.runOverdue(this, (where, cause) => {
+      const speculation = this.mayMeetLocks(service) ? this.scheduler.speculationOfDueWork(service) : undefined
+      return this.nextFrame({ service, where, cause, limitMs: defaultTimeLimitMs }, seed, undefined, speculation)
     })
   }
 
   /** Prepares the next run of a handler. The services that it may call do their due work first, each for itself. */
-  private next(
+  private nextFrame(
     run: Run,
     seed: number,
     provided?: Context.Context<never>,
-    trial?: SpeculativeRun,
+    speculation?: SpeculativeRun,
   ): Frame<ServiceInstance> {
     const { service } = run
     this.active.add(service)
     for (const used of this.inner.reachOf(service)) this.runDue(used, seed)
     this.surroundings.obstacles.met = undefined
     this.context.set(this, seed, this.ordinal++, provided)
-    return this.begin(run, this.inner.frameOf(service, false, this.context, this.limits, trial))
+    return this.begin(run, this.inner.frameOf(service, false, this.context, this.limits, speculation))
   }
 }

@@ -9,12 +9,12 @@ import { isAnyJson } from "../../model/storable/collections.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import { partsOf } from "./parts.ts"
 
-/** An edge whose `decode` also fails if the JSON has a property that the encoded Schema does not name. */
+/** A codec whose `decode` also fails if the JSON has a property that the encoded Schema does not name. */
 export const make = <A>(
   schema: Schema.Codec<A, unknown>,
   options?: SchemaAST.ParseOptions,
 ): SchemaCodec.JsonEdge<A> => {
-  const edge = SchemaCodec.make(schema, options)
+  const lenient = SchemaCodec.make(schema, options)
   const encoded = Schema.toEncoded(Schema.toCodecJson(schema))
   const names = namesOf(encoded.ast)
   // For Effect, a struct without fields accepts any value except null.
@@ -22,13 +22,13 @@ export const make = <A>(
   // Checks only the input, not the intermediate values of a transformation.
   const check = Schema.decodeUnknownExit(named, { ...options, onExcessProperty: "error" })
   return {
-    ...edge,
+    ...lenient,
     decode: (input) => {
       // Effect would interpret this check at each call, which takes half a microsecond of the five that it takes to
       // apply a put.
-      if (names !== undefined && isWithin(input, names)) return edge.decode(input)
+      if (names !== undefined && isWithin(input, names)) return lenient.decode(input)
       const checked = check(input)
-      return Exit.isFailure(checked) ? Exit.failCause(checked.cause) : edge.decode(input)
+      return Exit.isFailure(checked) ? Exit.failCause(checked.cause) : lenient.decode(input)
     },
   }
 }

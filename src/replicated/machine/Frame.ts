@@ -14,7 +14,7 @@ import type { Call } from "./Service.ts"
 /** The outcome of a handler that has succeeded. */
 export interface Step<Service> {
   readonly service: Service
-  /** The service's next state, already kept. */
+  /** The service's next state, already frozen. */
   readonly state: unknown
   readonly changes: ReadonlyArray<unknown>
   readonly encoded: Changes

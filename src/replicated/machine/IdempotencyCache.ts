@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Cause, Exit as Outcome, Schema } from "effect"
+import { Cause, Schema } from "effect"
 import { Sha256 } from "../../internal/hashes.ts"
 import * as Log from "../../model/Log.ts"
 import { compare } from "../../model/table/Key.ts"
@@ -55,7 +55,7 @@ const rows = SchemaCodec.make<Row>(
 )
 
 /** The length of a row without its answer. */
-const keyLength = 128
+const rowOverhead = 128
 
 /** The state of a key: its answer, "new" if the call must be applied now, or the reason why it must not be. */
 export type Known = Exit | "new" | "reused" | "no room"
@@ -85,14 +85,14 @@ export class IdempotencyCache {
 
   /** Reads the part of a snapshot. */
   static *restoring(image: ReadonlyArray<unknown> = []): Work<IdempotencyCache> {
-    const remembered = new IdempotencyCache()
+    const cache = new IdempotencyCache()
     for (const json of image) {
       const row = rows.decode(json)
-      if (Outcome.isFailure(row)) throw Cause.squash(row.cause)
-      remembered.add(row.value)
+      if (row._tag === "Failure") throw Cause.squash(row.cause)
+      cache.add(row.value)
       yield row.value.length
     }
-    return remembered
+    return cache
   }
 
   get isEmpty(): boolean {
@@ -132,7 +132,7 @@ export class IdempotencyCache {
 
   /** Remembers an answer of this length. A call that died has changed nothing, and may be tried again. */
   keep(key: Key, exit: Exit, length: number, nowMs: number): void {
-    if (exit._tag !== "Died") this.add({ ...key, untilMs: nowMs + rememberedMs, length: keyLength + length, exit })
+    if (exit._tag !== "Died") this.add({ ...key, untilMs: nowMs + rememberedMs, length: rowOverhead + length, exit })
   }
 
   /** Drops some of the answers whose time is over. */

@@ -9,7 +9,7 @@ import { messageOf } from "../../internal/messageOf.ts"
 import * as TransactionWire from "../wire/transactions.ts"
 import type { Answer, Batch } from "./Batch.ts"
 import { storedStateOf, Upkeep } from "./deploy/Upkeep.ts"
-import { type Due, never } from "./DueWork.ts"
+import { type Due, nothingDue } from "./DueWork.ts"
 import { Evaluator, type Run } from "./Evaluator.ts"
 import type { Frame } from "./Frame.ts"
 import type { MachineState } from "./MachineState.ts"
@@ -51,7 +51,7 @@ export class LeaderEvaluator extends Evaluator {
       const reader = readerOf(service, installed.surroundings.obstacles, true)
       return state instanceof StoredState ? state.readBy(reader) : new StoredState(service, unused, reader)
     })
-    for (const name of this.services.keys()) this.written.set(name, { data: unused, due: never })
+    for (const name of this.services.keys()) this.written.set(name, { data: unused, due: nothingDue })
     this.policy = policy
     for (const [name, { data, due }] of records) this.written.set(name, { data, due })
     for (const [name, service] of this.services) {
@@ -98,20 +98,20 @@ export class LeaderEvaluator extends Evaluator {
     return { _tag: "Invalid", problem }
   }
 
-  protected override hindered({ isLasting, why }: Obstacle): Answer {
+  protected override answerToObstacle({ isLasting, why }: Obstacle): Answer {
     return { _tag: "Unavailable", why, ...isLasting && !this.policy.isDeploying() && { isFinal: true } }
   }
 
   /** A transaction has promised to commit. If this version cannot read its rows, they are stored as they are. */
-  protected override commitShadow(shadow: UncommittedWrites, as: "asItIs" | "committed"): void {
-    const { service: name } = shadow
+  protected override commitWrites(writes: UncommittedWrites, as: "asItIs" | "committed"): void {
+    const { service: name } = writes
     const service = this.services.get(name)
-    const result = service && Result.getOrUndefined(Result.try(() => shadow[as](service)))
+    const result = service && Result.getOrUndefined(Result.try(() => writes[as](service)))
     if (result !== undefined) return this.commit([result])
-    const data = shadow.storedOn(service ? storedStateOf(service) : this.foreign.get(name) ?? this.writtenOf(name).data)
-    for (const changes of shadow.changes) this.published.push({ service: name, changes, topics: [] })
+    const data = writes.storedOn(service ? storedStateOf(service) : this.foreign.get(name) ?? this.writtenOf(name).data)
+    for (const changes of writes.changes) this.published.push({ service: name, changes, topics: [] })
     if (service === undefined) return void this.foreign.set(name, data)
-    service.nextIndex += shadow.changes.length
+    service.nextIndex += writes.changes.length
     this.commit([{ service, state: storedStateOf(service).withData(data), published: [] }])
     this.upkeep.reopen(service)
   }

@@ -48,11 +48,11 @@ export const Dispatch: Context.Reference<Dispatch> = Context.Reference<Dispatch>
 const functionOf = (service: string, rpc: Rpc.Any): (payload: unknown) => Effect.Effect<unknown, unknown> => {
   // Every procedure of an RpcGroup has these properties.
   const { _tag: procedure, errorSchema, payloadSchema, successSchema } = rpc as Rpc.AnyWithProps
-  const edge = (schema: Schema.Top) => {
+  const codec = (schema: Schema.Top) => {
     let made: SchemaCodec.JsonEdge<unknown> | undefined
     return () => made ??= SchemaCodec.make(schema as Schema.Codec<unknown, unknown>)
   }
-  const [payloads, successes, errors] = [edge(payloadSchema), edge(successSchema), edge(errorSchema)]
+  const [payloads, successes, errors] = [codec(payloadSchema), codec(successSchema), codec(errorSchema)]
   const die = (problem: string) => Effect.die(new Error(`${service}.${procedure} ${problem}`))
   const understand = (decoded: Exit.Exit<unknown, Schema.SchemaError>) =>
     Effect.catch(decoded, ({ message }) => die(`gave an answer that does not match its caller's Schema: ${message}`))

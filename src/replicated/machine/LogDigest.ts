@@ -1,5 +1,5 @@
 /**
- * Whose log this is, and a digest of all its batches since that was decided.
+ * The id of a cluster, and a digest of all batches since the log decided on that id.
  *
  * @module
  */
@@ -7,7 +7,7 @@ import { Schema } from "effect"
 import { chain, ofNumber } from "../../model/digest/hash.ts"
 import type { Head } from "./Batch.ts"
 
-/** The history of a cluster that has an id. */
+/** Only a cluster that has an id has one. */
 export const LogDigest = Schema.Struct({
   id: Schema.String,
   /** The checksum of the backup from which the cluster was restored, and the ids of the clusters before it. */
@@ -23,18 +23,18 @@ export type LogDigest = typeof LogDigest.Type
 const maxAncestors = 4
 
 /**
- * The history after a batch, before which `batches` were applied. The first id that is proposed counts, and the first
+ * The digest after a batch, before which `batches` were applied. The first id that is proposed counts, and the first
  * one after each restore. The random seed of a batch stands for its contents.
  */
 export const after = (
-  history: LogDigest | undefined,
+  last: LogDigest | undefined,
   { founding, length, seed }: Head,
   entries: number,
   batches: number,
 ): LogDigest | undefined => {
-  if (founding !== undefined && founding.source !== history?.source) {
-    const ancestors = history === undefined ? [] : [...history.ancestors, history.id].slice(-maxAncestors)
+  if (founding !== undefined && founding.source !== last?.source) {
+    const ancestors = last === undefined ? [] : [...last.ancestors, last.id].slice(-maxAncestors)
     return { id: founding.id, source: founding.source, ancestors, since: batches, digest: ofNumber(seed) }
   }
-  return history && { ...history, digest: chain(chain(chain(history.digest, ofNumber(seed)), length), entries) }
+  return last && { ...last, digest: chain(chain(chain(last.digest, ofNumber(seed)), length), entries) }
 }

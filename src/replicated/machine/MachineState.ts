@@ -13,7 +13,7 @@ import { InnerCalls } from "./InnerCalls.ts"
 import { type Limits, standard } from "./Limits.ts"
 import type { Obstacle } from "./Obstacle.ts"
 import type { Compiled, Procedure } from "./Procedure.ts"
-import { type Result, ServiceInstance, type Surroundings } from "./ServiceInstance.ts"
+import { ServiceInstance, type ServiceResult, type Surroundings } from "./ServiceInstance.ts"
 import { Sessions } from "./Sessions.ts"
 import type { State } from "./State.ts"
 import type { Timestamp } from "./Timestamp.ts"
@@ -41,7 +41,7 @@ export abstract class MachineState implements Timestamp {
   ordinal = 0
   limits: Limits = standard
   sessions: Sessions = new Sessions()
-  remembered: IdempotencyCache = new IdempotencyCache()
+  idempotencyCache: IdempotencyCache = new IdempotencyCache()
   abstract readonly transactions: TransactionRecords
   /** The services that this node has the code of, by name, and sorted by name. */
   readonly services: ReadonlyMap<string, ServiceInstance>
@@ -50,9 +50,9 @@ export abstract class MachineState implements Timestamp {
   protected readonly inner: InnerCalls
 
   constructor(states: Iterable<readonly [Compiled, State]>, surroundings: Surroundings) {
-    const commit = (results: ReadonlyArray<Result>) => this.commit(results)
+    const commit = (results: ReadonlyArray<ServiceResult>) => this.commit(results)
     this.surroundings = surroundings
-    this.context = new EntryContext(surroundings.outlet)
+    this.context = new EntryContext(surroundings.telemetry)
     this.services = new Map(
       Array.from(states).sort(([a], [b]) => a.name < b.name ? -1 : 1)
         .map(([service, state]) => [service.name, new ServiceInstance(service, state, surroundings, commit)]),
@@ -86,7 +86,7 @@ export abstract class MachineState implements Timestamp {
     return [service, ...this.inner.reachOf(service)]
   }
 
-  /** Whether a handler of this service could meet a lock. If not, it needs no trial. */
+  /** Whether a handler of this service could meet a lock. If not, it need not run speculatively. */
   mayMeetLocks(service: ServiceInstance): boolean {
     const { locks } = this.transactions
     if (locks.isEmpty) return false
@@ -101,17 +101,17 @@ export abstract class MachineState implements Timestamp {
     payload: unknown,
     seed: number,
     provided?: Context.Context<never>,
-    moment: Timestamp = this,
-    trial?: SpeculativeRun,
+    timestamp: Timestamp = this,
+    speculation?: SpeculativeRun,
   ): messages.Exit {
     this.surroundings.obstacles.met = undefined
-    this.context.setForRead(moment, seed, this.ordinal, provided)
-    const frame = this.inner.frameOf(service, true, this.context, this.limits, trial)
+    this.context.setForRead(timestamp, seed, this.ordinal, provided)
+    const frame = this.inner.frameOf(service, true, this.context, this.limits, speculation)
     return service.call(name, procedure, payload, () => payload, frame, (exit) => exit)
   }
 
   /** Takes what handlers have done. */
-  protected abstract commit(results: ReadonlyArray<Result>): void
+  protected abstract commit(results: ReadonlyArray<ServiceResult>): void
 
   /** Goes on from another state, without changing that. */
   protected continueFrom(other: MachineState): void {
@@ -121,7 +121,7 @@ export abstract class MachineState implements Timestamp {
     this.ordinal = other.ordinal
     this.limits = other.limits
     this.sessions = other.sessions.copy()
-    this.remembered = other.remembered.copy()
+    this.idempotencyCache = other.idempotencyCache.copy()
     for (const [name, { nextIndex }] of other.services) this.inner.named(name).nextIndex = nextIndex
   }
 
@@ -132,11 +132,11 @@ export abstract class MachineState implements Timestamp {
     this.dateMs = rules < ClusterVersion.withDates ? undefined : nowMs + dateOffsetMs
     this.context.enter(origin, rules, isSealed)
     this.sessions.expire(this.nowMs, this.limits)
-    this.remembered.expire(this.nowMs)
+    this.idempotencyCache.expire(this.nowMs)
   }
 
   protected write(write: ClientWrite): void {
-    const { limits, nowMs, remembered, sessions } = this
+    const { limits, nowMs, idempotencyCache, sessions } = this
     switch (write._tag) {
       case "Kept":
         sessions.keep(write.session, write)
@@ -149,7 +149,7 @@ export abstract class MachineState implements Timestamp {
       case "Closed":
         return void sessions.end(write.session)
       case "Remembered":
-        return remembered.keep(write.key, write.exit, write.length, nowMs)
+        return idempotencyCache.keep(write.key, write.exit, write.length, nowMs)
       case "Configured":
         this.limits = write.limits
     }

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { Context, Duration, Option, Result, Schema, SchemaAST } from "effect"
+import { Context, Duration, identity, Option, Result, Schema, SchemaAST } from "effect"
 import { memoize } from "effect/Function"
 import type * as Rpc from "effect/rpc/Rpc"
 import { isStreamSchema } from "effect/rpc/RpcSchema"
@@ -12,15 +12,11 @@ import { messageOf } from "../../internal/messageOf.ts"
 import { copyOf } from "../../model/Json.ts"
 import { isAnyJson } from "../../model/storable/collections.ts"
 import * as Storable from "../../model/storable/Storable.ts"
-import type { IndexDefinition } from "../../model/table/Definition.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import { defectSchemaOf, parseOptionsOf, ReadOnly, TimeLimit } from "./annotations.ts"
 import { Codecs } from "./codec/Codecs.ts"
-import { differenceOf, shapeOf } from "./commands/Digest.ts"
-import { StateReader, StateWriter } from "./commands/stateCodec.ts"
-import { uniqueIndexesIn } from "./commands/UniqueIndexes.ts"
+import { compileForCommands, type ForCommands } from "./commands/compile.ts"
 import { Migrations } from "./deploy/Migrations.ts"
-import type { Difference } from "./differences.ts"
 import { type DueTable, dueTablesOf } from "./DueRows.ts"
 import * as Exact from "./Exact.ts"
 import { errorOf, watchOf } from "./Middleware.ts"
@@ -89,21 +85,11 @@ export interface Compiled {
   /** Convert the state to its stored form, and back. */
   readonly codecs: () => Codecs
   readonly migrations: Migrations
-  /** Encode and decode the state for snapshots, where every replica runs the handlers. */
-  readonly writer: StateWriter
-  readonly reader: StateReader
+  readonly commands: ForCommands
   /** Accepts a new state in place of the last one. Throws a `NotStorable` if the Schema would not store it completely. */
-  readonly keep: (now: unknown, before?: unknown) => unknown
-  /** The same under rules with commands. */
-  readonly keepOfCommands: () => Compiled["keep"]
-  /** Turns a kept state back into an ordinary one. */
-  readonly release: (state: unknown) => unknown
-  /** The digest of a kept state, minus that of another one. */
-  readonly difference: Difference
-  /** A digest of the Schemas of its state, its answers and its changes. */
-  readonly schemas: number
-  /** The unique indexes of the tables in its state. */
-  readonly unique: ReadonlyArray<IndexDefinition>
+  readonly validateAndFreeze: (now: unknown, before?: unknown) => unknown
+  /** Turns a frozen state back into an ordinary one. */
+  readonly thaw: (state: unknown) => unknown
   readonly layout: () => Layout
   readonly stamp: { readonly rows: unknown; readonly change: (change: unknown, index: number) => unknown } | undefined
   readonly initial: unknown
@@ -125,13 +111,13 @@ export type OnDefect = (where: string, defect: unknown) => void
 
 type Refuse = (problem: string) => Error
 
-type MakeEdge = (schema: Schema.Codec<unknown, unknown>) => SchemaCodec.JsonEdge<unknown>
+type MakeCodec = (schema: Schema.Codec<unknown, unknown>) => SchemaCodec.JsonEdge<unknown>
 
-const edgeOf = (
+const codecOf = (
   schema: Schema.Codec<unknown, unknown>,
   what: string,
   refuse: Refuse,
-  make: MakeEdge = SchemaCodec.make,
+  make: MakeCodec = SchemaCodec.make,
 ): SchemaCodec.JsonEdge<unknown> => {
   if (isUnchecked(schema)) {
     throw refuse(
@@ -150,15 +136,15 @@ const unshared = (
   options?: SchemaAST.ParseOptions,
 ): SchemaCodec.JsonEdge<unknown> => {
   // No other option may loosen the checks, or change how old entries are read.
-  const edge = Exact.make(schema, options?.errors && { errors: options.errors })
+  const codec = Exact.make(schema, options?.errors && { errors: options.errors })
   const isShared = partsOf(Schema.toCodecJson(schema).ast).some(isAnyJson)
-  return isShared ? { ...edge, decode: (input) => edge.decode(copyOf(input)) } : edge
+  return isShared ? { ...codec, decode: (input) => codec.decode(copyOf(input)) } : codec
 }
 
 const defectOf = (rpc: Rpc.Any): Procedure["defect"] => {
   const schema = defectSchemaOf(rpc)
-  const edge = schema && SchemaCodec.make(schema)
-  return (defect) => edge && Result.getOrUndefined(Result.try(() => ({ value: edge.encode(defect) })))
+  const codec = schema && SchemaCodec.make(schema)
+  return (defect) => codec && Result.getOrUndefined(Result.try(() => ({ value: codec.encode(defect) })))
 }
 
 const procedureOf = (service: Any, rpc: Rpc.Any): Procedure => {
@@ -174,15 +160,15 @@ const procedureOf = (service: Any, rpc: Rpc.Any): Procedure => {
   if (handle === undefined) throw refuse("it has no handler; give it one")
   const timeLimit = Option.filter(Duration.fromInput(Context.get(annotations, TimeLimit)), Duration.isPositive)
   if (Option.isNone(timeLimit)) throw refuse('its TimeLimit is not a positive duration; write it like "30 seconds"')
-  const edge = (schema: Schema.Top, what: string, make?: MakeEdge) =>
-    edgeOf(schema as Schema.Codec<unknown, unknown>, what, refuse, make)
+  const codec = (schema: Schema.Top, what: string, make?: MakeCodec) =>
+    codecOf(schema as Schema.Codec<unknown, unknown>, what, refuse, make)
   return {
     fullName: `${service.name}.${rpc._tag}`,
     isReadOnly: Context.get(annotations, ReadOnly),
     timeLimitMs: Duration.toMillis(timeLimit.value),
-    payload: edge(payloadSchema, "its payload", (schema) => unshared(schema, parseOptionsOf(rpc))),
-    success: edge(successSchema, "its success"),
-    error: edge(errorOf(rpc), "its error"),
+    payload: codec(payloadSchema, "its payload", (schema) => unshared(schema, parseOptionsOf(rpc))),
+    success: codec(successSchema, "its success"),
+    error: codec(errorOf(rpc), "its error"),
     defect: defectOf(rpc),
     handle,
     whenFull: whenFull[rpc._tag],
@@ -212,7 +198,7 @@ const compiled = (service: Any): Compiled => {
   const refuse = (problem: string) => new Error(`service "${name}": ${problem}`)
   // The state is checked when a handler returns it. Snapshots must still accept states that an older version let
   // through.
-  const state = edgeOf(service.state, "its state", refuse, (schema) => Exact.make(schema, { disableChecks: true }))
+  const state = codecOf(service.state, "its state", refuse, (schema) => Exact.make(schema, { disableChecks: true }))
   if (isAmbiguous(service.state)) {
     throw refuse(
       "its state may be null or undefined in one place, and both have the same JSON; use Schema.optionalKey, or one " +
@@ -231,23 +217,18 @@ const compiled = (service: Any): Compiled => {
     name,
     procedures,
     uses: usesOf(service, refuse),
-    provided: new Provided(service.provided ?? {}, (schema, what) => edgeOf(schema, what, refuse, unshared), refuse),
+    provided: new Provided(service.provided ?? {}, (schema, what) => codecOf(schema, what, refuse, unshared), refuse),
     watchError: SchemaCodec.make(errorOf(watchOf(service))),
     state,
     codecs,
     migrations: new Migrations(name, migrations, () => codecs().tables.map(({ codec }) => codec.name), refuse),
-    writer: new StateWriter(service.state),
-    reader: new StateReader(service.state, state.decode),
-    keep: Storable.make(service.state, { bareRecords: true }),
-    keepOfCommands: once(() => Storable.make(service.state, { bareRecords: true, refusesNone: true })),
-    release: Storable.isUnchecked(service.state) ? (kept) => kept : (kept) => SchemaCodec.copy(state, kept),
-    difference: differenceOf(service.state),
-    schemas: shapeOf([service.state, changes, ...answers]),
-    unique: uniqueIndexesIn(service.state),
+    commands: compileForCommands(service, state.decode, answers),
+    validateAndFreeze: Storable.make(service.state, { bareRecords: true }),
+    thaw: Storable.isUnchecked(service.state) ? identity : (frozen) => SchemaCodec.copy(state, frozen),
     layout: once(() => new Layout(service.state, state)),
     stamp: service.stamp as Compiled["stamp"],
     initial,
-    change: edgeOf(changes, "the Schema of its changes", refuse),
+    change: codecOf(changes, "the Schema of its changes", refuse),
     topics: service.topics as Compiled["topics"],
     gauges: gauges as Compiled["gauges"],
     deadlines: timedOf(service, refuse),

@@ -30,19 +30,19 @@ export type Schemas<Rpcs> =
 export const Values = Schema.Record(Schema.String, CheckedJson)
 export type Values = typeof Values.Type
 
-type Codec = Schema.Codec<unknown, unknown>
+type AnySchema = Schema.Codec<unknown, unknown>
 
-const hasSecret = (schema: Codec): boolean =>
+const hasSecret = (schema: AnySchema): boolean =>
   reachableFrom(schema.ast).some(({ annotations }) => annotations?.["expected"] === "Redacted")
 
 /** Converts the provided services of one service. */
 export class Provided {
-  private readonly edges = new Map<string, SchemaCodec.JsonEdge<unknown>>()
+  private readonly codecs = new Map<string, SchemaCodec.JsonEdge<unknown>>()
 
   /** Throws what `refuse` makes if a Schema is not fit for the log. */
   constructor(
     schemas: object,
-    edgeOf: (schema: Codec, what: string) => SchemaCodec.JsonEdge<unknown>,
+    codecOf: (schema: AnySchema, what: string) => SchemaCodec.JsonEdge<unknown>,
     refuse: (problem: string) => Error,
   ) {
     for (const [key, schema] of Object.entries(schemas)) {
@@ -50,21 +50,21 @@ export class Provided {
       const what = `the provided service "${key}"`
       if (!Schema.isSchema(schema)) throw refuse(`${what} has no Schema; give it one, or null if no handler needs it`)
       // The type of a definition's `provided` ensures that it needs no services.
-      const codec = schema as Codec
-      if (hasSecret(codec)) {
+      const checked = schema as AnySchema
+      if (hasSecret(checked)) {
         throw refuse(
           `${what} contains a Redacted value, which the log would hold in clear; provide who the caller is, and ` +
             "keep the credentials in a service whose Schema is null",
         )
       }
-      this.edges.set(key, edgeOf(codec, what))
+      this.codecs.set(key, codecOf(checked, what))
     }
   }
 
   /** Takes the provided services from the context of a middleware. Throws if one does not match its Schema. */
   encode(context: Context.Context<never>): Values {
     const values: Array<readonly [string, Schema.Json]> = []
-    for (const [key, { encode }] of this.edges) {
+    for (const [key, { encode }] of this.codecs) {
       const service = Context.getOrUndefined(context, Context.Service<unknown>(key))
       try {
         if (service !== undefined) values.push([key, encode(service)])
@@ -79,7 +79,7 @@ export class Provided {
   decode(values: Values): Context.Context<never> | string {
     const services = new Map<string, unknown>()
     for (const [key, value] of Object.entries(values)) {
-      const decoded = this.edges.get(key)?.decode(value)
+      const decoded = this.codecs.get(key)?.decode(value)
       if (decoded === undefined) continue
       if (Exit.isFailure(decoded)) {
         return `the provided service "${key}" does not match its Schema: ${Cause.squash(decoded.cause)}`

@@ -5,10 +5,10 @@
  */
 import { Cause, Exit, Option } from "effect"
 import type * as messages from "../wire/messages.ts"
-import { type Changes, makeSubjects, type Subjects } from "./Changes.ts"
+import { type Changes, makeTopicFinder, type TopicFinder } from "./Changes.ts"
 import type { ServiceDigests } from "./commands/Digest.ts"
 import { DueWork } from "./DueWork.ts"
-import { described } from "./EntryContext.ts"
+import { describeDefect } from "./EntryContext.ts"
 import type { Frame, Step } from "./Frame.ts"
 import type { Obstacles } from "./Obstacle.ts"
 import type { Compiled, OnDefect, Procedure } from "./Procedure.ts"
@@ -32,7 +32,7 @@ export interface Published {
 }
 
 /** What a call, due work or a transaction has made of one service. Committing it cannot fail. */
-export interface Result {
+export interface ServiceResult {
   readonly service: ServiceInstance
   readonly state: State
   readonly published: ReadonlyArray<Published>
@@ -43,7 +43,7 @@ export interface Surroundings {
   readonly onDefect: OnDefect
   readonly onCopy: OnCopy
   readonly onSlowState: OnSlowState
-  readonly outlet: TelemetrySink | undefined
+  readonly telemetry: TelemetrySink | undefined
   readonly obstacles: Obstacles
 }
 
@@ -59,25 +59,25 @@ export class ServiceInstance {
   /** Whether one of its handlers has run for an entry, since an evaluator last reset this. */
   hasRun = false
   readonly service: Compiled
-  readonly subjects: Subjects
+  readonly topicFinder: TopicFinder
   /** Only an evaluator starts it. */
   readonly dueWork: DueWork<Frame<ServiceInstance>>
-  private readonly with: Surroundings
-  private readonly onResults: (results: ReadonlyArray<Result>) => void
-  private readonly bulk = new SlowStateDetector()
+  private readonly surroundings: Surroundings
+  private readonly onResults: (results: ReadonlyArray<ServiceResult>) => void
+  private readonly slowState = new SlowStateDetector()
 
   constructor(service: Compiled, state: State, surroundings: Surroundings, onResults: ServiceInstance["onResults"]) {
     this.service = service
     this.state = state
-    this.with = surroundings
+    this.surroundings = surroundings
     this.onResults = onResults
-    this.subjects = makeSubjects(service, surroundings.onDefect)
+    this.topicFinder = makeTopicFinder(service, surroundings.onDefect)
     this.dueWork = new DueWork(service, {
       state: () => this.state,
       stateIn: (frame) => this.stateIn(frame),
-      run: (where, frame, handle) => {
+      invoke: (where, frame, handle) => {
         this.use()
-        return this.run(where, frame, (state, call) => handle(state, call))
+        return this.invoke(where, frame, (state, call) => handle(state, call))
       },
       commit: (state, changes, frame) => this.commit(state, changes, frame, this.digests?.samples(undefined) === true),
       onDefect: (where, defect) => this.onDefect(where, defect),
@@ -113,7 +113,7 @@ export class ServiceInstance {
     }
     try {
       if (!isReadOnly) this.use()
-      const { exit, given } = this.run(
+      const { exit, given } = this.invoke(
         fullName,
         frame,
         (state, call, isAgain) => handle(state, isAgain ? payloadAnew() : payload, call),
@@ -128,13 +128,13 @@ export class ServiceInstance {
         if (returned !== given || changes.length > 0) throw new Error(isReading)
         return seal({ _tag: "Success", value: success.encode(result) })
       }
-      const state = this.state.keep(returned, this.stateIn(frame))
+      const state = this.state.validateAndFreeze(returned, this.stateIn(frame))
       const sealed = seal({ _tag: "Success", value: success.encode(result) })
       this.commit(state, changes, frame, isSampled)
       return sealed
     } catch (defect) {
       this.onDefect(fullName, defect)
-      return seal({ _tag: "Died", defect: described(defect), ...procedure.defect(defect) })
+      return seal({ _tag: "Died", defect: describeDefect(defect), ...procedure.defect(defect) })
     }
   }
 
@@ -156,11 +156,11 @@ export class ServiceInstance {
 
   /** A handler that has met an obstacle is not at fault. */
   private onDefect(where: string, defect: unknown): void {
-    if (this.with.obstacles.met === undefined) this.with.onDefect(where, defect)
+    if (this.surroundings.obstacles.met === undefined) this.surroundings.onDefect(where, defect)
   }
 
-  /** Runs a handler. A second run begins without the calls of the first. */
-  private run<A, E>(
+  /** Gives a handler its state and its `Call`. A second run begins without the calls of the first. */
+  private invoke<A, E>(
     where: string,
     frame: Frame<ServiceInstance>,
     handle: (state: unknown, call: Call, isAgain: boolean) => Body<A, E>,
@@ -169,15 +169,15 @@ export class ServiceInstance {
     if (overrun !== undefined) throw overrun
     const plain = { index: this.indexIn(frame), quota: limits.quota, dateMs: context.dateMs }
     const call = isolation === undefined ? plain : isolation.callOf(this, plain)
-    const handled = this.state.run(
+    const handled = this.state.passTo(
       this.stateIn(frame),
-      (state, isAgain) => context.run(() => handle(state, call, isAgain), calls?.dispatch, inherits),
+      (state, isAgain) => context.runToCompletion(() => handle(state, call, isAgain), calls?.dispatch, inherits),
       (why) => {
         calls?.undo()
-        this.with.onCopy(where, why)
+        this.surroundings.onCopy(where, why)
       },
     )
-    const { met } = this.with.obstacles
+    const { met } = this.surroundings.obstacles
     if (met !== undefined) throw new Error(met.why)
     return handled
   }
@@ -193,7 +193,7 @@ export class ServiceInstance {
   }
 
   /**
-   * Replaces the state with one that is already kept, and commits the handler's calls too. If another handler has called
+   * Replaces the state with one that is already frozen, and commits the handler's calls too. If another handler has called
    * this one, all that stays pending. Throws, and changes nothing, if a change or a state cannot be stored.
    * Returns false if a lock is in the way.
    */
@@ -220,14 +220,14 @@ export class ServiceInstance {
     const last = this.state
     if (state === last) return
     this.state = state
-    const advice = (state.obstacle ?? last.obstacle) ? undefined : this.bulk.adviceOn(state.value, last.value)
-    if (advice !== undefined) this.with.onSlowState(this.service.name, advice)
+    const advice = (state.obstacle ?? last.obstacle) ? undefined : this.slowState.adviceOn(state.value, last.value)
+    if (advice !== undefined) this.surroundings.onSlowState(this.service.name, advice)
     this.dueWork.schedule()
   }
 }
 
 /** Stores the states of these steps, each on top of the last one of its service. Throws if one cannot be stored. */
-const resultsOf = (steps: ReadonlyArray<Step<ServiceInstance>>): ReadonlyArray<Result> => {
+const resultsOf = (steps: ReadonlyArray<Step<ServiceInstance>>): ReadonlyArray<ServiceResult> => {
   const latest = steps.length > 1 ? new Map<ServiceInstance, State>() : undefined
   return steps.map((step) => {
     const { service } = step

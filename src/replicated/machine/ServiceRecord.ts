@@ -6,8 +6,8 @@
 import { Schema } from "effect"
 import type { Stored } from "../../model/table/Rows.ts"
 import type { ServiceDigest } from "../wire/Status.ts"
-import { ChangeHistory, Image as ChangesImage, type Subjects } from "./Changes.ts"
-import { Due, never } from "./DueWork.ts"
+import { ChangeHistory, ChangesImage, type TopicFinder } from "./Changes.ts"
+import { Due, nothingDue } from "./DueWork.ts"
 import type { Work } from "./snapshot/Work.ts"
 import { imageOf, restoring, StoredImage } from "./stored/image.ts"
 import { apply } from "./stored/Patch.ts"
@@ -31,7 +31,7 @@ const digestMethod = 1
 /** The installed data, due times and changes of one service. */
 export class ServiceRecord {
   data: Data = unused
-  due: Due = never
+  due: Due = nothingDue
   /** Whether a command of an older log has used it. Then the first leader stores its state, even if that is the initial one. */
   isUsed = false
   readonly name: string
@@ -44,8 +44,11 @@ export class ServiceRecord {
     this.history = history
   }
 
-  static *restoring({ changes, due, migrations, name, state }: RecordImage, subjects: Subjects): Work<ServiceRecord> {
-    const record = new ServiceRecord(name, new ChangeHistory(subjects, changes))
+  static *restoring(
+    { changes, due, migrations, name, state }: RecordImage,
+    topicFinder: TopicFinder,
+  ): Work<ServiceRecord> {
+    const record = new ServiceRecord(name, new ChangeHistory(topicFinder, changes))
     record.data = { stored: state === undefined ? undefined : yield* restoring(state), migrations }
     record.due = due
     return record

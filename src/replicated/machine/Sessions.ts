@@ -62,10 +62,10 @@ class GuestSessions {
   /** If guests take more than `room`, the least recently used session of the address that takes most. */
   surplus(room: number): string | undefined {
     if (this.length <= room) return undefined
-    let [largest, most] = ["", 0]
+    let [largest, maxLength] = ["", 0]
     // A snapshot does not keep the order of the addresses, so their names break a tie.
     for (const [guest, { length }] of this.addresses) {
-      if (length > most || (length === most && guest < largest)) [largest, most] = [guest, length]
+      if (length > maxLength || (length === maxLength && guest < largest)) [largest, maxLength] = [guest, length]
     }
     return this.at(largest).sessions.values().next().value
   }
@@ -131,7 +131,7 @@ export const measure = (request: number, exit: Exit, owner?: string): Kept => ({
 /**
  * Measures an answer. Throws if a single answer is longer than all answers together may be, unless it reports a defect.
  */
-export const measured = (request: number, exit: Exit, { answersLength }: Limits, owner?: string): Kept => {
+export const measureWithin = (request: number, exit: Exit, { answersLength }: Limits, owner?: string): Kept => {
   const kept = measure(request, exit, owner)
   if (kept.length <= answersLength || exit._tag === "Died") return kept
   throw new Error(`its answer is ${kept.length} characters of JSON; at most ${answersLength} can be kept`)

@@ -16,7 +16,7 @@ const [manyEntries, manyElements] = [1000, 10_000]
 const [changesPerLook, findingsNeeded] = [8, 3]
 
 /** An instance of a class may refer to itself in properties that are not stored. */
-const deepest = 8
+const maxDepth = 8
 
 /** A collection that was rebuilt. */
 interface Finding {
@@ -50,7 +50,7 @@ const find = (now: unknown, before: unknown, place: string, depth = 0): Finding 
   }
   const names = Object.keys(now)
   if (names.length >= manyEntries) return { place, size: names.length }
-  if (!isObject(before) || depth === deepest) return
+  if (!isObject(before) || depth === maxDepth) return
   for (const name of names) {
     const finding = now[name] === before[name]
       ? undefined

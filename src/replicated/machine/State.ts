@@ -1,8 +1,8 @@
 /**
  * The state of a service.
  *
- * A kept state is complete, so a snapshot loses nothing. It is frozen. Its records have no prototype, so
- * `seats["constructor"]` is `undefined` until that seat is sold.
+ * Each state that a handler returns is validated, so a snapshot loses nothing, and frozen. Its records have no
+ * prototype, so `seats["constructor"]` is `undefined` until that seat is sold.
  *
  * @module
  */
@@ -19,7 +19,7 @@ import { type Place, tableAt } from "./transactions/Layout.ts"
 const ofPrototype =
   /\b(hasOwnProperty|isPrototypeOf|propertyIsEnumerable|toString|toLocaleString|valueOf) is not a function$|^Cannot convert object to primitive value$/
 
-/** Why a handler failed on a kept state, if the state's form was the reason. */
+/** Why a handler failed on a frozen state, if the state's form was the reason. */
 const troubleWith = (defect: unknown): Error | undefined => {
   if (isChangeInPlace(defect)) return new Error("it changed its state in place; return a new state", { cause: defect })
   if (!(defect instanceof TypeError) || !ofPrototype.test(defect.message)) return
@@ -35,33 +35,11 @@ export interface Handled<A, E> {
   readonly given: unknown
 }
 
-/**
- * Runs a handler on a kept state. If it cannot work with that, it runs again on an ordinary copy, so programs that
- * change their state in place still work. `onCopy` receives the reason, and may prevent the second run by throwing.
- */
-export const run = <A, E>(
-  { release }: Compiled,
-  state: unknown,
-  handle: (state: unknown, isAgain: boolean) => Exit.Exit<A, E>,
-  onCopy: (why: Error) => void,
-): Handled<A, E> => {
-  const exit = handle(state, false)
-  const why = Exit.isFailure(exit) && Cause.hasDies(exit.cause) ? troubleWith(Cause.squash(exit.cause)) : undefined
-  if (why === undefined) return { exit, given: state }
-  onCopy(why)
-  const given = release(state)
-  return { exit: handle(given, true), given }
-}
-
-/** Accepts the state that a handler returned in place of the last one. Throws if it would not be stored completely. */
-export const keep = (service: Pick<Compiled, "keep">, returned: unknown, last: unknown): unknown => {
-  try {
-    return service.keep(returned, last)
-  } catch (error) {
-    if (!(error instanceof NotStorable)) throw error
-    throw new Error(`it returned a state that cannot be stored, and nothing has changed: ${error.message}`)
-  }
-}
+/** The defect of a handler whose new state has met this error. */
+export const toDefect = (error: unknown): unknown =>
+  error instanceof NotStorable
+    ? new Error(`it returned a state that cannot be stored, and nothing has changed: ${error.message}`)
+    : error
 
 /** What a transaction has made of the part of a state outside its tables: all of that as JSON, or a patch for it. */
 export interface Rest {
@@ -90,16 +68,16 @@ export abstract class State {
   abstract get value(): unknown
 
   /**
-   * Whether the value has passed the check that its Schema stores all of it. Rules 0 have no such check, and a value
-   * that they left behind may fail it.
+   * Whether the value has passed `validateAndFreeze`. Rules 0 have no such check, and a value that they left behind may
+   * fail it.
    */
-  abstract get isKept(): boolean
+  abstract get isFrozen(): boolean
 
-  /** The next version, for a result of `keep`. Throws if that cannot be stored. */
-  abstract with(kept: unknown): State
+  /** The next version, for a result of `validateAndFreeze`. Throws if that cannot be stored. */
+  abstract with(frozen: unknown): State
 
-  /** Describes a kept value apart from its tables. */
-  abstract restOf(kept: unknown): Rest
+  /** Describes a frozen value apart from its tables. */
+  abstract restOf(frozen: unknown): Rest
 
   /** Why this program cannot work with the state, if so. Then `value` throws. */
   get obstacle(): Obstacle | undefined {
@@ -114,10 +92,10 @@ export abstract class State {
   /** The same tables with another rest. Throws if that does not match the Schema. */
   withRest({ rest }: Rest): State {
     if (rest === undefined) return this
-    const { service: { keep, layout, state }, value } = this
+    const { service: { validateAndFreeze, layout, state }, value } = this
     const decoded = state.decode(rest)
     if (Exit.isFailure(decoded)) throw Cause.squash(decoded.cause)
-    return this.with(keep(layout().withTables(decoded.value, (place) => tableAt(value, place)), value))
+    return this.with(validateAndFreeze(layout().withTables(decoded.value, (place) => tableAt(value, place)), value))
   }
 
   /** The stored form of a row that replaces another, if states have such a form. Throws if it cannot be stored. */
@@ -132,18 +110,35 @@ export abstract class State {
     )
   }
 
-  /** Runs a handler on the value, or on a pending result of `keep`; see the function `run`. */
-  run<A, E>(
+  /**
+   * Passes the value, or a pending successor of it, to a handler. One that cannot work with a frozen value runs again
+   * on a thawed copy, so programs that change their state in place still work. `onCopy` receives the reason, and may
+   * prevent the second run by throwing.
+   */
+  passTo<A, E>(
     last: unknown,
     handle: (state: unknown, isAgain: boolean) => Exit.Exit<A, E>,
     onCopy: (why: Error) => void,
   ): Handled<A, E> {
-    return run(this.service, last, handle, onCopy)
+    const exit = handle(last, false)
+    const why = Exit.isFailure(exit) && Cause.hasDies(exit.cause) ? troubleWith(Cause.squash(exit.cause)) : undefined
+    if (why === undefined) return { exit, given: last }
+    onCopy(why)
+    const given = this.service.thaw(last)
+    return { exit: handle(given, true), given }
   }
 
-  /** Prepares the state that a handler returned in place of `last`; see the function `keep`. */
-  keep(returned: unknown, last: unknown, check: Pick<Compiled, "keep"> = this.service): unknown {
+  /** Accepts the state that a handler returned in place of `last`. Throws if it would not be stored completely. */
+  validateAndFreeze(
+    returned: unknown,
+    last: unknown,
+    validate: Compiled["validateAndFreeze"] = this.service.validateAndFreeze,
+  ): unknown {
     if (returned === last) return returned
-    return keep(check, returned, this.isKept || last !== this.value ? last : undefined)
+    try {
+      return validate(returned, this.isFrozen || last !== this.value ? last : undefined)
+    } catch (error) {
+      throw toDefect(error)
+    }
   }
 }

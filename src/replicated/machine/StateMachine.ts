@@ -9,13 +9,12 @@ import type * as messages from "../wire/messages.ts"
 import type { ServiceDigest } from "../wire/Status.ts"
 import type { Batch, Head, IndexName } from "./Batch.ts"
 import * as Chain from "./chain/Chain.ts"
-import { idOf } from "./chain/Chain.ts"
 import { ChangeHistory, noTopics } from "./Changes.ts"
 import * as ClusterVersion from "./ClusterVersion.ts"
 import { CommandEvaluator, DecodedState } from "./commands/CommandEvaluator.ts"
 import { converting } from "./commands/conversion.ts"
 import * as CommandSnapshots from "./commands/snapshots.ts"
-import { never } from "./DueWork.ts"
+import { nothingDue } from "./DueWork.ts"
 import type { Evaluation } from "./Evaluator.ts"
 import { IdempotencyCache } from "./IdempotencyCache.ts"
 import { LeaderEvaluator, type Policy } from "./LeaderEvaluator.ts"
@@ -33,7 +32,7 @@ import { type Data, readerOf, StoredState } from "./StoredState.ts"
 import type { TelemetrySink } from "./telemetry.ts"
 import { timeOf, type Timestamp } from "./Timestamp.ts"
 import { TransactionRecords } from "./transactions/Transactions.ts"
-import { refuseLater } from "./UnsupportedEntry.ts"
+import { refuseLaterRules } from "./UnsupportedEntry.ts"
 import type { ServiceWrite, WriteSet } from "./WriteSet.ts"
 
 /** The installed state. Machines that have installed the same write sets are equal, and so are their snapshots. */
@@ -41,8 +40,8 @@ export class StateMachine extends MachineState {
   /** The run that proposed the latest batch. */
   origin = ""
   /** `undefined` until the cluster has an id. */
-  history: LogDigest.LogDigest | undefined
-  /** The latest rules that any batch has named, if they are later than `Rules.assumed`. */
+  logDigest: LogDigest.LogDigest | undefined
+  /** The latest rules that any batch has named, if they are later than `ClusterVersion.assumed`. */
   adoptedRules: number | undefined
   /** When one of this node's services is next due, for example because a lease expires; `Infinity` if none is. */
   serviceDue: number = Infinity
@@ -68,23 +67,23 @@ export class StateMachine extends MachineState {
     onChanges: OnChanges,
     onCopy: OnCopy = onDefect,
     onSlowState: OnSlowState = () => {},
-    outlet?: TelemetrySink,
+    telemetry?: TelemetrySink,
   ) {
     const states = services.map((service) => [service, finish(DecodedState.restoring(service, undefined))] as const)
-    super(states, { onDefect, onCopy, onSlowState, outlet, obstacles: { met: undefined } })
+    super(states, { onDefect, onCopy, onSlowState, telemetry, obstacles: { met: undefined } })
     this.onChanges = onChanges
     this.follow(this.commands = new CommandEvaluator(this))
   }
 
   /** When something is next due by the service's time, or a session, a key or a transaction expires. */
   get due(): number | undefined {
-    const { limits, remembered, serviceDue, sessions, transactions } = this
+    const { limits, idempotencyCache, serviceDue, sessions, transactions } = this
     const sessionDue = sessions.nextExpiryMs(limits) ?? Infinity
-    const due = Math.min(serviceDue, sessionDue, remembered.nextExpiryMs, transactions.nextExpiryMs)
+    const due = Math.min(serviceDue, sessionDue, idempotencyCache.nextExpiryMs, transactions.nextExpiryMs)
     return due === Infinity ? undefined : due
   }
 
-  /** The service's time at which a service, or one that it can reach, next runs without a call, as seen from this moment. */
+  /** The service's time at which a service, or one that it can reach, next runs without a call, as of this timestamp. */
   dueOf(service: ServiceInstance, from: Timestamp): number {
     let next = this.nextMsOf(service, from)
     for (const used of this.inner.reachOf(service)) next = Math.min(next, this.nextMsOf(used, from))
@@ -130,7 +129,7 @@ export class StateMachine extends MachineState {
 
   /** Installs a write set. `own` is its evaluation, if that was made here. No watch hears of it before all is in place. */
   install({ clients, entries, head, ordinal, published, services, transactions }: WriteSet, own?: Evaluation): void {
-    this.history = LogDigest.after(this.history, head, entries, this.batches)
+    this.logDigest = LogDigest.after(this.logDigest, head, entries, this.batches)
     this.enter(head)
     this.ordinal = ordinal
     for (const write of clients) this.write(write)
@@ -158,11 +157,11 @@ export class StateMachine extends MachineState {
     const { commands } = this
     if (commands === undefined || this.mustConvert) return undefined
     if (batch.seen < (batch.origin === this.origin ? this.since : this.batches)) return undefined
-    refuseLater(batch.rules ?? ClusterVersion.first, "a batch")
+    refuseLaterRules(batch.rules ?? ClusterVersion.first, "a batch")
     const evaluation = commands.evaluate(batch)
     for (const { hasRun, service } of commands.active.services) if (hasRun) CommandSnapshots.refuseMigrations(service)
     check?.(evaluation, commands)
-    this.chain = { last: idOf(batch) }
+    this.chain = { last: Chain.idOf(batch) }
     this.install(evaluation.writeSet, evaluation)
     // A short command may have long changes.
     this.catchUp()
@@ -184,7 +183,7 @@ export class StateMachine extends MachineState {
       const record = this.recordOf(service.name)
       record.data = data
       record.isUsed = hasRun
-      if (!hasRun) record.due = never
+      if (!hasRun) record.due = nothingDue
     }
     this.readRecords()
   }
@@ -209,7 +208,7 @@ export class StateMachine extends MachineState {
 
   /** Whether no handler can change a state in place. Only then does an image stay as it is while the machine goes on. */
   get isFrozen(): boolean {
-    return this.commands === undefined || this.commands.services.values().every(({ state }) => state.isKept)
+    return this.commands === undefined || this.commands.services.values().every(({ state }) => state.isFrozen)
   }
 
   /** The rows of large tables are visited only when the image is written. */
@@ -229,12 +228,12 @@ export class StateMachine extends MachineState {
       batches: this.batches,
       origin: this.origin,
       since: this.since,
-      ...this.history && { history: this.history },
+      ...this.logDigest && { history: this.logDigest },
       ...this.adoptedRules !== undefined && { adoptedRules: this.adoptedRules },
       ...commands !== undefined && commands.unique.latest.length > 0 && { unique: commands.unique.latest },
       limits: this.limits,
       sessions: this.sessions.image,
-      ...!this.remembered.isEmpty && { remembered: this.remembered.image },
+      ...!this.idempotencyCache.isEmpty && { remembered: this.idempotencyCache.image },
       ...transactions && { transactions },
       ...commands === undefined
         ? { services: [], stored: { chain, records: stored().sort((a, b) => a.name < b.name ? -1 : 1) } }
@@ -252,12 +251,12 @@ export class StateMachine extends MachineState {
   /** The same in steps, with the store that the image needs. Nothing changes before the last one. */
   *restoring(image: StateMachineImage, tables?: StoredTables): Work<void> {
     const { adoptedRules, stored, unique = [] } = image
-    refuseLater(adoptedRules ?? ClusterVersion.first, "the snapshot")
-    const remembered = yield* IdempotencyCache.restoring(image.remembered)
+    refuseLaterRules(adoptedRules ?? ClusterVersion.first, "the snapshot")
+    const idempotencyCache = yield* IdempotencyCache.restoring(image.remembered)
     const decoded = stored === undefined ? yield* CommandSnapshots.restoring(image, this.services) : []
     const records = decoded.map(([record]) => record)
     for (const one of stored === undefined ? [] : stored.records) {
-      records.push(yield* ServiceRecord.restoring(one, this.services.get(one.name)?.subjects ?? noTopics))
+      records.push(yield* ServiceRecord.restoring(one, this.services.get(one.name)?.topicFinder ?? noTopics))
     }
     if (image.store !== undefined) {
       if (tables === undefined) {
@@ -276,10 +275,10 @@ export class StateMachine extends MachineState {
     this.batches = image.batches
     this.origin = image.origin
     this.since = image.since
-    this.history = image.history
+    this.logDigest = image.history
     this.limits = image.limits
     this.sessions = new Sessions(image.sessions)
-    this.remembered = remembered
+    this.idempotencyCache = idempotencyCache
     this.transactions = new TransactionRecords(image.transactions)
     this.chain = stored === undefined ? Chain.empty : stored.chain
     this.epoch = undefined

@@ -6,7 +6,6 @@
  */
 import { Result } from "effect"
 import * as StructuredText from "../../internal/structuredText.ts"
-import { NotStorable } from "../../model/storable/freeze.ts"
 import { partAt } from "../../model/storable/Storable.ts"
 import type { Key } from "../../model/table/Key.ts"
 import { lentRows, noKeys, Row, type Rows, type Stored } from "../../model/table/Rows.ts"
@@ -17,7 +16,7 @@ import type { TableCodec } from "./codec/TableCodec.ts"
 import type { Migration } from "./deploy/Migration.ts"
 import type { Obstacle, Obstacles } from "./Obstacle.ts"
 import type { Compiled } from "./Procedure.ts"
-import { type Rest, State, type Written } from "./State.ts"
+import { type Rest, State, toDefect, type Written } from "./State.ts"
 import * as Patch from "./stored/Patch.ts"
 import { isFields, isRows, pathTo, untransformed } from "./stored/Stored.ts"
 import { type Place, tableAt } from "./transactions/Layout.ts"
@@ -79,7 +78,7 @@ export class StoredState extends State implements Data {
     throw new Error(loaded.why)
   }
 
-  get isKept(): boolean {
+  get isFrozen(): boolean {
     return this.isOwn || rawIn(this.stored) === undefined
   }
 
@@ -88,8 +87,8 @@ export class StoredState extends State implements Data {
     return "value" in loaded ? undefined : loaded
   }
 
-  with(kept: unknown): StoredState {
-    return kept === this.value && this.stored !== undefined ? this : this.storing(kept, this.reader)
+  with(frozen: unknown): StoredState {
+    return frozen === this.value && this.stored !== undefined ? this : this.storing(frozen, this.reader)
   }
 
   /** The same value, with all its tables stored as such. That is not so at first, nor after a table was added or converted. */
@@ -99,7 +98,7 @@ export class StoredState extends State implements Data {
     if (stored === undefined) return this.with(value)
     const isStored = (place: Place) =>
       tableAt(value, place).rows.isStored && isRows(partAt(stored, pathTo(stored, place.path)), "Table")
-    if (!this.isKept || layout().places.every(isStored)) return this
+    if (!this.isFrozen || layout().places.every(isStored)) return this
     const copyOf = (place: Place) => tableAt(value, place).withAll([])
     return this.with(layout().withTables(value, copyOf))
   }
@@ -157,8 +156,8 @@ export class StoredState extends State implements Data {
     })
   }
 
-  restOf(kept: unknown): Rest {
-    const rest = this.service.layout().withTables(kept, (place) => tableAt(this.value, place))
+  restOf(frozen: unknown): Rest {
+    const rest = this.service.layout().withTables(frozen, (place) => tableAt(this.value, place))
     const { stored } = this.with(rest)
     if (stored === undefined) throw new Error("a state was stored as nothing")
     // A patch that changes nothing still replaces that of an earlier call.
@@ -218,10 +217,10 @@ export class StoredState extends State implements Data {
   /** Throws if this program could not read a migrated state, or any row of one of its tables. */
   private checkFit(stored: Stored): void {
     const { root, tables } = this.service.codecs()
-    this.service.keep(root.load(stored, undefined, this.reader))
+    this.service.validateAndFreeze(root.load(stored, undefined, this.reader))
     for (const { codec, path } of tables) {
       const rows = partAt(stored, path)
-      if (isRows(rows, "Table")) codec.tryOut(rows, this.reader)
+      if (isRows(rows, "Table")) codec.checkSample(rows, this.reader)
     }
   }
 
@@ -235,22 +234,21 @@ export class StoredState extends State implements Data {
       next.isOwn = true
       return next
     } catch (error) {
-      if (!(error instanceof NotStorable)) throw error
-      throw new Error(`it returned a state that cannot be stored, and nothing has changed: ${error.message}`)
+      throw toDefect(error)
     }
   }
 
   private load(reader: Reader): { readonly value: unknown } | Obstacle {
-    const { service: { codecs, initial, keep, migrations, name, release }, stored, view } = this
+    const { service: { codecs, initial, validateAndFreeze, migrations, name, thaw }, stored, view } = this
     this.view = undefined
-    if (stored === undefined) return { value: keep(release(initial)) }
+    if (stored === undefined) return { value: validateAndFreeze(thaw(initial)) }
     const obstacle = migrations.obstacleTo(this.migrations)
     if (obstacle !== undefined) return obstacle
     if (stored === view?.stored && reader.rechecks !== true) return this.view = view
     const text = rawIn(stored)
     if (text !== undefined) return { value: StructuredText.fromText(text) }
     try {
-      this.view = { stored, value: keep(codecs().root.load(stored, view, reader), view?.value) }
+      this.view = { stored, value: validateAndFreeze(codecs().root.load(stored, view, reader), view?.value) }
       return this.view
     } catch (error) {
       const cure = "The data is kept: let the Schema accept it, add a migration, or start the version that wrote it"

@@ -26,7 +26,7 @@ export type StrangeEntry = UnsupportedEntry
 export const StrangeEntry: typeof UnsupportedEntry = UnsupportedEntry
 
 /** Throws if a batch or a snapshot follows rules that this version does not know. */
-export const refuseLater = (rules: number, what: string): void => {
+export const refuseLaterRules = (rules: number, what: string): void => {
   if (rules <= ClusterVersion.latest) return
   throw new UnsupportedEntry({ problem: `${what} follows rules ${rules}, which this version does not know` })
 }

@@ -6,7 +6,7 @@
 import { Schema } from "effect"
 import { CheckedJson } from "../../model/Json.ts"
 import { Exit } from "../wire/calls.ts"
-import { headFields } from "./Batch.ts"
+import { Head } from "./Batch.ts"
 import { Due } from "./DueWork.ts"
 import { Key } from "./IdempotencyCache.ts"
 import { Limits } from "./Limits.ts"
@@ -54,7 +54,7 @@ export type Publication = typeof Publication.Type
 
 /** The result of a batch. */
 export const WriteSet = Schema.Struct({
-  head: Schema.Struct(headFields),
+  head: Head,
   /** How many entries the batch had, and how many due rows it has handled. */
   entries: Schema.Natural,
   dueRows: Schema.Natural,
@@ -64,7 +64,7 @@ export const WriteSet = Schema.Struct({
   transactions: Schema.Array(TransactionWrite),
   services: Schema.Array(ServiceWrite),
   published: Schema.Array(Publication),
-  /** Asks other leaders to wait so long for the next batch of this proposer; see `replica/proposing/Pipeline.ts`. */
+  /** Asks other leaders to wait so long for the next batch of this proposer; see `replica/Pipeline.ts`. */
   holdMs: Schema.optionalKey(Schema.Natural),
 })
 export type WriteSet = typeof WriteSet.Type

@@ -50,7 +50,7 @@ export const NonTransactional: Context.Reference<boolean> = Context.Reference(
 )
 
 /** The limit of due work, and of a procedure without the annotation. */
-export const usualLimitMs = 5000
+export const defaultTimeLimitMs = 5000
 
 /**
  * How long the handler of a procedure may run on a deployed node. After that it is stopped, and its call dies. All other
@@ -60,5 +60,5 @@ export const usualLimitMs = 5000
  */
 export const TimeLimit: Context.Reference<Duration.Input> = Context.Reference<Duration.Input>(
   "@synod/synod/replicated/TimeLimit",
-  { defaultValue: () => usualLimitMs },
+  { defaultValue: () => defaultTimeLimitMs },
 )

@@ -21,6 +21,7 @@ import { ofText } from "../../model/digest/hash.ts"
 import type { Catalog, ServiceVersion } from "../wire/Status.ts"
 import { ReadOnly } from "./annotations.ts"
 import { uniqueIndexesIn } from "./commands/UniqueIndexes.ts"
+import { schemaOf } from "./parts.ts"
 import type * as Service from "./Service.ts"
 
 /** Replicas refuse properties that their Schemas do not name; see `Exact.ts`. */
@@ -102,7 +103,7 @@ export const checkOf = (text: string): PayloadCheck => {
     SchemaRepresentation.fromJsonSchemaDocument(JSON.parse(text), { patterns: "apply", onEnter: withoutNegation })
   )
   if (Result.isFailure(schema)) return () => `its Schema cannot be read here: ${messageOf(schema.failure)}`
-  const decode = Schema.decodeUnknownExit(Schema.make<Schema.Codec<unknown, unknown>>(schema.success.ast), exact)
+  const decode = Schema.decodeUnknownExit(schemaOf(schema.success.ast), exact)
   return (payload) => {
     const decoded = decode(payload)
     return Exit.isSuccess(decoded) ? undefined : `${Cause.prettyErrors(decoded.cause)[0]?.message}`

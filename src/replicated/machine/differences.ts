@@ -6,7 +6,6 @@
  */
 import { crc32 } from "../../internal/hashes.ts"
 import * as Hash from "../../model/digest/hash.ts"
-import { mix, ofNumber, weight } from "../../model/digest/hash.ts"
 import { isObject, type Properties } from "../../model/storable/freeze.ts"
 
 /** From this length on, a call into the runtime is faster than a loop. */
@@ -22,8 +21,8 @@ type Sum = (next: Properties, last: Properties) => number
 type Fields = ReadonlyMap<string, (now: unknown, before: unknown) => number>
 
 /** The sum as a loop. */
-export const interpreted = (fields: Fields): Sum => {
-  const weighted = Array.from(fields, ([name, difference]) => ({ name, difference, factor: weight(ofText(name)) }))
+export const interpretedSum = (fields: Fields): Sum => {
+  const weighted = Array.from(fields, ([name, difference]) => ({ name, difference, factor: Hash.weight(ofText(name)) }))
   return (next, last) => {
     let sum = 0
     for (const { difference, factor, name } of weighted) {
@@ -38,16 +37,16 @@ export const interpreted = (fields: Fields): Sum => {
  * The same sum, with a statement for each field. V8 finds a property much faster if the code names it, which is also why
  * Effect compiles Schemas. Like Effect, this falls back on the loop where a runtime forbids new code.
  */
-export const compiled = (fields: Fields): Sum => {
+export const compiledSum = (fields: Fields): Sum => {
   const statements = Array.from(fields.keys(), (name, index) => `
     now = next[${JSON.stringify(name)}]
     before = last[${JSON.stringify(name)}]
-    if (now !== before) sum = sum + Math.imul(${weight(ofText(name))}, differences[${index}](now, before)) | 0`)
+    if (now !== before) sum = sum + Math.imul(${Hash.weight(ofText(name))}, differences[${index}](now, before)) | 0`)
   const source = `return (next, last) => { let now, before, sum = 0; ${statements.join(";")}; return sum }`
   try {
     return new Function("differences", source)([...fields.values()])
   } catch (error) {
-    if (error instanceof EvalError) return interpreted(fields)
+    if (error instanceof EvalError) return interpretedSum(fields)
     throw error
   }
 }
@@ -58,7 +57,7 @@ export type Difference = (now: unknown, before: unknown) => number
 /** A bigint counts as its digits, since both have the same JSON. */
 const ofPrimitive = (value: unknown): number => {
   if (typeof value === "string") return ofText(value)
-  if (typeof value === "number") return (value | 0) === value ? mix(value + 0x9e3779b9 | 0) : ofNumber(value)
+  if (typeof value === "number") return (value | 0) === value ? Hash.mix(value + 0x9e3779b9 | 0) : Hash.ofNumber(value)
   if (value === undefined) return 0
   return typeof value === "bigint" ? ofText(`${value}`) : ~ofText(String(value))
 }
@@ -84,7 +83,7 @@ const ofOthers = (
 ): number => {
   let sum = 0
   const add = (name: string, part: unknown, known: unknown) => {
-    if (part !== known && !fields.has(name)) sum = sum + Math.imul(weight(ofText(name)), others(part, known)) | 0
+    if (part !== known && !fields.has(name)) sum = sum + Math.imul(Hash.weight(ofText(name)), others(part, known)) | 0
   }
   for (const name of Object.keys(next)) add(name, next[name], own(last, name))
   for (const name of Object.keys(last)) if (!Object.hasOwn(next, name)) add(name, undefined, last[name])
@@ -93,7 +92,7 @@ const ofOthers = (
 
 /** For objects with these fields. `others` handles all other properties; without it they do not count. */
 export const ofObjects = (fields: ReadonlyMap<string, Difference>, others?: Difference): Difference => {
-  const ofFields = compiled(fields)
+  const ofFields = compiledSum(fields)
   return (now, before) => {
     if (now === before) return 0
     const next = isObject(now) ? now : nothing
@@ -118,7 +117,7 @@ export const ofArrays = (at: (index: number, length: number) => Difference): Dif
       : part === known
       ? 0
       : ofNext(part, known)
-    if (difference !== 0) sum = sum + Math.imul(weight(index), difference) | 0
+    if (difference !== 0) sum = sum + Math.imul(Hash.weight(index), difference) | 0
   }
   return sum
 }
@@ -139,4 +138,4 @@ const jsonArrays = ofArrays(() => ofJson)
 const jsonObjects = ofObjects(new Map(), ofJson)
 
 /** What a row adds to the digest of its collection, given its key and its own digest. */
-export const ofRow = (key: string, digest: number): number => Math.imul(weight(ofText(key)), digest)
+export const ofRow = (key: string, digest: number): number => Math.imul(Hash.weight(ofText(key)), digest)

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { SchemaAST } from "effect"
+import { Schema, SchemaAST } from "effect"
 
 /** Enough for any Schema that was written by hand. A Schema made by a recursive function may have no end. */
 const maxParts = 4096
@@ -40,3 +40,6 @@ const innerOf = (ast: SchemaAST.AST): ReadonlyArray<SchemaAST.AST> => {
       return []
   }
 }
+
+/** The Schema of a part. */
+export const schemaOf = (ast: SchemaAST.AST): Schema.Codec<unknown, unknown> => Schema.make(ast)

@@ -20,7 +20,7 @@ import {
 } from "effect"
 
 /** Runs an effect at once with the node's own services, or drops it if another replica speaks for the handler. */
-export type Tell = (effect: Effect.Effect<unknown>) => void
+export type Emit = (effect: Effect.Effect<unknown>) => void
 
 /** Names a new span. The function that it returns gives 32 hexadecimal digits, the same on every replica. */
 export type NextId = () => () => string
@@ -28,13 +28,13 @@ export type NextId = () => () => string
 /** A span that the node's tracer records too, by the node's clock: that of a handler stands still. The node's has other ids. */
 class MirroredSpan extends Tracer.NativeSpan {
   private mirror: Tracer.Span | undefined
-  private readonly tell: Tell
+  private readonly emit: Emit
   private readonly id: () => string
 
-  constructor(options: Parameters<Tracer.Tracer["span"]>[0], tell: Tell, id: () => string) {
+  constructor(options: Parameters<Tracer.Tracer["span"]>[0], emit: Emit, id: () => string) {
     super(options)
     this.id = id
-    this.tell = tell
+    this.emit = emit
     const { annotations, kind, links, name, parent, sampled } = options
     const place = Option.match(parent, {
       onNone: () => ({ root: true }),
@@ -47,7 +47,7 @@ class MirroredSpan extends Tracer.NativeSpan {
       kind,
       links: linksAtNode(links),
     })
-    tell(Effect.map(made, (mirror) => this.mirror = mirror))
+    emit(Effect.map(made, (mirror) => this.mirror = mirror))
   }
 
   static atNode(span: Tracer.AnySpan): Tracer.AnySpan {
@@ -84,7 +84,7 @@ class MirroredSpan extends Tracer.NativeSpan {
 
   private repeat(use: (mirror: Tracer.Span, now: bigint) => void): void {
     const { mirror } = this
-    if (mirror !== undefined) this.tell(Effect.map(Clock.currentTimeNanos, (now) => use(mirror, now)))
+    if (mirror !== undefined) this.emit(Effect.map(Clock.currentTimeNanos, (now) => use(mirror, now)))
   }
 }
 
@@ -92,10 +92,10 @@ const linksAtNode = (links: ReadonlyArray<Tracer.SpanLink>): ReadonlyArray<Trace
   links.map((link) => ({ ...link, span: MirroredSpan.atNode(link.span) }))
 
 /** The node's own level filters the lines, unless the handler has set one. */
-const loggerOf = (tell: Tell): Logger.Logger<unknown, void> =>
+const loggerOf = (emit: Emit): Logger.Logger<unknown, void> =>
   Logger.make(({ cause, fiber, logLevel, message }) => {
     if (logLevel === "All" || logLevel === "None") return
-    const least = fiber.getRef(References.MinimumLogLevel)
+    const minLevel = fiber.getRef(References.MinimumLogLevel)
     const span = Context.getOrUndefined(fiber.context, Tracer.ParentSpan)
     let line = Effect.annotateLogs(
       Effect.logWithLevel(logLevel)(...[message].flat(), cause),
@@ -103,26 +103,26 @@ const loggerOf = (tell: Tell): Logger.Logger<unknown, void> =>
     )
     for (const [label] of fiber.getRef(References.CurrentLogSpans)) line = Effect.withLogSpan(line, label)
     if (span !== undefined) line = Effect.withParentSpan(line, MirroredSpan.atNode(span))
-    tell(least === "All" ? line : Effect.provideService(line, References.MinimumLogLevel, least))
+    emit(minLevel === "All" ? line : Effect.provideService(line, References.MinimumLogLevel, minLevel))
   })
 
-const consoleOf = (tell: Tell): Console.Console =>
+const consoleOf = (emit: Emit): Console.Console =>
   // No method of a console returns anything.
   new Proxy({} as Console.Console, {
     get: (_, method) => (...args: ReadonlyArray<unknown>) =>
-      tell(Effect.map(Console.Console, (own) => Reflect.apply(Reflect.get(own, method), own, args))),
+      emit(Effect.map(Console.Console, (own) => Reflect.apply(Reflect.get(own, method), own, args))),
   })
 
 /** Stand-ins for Effect's loggers, tracer, console and error reporters. */
-export const standIns = (tell: Tell, nextId: NextId): Context.Context<never> =>
+export const standIns = (emit: Emit, nextId: NextId): Context.Context<never> =>
   Context.empty().pipe(
-    Context.add(Logger.CurrentLoggers, new Set([loggerOf(tell)])),
+    Context.add(Logger.CurrentLoggers, new Set([loggerOf(emit)])),
     Context.add(References.MinimumLogLevel, "All"),
-    Context.add(Tracer.Tracer, Tracer.make({ span: (options) => new MirroredSpan(options, tell, nextId()) })),
-    Context.add(Console.Console, consoleOf(tell)),
+    Context.add(Tracer.Tracer, Tracer.make({ span: (options) => new MirroredSpan(options, emit, nextId()) })),
+    Context.add(Console.Console, consoleOf(emit)),
     Context.add(
       ErrorReporter.CurrentErrorReporters,
-      new Set([ErrorReporter.make(({ cause }) => tell(ErrorReporter.report(cause)))]),
+      new Set([ErrorReporter.make(({ cause }) => emit(ErrorReporter.report(cause)))]),
     ),
   )
 
@@ -130,12 +130,12 @@ type Series = Metric.Metric.Metadata<unknown, unknown>
 
 /** A registry of metrics that passes updates to that of the node. Reading a metric calls `refuse`. */
 export class WriteOnlyMetrics extends Map<string, Series> {
-  private readonly tell: Tell
+  private readonly emit: Emit
   private readonly refuse: () => never
 
-  constructor(tell: Tell, refuse: () => never) {
+  constructor(emit: Emit, refuse: () => never) {
     super()
-    this.tell = tell
+    this.emit = emit
     this.refuse = refuse
   }
 
@@ -145,7 +145,7 @@ export class WriteOnlyMetrics extends Map<string, Series> {
   }
 
   override delete(key: string): boolean {
-    this.tell(Effect.map(Metric.MetricRegistry, (registry) => registry.delete(key)))
+    this.emit(Effect.map(Metric.MetricRegistry, (registry) => registry.delete(key)))
     return super.delete(key)
   }
 
@@ -153,7 +153,7 @@ export class WriteOnlyMetrics extends Map<string, Series> {
   override set(key: string, series: Series): this {
     const original = { ...series }
     const pass = (hook: "update" | "modify") => (input: unknown, context: Context.Context<never>) =>
-      this.tell(Effect.map(Metric.MetricRegistry, (registry) => {
+      this.emit(Effect.map(Metric.MetricRegistry, (registry) => {
         const own = registry.get(key) ?? original
         registry.set(key, own)
         own.hooks[hook](input, context)
@@ -163,7 +163,7 @@ export class WriteOnlyMetrics extends Map<string, Series> {
   }
 }
 
-/** The node that runs a state machine. */
+/** The way from handlers to the loggers, the tracer and the metrics of their node. */
 export interface TelemetrySink {
   /** The origin of the batches that it proposes. */
   readonly origin: string
@@ -171,7 +171,7 @@ export interface TelemetrySink {
   readonly run: (effect: Effect.Effect<unknown>) => void
 }
 
-/** Makes the outlet of a node with these services. */
+/** Makes the sink of a node with these services. */
 export const makeOutlet = (origin: string, services: Context.Context<never>): TelemetrySink => {
   // A fiber that yields would be overtaken by the next one.
   const runFork = Effect.runForkWith(Context.add(services, Scheduler.PreventSchedulerYield, true))

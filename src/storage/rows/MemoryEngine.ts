@@ -1,5 +1,5 @@
 /**
- * The twin of the embedded database, for simulated disks.
+ * An engine in memory, for simulated disks.
  *
  * @module
  */

@@ -20,7 +20,6 @@ import { rm } from "node:fs/promises"
 import { createRequire } from "node:module"
 import { crc32 } from "node:zlib"
 import type * as Rocks from "@harperfast/rocksdb-js"
-import type { RocksDatabase } from "@harperfast/rocksdb-js"
 import { Effect } from "effect"
 import { once } from "../../internal/memoize.ts"
 import { messageOf } from "../../internal/messageOf.ts"
@@ -43,7 +42,7 @@ interface File {
 }
 
 /** The scratch files in a directory. */
-class Scratch {
+class ScratchFiles {
   private readonly directory: string
   private readonly descriptors = new Set<number>()
   private readonly collected = new FinalizationRegistry<number>((descriptor) => this.release(descriptor))
@@ -92,7 +91,7 @@ class Scratch {
 // Opens RocksDB with texts as keys and values. Its native code is loaded only then, so a node with small tables never pays for it.
 
 /** Loads the package. */
-const load: () => typeof Rocks = once(() => {
+const loadBinding: () => typeof Rocks = once(() => {
   try {
     const rocks: typeof Rocks = createRequire(import.meta.url)("@harperfast/rocksdb-js")
     rocks.RocksDatabase.config({ occValidation: "serial" })
@@ -108,7 +107,7 @@ const load: () => typeof Rocks = once(() => {
 const keyBytes = 4096
 const maxBoundLength = keyBytes / 2 - 1
 
-const scratch = Buffer.alloc(2 ** 16)
+const encodingBuffer = Buffer.alloc(2 ** 16)
 
 const options: Rocks.RocksDatabaseOptions = {
   // The node's log is durable already.
@@ -133,11 +132,11 @@ const options: Rocks.RocksDatabaseOptions = {
 }
 
 const encode = (text: string): Buffer =>
-  3 * text.length > scratch.length ? Buffer.from(text) : scratch.subarray(0, scratch.write(text))
+  3 * text.length > encodingBuffer.length ? Buffer.from(text) : encodingBuffer.subarray(0, encodingBuffer.write(text))
 
 /** Opens a database. One that is only read is read in order, and needs neither filters nor many files at once. */
 const connect = (path: string, readOnly: boolean): Rocks.RocksDatabase => {
-  const { RocksDatabase, Store } = load()
+  const { RocksDatabase, Store } = loadBinding()
   const store = new Store(path, {
     ...options,
     ...readOnly && { readOnly, bloomFilterBitsPerKey: 0, maxOpenFiles: 64 },
@@ -192,7 +191,7 @@ const immutable = /\.(sst|blob)$/
 const seal = "~checkpoint"
 
 /** Opens the files of a checkpoint, and checks that they are complete. */
-const connectTo = (checkpoint: string, path: string, readOnly: boolean): RocksDatabase => {
+const connectTo = (checkpoint: string, path: string, readOnly: boolean): Rocks.RocksDatabase => {
   try {
     const db = connect(path, readOnly)
     if (get(db, seal) === checkpoint) return db
@@ -208,7 +207,7 @@ export class RocksEngine implements Engine {
   private readonly directory: string
   private readonly explain: (cause: unknown) => Error
   private readonly readers = new Set<Reader>()
-  private readonly scratch: Scratch
+  private readonly scratch: ScratchFiles
   private opened = 0
   private readonly stopCollecting = collectSooner(() => this.opened > 0)
 
@@ -216,7 +215,7 @@ export class RocksEngine implements Engine {
   constructor(directory: string, explain: (cause: unknown) => Error) {
     this.directory = directory
     this.explain = explain
-    this.scratch = new Scratch(directory)
+    this.scratch = new ScratchFiles(directory)
   }
 
   get checkpoints(): ReadonlyArray<string> {
@@ -224,7 +223,7 @@ export class RocksEngine implements Engine {
   }
 
   open(checkpoint: string | undefined): Database {
-    load()
+    loadBinding()
     const path = `${this.directory}/open.${++this.opened}`
     const db = this.attempt(() => {
       const from = checkpoint === undefined ? undefined : this.existing(checkpoint)
@@ -248,7 +247,7 @@ export class RocksEngine implements Engine {
   }
 
   read(checkpoint: string): Reader {
-    load()
+    loadBinding()
     const db = this.attempt(() => connectTo(checkpoint, this.existing(checkpoint), true))
     return this.readerOf(db, () => db.close())
   }
@@ -269,7 +268,7 @@ export class RocksEngine implements Engine {
     clearRows(this.directory)
   }
 
-  private readerOf(db: RocksDatabase, close: () => void): Reader {
+  private readerOf(db: Rocks.RocksDatabase, close: () => void): Reader {
     const reader: Reader = {
       get: (key) => this.attempt(() => get(db, key)),
       scan: (...request) => this.attempt(() => scan(db, ...request)),

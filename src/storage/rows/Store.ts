@@ -23,16 +23,18 @@ import { after, intervalOf, lengthOf, savedIn, spaceOf, type Stretch, Stretches 
 // Remembers where texts were removed. A removal writes only a few bytes, so by itself a database may never get round to freeing their space.
 
 /** Less garbage is left alone. */
-const minLength = 2 ** 23
+const minGarbageLength = 2 ** 23
 
 /** The most that one compaction should copy. The last checkpoint keeps the old files, so the disk needs that much room. */
-const maxCopied = 2 ** 27
+const maxCopiedLength = 2 ** 27
 
 /** The bounds and the length of what was removed from a space. */
 const Removed = Schema.Struct({ first: Schema.String, last: Schema.String, length: Schema.Number })
 
-const key = "~garbage"
-const decode = Schema.decodeUnknownSync(Schema.fromJsonString(Schema.Array(Schema.Tuple([Schema.String, Removed]))))
+const garbageKey = "~garbage"
+const decodeGarbage = Schema.decodeUnknownSync(
+  Schema.fromJsonString(Schema.Array(Schema.Tuple([Schema.String, Removed]))),
+)
 
 /** The garbage of an open database. */
 class Garbage {
@@ -40,8 +42,8 @@ class Garbage {
   private readonly db: Database
 
   constructor(db: Database) {
-    const saved = db.get(key)
-    this.spaces = new Map(saved === undefined ? [] : decode(saved))
+    const saved = db.get(garbageKey)
+    this.spaces = new Map(saved === undefined ? [] : decodeGarbage(saved))
     this.db = db
   }
 
@@ -58,25 +60,24 @@ class Garbage {
   /** Forgets an interval that is at least a fifth garbage, and returns it. */
   take(stretches: Stretches): Interval | undefined {
     for (const [space, removed] of this.spaces) {
-      if (removed.length < minLength) continue
+      if (removed.length < minGarbageLength) continue
       const within = stretches.within(intervalOf(removed))
       const kept = within.reduce((sum, { length }) => sum + length, 0)
       if (4 * removed.length < kept) continue
       let copied = 0
-      const last = within.slice(0, -1).find(({ length }) => (copied += length) >= maxCopied)?.last
+      const last = within.slice(0, -1).find(({ length }) => (copied += length) >= maxCopiedLength)?.last
       if (last === undefined) this.spaces.delete(space)
-      else {this.spaces.set(space, {
-          ...removed,
-          first: after(last),
-          length: Math.ceil(removed.length * (1 - copied / kept)),
-        })}
+      else {
+        const length = Math.ceil(removed.length * (1 - copied / kept))
+        this.spaces.set(space, { ...removed, first: after(last), length })
+      }
       return intervalOf({ first: removed.first, last: last ?? removed.last })
     }
     return undefined
   }
 
   save(): void {
-    this.db.set(key, JSON.stringify([...this.spaces]))
+    this.db.set(garbageKey, JSON.stringify([...this.spaces]))
   }
 }
 
@@ -84,9 +85,10 @@ class Garbage {
 // A checkpoint as parts of a snapshot, in a form that does not depend on the database. Each pair is a line: its key, a tab, and its
 // text. The lines of each stretch are cut into parts, and each part begins with the CRC-32 of its rest, in eight hexadecimal digits.
 
-const [partLength, digits] = [65_000, 8]
+const [partLength, checksumDigits] = [65_000, 8]
 
-const checksumOf = (text: string, index: number): string => crc32(text, index).toString(16).padStart(digits, "0")
+const checksumOf = (text: string, index: number): string =>
+  crc32(text, index).toString(16).padStart(checksumDigits, "0")
 
 /** How many parts a stretch takes. */
 const partsIn = ({ length }: Stretch): number => Math.ceil(length / partLength)
@@ -130,7 +132,7 @@ class Importer {
 
   /** The pairs that end in the next part. Throws if that is damaged, or out of its turn. */
   take(part: string): ReadonlyArray<Pair> {
-    const text = part.slice(digits)
+    const text = part.slice(checksumDigits)
     if (!part.startsWith(checksumOf(text, this.index++))) throw new Error(`part ${this.index} of its rows is damaged`)
     const end = text.lastIndexOf("\n")
     const lines = end < 0 ? [] : (this.unfinished + text.slice(0, end)).split("\n")
@@ -146,8 +148,8 @@ class Importer {
 // ---------------------------------------------------------------------------------------------------------------------
 // The stores.
 
-/** The most that remembered pages may take, roughly, in UTF-16 units. */
-const maxRemembered = 2 ** 17
+/** The most that cached pages may take, roughly, in UTF-16 units. */
+const maxCachedLength = 2 ** 17
 
 /** How many keys it notes during a prefetch. */
 const maxAsked = 256
@@ -161,7 +163,7 @@ export class Store implements RowStore {
   private readonly importer = new Importer()
   /** The pages since the last write. Every call may ask for the first row that is due, and a seek costs as much as a call. */
   private pages = new Map<string, Page>()
-  private remembered = 0
+  private cachedLength = 0
   private ahead: { readonly texts: Map<string, string | undefined>; readonly asked: Array<string> } | undefined
   /** Its owner, and the work in the background. The last one closes the database. */
   private users = 1
@@ -198,7 +200,7 @@ export class Store implements RowStore {
   set(key: string, text: string | undefined, oldLength: number): void {
     this.guarded(() => {
       if (this.isFrozen) throw new Error("the store of rows was changed during a checkpoint")
-      if (this.remembered > 0) this.forgetPages()
+      if (this.cachedLength > 0) this.forgetPages()
       this.ahead = undefined
       this.db.set(key, text)
       this.stretches.note(key, text === undefined ? 0 : text.length, oldLength)
@@ -209,7 +211,7 @@ export class Store implements RowStore {
   scan(interval: Interval, limit: number, reverse: boolean): Page {
     const request = `${interval.from}\t${interval.to}\t${reverse ? -limit : limit}`
     return this.guarded(() =>
-      this.pages.get(request) ?? this.remember(request, this.stretches.scan(interval, limit, reverse))
+      this.pages.get(request) ?? this.cache(request, this.stretches.scan(interval, limit, reverse))
     )
   }
 
@@ -217,9 +219,9 @@ export class Store implements RowStore {
     return this.guarded(() => this.stretches.count(interval))
   }
 
-  landmarks(space: string, most: number): ReadonlyArray<string> {
+  landmarks(space: string, maxCount: number): ReadonlyArray<string> {
     const all = this.stretches.within(under(space))
-    return all.filter((_, at) => at % Math.ceil(all.length / most) === 0).map(({ first }) => first)
+    return all.filter((_, at) => at % Math.ceil(all.length / maxCount) === 0).map(({ first }) => first)
   }
 
   take(part: string): void {
@@ -250,9 +252,9 @@ export class Store implements RowStore {
     this.leave()
   }
 
-  private remember(request: string, page: Page): Page {
-    if (this.remembered > maxRemembered) this.forgetPages()
-    this.remembered += page.pairs.reduce(
+  private cache(request: string, page: Page): Page {
+    if (this.cachedLength > maxCachedLength) this.forgetPages()
+    this.cachedLength += page.pairs.reduce(
       (sum, [key, text]) => sum + 64 + key.length + text.length,
       256 + request.length,
     )
@@ -262,7 +264,7 @@ export class Store implements RowStore {
 
   private forgetPages(): void {
     this.pages = new Map()
-    this.remembered = 0
+    this.cachedLength = 0
   }
 
   private using<A>(work: Effect.Effect<A, Error>): Effect.Effect<A, Error> {

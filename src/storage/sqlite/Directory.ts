@@ -35,7 +35,6 @@ import {
   withFile,
 } from "./files.ts"
 import * as Format from "./format.ts"
-import { inspect } from "./format.ts"
 import { type Meta, Records } from "./journal/Records.ts"
 import { convert, Database } from "./older.ts"
 
@@ -54,7 +53,7 @@ const isBusy = (cause: unknown): boolean => cause instanceof Error && "errcode" 
  * Takes a lock. Returns its connection, to be closed to release the lock, or `undefined` if somebody else holds the
  * lock.
  */
-const take = (path: string, readOnly: boolean, ...statements: ReadonlyArray<string>): DatabaseSync | undefined => {
+const takeLock = (path: string, readOnly: boolean, ...statements: ReadonlyArray<string>): DatabaseSync | undefined => {
   const db = new DatabaseSync(path, { readOnly })
   try {
     // On Deno 2.9.6, the errors of `exec` have no code.
@@ -75,7 +74,7 @@ export const isDatabaseLocked = ({ database, writeAheadLog }: Files): boolean =>
   // A running node has this file, and SQLite would create it.
   if (sizeOf(writeAheadLog) === undefined) return false
   try {
-    inspect(database, (db) => db.prepare("SELECT count(*) FROM sqlite_schema").get())
+    Format.inspect(database, (db) => db.prepare("SELECT count(*) FROM sqlite_schema").get())
     return false
   } catch (cause) {
     // Opening the directory finds and explains any other problem.
@@ -93,7 +92,7 @@ const tryLock = (files: Files): DatabaseSync | { readonly heldBy: string } => {
   // (fcntl(2)).
   if (sizeOf(lock) === undefined) withFile(lock, "a", () => {})
   // With its journal in memory, the database stays one file.
-  const locked = take(lock, false, "PRAGMA journal_mode = MEMORY", "BEGIN EXCLUSIVE")
+  const locked = takeLock(lock, false, "PRAGMA journal_mode = MEMORY", "BEGIN EXCLUSIVE")
   if (locked === undefined) return { heldBy: readFileSync(user, "utf8").trim() }
   try {
     if (isDatabaseLocked(files)) {
@@ -111,7 +110,7 @@ const tryLock = (files: Files): DatabaseSync | { readonly heldBy: string } => {
 
 /** Keeps a directory from being locked, as `tryLock` does, without writing to it. `undefined` if a process uses it. */
 export const tryShare = ({ lock }: Files): DatabaseSync | undefined =>
-  take(lock, true, "BEGIN", "SELECT count(*) FROM sqlite_schema")
+  takeLock(lock, true, "BEGIN", "SELECT count(*) FROM sqlite_schema")
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The count of acknowledged syncs, beside the journal.
@@ -120,8 +119,8 @@ export const tryShare = ({ lock }: Files): DatabaseSync | undefined =>
 // tell whether that sync was acknowledged. The marker can: it is written after each sync and before the acknowledgement. So
 // the journal may be ahead of it, but never behind.
 
-const digits = 16
-const length = digits + 1 + 8 + 1
+const countDigits = 16
+const markerBytes = countDigits + 1 + 8 + 1
 
 /** The marker is forced to the disk once in this many syncs. A power failure can hide damage in no more than these. */
 const syncsBetweenFsyncs = 16
@@ -131,7 +130,7 @@ export class Marker {
   private readonly file: number
   /** The start of its checksums. */
   private readonly seed: number
-  private readonly bytes = new Uint8Array(length)
+  private readonly bytes = new Uint8Array(markerBytes)
   /** The count that was written last; `undefined` if there is none, or if the last write failed. */
   private count: number | undefined
   /** The last count that was forced to the disk, or is on its way there. */
@@ -152,10 +151,10 @@ export class Marker {
 
   /** Reads how many syncs were acknowledged, at least. */
   read(): number {
-    const bytes = new Uint8Array(length + 1)
+    const bytes = new Uint8Array(markerBytes + 1)
     const read = readSync(this.file, bytes, 0, bytes.length, 0)
     const [count = "", checksum = "", rest] = new TextDecoder().decode(bytes.subarray(0, read)).split(/[ \n]/)
-    if (read !== length || rest !== "" || checksum !== this.checksumOf(count)) {
+    if (read !== markerBytes || rest !== "" || checksum !== this.checksumOf(count)) {
       throw new Damage(`the file "synced", which counts the acknowledged syncs, is damaged`)
     }
     return Number(count)
@@ -190,10 +189,10 @@ export class Marker {
 
   private put(count: number): void {
     this.count = undefined
-    const text = String(count).padStart(digits, "0")
+    const text = String(count).padStart(countDigits, "0")
     const line = `${text} ${this.checksumOf(text)}\n`
-    for (let at = 0; at < length; at++) this.bytes[at] = line.charCodeAt(at)
-    if (writeSync(this.file, this.bytes, 0, length, 0) !== length) {
+    for (let at = 0; at < markerBytes; at++) this.bytes[at] = line.charCodeAt(at)
+    if (writeSync(this.file, this.bytes, 0, markerBytes, 0) !== markerBytes) {
       throw new Error(`"synced" was only written in part: No space left`)
     }
     this.count = count
@@ -373,10 +372,7 @@ const checkStart = (files: Files, empty: boolean, { node, start = "existing" }: 
     )
   }
   if (empty && start === "existing") {
-    throw refuse(
-      "Empty",
-      `it holds no data of node "${node}". ${howToStart}`,
-    )
+    throw refuse("Empty", `it holds no data of node "${node}". ${howToStart}`)
   }
   if (!empty && start !== "existing") {
     throw refuse(
@@ -445,10 +441,7 @@ const lockAndOpen = (files: Files, options: Options, refuse: Refuse): Directory 
   if (options.start === "new" || options.start === "replaced") {
     mkdirSync(options.directory, { recursive: true, mode: 0o700 })
   } else if (sizeOf(options.directory) === undefined) {
-    throw refuse(
-      "Empty",
-      `it does not exist. ${howToStart}`,
-    )
+    throw refuse("Empty", `it does not exist. ${howToStart}`)
   }
   const lock = tryLock(files)
   if ("heldBy" in lock) {

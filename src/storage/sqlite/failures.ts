@@ -61,14 +61,14 @@ const rewrite = (path: string): void =>
   })
 
 /** Writes one more file, and removes it. Throws if there is no room. */
-export const writeMore = ({ trial }: Files): void => {
+export const writeMore = ({ probe }: Files): void => {
   try {
-    withFile(trial, "w", (file) => {
+    withFile(probe, "w", (file) => {
       writeWhole(file, new Uint8Array(pieceLength), 0)
       fsyncSync(file)
     })
   } finally {
-    remove(trial)
+    remove(probe)
   }
 }
 

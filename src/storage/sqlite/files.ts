@@ -37,7 +37,7 @@ export interface Files {
   /** The database while it is being created. */
   readonly unfinished: string
   /** Written and removed to find out why the disk takes no writes. */
-  readonly trial: string
+  readonly probe: string
 }
 
 /** The files of a directory. */
@@ -51,7 +51,7 @@ export const filesOf = (directory: string): Files => ({
   user: `${directory}/lock`,
   lock: `${directory}/lock.db`,
   unfinished: `${directory}/unfinished.db`,
-  trial: `${directory}/trial`,
+  probe: `${directory}/trial`,
 })
 
 /** The path of a segment of the journal. */

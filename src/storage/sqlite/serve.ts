@@ -107,10 +107,7 @@ export const serve = ({ files, isOpen, marker, records }: Directory): OpenDisk =
       membership: Effect.sync(() => records.meta.membership),
       keepMembership: (membership) => orFail("sync", () => sync({ membership })),
       cell: (name) => orFail("load", () => records.cell(name)),
-      sizeBytes: orFail(
-        "load",
-        () => bytesIn(files),
-      ),
+      sizeBytes: orFail("load", () => bytesIn(files)),
     },
   }
 }

@@ -2,7 +2,7 @@ import { describe, expect, it } from "@effect/vitest"
 import { Chunk, DateTime, HashMap, HashSet, Option, Schema } from "effect"
 import * as Table from "../../../src/model/Table.ts"
 import { differenceOf } from "../../../src/replicated/machine/commands/Digest.ts"
-import { compiled, interpreted, ofPrimitives } from "../../../src/replicated/machine/differences.ts"
+import { compiledSum, interpretedSum, ofPrimitives } from "../../../src/replicated/machine/differences.ts"
 import * as Store from "../../../src/services/keyvalue/store.ts"
 
 class Account extends Schema.Class<Account>("Account")({ owner: Schema.String, balance: Schema.Int }) {}
@@ -79,7 +79,7 @@ describe("The digest", () => {
     const all = [...drawn, [`"]; throw 1 //\u2028\\`, 1, 2] as const]
     const fields = new Map(all.map(([name]) => [name, ofPrimitives]))
     const [next, last] = [1, 2].map((side) => Object.fromEntries(all.map((field) => [field[0], field[side]])))
-    expect(compiled(fields)(next!, last!)).toBe(interpreted(fields)(next!, last!))
+    expect(compiledSum(fields)(next!, last!)).toBe(interpretedSum(fields)(next!, last!))
   })
 
   it("ignores what a snapshot does not hold: the order of keys, -0, and other properties of an instance", () => {

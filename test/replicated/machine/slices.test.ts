@@ -71,22 +71,22 @@ const stepped = <Y, A>(begin: () => Iterator<Y, A>) => {
 }
 
 const roundTrip = ([schema, state]: Case) => {
-  const { difference, keep, reader, writer } = compile(serviceOf(schema, state))
-  keep(state)
+  const { commands: { difference, reader, writer }, validateAndFreeze } = compile(serviceOf(schema, state))
+  validateAndFreeze(state)
   const written = stepped(() => piecesOf(writer.encode(state)))
   const text = written.yielded.join("")
   expect(text).toBe(JSON.stringify(Schema.encodeSync(Schema.toCodecJson(schema))(state)))
   const read = stepped(() => reader.decode(JSON.parse(text)))
   const restored = Exit.isSuccess(read.result) ? read.result.value : expect.fail(String(read.result.cause))
   converted = 0
-  expect(difference(keep(restored), undefined)).toBe(difference(state, undefined))
+  expect(difference(validateAndFreeze(restored), undefined)).toBe(difference(state, undefined))
   const most = Math.max(written.most, read.most, converted)
   expect(Equal.equals(restored, state)).toBe(true)
   return { most, restored }
 }
 
 const decode = (schema: Schema.Codec<unknown, unknown>, initial: unknown, json: unknown) =>
-  finish(compile(serviceOf(schema, initial)).reader.decode(json))
+  finish(compile(serviceOf(schema, initial)).commands.reader.decode(json))
 
 describe("A large state", () => {
   it.each(Object.entries(sliced))("in %s has its usual JSON and digest, and no step takes all rows", (_, one) => {

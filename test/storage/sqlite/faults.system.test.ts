@@ -5,9 +5,9 @@
 import { spawnSync } from "node:child_process"
 import { readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import process from "node:process"
+import { fileURLToPath } from "node:url"
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
-import { fileURLToPath } from "node:url"
 import { vi } from "vitest"
 import { argumentsFor } from "../../../src/internal/process/program.ts"
 import { explain } from "../../../src/storage/sqlite/failures.ts"
@@ -95,7 +95,7 @@ describe("SqliteStorage: a disk that takes no writes", () => {
       const before = readFileSync(files.database)
       const error = new Error("disk I/O error")
       expect(explain(error, files).problem).toMatch(/^disk I\/O error; .*check the disk/)
-      symlinkSync(full, files.trial)
+      symlinkSync(full, files.probe)
       expect(explain(error, files).problem).toMatch(/no space left .*; make room on the disk/i)
       expect(readFileSync(files.database)).toEqual(before)
     }))
@@ -105,7 +105,7 @@ describe("SqliteStorage: a disk that takes no writes", () => {
       const directory = yield* temporaryDirectory
       // The state at that moment: the marker exists, but there was no room for its line.
       for (const name of ["lock", "unfinished.db", "synced"]) writeFileSync(`${directory}/${name}`, "")
-      symlinkSync(full, filesOf(directory).trial)
+      symlinkSync(full, filesOf(directory).probe)
       expect(refusal(directory)).toMatchObject({ reason: "Unusable", problem: expect.stringMatching(/make room/) })
       expect(refusal(directory)).toMatchObject({ reason: "Empty", problem: expect.stringMatching(/was interrupted/) })
       expect(refusal(directory, "new")).toBe(undefined)

@@ -13,7 +13,7 @@ import * as JsonLength from "../../../model/JsonLength.ts"
 import type { Head } from "../Batch.ts"
 import * as ClusterVersion from "../ClusterVersion.ts"
 import { cut, piecesOf } from "../snapshot/json.ts"
-import { refuseLater } from "../UnsupportedEntry.ts"
+import { refuseLaterRules } from "../UnsupportedEntry.ts"
 import { WriteSet } from "../WriteSet.ts"
 import { Compact, type Texts } from "./compact.ts"
 
@@ -110,7 +110,7 @@ export const toPart = (command: unknown): LoggedPart | undefined => {
   if (found === null || !areTexts(texts)) return undefined
   const { 1: rules, 2: id, 3: after, 4: index, 5: count } = found
   if (id === undefined || after === undefined) throw new Error("a header has matched without its groups")
-  refuseLater(Number(rules), "a batch")
+  refuseLaterRules(Number(rules), "a batch")
   return { id, after, index: Number(index), count: Number(count), text: texts[0], texts }
 }
 

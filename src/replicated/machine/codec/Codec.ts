@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Cause, Exit, Schema, type SchemaAST } from "effect"
+import { Cause, Exit, type Schema, type SchemaAST } from "effect"
 import { once } from "../../../internal/memoize.ts"
 import { messageOf } from "../../../internal/messageOf.ts"
 import { isObject, isPlain, NotStorable } from "../../../model/storable/freeze.ts"
@@ -13,6 +13,7 @@ import type { Key } from "../../../model/table/Key.ts"
 import type { Row, Stored, StoredFields } from "../../../model/table/Rows.ts"
 import * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
 import * as Exact from "../Exact.ts"
+import { schemaOf } from "../parts.ts"
 import { diff } from "../stored/Patch.ts"
 import { align, isFields, toJson } from "../stored/Stored.ts"
 
@@ -95,8 +96,6 @@ export const loadAt = (
   }
 }
 
-export const schemaOf = (ast: SchemaAST.AST): Schema.Codec<unknown, unknown> => Schema.make(ast)
-
 /** The error for a change that cannot keep unknown fields. */
 export const wouldLoseFields = (): NotStorable =>
   new NotStorable(
@@ -107,14 +106,14 @@ export const wouldLoseFields = (): NotStorable =>
 /** The codec that converts a value as a whole. Every other codec falls back on it for data in another form. */
 export class Whole implements Codec {
   readonly isMutable: boolean
-  private readonly edge: () => SchemaCodec.JsonEdge<unknown>
+  private readonly lenient: () => SchemaCodec.JsonEdge<unknown>
   private readonly exact: () => SchemaCodec.JsonEdge<unknown>
   private readonly strict: () => SchemaCodec.JsonEdge<unknown>
 
   /** States pass their checks before they are stored, and after they are loaded. Only a change in place needs them here. */
   constructor(ast: SchemaAST.AST, isMutable: boolean) {
     this.isMutable = isMutable
-    this.edge = once(() => SchemaCodec.make(schemaOf(ast), { disableChecks: !isMutable }))
+    this.lenient = once(() => SchemaCodec.make(schemaOf(ast), { disableChecks: !isMutable }))
     this.exact = once(() => Exact.make(schemaOf(ast), { disableChecks: true }))
     this.strict = once(() => SchemaCodec.make(schemaOf(ast), { disableChecks: true, onExcessProperty: "error" }))
   }
@@ -134,7 +133,7 @@ export class Whole implements Codec {
 
   load(stored: Stored, last: Pair | undefined, { isMigration }: Context): unknown {
     if (stored === last?.stored) return last.value
-    const decoded = (isMigration === true ? this.exact() : this.edge()).decode(toJson(stored))
+    const decoded = (isMigration === true ? this.exact() : this.lenient()).decode(toJson(stored))
     if (Exit.isSuccess(decoded)) return decoded.value
     const fault = Cause.prettyErrors(decoded.cause)[0]?.message.replace(/\s+/g, " ").slice(0, 200)
     throw new NotStorable(`does not match its Schema (${fault})`)
@@ -153,7 +152,7 @@ export class Whole implements Codec {
 
   private encode(value: unknown): Schema.Json {
     try {
-      return this.edge().encode(value)
+      return this.lenient().encode(value)
     } catch (error) {
       throw new NotStorable(`cannot be encoded (${messageOf(error)})`)
     }
@@ -180,7 +179,7 @@ const isJsonSince = (value: unknown, before: unknown): value is Schema.Json => {
  * others have a NaN, an `undefined` or unknown fields.
  */
 export const plain = (ast: SchemaAST.AST, general: () => Codec): Codec => {
-  const keep = once(() => Storable.make(schemaOf(ast), { bareRecords: true }))
+  const validateAndFreeze = once(() => Storable.make(schemaOf(ast), { bareRecords: true }))
   return {
     isMutable: false,
     store: (value, last, context) => {
@@ -192,7 +191,7 @@ export const plain = (ast: SchemaAST.AST, general: () => Codec): Codec => {
     load: (stored, last, context) => {
       try {
         if (isJsonSince(stored, last?.value === last?.stored ? last?.stored : undefined)) {
-          return keep()(stored, last?.value)
+          return validateAndFreeze()(stored, last?.value)
         }
       } catch (error) {
         if (!(error instanceof NotStorable)) throw error

@@ -10,14 +10,13 @@ import * as Log from "../../../model/Log.ts"
 import { isAnyJson, nameOf } from "../../../model/storable/collections.ts"
 import { isObject, NotStorable } from "../../../model/storable/freeze.ts"
 import * as Storable from "../../../model/storable/Storable.ts"
-import { fitsOf } from "../../../model/storable/Storable.ts"
 import { type Definition, definitionOf } from "../../../model/table/Definition.ts"
 import type { Stored } from "../../../model/table/Rows.ts"
 import { TableValue } from "../../../model/table/value.ts"
 import { isAnyOf } from "../../../runtime/plain.ts"
-import { reachableFrom } from "../parts.ts"
+import { reachableFrom, schemaOf } from "../parts.ts"
 import { fieldOf, isFields, untransformed } from "../stored/Stored.ts"
-import { type Codec, expect, pairOf, plain, schemaOf, through, Whole } from "./Codec.ts"
+import { type Codec, expect, pairOf, plain, through, Whole } from "./Codec.ts"
 import { HashedCodec, hashMaps, hashSets, keyOfEntry, log } from "./collections.ts"
 import { type Field, list, record, Struct, tuple, Union } from "./containers.ts"
 import { TableCodec } from "./TableCodec.ts"
@@ -158,11 +157,11 @@ export class Codecs {
   private union({ types }: SchemaAST.Union, place: Place, whole: Whole): Codec {
     const isClear = types.filter((type) => contains(type, isStoredAsRows)).length === 1
     const members = types.map((type) => {
-      const fitsJson = fitsOf(SchemaAST.toEncoded(Schema.toCodecJson(schemaOf(type)).ast))
+      const fitsJson = Storable.fitsOf(SchemaAST.toEncoded(Schema.toCodecJson(schemaOf(type)).ast))
       const hasRows = contains(type, isStoredAsRows)
       return {
         codec: this.of(type, isClear ? place : { ...place, path: undefined }),
-        fits: fitsOf(SchemaAST.toType(type)),
+        fits: Storable.fitsOf(SchemaAST.toType(type)),
         is: Schema.is(schemaOf(SchemaAST.toType(type))),
         mayLoad: (stored: Stored) =>
           fitsJson(stored) || (hasRows && isObject(stored) && (!isFields(stored) || untransformed in stored)),
@@ -242,9 +241,9 @@ export class Codecs {
 
   private table(ast: AST, definition: Definition, { isChecked, path }: Place, whole: Whole): Codec {
     const row = this.of(definition.row, { isChecked, path: undefined })
-    const keep = isChecked ? Storable.make(schemaOf(definition.row), { bareRecords: true }) : identity
+    const validateAndFreeze = isChecked ? Storable.make(schemaOf(definition.row), { bareRecords: true }) : identity
     const hasOlderForm = ast.encoding?.[0].to._tag === "Union" || !addedLinks(ast).every(isDefault)
-    const codec = new TableCodec({ definition, row, keep, whole, hasOlderForm, path })
+    const codec = new TableCodec({ definition, row, validateAndFreeze, whole, hasOlderForm, path })
     if (path !== undefined) this.tables.push({ path, codec })
     return codec
   }

@@ -34,7 +34,7 @@ export interface Parts {
   readonly definition: Definition
   readonly row: Codec
   /** Checks and freezes a row. */
-  readonly keep: (row: unknown) => unknown
+  readonly validateAndFreeze: (row: unknown) => unknown
   readonly whole: Whole
   /** Whether its Schema also decodes an older form, as after `Table.migrate`. */
   readonly hasOlderForm: boolean
@@ -59,21 +59,21 @@ export class TableCodec implements Codec {
   readonly definition: Definition
   /** As in "state.users". */
   readonly name: string
-  private readonly with: Parts
+  private readonly parts: Parts
 
   constructor(parts: Parts) {
     const { definition, path, whole } = parts
     this.isMutable = whole.isMutable
     this.definition = definition
     this.name = path ? ["state", ...path.filter((name) => name !== untransformed)].join(".") : "an inner table"
-    this.with = parts
+    this.parts = parts
   }
 
   /** The table already holds its rows in their stored order. So this only gives the new ones their data. */
   store(value: unknown, last: Pair | undefined, context: Context): Stored {
-    const { rows, twin } = expect(value, isTable)
-    if (twin !== undefined && context.isMigration === true) {
-      throw new NotStorable(`has two rows with the key ${JSON.stringify(twin)}, and would lose one`)
+    const { rows, duplicateKey } = expect(value, isTable)
+    if (duplicateKey !== undefined && context.isMigration === true) {
+      throw new NotStorable(`has two rows with the key ${JSON.stringify(duplicateKey)}, and would lose one`)
     }
     if (!rows.isStored) {
       const before = isTable(last?.value) && last.value.rows.isStored ? last.value.rows : undefined
@@ -92,21 +92,21 @@ export class TableCodec implements Codec {
     const last = old && this.earlier(key, old, header, context)
     this.storeRow(key, row, last, context)
     if (last === undefined && old?.version === row.version && isFields(old.data) && isFields(row.data)) {
-      row.data = { ...this.with.row.unknownIn?.(old.data), ...row.data }
+      row.data = { ...this.parts.row.unknownIn?.(old.data), ...row.data }
     }
   }
 
   storeRow(key: Key, row: Row, last: Pair | undefined, context: Context): void {
-    row.data = storeAt(key, this.with.row, row.value, last, context)
+    row.data = storeAt(key, this.parts.row, row.value, last, context)
     if (this.isMutable) context.lent?.set(row, [key, row.value])
   }
 
   load(stored: Stored, last: Pair | undefined, context: Context): unknown {
     if (!isRows(stored, "Table") || this.hasOlderForm(stored, context)) {
-      return this.with.whole.load(stored, last, context)
+      return this.parts.whole.load(stored, last, context)
     }
     const checked = without(stored, this.mismatchesIn(stored, last, context))
-    const isQuick = this.with.path === undefined || stored.size <= sampledRows
+    const isQuick = this.parts.path === undefined || stored.size <= sampledRows
     const rows = isQuick && this.incompleteIn(checked).length > 0 ? this.rebuilt(checked, context) : checked
     return new TableValue(this.definition, rows, this.sourceOf(rows.header, context))
   }
@@ -122,8 +122,8 @@ export class TableCodec implements Codec {
     try {
       let { stored } = row
       for (const name of migrations.slice(row.version)) stored = context.migrate(name, stored)
-      const loaded = this.with.row.load(stored, undefined, context)
-      const value = loaded === stored && typeof loaded === "object" ? loaded : this.with.keep(loaded)
+      const loaded = this.parts.row.load(stored, undefined, context)
+      const value = loaded === stored && typeof loaded === "object" ? loaded : this.parts.validateAndFreeze(loaded)
       const own = this.definition.keyOf(value)
       if (compare(own, key) === 0) return Result.succeed({ value, stored })
       return Result.fail(new OtherKey(`would have the key ${JSON.stringify(own)}, but a row keeps its key`, [key]))
@@ -133,7 +133,7 @@ export class TableCodec implements Codec {
   }
 
   /** Throws if it can read no row of a sample. */
-  tryOut({ contents, header }: Rows, context: Context): void {
+  checkSample({ contents, header }: Rows, context: Context): void {
     const results: Array<Result.Result<Pair, NotStorable>> = []
     contents.sample(sampledRows, (key, row) => {
       if (row !== undefined && results.at(-1)?._tag !== "Success") results.push(this.decode(key, row, header, context))
@@ -197,9 +197,9 @@ export class TableCodec implements Codec {
   }
 
   private hasOlderForm(rows: Rows, context: Context): boolean {
-    const [first] = this.with.hasOlderForm ? rows.entries() : []
+    const [first] = this.parts.hasOlderForm ? rows.entries() : []
     return first !== undefined && Result.isFailure(this.decode(...first, rows.header, context)) &&
-      Result.isSuccess(Result.try(() => this.with.whole.load(rows, undefined, context)))
+      Result.isSuccess(Result.try(() => this.parts.whole.load(rows, undefined, context)))
   }
 
   private sourceOf(header: Header, given: Context): Source {
@@ -247,7 +247,7 @@ export class TableCodec implements Codec {
     context.lent?.forEach(([key, value], row) => {
       if (rows.get(key) !== row) return
       const changed = this.definition.rowOf(value, rows.header)
-      const data = storeAt(key, this.with.row, value, this.earlier(key, row, rows.header, context), context)
+      const data = storeAt(key, this.parts.row, value, this.earlier(key, row, rows.header, context), context)
       draft.put(key, new Row(data, changed.keys, changed.weight, changed.version), row)
     })
     return draft

@@ -9,15 +9,15 @@ import * as StructuredText from "../../../internal/structuredText.ts"
 import { NotStorable } from "../../../model/storable/freeze.ts"
 import type { ServiceDigest } from "../../wire/Status.ts"
 import type { Answer, Batch, Call, Head } from "../Batch.ts"
-import { Image as ChangesImage } from "../Changes.ts"
+import { ChangesImage } from "../Changes.ts"
 import * as ClusterVersion from "../ClusterVersion.ts"
 import { Skipped } from "../DueRows.ts"
-import { type Due, type DueImage, never } from "../DueWork.ts"
+import { type Due, type DueImage, nothingDue } from "../DueWork.ts"
 import { type Evaluation, Evaluator, type Run } from "../Evaluator.ts"
 import type { Frame } from "../Frame.ts"
 import type { MachineState } from "../MachineState.ts"
 import type { Compiled } from "../Procedure.ts"
-import type { Result, ServiceInstance } from "../ServiceInstance.ts"
+import type { ServiceInstance, ServiceResult } from "../ServiceInstance.ts"
 import type { Kept } from "../Sessions.ts"
 import type { Work } from "../snapshot/Work.ts"
 import { type Handled, type Rest, State } from "../State.ts"
@@ -37,29 +37,24 @@ interface StateImage {
    */
   readonly raw?: string
 }
-/** The fields of `StateImage`. */
-const imageFields: {
-  readonly state: typeof Schema.Any
-  readonly raw: Schema.optionalKey<typeof Schema.String>
-} = { state: Schema.Any, raw: Schema.optionalKey(Schema.String) }
 
 /** A state that exists only as the value that handlers see. It follows the rules of each batch. */
 export class DecodedState extends State {
   readonly value: unknown
-  readonly isKept: boolean
+  readonly isFrozen: boolean
   private readonly rules: number | undefined
 
-  constructor(service: Compiled, value: unknown, isKept = false, rules?: number) {
+  constructor(service: Compiled, value: unknown, isFrozen = false, rules?: number) {
     super(service)
     this.value = value
-    this.isKept = isKept
+    this.isFrozen = isFrozen
     this.rules = rules
   }
 
   /** Throws if the state cannot be stored in any form. Only a bug in its Schema can cause that. */
   get image(): StateImage {
-    const { name, state: { admits, encode }, writer } = this.service
-    if (this.isKept) return { state: writer.encode(this.value) }
+    const { commands: { writer }, name, state: { admits, encode } } = this.service
+    if (this.isFrozen) return { state: writer.encode(this.value) }
     if (admits(this.value)) return { state: encode(this.value) }
     const raw = StructuredText.toText(this.value)
     if (Equal.equals(StructuredText.fromText(raw), this.value)) return { state: null, raw }
@@ -68,12 +63,12 @@ export class DecodedState extends State {
 
   /** Reads the state of a snapshot, or takes the initial one. Throws if it does not match the service's Schema. */
   static *restoring(service: Compiled, image: StateImage | undefined): Work<DecodedState> {
-    if (image === undefined) return new DecodedState(service, service.release(service.initial))
+    if (image === undefined) return new DecodedState(service, service.thaw(service.initial))
     if (image.raw !== undefined) return new DecodedState(service, StructuredText.fromText(image.raw))
-    const decoded = yield* service.reader.decode(image.state)
+    const decoded = yield* service.commands.reader.decode(image.state)
     if (Exit.isSuccess(decoded)) return new DecodedState(service, decoded.value)
     const fault = Cause.prettyErrors(decoded.cause)[0]?.message
-    if (service.unique.some(({ refusal }) => refusal !== undefined && fault?.includes(refusal.problem))) {
+    if (service.commands.unique.some(({ refusal }) => refusal !== undefined && fault?.includes(refusal.problem))) {
       throw new Error(`a unique index of service "${service.name}" refuses a row: ${fault}; ${cureOfOldRow}`)
     }
     const cure =
@@ -81,16 +76,16 @@ export class DecodedState extends State {
     throw new Error(`the state of service "${service.name}" does not match its Schema: ${fault}; ${cure}`)
   }
 
-  /** The same state under these rules. If it cannot be kept, `onFault` gets the reason. */
+  /** The same state under these rules. If it cannot be frozen, `onFault` gets the reason. */
   under(rules: number, onFault: (fault: Error) => void): DecodedState {
-    const { isKept, service, value } = this
+    const { isFrozen, service, value } = this
     const isFirst = rules === ClusterVersion.first
     if (this.rules !== undefined && isFirst === (this.rules === ClusterVersion.first)) {
-      return new DecodedState(service, value, isKept, rules)
+      return new DecodedState(service, value, isFrozen, rules)
     }
-    if (isFirst) return new DecodedState(service, isKept ? service.release(value) : value, false, rules)
+    if (isFirst) return new DecodedState(service, isFrozen ? service.thaw(value) : value, false, rules)
     try {
-      return new DecodedState(service, this.keepUnder(rules)(value), true, rules)
+      return new DecodedState(service, this.validatorUnder(rules)(value), true, rules)
     } catch (error) {
       if (!(error instanceof NotStorable)) throw error
       onFault(new Error(`an older version left a state that cannot be stored: ${error.message}`))
@@ -98,41 +93,41 @@ export class DecodedState extends State {
     }
   }
 
-  /** The state for a read or a digest. It is kept, unless a batch has already set the rules. */
+  /** The state for a read or a digest. It is frozen, unless a batch has already set the rules. */
   get settled(): DecodedState {
     return this.rules === undefined ? this.under(ClusterVersion.latest, () => {}) : this
   }
 
-  with(kept: unknown): DecodedState {
-    return kept === this.value
+  with(frozen: unknown): DecodedState {
+    return frozen === this.value
       ? this
-      : new DecodedState(this.service, kept, this.rules !== ClusterVersion.first, this.rules)
+      : new DecodedState(this.service, frozen, this.rules !== ClusterVersion.first, this.rules)
   }
 
-  restOf(kept: unknown): Rest {
-    return { rest: this.service.layout().encodeRest(kept) }
+  restOf(frozen: unknown): Rest {
+    return { rest: this.service.layout().encodeRest(frozen) }
   }
 
-  override run<A, E>(
+  override passTo<A, E>(
     last: unknown,
     handle: (state: unknown, isAgain: boolean) => Exit.Exit<A, E>,
     onCopy: (why: Error) => void,
   ): Handled<A, E> {
     return this.rules === ClusterVersion.first
       ? { exit: handle(last, false), given: last }
-      : super.run(last, handle, onCopy)
+      : super.passTo(last, handle, onCopy)
   }
 
-  override keep(returned: unknown, last: unknown): unknown {
+  override validateAndFreeze(returned: unknown, last: unknown): unknown {
     return this.rules === ClusterVersion.first
       ? returned
-      : super.keep(returned, last, { keep: this.keepUnder(this.rules) })
+      : super.validateAndFreeze(returned, last, this.validatorUnder(this.rules))
   }
 
-  private keepUnder(rules: number | undefined): Compiled["keep"] {
+  private validatorUnder(rules: number | undefined): Compiled["validateAndFreeze"] {
     return rules !== undefined && rules >= ClusterVersion.withWriteSets
-      ? this.service.keep
-      : this.service.keepOfCommands()
+      ? this.service.validateAndFreeze
+      : this.service.commands.validator()
   }
 }
 
@@ -143,7 +138,8 @@ export interface ServiceImage extends StateImage, DueImage {
 }
 export const ServiceImage: Schema.Codec<ServiceImage, unknown> = Schema.Struct({
   name: Schema.String,
-  ...imageFields,
+  state: Schema.Any,
+  raw: Schema.optionalKey(Schema.String),
   due: Schema.NullOr(Schema.Number),
   skipped: Schema.optionalKey(Skipped),
   changes: ChangesImage,
@@ -169,11 +165,11 @@ export class CommandEvaluator extends Evaluator {
   /** `images` are the services of the snapshot from which the machine has started. */
   constructor(installed: MachineState, images: ReadonlyArray<ServiceImage> = []) {
     super(installed, ({ state }) => state)
-    this.unique = new UniqueIndexes(Array.from(this.services.values(), ({ service }) => service))
+    this.unique = new UniqueIndexes(Array.from(this.services.values(), ({ service }) => service.commands))
     for (const [name, service] of this.services) {
       const image = images.find((image) => image.name === name)
       service.hasRun = image !== undefined
-      service.digests = new ServiceDigests(service.service)
+      service.digests = new ServiceDigests(service.service.commands)
       service.dueWork.restore(image ?? {})
     }
     this.active.find()
@@ -186,7 +182,7 @@ export class CommandEvaluator extends Evaluator {
     return evaluation
   }
 
-  /** Keeps the states for reads and digests, unless a batch has already set the rules. Returns whether that was needed. */
+  /** Freezes the states for reads and digests, unless a batch has already set the rules. Returns whether that was needed. */
   settle(): boolean {
     if (this.rules !== undefined) return false
     for (const service of this.services.values()) service.state = decodedStateOf(service).settled
@@ -199,7 +195,7 @@ export class CommandEvaluator extends Evaluator {
     const { digests, service: { name }, state } = service
     if (digests === undefined) throw new Error(`service "${name}" belongs to another evaluator`)
     try {
-      return digests.of(state.isKept ? { frozen: state.value } : undefined)
+      return digests.of(state.isFrozen ? { frozen: state.value } : undefined)
     } catch (defect) {
       this.surroundings.onDefect(`${name}, the digest of its state`, defect)
       return digests.of(undefined)
@@ -212,7 +208,7 @@ export class CommandEvaluator extends Evaluator {
     for (const [name, service] of this.services) {
       const { dueWork, state } = service
       const written = this.written.get(service)
-      const due = dueWork.summary(written?.due ?? never)
+      const due = dueWork.summary(written?.due ?? nothingDue)
       if (state === written?.state && due === written.due) continue
       this.written.set(service, { state, due })
       writes.push({ service: name, due })
@@ -233,14 +229,14 @@ export class CommandEvaluator extends Evaluator {
     this.active.find()
   }
 
-  protected override commit(results: ReadonlyArray<Result>): void {
+  protected override commit(results: ReadonlyArray<ServiceResult>): void {
     super.commit(results)
     for (const { service } of results) if (service.digests?.isDueAfterChange() === true) this.digestOf(service)
   }
 
-  protected override run(entry: Call, seed: number, trial?: SpeculativeRun): Kept | Answer {
+  protected override execute(entry: Call, seed: number, speculation?: SpeculativeRun): Kept | Answer {
     if (this.services.has(entry.service)) stopAt(this.unique.lackOf(entry.service))
-    return super.run(entry, seed, trial)
+    return super.execute(entry, seed, speculation)
   }
 
   protected begin({ service }: Run, frame: Frame<ServiceInstance>): Frame<ServiceInstance> {

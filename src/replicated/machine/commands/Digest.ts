@@ -10,10 +10,12 @@
  */
 import { Chunk, Equal, Option, Predicate, Schema, SchemaAST } from "effect"
 import { chain, mix, ofText, weight } from "../../../model/digest/hash.ts"
-import { type ChangedRows, rowsOf } from "../../../model/digest/rows.ts"
 import { isAnyJson, type Kind, kindOf, nameOf } from "../../../model/storable/collections.ts"
 import { isObject } from "../../../model/storable/freeze.ts"
 import { fitsOf } from "../../../model/storable/Storable.ts"
+import { definitionOf } from "../../../model/table/Definition.ts"
+import { type Key, textOf } from "../../../model/table/Key.ts"
+import { TableValue } from "../../../model/table/value.ts"
 import type { Exit } from "../../wire/messages.ts"
 import type { ServiceDigest } from "../../wire/Status.ts"
 import {
@@ -26,7 +28,7 @@ import {
   ofRow,
   presence,
 } from "../differences.ts"
-import { partsOf, reachableFrom } from "../parts.ts"
+import { partsOf, reachableFrom, schemaOf } from "../parts.ts"
 
 const uncounted: Difference = () => 0
 
@@ -36,7 +38,7 @@ const through = (partOf: (value: unknown) => unknown, difference: Difference): D
 
 /** Takes the digest of a value's JSON as a whole. */
 const whole = (ast: SchemaAST.AST): Difference => {
-  const encode = Schema.encodeUnknownSync(Schema.toCodecJson(Schema.make<Schema.Codec<unknown, unknown>>(ast)))
+  const encode = Schema.encodeUnknownSync(Schema.toCodecJson(schemaOf(ast)))
   return ofLeaves((value) => value instanceof Date || Equal.isEqual(value) ? ofJson(encode(value), undefined) : 0)
 }
 
@@ -72,18 +74,19 @@ export const ofMaps = ({ news }: Kind, key: Difference, value: Difference): Diff
 
 const notedRows = new WeakMap<object, number>()
 
-/** Notes what all rows of a collection add together, so that its first digest need not visit them. */
-export const noteRows = (collection: object, sum: number): void => void notedRows.set(collection, sum)
+/** Notes what all rows of a table add together, so that its first digest need not visit them. */
+export const noteRows = (table: TableValue, sum: number): void => void notedRows.set(table, sum)
 
-/** For collections that find their changed rows themselves. */
-export const ofRows = (changed: ChangedRows, row: Difference): Difference => (now, before) => {
+/** For tables. */
+const ofTables = (row: Difference): Difference => (now, before) => {
   if (now === before) return 0
   let sum = presence(now, before)
   const noted = before === undefined && isObject(now) ? notedRows.get(now) : undefined
   if (noted !== undefined) return sum + noted | 0
-  changed(now, before, (key, next, last) => {
-    sum = sum + ofRow(key, row(next, last)) | 0
-  })
+  const add = (key: Key, next: unknown, old: unknown) => sum = sum + ofRow(textOf(key), row(next, old)) | 0
+  const last = before instanceof TableValue ? before : undefined
+  if (now instanceof TableValue) now.visitDifferences(last, add)
+  else last?.visitDifferences(undefined, (key, old) => add(key, undefined, old))
   return sum
 }
 
@@ -143,7 +146,7 @@ class Compiler {
   private union({ types }: SchemaAST.Union): Difference {
     const members = types.map((type) => ({
       fits: fitsOf(type),
-      is: Schema.is(Schema.make<Schema.Codec<unknown, unknown>>(SchemaAST.toType(type))),
+      is: Schema.is(schemaOf(SchemaAST.toType(type))),
       difference: this.of(type),
     }))
     if (members.every(({ difference }) => difference === ofPrimitives)) return ofPrimitives
@@ -154,8 +157,8 @@ class Compiler {
   }
 
   private declared(ast: SchemaAST.Declaration): Difference {
-    const rows = rowsOf(ast)
-    if (rows !== undefined) return ofRows(rows.changed, this.onFirstUse(() => rows.row))
+    const table = definitionOf(ast)
+    if (table !== undefined) return ofTables(this.onFirstUse(() => table.row))
     if (isAnyJson(ast)) return ofJson
     const [first, second = first] = ast.typeParameters
     if (first === undefined || second === undefined) return whole(ast)
@@ -195,7 +198,7 @@ const describe = (ast: SchemaAST.AST): string => {
     ? ast.propertySignatures.map(({ name }) => String(name))
     : SchemaAST.isLiteral(ast)
     ? [String(ast.literal)]
-    : [String(nameOf(ast)), rowsOf(ast) !== undefined]
+    : [String(nameOf(ast)), definitionOf(ast) !== undefined]
   return [ast._tag, SchemaAST.isOptional(ast), ...details].join()
 }
 

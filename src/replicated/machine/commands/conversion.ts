@@ -10,13 +10,11 @@ import { TableValue } from "../../../model/table/value.ts"
 import type { Context } from "../codec/Codec.ts"
 import type { TableCodec } from "../codec/TableCodec.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
-import { costOfRow, type Work } from "../snapshot/Work.ts"
+import { costOfRow, rowsPerStep, type Work } from "../snapshot/Work.ts"
 import { apply, diff, whole } from "../stored/Patch.ts"
 import { difference, digestOf, untransformed } from "../stored/Stored.ts"
 import { type Data, raw, readerOf, unused } from "../StoredState.ts"
 import { decodedStateOf } from "./CommandEvaluator.ts"
-
-const rowsPerStep = 256
 
 /** Stores the rows of a table and takes their digest, so that neither is a long step later. */
 function* storing({ rows }: TableValue, codec: TableCodec, context: Context): Work<void> {
@@ -35,18 +33,18 @@ function* storing({ rows }: TableValue, codec: TableCodec, context: Context): Wo
 /** The data of a service. Replicas may differ in whether they count it as used, so a state that is still the initial one is not. */
 export function* converting(instance: ServiceInstance): Work<Data> {
   if (!instance.hasRun) return unused
-  const { service, service: { codecs, initial, keep, release } } = instance
+  const { service, service: { codecs, initial, validateAndFreeze, thaw } } = instance
   const [state, reader] = [decodedStateOf(instance), { ...readerOf(service, { met: undefined }), isCanonical: true }]
-  const text = state.isKept ? undefined : state.image.raw
+  const text = state.isFrozen ? undefined : state.image.raw
   if (text !== undefined) return { stored: { [raw]: text }, migrations: [] }
-  const value = state.isKept ? state.value : keep(release(state.value))
+  const value = state.isFrozen ? state.value : validateAndFreeze(thaw(state.value))
   const { root, tables } = codecs()
   for (const { codec, path } of tables) {
     const table = partAt(value, path.filter((name) => name !== untransformed))
     if (table instanceof TableValue) yield* storing(table, codec, reader)
   }
   const stored = root.store(value, undefined, reader)
-  const first = root.store(keep(release(initial)), undefined, reader)
+  const first = root.store(validateAndFreeze(thaw(initial)), undefined, reader)
   const isInitial = difference(stored, undefined) === difference(first, undefined) && diff(first, stored) === undefined
   // Reads use the old value until all services are converted. Mutable rows must not be shared with it, so they are copied.
   return isInitial ? unused : { stored: root.isMutable ? apply(whole(stored), undefined) : stored, migrations: [] }

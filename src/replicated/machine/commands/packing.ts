@@ -9,7 +9,7 @@
 import { Exit, Predicate, Schema } from "effect"
 import { CheckedJson } from "../../../model/Json.ts"
 import * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
-import { Batch, type Call, type Entry, headFields } from "../Batch.ts"
+import { Batch, type Call, type Entry, Head } from "../Batch.ts"
 import * as ClusterVersion from "../ClusterVersion.ts"
 
 const Numbers = Schema.mutable(Schema.Array(Schema.Natural))
@@ -30,7 +30,7 @@ const Run = Schema.Tuple([
 type Run = typeof Run.Type
 
 /** It has no `entries`, so an older version stops at it, instead of taking it for a tick. */
-const packed = SchemaCodec.make(Schema.Struct({ ...headFields, runs: Schema.Array(Run) }))
+const packed = SchemaCodec.make(Schema.Struct({ ...Head.fields, runs: Schema.Array(Run) }))
 const whole = SchemaCodec.make(Batch)
 
 const isPlainCall = (entry: Entry): entry is Call =>

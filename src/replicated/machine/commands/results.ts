@@ -5,7 +5,6 @@
  */
 import { Schema } from "effect"
 import { chain } from "../../../model/digest/hash.ts"
-import type { ServiceDigest } from "../../wire/Status.ts"
 import type { Batch } from "../Batch.ts"
 import { ofJson } from "../differences.ts"
 import type { Evaluation } from "../Evaluator.ts"
@@ -14,19 +13,15 @@ import type { CommandEvaluator } from "./CommandEvaluator.ts"
 import { essenceOf } from "./Digest.ts"
 
 /** The digests of what a batch has done to each service. Those of states can be compared only under equal Schemas. */
-export interface BatchResult {
-  readonly slot: number
-  /** The random seed of the batch stands for its contents. */
-  readonly seed: number
-  readonly services: ReadonlyArray<ServiceDigest>
-}
-export const BatchResult: Schema.Codec<BatchResult, unknown> = Schema.Struct({
+export const BatchResult = Schema.Struct({
   slot: Schema.Natural,
+  /** The random seed of the batch stands for its contents. */
   seed: Schema.Int,
   services: Schema.Array(
     Schema.Struct({ name: Schema.String, schemas: Schema.Int, state: Schema.NullOr(Schema.Int), outputs: Schema.Int }),
   ),
 })
+export type BatchResult = typeof BatchResult.Type
 
 /**
  * Where a node keeps those digests.

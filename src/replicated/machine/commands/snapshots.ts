@@ -37,27 +37,27 @@ export function* restoring(
   { services: images, transactions }: StateMachineImage,
   services: ReadonlyMap<string, ServiceInstance>,
 ): Work<ReadonlyArray<readonly [ServiceRecord, DecodedState]>> {
-  const strange = images.find(({ name }) => !services.has(name))
-  if (strange !== undefined) {
+  const missing = images.find(({ name }) => !services.has(name))
+  if (missing !== undefined) {
     throw new UnsupportedEntry({
-      problem: `the snapshot has a state of service "${strange.name}", which this node lacks`,
+      problem: `the snapshot has a state of service "${missing.name}", which this node lacks`,
     })
   }
-  const shadows = transactions === undefined ? [] : transactions.open.flatMap(({ shadows }) => shadows)
+  const uncommitted = transactions === undefined ? [] : transactions.open.flatMap(({ shadows }) => shadows)
   const restored: Array<readonly [ServiceRecord, DecodedState]> = []
-  for (const [name, { service, subjects }] of services) {
+  for (const [name, { service, topicFinder }] of services) {
     const image = images.find((image) => image.name === name)
     if (image !== undefined) refuseMigrations(service)
     const state = yield* DecodedState.restoring(service, image)
-    for (const shadow of shadows) if (shadow.service === name) check(UncommittedWrites.restore(shadow), service)
-    restored.push([new ServiceRecord(name, new ChangeHistory(subjects, image?.changes)), state])
+    for (const writes of uncommitted) if (writes.service === name) check(UncommittedWrites.restore(writes), service)
+    restored.push([new ServiceRecord(name, new ChangeHistory(topicFinder, image?.changes)), state])
   }
   return restored
 }
 
-const check = (shadow: UncommittedWrites, service: Compiled): void => {
+const check = (writes: UncommittedWrites, service: Compiled): void => {
   try {
-    shadow.decode(service)
+    writes.decode(service)
   } catch (error) {
     throw new Error(
       `an open transaction does not match the Schema of service "${service.name}": ${messageOf(error)}; ` +

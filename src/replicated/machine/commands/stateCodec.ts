@@ -3,10 +3,9 @@
  *
  * @module
  */
-import { Cause, Exit, Iterable, Schema, SchemaAST, SchemaGetter, SchemaTransformation } from "effect"
+import { Cause, Exit, identity, Iterable, type Schema, SchemaAST, SchemaGetter, SchemaTransformation } from "effect"
 import { NotStorable } from "../../../model/storable/freeze.ts"
 import * as Storable from "../../../model/storable/Storable.ts"
-import { noteKept } from "../../../model/storable/Storable.ts"
 import { type Definition, definitionOf } from "../../../model/table/Definition.ts"
 import { textOf } from "../../../model/table/Key.ts"
 import { isFromRows } from "../../../model/table/schema.ts"
@@ -15,8 +14,9 @@ import * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
 import { isMutable } from "../codec/Codecs.ts"
 import { type Difference, ofRow } from "../differences.ts"
 import * as Exact from "../Exact.ts"
+import { schemaOf } from "../parts.ts"
 import { itemsAtOnce, itemsOf, LazyJson, listed, piecesOf } from "../snapshot/json.ts"
-import { costOfRow, type Work } from "../snapshot/Work.ts"
+import { costOfRow, rowsPerStep, type Work } from "../snapshot/Work.ts"
 import { differenceOf, noteRows } from "./Digest.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -76,8 +76,6 @@ const rebuilt = (ast: AST, inner: (ast: AST) => AST, encoding: SchemaAST.Encodin
   }
 }
 
-const same = (ast: AST): AST => ast
-
 /**
  * Makes a function that replaces the encodings of tables. It leaves alone the tables within a value that is transformed
  * as a whole after they are encoded, because that transformation expects their rows.
@@ -88,11 +86,11 @@ const replaceTables = (replace: Replace): (ast: AST) => AST => {
     const { encoding } = ast
     if (encoding === undefined) return rebuilt(ast, replaced, undefined)
     const definition = definitionOf(ast)
-    if (definition !== undefined) return rebuilt(ast, same, ofTable(encoding, definition, replace) ?? encoding)
+    if (definition !== undefined) return rebuilt(ast, identity, ofTable(encoding, definition, replace) ?? encoding)
     const [first, ...later] = encoding
     const follow = (link: SchemaAST.Link) =>
       link === encoding.at(-1) ? new SchemaAST.Link(replaced(link.to), link.transformation) : link
-    return rebuilt(ast, same, [follow(first), ...later.map(follow)])
+    return rebuilt(ast, identity, [follow(first), ...later.map(follow)])
   }
   const replaced = (ast: AST): AST => {
     const result = known.get(ast) ?? make(ast)
@@ -105,18 +103,18 @@ const replaceTables = (replace: Replace): (ast: AST) => AST => {
 // ---------------------------------------------------------------------------------------------------------------------
 // Decodes a state in steps, by building its large tables first.
 
-/** How many rows one value may decode at once, and how many a step adds to a large table. */
+/** How many rows one value may encode or decode at once. */
 const rowsAtOnce = 1024
-const rowsPerStep = 256
 
-type Decode = (json: unknown) => Exit.Exit<unknown, Schema.SchemaError>
+/** Decodes JSON in one step. */
+export type Decode = (json: unknown) => Exit.Exit<unknown, Schema.SchemaError>
 
 /** The functions that build the tables of one Schema. */
 interface Kind {
   readonly definition: Definition
   readonly decodeRows: Decode
   /** Checks and freezes a row. */
-  readonly keep: (row: unknown) => unknown
+  readonly validateAndFreeze: (row: unknown) => unknown
   readonly difference: Difference
 }
 
@@ -136,9 +134,9 @@ const rowsIn = (exit: ReturnType<Decode>): ReadonlyArray<unknown> => {
 }
 
 /** Whether these rows pass the check of a new state. If not, that check finds the fault again, and reports it. */
-const areKept = (rows: ReadonlyArray<unknown>, { keep }: Kind): boolean => {
+const areValid = (rows: ReadonlyArray<unknown>, { validateAndFreeze }: Kind): boolean => {
   try {
-    for (const row of rows) keep(row)
+    for (const row of rows) validateAndFreeze(row)
     return true
   } catch (error) {
     if (error instanceof NotStorable) return false
@@ -185,15 +183,15 @@ export class StateReader {
   }
 
   private decoderOf(ast: SchemaAST.AST): Decode {
-    return Exact.make(Schema.make<Schema.Codec<unknown, unknown>>(this.replaced(ast)), { disableChecks: true }).decode
+    return Exact.make(schemaOf(this.replaced(ast)), { disableChecks: true }).decode
   }
 
   private kindOf(definition: Definition, rows: SchemaAST.AST): Kind {
-    const row = Schema.make<Schema.Codec<unknown, unknown>>(definition.row)
+    const row = schemaOf(definition.row)
     return {
       definition,
       decodeRows: this.decoderOf(rows),
-      keep: this.isChecked ? Storable.make(row, { bareRecords: true }) : (kept) => kept,
+      validateAndFreeze: this.isChecked ? Storable.make(row, { bareRecords: true }) : identity,
       difference: differenceOf(row),
     }
   }
@@ -201,13 +199,13 @@ export class StateReader {
   /** The first pass only finds the large tables, if there are any. The second gets them ready-made. */
   private *inSteps(decode: Decode, json: unknown): Work<ReturnType<Decode>> {
     const [wanted, built] = [new Map<ReadonlyArray<unknown>, Kind>(), new Map<unknown, TableValue>()]
-    const first = this.run({ left: rowsAtOnce, wanted, built }, decode, json)
+    const first = this.decodeIn({ left: rowsAtOnce, wanted, built }, decode, json)
     if (wanted.size === 0) return first
     for (const [rows, kind] of wanted) built.set(rows, yield* this.build(rows, kind))
-    return this.run({ left: 0, wanted: undefined, built }, decode, json)
+    return this.decodeIn({ left: 0, wanted: undefined, built }, decode, json)
   }
 
-  private run(pass: Pass, decode: Decode, json: unknown): ReturnType<Decode> {
+  private decodeIn(pass: Pass, decode: Decode, json: unknown): ReturnType<Decode> {
     this.pass = pass
     try {
       return decode(json)
@@ -232,16 +230,16 @@ export class StateReader {
   private *build(json: ReadonlyArray<unknown>, kind: Kind): Work<TableValue> {
     const { decodeRows, definition } = kind
     let table = TableValue.of(definition, [], "refused")
-    let [isKept, digest] = [true, 0]
+    let [isFrozen, digest] = [true, 0]
     for (let from = 0; from < json.length; from += rowsPerStep) {
       const rows = rowsIn(yield* this.inSteps(decodeRows, json.slice(from, from + rowsPerStep)))
       table = table.withNew(rows)
-      isKept &&= areKept(rows, kind)
-      if (isKept) digest = digest + digestOf(rows, kind) | 0
+      isFrozen &&= areValid(rows, kind)
+      if (isFrozen) digest = digest + digestOf(rows, kind) | 0
       yield rows.length * costOfRow
     }
-    if (!isKept) return table
-    if (this.isChecked) noteKept(table)
+    if (!isFrozen) return table
+    if (this.isChecked) Storable.noteValidated(table)
     noteRows(table, digest)
     return table
   }
@@ -250,9 +248,6 @@ export class StateReader {
 // ---------------------------------------------------------------------------------------------------------------------
 // Encodes a state at once, except for the rows of its large tables. Those never change, so they can wait until their
 // text is written.
-
-/** How many rows one value may encode at once. */
-const stateWriterRowsAtOnce = 1024
 
 type Encode = (value: unknown) => unknown
 
@@ -280,12 +275,12 @@ export class StateWriter {
   }
 
   private encoderOf(ast: SchemaAST.AST): Encode {
-    return SchemaCodec.make(Schema.make<Schema.Codec<unknown, unknown>>(this.replaced(ast)), { disableChecks: true })
+    return SchemaCodec.make(schemaOf(this.replaced(ast)), { disableChecks: true })
       .encode
   }
 
   private encoded(encode: Encode, value: unknown): { readonly json: unknown; readonly isLazy: boolean } {
-    this.left = stateWriterRowsAtOnce
+    this.left = rowsAtOnce
     this.isLazy = false
     const json = encode(value)
     return { json, isLazy: this.isLazy }

@@ -6,7 +6,6 @@
 import { Array as Arr, Predicate, Schema, SchemaAST } from "effect"
 import { once } from "../../../internal/memoize.ts"
 import * as Storable from "../../../model/storable/Storable.ts"
-import { partAt } from "../../../model/storable/Storable.ts"
 import { Rows, type Stored, type StoredFields } from "../../../model/table/Rows.ts"
 import { type Context, faultOf } from "../codec/Codec.ts"
 import { Codecs } from "../codec/Codecs.ts"
@@ -20,7 +19,7 @@ type Convert = (stored: Stored) => Stored
 const converterOf = ({ convert, from, table, to }: Migration, context: Context): Convert => {
   const of = table === undefined ? "state" : "row"
   const [reader, writer] = [new Codecs(from, of).root, new Codecs(to, of).root]
-  const keep = Storable.make(to, { bareRecords: true })
+  const validateAndFreeze = Storable.make(to, { bareRecords: true })
   const namesNone = SchemaAST.isObjects(from.ast) &&
     from.ast.propertySignatures.length + from.ast.indexSignatures.length === 0
   return (stored) => {
@@ -28,7 +27,11 @@ const converterOf = ({ convert, from, table, to }: Migration, context: Context):
     const named = others !== undefined && isFields(stored)
       ? Object.fromEntries(Object.entries(stored).filter(([name]) => !Object.hasOwn(others, name)))
       : stored
-    const converted = writer.store(keep(convert(reader.load(named, undefined, context))), undefined, context)
+    const converted = writer.store(
+      validateAndFreeze(convert(reader.load(named, undefined, context))),
+      undefined,
+      context,
+    )
     return others === undefined ? converted : joined(others, converted)
   }
 }
@@ -57,10 +60,11 @@ const placesBefore = (steps: ReadonlyArray<Migration>, after: ReadonlyArray<stri
 /** Adds the tables that a step reads and that are younger than the data. Beside an unexpected table, it is more likely a typo. */
 const withEmptyTables = (state: Stored, { from }: Migration, expected: ReadonlyArray<string>): Stored =>
   new Codecs(from).tables.reduce((stored, { codec, path }) => {
-    const parent = partAt(stored, path.slice(0, -1))
+    const parent = Storable.partAt(stored, path.slice(0, -1))
     const isExpected = ([name, part]: [string, unknown]) =>
       !isRows(part, "Table") || expected.includes(["state", ...path.with(-1, name)].join("."))
-    const isYounger = partAt(stored, path) === undefined && Predicate.isObject(parent) && !("_tag" in parent) &&
+    const isYounger = Storable.partAt(stored, path) === undefined && Predicate.isObject(parent) &&
+      !("_tag" in parent) &&
       Object.entries(parent).every(isExpected)
     return isYounger ? withPart(stored, path, Rows.of(codec.definition.header)) : stored
   }, state)
@@ -153,7 +157,7 @@ export class Migrations {
     const { name, table } = step
     if (table === undefined) return this.converter(name)(withEmptyTables(stored, step, this.placesAt(step)))
     const path = pathTo(stored, table.split(".").slice(1))
-    const rows = partAt(stored, path)
+    const rows = Storable.partAt(stored, path)
     // A table that no version has stored yet has no old rows.
     if (rows === undefined || rows === null) return stored
     if (!isRows(rows, "Table")) throw new Error(`${table} is not stored as a table; convert it with Migration.state`)

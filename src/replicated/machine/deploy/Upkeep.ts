@@ -17,7 +17,7 @@ import type { TransactionRecords } from "../transactions/Transactions.ts"
 /** A slice ends after so many rows, or so many that need a migration, or with the row that brings it to this length. */
 const [rowsPerSlice, convertedPerSlice, lengthPerSlice] = [512, 128, 524_288]
 
-/** How far the sweep of a table has come. */
+/** How far the backfill of a table has come. */
 interface Cursor {
   readonly last: Key | undefined
   readonly done: number
@@ -33,7 +33,7 @@ const isBehind = (rows: Rows, codec: TableCodec): boolean =>
  *
  * A leader visits each table once, since it may be unable to convert some rows.
  */
-class Sweep {
+class Backfill {
   private readonly cursors = new Map<TableCodec, Cursor>()
   private readonly finished = new Set<TableCodec>()
 
@@ -115,17 +115,17 @@ export const storedStateOf = ({ service, state }: ServiceInstance): StoredState 
   throw new Error(`service "${service.name}" has no stored state`)
 }
 
-/** The migrations and sweeps of one evaluator. */
+/** The migrations and backfills of one evaluator. */
 export class Upkeep {
-  private readonly sweeps: Map<ServiceInstance, Sweep>
+  private readonly backfills: Map<ServiceInstance, Backfill>
   /** The services that may need something. */
-  private readonly open: Map<ServiceInstance, Sweep>
+  private readonly open: Map<ServiceInstance, Backfill>
   private readonly transactions: TransactionRecords
   private readonly become: (service: ServiceInstance, state: StoredState) => void
 
   constructor(services: Iterable<ServiceInstance>, transactions: TransactionRecords, become: Upkeep["become"]) {
-    this.sweeps = new Map(Array.from(services, (service) => [service, new Sweep()]))
-    this.open = new Map(this.sweeps)
+    this.backfills = new Map(Array.from(services, (service) => [service, new Backfill()]))
+    this.open = new Map(this.backfills)
     this.transactions = transactions
     this.become = become
   }
@@ -137,16 +137,16 @@ export class Upkeep {
 
   /** Begins anew with a service that has got rows from another version. */
   reopen(service: ServiceInstance): void {
-    const sweep = new Sweep()
-    this.sweeps.set(service, sweep)
-    this.open.set(service, sweep)
+    const backfill = new Backfill()
+    this.backfills.set(service, backfill)
+    this.open.set(service, backfill)
   }
 
   /** Has indexes rebuilt, unless this evaluator has already begun with that. */
   distrust({ indexes, service: name, table }: Suspect): void {
-    const [service, sweep] = this.named(name)
-    this.become(service, sweep.distrust(storedStateOf(service), table, indexes))
-    this.open.set(service, sweep)
+    const [service, backfill] = this.named(name)
+    this.become(service, backfill.distrust(storedStateOf(service), table, indexes))
+    this.open.set(service, backfill)
   }
 
   /** How many rows of a table it has visited. */
@@ -156,33 +156,33 @@ export class Upkeep {
 
   /** What can be done now, if anything. */
   next(isCommon: IsCommon): Task | undefined {
-    for (const [service, sweep] of this.open) {
+    for (const [service, backfill] of this.open) {
       const state = storedStateOf(service)
       const { name } = service.service
-      const shadows = this.transactions.open.values().map(({ shadows }) => shadows.get(name))
+      const uncommitted = this.transactions.open.values().map(({ uncommitted }) => uncommitted.get(name))
       if (state.pending.length > 0 && state.obstacle?.isLasting === false) {
         // The rows of an open transaction have the old form.
-        if (shadows.some(Boolean) || !state.pending.every((migration) => isCommon(name, migration.name))) continue
+        if (uncommitted.some(Boolean) || !state.pending.every((migration) => isCommon(name, migration.name))) continue
         const mayBeLong = state.pending.some(({ table }) => table === undefined)
         return { mayBeLong, run: () => this.become(service, state.migrated()) }
       }
-      if (!sweep.concerns(state)) this.open.delete(service)
-      else if (!shadows.some((shadow) => shadow?.rest?.patch !== undefined)) {
-        return { mayBeLong: false, run: () => this.advance(service, sweep) }
+      if (!backfill.concerns(state)) this.open.delete(service)
+      else if (!uncommitted.some((writes) => writes?.rest?.patch !== undefined)) {
+        return { mayBeLong: false, run: () => this.advance(service, backfill) }
       }
     }
     return undefined
   }
 
-  private named(name: string): readonly [ServiceInstance, Sweep] {
-    const found = this.sweeps.entries().find(([{ service }]) => service.name === name)
+  private named(name: string): readonly [ServiceInstance, Backfill] {
+    const found = this.backfills.entries().find(([{ service }]) => service.name === name)
     if (found === undefined) throw new Error(`there is no service "${name}"`)
     return found
   }
 
-  private advance(service: ServiceInstance, sweep: Sweep): void {
-    this.become(service, sweep.advance(storedStateOf(service)))
+  private advance(service: ServiceInstance, backfill: Backfill): void {
+    this.become(service, backfill.advance(storedStateOf(service)))
     // Due work may have needed an index.
-    if (!sweep.concerns(storedStateOf(service))) service.dueWork.resume()
+    if (!backfill.concerns(storedStateOf(service))) service.dueWork.resume()
   }
 }

@@ -51,12 +51,12 @@ class Generations {
   }
 
   add(key: string, row: Row): void {
-    if (this.length > this.maxLength) this.turn()
+    if (this.length > this.maxLength) this.rotate()
     this.length += row.length + overhead
     this.newer.set(key, row)
   }
 
-  private turn(): void {
+  private rotate(): void {
     const { newer, next, older } = this
     older.forEach((row, key) => lentRows.has(row) && (next === this ? newer.set(key, row) : next.add(key, row)))
     this.older = newer

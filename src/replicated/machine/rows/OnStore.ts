@@ -124,15 +124,15 @@ export class OnStore implements Contents<Row> {
     return base.store.count(Keys.intervalOf(base.spaceOf(span.index), span)) - hidden.count(span) + added.count(span)
   }
 
-  sample(most: number, visit: (key: Key, row: Row | undefined) => void): void {
+  sample(maxCount: number, visit: (key: Key, row: Row | undefined) => void): void {
     const { base, overlay: { added } } = this
-    if (this.size <= most) return Iterable.forEach(this.rows(all), ([key, row]) => visit(key, row))
-    const [space, ofAdded] = [base.spaceOf(undefined), Math.ceil(most * added.size / this.size)]
+    if (this.size <= maxCount) return Iterable.forEach(this.rows(all), ([key, row]) => visit(key, row))
+    const [space, ofAdded] = [base.spaceOf(undefined), Math.ceil(maxCount * added.size / this.size)]
     if (ofAdded > 0) added.sample(ofAdded, visit)
-    const landmarks = base.store.landmarks(space, Math.ceil(most / runLength))
+    const landmarks = base.store.landmarks(space, Math.ceil(maxCount / runLength))
     for (const from of landmarks) {
       const run = this.found("sample", all, { from, to: `${space}~` }).take(
-        Math.floor((most - ofAdded) / landmarks.length),
+        Math.floor((maxCount - ofAdded) / landmarks.length),
       )
       for (const { isHidden, key, place, text } of run) if (!isHidden) visit(key, base.rowAt(place, text))
     }

@@ -16,7 +16,6 @@ import { costOfRow, type Work } from "../snapshot/Work.ts"
 import { digestOf, isFields, isRows, rowsWithin, withPart } from "../stored/Stored.ts"
 import { Base, encode, type Progress, RowCache } from "./Base.ts"
 import * as Keys from "./keys.ts"
-import { ownerOf } from "./keys.ts"
 import { maxInnerRows, OnStore } from "./OnStore.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -32,7 +31,7 @@ type Entry = Batch.Entry | Call
 const [minCalls, callsAtOnce] = [8, 64]
 
 /** How many fields of a payload to try, and the longest that may be a key. */
-const [maxFields, maxKeyLength] = [16, 128]
+const [maxFields, maxHintLength] = [16, 128]
 
 /** A field of a payload that holds a key in a space of the store. */
 interface Hint {
@@ -45,7 +44,7 @@ const fieldsOf = ({ payload }: Call): Schema.JsonObject =>
 
 const keyIn = (call: Call, { field, space }: Hint): string | undefined => {
   const key = fieldsOf(call)[field]
-  const mayBeKey = typeof key === "number" || (typeof key === "string" && key.length <= maxKeyLength)
+  const mayBeKey = typeof key === "number" || (typeof key === "string" && key.length <= maxHintLength)
   return mayBeKey ? space + Keys.encode(key) : undefined
 }
 
@@ -204,7 +203,7 @@ export class StoredTables {
     this.store = store
     this.prefetcher = new Prefetcher(store, () => Array.from(this.places.keys(), (base) => base.spaceOf(undefined)))
     this.cache = new RowCache(cachedLength)
-    this.lastId = store.spaces.reduce((last, space) => Math.max(last, ownerOf(space).table), 0)
+    this.lastId = store.spaces.reduce((last, space) => Math.max(last, Keys.ownerOf(space).table), 0)
   }
 
   /** How many rows have changed in the store since the last image. A restart would change them all again. */
@@ -308,7 +307,7 @@ export class StoredTables {
   private removeLeftovers(): boolean {
     const { places, store } = this
     const ids = new Set(places.keys().map(({ id }) => id))
-    const space = store.spaces.find((space) => !ids.has(ownerOf(space).table))
+    const space = store.spaces.find((space) => !ids.has(Keys.ownerOf(space).table))
     if (space === undefined) return false
     for (const [key, text] of store.scan(under(space), removedAtOnce, false).pairs) {
       store.set(key, undefined, text.length)

@@ -24,30 +24,7 @@ import { cut, LazyJson, listed, piecesOf, read } from "./json.ts"
 import { finish, type Work } from "./Work.ts"
 
 /** The contents of a snapshot: the whole state machine. */
-export interface StateMachineImage {
-  readonly nowMs: number
-  readonly dateMs?: number
-  readonly ordinal: number
-  readonly batches: number
-  readonly origin: string
-  readonly since: number
-  readonly history?: LogDigest.LogDigest
-  readonly adoptedRules?: number
-  /** The unique indexes that the latest batch named, if any. */
-  readonly unique?: ReadonlyArray<IndexName>
-  readonly limits: Limits
-  readonly sessions: ReadonlyArray<SessionImage>
-  /** Checked in slices, when it is restored. */
-  readonly remembered?: ReadonlyArray<unknown>
-  /** Only where nodes may lie; see `replica/byzantine/Signers.ts`. */
-  readonly signers?: ReadonlyArray<readonly [signer: string, number: number, usedMs: number]>
-  readonly transactions?: TransactionsImage
-  /** The services while the log holds commands, and once it holds write sets. */
-  readonly services: ReadonlyArray<ServiceImage>
-  readonly stored?: { readonly chain: Chain; readonly records: ReadonlyArray<RecordImage> }
-  readonly store?: StoreImage
-}
-export const StateMachineImage: Schema.Codec<StateMachineImage, unknown> = Schema.Struct({
+export const StateMachineImage = Schema.Struct({
   nowMs: Schema.Natural,
   dateMs: Schema.optionalKey(Schema.Int),
   ordinal: Schema.Natural,
@@ -56,16 +33,21 @@ export const StateMachineImage: Schema.Codec<StateMachineImage, unknown> = Schem
   since: Schema.Natural,
   history: Schema.optionalKey(LogDigest.LogDigest),
   adoptedRules: Schema.optionalKey(Schema.Natural),
+  /** The unique indexes that the latest batch named, if any. */
   unique: Schema.optionalKey(Schema.Array(IndexName)),
   limits: Limits,
   sessions: Schema.Array(SessionImage),
-  remembered: Schema.optionalKey(Schema.Array(Schema.Any)),
+  /** The idempotency cache. It is checked in slices, when it is restored. */
+  remembered: Schema.optionalKey(Schema.Array<Schema.Codec<unknown>>(Schema.Any)),
+  /** Only where nodes may lie: each signer, its latest number, and when it used that. */
   signers: Schema.optionalKey(Schema.Array(Schema.Tuple([Schema.String, Schema.Natural, Schema.Natural]))),
   transactions: Schema.optionalKey(TransactionsImage),
+  /** The services while the log holds commands, and once it holds write sets. */
   services: Schema.Array(ServiceImage),
   stored: Schema.optionalKey(Schema.Struct({ chain: Chain, records: Schema.Array(RecordImage) })),
   store: Schema.optionalKey(StoreImage),
 })
+export type StateMachineImage = typeof StateMachineImage.Type
 
 /** A snapshot that this replica cannot start from: it is damaged, has another format, or belongs to other services. */
 export class InvalidImage extends Schema.TaggedError<InvalidImage>()("InvalidImage", { problem: Schema.String }) {

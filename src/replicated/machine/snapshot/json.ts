@@ -185,13 +185,13 @@ class Reader {
     return text
   }
 
-  /** Makes sure that at least `least` characters are at hand, or all that remain. */
-  private look(least: number): void {
+  /** Makes sure that at least `minLength` characters are at hand, or all that remain. */
+  private look(minLength: number): void {
     let ahead = this.text.length - this.at
-    if (ahead >= least || this.hasAllParts) return
+    if (ahead >= minLength || this.hasAllParts) return
     const texts = [this.text.slice(this.at)]
     // Takes more than necessary, so that the rest is rarely copied.
-    while (ahead < Math.max(least, this.window)) {
+    while (ahead < Math.max(minLength, this.window)) {
       const next = this.parts.next()
       if (next.done === true) {
         this.hasAllParts = true

@@ -7,7 +7,7 @@
 import { Iterable, Schema } from "effect"
 import { noKeys, Row, Rows, type Stored } from "../../../model/table/Rows.ts"
 import { itemsAtOnce, itemsOf, LazyJson, listed, piecesOf } from "../snapshot/json.ts"
-import { costOfRow, type Work } from "../snapshot/Work.ts"
+import { costOfRow, rowsPerStep, type Work } from "../snapshot/Work.ts"
 import { apply, isBracketed, type Patch } from "./Patch.ts"
 import { digestOf, isFields, isFlat, isList, setField } from "./Stored.ts"
 
@@ -41,8 +41,6 @@ function* chunksOf(table: Rows): Generator<Iterable<string>> {
     else yield [itemsOf(rows)]
   }
 }
-
-const rowsPerStep = 256
 
 const hasRows = (image: Patch): boolean =>
   typeof image === "object" && image !== null && !(isBracketed(image) && image.length === 1)

@@ -3,15 +3,15 @@
  *
  * @module
  */
-import { Equal, Schema, SchemaAST } from "effect"
+import { Equal, type Schema, SchemaAST } from "effect"
 import { once } from "../../../internal/memoize.ts"
 import { isObject, isPlain, type Properties } from "../../../model/storable/freeze.ts"
 import * as Storable from "../../../model/storable/Storable.ts"
-import { partAt } from "../../../model/storable/Storable.ts"
 import { type Definition, definitionOf } from "../../../model/table/Definition.ts"
 import { TableValue } from "../../../model/table/value.ts"
 import type * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
 import * as Exact from "../Exact.ts"
+import { schemaOf } from "../parts.ts"
 
 /** A table that every state has: the state itself, or a required field of its structs and classes. */
 export interface Place {
@@ -21,7 +21,7 @@ export interface Place {
   readonly definition: Definition
   readonly row: SchemaCodec.JsonEdge<unknown>
   /** Checks and freezes a row. */
-  readonly keep: (row: unknown) => unknown
+  readonly validateAndFreeze: (row: unknown) => unknown
 }
 
 /** A table, or the fields that lead to tables. */
@@ -38,10 +38,16 @@ const fieldsOf = (ast: SchemaAST.AST): ReadonlyArray<SchemaAST.PropertySignature
 const nodeOf = (ast: SchemaAST.AST, path: ReadonlyArray<string>): Node | undefined => {
   const definition = definitionOf(ast)
   if (definition !== undefined) {
-    const schema = Schema.make<Schema.Codec<unknown, unknown>>(definition.row)
-    const keep = once(() => Storable.make(schema, { bareRecords: true }))
+    const schema = schemaOf(definition.row)
+    const validateAndFreeze = once(() => Storable.make(schema, { bareRecords: true }))
     const row = Exact.make(schema, { disableChecks: true })
-    return { name: JSON.stringify(path), path, definition, row, keep: (decoded) => keep()(decoded) }
+    return {
+      name: JSON.stringify(path),
+      path,
+      definition,
+      row,
+      validateAndFreeze: (decoded) => validateAndFreeze()(decoded),
+    }
   }
   const fields: Fields = new Map()
   for (const { name, type } of fieldsOf(ast)) {
@@ -81,7 +87,7 @@ const sameRest = (node: Node | undefined, a: unknown, b: unknown, isSame: typeof
 
 /** The table at a place. */
 export const tableAt = (state: unknown, { name, path }: Place): TableValue => {
-  const table = partAt(state, path)
+  const table = Storable.partAt(state, path)
   if (table instanceof TableValue) return table
   throw new Error(`a state lacks the table at ${name}, which its Schema requires`)
 }
@@ -90,22 +96,22 @@ export const tableAt = (state: unknown, { name, path }: Place): TableValue => {
 export class Layout {
   readonly places: ReadonlyArray<Place>
   private readonly root: Node | undefined
-  private readonly edge: SchemaCodec.JsonEdge<unknown>
+  private readonly codec: SchemaCodec.JsonEdge<unknown>
 
-  constructor({ ast }: Schema.Constraint, edge: SchemaCodec.JsonEdge<unknown>) {
+  constructor({ ast }: Schema.Constraint, codec: SchemaCodec.JsonEdge<unknown>) {
     this.root = nodeOf(ast, [])
     this.places = this.root === undefined ? [] : placesIn(this.root)
-    this.edge = edge
+    this.codec = codec
   }
 
-  /** The rest of a kept state, with other tables. */
+  /** The rest of a frozen state, with other tables. */
   withTables(state: unknown, tableAt: (place: Place) => TableValue): unknown {
     return this.root === undefined ? state : rebuilt(this.root, state, tableAt)
   }
 
   /** The JSON of a state with empty tables. */
   encodeRest(state: unknown): Schema.Json {
-    return this.edge.encode(this.withTables(state, ({ definition }) => TableValue.of(definition, [], "refused")))
+    return this.codec.encode(this.withTables(state, ({ definition }) => TableValue.of(definition, [], "refused")))
   }
 
   /**

@@ -1,5 +1,5 @@
 /**
- * Decides when handlers run while there are locks. Each runs as a trial first. If nothing stands in the way of the locks
+ * Decides when handlers run while there are locks. Each runs speculatively first. If nothing stands in the way of the locks
  * that it turns out to need, it takes effect; otherwise it waits, and runs again in its turn.
  *
  * @module
@@ -25,11 +25,11 @@ import type { UncommittedWrites } from "./UncommittedWrites.ts"
 
 /** The state machine, as the scheduler sees it. */
 export interface Runner {
-  readonly moment: Timestamp
+  readonly timestamp: Timestamp
   /** `undefined` if this node lacks the service. */
   readonly instanceOf: (service: string) => ServiceInstance | undefined
   /** Lets the changes of a single call take effect, or those of a transaction. */
-  readonly commit: (shadow: UncommittedWrites, as: "asItIs" | "committed") => void
+  readonly commit: (writes: UncommittedWrites, as: "asItIs" | "committed") => void
   /** Applies a call again, within its session. */
   readonly call: (call: Call) => Answer
   readonly runDue: (service: ServiceInstance) => void
@@ -40,7 +40,7 @@ export type Late = readonly [job: string, answer: Answer]
 
 const aborted = (problem: string): Answer => ({ _tag: "Invalid", problem, reason: "Aborted" })
 
-const crowded: Answer = { _tag: "Unavailable", why: "too many calls wait for locks; try again later" }
+const queueIsFull: Answer = { _tag: "Unavailable", why: "too many calls wait for locks; try again later" }
 
 /** The job has a place in the queue, so it may take effect later. */
 const waiting: Answer = { _tag: "Unknown", why: "it waits for the locks of a transaction (see synod transactions)" }
@@ -60,8 +60,8 @@ export class Scheduler {
   constructor(runner: Runner, installed: TransactionRecords) {
     this.runner = runner
     const effects: Effects = {
-      nowMs: () => runner.moment.nowMs,
-      commit: (shadows) => Iterator.from(shadows).forEach((shadow) => runner.commit(shadow, "committed")),
+      nowMs: () => runner.timestamp.nowMs,
+      commit: (uncommitted) => Iterator.from(uncommitted).forEach((writes) => runner.commit(writes, "committed")),
       dismiss: ({ job, name }) => {
         const isOfTransaction = job._tag === "Call" && job.transaction !== undefined
         this.late.push([name, isOfTransaction ? aborted("it was aborted while it waited for a lock") : waiting])
@@ -73,23 +73,23 @@ export class Scheduler {
   /** Begins a batch. */
   enter(): void {
     this.late = []
-    this.transactions.expire(this.runner.moment.nowMs)
+    this.transactions.expire(this.runner.timestamp.nowMs)
   }
 
   /** Runs a call, within its transaction or by itself. Returns its exit, or an answer that must not be kept. */
-  call(call: Call, run: (trial: SpeculativeRun) => Kept | Answer): Kept | Answer {
+  call(call: Call, run: (speculation: SpeculativeRun) => Kept | Answer): Kept | Answer {
     if (this.transactions.waiters.find(call) !== undefined) return waiting
     if (call.transaction !== undefined) return this.callWithin(call.transaction, call, run)
-    const trial = new SpeculativeRun()
-    const kept = run(trial)
-    return "_tag" in kept ? kept : this.settle(call, trial) ?? kept
+    const speculation = new SpeculativeRun()
+    const kept = run(speculation)
+    return "_tag" in kept ? kept : this.settle(call, speculation) ?? kept
   }
 
-  /** The trial for due work. All that a service must put off runs in the turn of the first. */
-  trialOfDueWork(service: ServiceInstance): SpeculativeRun {
+  /** A speculative run of due work. A service has one place in the queue, and all its waiting work runs in that turn. */
+  speculationOfDueWork(service: ServiceInstance): SpeculativeRun {
     return new SpeculativeRun(
       undefined,
-      (trial) => this.settle({ _tag: "Due", name: service.service.name }, trial) === undefined,
+      (speculation) => this.settle({ _tag: "Due", name: service.service.name }, speculation) === undefined,
     )
   }
 
@@ -122,65 +122,65 @@ export class Scheduler {
     this.woken = undefined
   }
 
-  private callWithin(ticket: Ticket, call: Call, run: (trial: SpeculativeRun) => Kept | Answer): Kept | Answer {
+  private callWithin(ticket: Ticket, call: Call, run: (speculation: SpeculativeRun) => Kept | Answer): Kept | Answer {
     const { transactions } = this
     const open = transactions.join(ticket)
     if (typeof open === "string") return aborted(open)
-    for (const [name, shadow] of open.shadows) {
-      if (!shadow.fits(this.runner.instanceOf(name)?.service)) {
+    for (const [name, writes] of open.uncommitted) {
+      if (!writes.fits(this.runner.instanceOf(name)?.service)) {
         return aborted(`it began under another version of "${name}"`)
       }
     }
-    const trial = new SpeculativeRun(open.shadows)
-    const kept = run(trial)
+    const speculation = new SpeculativeRun(open.uncommitted)
+    const kept = run(speculation)
     // It must not hold its locks while it waits for a deploy: a migration may wait for them.
     if ("_tag" in kept) return kept._tag === "Unavailable" && kept.isFinal !== true ? aborted(kept.why) : kept
-    const result = trial.finish()
+    const result = speculation.finish()
     const excess = open.excessOf(result)
     if (excess !== undefined) {
       return { _tag: "Invalid", problem: `its transaction ${excess} in one cluster; split the transaction` }
     }
-    const claim = { footprint: result.footprint, rank: open.rank }
-    if (transactions.obstaclesTo(claim).length > 0) {
-      transactions.wound(claim.footprint, claim.rank)
-      if (transactions.obstaclesTo(claim).length > 0) return this.wait(call, claim, Infinity)
+    const claim = { lockSet: result.lockSet, rank: open.rank }
+    if (transactions.blockersOf(claim).length > 0) {
+      transactions.wound(claim.lockSet, claim.rank)
+      if (transactions.blockersOf(claim).length > 0) return this.wait(call, claim, Infinity)
     }
     transactions.grant(open, result)
     return kept
   }
 
-  /** Lets a trial outside any transaction take effect. If it must wait, returns the answer that says so. */
-  private settle(job: Job, trial: SpeculativeRun): Answer | undefined {
-    const { footprint, shadows } = trial.finish()
-    const answer = this.waitIfLocked(job, footprint)
-    if (answer === undefined) shadows.forEach((shadow) => this.runner.commit(shadow, "asItIs"))
+  /** Lets a run outside any transaction take effect. If it must wait, returns the answer that says so. */
+  private settle(job: Job, speculation: SpeculativeRun): Answer | undefined {
+    const { lockSet, uncommitted } = speculation.finish()
+    const answer = this.waitIfLocked(job, lockSet)
+    if (answer === undefined) uncommitted.forEach((writes) => this.runner.commit(writes, "asItIs"))
     return answer
   }
 
-  private waitIfLocked(job: Job, footprint: LockSet): Answer | undefined {
-    const { runner: { moment: { nowMs } }, transactions } = this
-    if (transactions.locks.rivalsOf(footprint).length === 0) return undefined
+  private waitIfLocked(job: Job, lockSet: LockSet): Answer | undefined {
+    const { runner: { timestamp: { nowMs } }, transactions } = this
+    if (transactions.locks.conflictsOf(lockSet).length === 0) return undefined
     const earlier = transactions.waiters.find(job) ?? (this.woken?.name === nameOfJob(job) ? this.woken : undefined)
-    if (transactions.obstaclesTo({ footprint, rank: this.rankOf(job, footprint, earlier) }).length === 0) {
+    if (transactions.blockersOf({ lockSet, rank: this.rankOf(job, lockSet, earlier) }).length === 0) {
       return undefined
     }
     if (earlier !== undefined && transactions.waiters.has(earlier)) return waiting
-    const wanted = bounded(footprint)
+    const wanted = bounded(lockSet)
     const expiryMs = earlier?.expiryMs ?? (job._tag === "Due" ? Infinity : onGrid(nowMs + waitMs))
-    return this.wait(job, { footprint: wanted, rank: this.rankOf(job, wanted, earlier) }, expiryMs)
+    return this.wait(job, { lockSet: wanted, rank: this.rankOf(job, wanted, earlier) }, expiryMs)
   }
 
   /** A job outside any transaction wounds nobody. So it counts as younger than all holders, whatever their clocks say. */
-  private rankOf(job: Job, footprint: LockSet, earlier: Waiter | undefined): Rank {
-    const { dateMs, nowMs } = this.runner.moment
-    const youngest = this.transactions.locks.rivalsOf(footprint).findLast((rival) => rival instanceof OpenTransaction)
+  private rankOf(job: Job, lockSet: LockSet, earlier: Waiter | undefined): Rank {
+    const { dateMs, nowMs } = this.runner.timestamp
+    const youngest = this.transactions.locks.conflictsOf(lockSet).findLast((other) => other instanceof OpenTransaction)
     const beganMs = Math.max(earlier?.rank.beganMs ?? dateMs ?? nowMs, (youngest?.rank.beganMs ?? -Infinity) + 1)
     return { beganMs: Math.min(beganMs, Number.MAX_SAFE_INTEGER), name: nameOfJob(job) }
   }
 
-  private wait(job: Job, { footprint, rank }: Claim, expiryMs: number): Answer {
-    if (this.transactions.waiters.isFull && job._tag !== "Due") return crowded
-    this.transactions.enqueue(new Waiter(job, rank, footprint, expiryMs))
+  private wait(job: Job, { lockSet, rank }: Claim, expiryMs: number): Answer {
+    if (this.transactions.waiters.isFull && job._tag !== "Due") return queueIsFull
+    this.transactions.enqueue(new Waiter(job, rank, lockSet, expiryMs))
     return waiting
   }
 }

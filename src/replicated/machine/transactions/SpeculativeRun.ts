@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { Result } from "effect"
 import { compare, type Key } from "../../../model/table/Key.ts"
 import type { Row } from "../../../model/table/Rows.ts"
 import type { Observer, Scan, TableValue } from "../../../model/table/value.ts"
@@ -14,7 +15,6 @@ import { type Place, tableAt } from "./Layout.ts"
 import { type Lock, LockSet, rangeOf, type WriteLock } from "./locks.ts"
 import type { Grant } from "./Transactions.ts"
 import { UncommittedWrites } from "./UncommittedWrites.ts"
-import { Result } from "effect"
 
 /** Notes the reads of one table. A handler may store the table in a row, so the notes end with the run. */
 class Reads implements Observer {
@@ -29,23 +29,23 @@ class Reads implements Observer {
   }
 
   /** Stops noting, and adds the locks for all notes. */
-  lock(footprint: LockSet, service: string, table: string): void {
+  lock(lockSet: LockSet, service: string, table: string): void {
     const { notes } = this
-    if (notes === undefined) throw new Error("a trial has ended twice")
+    if (notes === undefined) throw new Error("a speculative run has ended twice")
     this.notes = undefined
-    for (const key of notes.keys) footprint.add({ _tag: "Read", service, table, key })
+    for (const key of notes.keys) lockSet.add({ _tag: "Read", service, table, key })
     for (const { last = null, range } of notes.scans) {
-      footprint.add({ _tag: "Range", service, table, range: rangeOf(range), last })
+      lockSet.add({ _tag: "Range", service, table, range: rangeOf(range), last })
     }
   }
 }
 
 /** A service that the run has reached. */
-interface Visit {
+interface Access {
   /** The state that its first handler was given, with observed tables. */
   readonly given: unknown
   readonly reads: ReadonlyMap<Place, Reads>
-  readonly shadow: UncommittedWrites
+  readonly writes: UncommittedWrites
   /** The locks for its changes. */
   locks: ReadonlyArray<Lock>
 }
@@ -62,21 +62,21 @@ const indexedOf = ({ definition }: TableValue, now: Row | undefined, before: Row
 
 /** The surroundings of one run. */
 export class SpeculativeRun implements Isolation<ServiceInstance> {
-  private readonly visits = new Map<ServiceInstance, Visit>()
+  private readonly accesses = new Map<ServiceInstance, Access>()
   private readonly pending: ReadonlyMap<string, UncommittedWrites> | undefined
-  private readonly onCommit: ((trial: SpeculativeRun) => boolean) | undefined
+  private readonly onCommit: ((speculation: SpeculativeRun) => boolean) | undefined
 
   /**
    * A call of a transaction runs on top of its `pending` changes. `onCommit` is called when the handler has succeeded, and
    * returns whether its changes have taken effect.
    */
-  constructor(pending?: ReadonlyMap<string, UncommittedWrites>, onCommit?: (trial: SpeculativeRun) => boolean) {
+  constructor(pending?: ReadonlyMap<string, UncommittedWrites>, onCommit?: (speculation: SpeculativeRun) => boolean) {
     this.pending = pending
     this.onCommit = onCommit
   }
 
   stateOf(instance: ServiceInstance): unknown {
-    return this.visit(instance).given
+    return this.access(instance).given
   }
 
   /** In a transaction, an index is true only while nobody else changes the service, unless that is stamped later. */
@@ -85,11 +85,11 @@ export class SpeculativeRun implements Isolation<ServiceInstance> {
     const index = call.index + (this.pending.get(instance.service.name)?.indexes ?? 0)
     const within = { ...call, pendingCalls: index - instance.nextIndex }
     if (instance.service.stamp !== undefined) return { ...within, index: instance.nextIndex }
-    const { shadow } = this.visit(instance)
+    const { writes } = this.access(instance)
     return {
       ...within,
       get index() {
-        shadow.hasSeenIndex = true
+        writes.hasSeenIndex = true
         return index
       },
     }
@@ -100,50 +100,50 @@ export class SpeculativeRun implements Isolation<ServiceInstance> {
     const latest = new Map(steps.map((step) => [step.service, step]))
     const compared = Array.from(
       latest,
-      ([service, { state }]) => [this.visit(service), this.compare(service, state)] as const,
+      ([service, { state }]) => [this.access(service), this.compare(service, state)] as const,
     )
-    for (const [visit, { locks, shadow }] of compared) {
-      visit.shadow.merge(shadow)
-      visit.locks = locks
+    for (const [access, { locks, writes }] of compared) {
+      access.writes.merge(writes)
+      access.locks = locks
     }
-    for (const { changes, encoded, service } of steps) this.visit(service).shadow.publish({ changes, encoded })
+    for (const { changes, encoded, service } of steps) this.access(service).writes.publish({ changes, encoded })
     return this.onCommit?.(this) ?? true
   }
 
   /** Ends the run. */
   finish(): Grant {
-    const footprint = new LockSet()
-    for (const [{ service: { name } }, visit] of this.visits) {
-      footprint.add({ _tag: "Shared", service: name })
-      for (const lock of visit.locks) footprint.add(lock)
-      if (visit.shadow.hasSeenIndex) footprint.add({ _tag: "Exclusive", service: name })
+    const lockSet = new LockSet()
+    for (const [{ service: { name } }, access] of this.accesses) {
+      lockSet.add({ _tag: "Shared", service: name })
+      for (const lock of access.locks) lockSet.add(lock)
+      if (access.writes.hasSeenIndex) lockSet.add({ _tag: "Exclusive", service: name })
       // Only now, because encoding a row reads the tables within it.
-      for (const [place, reads] of visit.reads) reads.lock(footprint, name, place.name)
+      for (const [place, reads] of access.reads) reads.lock(lockSet, name, place.name)
     }
-    const shadows = Array.from(this.visits.values(), ({ shadow }) => shadow)
-    return { footprint, shadows: shadows.filter(({ isEmpty }) => !isEmpty) }
+    const uncommitted = Array.from(this.accesses.values(), ({ writes }) => writes)
+    return { lockSet, uncommitted: uncommitted.filter(({ isEmpty }) => !isEmpty) }
   }
 
-  private visit(instance: ServiceInstance): Visit {
-    const known = this.visits.get(instance)
+  private access(instance: ServiceInstance): Access {
+    const known = this.accesses.get(instance)
     if (known !== undefined) return known
-    const shadow = this.pending?.get(instance.service.name)
-    const state = shadow === undefined ? instance.value : shadow.valueOn(instance)
+    const writes = this.pending?.get(instance.service.name)
+    const state = writes === undefined ? instance.value : writes.valueOn(instance)
     const reads = new Map<Place, Reads>()
     const given = instance.service.layout().withTables(state, (place) => {
       const observer = new Reads()
       reads.set(place, observer)
       return tableAt(state, place).observedBy(observer)
     })
-    const visit = { given, reads, shadow: new UncommittedWrites(instance.service.name), locks: [] }
-    this.visits.set(instance, visit)
-    return visit
+    const access = { given, reads, writes: new UncommittedWrites(instance.service.name), locks: [] }
+    this.accesses.set(instance, access)
+    return access
   }
 
-  private compare(instance: ServiceInstance, latest: unknown): Pick<Visit, "locks" | "shadow"> {
-    const [{ given, reads }, { layout, name: service }] = [this.visit(instance), instance.service]
-    const [shadow, locks] = [new UncommittedWrites(service), new Array<Lock>()]
-    if (!layout().haveSameRest(latest, given)) shadow.rest = instance.state.restOf(latest)
+  private compare(instance: ServiceInstance, latest: unknown): Pick<Access, "locks" | "writes"> {
+    const [{ given, reads }, { layout, name: service }] = [this.access(instance), instance.service]
+    const [writes, locks] = [new UncommittedWrites(service), new Array<Lock>()]
+    if (!layout().haveSameRest(latest, given)) writes.rest = instance.state.restOf(latest)
     let isReplaced = false
     for (const [place, observer] of reads) {
       const [table, old] = [tableAt(latest, place), tableAt(given, place)]
@@ -157,11 +157,11 @@ export class SpeculativeRun implements Isolation<ServiceInstance> {
         if (before !== undefined && JSON.stringify(json) === JSON.stringify(place.row.encode(before))) return
         const stored = now && instance.state.storedRow(place, key, now, last)
         const differs = stored !== undefined && stored !== row && diff(stored, json) !== undefined
-        shadow.write(place.name, { key, row, json, stored: differs ? stored : undefined })
+        writes.write(place.name, { key, row, json, stored: differs ? stored : undefined })
         locks.push({ _tag: "Write", service, table: place.name, key, indexed: indexedOf(table, now, last) })
       })
     }
-    if (isReplaced || shadow.rest !== undefined) locks.push({ _tag: "Exclusive", service })
-    return { shadow, locks }
+    if (isReplaced || writes.rest !== undefined) locks.push({ _tag: "Exclusive", service })
+    return { writes, locks }
   }
 }

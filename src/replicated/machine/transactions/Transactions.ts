@@ -25,14 +25,15 @@ const OpenImage = Schema.Struct({
   calls: Schema.Natural,
   isWounded: Schema.Boolean,
   locks: Schema.Array(Lock),
+  /** Its uncommitted writes. */
   shadows: Schema.Array(UncommittedImage),
 })
 type OpenImage = typeof OpenImage.Type
 
 /** The locks that a call needs, and its changes. */
 export interface Grant {
-  readonly footprint: LockSet
-  readonly shadows: ReadonlyArray<UncommittedWrites>
+  readonly lockSet: LockSet
+  readonly uncommitted: ReadonlyArray<UncommittedWrites>
 }
 
 /** A later attempt counts as older than an earlier one, and so never waits for what that has left behind. */
@@ -41,9 +42,9 @@ const rankOf = ({ beganMs, id, number }: Ticket): Rank => ({
   name: `${id} ${String(Number.MAX_SAFE_INTEGER - number).padStart(16, "0")}`,
 })
 
-const lengthOf = (footprint: LockSet, shadows: Iterable<UncommittedWrites>): number => {
-  let sum = footprint.length
-  for (const { length } of shadows) sum += length
+const lengthOf = (lockSet: LockSet, uncommitted: Iterable<UncommittedWrites>): number => {
+  let sum = lockSet.length
+  for (const { length } of uncommitted) sum += length
   return sum
 }
 
@@ -54,8 +55,8 @@ export class OpenTransaction implements Claim {
   readonly rank: Rank
   /** The service's time of its first call. */
   readonly sinceMs: number
-  footprint: LockSet = new LockSet()
-  readonly shadows: Map<string, UncommittedWrites> = new Map()
+  lockSet: LockSet = new LockSet()
+  readonly uncommitted: Map<string, UncommittedWrites> = new Map()
   /** Whether an older transaction waits for it, so that its home is asked to abort it. */
   isWounded = false
   private calls = 0
@@ -71,14 +72,14 @@ export class OpenTransaction implements Claim {
     const open = new OpenTransaction(image.ticket, image.sinceMs)
     open.calls = image.calls
     open.isWounded = image.isWounded
-    for (const lock of image.locks) open.footprint.add(lock)
-    for (const shadow of image.shadows) open.shadows.set(shadow.service, UncommittedWrites.restore(shadow))
+    for (const lock of image.locks) open.lockSet.add(lock)
+    for (const writes of image.shadows) open.uncommitted.set(writes.service, UncommittedWrites.restore(writes))
     return open
   }
 
   get image(): OpenImage {
-    const { calls, footprint: { locks }, isWounded, shadows, sinceMs, ticket } = this
-    return { ticket, sinceMs, calls, isWounded, locks, shadows: Array.from(shadows.values(), ({ image }) => image) }
+    const { calls, lockSet: { locks }, isWounded, uncommitted, sinceMs, ticket } = this
+    return { ticket, sinceMs, calls, isWounded, locks, shadows: Array.from(uncommitted.values(), ({ image }) => image) }
   }
 
   /** Whether this cluster decides. */
@@ -93,28 +94,28 @@ export class OpenTransaction implements Claim {
   }
 
   get length(): number {
-    return lengthOf(this.footprint, this.shadows.values())
+    return lengthOf(this.lockSet, this.uncommitted.values())
   }
 
   /** The limit that one more call with this result would break, if any. */
-  excessOf({ footprint, shadows }: Grant): string | undefined {
+  excessOf({ lockSet, uncommitted }: Grant): string | undefined {
     if (this.calls >= ofOne.calls) return `makes more than ${ofOne.calls} calls`
-    if (this.footprint.size + footprint.size > ofOne.locks) return `needs more than ${ofOne.locks} locks`
-    if (this.length + lengthOf(footprint, shadows) > ofOne.length) {
+    if (this.lockSet.size + lockSet.size > ofOne.locks) return `needs more than ${ofOne.locks} locks`
+    if (this.length + lengthOf(lockSet, uncommitted) > ofOne.length) {
       return `changes more than ${ofOne.length} characters of JSON`
     }
     return undefined
   }
 
   /** Takes over the locks and the changes of a call. */
-  add({ footprint, shadows }: Grant): void {
+  add({ lockSet, uncommitted }: Grant): void {
     this.calls++
-    if (this.footprint.size === 0) this.footprint = footprint
-    else this.footprint.merge(footprint)
-    for (const shadow of shadows) {
-      const earlier = this.shadows.get(shadow.service)
-      if (earlier === undefined) this.shadows.set(shadow.service, shadow)
-      else earlier.merge(shadow)
+    if (this.lockSet.size === 0) this.lockSet = lockSet
+    else this.lockSet.merge(lockSet)
+    for (const writes of uncommitted) {
+      const earlier = this.uncommitted.get(writes.service)
+      if (earlier === undefined) this.uncommitted.set(writes.service, writes)
+      else earlier.merge(writes)
     }
   }
 }
@@ -126,23 +127,21 @@ export class OpenTransaction implements Claim {
 // until all other clusters have finished it, so none of them asks again. An attempt without a record has therefore not
 // begun if its deadline is still ahead, and is aborted otherwise.
 
-const Untold = Schema.Struct({ sinceMs: Schema.Natural, clusters: Schema.Array(Cluster) })
+const UnfinishedCommit = Schema.Struct({ sinceMs: Schema.Natural, clusters: Schema.Array(Cluster) })
 /** A commit that other clusters have yet to finish. */
-type Untold = typeof Untold.Type
+type UnfinishedCommit = typeof UnfinishedCommit.Type
 
 /** The part of a snapshot for the decisions. */
 const DecisionsImage = Schema.Struct({
   aborted: Schema.Array(Schema.Tuple([Schema.String, Schema.Natural])),
-  committed: Schema.Array(
-    Schema.Tuple([Schema.String, Untold]),
-  ),
+  committed: Schema.Array(Schema.Tuple([Schema.String, UnfinishedCommit])),
 })
 type DecisionsImage = typeof DecisionsImage.Type
 
 /** The decisions of one cluster. */
 class Decisions {
   readonly aborted: Map<string, number>
-  readonly committed: Map<string, Untold>
+  readonly committed: Map<string, UnfinishedCommit>
 
   constructor(image?: DecisionsImage) {
     this.aborted = new Map(image?.aborted)
@@ -176,12 +175,12 @@ class Decisions {
   }
 
   /** Notes that the cluster with this id has finished a commit. */
-  told(name: string, id: string): void {
-    const untold = this.committed.get(name)
-    if (untold === undefined) return
-    const clusters = untold.clusters.filter((cluster) => cluster.id !== id)
+  noteFinished(name: string, id: string): void {
+    const commit = this.committed.get(name)
+    if (commit === undefined) return
+    const clusters = commit.clusters.filter((cluster) => cluster.id !== id)
     if (clusters.length === 0) this.committed.delete(name)
-    else this.committed.set(name, { ...untold, clusters })
+    else this.committed.set(name, { ...commit, clusters })
   }
 
   /** Forgets old aborts. Returns when the next one expires. */
@@ -225,19 +224,19 @@ export class Waiter implements Claim {
   readonly job: Job
   readonly name: string
   readonly rank: Rank
-  readonly footprint: LockSet
+  readonly lockSet: LockSet
   readonly expiryMs: number
   readonly length: number
   /** A claim that it waits for. While that exists, there is no need to look at the lock table. */
   behind: Claim | undefined
 
-  constructor(job: Job, rank: Rank, footprint: LockSet, expiryMs: number) {
+  constructor(job: Job, rank: Rank, lockSet: LockSet, expiryMs: number) {
     this.job = job
     this.name = nameOfJob(job)
     this.rank = rank
-    this.footprint = footprint
+    this.lockSet = lockSet
     this.expiryMs = expiryMs
-    this.length = footprint.length + (job._tag === "Call" ? JsonLength.of(job.payload) : 0)
+    this.length = lockSet.length + (job._tag === "Call" ? JsonLength.of(job.payload) : 0)
   }
 
   static restore({ expiryMs, job, locks, rank }: WaiterImage): Waiter {
@@ -245,7 +244,7 @@ export class Waiter implements Claim {
   }
 
   get image(): WaiterImage {
-    const { expiryMs, footprint: { locks }, job, rank } = this
+    const { expiryMs, lockSet: { locks }, job, rank } = this
     return { job, rank, locks, expiryMs: expiryMs === Infinity ? null : expiryMs }
   }
 }
@@ -313,21 +312,7 @@ export type TransactionsImage = typeof TransactionsImage.Type
 const name = Schema.String
 
 /** A change to the records. */
-export type TransactionWrite =
-  | { readonly _tag: "Joined"; readonly ticket: Ticket }
-  | {
-    readonly _tag: "Granted"
-    readonly name: string
-    readonly locks: ReadonlyArray<Lock>
-    readonly shadows: ReadonlyArray<UncommittedImage>
-  }
-  | { readonly _tag: "Wounded" | "Ended" | "Dequeued"; readonly name: string }
-  | { readonly _tag: "Enqueued"; readonly waiter: WaiterImage }
-  | { readonly _tag: "Committed"; readonly attempt: Attempt; readonly others: ReadonlyArray<Cluster> }
-  | { readonly _tag: "Aborted"; readonly attempt: Attempt }
-  | { readonly _tag: "Told"; readonly name: string; readonly cluster: string }
-  | { readonly _tag: "Expired" }
-export const TransactionWrite: Schema.Codec<TransactionWrite, unknown> = Schema.Union([
+export const TransactionWrite = Schema.Union([
   Schema.TaggedStruct("Joined", { ticket: Ticket }),
   Schema.TaggedStruct("Granted", { name, locks: Schema.Array(Lock), shadows: Schema.Array(UncommittedImage) }),
   Schema.TaggedStruct("Wounded", { name }),
@@ -339,6 +324,7 @@ export const TransactionWrite: Schema.Codec<TransactionWrite, unknown> = Schema.
   Schema.TaggedStruct("Told", { name, cluster: Schema.String }),
   Schema.TaggedStruct("Expired", {}),
 ])
+export type TransactionWrite = typeof TransactionWrite.Type
 
 /** The records of one cluster. */
 export class TransactionRecords {
@@ -370,9 +356,9 @@ export class TransactionRecords {
   }
 
   /** The claims that stand in the way of these locks, the oldest first: all holders, and older waiters. */
-  obstaclesTo({ footprint, rank }: Claim): ReadonlyArray<OpenTransaction | Waiter> {
-    return this.locks.rivalsOf(footprint, rank.name).filter((rival) =>
-      rival instanceof OpenTransaction || byAge(rival.rank, rank) < 0
+  blockersOf({ lockSet, rank }: Claim): ReadonlyArray<OpenTransaction | Waiter> {
+    return this.locks.conflictsOf(lockSet, rank.name).filter((other) =>
+      other instanceof OpenTransaction || byAge(other.rank, rank) < 0
     )
   }
 
@@ -381,9 +367,9 @@ export class TransactionRecords {
    * that is still open here. One that is decided here hides nothing. Neither does one that got its locks after the read had
    * its turn for them, since it cannot have committed before the read began.
    */
-  locksToAwait(footprint: LockSet, awaited: ReadonlyArray<Lock> = []): ReadonlyArray<Lock> | undefined {
-    const mayBeCommitted = (rival: Claim) => rival instanceof OpenTransaction && !rival.isAtHome
-    return this.locks.rivalsOf(footprint.without(awaited)).some(mayBeCommitted) ? bounded(footprint).locks : undefined
+  locksToAwait(lockSet: LockSet, awaited: ReadonlyArray<Lock> = []): ReadonlyArray<Lock> | undefined {
+    const mayBeCommitted = (other: Claim) => other instanceof OpenTransaction && !other.isAtHome
+    return this.locks.conflictsOf(lockSet.without(awaited)).some(mayBeCommitted) ? bounded(lockSet).locks : undefined
   }
 
   write(write: TransactionWrite, nowMs: number): void {
@@ -391,7 +377,7 @@ export class TransactionRecords {
       case "Joined":
         return this.enter(new OpenTransaction(write.ticket, nowMs))
       case "Granted": {
-        const grant = { footprint: new LockSet(write.locks), shadows: write.shadows.map(UncommittedWrites.restore) }
+        const grant = { lockSet: new LockSet(write.locks), uncommitted: write.shadows.map(UncommittedWrites.restore) }
         return this.addGrant(this.named(write.name), grant)
       }
       case "Wounded":
@@ -408,7 +394,7 @@ export class TransactionRecords {
       case "Aborted":
         return this.expireAt(this.decisions.abort(write.attempt, nowMs))
       case "Told":
-        return this.decisions.told(write.name, write.cluster)
+        return this.decisions.noteFinished(write.name, write.cluster)
       case "Expired":
         return this.findExpiry(nowMs)
     }
@@ -424,7 +410,7 @@ export class TransactionRecords {
     this.length -= open.length
     open.add(grant)
     this.length += open.length
-    this.locks.add(open, grant.footprint)
+    this.locks.add(open, grant.lockSet)
   }
 
   protected addWaiter(waiter: Waiter): void {
@@ -465,7 +451,7 @@ export class TransactionRecords {
 /** What transactions do to the rest of the state machine. */
 export interface Effects {
   readonly nowMs: () => number
-  readonly commit: (shadows: Iterable<UncommittedWrites>) => void
+  readonly commit: (uncommitted: Iterable<UncommittedWrites>) => void
   /** A waiter has left the queue without its turn: its transaction has ended, or its time is over. */
   readonly dismiss: (waiter: Waiter) => void
 }
@@ -511,19 +497,19 @@ export class Transactions extends TransactionRecords {
 
   /** Gives a transaction the locks and the changes of a call. Nothing may stand in its way. */
   grant(open: OpenTransaction, grant: Grant): void {
-    const { footprint: { locks }, shadows } = grant
-    this.writes.push({ _tag: "Granted", name: open.name, locks, shadows: shadows.map(({ image }) => image) })
+    const { lockSet: { locks }, uncommitted } = grant
+    this.writes.push({ _tag: "Granted", name: open.name, locks, shadows: uncommitted.map(({ image }) => image) })
     this.addGrant(open, grant)
   }
 
   /** Aborts the younger holders of these locks. One with another home keeps them until that has agreed. */
-  wound(footprint: LockSet, rank: Rank): void {
-    for (const rival of this.locks.rivalsOf(footprint, rank.name)) {
-      if (!(rival instanceof OpenTransaction) || byAge(rival.rank, rank) < 0) continue
-      if (rival.isAtHome) this.abort(rival.ticket)
-      else if (!rival.isWounded) {
-        this.write({ _tag: "Wounded", name: rival.name })
-        this.dismissCallsOf(rival)
+  wound(lockSet: LockSet, rank: Rank): void {
+    for (const other of this.locks.conflictsOf(lockSet, rank.name)) {
+      if (!(other instanceof OpenTransaction) || byAge(other.rank, rank) < 0) continue
+      if (other.isAtHome) this.abort(other.ticket)
+      else if (!other.isWounded) {
+        this.write({ _tag: "Wounded", name: other.name })
+        this.dismissCallsOf(other)
       }
     }
   }
@@ -544,7 +530,7 @@ export class Transactions extends TransactionRecords {
       this.hasFreed = false
       for (const waiter of this.waiters.all) {
         if (!this.waiters.has(waiter) || this.exists(waiter.behind)) continue
-        waiter.behind = this.obstaclesTo(waiter).at(-1)
+        waiter.behind = this.blockersOf(waiter).at(-1)
         if (waiter.behind !== undefined) continue
         this.dequeue(waiter)
         run(waiter)
@@ -605,7 +591,7 @@ export class Transactions extends TransactionRecords {
     this.write({ _tag: "Ended", name })
     this.hasFreed = true
     this.dismissCallsOf(open)
-    if (commits) this.effects.commit(open.shadows.values())
+    if (commits) this.effects.commit(open.uncommitted.values())
   }
 
   private dismissCallsOf({ rank }: OpenTransaction): void {

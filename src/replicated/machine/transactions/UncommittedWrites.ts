@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { Cause, Exit, Predicate, Result as Attempted, Schema } from "effect"
+import { Cause, Exit, Predicate, Result, Schema } from "effect"
 import { CheckedJson } from "../../../model/Json.ts"
 import * as JsonLength from "../../../model/JsonLength.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
@@ -13,28 +13,24 @@ import { noKeys, Row, type Stored } from "../../../model/table/Rows.ts"
 import type * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
 import type { Changes } from "../Changes.ts"
 import type { Compiled } from "../Procedure.ts"
-import type { Published, Result, ServiceInstance } from "../ServiceInstance.ts"
+import type { Published, ServiceInstance, ServiceResult } from "../ServiceInstance.ts"
 import type { Rest, State, Written } from "../State.ts"
 import { apply, Patch, whole } from "../stored/Patch.ts"
 import { isFields, isRows, pathTo, withPart } from "../stored/Stored.ts"
 import type { Data } from "../StoredState.ts"
 import { type Place, tableAt } from "./Layout.ts"
 
-/** The part of a snapshot for a shadow. */
-export interface UncommittedImage extends Rest {
-  readonly service: string
-  readonly rows: ReadonlyArray<readonly [table: string, key: Key, row?: Schema.Json, stored?: Patch]>
-  readonly changes: ReadonlyArray<Changes>
-  readonly hasSeenIndex: boolean
-}
-export const UncommittedImage: Schema.Codec<UncommittedImage, unknown> = Schema.Struct({
+/** The part of a snapshot for uncommitted writes. */
+export const UncommittedImage = Schema.Struct({
   service: Schema.String,
+  /** A table and a key. Unless the row is removed, its JSON follows, and its stored form if that differs. */
   rows: Schema.Array(Schema.Tuple([Schema.String, Key, Schema.optionalKey(CheckedJson), Schema.optionalKey(Patch)])),
   rest: Schema.optionalKey(CheckedJson),
   patch: Schema.optionalKey(Patch),
   changes: Schema.Array(Schema.Array(CheckedJson)),
   hasSeenIndex: Schema.Boolean,
 })
+export type UncommittedImage = typeof UncommittedImage.Type
 
 type Restamp = (row: unknown, place: Place) => unknown
 
@@ -81,20 +77,20 @@ export class UncommittedWrites {
   }
 
   static restore({ changes, hasSeenIndex, patch, rest, rows, service }: UncommittedImage): UncommittedWrites {
-    const shadow = new UncommittedWrites(service)
+    const writes = new UncommittedWrites(service)
     for (const [table, key, json, stored] of rows) {
-      shadow.write(table, {
+      writes.write(table, {
         key,
         row: undefined,
         json,
         stored: stored === undefined ? stored : apply(stored, undefined),
       })
     }
-    shadow.rest = rest !== undefined ? { rest } : patch !== undefined ? { patch } : undefined
-    for (const encoded of changes) shadow.publish({ encoded, changes: [] })
-    shadow.hasSeenIndex = hasSeenIndex
-    shadow.isDecoded = false
-    return shadow
+    writes.rest = rest !== undefined ? { rest } : patch !== undefined ? { patch } : undefined
+    for (const encoded of changes) writes.publish({ encoded, changes: [] })
+    writes.hasSeenIndex = hasSeenIndex
+    writes.isDecoded = false
+    return writes
   }
 
   /** Throws if it does not match the Schemas of this version. */
@@ -103,7 +99,9 @@ export class UncommittedWrites {
     for (const [table, rows] of this.tables) {
       const place = layout().places.find(({ name }) => name === table)
       if (place === undefined) throw new Error(`it has no table at ${table}`)
-      for (const one of rows.values()) if (one.json !== undefined) one.row = place.keep(decoded(place.row, one.json))
+      for (const one of rows.values()) {
+        if (one.json !== undefined) one.row = place.validateAndFreeze(decoded(place.row, one.json))
+      }
     }
     if (this.rest?.rest !== undefined) decoded(state, this.rest.rest)
     this.published = this.published.map(({ encoded }) => ({
@@ -115,7 +113,7 @@ export class UncommittedWrites {
 
   /** Whether this version can go on with it. */
   fits(service: Compiled | undefined): boolean {
-    return this.isDecoded || (service !== undefined && Attempted.isSuccess(Attempted.try(() => this.decode(service))))
+    return this.isDecoded || (service !== undefined && Result.isSuccess(Result.try(() => this.decode(service))))
   }
 
   get image(): UncommittedImage {
@@ -164,26 +162,26 @@ export class UncommittedWrites {
   }
 
   /** The outcome of a single call, whose handlers knew their indexes. */
-  asItIs(instance: ServiceInstance): Result {
+  asItIs(instance: ServiceInstance): ServiceResult {
     const base = this.baseOn(instance.state)
     const state = base.with(this.overlay(instance.service, base, (row) => row))
     return { service: instance, state, published: this.published }
   }
 
   /** The outcome of a transaction. If the service's `stamp` throws, rows and changes stay as they are. */
-  committed(instance: ServiceInstance): Result {
-    const { nextIndex: index, service, service: { change, keep, stamp } } = instance
+  committed(instance: ServiceInstance): ServiceResult {
+    const { nextIndex: index, service, service: { change, validateAndFreeze, stamp } } = instance
     this.decode(service)
     const published = this.atCommit
-    const stamped = stamp && instance.checked((): Result | undefined => {
+    const stamped = stamp && instance.checked((): ServiceResult | undefined => {
       const base = this.baseOn(instance.state)
-      const value = this.overlay(service, base, (row, { keep: keepRow, path }) => {
+      const value = this.overlay(service, base, (row, { validateAndFreeze: validateRow, path }) => {
         const stampRow = partAt(stamp.rows, path)
-        return Predicate.isFunction(stampRow) ? keepRow(stampRow(row, index)) : row
+        return Predicate.isFunction(stampRow) ? validateRow(stampRow(row, index)) : row
       })
       return {
         service: instance,
-        state: base.with(keep(value, base.value)),
+        state: base.with(validateAndFreeze(value, base.value)),
         published: published.map(({ changes: unstamped }) => {
           const changes = unstamped.map((one) => stamp.change(one, index))
           return { changes, encoded: changes.map((one) => change.encode(one)) }

@@ -80,14 +80,14 @@ const covers = ({ lock: { last, range, service, table }, side }: Scan, write: Wr
 }
 
 /**
- * A set of locks. It bears marks by which the lock table finds it, and knows the marks of the sets that it conflicts
+ * A set of locks. It has marks by which the lock table finds it, and knows the marks of the sets that it conflicts
  * with. For a range, the marks only narrow the search.
  */
 export class LockSet {
   readonly marks: Set<string> = new Set()
-  /** Any footprint with one of these marks conflicts with this one. */
+  /** Any lock set with one of these marks conflicts with this one. */
   readonly opposed: Set<string> = new Set()
-  /** A footprint with one of these marks conflicts if the two `overlap`. */
+  /** A lock set with one of these marks conflicts if the two `overlap`. */
   readonly suspect: Set<string> = new Set()
   /** The length of the locks' JSON, roughly. */
   length = 0
@@ -117,7 +117,7 @@ export class LockSet {
     this.opposed.add(`${_tag === "Shared" ? "Exclusive" : "Shared"} ${service}`)
   }
 
-  /** Adds all locks of another footprint. */
+  /** Adds all locks of another lock set. */
   merge(other: LockSet): void {
     for (const [name, lock] of other.byName) if (!this.byName.has(name)) this.add(lock)
   }
@@ -169,9 +169,9 @@ export class LockSet {
 }
 
 /** If a waiter needs too many locks, it waits for the whole services instead. */
-export const bounded = (footprint: LockSet): LockSet =>
-  footprint.size <= ofOne.locks ? footprint : new LockSet(
-    footprint.locks.flatMap(({ _tag, service }): ReadonlyArray<Lock> =>
+export const bounded = (lockSet: LockSet): LockSet =>
+  lockSet.size <= ofOne.locks ? lockSet : new LockSet(
+    lockSet.locks.flatMap(({ _tag, service }): ReadonlyArray<Lock> =>
       _tag === "Shared" ? [{ _tag, service }, { _tag: "Exclusive", service }] : []
     ),
   )
@@ -187,10 +187,10 @@ export const byAge = (a: Rank, b: Rank): number =>
 /** Locks that are held, or waited for. */
 export interface Claim {
   readonly rank: Rank
-  readonly footprint: LockSet
+  readonly lockSet: LockSet
 }
 
-/** Finds the claims that conflict with a footprint, at a cost that follows its size and their number. */
+/** Finds the claims that conflict with a lock set, at a cost that follows its size and their number. */
 export class LockTable<C extends Claim> {
   private readonly byMark = new Map<string, Set<C>>()
 
@@ -203,8 +203,8 @@ export class LockTable<C extends Claim> {
     return this.byMark.has(`Shared ${service}`)
   }
 
-  /** Enters a claim, or the part by which its footprint has grown. */
-  add(claim: C, { marks }: LockSet = claim.footprint): void {
+  /** Enters a claim, or the part by which its lock set has grown. */
+  add(claim: C, { marks }: LockSet = claim.lockSet): void {
     for (const mark of marks) {
       const claims = this.byMark.get(mark)
       if (claims === undefined) this.byMark.set(mark, new Set([claim]))
@@ -213,22 +213,24 @@ export class LockTable<C extends Claim> {
   }
 
   delete(claim: C): void {
-    for (const mark of claim.footprint.marks) {
+    for (const mark of claim.lockSet.marks) {
       const claims = this.byMark.get(mark)
       if (claims?.delete(claim) === true && claims.size === 0) this.byMark.delete(mark)
     }
   }
 
-  /** The claims of other owners that conflict with a footprint, the oldest first. */
-  rivalsOf(footprint: LockSet, owner?: string): ReadonlyArray<C> {
-    const rivals = new Set<C>()
-    const gather = (marks: ReadonlySet<string>, conflicts: (claim: C) => boolean) => {
+  /** The claims of other owners that conflict with a lock set, the oldest first. */
+  conflictsOf(lockSet: LockSet, owner?: string): ReadonlyArray<C> {
+    const conflicts = new Set<C>()
+    const gather = (marks: ReadonlySet<string>, isInConflict: (claim: C) => boolean) => {
       for (const mark of marks) {
-        this.byMark.get(mark)?.forEach((claim) => claim.rank.name !== owner && conflicts(claim) && rivals.add(claim))
+        this.byMark.get(mark)?.forEach((claim) =>
+          claim.rank.name !== owner && isInConflict(claim) && conflicts.add(claim)
+        )
       }
     }
-    gather(footprint.opposed, () => true)
-    gather(footprint.suspect, (claim) => footprint.overlaps(claim.footprint))
-    return [...rivals].sort((a, b) => byAge(a.rank, b.rank))
+    gather(lockSet.opposed, () => true)
+    gather(lockSet.suspect, (claim) => lockSet.overlaps(claim.lockSet))
+    return [...conflicts].sort((a, b) => byAge(a.rank, b.rank))
   }
 }

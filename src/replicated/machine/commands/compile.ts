@@ -1,0 +1,39 @@
+/**
+ * The part of a compiled service that is used only where every replica runs the handlers.
+ *
+ * @module
+ */
+import type { Schema } from "effect"
+import { once } from "../../../internal/memoize.ts"
+import * as Storable from "../../../model/storable/Storable.ts"
+import type { IndexDefinition } from "../../../model/table/Definition.ts"
+import type { Any } from "../Service.ts"
+import { differenceOf, type Digested, shapeOf } from "./Digest.ts"
+import { type Decode, StateReader, StateWriter } from "./stateCodec.ts"
+import { uniqueIndexesIn } from "./UniqueIndexes.ts"
+
+/** What a log of commands needs of a service. */
+export interface ForCommands extends Digested {
+  /** Encode and decode the state for snapshots. */
+  readonly writer: StateWriter
+  readonly reader: StateReader
+  /** Makes a `validateAndFreeze` that also refuses a `None` that is stored as a missing key. */
+  readonly validator: () => (now: unknown, before?: unknown) => unknown
+  /** The unique indexes of the tables in its state. */
+  readonly unique: ReadonlyArray<IndexDefinition>
+}
+
+/** `decode` reads a whole state, and `answers` are the Schemas of what the procedures that write return. */
+export const compileForCommands = (
+  { changes, name, state }: Any,
+  decode: Decode,
+  answers: ReadonlyArray<Schema.Codec<unknown, unknown>>,
+): ForCommands => ({
+  name,
+  writer: new StateWriter(state),
+  reader: new StateReader(state, decode),
+  validator: once(() => Storable.make(state, { bareRecords: true, refusesNone: true })),
+  difference: differenceOf(state),
+  schemas: shapeOf([state, changes, ...answers]),
+  unique: uniqueIndexesIn(state),
+})
