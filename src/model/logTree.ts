@@ -53,7 +53,7 @@ const branch = <A>(level: number, children: ReadonlyArray<Node<A> | undefined>):
 /** Placeholders for entries that a vector does not hold. */
 export const absent = (count: number): Array<undefined> => new Array<undefined>(count).fill(undefined)
 
-export const levelOf = <A>(node: Node<A>): number => node._tag === "Leaf" ? 0 : node.level
+const levelOf = <A>(node: Node<A>): number => node._tag === "Leaf" ? 0 : node.level
 
 /**
  * Which child of a node at `level` leads to `index`. Bit operators use only 32 bits of a number, hence the two cases.
@@ -68,19 +68,19 @@ export const slotInLeaf = (index: number): number => index & 31
 export const startOfLeaf = (index: number): number => index - slotInLeaf(index)
 
 /** The index after the last one in the node at `level` that contains `index`. */
-export const endOfNode = (index: number, level: number): number => {
+const endOfNode = (index: number, level: number): number => {
   const span = width ** (level + 1)
   return (Math.floor(index / span) + 1) * span
 }
 
-export const childAt = <A>(parent: Branch<A>, index: number): Node<A> => {
+const childAt = <A>(parent: Branch<A>, index: number): Node<A> => {
   const child = parent.children[slotOf(index, parent.level)]
   if (child === undefined) throw new Error(`Log is corrupt: no node at level ${parent.level - 1} for index ${index}`)
   return child
 }
 
 /** The node at `level` on the path to `index`. */
-export const descend = <A>(root: Node<A>, index: number, level: number): Node<A> => {
+const descend = <A>(root: Node<A>, index: number, level: number): Node<A> => {
   let node = root
   while (node._tag === "Branch" && node.level > level) node = childAt(node, index)
   return node

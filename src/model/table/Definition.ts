@@ -58,7 +58,7 @@ export interface Options {
 }
 
 /** The options that say when a row is due. Each makes an index of its name. */
-export const dueIndexes = ["due", "dueDate"] as const
+const dueIndexes = ["due", "dueDate"] as const
 export type DueIndex = typeof dueIndexes[number]
 
 /** It leaves out what compilers of TypeScript print differently. */

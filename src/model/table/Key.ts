@@ -30,7 +30,7 @@ const compareParts = (a: Part, b: Part): number =>
   a === b ? 0 : (typeof a === typeof b ? a < b : typeof a < typeof b) ? -1 : 1
 
 /** Compares a key with a bound, which may leave out the last parts. Those do not count. */
-export const compareLeading = (key: Key, bound: Key): number => {
+const compareLeading = (key: Key, bound: Key): number => {
   if (typeof key !== "object") return typeof bound === "object" ? -1 : compareParts(key, bound)
   if (typeof bound !== "object") return 1
   for (let at = 0; at < bound.length; at++) {
@@ -54,7 +54,7 @@ export const isSame = (a: Key | undefined, b: Key | undefined): boolean =>
   a === undefined || b === undefined ? a === b : compare(a, b) === 0
 
 /** Whether a string starts with a string, or a key of several parts with these parts. */
-export const startsWith = (key: Key, prefix: Key): boolean =>
+const startsWith = (key: Key, prefix: Key): boolean =>
   typeof key === "string" && typeof prefix === "string" ? key.startsWith(prefix) : compareLeading(key, prefix) === 0
 
 /** A key as text. */

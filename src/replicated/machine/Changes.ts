@@ -6,9 +6,10 @@
  */
 import CRC32 from "crc-32"
 import { Exit, Predicate, Schema } from "effect"
+import { violated } from "../../internal/invariant.ts"
 import * as JsonLength from "../../model/JsonLength.ts"
 import { include, type Position, type Topics } from "../wire/watches.ts"
-import type { Limits } from "./Limits.ts"
+import { type Limits, maxEpochs } from "./Limits.ts"
 import type { Compiled, OnDefect } from "./Procedure.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -26,9 +27,6 @@ type EpochStart = readonly [from: number, epoch: number]
 const EpochsImage: Schema.Codec<ReadonlyArray<EpochStart>, unknown> = Schema.Array(
   Schema.Tuple([Schema.Natural, Schema.Natural]),
 )
-
-/** How many epochs are kept. That is far more than the number of leaders during the changes that a watch may miss. */
-const maxEpochs = 1024
 
 /** The epochs of the changes of a service. */
 class Epochs {
@@ -242,8 +240,6 @@ type Appended = readonly [changes: Changes, limits: Limits, topics: TopicsOfChan
 /** The most calls that wait for `catchUp`. */
 const maxAppended = 1024
 
-const nothing: Retained = { changes: [], links: [], length: 0 }
-
 /** The changes of a service, from index 1 on. The oldest are dropped when there are too many. */
 export class ChangeHistory {
   private start: number
@@ -366,7 +362,8 @@ export class ChangeHistory {
     while (index >= from) {
       if (index < this.first) return undefined
       indexes.push(index)
-      index = this.topicsAt(index)?.find((link) => link.topic === topic)?.before ?? 0
+      index = this.topicsAt(index)?.find((link) => link.topic === topic)?.before ??
+        violated(`the changes at index ${index} lack the topic that leads to them`)
     }
     return indexes.reverse()
   }
@@ -388,13 +385,17 @@ export class ChangeHistory {
   }
 
   private concerning(topics: Topics | undefined, index: number): Changes {
-    const { changes, links } = this.retained[this.head + index - this.first] ?? nothing
+    const { changes, links } = this.retainedAt(index)
     if (topics === undefined || links === undefined || changes.length === 1) return changes
     return changes.filter((_, at) => links.some(({ place, topic }) => place === at && include(topics, topic)))
   }
 
+  private retainedAt(index: number): Retained {
+    return this.retained[this.head + index - this.start] ?? violated(`the changes at index ${index} are not retained`)
+  }
+
   private dropFirst(): void {
-    this.length -= this.retained[this.head]?.length ?? 0
+    this.length -= this.retainedAt(this.start).length
     this.head++
     this.start++
     if (2 * this.head < this.retained.length) return

@@ -9,6 +9,7 @@ import { partAt, tablesIn } from "../../model/storable/Storable.ts"
 import type { DueIndex } from "../../model/table/Definition.ts"
 import { Cursor, type Key, spanOf } from "../../model/table/Key.ts"
 import { TableValue } from "../../model/table/value.ts"
+import { skippedMs } from "./Limits.ts"
 import type { Any, Body, Call, DueHandler, DueOutcome } from "./Service.ts"
 import { timeOf, type Timestamp } from "./Timestamp.ts"
 
@@ -113,9 +114,6 @@ export class DueRow {
 /** After a defect: the last row that failed in each index, and when to try them again. */
 export const Skipped = Schema.Struct({ untilMs: Schema.Natural, after: Schema.Record(Schema.String, Cursor) })
 export type Skipped = typeof Skipped.Type
-
-/** How long rows are skipped after the first defect. Old entries depend on it, so only new rules can change it. */
-const skippedMs = 10_000
 
 /** The due rows of a running service. A row whose handler dies is skipped for a while, so that it holds up no others. */
 export class DueRows {

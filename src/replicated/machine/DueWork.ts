@@ -8,6 +8,7 @@ import type { Key } from "../../model/table/Key.ts"
 import * as ClusterVersion from "./ClusterVersion.ts"
 import { type DueRow, DueRows, Skipped } from "./DueRows.ts"
 import { describeDefect } from "./EntryContext.ts"
+import { maxRunsPerDeadline, rowsPerBatch } from "./Limits.ts"
 import type { Compiled, OnDefect } from "./Procedure.ts"
 import type { Body, Call, DueOutcome } from "./Service.ts"
 import type { Handled, OnCopy, State } from "./State.ts"
@@ -48,16 +49,8 @@ export type Due = typeof Due.Type
 /** Nothing is due. */
 export const nothingDue: Due = { atMs: null, dateMs: null, deadlineMs: null }
 
-/** The most due rows that a service handles in one batch. Old entries depend on it, so only new rules can change it. */
-export const rowsPerBatch = 256
-
-/**
- * How often a service may run at the same due time. That is far more often than calls can make something due at one
- * time.
- */
-const maxRuns = 65_536
 const endlessProblem =
-  `it ran ${maxRuns} times, and is still due at the same time; return a state that is next due later`
+  `it ran ${maxRunsPerDeadline} times, and is still due at the same time; return a state that is next due later`
 const unchangedProblem = "it changed nothing, and is still due; return a state that is next due later"
 const stillDueProblem = "it left its row due at the same time; remove the row, or change when it is due"
 
@@ -204,7 +197,7 @@ export class DueWork<Frame> {
       try {
         runs = this.deadline > latest ? 0 : runs + 1
         latest = Math.max(latest, this.deadline)
-        if (runs > maxRuns) throw new Error(endlessProblem)
+        if (runs > maxRunsPerDeadline) throw new Error(endlessProblem)
         const frame = next(where, "")
         const [returned, changes = []] = this.handle(where, frame, (value, call) => deadlines.onDue(value, call))
         const last = this.instance.stateIn(frame)
@@ -245,3 +238,5 @@ export class DueWork<Frame> {
     return exit.value
   }
 }
+
+export { rowsPerBatch } from "./Limits.ts" // FORWARD

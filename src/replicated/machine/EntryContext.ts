@@ -7,6 +7,7 @@ import { Clock, ConfigProvider, Context, Duration, Effect, Exit, Formatter, Metr
 import { complete, forbidden, sealed } from "../../role/runStep.ts"
 import * as ClusterVersion from "./ClusterVersion.ts"
 import { digestOf } from "./IdempotencyCache.ts"
+import { maxRetries } from "./Limits.ts"
 import { Dispatch } from "./Local.ts"
 import { programOf } from "./programOf.ts"
 import type { Body } from "./Service.ts"
@@ -62,8 +63,6 @@ export class SeededRandom {
 const waits =
   "it suspended; a handler runs to completion by itself and waits for nothing, so leave that to a due row or a singleton"
 
-/** How often one run of a handler may sleep for no time. Old entries depend on it, so only new rules can change it. */
-const maxRetries = 10_000
 const endless = `it retried or repeated more than ${maxRetries} times; give the schedule a limit, or write a loop`
 
 const configCure = "keep the value in the state, pass it in the payload, or let a middleware provide it"
@@ -86,9 +85,8 @@ const perform = <A, E>(effect: Effect.Effect<A, E>, services: Context.Context<ne
 const environment = (telemetry: TelemetrySink | undefined): ConfigProvider.ConfigProvider => {
   let hasWarned = false
   return ConfigProvider.make((path) => {
-    const warning = `a handler reads ${
-      path.join("_")
-    } from Config, and will die once all nodes are upgraded; ${configCure}`
+    const name = path.join("_")
+    const warning = `a handler reads ${name} from Config, and will die once all nodes are upgraded; ${configCure}`
     if (!hasWarned) telemetry?.run(Effect.logWarning(warning))
     hasWarned = true
     return Context.get(Context.empty(), ConfigProvider.ConfigProvider).load(path)

@@ -11,19 +11,10 @@ import { compare } from "../../model/table/Key.ts"
 import * as Tree from "../../model/table/tree.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import { Exit } from "../wire/calls.ts"
-import type { Limits } from "./Limits.ts"
+import { guestShare, type Limits, maxForgottenPerBatch, rememberedKeyLength, rememberedMs } from "./Limits.ts"
 import type { Work } from "./snapshot/Work.ts"
 
-/** How long an answer is remembered, in the service's time. Old entries depend on it, so only new rules can change it. */
-export const rememberedMs = 3_600_000
-
-/** The longest key that a caller may choose. */
-export const maxKeyLength = 255
-
 const minuteMs = 60_000
-
-/** The most old answers that one batch drops. That is twice what a batch can add. */
-const droppedAtOnce = 1024
 
 const keyFields = {
   name: Schema.String,
@@ -53,9 +44,6 @@ interface Row extends Key {
 const rows = SchemaCodec.make<Row>(
   Schema.Struct({ ...keyFields, untilMs: Schema.Natural, length: Schema.Natural, exit: Exit }),
 )
-
-/** The length of a row without its answer. */
-const rowOverhead = 128
 
 /** The state of a key: its answer, "new" if the call must be applied now, or the reason why it must not be. */
 export type Known = Exit | "new" | "reused" | "no room"
@@ -126,18 +114,20 @@ export class IdempotencyCache {
     if (row !== undefined && row.untilMs > nowMs) return row.payload === payload ? row.exit : "reused"
     const hasRoom = guest === undefined
       ? this.length < answersLength
-      : (this.byGuest.get(guest) ?? 0) < answersLength / 4 - this.guestsLength
+      : (this.byGuest.get(guest) ?? 0) < answersLength * guestShare - this.guestsLength
     return hasRoom ? "new" : "no room"
   }
 
   /** Remembers an answer of this length. A call that died has changed nothing, and may be tried again. */
   keep(key: Key, exit: Exit, length: number, nowMs: number): void {
-    if (exit._tag !== "Died") this.add({ ...key, untilMs: nowMs + rememberedMs, length: rowOverhead + length, exit })
+    if (exit._tag !== "Died") {
+      this.add({ ...key, untilMs: nowMs + rememberedMs, length: rememberedKeyLength + length, exit })
+    }
   }
 
   /** Drops some of the answers whose time is over. */
   expire(nowMs: number): void {
-    for (let dropped = 0; dropped < droppedAtOnce; dropped++) {
+    for (let dropped = 0; dropped < maxForgottenPerBatch; dropped++) {
       const row = this.oldest
       if (row === undefined || row.untilMs > nowMs) break
       this.queue = Log.dropBefore(this.queue, this.queue.firstIndex + 1)
@@ -164,3 +154,5 @@ export class IdempotencyCache {
     else this.byGuest.set(guest, own)
   }
 }
+
+export { maxKeyLength } from "./Limits.ts" // FORWARD

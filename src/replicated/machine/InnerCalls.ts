@@ -5,6 +5,7 @@
  * @module
  */
 import { Cause, type Context, Exit } from "effect"
+import { violated } from "../../internal/invariant.ts"
 import type { EntryContext } from "./EntryContext.ts"
 import { type Frame, type Isolation, Pending } from "./Frame.ts"
 import type { Limits } from "./Limits.ts"
@@ -115,8 +116,6 @@ export class InnerCalls {
 
   /** Throws if there is no such service. */
   named(name: string): ServiceInstance {
-    const service = this.services.get(name)
-    if (service === undefined) throw new Error(`there is no service "${name}"`)
-    return service
+    return this.services.get(name) ?? violated(`there is no service "${name}"`)
   }
 }

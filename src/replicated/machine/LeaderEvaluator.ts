@@ -5,6 +5,7 @@
  * @module
  */
 import { Result } from "effect"
+import { violated } from "../../internal/invariant.ts"
 import { messageOf } from "../../internal/messageOf.ts"
 import * as TransactionWire from "../wire/transactions.ts"
 import type { Answer, Batch } from "./Batch.ts"
@@ -162,8 +163,6 @@ export class LeaderEvaluator extends Evaluator {
   }
 
   private writtenOf(name: string): Written {
-    const written = this.written.get(name)
-    if (written === undefined) throw new Error(`there is no record of service "${name}"`)
-    return written
+    return this.written.get(name) ?? violated(`there is no record of service "${name}"`)
   }
 }

@@ -1,6 +1,8 @@
 /**
- * Limits on the data that replicas keep for their clients. All replicas must keep the same data, so the limits are part
- * of the replicated state, and the leader puts its own limits into the log.
+ * The limits of the state machine. All but the last section decide the outcome of stored entries.
+ *
+ * A length in *UTF-16 units* is that of a text. An *estimated length* is the `JsonLength` of a value; a lock counts
+ * with the UTF-16 units of its name.
  *
  * @module
  */
@@ -8,7 +10,10 @@ import { Schema } from "effect"
 
 const Positive = Schema.Int.check(Schema.isGreaterThan(0))
 
-/** The limits that all replicas apply. */
+/**
+ * The limits on what replicas keep for their clients. All must keep the same, so these are part of the replicated
+ * state, and the leader puts its own into the log.
+ */
 export const Limits = Schema.Struct({
   /** How long an unused session lives, in milliseconds of the service's time. Default: 60,000. */
   sessionTimeToLiveMs: Positive,
@@ -23,7 +28,10 @@ export const Limits = Schema.Struct({
   answersLength: Positive,
   /** The most calls per service whose changes are kept for watches. Default: 16,384. */
   historyCalls: Positive,
-  /** The total length of these changes per service, in UTF-16 units of JSON, roughly. Default: 4,194,304. */
+  /**
+   * The total estimated length of these changes per service. The topics of earlier changes may take as many UTF-16 units.
+   * Default: 4,194,304.
+   */
   historyLength: Positive,
   /** The setting `quota` of a deployed node; see `Call.quota`. */
   quota: Schema.optionalKey(Positive),
@@ -45,3 +53,90 @@ export const equals = (a: Limits, b: Limits): boolean =>
   a.sessionTimeToLiveMs === b.sessionTimeToLiveMs && a.sessions === b.sessions &&
   a.answersPerSession === b.answersPerSession && a.answersLength === b.answersLength &&
   a.historyCalls === b.historyCalls && a.historyLength === b.historyLength && a.quota === b.quota
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Fixed limits. Stored entries depend on them, so only new rules can change them.
+
+/**
+ * The room of guests, as a share of `answersLength`. They get it once for sessions, and once for remembered answers.
+ */
+export const guestShare = 1 / 4
+
+/** What the session of a guest counts besides its answers, in UTF-16 units. */
+export const guestSessionLength = 1024
+
+/** How long the answer to a call with a key is remembered, in milliseconds of the service's time. */
+export const rememberedMs = 3_600_000
+
+/** What such a key counts besides its answer, in UTF-16 units. */
+export const rememberedKeyLength = 128
+
+/** The most remembered answers that one batch drops. That is twice what a batch can add. */
+export const maxForgottenPerBatch = 1024
+
+/** How often one run of a handler may sleep for no time. */
+export const maxRetries = 10_000
+
+/** The most due rows that a service handles in one batch. */
+export const rowsPerBatch = 256
+
+/** How often a service may run at one due time. That is far more often than calls can make something due at once. */
+export const maxRunsPerDeadline = 65_536
+
+/** How long due rows are skipped after the first defect, in milliseconds of the service's time. */
+export const skippedMs = 10_000
+
+/**
+ * The most epochs that a service retains. That is far more than the leaders during the changes that a watch may miss.
+ */
+export const maxEpochs = 1024
+
+/**
+ * The most ids of earlier clusters that are kept. A client that has run through more restores does not follow the last.
+ */
+export const maxAncestors = 4
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The limits of transactions, each within one cluster. They are fixed in the same way.
+
+/** The most calls of one transaction. */
+export const maxTransactionCalls = 256
+
+/** The most locks of one transaction. */
+export const maxTransactionLocks = 4096
+
+/** The estimated length that the locks, rows and changes of one transaction may have. */
+export const maxTransactionLength = 4_194_304
+
+/** The most open transactions. */
+export const maxOpenTransactions = 4096
+
+/** The estimated length of all open transactions at which their calls are refused. */
+export const maxOpenLength = 33_554_432
+
+/** The number of remembered aborts at which no transaction may begin. */
+export const maxAbortedTransactions = 65_536
+
+/** The most calls and reads that may wait for locks. */
+export const maxWaiters = 8192
+
+/** The estimated length of their locks and payloads at which no further one may wait. */
+export const maxWaitersLength = 16_777_216
+
+/** How long a plain call or a read keeps its place in the queue. After that its client must send it again. */
+export const maxLockWaitMs = 3000
+
+/** Times of expiry are rounded up to a multiple of this, in milliseconds. */
+export const expiryGridMs = 250
+
+// ---------------------------------------------------------------------------------------------------------------------
+// Limits that each node applies for itself. No stored entry depends on them.
+
+/** The longest idempotency key that a caller may choose, in UTF-16 units. */
+export const maxKeyLength = 255
+
+/**
+ * A row whose own collections have more rows stays in the heap. In the store, each change would cost as much as the
+ * whole row.
+ */
+export const maxInnerRows = 1024

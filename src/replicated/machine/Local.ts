@@ -5,8 +5,10 @@
  */
 import { Context, Effect, type Exit, type Schema, SchemaIssue } from "effect"
 import type * as Rpc from "effect/rpc/Rpc"
+import { once } from "../../internal/memoize.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
 import type * as messages from "../wire/messages.ts"
+import { propsOf } from "./annotations.ts"
 import type { Any, Provided, Uses } from "./Service.ts"
 
 /**
@@ -46,12 +48,8 @@ export const Dispatch: Context.Reference<Dispatch> = Context.Reference<Dispatch>
  * later version of the service than the caller has imported.
  */
 const functionOf = (service: string, rpc: Rpc.Any): (payload: unknown) => Effect.Effect<unknown, unknown> => {
-  // Every procedure of an RpcGroup has these properties.
-  const { _tag: procedure, errorSchema, payloadSchema, successSchema } = rpc as Rpc.AnyWithProps
-  const codec = (schema: Schema.Top) => {
-    let made: SchemaCodec.JsonEdge<unknown> | undefined
-    return () => made ??= SchemaCodec.make(schema as Schema.Codec<unknown, unknown>)
-  }
+  const { _tag: procedure, errorSchema, payloadSchema, successSchema } = propsOf(rpc)
+  const codec = (schema: Schema.Top) => once(() => SchemaCodec.make(schema as Schema.Codec<unknown, unknown>))
   const [payloads, successes, errors] = [codec(payloadSchema), codec(successSchema), codec(errorSchema)]
   const die = (problem: string) => Effect.die(new Error(`${service}.${procedure} ${problem}`))
   const understand = (decoded: Exit.Exit<unknown, Schema.SchemaError>) =>

@@ -6,6 +6,7 @@
 import { Schema } from "effect"
 import { chain, ofNumber } from "../../model/digest/hash.ts"
 import type { Head } from "./Batch.ts"
+import { maxAncestors } from "./Limits.ts"
 
 /** Only a cluster that has an id has one. */
 export const LogDigest = Schema.Struct({
@@ -18,9 +19,6 @@ export const LogDigest = Schema.Struct({
   digest: Schema.Int,
 })
 export type LogDigest = typeof LogDigest.Type
-
-/** A client that has run through more restores than this does not follow the last one. */
-const maxAncestors = 4
 
 /**
  * The digest after a batch, before which `batches` were applied. The first id that is proposed counts, and the first

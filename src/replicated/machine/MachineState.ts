@@ -147,7 +147,7 @@ export abstract class MachineState implements Timestamp {
         sessions.begin(write.session, nowMs, write.guest)
         return sessions.makeRoom(limits)
       case "Closed":
-        return void sessions.end(write.session)
+        return sessions.end(write.session)
       case "Remembered":
         return idempotencyCache.keep(write.key, write.exit, write.length, nowMs)
       case "Configured":

@@ -13,7 +13,7 @@ import { copyOf } from "../../model/Json.ts"
 import { isAnyJson } from "../../model/storable/collections.ts"
 import * as Storable from "../../model/storable/Storable.ts"
 import * as SchemaCodec from "../../runtime/SchemaCodec.ts"
-import { defectSchemaOf, parseOptionsOf, ReadOnly, TimeLimit } from "./annotations.ts"
+import { defectSchemaOf, parseOptionsOf, propsOf, ReadOnly, TimeLimit } from "./annotations.ts"
 import { Codecs } from "./codec/Codecs.ts"
 import { compileForCommands, type ForCommands } from "./commands/compile.ts"
 import { Migrations } from "./deploy/Migrations.ts"
@@ -148,8 +148,8 @@ const defectOf = (rpc: Rpc.Any): Procedure["defect"] => {
 }
 
 const procedureOf = (service: Any, rpc: Rpc.Any): Procedure => {
-  // The types of `ReplicatedService.make` ensure these properties, and handlers that match the procedures.
-  const { annotations, payloadSchema, successSchema } = rpc as Rpc.AnyWithProps
+  const { annotations, payloadSchema, successSchema } = propsOf(rpc)
+  // The types of `ReplicatedService.make` ensure handlers that match the procedures.
   const handlers = service.handlers as { readonly [tag: string]: Handle | undefined }
   const whenFull = service.whenFull as { readonly [tag: string]: WhenFull | undefined }
   const refuse = (problem: string) => new Error(`service "${service.name}", procedure "${rpc._tag}": ${problem}`)

@@ -6,12 +6,10 @@
  */
 import { Schema } from "effect"
 import { InFlight } from "../../internal/InFlight.ts"
+import { violated } from "../../internal/invariant.ts"
 import { Exit } from "../wire/calls.ts"
 import type { Call } from "./Batch.ts"
-import type { Limits } from "./Limits.ts"
-
-/** A session counts as much as answers of this length. */
-const sessionLength = 1024
+import { guestSessionLength, guestShare, type Limits } from "./Limits.ts"
 
 interface Address {
   length: number
@@ -35,7 +33,7 @@ class GuestSessions {
     if (!this.addresses.has(guest)) this.addresses.set(guest, { length: 0, sessions: new Set() })
     this.size++
     this.use(guest, session)
-    this.grow(guest, sessionLength)
+    this.grow(guest, guestSessionLength)
   }
 
   use(guest: string, session: string): void {
@@ -53,7 +51,7 @@ class GuestSessions {
   /** Removes a session whose answers no longer count. */
   end(guest: string, session: string): void {
     this.size--
-    this.grow(guest, -sessionLength)
+    this.grow(guest, -guestSessionLength)
     const { sessions } = this.at(guest)
     sessions.delete(session)
     if (sessions.size === 0) this.addresses.delete(guest)
@@ -71,9 +69,7 @@ class GuestSessions {
   }
 
   private at(guest: string): Address {
-    const address = this.addresses.get(guest)
-    if (address === undefined) throw new Error(`the guest "${guest}" has no session`)
-    return address
+    return this.addresses.get(guest) ?? violated(`the guest "${guest}" has no session`)
   }
 }
 
@@ -181,19 +177,18 @@ export class Sessions {
     if (guest !== undefined) this.guests.begin(guest, id)
   }
 
-  /** Ends sessions of guests until they fit their room, which is a quarter of that for the answers of all others. */
+  /** Ends sessions of guests until they fit their room. */
   makeRoom({ answersLength }: Limits): void {
-    const room = answersLength / 4
+    const room = answersLength * guestShare
     for (let id = this.guests.surplus(room); id !== undefined; id = this.guests.surplus(room)) this.end(id)
   }
 
-  /** Ends a session. Returns whether it was open. */
-  end(id: string): boolean {
+  end(id: string): void {
     const session = this.open.get(id)
-    if (session === undefined) return false
+    if (session === undefined) return
     this.grow(session, -session.length)
     if (session.guest !== undefined) this.guests.end(session.guest, id)
-    return this.open.delete(id)
+    this.open.delete(id)
   }
 
   has(id: string): boolean {

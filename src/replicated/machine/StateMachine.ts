@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { invariant, violated } from "../../internal/invariant.ts"
 import type { Stored } from "../../model/table/Rows.ts"
 import type * as messages from "../wire/messages.ts"
 import type { ServiceDigest } from "../wire/Status.ts"
@@ -92,7 +93,7 @@ export class StateMachine extends MachineState {
 
   /** The unique indexes that a batch of commands must name. */
   get uniqueIndexes(): ReadonlyArray<IndexName> {
-    if (this.commands === undefined) throw new Error("the log no longer holds commands")
+    invariant(this.commands !== undefined, "the log no longer holds commands")
     return this.commands.unique.names
   }
 
@@ -113,7 +114,7 @@ export class StateMachine extends MachineState {
 
   /** Makes an evaluator that goes on from the present state. */
   fork(policy: Policy): LeaderEvaluator {
-    if (!this.takesWriteSets) throw new Error("the log still holds commands")
+    invariant(this.takesWriteSets, "the log still holds commands")
     // An empty log has no records yet, and its first batch may still turn out to be a command.
     return new LeaderEvaluator(this, this.commands === undefined ? this.records : new Map(), policy)
   }
@@ -176,7 +177,7 @@ export class StateMachine extends MachineState {
 
   /** Goes over to stored states. Nothing changes before the last step. */
   *converting(): Work<void> {
-    if (this.commands === undefined) throw new Error("the states are already stored")
+    invariant(this.commands !== undefined, "the states are already stored")
     const converted: Array<readonly [ServiceInstance, Data]> = []
     for (const service of this.commands.services.values()) converted.push([service, yield* converting(service)])
     for (const [{ hasRun, service }, data] of converted) {
@@ -293,7 +294,7 @@ export class StateMachine extends MachineState {
   }
 
   protected commit(): never {
-    throw new Error("only a write set can change the installed state")
+    return violated("only a write set can change the installed state")
   }
 
   protected override enter(head: Head): void {
@@ -315,7 +316,7 @@ export class StateMachine extends MachineState {
     if (state instanceof StoredState) {
       service.state = known instanceof StoredState ? known.readBy(state.reader, state) : state.withData(record.data)
     } else if (known !== undefined) service.state = known
-    else throw new Error(`a write set has come for service "${write.service}" before its state was stored`)
+    else violated(`a write set has come for service "${write.service}" before its state was stored`)
   }
 
   /** Takes the states and due times that the evaluator of commands has without a batch. */

@@ -5,6 +5,7 @@
  * @module
  */
 import { Result } from "effect"
+import { invariant } from "../../internal/invariant.ts"
 import * as StructuredText from "../../internal/structuredText.ts"
 import { partAt } from "../../model/storable/Storable.ts"
 import type { Key } from "../../model/table/Key.ts"
@@ -159,7 +160,7 @@ export class StoredState extends State implements Data {
   restOf(frozen: unknown): Rest {
     const rest = this.service.layout().withTables(frozen, (place) => tableAt(this.value, place))
     const { stored } = this.with(rest)
-    if (stored === undefined) throw new Error("a state was stored as nothing")
+    invariant(stored !== undefined, "a state was stored as nothing")
     // A patch that changes nothing still replaces that of an earlier call.
     return { patch: Patch.diff(stored, this.stored) ?? (isFields(stored) ? {} : Patch.whole(stored)) }
   }

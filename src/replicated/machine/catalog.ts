@@ -15,11 +15,10 @@ import {
   SchemaRepresentation,
 } from "effect"
 import { memoize } from "effect/Function"
-import type * as Rpc from "effect/rpc/Rpc"
 import { messageOf } from "../../internal/messageOf.ts"
 import { ofText } from "../../model/digest/hash.ts"
 import type { Catalog, ServiceVersion } from "../wire/Status.ts"
-import { ReadOnly } from "./annotations.ts"
+import { propsOf, ReadOnly } from "./annotations.ts"
 import { uniqueIndexesIn } from "./commands/UniqueIndexes.ts"
 import { schemaOf } from "./parts.ts"
 import type * as Service from "./Service.ts"
@@ -41,14 +40,9 @@ const textOf = memoize((schema: Schema.Constraint): string | null =>
   )
 )
 
-const described = new WeakMap<Service.Any, ServiceVersion>()
-
-const describe = (service: Service.Any): ServiceVersion => {
-  const known = described.get(service)
-  if (known !== undefined) return known
+const describe = memoize((service: Service.Any): ServiceVersion => {
   const { changes, name, rpcs, state, version: label } = service
-  // The types of `ReplicatedService.make` ensure these properties.
-  const procedures = Array.from(rpcs.requests.values() as Iterable<Rpc.AnyWithProps>)
+  const procedures = Array.from(rpcs.requests.values(), propsOf)
     .sort((a, b) => a._tag < b._tag ? -1 : 1)
   const payloadsOf = (isReadOnly: boolean) =>
     Object.fromEntries(
@@ -67,7 +61,7 @@ const describe = (service: Service.Any): ServiceVersion => {
   const digest = ofText(JSON.stringify(parts))
   const hex = (digest >>> 0).toString(16).padStart(8, "0")
   const version = label === undefined ? hex : `${label} (${hex})`
-  const found = {
+  return {
     name,
     version,
     payloads,
@@ -76,9 +70,7 @@ const describe = (service: Service.Any): ServiceVersion => {
     ...unique.length > 0 && { unique },
     ...migrations.length > 0 && { migrations },
   }
-  described.set(service, found)
-  return found
-}
+})
 
 /** The catalog of these services, with their payloads. */
 export const of = (services: ReadonlyArray<Service.Any>): Catalog =>

@@ -5,6 +5,7 @@
  */
 import { Effect, Result, Schema } from "effect"
 import { crc32 } from "../../internal/hashes.ts"
+import { invariant } from "../../internal/invariant.ts"
 import { rest } from "../../internal/time/rest.ts"
 import {
   type Attachment,
@@ -199,7 +200,7 @@ export class Store implements RowStore {
 
   set(key: string, text: string | undefined, oldLength: number): void {
     this.guarded(() => {
-      if (this.isFrozen) throw new Error("the store of rows was changed during a checkpoint")
+      invariant(!this.isFrozen, "the store of rows was changed during a checkpoint")
       if (this.cachedLength > 0) this.forgetPages()
       this.ahead = undefined
       this.db.set(key, text)

@@ -5,6 +5,7 @@
  * @module
  */
 import { Schema } from "effect"
+import { invariant } from "../../internal/invariant.ts"
 import type { Interval, Page, Pair } from "../../model/RowStore.ts"
 import type { Database, Reader } from "./Engine.ts"
 
@@ -197,7 +198,7 @@ export class Stretches {
 
   private at(position: number): Stretch {
     const stretch = this.all[position]
-    if (stretch === undefined) throw new Error("a key is outside all stretches")
+    invariant(stretch !== undefined, "a key is outside all stretches")
     return stretch
   }
 }

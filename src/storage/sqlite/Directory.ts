@@ -21,6 +21,7 @@ import { DatabaseSync } from "node:sqlite"
 import CRC32 from "crc-32"
 import { messageOf } from "../../internal/messageOf.ts"
 import type { NodeId } from "../../model/NodeId.ts"
+import { syncsBetweenFsyncs } from "../limits.ts"
 import { Damage, DirectoryRefused, explain, type Reason, writeError, writeMore } from "./failures.ts"
 import {
   clearRows,
@@ -121,9 +122,6 @@ export const tryShare = ({ lock }: Files): DatabaseSync | undefined =>
 
 const countDigits = 16
 const markerBytes = countDigits + 1 + 8 + 1
-
-/** The marker is forced to the disk once in this many syncs. A power failure can hide damage in no more than these. */
-const syncsBetweenFsyncs = 16
 
 /** A file of one line, written in place. The line is shorter than a sector, so no crash tears it. */
 export class Marker {

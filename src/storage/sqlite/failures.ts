@@ -166,7 +166,6 @@ export const explain = (cause: unknown, files?: Files, whatIfDamaged: string = c
 
 /** Why the directory is refused. docs/disks.md says what to do about each reason. */
 export const Reason = Schema.Literals(["InUse", "Empty", "NotEmpty", "NotOurs", "TooNew", "Damaged", "Unusable"])
-/** Why the directory is refused. docs/disks.md says what to do about each reason. */
 export type Reason = typeof Reason.Type
 
 /**

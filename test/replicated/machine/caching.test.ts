@@ -6,7 +6,7 @@ import { Call } from "../../../src/replicated/machine/Batch.ts"
 import { RowCache } from "../../../src/replicated/machine/rows/Base.ts"
 import { encode } from "../../../src/replicated/machine/rows/keys.ts"
 import { Prefetcher } from "../../../src/replicated/machine/rows/StoredTables.ts"
-import { MemoryEngine } from "../../../src/storage/rows/MemoryEngine.ts"
+import { MemoryEngine } from "../../../src/storage/rows/Engine.ts"
 import { Store } from "../../../src/storage/rows/Store.ts"
 
 describe("The cache of rows", () => {

@@ -10,7 +10,7 @@ import * as Keys from "../../../src/replicated/machine/rows/keys.ts"
 import { OnStore, rowsOf } from "../../../src/replicated/machine/rows/OnStore.ts"
 import { apply, diff } from "../../../src/replicated/machine/stored/Patch.ts"
 import { digestOf } from "../../../src/replicated/machine/stored/Stored.ts"
-import { MemoryEngine } from "../../../src/storage/rows/MemoryEngine.ts"
+import { MemoryEngine } from "../../../src/storage/rows/Engine.ts"
 import { Stores } from "../../../src/storage/rows/Store.ts"
 import { between, oneOf } from "../../support/chance.ts"
 

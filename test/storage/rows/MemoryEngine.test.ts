@@ -1,6 +1,6 @@
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { MemoryEngine } from "../../../src/storage/rows/MemoryEngine.ts"
+import { MemoryEngine } from "../../../src/storage/rows/Engine.ts"
 import { conformance } from "./conformance.ts"
 
 conformance("its twin in memory", Effect.sync(() => new MemoryEngine(Effect.void)))

@@ -8,6 +8,7 @@
  * @module
  */
 import { Predicate, Schema } from "effect"
+import { violated } from "../../../internal/invariant.ts"
 import { once } from "../../../internal/memoize.ts"
 import * as JsonLength from "../../../model/JsonLength.ts"
 import type { Head } from "../Batch.ts"
@@ -109,7 +110,7 @@ export const toPart = (command: unknown): LoggedPart | undefined => {
   const found = header.exec(String(command[0]))
   if (found === null || !areTexts(texts)) return undefined
   const { 1: rules, 2: id, 3: after, 4: index, 5: count } = found
-  if (id === undefined || after === undefined) throw new Error("a header has matched without its groups")
+  if (id === undefined || after === undefined) violated("a header has matched without its groups")
   refuseLaterRules(Number(rules), "a batch")
   return { id, after, index: Number(index), count: Number(count), text: texts[0], texts }
 }

@@ -53,8 +53,7 @@ export const pairOf = (value: unknown, stored: Stored | undefined): Pair | undef
   stored === undefined ? undefined : { value, stored }
 
 /** Adds a key to the path of an error. */
-export const within = (error: unknown, key: unknown): unknown =>
-  error instanceof NotStorable ? error.within(key) : error
+const within = (error: unknown, key: unknown): unknown => error instanceof NotStorable ? error.within(key) : error
 
 /** What is wrong with stored data, without the advice that is meant for a handler. */
 export const faultOf = (error: unknown): string =>

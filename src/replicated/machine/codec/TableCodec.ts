@@ -19,7 +19,7 @@ import { fieldOf, isFields, isRows, untransformed } from "../stored/Stored.ts"
 import { type Codec, type Context, expect, faultOf, mustRecheck, type Pair, storeAt, type Whole } from "./Codec.ts"
 
 /** The size of a sample. A table with no more rows gets new indexes at once. */
-export const sampledRows = 256
+const sampledRows = 256
 
 /** The size of later samples of a table in a store. A follower takes one for each read, if much has changed meanwhile. */
 const sampledAgain = 8

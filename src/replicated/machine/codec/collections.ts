@@ -4,6 +4,7 @@
  * @module
  */
 import { Equal, HashMap, HashSet, Option, Predicate } from "effect"
+import { invariant } from "../../../internal/invariant.ts"
 import * as Log from "../../../model/Log.ts"
 import { newEntries, newValues } from "../../../model/storable/collections.ts"
 import type { Key } from "../../../model/table/Key.ts"
@@ -143,7 +144,7 @@ export class HashedCodec<C> implements Codec {
 
   private keyIn({ stored }: Row, context: Context): unknown {
     const key = this.type.storedKeyOf(stored)
-    if (key === undefined) throw new Error("a stored entry has no key")
+    invariant(key !== undefined, "a stored entry has no key")
     return this.key.load(key, undefined, context)
   }
 

@@ -5,6 +5,7 @@
  * @module
  */
 import { Cause, Equal, Exit, Schema } from "effect"
+import { violated } from "../../../internal/invariant.ts"
 import * as StructuredText from "../../../internal/structuredText.ts"
 import { NotStorable } from "../../../model/storable/freeze.ts"
 import type { ServiceDigest } from "../../wire/Status.ts"
@@ -148,7 +149,7 @@ export const ServiceImage: Schema.Codec<ServiceImage, unknown> = Schema.Struct({
 /** The state of a service under rules with commands. */
 export const decodedStateOf = ({ service, state }: ServiceInstance): DecodedState => {
   if (state instanceof DecodedState) return state
-  throw new Error(`service "${service.name}" has a stored state`)
+  return violated(`service "${service.name}" has a stored state`)
 }
 
 const stopAt = (stop: Stop | undefined): void => {
@@ -193,7 +194,7 @@ export class CommandEvaluator extends Evaluator {
   digestOf(service: ServiceInstance): ServiceDigest {
     this.settle()
     const { digests, service: { name }, state } = service
-    if (digests === undefined) throw new Error(`service "${name}" belongs to another evaluator`)
+    if (digests === undefined) violated(`service "${name}" belongs to another evaluator`)
     try {
       return digests.of(state.isFrozen ? { frozen: state.value } : undefined)
     } catch (defect) {

@@ -43,11 +43,11 @@ const whole = (ast: SchemaAST.AST): Difference => {
 }
 
 /** For values without parts. */
-export const ofLeaves = (hash: (value: unknown) => number): Difference => (now, before) =>
+const ofLeaves = (hash: (value: unknown) => number): Difference => (now, before) =>
   now === before ? 0 : (now === undefined ? 0 : hash(now)) - (before === undefined ? 0 : hash(before)) | 0
 
 /** For sets. */
-export const ofSets = ({ news }: Kind, element: Difference): Difference => (now, before) => {
+const ofSets = ({ news }: Kind, element: Difference): Difference => (now, before) => {
   if (now === before) return 0
   let sum = presence(now, before)
   for (const { value } of news(now, before)) sum = sum + mix(element(value, undefined) + 1 | 0) | 0
@@ -56,7 +56,7 @@ export const ofSets = ({ news }: Kind, element: Difference): Difference => (now,
 }
 
 /** For maps. */
-export const ofMaps = ({ news }: Kind, key: Difference, value: Difference): Difference => (now, before) => {
+const ofMaps = ({ news }: Kind, key: Difference, value: Difference): Difference => (now, before) => {
   if (now === before) return 0
   let sum = presence(now, before)
   for (const part of news(now, before)) {

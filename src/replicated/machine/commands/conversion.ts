@@ -22,8 +22,8 @@ function* storing({ rows }: TableValue, codec: TableCodec, context: Context): Wo
   let digest = ofNone
   for (const pairs of Iterable.chunksOf(rows.entries(), rowsPerStep)) {
     for (const [key, row] of pairs) codec.storeRow(key, row, undefined, context)
-    digest = digest + digestOf(Rows.of(rows.header, pairs.map(([key]) => key), pairs.map(([, row]) => row))) - ofNone |
-      0
+    const chunk = Rows.of(rows.header, pairs.map(([key]) => key), pairs.map(([, row]) => row))
+    digest = digest + digestOf(chunk) - ofNone | 0
     yield pairs.length * costOfRow
   }
   rows.isStored = true

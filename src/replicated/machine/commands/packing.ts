@@ -7,6 +7,7 @@
  * @module
  */
 import { Exit, Predicate, Schema } from "effect"
+import { violated } from "../../../internal/invariant.ts"
 import { CheckedJson } from "../../../model/Json.ts"
 import * as SchemaCodec from "../../../runtime/SchemaCodec.ts"
 import { Batch, type Call, type Entry, Head } from "../Batch.ts"
@@ -56,7 +57,7 @@ const unpack = (runs: ReadonlyArray<Run>): ReadonlyArray<Call> => {
     payloads.forEach((payload, at) => {
       const request = requests[at]
       const settled = allSettled[at]
-      if (request === undefined || settled === undefined) throw new Error("the lists of a run differ in length")
+      if (request === undefined || settled === undefined) violated("the lists of a run differ in length")
       calls.push({ _tag: "Call", session, request, settled, service, procedure, payload })
     })
   }

@@ -4,6 +4,7 @@
  * @module
  */
 import { Cause, Exit, identity, Iterable, type Schema, SchemaAST, SchemaGetter, SchemaTransformation } from "effect"
+import { invariant } from "../../../internal/invariant.ts"
 import { NotStorable } from "../../../model/storable/freeze.ts"
 import * as Storable from "../../../model/storable/Storable.ts"
 import { type Definition, definitionOf } from "../../../model/table/Definition.ts"
@@ -129,7 +130,7 @@ interface Pass {
 
 const rowsIn = (exit: ReturnType<Decode>): ReadonlyArray<unknown> => {
   if (Exit.isFailure(exit)) throw Cause.squash(exit.cause)
-  if (!Array.isArray(exit.value)) throw new Error("the rows of a table were not decoded as an array")
+  invariant(Array.isArray(exit.value), "the rows of a table were not decoded as an array")
   return exit.value
 }
 
@@ -287,7 +288,7 @@ export class StateWriter {
   }
 
   private ofTable(table: unknown, encodeRows: Encode, canWait: boolean): unknown {
-    if (!(table instanceof TableValue)) throw new Error("the Schema of a table has let another value through")
+    invariant(table instanceof TableValue, "the Schema of a table has let another value through")
     if (canWait && table.size > this.left) {
       this.isLazy = true
       return new LazyJson(() => listed("[", this.chunksOf(table, encodeRows), "]"))
@@ -299,7 +300,7 @@ export class StateWriter {
   private chunksOf(table: TableValue, encodeRows: Encode): Iterable<Iterable<string>> {
     return Iterable.flatMap(Iterable.chunksOf(table, itemsAtOnce), (rows): Iterable<Iterable<string>> => {
       const { isLazy, json } = this.encoded(encodeRows, rows)
-      if (!Array.isArray(json)) throw new Error("the rows of a table were not encoded as an array")
+      invariant(Array.isArray(json), "the rows of a table were not encoded as an array")
       return isLazy ? json.map((row) => piecesOf(row, Infinity)) : [[itemsOf(json)]]
     })
   }

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { violated } from "../../../internal/invariant.ts"
 import * as JsonLength from "../../../model/JsonLength.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
 import { type Key, spanOf } from "../../../model/table/Key.ts"
@@ -112,7 +113,7 @@ export interface Task {
 /** The state of a service under rules with write sets. */
 export const storedStateOf = ({ service, state }: ServiceInstance): StoredState => {
   if (state instanceof StoredState) return state
-  throw new Error(`service "${service.name}" has no stored state`)
+  return violated(`service "${service.name}" has no stored state`)
 }
 
 /** The migrations and backfills of one evaluator. */
@@ -175,9 +176,8 @@ export class Upkeep {
   }
 
   private named(name: string): readonly [ServiceInstance, Backfill] {
-    const found = this.backfills.entries().find(([{ service }]) => service.name === name)
-    if (found === undefined) throw new Error(`there is no service "${name}"`)
-    return found
+    return this.backfills.entries().find(([{ service }]) => service.name === name) ??
+      violated(`there is no service "${name}"`)
   }
 
   private advance(service: ServiceInstance, backfill: Backfill): void {

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { invariant } from "../../../internal/invariant.ts"
 import { type Interval, type Pair, type RowStore, under } from "../../../model/RowStore.ts"
 import type { Contents } from "../../../model/table/Contents.ts"
 import { isSame, type Key } from "../../../model/table/Key.ts"
@@ -259,7 +260,7 @@ export class Base {
     const own = Keys.encode(key)
     const place = this.spaceOf(undefined) + own
     const text = row && encode(row)
-    if (before?.length === 0) throw new Error("a row that is to be replaced has never been in the store")
+    invariant(before?.length !== 0, "a row that is to be replaced has never been in the store")
     this.store.set(place, text, before === undefined ? 0 : before.length)
     if (row !== undefined && text !== undefined) row.length = text.length
     this.cache.replace(place, row)

@@ -6,11 +6,13 @@
  * @module
  */
 import { Iterable } from "effect"
+import { invariant } from "../../../internal/invariant.ts"
 import type { Interval } from "../../../model/RowStore.ts"
 import { type Contents, duplicatesIn, type Entry, InHeap, order } from "../../../model/table/Contents.ts"
 import { all, compare, type Cursor, type Key, type Span, spanOf } from "../../../model/table/Key.ts"
 import { keptTooLong, merged, type Row, type Rows } from "../../../model/table/Rows.ts"
 import type { Visit } from "../../../model/table/tree.ts"
+import { maxInnerRows } from "../Limits.ts"
 import { rowsWithin } from "../stored/Stored.ts"
 import type { Base, Change, Progress } from "./Base.ts"
 import * as Keys from "./keys.ts"
@@ -33,9 +35,6 @@ interface Found extends Entry {
 
 /** A shortcut passes at least so many rows, and a version has at most so many. */
 const [minPassed, maxShortcuts] = [8, 16]
-
-/** A row whose own collections have more rows stays in the heap. In the store, each change would cost as much as the whole row. */
-export const maxInnerRows = 1024
 
 /** A sample has runs of so many neighbours. */
 const runLength = 16
@@ -156,7 +155,7 @@ export class OnStore implements Contents<Row> {
   }
 
   visitDifferences(before: Contents<Row>, visit: Visit<Key, Row>): void {
-    if (!this.isNear(before)) throw new Error("the other version has another base")
+    invariant(this.isNear(before), "the other version has another base")
     const differing = (part: "added" | "hidden") => {
       const keys: Array<readonly [Key, unknown]> = []
       this.overlay[part].visitDifferences(before.overlay[part], (key, row) => keys.push([key, row]))

@@ -4,6 +4,7 @@
  * @module
  */
 import { Schema } from "effect"
+import { invariant, violated } from "../../../internal/invariant.ts"
 import { isArray } from "../../../model/Json.ts"
 import { type RowStore, type RowStores, under } from "../../../model/RowStore.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
@@ -11,12 +12,13 @@ import { InHeap } from "../../../model/table/Contents.ts"
 import { all, Key } from "../../../model/table/Key.ts"
 import { type Row, Rows, type Stored } from "../../../model/table/Rows.ts"
 import type * as Batch from "../Batch.ts"
+import { maxInnerRows } from "../Limits.ts"
 import type { ServiceRecord } from "../ServiceRecord.ts"
 import { costOfRow, type Work } from "../snapshot/Work.ts"
 import { digestOf, isFields, isRows, rowsWithin, withPart } from "../stored/Stored.ts"
 import { Base, encode, type Progress, RowCache } from "./Base.ts"
 import * as Keys from "./keys.ts"
-import { maxInnerRows, OnStore } from "./OnStore.ts"
+import { OnStore } from "./OnStore.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Reads rows just before the calls that will want them. Many at once take a fraction of the time that they take one by one, between
@@ -84,7 +86,7 @@ export class Prefetcher {
     if (this.calls.size === 0) return
     const asked: ReadonlyArray<unknown> = this.store.endPrefetch()
     for (const [procedure, [call]] of this.calls) {
-      if (call === undefined) throw new Error("a group has no calls")
+      invariant(call !== undefined, "a group has no calls")
       const fields = Object.keys(fieldsOf(call)).slice(0, maxFields)
       const hints = this.spaces().flatMap((space) => fields.map((field) => ({ field, space })))
       this.hints.set(procedure, hints.filter((hint) => asked.includes(keyIn(call, hint))))
@@ -138,9 +140,8 @@ export const tooLarge = (records: ReadonlyMap<string, ServiceRecord>, maxLength:
   const measured = tablesIn(records).filter(({ rows }) => rows.contents instanceof InHeap)
     .map((table) => ({ table, length: lengthOf(table.rows) })).sort((a, b) => a.length - b.length)
   let sum = 0
-  return measured.filter(({ length }) => (sum += length) > maxLength && 256 * length > maxLength).map(({ table }) =>
-    table
-  )
+  return measured.filter(({ length }) => (sum += length) > maxLength && 256 * length > maxLength)
+    .map(({ table }) => table)
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -176,14 +177,13 @@ type Installed = Placed & { readonly contents: OnStore }
 const removedAtOnce = 512
 
 const replace = (records: Records, { path, service }: Place, rows: Rows): void => {
-  const record = records.get(service)
-  if (record === undefined) throw new Error(`there is no record of service "${service}"`)
+  const record = records.get(service) ?? violated(`there is no record of service "${service}"`)
   record.data = { stored: withPart(record.data.stored, path, rows), migrations: record.data.migrations }
 }
 
 const inHeap = (rows: unknown): Rows & { readonly contents: InHeap<Row> } => {
   if (rows instanceof Rows && rows.contents instanceof InHeap) return Object.assign(rows, { contents: rows.contents })
-  throw new Error("a table is not where it should be")
+  return violated("a table is not where it should be")
 }
 
 /** The tables in one store. */

@@ -5,6 +5,7 @@
  * @module
  */
 import { Schema } from "effect"
+import { invariant, violated } from "../../../internal/invariant.ts"
 import { InHeap } from "../../../model/table/Contents.ts"
 import { isSame, type Key } from "../../../model/table/Key.ts"
 import {
@@ -193,7 +194,7 @@ const diffOfLists = (now: ReadonlyArray<Stored>, before: ReadonlyArray<Stored>):
   return isUnchanged ? undefined : ["list", runs]
 }
 
-const misfit = (what: string): Error => new Error(`a write set changes ${what} that this replica does not have`)
+const misfit = (what: string): never => violated(`a write set changes ${what} that this replica does not have`)
 
 /** Applies a patch to the value that it was made for. */
 export const apply = (patch: Patch, before: Stored | undefined): Stored => {
@@ -204,13 +205,13 @@ export const apply = (patch: Patch, before: Stored | undefined): Stored => {
     case "list":
       return withRuns(patch[1], before)
     case "reorder":
-      if (!isFields(before)) throw misfit("an object")
+      if (!isFields(before)) return misfit("an object")
       return { ...Object.fromEntries(patch[1].map((name) => [name, null])), ...withFields(patch[2], before) }
     case "new rows":
-      if (patch[1] === null) throw new Error("a write set has new rows without a header")
+      invariant(patch[1] !== null, "a write set has new rows without a header")
       return withRows(patch[2], Rows.of(patch[1]))
     case "rows":
-      if (!(before instanceof Rows)) throw misfit("a table")
+      if (!(before instanceof Rows)) return misfit("a table")
       return withRows(patch[2], before.draft(patch[1] ?? before.header))
   }
 }
@@ -234,7 +235,7 @@ const withRuns = (runs: ReadonlyArray<Run>, before: Stored | undefined): Readonl
     for (let at = from; at < from + count; at++) {
       const old = isList(before) ? before[at] : undefined
       const element = patch === undefined ? old : apply(patch, old)
-      if (element === undefined) throw misfit("an element")
+      if (element === undefined) return misfit("an element")
       list.push(element)
     }
   }
@@ -253,7 +254,7 @@ const withRows = (patches: ReadonlyArray<RowPatch>, draft: Rows): Rows => {
 
 const rowOf = (patch: Exclude<RowPatch, readonly [Key]>, old: Row | undefined): Row => {
   const data = isEmpty(patch[1]) ? old?.data : apply(patch[1], old?.data)
-  if (data === undefined) throw misfit("a row")
+  if (data === undefined) return misfit("a row")
   const keys = patch[4] === undefined ? old?.keys ?? noKeys : keysOf(patch[4])
   return new Row(data, keys, patch[2], patch[3])
 }

@@ -5,6 +5,7 @@
  * @module
  */
 import type { Schema } from "effect"
+import { violated } from "../../../internal/invariant.ts"
 import { isObject } from "../../../model/storable/freeze.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
 import { textOf } from "../../../model/table/Key.ts"
@@ -42,7 +43,7 @@ export const pathTo = (stored: unknown, names: ReadonlyArray<string>): ReadonlyA
 /** Replaces the part to which these names lead. */
 export const withPart = (stored: Stored | undefined, [name, ...rest]: ReadonlyArray<string>, part: Stored): Stored => {
   if (name === undefined) return part
-  if (!isFields(stored)) throw new Error(`a stored state has no object for the field "${name}"`)
+  if (!isFields(stored)) violated(`a stored state has no object for the field "${name}"`)
   return { ...stored, [name]: withPart(stored[name], rest, part) }
 }
 

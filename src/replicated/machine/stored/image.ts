@@ -5,6 +5,7 @@
  * @module
  */
 import { Iterable, Schema } from "effect"
+import { invariant } from "../../../internal/invariant.ts"
 import { noKeys, Row, Rows, type Stored } from "../../../model/table/Rows.ts"
 import { itemsAtOnce, itemsOf, LazyJson, listed, piecesOf } from "../snapshot/json.ts"
 import { costOfRow, rowsPerStep, type Work } from "../snapshot/Work.ts"
@@ -28,7 +29,7 @@ const piecesWithRows = (stored: Stored): Iterable<string> => {
   if (isFields(stored)) {
     return piecesOf(Object.fromEntries(Object.entries(stored).map(([name, part]) => [name, imageOf(part)])))
   }
-  if (!(stored instanceof Rows)) throw new Error("a primitive has no rows")
+  invariant(stored instanceof Rows, "a primitive has no rows")
   return listed(`["new rows",${JSON.stringify(stored.header)},[`, chunksOf(stored), "]]")
 }
 
@@ -49,7 +50,7 @@ const damaged = (): Error => new Error("a snapshot refers to data that it does n
 
 /** Reads the JSON of an image. It takes the digests of rows on the way, so that is no long step later. */
 export function* restoring(image: StoredImage): Work<Stored> {
-  if (image instanceof LazyJson) throw new Error("an image must be written before it is read")
+  invariant(!(image instanceof LazyJson), "an image must be written before it is read")
   if (typeof image !== "object" || image === null) return image
   if (!isBracketed(image)) {
     const fields: Record<string, Stored> = {}

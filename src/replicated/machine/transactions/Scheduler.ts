@@ -6,16 +6,17 @@
  */
 import type { Ticket } from "../../wire/transactions.ts"
 import { type Answer, type Call, done } from "../Batch.ts"
+import { maxLockWaitMs } from "../Limits.ts"
 import type { ServiceInstance } from "../ServiceInstance.ts"
 import type { Kept } from "../Sessions.ts"
 import type { Timestamp } from "../Timestamp.ts"
-import { onGrid, waitMs } from "./limits.ts"
 import { bounded, type Claim, type Lock, LockSet, type Rank } from "./locks.ts"
 import { SpeculativeRun } from "./SpeculativeRun.ts"
 import {
   type Effects,
   type Job,
   nameOfJob,
+  onGrid,
   OpenTransaction,
   type TransactionRecords,
   Transactions,
@@ -166,7 +167,7 @@ export class Scheduler {
     }
     if (earlier !== undefined && transactions.waiters.has(earlier)) return waiting
     const wanted = bounded(lockSet)
-    const expiryMs = earlier?.expiryMs ?? (job._tag === "Due" ? Infinity : onGrid(nowMs + waitMs))
+    const expiryMs = earlier?.expiryMs ?? (job._tag === "Due" ? Infinity : onGrid(nowMs + maxLockWaitMs))
     return this.wait(job, { lockSet: wanted, rank: this.rankOf(job, wanted, earlier) }, expiryMs)
   }
 

@@ -4,6 +4,7 @@
  * @module
  */
 import { Result } from "effect"
+import { invariant } from "../../../internal/invariant.ts"
 import { compare, type Key } from "../../../model/table/Key.ts"
 import type { Row } from "../../../model/table/Rows.ts"
 import type { Observer, Scan, TableValue } from "../../../model/table/value.ts"
@@ -31,7 +32,7 @@ class Reads implements Observer {
   /** Stops noting, and adds the locks for all notes. */
   lock(lockSet: LockSet, service: string, table: string): void {
     const { notes } = this
-    if (notes === undefined) throw new Error("a speculative run has ended twice")
+    invariant(notes !== undefined, "a speculative run has ended twice")
     this.notes = undefined
     for (const key of notes.keys) lockSet.add({ _tag: "Read", service, table, key })
     for (const { last = null, range } of notes.scans) {

@@ -8,12 +8,26 @@
  * @module
  */
 import { Schema } from "effect"
+import { violated } from "../../../internal/invariant.ts"
 import * as JsonLength from "../../../model/JsonLength.ts"
 import { Attempt, Cluster, type Fate, nameOf, type Order, Ticket } from "../../wire/transactions.ts"
 import { Call } from "../Batch.ts"
-import { ofAll, ofOne, ofWaiters, onGrid } from "./limits.ts"
+import {
+  expiryGridMs,
+  maxAbortedTransactions,
+  maxOpenLength,
+  maxOpenTransactions,
+  maxTransactionCalls,
+  maxTransactionLength,
+  maxTransactionLocks,
+  maxWaiters,
+  maxWaitersLength,
+} from "../Limits.ts"
 import { bounded, byAge, type Claim, Lock, LockSet, LockTable, Rank } from "./locks.ts"
 import { UncommittedImage, UncommittedWrites } from "./UncommittedWrites.ts"
+
+/** Rounds a time up, so that many things expire together. */
+export const onGrid = (ms: number): number => Math.ceil(ms / expiryGridMs) * expiryGridMs
 
 // ---------------------------------------------------------------------------------------------------------------------
 // What a cluster keeps of an attempt until it ends: its locks, and its changes.
@@ -99,10 +113,10 @@ export class OpenTransaction implements Claim {
 
   /** The limit that one more call with this result would break, if any. */
   excessOf({ lockSet, uncommitted }: Grant): string | undefined {
-    if (this.calls >= ofOne.calls) return `makes more than ${ofOne.calls} calls`
-    if (this.lockSet.size + lockSet.size > ofOne.locks) return `needs more than ${ofOne.locks} locks`
-    if (this.length + lengthOf(lockSet, uncommitted) > ofOne.length) {
-      return `changes more than ${ofOne.length} characters of JSON`
+    if (this.calls >= maxTransactionCalls) return `makes more than ${maxTransactionCalls} calls`
+    if (this.lockSet.size + lockSet.size > maxTransactionLocks) return `needs more than ${maxTransactionLocks} locks`
+    if (this.length + lengthOf(lockSet, uncommitted) > maxTransactionLength) {
+      return `changes more than ${maxTransactionLength} characters of JSON`
     }
     return undefined
   }
@@ -265,7 +279,7 @@ class Waiters {
   }
 
   get isFull(): boolean {
-    return this.queue.length >= ofWaiters.count || this.length >= ofWaiters.length
+    return this.queue.length >= maxWaiters || this.length >= maxWaitersLength
   }
 
   find(job: Job): Waiter | undefined {
@@ -289,8 +303,7 @@ class Waiters {
 
   /** Takes a job out of the queue. */
   take(name: string): Waiter {
-    const waiter = this.byName.get(name)
-    if (waiter === undefined) throw new Error(`the job "${name}" does not wait`)
+    const waiter = this.byName.get(name) ?? violated(`the job "${name}" does not wait`)
     this.queue.splice(this.queue.indexOf(waiter), 1)
     this.byName.delete(waiter.name)
     this.length -= waiter.length
@@ -401,9 +414,7 @@ export class TransactionRecords {
   }
 
   protected named(name: string): OpenTransaction {
-    const open = this.open.get(name)
-    if (open === undefined) throw new Error(`the transaction ${name} is not open`)
-    return open
+    return this.open.get(name) ?? violated(`the transaction ${name} is not open`)
   }
 
   protected addGrant(open: OpenTransaction, grant: Grant): void {
@@ -487,10 +498,10 @@ export class Transactions extends TransactionRecords {
     const known = this.open.get(nameOf(ticket))
     if (known?.isWounded === true) return "an older transaction needs its locks"
     if (ticket.home === null && this.decisions.fateOf(ticket, nowMs) !== "open") return "it has been aborted"
-    if (this.length >= ofAll.length) return "the open transactions fill their room"
+    if (this.length >= maxOpenLength) return "the open transactions fill their room"
     if (known !== undefined) return known
-    if (this.open.size >= ofAll.open) return `${ofAll.open} transactions are open`
-    if (this.decisions.aborted.size >= ofAll.aborted) return "too many transactions have been aborted lately"
+    if (this.open.size >= maxOpenTransactions) return `${maxOpenTransactions} transactions are open`
+    if (this.decisions.aborted.size >= maxAbortedTransactions) return "too many transactions have been aborted lately"
     this.write({ _tag: "Joined", ticket })
     return this.named(nameOf(ticket))
   }

@@ -5,6 +5,7 @@
  * @module
  */
 import { Cause, Exit, Predicate, Result, Schema } from "effect"
+import { violated } from "../../../internal/invariant.ts"
 import { CheckedJson } from "../../../model/Json.ts"
 import * as JsonLength from "../../../model/JsonLength.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
@@ -203,7 +204,7 @@ export class UncommittedWrites {
     for (const [place, written] of this.tables) {
       const path = pathTo(stored, JSON.parse(place))
       const found = partAt(stored, path)
-      if (!isRows(found, "Table")) throw new Error(`a transaction has rows for ${place}, which is no stored table`)
+      if (!isRows(found, "Table")) violated(`a transaction has rows for ${place}, which is no stored table`)
       const rows = found.draft({ ...found.header, built: {} })
       for (const { json, key, stored: own } of written.values()) {
         const data = own === undefined ? json : own

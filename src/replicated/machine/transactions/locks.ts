@@ -5,7 +5,7 @@
  */
 import { Schema } from "effect"
 import { type AnyRange, compare, Cursor, Key, type Side, sideOf } from "../../../model/table/Key.ts"
-import { ofOne } from "./limits.ts"
+import { maxTransactionLocks } from "../Limits.ts"
 
 /** Every call has one on each service that it runs: shared, or exclusive if it changes more than rows. */
 export interface ServiceLock {
@@ -170,7 +170,7 @@ export class LockSet {
 
 /** If a waiter needs too many locks, it waits for the whole services instead. */
 export const bounded = (lockSet: LockSet): LockSet =>
-  lockSet.size <= ofOne.locks ? lockSet : new LockSet(
+  lockSet.size <= maxTransactionLocks ? lockSet : new LockSet(
     lockSet.locks.flatMap(({ _tag, service }): ReadonlyArray<Lock> =>
       _tag === "Shared" ? [{ _tag, service }, { _tag: "Exclusive", service }] : []
     ),

@@ -5,13 +5,15 @@
  * @module
  */
 import { Schema } from "effect"
+import { violated } from "../../../internal/invariant.ts"
 import * as JsonText from "../../../model/JsonText.ts"
 import { Membership } from "../../../model/Membership.ts"
 import { longLength, LongText, type Source } from "../../../model/Text.ts"
+import { segmentBytes } from "../../limits.ts"
 import type { Contents, Write } from "../../Storage.ts"
 import { Damage } from "../failures.ts"
 import { type Files, remove, segmentOf, segmentsIn } from "../files.ts"
-import { type Extent, segmentBytes, Segments } from "./Segments.ts"
+import { type Extent, Segments } from "./Segments.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The records in a frame, one to a line: what it is about, a tab, and its value. Both are JSON, which has neither tabs nor line
@@ -293,8 +295,8 @@ export class Records {
 
   /** Lets a text depend on the entry that has its content. */
   hold(log: string, index: number, text: LongText, guard: Guard): void {
-    const place = this.catalog.logs.get(log)?.entries.get(index)
-    if (place === undefined) throw new Error(`entry ${index} of the log "${log}" has not been synced`)
+    const place = this.catalog.logs.get(log)?.entries.get(index) ??
+      violated(`entry ${index} of the log "${log}" has not been synced`)
     this.holdAt(place, text, guard)
   }
 

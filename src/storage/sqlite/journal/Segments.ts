@@ -20,6 +20,7 @@ import {
 } from "node:fs"
 import { basename } from "node:path"
 import { crc32 } from "node:zlib"
+import { maxSpareSegments, segmentBytes } from "../../limits.ts"
 import { Damage } from "../failures.ts"
 import { type Files, ownerOnly, remove, segmentOf, segmentsIn, withFile, writeWhole } from "../files.ts"
 
@@ -96,12 +97,6 @@ export const allIn = (segment: number, bytes: Buffer): ReadonlyArray<Frame> => {
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The segments.
-
-/** A segment ends with the frame that makes it this long. */
-export const segmentBytes = 4 * 2 ** 20
-
-/** Enough for what a node writes between two snapshots. */
-const maxSpares = 16
 
 /** How far a file grows ahead. That does not pay for a frame of more than an eighth of this. */
 const paddingBytes = 2 ** 18
@@ -190,7 +185,7 @@ export class Segments {
     this.last = { checksum, syncs }
     for (; this.oldest < oldest; this.oldest++) if (!this.readers.has(this.oldest)) this.spares.push(this.oldest)
     // Deleting a file takes milliseconds, so hundreds must not go at once.
-    for (const surplus of this.spares.splice(maxSpares, 1)) remove(segmentOf(this.files, surplus))
+    for (const surplus of this.spares.splice(maxSpareSegments, 1)) remove(segmentOf(this.files, surplus))
     return this.tail = extent
   }
 
