@@ -106,8 +106,8 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
   }
 
   /**
-   * Makes a table. If the rows are in the order of their keys, only the indexes need sorting. Throws a `DuplicateKey` if
-   * the rows break a unique index, or if two share a key and `duplicates` is "refused".
+   * Makes a table. If the rows are in the order of their keys, only the indexes need sorting. Throws a `DuplicateKey`
+   * if the rows break a unique index, or if two share a key and `duplicates` is "refused".
    */
   static of(definition: Definition, given: Iterable<unknown>, duplicates: "replaced" | "refused"): TableValue {
     const { header, indexes } = definition

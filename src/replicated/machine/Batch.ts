@@ -101,15 +101,18 @@ export const Head = Schema.Struct({
   seen: Schema.Natural,
   /** The service's time at the proposer, in milliseconds since 1970. */
   nowMs: Schema.Natural,
-  /** The proposer's wall clock minus `nowMs`. Absent if they agree, as they usually do, and before `ClusterVersion.withDates`. */
+  /**
+   * The proposer's wall clock minus `nowMs`. Absent if they agree, as they usually do, and before
+   * `ClusterVersion.withDates`.
+   */
   dateOffsetMs: Schema.optionalKey(Schema.Int),
   /** The seed for random numbers: any safe integer. */
   seed: Schema.Int,
   /** The rules for applying the batch. Batches of the first release have none. */
   rules: Schema.optionalKey(Schema.Natural),
   /**
-   * Keeps handlers from their node's environment, as `ClusterVersion.sealed` does. Set by replicas that have no host, since they
-   * never adopt those rules.
+   * Keeps handlers from their node's environment, as `ClusterVersion.sealed` does. Set by replicas that have no host,
+   * since they never adopt those rules.
    */
   isSealed: Schema.optionalKey(Schema.Boolean),
   founding: Schema.optionalKey(Founding),
@@ -123,8 +126,8 @@ export const Head = Schema.Struct({
 export type Head = typeof Head.Type
 
 /**
- * Entries that are evaluated together. A batch without any is a tick: it advances the service's time, and runs what is due.
- * Up to `ClusterVersion.withCommands`, the log holds the batch itself.
+ * Entries that are evaluated together. A batch without any is a tick: it advances the service's time, and runs what is
+ * due. Up to `ClusterVersion.withCommands`, the log holds the batch itself.
  */
 export interface Batch extends Head {
   readonly entries: ReadonlyArray<Entry>

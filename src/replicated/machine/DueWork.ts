@@ -25,8 +25,8 @@ export interface DueService<Frame> {
     handle: (state: unknown, call: Call) => Body<A>,
   ) => Handled<A, never>
   /**
-   * Takes a state that is already frozen. Throws, and changes nothing, if a change does not match its Schema. Returns false,
-   * and changes nothing, if a lock is in the way: then `resume` follows.
+   * Takes a state that is already frozen. Throws, and changes nothing, if a change does not match its Schema. Returns
+   * false, and changes nothing, if a lock is in the way: then `resume` follows.
    */
   readonly commit: (state: unknown, changes: ReadonlyArray<unknown>, frame: Frame) => boolean
   readonly onDefect: OnDefect

@@ -32,8 +32,8 @@ export class SeededRandom {
   /**
    * Starts again: the same arguments give the same numbers.
    *
-   * `seed` is any safe integer. Each call of a log has another `ordinal`, so no two calls draw the same
-   * numbers by accident.
+   * `seed` is any safe integer. Each call of a log has another `ordinal`, so no two calls draw the same numbers by
+   * accident.
    */
   reseed(seed: number, ordinal: number): void {
     this.a = seed | 0

@@ -1,6 +1,6 @@
 /**
- * Runs the code of services for a batch, and says what that changes. An evaluator begins as a copy of the installed state, and
- * goes on from its own results. So it may be ahead of the log, and nobody else looks at it.
+ * Runs the code of services for a batch, and says what that changes. An evaluator begins as a copy of the installed
+ * state, and goes on from its own results. So it may be ahead of the log, and nobody else looks at it.
  *
  * A call passes `callOnce` for its session, `schedule` for its locks, and `execute` for its payload. Then
  * `ServiceInstance.call` runs the handler, and its result comes back to `commit`.
@@ -230,7 +230,10 @@ export abstract class Evaluator extends MachineState {
     }
   }
 
-  /** Repeats the answer that the session or the key of a call has. Otherwise it schedules the call, and keeps its answer. */
+  /**
+   * Repeats the answer that the session or the key of a call has. Otherwise it schedules the call, and keeps its
+   * answer.
+   */
   private callOnce(entry: Call, seed: number): Answer {
     const { keys, request, session, settled } = entry
     const owner = ownerOf(entry)

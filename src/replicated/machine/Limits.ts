@@ -29,8 +29,8 @@ export const Limits = Schema.Struct({
   /** The most calls per service whose changes are kept for watches. Default: 16,384. */
   historyCalls: Positive,
   /**
-   * The total estimated length of these changes per service. The topics of earlier changes may take as many UTF-16 units.
-   * Default: 4,194,304.
+   * The total estimated length of these changes per service. The topics of earlier changes may take as many UTF-16
+   * units. Default: 4,194,304.
    */
   historyLength: Positive,
   /** The setting `quota` of a deployed node; see `Call.quota`. */

@@ -136,7 +136,7 @@ export abstract class MachineState implements Timestamp {
   }
 
   protected write(write: ClientWrite): void {
-    const { limits, nowMs, idempotencyCache, sessions } = this
+    const { idempotencyCache, limits, nowMs, sessions } = this
     switch (write._tag) {
       case "Kept":
         sessions.keep(write.session, write)

@@ -193,8 +193,8 @@ export class ServiceInstance {
   }
 
   /**
-   * Replaces the state with one that is already frozen, and commits the handler's calls too. If another handler has called
-   * this one, all that stays pending. Throws, and changes nothing, if a change or a state cannot be stored.
+   * Replaces the state with one that is already frozen, and commits the handler's calls too. If another handler has
+   * called this one, all that stays pending. Throws, and changes nothing, if a change or a state cannot be stored.
    * Returns false if a lock is in the way.
    */
   private commit(

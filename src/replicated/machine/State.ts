@@ -92,7 +92,7 @@ export abstract class State {
   /** The same tables with another rest. Throws if that does not match the Schema. */
   withRest({ rest }: Rest): State {
     if (rest === undefined) return this
-    const { service: { validateAndFreeze, layout, state }, value } = this
+    const { service: { layout, state, validateAndFreeze }, value } = this
     const decoded = state.decode(rest)
     if (Exit.isFailure(decoded)) throw Cause.squash(decoded.cause)
     return this.with(validateAndFreeze(layout().withTables(decoded.value, (place) => tableAt(value, place)), value))

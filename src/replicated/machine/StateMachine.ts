@@ -78,13 +78,15 @@ export class StateMachine extends MachineState {
 
   /** When something is next due by the service's time, or a session, a key or a transaction expires. */
   get due(): number | undefined {
-    const { limits, idempotencyCache, serviceDue, sessions, transactions } = this
+    const { idempotencyCache, limits, serviceDue, sessions, transactions } = this
     const sessionDue = sessions.nextExpiryMs(limits) ?? Infinity
     const due = Math.min(serviceDue, sessionDue, idempotencyCache.nextExpiryMs, transactions.nextExpiryMs)
     return due === Infinity ? undefined : due
   }
 
-  /** The service's time at which a service, or one that it can reach, next runs without a call, as of this timestamp. */
+  /**
+   * The service's time at which a service, or one that it can reach, next runs without a call, as of this timestamp.
+   */
   dueOf(service: ServiceInstance, from: Timestamp): number {
     let next = this.nextMsOf(service, from)
     for (const used of this.inner.reachOf(service)) next = Math.min(next, this.nextMsOf(used, from))

@@ -240,7 +240,7 @@ export class StoredState extends State implements Data {
   }
 
   private load(reader: Reader): { readonly value: unknown } | Obstacle {
-    const { service: { codecs, initial, validateAndFreeze, migrations, name, thaw }, stored, view } = this
+    const { service: { codecs, initial, migrations, name, thaw, validateAndFreeze }, stored, view } = this
     this.view = undefined
     if (stored === undefined) return { value: validateAndFreeze(thaw(initial)) }
     const obstacle = migrations.obstacleTo(this.migrations)

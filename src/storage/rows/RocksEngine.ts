@@ -1,6 +1,6 @@
 /**
- * Databases of RocksDB in a directory. Each checkpoint is a directory in there, and so is each open database. They share their
- * large files by hard links. README.md says why it is RocksDB.
+ * Databases of RocksDB in a directory. Each checkpoint is a directory in there, and so is each open database. They
+ * share their large files by hard links. README.md says why it is RocksDB.
  *
  * @module
  */

@@ -1,9 +1,9 @@
 /**
  * Puts write sets into commands of a log, and decides which of them count.
  *
- * A write set is right only on top of the state that it was computed from. But a log may repeat a command, lose one and keep
- * the next, or mix those of two nodes that both believe that they lead. So each write set names its predecessor, and counts
- * only if that was the last one to count. A long one travels in parts, and counts with the last of them.
+ * A write set is right only on top of the state that it was computed from. But a log may repeat a command, lose one and
+ * keep the next, or mix those of two nodes that both believe that they lead. So each write set names its predecessor,
+ * and counts only if that was the last one to count. A long one travels in parts, and counts with the last of them.
  *
  * @module
  */

@@ -71,7 +71,7 @@ export class TableCodec implements Codec {
 
   /** The table already holds its rows in their stored order. So this only gives the new ones their data. */
   store(value: unknown, last: Pair | undefined, context: Context): Stored {
-    const { rows, duplicateKey } = expect(value, isTable)
+    const { duplicateKey, rows } = expect(value, isTable)
     if (duplicateKey !== undefined && context.isMigration === true) {
       throw new NotStorable(`has two rows with the key ${JSON.stringify(duplicateKey)}, and would lose one`)
     }

@@ -183,7 +183,10 @@ export class CommandEvaluator extends Evaluator {
     return evaluation
   }
 
-  /** Freezes the states for reads and digests, unless a batch has already set the rules. Returns whether that was needed. */
+  /**
+   * Freezes the states for reads and digests, unless a batch has already set the rules. Returns whether that was
+   * needed.
+   */
   settle(): boolean {
     if (this.rules !== undefined) return false
     for (const service of this.services.values()) service.state = decodedStateOf(service).settled

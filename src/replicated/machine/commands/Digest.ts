@@ -1,8 +1,7 @@
 /**
  * Digests by which replicas that all run the handlers compare their states, answers and changes.
  *
- * Only what a Schema stores counts, so a state has the same digest after it was
- * written and read again.
+ * Only what a Schema stores counts, so a state has the same digest after it was written and read again.
  *
  * Values that can change unnoticed do not count: byte arrays, and instances of classes that Effect cannot compare.
  *

@@ -33,7 +33,7 @@ function* storing({ rows }: TableValue, codec: TableCodec, context: Context): Wo
 /** The data of a service. Replicas may differ in whether they count it as used, so a state that is still the initial one is not. */
 export function* converting(instance: ServiceInstance): Work<Data> {
   if (!instance.hasRun) return unused
-  const { service, service: { codecs, initial, validateAndFreeze, thaw } } = instance
+  const { service, service: { codecs, initial, thaw, validateAndFreeze } } = instance
   const [state, reader] = [decodedStateOf(instance), { ...readerOf(service, { met: undefined }), isCanonical: true }]
   const text = state.isFrozen ? undefined : state.image.raw
   if (text !== undefined) return { stored: { [raw]: text }, migrations: [] }

@@ -30,7 +30,8 @@ const isBehind = (rows: Rows, codec: TableCodec): boolean =>
 
 /**
  * Brings the stored rows of a service up to date with the leader's program, a slice at a time: it migrates them, and
- * gives them the index keys and weights of this version. Each row records how far it has come, so the next leader skips what is done.
+ * gives them the index keys and weights of this version. Each row records how far it has come, so the next leader skips
+ * what is done.
  *
  * A leader visits each table once, since it may be unable to convert some rows.
  */

@@ -1,8 +1,8 @@
 /**
  * What a snapshot holds, and its text. Equal machines without a store have equal texts.
  *
- * The first part is a header with the length and the SHA-256 of the rest. The rest is JSON, cut into parts. The parts of a
- * store's checkpoint may follow.
+ * The first part is a header with the length and the SHA-256 of the rest. The rest is JSON, cut into parts. The parts
+ * of a store's checkpoint may follow.
  *
  * @module
  */

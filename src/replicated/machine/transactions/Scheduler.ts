@@ -1,6 +1,6 @@
 /**
- * Decides when handlers run while there are locks. Each runs speculatively first. If nothing stands in the way of the locks
- * that it turns out to need, it takes effect; otherwise it waits, and runs again in its turn.
+ * Decides when handlers run while there are locks. Each runs speculatively first. If nothing stands in the way of the
+ * locks that it turns out to need, it takes effect; otherwise it waits, and runs again in its turn.
  *
  * @module
  */
@@ -86,7 +86,9 @@ export class Scheduler {
     return "_tag" in kept ? kept : this.settle(call, speculation) ?? kept
   }
 
-  /** A speculative run of due work. A service has one place in the queue, and all its waiting work runs in that turn. */
+  /**
+   * A speculative run of due work. A service has one place in the queue, and all its waiting work runs in that turn.
+   */
   speculationOfDueWork(service: ServiceInstance): SpeculativeRun {
     return new SpeculativeRun(
       undefined,

@@ -171,7 +171,7 @@ export class UncommittedWrites {
 
   /** The outcome of a transaction. If the service's `stamp` throws, rows and changes stay as they are. */
   committed(instance: ServiceInstance): ServiceResult {
-    const { nextIndex: index, service, service: { change, validateAndFreeze, stamp } } = instance
+    const { nextIndex: index, service, service: { change, stamp, validateAndFreeze } } = instance
     this.decode(service)
     const published = this.atCommit
     const stamped = stamp && instance.checked((): ServiceResult | undefined => {
