@@ -1,5 +1,5 @@
 /**
- * The disk of a node: named durable cells and logs.
+ * The disk of a node: named durable cells and logs. Here are its contract, and a disk in memory.
  *
  * @module
  */
@@ -7,9 +7,6 @@ import { Context, type Duration, Effect, Layer, Schema } from "effect"
 import * as Log from "../model/Log.ts"
 import type { RowStores } from "../model/RowStore.ts"
 import type { LongText } from "../model/Text.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The disk of a node: named durable cells and logs.
 
 /** A change to what is stored. Values are in their Schemas' JSON encoding. */
 export type Write =
@@ -70,6 +67,16 @@ export interface StorageService {
   readonly rows?: RowStores | undefined
 }
 
+/** The disk of this node. */
+export class Storage extends Context.Service<Storage, StorageService>()("@synod/synod/storage/Storage") {
+  /**
+   * A disk in memory, empty by default. When the layer's scope closes, the node counts as crashed, and its unsynced
+   * writes are lost. To restart a node with its synced data, pass the same disk from `makeDisk` again.
+   */
+  static readonly layerMemory = (disk: MemoryDisk = makeDisk()): Layer.Layer<Storage> =>
+    Layer.effect(Storage, Effect.acquireRelease(Effect.succeed(disk.storage), () => disk.crash))
+}
+
 // ---------------------------------------------------------------------------------------------------------------------
 // A disk in memory. It survives its node, but a crash of the node loses all writes that were not synced.
 
@@ -98,7 +105,7 @@ const change = (log: Log.Log<unknown>, write: ChangeLog): Log.Log<unknown> =>
   )
 
 /** The durable contents of a disk. */
-class Platter {
+class DurableContents {
   private readonly cells = new Map<string, unknown>()
   private readonly logs = new Map<string, Log.Log<unknown>>()
 
@@ -144,7 +151,7 @@ export interface BehavingDisk {
 
 /** Makes an empty disk with this behaviour. */
 export const diskThat = ({ settle, wait }: Behaviour): BehavingDisk => {
-  const platter = new Platter()
+  const stored = new DurableContents()
   const waiting: Array<Write> = []
   /** How many writes no longer wait, because they are durable or a crash has lost them. */
   let gone = 0
@@ -155,19 +162,19 @@ export const diskThat = ({ settle, wait }: Behaviour): BehavingDisk => {
     return taken
   }
   return {
-    contents: () => platter.contents(),
+    contents: () => stored.contents(),
     storage: {
-      load: Effect.sync(() => platter.contents()),
+      load: Effect.sync(() => stored.contents()),
       write: (writes) => {
         for (const write of writes) waiting.push(write)
       },
       sync: Effect.suspend(() => {
         const upTo = gone + waiting.length
-        const life = crashes
+        const crashesBefore = crashes
         return Effect.flatMap(wait, () => {
-          if (life !== crashes) return Effect.never
+          if (crashesBefore !== crashes) return Effect.never
           const { durable, told } = settle(takeUpTo(upTo))
-          for (const write of durable) platter.apply(write)
+          for (const write of durable) stored.apply(write)
           return told
         })
       }),
@@ -185,17 +192,4 @@ export const makeDisk = (options?: { readonly syncTime?: Duration.Input }): Memo
   const wait = options?.syncTime === undefined ? Effect.void : Effect.sleep(options.syncTime)
   const { crash, storage } = diskThat({ wait, settle: (writes) => ({ durable: writes, told: Effect.void }) })
   return { storage, crash: Effect.sync(crash) }
-}
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The disk of a node: named durable cells and logs.
-
-/** The disk of this node. */
-export class Storage extends Context.Service<Storage, StorageService>()("@synod/synod/storage/Storage") {
-  /**
-   * A disk in memory, empty by default. When the layer's scope closes, the node counts as crashed, and its unsynced
-   * writes are lost. To restart a node with its synced data, pass the same disk from `makeDisk` again.
-   */
-  static readonly layerMemory = (disk: MemoryDisk = makeDisk()): Layer.Layer<Storage> =>
-    Layer.effect(Storage, Effect.acquireRelease(Effect.succeed(disk.storage), () => disk.crash))
 }

@@ -5,12 +5,8 @@
  */
 import { all, compare, isSame, type Key, type Side, type Span } from "./Key.ts"
 import * as Tree from "./tree.ts"
-import type { Visit } from "./tree.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// A secondary index: the keys of a table's rows, in another order.
-
-/** It names its row by the key, so an index stays as it is when other fields of the row change. */
+/** An entry of an index. It names its row by the key, so it stays as it is when other fields of the row change. */
 export interface Entry {
   readonly indexKey: Key
   readonly key: Key
@@ -19,7 +15,7 @@ export interface Entry {
 /** The order of entries. */
 export const order = (a: Entry, b: Entry): number => compare(a.indexKey, b.indexKey) || compare(a.key, b.key)
 
-const load = Tree.loader(order)
+const loadEntries = Tree.loader(order)
 
 /** The neighbours that have the same key in their index. */
 export function* duplicatesIn(entries: Iterable<Entry>): Generator<readonly [Entry, Entry]> {
@@ -30,7 +26,7 @@ export function* duplicatesIn(entries: Iterable<Entry>): Generator<readonly [Ent
   }
 }
 
-/** An immutable index. */
+/** An immutable secondary index: the keys of a table's rows, in another order. */
 class Index {
   static readonly empty: Index = Index.of([])
   private readonly tree: Tree.Tree<Entry, undefined>
@@ -41,7 +37,7 @@ class Index {
 
   /** Takes over an array of entries in any order. */
   static of(entries: Array<Entry>): Index {
-    return new Index(load(entries.sort(order), entries.map(() => undefined)))
+    return new Index(loadEntries(entries.sort(order), entries.map(() => undefined)))
   }
 
   get isEmpty(): boolean {
@@ -72,9 +68,6 @@ class Index {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Where the rows of a table and their indexes are: in the heap, or in a node's store.
-
 /** One version of the rows. In the order of a table's own keys, both keys of an entry are the same. */
 export interface Contents<Row> {
   readonly size: number
@@ -89,8 +82,8 @@ export interface Contents<Row> {
   entries(span: Span): Iterable<Entry>
   first(span: Span): Entry | undefined
   count(span: Span): number
-  /** Visits at most `most` rows from all over the table. */
-  sample(most: number, visit: (key: Key, row: Row | undefined) => void): void
+  /** Visits at most `maxCount` rows from all over the table. */
+  sample(maxCount: number, visit: (key: Key, row: Row | undefined) => void): void
   /** A copy that its owner may change with `put`. O(1). */
   draft(): Contents<Row>
   /** Sets or removes a row of a draft. `before` is the row that has the key now. */
@@ -98,11 +91,8 @@ export interface Contents<Row> {
   /** Whether it can be compared with another version without reading all rows from a store. */
   isNear(other: Contents<Row>): boolean
   /** Visits the rows that differ from a version that is near, in order. */
-  visitDifferences(before: Contents<Row>, visit: Visit<Key, Row>): void
+  visitDifferences(before: Contents<Row>, visit: Tree.Visit<Key, Row>): void
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Rows and indexes in trees that versions share.
 
 const loadRows = Tree.loader(compare)
 
@@ -114,7 +104,7 @@ interface Indexed {
   keyIn(index: string): Key | undefined
 }
 
-/** The contents of a table in the heap. */
+/** Rows and indexes in the heap, in trees that versions share. */
 export class InHeap<Row extends Indexed> implements Contents<Row> {
   private readonly tree: Tree.Tree<Key, Row>
   private indexes: ReadonlyMap<string, Index>
@@ -179,8 +169,8 @@ export class InHeap<Row extends Indexed> implements Contents<Row> {
     return index === undefined ? Tree.count(this.tree, (key) => side(key, key)) : this.index(index).count(side)
   }
 
-  sample(most: number, visit: (key: Key, row: Row | undefined) => void): void {
-    Tree.sample(this.tree, most, visit)
+  sample(maxCount: number, visit: (key: Key, row: Row | undefined) => void): void {
+    Tree.sample(this.tree, maxCount, visit)
   }
 
   draft(): InHeap<Row> {

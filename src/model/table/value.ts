@@ -10,9 +10,6 @@ import { collision, type Definition, DuplicateKey, type IndexDefinition, weights
 import { type AnyRange, compare, type Cursor, isSame, type Key, type Span, spanAt, spanOf } from "./Key.ts"
 import { keptTooLong, type Row, Rows } from "./Rows.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Hears what a handler reads of a table, so that a transaction can lock just that.
-
 /** A range that is being read. */
 export interface Scan {
   readonly range: AnyRange
@@ -20,7 +17,7 @@ export interface Scan {
   last: Cursor | undefined
 }
 
-/** Observes a table, and all versions that are made from it. */
+/** Hears what a handler reads of a table and of its later versions, so that a transaction can lock just that. */
 export interface Observer {
   readonly read: (key: Key) => void
   readonly scanned: (scan: Scan) => void
@@ -40,9 +37,6 @@ function* scanning<Placed extends readonly [position: Cursor, row: unknown]>(
   }
   scan.last = undefined
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The class behind Table: `Rows`, as one Schema sees them.
 
 /** Receives a row that differs between two versions of a table. It is `undefined` in the one that lacks it. */
 export type Visit = (key: Key, now: unknown, before: unknown) => void
@@ -72,20 +66,20 @@ const isAscending = (keys: ReadonlyArray<Key>): boolean =>
     return next === undefined || compare(key, next) < 0
   })
 
-/** Sorts rows by their keys. `onTwin` is called when a row replaces an earlier one. */
+/** Sorts rows by their keys. `onDuplicate` is called when a row replaces an earlier one. */
 const sorted = (
   { keyOf }: Definition,
   rows: Array<unknown>,
-  onTwin: (key: Key) => void,
+  onDuplicate: (key: Key) => void,
 ): readonly [keys: Array<Key>, rows: Array<unknown>] => {
   const keys = rows.map(keyOf)
   if (isAscending(keys)) return [keys, rows]
   const pairs = keys.map((key, at) => ({ key, row: rows[at] })).sort((a, b) => compare(a.key, b.key))
   const latest = pairs.filter(({ key }, at) => {
     const next = pairs[at + 1]
-    const isTwin = next !== undefined && compare(key, next.key) === 0
-    if (isTwin) onTwin(key)
-    return !isTwin
+    const isDuplicate = next !== undefined && compare(key, next.key) === 0
+    if (isDuplicate) onDuplicate(key)
+    return !isDuplicate
   })
   return [latest.map(({ key }) => key), latest.map(({ row }) => row)]
 }
@@ -98,7 +92,7 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
   /** Only a table that a handler gets while there are locks has one. */
   readonly #observer: Observer | undefined
   #wasChangedInPlace = false
-  #twin: Key | undefined
+  #duplicateKey: Key | undefined
   /** The last look-up. A change needs the old row, which its handler has usually just read. */
   #foundKey: Key | undefined
   #found: Row | undefined
@@ -112,15 +106,15 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
   }
 
   /**
-   * Makes a table. If the rows are in the order of their keys, only the indexes need sorting. Throws a `DuplicateKey` if
-   * the rows break a unique index, or if two share a key and `twins` is "refused".
+   * Makes a table. If the rows are in the order of their keys, only the indexes need sorting. Throws a `DuplicateKey`
+   * if the rows break a unique index, or if two share a key and `duplicates` is "refused".
    */
-  static of(definition: Definition, given: Iterable<unknown>, twins: "replaced" | "refused"): TableValue {
+  static of(definition: Definition, given: Iterable<unknown>, duplicates: "replaced" | "refused"): TableValue {
     const { header, indexes } = definition
-    let twin: Key | undefined
+    let duplicateKey: Key | undefined
     const [keys, values] = sorted(definition, Array.from(given), (key) => {
-      if (twins === "refused") throw new DuplicateKey({ index: null, key })
-      twin ??= key
+      if (duplicates === "refused") throw new DuplicateKey({ index: null, key })
+      duplicateKey ??= key
     })
     const rows = Rows.of(header, keys, values.map((value) => definition.rowOf(value, header)))
     for (const index of indexes) {
@@ -130,7 +124,7 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
       }
     }
     const table = new TableValue(definition, rows)
-    table.#twin = twin
+    table.#duplicateKey = duplicateKey
     return table
   }
 
@@ -157,8 +151,8 @@ export class TableValue extends Pipeable.Class implements Iterable<unknown>, Equ
   }
 
   /** A key that two of the rows shared from which `of` has made this table. */
-  get twin(): Key | undefined {
-    return this.#twin
+  get duplicateKey(): Key | undefined {
+    return this.#duplicateKey
   }
 
   get observer(): Observer | undefined {

@@ -1,11 +1,12 @@
 /**
- * What a state machine evaluates. A batch holds the requests of many clients.
+ * What a state machine evaluates, and what it answers. A batch holds the requests of many clients.
  *
  * @module
  */
 import { Exit, Schema } from "effect"
 import { CheckedJson } from "../../model/Json.ts"
 import * as Message from "../../role/Message.ts"
+import type { Answered, Invalid, NoSession, Opened, Unavailable, Unknown } from "../wire/messages.ts"
 import { Ticket } from "../wire/transactions.ts"
 import { Key } from "./IdempotencyCache.ts"
 import { Limits } from "./Limits.ts"
@@ -84,68 +85,96 @@ export type Configure = typeof Configure.Type
 export type Entry = Open | Call | AwaitLocks | KeepAlive | Close | Configure
 
 /** Proposes an id for the cluster. `source` is the checksum of the backup from which it was restored, if any. */
-export interface Founding {
-  readonly id: string
-  readonly source: string | null
-}
+export const Founding = Schema.Struct({ id: Schema.String, source: Schema.NullOr(Schema.String) })
+export type Founding = typeof Founding.Type
 
 /** Names an index of some table in the state of a service. */
 export const IndexName = Schema.Tuple([Schema.String, Schema.String])
 export type IndexName = typeof IndexName.Type
 
-/**
- * Entries that are evaluated together. A batch without any is a tick: it advances the service's time, and runs what is due.
- * Up to `Rules.withCommands`, the log holds the batch itself.
- */
-export interface Batch {
-  /** The run of the replica that proposed the batch, and the batch's number within that run. */
-  readonly origin: string
-  readonly number: number
-  /** How many valid batches the proposer had applied. */
-  readonly seen: number
-  /** The service's time at the proposer, in milliseconds since 1970. */
-  readonly nowMs: number
-  /** The proposer's wall clock minus `nowMs`. Absent if they agree, as they usually do, and before `Rules.withDates`. */
-  readonly dateOffsetMs?: number
-  /** The seed for random numbers: any safe integer. */
-  readonly seed: number
-  /** The rules for applying the batch. Batches of the first release have none. */
-  readonly rules?: number
-  /**
-   * Keeps handlers from their node's environment, as `Rules.sealed` does. Set by replicas that have no host, since they
-   * never adopt those rules.
-   */
-  readonly isSealed?: boolean
-  readonly founding?: Founding
-  /** The unique indexes of the proposer's services; see `UniqueIndexes.ts`. Older versions leave it out. */
-  readonly unique?: ReadonlyArray<IndexName>
-  /** The length of the entries' JSON in UTF-16 units, roughly. */
-  readonly length: number
-  /** About the memory that the batch takes, so that only its proposer measures it. Older versions leave it out. */
-  readonly bytes?: number
-  readonly entries: ReadonlyArray<Entry>
-}
-
 /** A batch apart from its entries. */
-export type Head = Omit<Batch, "entries">
-
-/** The fields of a batch besides its entries. */
-export const headFields = {
+export const Head = Schema.Struct({
+  /** The run of the replica that proposed the batch, and the batch's number within that run. */
   origin: Schema.String,
   number: Schema.Natural,
+  /** How many valid batches the proposer had applied. */
   seen: Schema.Natural,
+  /** The service's time at the proposer, in milliseconds since 1970. */
   nowMs: Schema.Natural,
+  /**
+   * The proposer's wall clock minus `nowMs`. Absent if they agree, as they usually do, and before
+   * `ClusterVersion.withDates`.
+   */
   dateOffsetMs: Schema.optionalKey(Schema.Int),
+  /** The seed for random numbers: any safe integer. */
   seed: Schema.Int,
+  /** The rules for applying the batch. Batches of the first release have none. */
   rules: Schema.optionalKey(Schema.Natural),
+  /**
+   * Keeps handlers from their node's environment, as `ClusterVersion.sealed` does. Set by replicas that have no host,
+   * since they never adopt those rules.
+   */
   isSealed: Schema.optionalKey(Schema.Boolean),
-  founding: Schema.optionalKey(Schema.Struct({ id: Schema.String, source: Schema.NullOr(Schema.String) })),
+  founding: Schema.optionalKey(Founding),
+  /** The unique indexes of the proposer's services; see `UniqueIndexes.ts`. Older versions leave it out. */
   unique: Schema.optionalKey(Schema.Array(IndexName)),
+  /** The length of the entries' JSON in UTF-16 units, roughly. */
   length: Schema.Natural,
+  /** About the memory that the batch takes, so that only its proposer measures it. Older versions leave it out. */
   bytes: Schema.optionalKey(Schema.Natural),
-} as const
+})
+export type Head = typeof Head.Type
 
+/**
+ * Entries that are evaluated together. A batch without any is a tick: it advances the service's time, and runs what is
+ * due. Up to `ClusterVersion.withCommands`, the log holds the batch itself.
+ */
+export interface Batch extends Head {
+  readonly entries: ReadonlyArray<Entry>
+}
 export const Batch: Schema.Codec<Batch, unknown> = Schema.Struct({
-  ...headFields,
+  ...Head.fields,
   entries: Schema.Array(Message.union([Open, Call, AwaitLocks, KeepAlive, Close, Configure])),
 })
+
+/** The answer to an entry. */
+export type Answer =
+  | Omit<Opened, "id">
+  | Omit<Answered, "id">
+  | Omit<NoSession, "id">
+  | Omit<Unavailable, "id">
+  | Omit<Invalid, "id">
+  | Omit<Unknown, "id">
+
+export const done: Answer = { _tag: "Answered", exit: { _tag: "Success", value: null }, ageMs: 0 }
+
+export const tooManySessions: Answer = {
+  _tag: "Unavailable",
+  why: "too many sessions are open; try again when some have ended",
+}
+
+/** The answers to a call that is not applied, by the reason that its session or its key gives. */
+export const refusals: {
+  readonly [Reason in "no session" | "too many answers" | "another's" | "reused" | "no room"]: Answer
+} = {
+  "no session": { _tag: "NoSession" },
+  "too many answers": {
+    _tag: "Unavailable",
+    why: "too many answers of this session are kept; settle some requests, or try again later",
+  },
+  "another's": {
+    _tag: "Unavailable",
+    why: "an earlier attempt has taken effect for another caller, so its answer is not shown",
+    isFinal: true,
+  },
+  "reused": {
+    _tag: "Invalid",
+    problem: "its idempotency key was used with another payload; give each request a key of its own",
+    reason: "KeyReused",
+  },
+  "no room": {
+    _tag: "Unavailable",
+    why: "the answers that are remembered by their keys fill their room; try again when some are an hour old",
+    isFinal: true,
+  },
+}

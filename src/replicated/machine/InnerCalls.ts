@@ -5,15 +5,13 @@
  * @module
  */
 import { Cause, type Context, Exit } from "effect"
+import { violated } from "../../internal/invariant.ts"
 import type { EntryContext } from "./EntryContext.ts"
 import { type Frame, type Isolation, Pending } from "./Frame.ts"
 import type { Limits } from "./Limits.ts"
 import { type Dispatch, undeclared } from "./Local.ts"
 import type { Compiled } from "./Procedure.ts"
 import type { ServiceInstance } from "./ServiceInstance.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Which services call which.
 
 const quoted = (names: ReadonlyArray<string>): string => names.map((name) => `"${name}"`).join(" uses ")
 
@@ -44,9 +42,6 @@ export const reachOf = (root: Compiled, services: ReadonlyArray<Compiled>): Read
   visit(root, [root.name])
   return [...finished].reverse()
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Runs the calls that handlers make to other services.
 
 /** What all handlers of one call share. */
 interface Shared {
@@ -121,8 +116,6 @@ export class InnerCalls {
 
   /** Throws if there is no such service. */
   named(name: string): ServiceInstance {
-    const service = this.services.get(name)
-    if (service === undefined) throw new Error(`there is no service "${name}"`)
-    return service
+    return this.services.get(name) ?? violated(`there is no service "${name}"`)
   }
 }

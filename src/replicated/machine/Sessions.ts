@@ -6,18 +6,10 @@
  */
 import { Schema } from "effect"
 import { InFlight } from "../../internal/InFlight.ts"
+import { violated } from "../../internal/invariant.ts"
 import { Exit } from "../wire/calls.ts"
 import type { Call } from "./Batch.ts"
-import type { Limits } from "./Limits.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Counts the sessions of guests, and chooses the one to end when they take too much room.
-//
-// Anybody can open such a session. If a full node refused new ones, a few guests could keep all others out. So it ends
-// an old one instead. That is safe: the client opens another, and only a call whose answer was lost fails.
-
-/** A session counts as much as answers of this length. */
-const sessionLength = 1024
+import { guestSessionLength, guestShare, type Limits } from "./Limits.ts"
 
 interface Address {
   length: number
@@ -25,7 +17,12 @@ interface Address {
   readonly sessions: Set<string>
 }
 
-/** The sessions of guests, by their addresses. */
+/**
+ * Counts the sessions of guests, and chooses the one to end when they take too much room.
+ *
+ * Anybody can open such a session. If a full node refused new ones, a few guests could keep all others out. So it ends
+ * an old one instead. That is safe: the client opens another, and only a call whose answer was lost fails.
+ */
 class GuestSessions {
   size = 0
   /** The length of all sessions and their kept answers, in UTF-16 units. */
@@ -36,7 +33,7 @@ class GuestSessions {
     if (!this.addresses.has(guest)) this.addresses.set(guest, { length: 0, sessions: new Set() })
     this.size++
     this.use(guest, session)
-    this.grow(guest, sessionLength)
+    this.grow(guest, guestSessionLength)
   }
 
   use(guest: string, session: string): void {
@@ -54,7 +51,7 @@ class GuestSessions {
   /** Removes a session whose answers no longer count. */
   end(guest: string, session: string): void {
     this.size--
-    this.grow(guest, -sessionLength)
+    this.grow(guest, -guestSessionLength)
     const { sessions } = this.at(guest)
     sessions.delete(session)
     if (sessions.size === 0) this.addresses.delete(guest)
@@ -63,23 +60,18 @@ class GuestSessions {
   /** If guests take more than `room`, the least recently used session of the address that takes most. */
   surplus(room: number): string | undefined {
     if (this.length <= room) return undefined
-    let [largest, most] = ["", 0]
+    let [largest, maxLength] = ["", 0]
     // A snapshot does not keep the order of the addresses, so their names break a tie.
     for (const [guest, { length }] of this.addresses) {
-      if (length > most || (length === most && guest < largest)) [largest, most] = [guest, length]
+      if (length > maxLength || (length === maxLength && guest < largest)) [largest, maxLength] = [guest, length]
     }
     return this.at(largest).sessions.values().next().value
   }
 
   private at(guest: string): Address {
-    const address = this.addresses.get(guest)
-    if (address === undefined) throw new Error(`the guest "${guest}" has no session`)
-    return address
+    return this.addresses.get(guest) ?? violated(`the guest "${guest}" has no session`)
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Client sessions.
 
 /** The answer to a request, kept in a session. */
 export interface Kept {
@@ -135,7 +127,7 @@ export const measure = (request: number, exit: Exit, owner?: string): Kept => ({
 /**
  * Measures an answer. Throws if a single answer is longer than all answers together may be, unless it reports a defect.
  */
-export const measured = (request: number, exit: Exit, { answersLength }: Limits, owner?: string): Kept => {
+export const measureWithin = (request: number, exit: Exit, { answersLength }: Limits, owner?: string): Kept => {
   const kept = measure(request, exit, owner)
   if (kept.length <= answersLength || exit._tag === "Died") return kept
   throw new Error(`its answer is ${kept.length} characters of JSON; at most ${answersLength} can be kept`)
@@ -185,19 +177,18 @@ export class Sessions {
     if (guest !== undefined) this.guests.begin(guest, id)
   }
 
-  /** Ends sessions of guests until they fit their room, which is a quarter of that for the answers of all others. */
+  /** Ends sessions of guests until they fit their room. */
   makeRoom({ answersLength }: Limits): void {
-    const room = answersLength / 4
+    const room = answersLength * guestShare
     for (let id = this.guests.surplus(room); id !== undefined; id = this.guests.surplus(room)) this.end(id)
   }
 
-  /** Ends a session. Returns whether it was open. */
-  end(id: string): boolean {
+  end(id: string): void {
     const session = this.open.get(id)
-    if (session === undefined) return false
+    if (session === undefined) return
     this.grow(session, -session.length)
     if (session.guest !== undefined) this.guests.end(session.guest, id)
-    return this.open.delete(id)
+    this.open.delete(id)
   }
 
   has(id: string): boolean {

@@ -4,54 +4,45 @@
  *
  * @module
  */
+import { invariant, violated } from "../../internal/invariant.ts"
+import type { Stored } from "../../model/table/Rows.ts"
 import type * as messages from "../wire/messages.ts"
 import type { ServiceDigest } from "../wire/Status.ts"
-import type { Answer } from "./answers.ts"
 import type { Batch, Head, IndexName } from "./Batch.ts"
 import * as Chain from "./chain/Chain.ts"
-import { idOf } from "./chain/Chain.ts"
 import { ChangeHistory, noTopics } from "./Changes.ts"
 import * as ClusterVersion from "./ClusterVersion.ts"
 import { CommandEvaluator, DecodedState } from "./commands/CommandEvaluator.ts"
 import { converting } from "./commands/conversion.ts"
 import * as CommandSnapshots from "./commands/snapshots.ts"
-import { never } from "./DueWork.ts"
+import { nothingDue } from "./DueWork.ts"
 import type { Evaluation } from "./Evaluator.ts"
 import { IdempotencyCache } from "./IdempotencyCache.ts"
 import { LeaderEvaluator, type Policy } from "./LeaderEvaluator.ts"
 import * as LogDigest from "./LogDigest.ts"
-import { type Located, MachineState } from "./MachineState.ts"
+import { MachineState } from "./MachineState.ts"
 import type { Compiled, OnDefect } from "./Procedure.ts"
 import type { StoredTables } from "./rows/StoredTables.ts"
 import type { OnChanges, OnSlowState, ServiceInstance } from "./ServiceInstance.ts"
 import { ServiceRecord } from "./ServiceRecord.ts"
 import { Sessions } from "./Sessions.ts"
 import type { StateMachineImage } from "./snapshot/Image.ts"
-import { finish, type Work } from "./snapshot/json.ts"
+import { finish, type Work } from "./snapshot/Work.ts"
 import type { OnCopy, State } from "./State.ts"
-import type { Stored } from "./stored/Stored.ts"
 import { type Data, readerOf, StoredState } from "./StoredState.ts"
 import type { TelemetrySink } from "./telemetry.ts"
 import { timeOf, type Timestamp } from "./Timestamp.ts"
 import { TransactionRecords } from "./transactions/Transactions.ts"
-import { UnsupportedEntry } from "./UnsupportedEntry.ts"
+import { refuseLaterRules } from "./UnsupportedEntry.ts"
 import type { ServiceWrite, WriteSet } from "./WriteSet.ts"
-
-export type { Answer, Located, StateMachineImage }
-export { StrangeEntry, UnsupportedEntry } from "./UnsupportedEntry.ts"
-
-const refuseLater = (rules: number, what: string): void => {
-  if (rules <= ClusterVersion.latest) return
-  throw new UnsupportedEntry({ problem: `${what} follows rules ${rules}, which this version does not know` })
-}
 
 /** The installed state. Machines that have installed the same write sets are equal, and so are their snapshots. */
 export class StateMachine extends MachineState {
   /** The run that proposed the latest batch. */
   origin = ""
   /** `undefined` until the cluster has an id. */
-  history: LogDigest.LogDigest | undefined
-  /** The latest rules that any batch has named, if they are later than `Rules.assumed`. */
+  logDigest: LogDigest.LogDigest | undefined
+  /** The latest rules that any batch has named, if they are later than `ClusterVersion.assumed`. */
   adoptedRules: number | undefined
   /** When one of this node's services is next due, for example because a lease expires; `Infinity` if none is. */
   serviceDue: number = Infinity
@@ -77,23 +68,25 @@ export class StateMachine extends MachineState {
     onChanges: OnChanges,
     onCopy: OnCopy = onDefect,
     onSlowState: OnSlowState = () => {},
-    outlet?: TelemetrySink,
+    telemetry?: TelemetrySink,
   ) {
     const states = services.map((service) => [service, finish(DecodedState.restoring(service, undefined))] as const)
-    super(states, { onDefect, onCopy, onSlowState, outlet, obstacles: { met: undefined } })
+    super(states, { onDefect, onCopy, onSlowState, telemetry, obstacles: { met: undefined } })
     this.onChanges = onChanges
     this.follow(this.commands = new CommandEvaluator(this))
   }
 
   /** When something is next due by the service's time, or a session, a key or a transaction expires. */
   get due(): number | undefined {
-    const { limits, remembered, serviceDue, sessions, transactions } = this
+    const { idempotencyCache, limits, serviceDue, sessions, transactions } = this
     const sessionDue = sessions.nextExpiryMs(limits) ?? Infinity
-    const due = Math.min(serviceDue, sessionDue, remembered.nextExpiryMs, transactions.nextExpiryMs)
+    const due = Math.min(serviceDue, sessionDue, idempotencyCache.nextExpiryMs, transactions.nextExpiryMs)
     return due === Infinity ? undefined : due
   }
 
-  /** The service's time at which a service, or one that it can reach, next runs without a call, as seen from this moment. */
+  /**
+   * The service's time at which a service, or one that it can reach, next runs without a call, as of this timestamp.
+   */
   dueOf(service: ServiceInstance, from: Timestamp): number {
     let next = this.nextMsOf(service, from)
     for (const used of this.inner.reachOf(service)) next = Math.min(next, this.nextMsOf(used, from))
@@ -102,7 +95,7 @@ export class StateMachine extends MachineState {
 
   /** The unique indexes that a batch of commands must name. */
   get uniqueIndexes(): ReadonlyArray<IndexName> {
-    if (this.commands === undefined) throw new Error("the log no longer holds commands")
+    invariant(this.commands !== undefined, "the log no longer holds commands")
     return this.commands.unique.names
   }
 
@@ -123,7 +116,7 @@ export class StateMachine extends MachineState {
 
   /** Makes an evaluator that goes on from the present state. */
   fork(policy: Policy): LeaderEvaluator {
-    if (!this.takesWriteSets) throw new Error("the log still holds commands")
+    invariant(this.takesWriteSets, "the log still holds commands")
     // An empty log has no records yet, and its first batch may still turn out to be a command.
     return new LeaderEvaluator(this, this.commands === undefined ? this.records : new Map(), policy)
   }
@@ -139,7 +132,7 @@ export class StateMachine extends MachineState {
 
   /** Installs a write set. `own` is its evaluation, if that was made here. No watch hears of it before all is in place. */
   install({ clients, entries, head, ordinal, published, services, transactions }: WriteSet, own?: Evaluation): void {
-    this.history = LogDigest.after(this.history, head, entries, this.batches)
+    this.logDigest = LogDigest.after(this.logDigest, head, entries, this.batches)
     this.enter(head)
     this.ordinal = ordinal
     for (const write of clients) this.write(write)
@@ -167,11 +160,11 @@ export class StateMachine extends MachineState {
     const { commands } = this
     if (commands === undefined || this.mustConvert) return undefined
     if (batch.seen < (batch.origin === this.origin ? this.since : this.batches)) return undefined
-    refuseLater(batch.rules ?? ClusterVersion.first, "a batch")
+    refuseLaterRules(batch.rules ?? ClusterVersion.first, "a batch")
     const evaluation = commands.evaluate(batch)
     for (const { hasRun, service } of commands.active.services) if (hasRun) CommandSnapshots.refuseMigrations(service)
     check?.(evaluation, commands)
-    this.chain = { last: idOf(batch) }
+    this.chain = { last: Chain.idOf(batch) }
     this.install(evaluation.writeSet, evaluation)
     // A short command may have long changes.
     this.catchUp()
@@ -186,14 +179,14 @@ export class StateMachine extends MachineState {
 
   /** Goes over to stored states. Nothing changes before the last step. */
   *converting(): Work<void> {
-    if (this.commands === undefined) throw new Error("the states are already stored")
+    invariant(this.commands !== undefined, "the states are already stored")
     const converted: Array<readonly [ServiceInstance, Data]> = []
     for (const service of this.commands.services.values()) converted.push([service, yield* converting(service)])
     for (const [{ hasRun, service }, data] of converted) {
       const record = this.recordOf(service.name)
       record.data = data
       record.isUsed = hasRun
-      if (!hasRun) record.due = never
+      if (!hasRun) record.due = nothingDue
     }
     this.readRecords()
   }
@@ -218,7 +211,7 @@ export class StateMachine extends MachineState {
 
   /** Whether no handler can change a state in place. Only then does an image stay as it is while the machine goes on. */
   get isFrozen(): boolean {
-    return this.commands === undefined || this.commands.services.values().every(({ state }) => state.isKept)
+    return this.commands === undefined || this.commands.services.values().every(({ state }) => state.isFrozen)
   }
 
   /** The rows of large tables are visited only when the image is written. */
@@ -238,12 +231,12 @@ export class StateMachine extends MachineState {
       batches: this.batches,
       origin: this.origin,
       since: this.since,
-      ...this.history && { history: this.history },
+      ...this.logDigest && { history: this.logDigest },
       ...this.adoptedRules !== undefined && { adoptedRules: this.adoptedRules },
       ...commands !== undefined && commands.unique.latest.length > 0 && { unique: commands.unique.latest },
       limits: this.limits,
       sessions: this.sessions.image,
-      ...!this.remembered.isEmpty && { remembered: this.remembered.image },
+      ...!this.idempotencyCache.isEmpty && { remembered: this.idempotencyCache.image },
       ...transactions && { transactions },
       ...commands === undefined
         ? { services: [], stored: { chain, records: stored().sort((a, b) => a.name < b.name ? -1 : 1) } }
@@ -261,12 +254,12 @@ export class StateMachine extends MachineState {
   /** The same in steps, with the store that the image needs. Nothing changes before the last one. */
   *restoring(image: StateMachineImage, tables?: StoredTables): Work<void> {
     const { adoptedRules, stored, unique = [] } = image
-    refuseLater(adoptedRules ?? ClusterVersion.first, "the snapshot")
-    const remembered = yield* IdempotencyCache.restoring(image.remembered)
+    refuseLaterRules(adoptedRules ?? ClusterVersion.first, "the snapshot")
+    const idempotencyCache = yield* IdempotencyCache.restoring(image.remembered)
     const decoded = stored === undefined ? yield* CommandSnapshots.restoring(image, this.services) : []
     const records = decoded.map(([record]) => record)
     for (const one of stored === undefined ? [] : stored.records) {
-      records.push(yield* ServiceRecord.restoring(one, this.services.get(one.name)?.subjects ?? noTopics))
+      records.push(yield* ServiceRecord.restoring(one, this.services.get(one.name)?.topicFinder ?? noTopics))
     }
     if (image.store !== undefined) {
       if (tables === undefined) {
@@ -285,10 +278,10 @@ export class StateMachine extends MachineState {
     this.batches = image.batches
     this.origin = image.origin
     this.since = image.since
-    this.history = image.history
+    this.logDigest = image.history
     this.limits = image.limits
     this.sessions = new Sessions(image.sessions)
-    this.remembered = remembered
+    this.idempotencyCache = idempotencyCache
     this.transactions = new TransactionRecords(image.transactions)
     this.chain = stored === undefined ? Chain.empty : stored.chain
     this.epoch = undefined
@@ -303,7 +296,7 @@ export class StateMachine extends MachineState {
   }
 
   protected commit(): never {
-    throw new Error("only a write set can change the installed state")
+    return violated("only a write set can change the installed state")
   }
 
   protected override enter(head: Head): void {
@@ -325,7 +318,7 @@ export class StateMachine extends MachineState {
     if (state instanceof StoredState) {
       service.state = known instanceof StoredState ? known.readBy(state.reader, state) : state.withData(record.data)
     } else if (known !== undefined) service.state = known
-    else throw new Error(`a write set has come for service "${write.service}" before its state was stored`)
+    else violated(`a write set has come for service "${write.service}" before its state was stored`)
   }
 
   /** Takes the states and due times that the evaluator of commands has without a batch. */
@@ -357,3 +350,11 @@ export class StateMachine extends MachineState {
     }
   }
 }
+
+export { type Answer } from "./Batch.ts" // FORWARD
+
+export { type Located } from "./MachineState.ts" // FORWARD
+
+export { StateMachineImage } from "./snapshot/Image.ts" // FORWARD
+
+export { UnsupportedEntry } from "./UnsupportedEntry.ts" // FORWARD

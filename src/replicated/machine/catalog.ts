@@ -15,12 +15,12 @@ import {
   SchemaRepresentation,
 } from "effect"
 import { memoize } from "effect/Function"
-import type * as Rpc from "effect/rpc/Rpc"
 import { messageOf } from "../../internal/messageOf.ts"
 import { ofText } from "../../model/digest/hash.ts"
 import type { Catalog, ServiceVersion } from "../wire/Status.ts"
+import { propsOf, ReadOnly } from "./annotations.ts"
 import { uniqueIndexesIn } from "./commands/UniqueIndexes.ts"
-import { ReadOnly } from "./ReadOnly.ts"
+import { schemaOf } from "./parts.ts"
 import type * as Service from "./Service.ts"
 
 /** Replicas refuse properties that their Schemas do not name; see `Exact.ts`. */
@@ -40,14 +40,9 @@ const textOf = memoize((schema: Schema.Constraint): string | null =>
   )
 )
 
-const described = new WeakMap<Service.Any, ServiceVersion>()
-
-const describe = (service: Service.Any): ServiceVersion => {
-  const known = described.get(service)
-  if (known !== undefined) return known
+const describe = memoize((service: Service.Any): ServiceVersion => {
   const { changes, name, rpcs, state, version: label } = service
-  // The types of `ReplicatedService.make` ensure these properties.
-  const procedures = Array.from(rpcs.requests.values() as Iterable<Rpc.AnyWithProps>)
+  const procedures = Array.from(rpcs.requests.values(), propsOf)
     .sort((a, b) => a._tag < b._tag ? -1 : 1)
   const payloadsOf = (isReadOnly: boolean) =>
     Object.fromEntries(
@@ -66,7 +61,7 @@ const describe = (service: Service.Any): ServiceVersion => {
   const digest = ofText(JSON.stringify(parts))
   const hex = (digest >>> 0).toString(16).padStart(8, "0")
   const version = label === undefined ? hex : `${label} (${hex})`
-  const found = {
+  return {
     name,
     version,
     payloads,
@@ -75,9 +70,7 @@ const describe = (service: Service.Any): ServiceVersion => {
     ...unique.length > 0 && { unique },
     ...migrations.length > 0 && { migrations },
   }
-  described.set(service, found)
-  return found
-}
+})
 
 /** The catalog of these services, with their payloads. */
 export const of = (services: ReadonlyArray<Service.Any>): Catalog =>
@@ -102,7 +95,7 @@ export const checkOf = (text: string): PayloadCheck => {
     SchemaRepresentation.fromJsonSchemaDocument(JSON.parse(text), { patterns: "apply", onEnter: withoutNegation })
   )
   if (Result.isFailure(schema)) return () => `its Schema cannot be read here: ${messageOf(schema.failure)}`
-  const decode = Schema.decodeUnknownExit(Schema.make<Schema.Codec<unknown, unknown>>(schema.success.ast), exact)
+  const decode = Schema.decodeUnknownExit(schemaOf(schema.success.ast), exact)
   return (payload) => {
     const decoded = decode(payload)
     return Exit.isSuccess(decoded) ? undefined : `${Cause.prettyErrors(decoded.cause)[0]?.message}`

@@ -61,14 +61,14 @@ const rewrite = (path: string): void =>
   })
 
 /** Writes one more file, and removes it. Throws if there is no room. */
-export const writeMore = ({ trial }: Files): void => {
+export const writeMore = ({ probe }: Files): void => {
   try {
-    withFile(trial, "w", (file) => {
+    withFile(probe, "w", (file) => {
       writeWhole(file, new Uint8Array(pieceLength), 0)
       fsyncSync(file)
     })
   } finally {
-    remove(trial)
+    remove(probe)
   }
 }
 
@@ -78,7 +78,7 @@ export const writeError = (files: Files): Error | undefined =>
     attempt(`"${files.directory}" cannot be written`, () => writeMore(files))
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Explains errors of a disk, each with its cure.
+// Errors and their cures.
 
 /** The stored data is not what was synced. */
 export class Damage extends Error {
@@ -164,12 +164,8 @@ export const explain = (cause: unknown, files?: Files, whatIfDamaged: string = c
   return { isDamage: false, problem: `${problem}; ${cureOf(problem)}` }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Why a node may not use a directory.
-
 /** Why the directory is refused. docs/disks.md says what to do about each reason. */
 export const Reason = Schema.Literals(["InUse", "Empty", "NotEmpty", "NotOurs", "TooNew", "Damaged", "Unusable"])
-/** Why the directory is refused. docs/disks.md says what to do about each reason. */
 export type Reason = typeof Reason.Type
 
 /**

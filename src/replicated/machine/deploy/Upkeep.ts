@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { violated } from "../../../internal/invariant.ts"
 import * as JsonLength from "../../../model/JsonLength.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
 import { type Key, spanOf } from "../../../model/table/Key.ts"
@@ -14,14 +15,10 @@ import { isFlat, withPart } from "../stored/Stored.ts"
 import { StoredState } from "../StoredState.ts"
 import type { TransactionRecords } from "../transactions/Transactions.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Brings the stored rows of a service up to date with the leader's program, a slice at a time: it migrates them, and gives them
-// the index keys and weights of this version. Each row records how far it has come, so the next leader skips what is done.
-
 /** A slice ends after so many rows, or so many that need a migration, or with the row that brings it to this length. */
 const [rowsPerSlice, convertedPerSlice, lengthPerSlice] = [512, 128, 524_288]
 
-/** How far the sweep of a table has come. */
+/** How far the backfill of a table has come. */
 interface Cursor {
   readonly last: Key | undefined
   readonly done: number
@@ -31,8 +28,14 @@ const isBehind = (rows: Rows, codec: TableCodec): boolean =>
   rows.outdated > 0 || codec.incompleteIn(rows).length > 0 ||
   rows.contents.indexNames.some((name) => !Object.hasOwn(codec.definition.header.built, name))
 
-/** The sweep of one service by one leader. It visits each table once, since some rows may be beyond it. */
-class Sweep {
+/**
+ * Brings the stored rows of a service up to date with the leader's program, a slice at a time: it migrates them, and
+ * gives them the index keys and weights of this version. Each row records how far it has come, so the next leader skips
+ * what is done.
+ *
+ * A leader visits each table once, since it may be unable to convert some rows.
+ */
+class Backfill {
   private readonly cursors = new Map<TableCodec, Cursor>()
   private readonly finished = new Set<TableCodec>()
 
@@ -91,9 +94,6 @@ class Sweep {
 const withTable = (state: StoredState, path: ReadonlyArray<string>, rows: Rows): StoredState =>
   state.withData({ stored: withPart(state.stored, path, rows), migrations: state.migrations })
 
-// ---------------------------------------------------------------------------------------------------------------------
-// What a leader does to fit the stored data to its program, besides its calls.
-
 /** Whether every member runs a version of a service that has this migration. */
 export type IsCommon = (service: string, migration: string) => boolean
 
@@ -114,20 +114,20 @@ export interface Task {
 /** The state of a service under rules with write sets. */
 export const storedStateOf = ({ service, state }: ServiceInstance): StoredState => {
   if (state instanceof StoredState) return state
-  throw new Error(`service "${service.name}" has no stored state`)
+  return violated(`service "${service.name}" has no stored state`)
 }
 
-/** The migrations and sweeps of one evaluator. */
+/** The migrations and backfills of one evaluator. */
 export class Upkeep {
-  private readonly sweeps: Map<ServiceInstance, Sweep>
+  private readonly backfills: Map<ServiceInstance, Backfill>
   /** The services that may need something. */
-  private readonly open: Map<ServiceInstance, Sweep>
+  private readonly open: Map<ServiceInstance, Backfill>
   private readonly transactions: TransactionRecords
   private readonly become: (service: ServiceInstance, state: StoredState) => void
 
   constructor(services: Iterable<ServiceInstance>, transactions: TransactionRecords, become: Upkeep["become"]) {
-    this.sweeps = new Map(Array.from(services, (service) => [service, new Sweep()]))
-    this.open = new Map(this.sweeps)
+    this.backfills = new Map(Array.from(services, (service) => [service, new Backfill()]))
+    this.open = new Map(this.backfills)
     this.transactions = transactions
     this.become = become
   }
@@ -139,16 +139,16 @@ export class Upkeep {
 
   /** Begins anew with a service that has got rows from another version. */
   reopen(service: ServiceInstance): void {
-    const sweep = new Sweep()
-    this.sweeps.set(service, sweep)
-    this.open.set(service, sweep)
+    const backfill = new Backfill()
+    this.backfills.set(service, backfill)
+    this.open.set(service, backfill)
   }
 
   /** Has indexes rebuilt, unless this evaluator has already begun with that. */
   distrust({ indexes, service: name, table }: Suspect): void {
-    const [service, sweep] = this.named(name)
-    this.become(service, sweep.distrust(storedStateOf(service), table, indexes))
-    this.open.set(service, sweep)
+    const [service, backfill] = this.named(name)
+    this.become(service, backfill.distrust(storedStateOf(service), table, indexes))
+    this.open.set(service, backfill)
   }
 
   /** How many rows of a table it has visited. */
@@ -158,33 +158,32 @@ export class Upkeep {
 
   /** What can be done now, if anything. */
   next(isCommon: IsCommon): Task | undefined {
-    for (const [service, sweep] of this.open) {
+    for (const [service, backfill] of this.open) {
       const state = storedStateOf(service)
       const { name } = service.service
-      const shadows = this.transactions.open.values().map(({ shadows }) => shadows.get(name))
+      const uncommitted = this.transactions.open.values().map(({ uncommitted }) => uncommitted.get(name))
       if (state.pending.length > 0 && state.obstacle?.isLasting === false) {
         // The rows of an open transaction have the old form.
-        if (shadows.some(Boolean) || !state.pending.every((migration) => isCommon(name, migration.name))) continue
+        if (uncommitted.some(Boolean) || !state.pending.every((migration) => isCommon(name, migration.name))) continue
         const mayBeLong = state.pending.some(({ table }) => table === undefined)
         return { mayBeLong, run: () => this.become(service, state.migrated()) }
       }
-      if (!sweep.concerns(state)) this.open.delete(service)
-      else if (!shadows.some((shadow) => shadow?.rest?.patch !== undefined)) {
-        return { mayBeLong: false, run: () => this.advance(service, sweep) }
+      if (!backfill.concerns(state)) this.open.delete(service)
+      else if (!uncommitted.some((writes) => writes?.rest?.patch !== undefined)) {
+        return { mayBeLong: false, run: () => this.advance(service, backfill) }
       }
     }
     return undefined
   }
 
-  private named(name: string): readonly [ServiceInstance, Sweep] {
-    const found = this.sweeps.entries().find(([{ service }]) => service.name === name)
-    if (found === undefined) throw new Error(`there is no service "${name}"`)
-    return found
+  private named(name: string): readonly [ServiceInstance, Backfill] {
+    return this.backfills.entries().find(([{ service }]) => service.name === name) ??
+      violated(`there is no service "${name}"`)
   }
 
-  private advance(service: ServiceInstance, sweep: Sweep): void {
-    this.become(service, sweep.advance(storedStateOf(service)))
+  private advance(service: ServiceInstance, backfill: Backfill): void {
+    this.become(service, backfill.advance(storedStateOf(service)))
     // Due work may have needed an index.
-    if (!sweep.concerns(storedStateOf(service))) service.dueWork.resume()
+    if (!backfill.concerns(storedStateOf(service))) service.dueWork.resume()
   }
 }

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { invariant } from "../../../internal/invariant.ts"
 import { type Interval, type Pair, type RowStore, under } from "../../../model/RowStore.ts"
 import type { Contents } from "../../../model/table/Contents.ts"
 import { isSame, type Key } from "../../../model/table/Key.ts"
@@ -51,12 +52,12 @@ class Generations {
   }
 
   add(key: string, row: Row): void {
-    if (this.length > this.maxLength) this.turn()
+    if (this.length > this.maxLength) this.rotate()
     this.length += row.length + overhead
     this.newer.set(key, row)
   }
 
-  private turn(): void {
+  private rotate(): void {
     const { newer, next, older } = this
     older.forEach((row, key) => lentRows.has(row) && (next === this ? newer.set(key, row) : next.add(key, row)))
     this.older = newer
@@ -96,7 +97,7 @@ export class RowCache {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// The rows and indexes of one table in a store.
+// The table itself.
 
 /** The text of a row is this, as JSON. Only this file writes it, and the store has checksums. */
 type Encoded = readonly [data: Patch, weight: number, version: number, digest: number, keys?: IndexKeys]
@@ -259,7 +260,7 @@ export class Base {
     const own = Keys.encode(key)
     const place = this.spaceOf(undefined) + own
     const text = row && encode(row)
-    if (before?.length === 0) throw new Error("a row that is to be replaced has never been in the store")
+    invariant(before?.length !== 0, "a row that is to be replaced has never been in the store")
     this.store.set(place, text, before === undefined ? 0 : before.length)
     if (row !== undefined && text !== undefined) row.length = text.length
     this.cache.replace(place, row)

@@ -4,20 +4,21 @@
  * @module
  */
 import { Schema } from "effect"
+import { invariant, violated } from "../../../internal/invariant.ts"
 import { isArray } from "../../../model/Json.ts"
 import { type RowStore, type RowStores, under } from "../../../model/RowStore.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
 import { InHeap } from "../../../model/table/Contents.ts"
 import { all, Key } from "../../../model/table/Key.ts"
-import { type Row, Rows } from "../../../model/table/Rows.ts"
+import { type Row, Rows, type Stored } from "../../../model/table/Rows.ts"
 import type * as Batch from "../Batch.ts"
+import { maxInnerRows } from "../Limits.ts"
 import type { ServiceRecord } from "../ServiceRecord.ts"
-import { costOfRow, type Work } from "../snapshot/json.ts"
-import { digestOf, isFields, isRows, rowsWithin, type Stored, withPart } from "../stored/Stored.ts"
+import { costOfRow, type Work } from "../snapshot/Work.ts"
+import { digestOf, isFields, isRows, rowsWithin, withPart } from "../stored/Stored.ts"
 import { Base, encode, type Progress, RowCache } from "./Base.ts"
 import * as Keys from "./keys.ts"
-import { ownerOf } from "./keys.ts"
-import { maxInnerRows, OnStore } from "./OnStore.ts"
+import { OnStore } from "./OnStore.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Reads rows just before the calls that will want them. Many at once take a fraction of the time that they take one by one, between
@@ -32,7 +33,7 @@ type Entry = Batch.Entry | Call
 const [minCalls, callsAtOnce] = [8, 64]
 
 /** How many fields of a payload to try, and the longest that may be a key. */
-const [maxFields, maxKeyLength] = [16, 128]
+const [maxFields, maxHintLength] = [16, 128]
 
 /** A field of a payload that holds a key in a space of the store. */
 interface Hint {
@@ -45,7 +46,7 @@ const fieldsOf = ({ payload }: Call): Schema.JsonObject =>
 
 const keyIn = (call: Call, { field, space }: Hint): string | undefined => {
   const key = fieldsOf(call)[field]
-  const mayBeKey = typeof key === "number" || (typeof key === "string" && key.length <= maxKeyLength)
+  const mayBeKey = typeof key === "number" || (typeof key === "string" && key.length <= maxHintLength)
   return mayBeKey ? space + Keys.encode(key) : undefined
 }
 
@@ -85,7 +86,7 @@ export class Prefetcher {
     if (this.calls.size === 0) return
     const asked: ReadonlyArray<unknown> = this.store.endPrefetch()
     for (const [procedure, [call]] of this.calls) {
-      if (call === undefined) throw new Error("a group has no calls")
+      invariant(call !== undefined, "a group has no calls")
       const fields = Object.keys(fieldsOf(call)).slice(0, maxFields)
       const hints = this.spaces().flatMap((space) => fields.map((field) => ({ field, space })))
       this.hints.set(procedure, hints.filter((hint) => asked.includes(keyIn(call, hint))))
@@ -139,13 +140,12 @@ export const tooLarge = (records: ReadonlyMap<string, ServiceRecord>, maxLength:
   const measured = tablesIn(records).filter(({ rows }) => rows.contents instanceof InHeap)
     .map((table) => ({ table, length: lengthOf(table.rows) })).sort((a, b) => a.length - b.length)
   let sum = 0
-  return measured.filter(({ length }) => (sum += length) > maxLength && 256 * length > maxLength).map(({ table }) =>
-    table
-  )
+  return measured.filter(({ length }) => (sum += length) > maxLength && 256 * length > maxLength)
+    .map(({ table }) => table)
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// What a snapshot says about the tables in a store. In the states, each of these has only its added rows.
+// The tables in a store, and their part of a snapshot.
 
 const TableImage = Schema.Struct({
   service: Schema.String,
@@ -160,16 +160,13 @@ const TableImage = Schema.Struct({
 /** A table: its place, the number of its base, its sums, and the keys of its hidden rows. */
 type TableImage = typeof TableImage.Type
 
-/** The checkpoint, and its tables. */
+/** What a snapshot says about a checkpoint and its tables. In the states, each of these has only its added rows. */
 export const StoreImage = Schema.Struct({
   name: Schema.String,
   parts: Schema.Natural,
   tables: Schema.Array(TableImage),
 })
 export type StoreImage = typeof StoreImage.Type
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The tables that a replica keeps in its store.
 
 type Records = ReadonlyMap<string, ServiceRecord>
 
@@ -180,14 +177,13 @@ type Installed = Placed & { readonly contents: OnStore }
 const removedAtOnce = 512
 
 const replace = (records: Records, { path, service }: Place, rows: Rows): void => {
-  const record = records.get(service)
-  if (record === undefined) throw new Error(`there is no record of service "${service}"`)
+  const record = records.get(service) ?? violated(`there is no record of service "${service}"`)
   record.data = { stored: withPart(record.data.stored, path, rows), migrations: record.data.migrations }
 }
 
 const inHeap = (rows: unknown): Rows & { readonly contents: InHeap<Row> } => {
   if (rows instanceof Rows && rows.contents instanceof InHeap) return Object.assign(rows, { contents: rows.contents })
-  throw new Error("a table is not where it should be")
+  return violated("a table is not where it should be")
 }
 
 /** The tables in one store. */
@@ -207,7 +203,7 @@ export class StoredTables {
     this.store = store
     this.prefetcher = new Prefetcher(store, () => Array.from(this.places.keys(), (base) => base.spaceOf(undefined)))
     this.cache = new RowCache(cachedLength)
-    this.lastId = store.spaces.reduce((last, space) => Math.max(last, ownerOf(space).table), 0)
+    this.lastId = store.spaces.reduce((last, space) => Math.max(last, Keys.ownerOf(space).table), 0)
   }
 
   /** How many rows have changed in the store since the last image. A restart would change them all again. */
@@ -311,7 +307,7 @@ export class StoredTables {
   private removeLeftovers(): boolean {
     const { places, store } = this
     const ids = new Set(places.keys().map(({ id }) => id))
-    const space = store.spaces.find((space) => !ids.has(ownerOf(space).table))
+    const space = store.spaces.find((space) => !ids.has(Keys.ownerOf(space).table))
     if (space === undefined) return false
     for (const [key, text] of store.scan(under(space), removedAtOnce, false).pairs) {
       store.set(key, undefined, text.length)
@@ -320,13 +316,10 @@ export class StoredTables {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Builds a store from a snapshot of another node, or from a backup.
-
 /** A part of rows takes about as long as reading this much JSON. */
 const costOfPart = 131_072
 
-/** Takes the parts that follow the image. */
+/** Builds a store from a backup or another node's snapshot. It takes the parts that follow the image. */
 export function* importing(
   stores: RowStores,
   image: StoreImage,

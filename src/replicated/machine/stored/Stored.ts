@@ -1,17 +1,16 @@
 /**
- * Helpers for stored values, the form in which replicas hold states. It needs no Schema, so it outlasts every version of a
- * service.
+ * Stored values, the form in which replicas hold states, and their digests. That form needs no Schema, so it outlasts
+ * every version of a service.
  *
  * @module
  */
 import type { Schema } from "effect"
+import { violated } from "../../../internal/invariant.ts"
 import { isObject } from "../../../model/storable/freeze.ts"
 import { partAt } from "../../../model/storable/Storable.ts"
 import { textOf } from "../../../model/table/Key.ts"
 import { type Row, Rows, type Stored, type StoredFields } from "../../../model/table/Rows.ts"
 import * as Differences from "../differences.ts"
-
-export type { Stored, StoredFields }
 
 /** The only field of an object that stands for a value whose transformation was left out; see `Codecs.ts`. */
 export const untransformed = "~untransformed"
@@ -44,7 +43,7 @@ export const pathTo = (stored: unknown, names: ReadonlyArray<string>): ReadonlyA
 /** Replaces the part to which these names lead. */
 export const withPart = (stored: Stored | undefined, [name, ...rest]: ReadonlyArray<string>, part: Stored): Stored => {
   if (name === undefined) return part
-  if (!isFields(stored)) throw new Error(`a stored state has no object for the field "${name}"`)
+  if (!isFields(stored)) violated(`a stored state has no object for the field "${name}"`)
   return { ...stored, [name]: withPart(stored[name], rest, part) }
 }
 
