@@ -4,23 +4,34 @@
  * @module
  */
 import { Deferred, Effect, Exit, Schema, Scope, Stream } from "effect"
-import { Keyring } from "../model/Keys.ts"
+import { Keyring, type Keys } from "../model/Keys.ts"
 import { NodeId } from "../model/NodeId.ts"
 import { Recorder } from "../model/Trace.ts"
-import { Network, type NodeIdTaken } from "../network/Network.ts"
+import { Network, type NetworkService, type NodeIdTaken } from "../network/Network.ts"
 import type * as Message from "../role/Message.ts"
 import { unknownFields } from "../role/mistakes.ts"
 import type { Role } from "../role/Role.ts"
-import { Storage } from "../storage/Storage.ts"
+import { Storage, type StorageService } from "../storage/Storage.ts"
 import * as Durable from "./Durable.ts"
 import * as GroupCommit from "./GroupCommit.ts"
+import { defaultMailboxCapacity } from "./limits.ts"
 import { Mailbox } from "./Mailbox.ts"
 import * as RestartPolicy from "./RestartPolicy.ts"
-import type { Retirement } from "./Retirement.ts"
 import * as Router from "./Router.ts"
 import { NodeFailed, supervise } from "./Supervisor.ts"
 
-export { NodeFailed, type Retirement }
+export { NodeFailed }
+
+/**
+ * Says which instances are over. The node drops their messages, and deletes their state: in memory, and on a disk that has
+ * `deletesCells`. Their roles must not keep logs.
+ */
+export interface Retirement {
+  /** Once this is true of an instance, it must stay true, even after a crash. */
+  readonly isRetired: (instance: string) => boolean
+  /** Emits whenever more instances have retired. */
+  readonly changes: Stream.Stream<unknown>
+}
 
 /** The options of a node are invalid. */
 export class InvalidNode extends Schema.TaggedError<InvalidNode>()("InvalidNode", {
@@ -81,32 +92,30 @@ export interface Node {
   readonly failure: Effect.Effect<never, NodeFailed>
 }
 
-const defaultCapacity = 65_536
-
-const firstTwice = (names: ReadonlyArray<string>): string | undefined =>
+const firstDuplicate = (names: ReadonlyArray<string>): string | undefined =>
   names.find((name, index) => names.indexOf(name) !== index)
 
 /** Characters that separate names in an address (`Acceptor/lunch@a`) or on the disk. */
-const bounds = /[\s./@]/
+const separators = /[\s./@]/
 
 const problemWith = (
-  { id, mailboxCapacity = defaultCapacity, members, onEvent, roles }: Options,
+  { id, mailboxCapacity = defaultMailboxCapacity, members, onEvent, roles }: Options,
 ): string | undefined => {
   const names = roles.map(({ name }) => name)
-  const role = firstTwice(names)
+  const role = firstDuplicate(names)
   if (role !== undefined) return `two roles are named "${role}"; give each role its own name`
-  const member = firstTwice(members)
+  const member = firstDuplicate(members)
   if (member !== undefined) return `member "${member}" is listed twice; list each member once`
   if (!members.includes(id)) return `it is not among the members [${members.join(", ")}]; add it`
   if (!Number.isSafeInteger(mailboxCapacity) || mailboxCapacity < 1) {
     return `mailboxCapacity is ${mailboxCapacity}; set it to a whole number of at least 1`
   }
-  const stranger = Object.keys(onEvent ?? {}).find((name) => !names.includes(name))
-  if (stranger !== undefined) {
-    return `onEvent names "${stranger}", which is not one of the node's roles (${names.join(", ")})`
+  const missing = Object.keys(onEvent ?? {}).find((name) => !names.includes(name))
+  if (missing !== undefined) {
+    return `onEvent names "${missing}", which is not one of the node's roles (${names.join(", ")})`
   }
   for (const { durable, fields, lazy, name } of roles) {
-    if (name === "" || bounds.test(name)) {
+    if (name === "" || separators.test(name)) {
       return `a role is named "${name}"; choose a name without ".", "/", "@" or spaces`
     }
     const part = [...durable, ...lazy].find((field) => field.includes("/"))
@@ -114,6 +123,45 @@ const problemWith = (
     const [unknown] = unknownFields(`role "${name}"`, [...durable, ...lazy], fields)
     if (unknown !== undefined) return unknown
   }
+}
+
+/** What the roles of a node share. */
+interface Shared {
+  readonly network: NetworkService
+  readonly storage: StorageService
+  readonly commit: GroupCommit.Commit
+  readonly keys: Keys | undefined
+}
+
+/** Gives each role its mailbox and its address at once. Returns the effects that run the roles. */
+const supervised = (
+  options: Options,
+  router: Router.Router,
+  { commit, keys, network, storage }: Shared,
+): ReadonlyArray<Effect.Effect<never, NodeFailed>> => {
+  const { id, members, retirement } = options
+  const { texts, write } = storage
+  const load = texts?.load((log) => options.roles.some((role) => Durable.holdsTexts(role, log))) ?? storage.load
+  return options.roles.map((role) => {
+    const mailbox = new Mailbox(options.mailboxCapacity ?? defaultMailboxCapacity)
+    const host = {
+      node: id,
+      members,
+      keys: role.signs ? keys : undefined,
+      commit,
+      write,
+      texts,
+      flush: () => network.flush?.(),
+      spans: options.spans ?? false,
+      isRetired: retirement?.isRetired,
+      deletesCells: storage.deletesCells === true,
+      ...router.open(role, mailbox),
+    }
+    const running = supervise(role, mailbox, load, options.restarts ?? RestartPolicy.standard, host)
+    if (retirement === undefined) return running
+    const sweeping = Stream.runForEach(retirement.changes, () => Effect.sync(() => mailbox.sweep()))
+    return Effect.andThen(Effect.forkChild(sweeping), running)
+  })
 }
 
 /**
@@ -124,7 +172,7 @@ export const make: (
   options: Options,
 ) => Effect.Effect<Node, InvalidNode | NodeIdTaken, Network | Storage | Scope.Scope> = Effect.fnUntraced(
   function* (options) {
-    const { admitsAll = false, id, members, retirement } = options
+    const { admitsAll = false, id, members } = options
     const invalid = (problem: string) => new InvalidNode({ node: id, problem })
     const problem = problemWith(options)
     if (problem !== undefined) return yield* invalid(problem)
@@ -139,28 +187,7 @@ export const make: (
     const recorder = yield* Recorder
     const commit = yield* GroupCommit.make(storage)
     const router = yield* Router.make({ node: id, members, admitsAll, network, edge: options.edge ?? "checked" })
-    const { texts, write: note } = storage
-    const load = texts?.load((log) => options.roles.some((role) => Durable.holdsTexts(role, log))) ?? storage.load
-    const roles = options.roles.map((role) => {
-      const mailbox = new Mailbox(options.mailboxCapacity ?? defaultCapacity)
-      const host = {
-        node: id,
-        members,
-        keys: role.signs ? keys : undefined,
-        commit,
-        note,
-        texts,
-        flush: () => network.flush?.(),
-        spans: options.spans ?? false,
-        isRetired: retirement?.isRetired,
-        deletesCells: storage.deletesCells === true,
-        ...router.open(role, mailbox),
-      }
-      const life = supervise(role, mailbox, load, options.restarts ?? RestartPolicy.standard, host)
-      if (retirement === undefined) return life
-      const sweeping = Stream.runForEach(retirement.changes, () => Effect.sync(() => mailbox.sweep()))
-      return Effect.andThen(Effect.forkChild(sweeping), life)
-    })
+    const roles = supervised(options, router, { network, storage, commit, keys })
 
     const outer = yield* Effect.scope
     const scope = yield* Scope.fork(outer)

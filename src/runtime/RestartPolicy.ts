@@ -4,6 +4,7 @@
  * @module
  */
 import { Duration } from "effect"
+import { defaultRestarts } from "./limits.ts"
 
 /** Allows at most `max` restarts within any period of this length. One more, and the node fails. */
 export interface RestartPolicy {
@@ -12,7 +13,7 @@ export interface RestartPolicy {
 }
 
 /** Three restarts in five seconds. */
-export const standard: RestartPolicy = { max: 3, within: "5 seconds" }
+export const standard: RestartPolicy = defaultRestarts
 
 /** Counts restarts. Call the result at each restart; it returns whether the policy allows it. */
 export const counter = ({ max, within }: RestartPolicy): (nowMs: number) => boolean => {

@@ -1,10 +1,11 @@
 /**
- * Runs a role: one fiber drains the mailbox, batch by batch, for all instances of the role.
+ * Runs a role. It takes the mailbox batch by batch: it runs the handlers, syncs what they have changed, and only then
+ * releases their outputs.
  *
  * @module
  */
 import { Context, Effect, Random, type Schema } from "effect"
-import { bindMetric } from "../internal/bindMetric.ts"
+import { bindMetric, type Update } from "../internal/bindMetric.ts"
 import { Timers } from "../internal/time/Timers.ts"
 import * as Address from "../model/Address.ts"
 import { ChangesInPlace } from "../model/ChangesInPlace.ts"
@@ -23,9 +24,6 @@ import type { Commit } from "./GroupCommit.ts"
 import type { Item, Mailbox } from "./Mailbox.ts"
 import * as metrics from "./metrics.ts"
 import * as SchemaCodec from "./SchemaCodec.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The named timers of one instance of a role.
 
 interface Armed {
   readonly id: number
@@ -70,27 +68,24 @@ class RoleTimers {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Protects the stored state from handlers that mutate it.
-
 /** A step that can be run again: its outputs can be discarded. */
 type Redoable = { -readonly [K in keyof Step]: Step[K] }
 
 /** Runs the handler for a stimulus and returns the next state. */
-type Run = (state: object, stimulus: Stimulus, step: Redoable) => object
+type Stepper = (state: object, stimulus: Stimulus, step: Redoable) => object
 
 /**
  * Runs steps on frozen states and messages, so that no handler can change in place what the disk holds. If a handler
  * tries, it runs again on copies, which gives the result that its author expected. `onCopy` is called first, and may
  * throw to reject this.
  */
-const guarded = (role: Role, onCopy: (defect: RoleDefect) => void): Run => {
+const guarded = (role: Role, onCopy: (defect: RoleDefect) => void): Stepper => {
   const copier = <A>(schema: Schema.Codec<A, unknown>) => {
-    let edge: SchemaCodec.JsonEdge<A> | undefined
-    return (value: A) => SchemaCodec.copy(edge ??= SchemaCodec.make(schema, { disableChecks: true }), value)
+    let codec: SchemaCodec.JsonEdge<A> | undefined
+    return (value: A) => SchemaCodec.copy(codec ??= SchemaCodec.make(schema, { disableChecks: true }), value)
   }
   const [copyState, copyMessage] = [copier(role.state), copier(role.receives)]
-  const run: Run = (state, stimulus, step) => {
+  const run: Stepper = (state, stimulus, step) => {
     freeze(state)
     if (stimulus._tag === "Message") freeze(stimulus.message)
     const next = runStep(role, state, stimulus, step)
@@ -110,15 +105,28 @@ const guarded = (role: Role, onCopy: (defect: RoleDefect) => void): Run => {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// One instance of a role: its state, its timers and its steps.
+/** Guards the steps of a role, unless it is `unchecked`. A change in place is refused, or logged once. */
+const stepperOf = (role: Role, context: Context.Context<never>): Stepper => {
+  if (isUnchecked(role)) return (...step) => runStep(role, ...step)
+  const isRefusing = Context.get(context, ChangesInPlace) === "refused"
+  let hasWarned = false
+  return guarded(role, (defect) => {
+    if (isRefusing) throw defect
+    if (hasWarned) return
+    hasWarned = true
+    const [what] = defect.message.split("\n")
+    Effect.runForkWith(context)(
+      Effect.logWarning(`${what}. The handler ran again on a copy, which is slower`, defect.cause),
+    )
+  })
+}
 
 /** One instance of a role. The outputs of its last step are in `step.outputs`. */
 class RoleInstance {
   readonly timers: RoleTimers
   /** Whether it has taken part in the current batch. */
   isTouched = false
-  private readonly run: Run
+  private readonly stepper: Stepper
   private readonly durable: Durable.Durable
   private readonly step: Redoable
   private state: object
@@ -128,7 +136,7 @@ class RoleInstance {
 
   constructor(
     role: Role,
-    run: Run,
+    stepper: Stepper,
     durable: Durable.Durable,
     self: Address.Address,
     recovered: object | undefined,
@@ -136,7 +144,7 @@ class RoleInstance {
     { keys, members, randomInt }: Pick<Step, "keys" | "members" | "randomInt">,
   ) {
     const initial = role.initial({ self, members })
-    this.run = run
+    this.stepper = stepper
     this.durable = durable
     this.timers = timers
     this.stored = durable.held(self.instance, initial, recovered)
@@ -155,7 +163,7 @@ class RoleInstance {
     step.outputs = []
     step.from = from
     this.before = this.state
-    this.state = this.run(this.state, stimulus, step)
+    this.state = this.stepper(this.state, stimulus, step)
     return step.outputs
   }
 
@@ -190,10 +198,10 @@ class RoleInstance {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Runs a role: one fiber drains the mailbox, batch by batch, for all instances of the role.
+// Batches, for all instances of the role.
 
 /** An output that leaves the role once its durable state is synced. */
-export type Leaving = Extract<Output, { readonly _tag: "Send" | "Broadcast" | "Emit" }>
+type Leaving = Extract<Output, { readonly _tag: "Send" | "Broadcast" | "Emit" }>
 
 /** The parts of a node that a role's fiber uses. */
 export interface Host {
@@ -203,7 +211,7 @@ export interface Host {
   readonly keys: Keys | undefined
   readonly commit: Commit
   /** Adds writes to the next sync, without causing one. */
-  readonly note: (writes: ReadonlyArray<Write>) => void
+  readonly write: (writes: ReadonlyArray<Write>) => void
   /** Where synced texts go; `undefined` if they stay in memory. */
   readonly texts: TextStorage | undefined
   /** Sends a message, or passes an event to its listeners. */
@@ -225,65 +233,93 @@ type Turn = (batch: ReadonlyArray<Item>) => Effect.Effect<void, StorageError>
 const start: Stimulus = { _tag: "Start" }
 const drained: Stimulus = { _tag: "Drained" }
 
-/** Runs each turn in a root span with the role's name. */
-const traced = (role: Role, node: NodeId, turn: Turn): Turn => (batch) =>
-  Effect.withSpan(Effect.suspend(() => turn(batch)), role.name, {
-    attributes: { node, batchSize: batch.length },
-    root: true,
-    captureStackTrace: false,
-  })
+/** An output that waits for the sync. */
+interface Held {
+  readonly self: Address.Address
+  readonly output: Leaving
+}
 
-/**
- * Runs a role from its stored state until the fiber is interrupted, a handler has a defect, or the storage fails.
- *
- * The outputs of a batch leave after the batch is synced. If a batch crashes, its outputs never leave. When
- * interrupted, the fiber hands over its unwritten changes without a sync. A node that shuts down in order can then sync
- * them, and its disk is complete.
- */
-export const run: (
-  role: Role,
-  mailbox: Mailbox,
-  load: Effect.Effect<Contents, StorageError>,
-  host: Host,
-) => Effect.Effect<never, StorageError> = Effect.fnUntraced(function* (role, mailbox, load, host) {
-  const timers = yield* Timers
-  const recorder = yield* Recorder
-  const context = yield* Effect.context<never>()
-  const setDepth = bindMetric(metrics.mailboxDepth(role.name), context)
-  // Each role has its own random source, so its draws do not depend on those of other roles.
-  const seed = yield* Random.nextInt
-  const random = yield* Random.withSeed(Random.Random, `${seed} ${role.name}`)
-  const randomInt = (bound: number) => Math.floor(random.nextDoubleUnsafe() * bound)
+/** The instances of a role, from one start of the role to its next crash. */
+class RunningRole {
+  readonly durable: Durable.Durable
+  private readonly role: Role
+  private readonly mailbox: Mailbox
+  private readonly host: Host
+  private readonly random: Random.Random
+  private readonly timers: Timers
+  private readonly recorder: Recorder
+  private readonly setDepth: Update
+  private readonly stepper: Stepper
+  private readonly instances = new Map<string, RoleInstance>()
+  // The current batch: the instances that took part, and their outputs.
+  private touched: Array<RoleInstance> = []
+  private held: Array<Held> = []
+  private isSweepDue = false
 
-  const isRefusing = Context.get(context, ChangesInPlace) === "refused"
-  const initial = role.initial({ self: Address.make(host.node, role.name), members: host.members })
-  const durable = Durable.make(role, initial)
-  let isNamed = false
-  const onCopy = (defect: RoleDefect) => {
-    if (isRefusing) throw defect
-    if (isNamed) return
-    isNamed = true
-    const [what] = defect.message.split("\n")
-    Effect.runForkWith(context)(
-      Effect.logWarning(`${what}. The handler ran again on a copy, which is slower`, defect.cause),
-    )
-  }
-  const run: Run = isUnchecked(role) ? (...step) => runStep(role, ...step) : guarded(role, onCopy)
-  const instances = new Map<string, RoleInstance>()
-  const addInstance = (id: string, recovered?: object): RoleInstance => {
-    const roleTimers = new RoleTimers(timers, (timer, ring) => mailbox.ring(timer, ring, id))
-    const self = Address.make(host.node, role.name, id)
-    const instance = new RoleInstance(role, run, durable, self, recovered, roleTimers, { ...host, randomInt })
-    instances.set(id, instance)
-    return instance
+  constructor(role: Role, mailbox: Mailbox, host: Host, random: Random.Random, context: Context.Context<never>) {
+    this.role = role
+    this.mailbox = mailbox
+    this.host = host
+    this.random = random
+    this.timers = Context.get(context, Timers)
+    this.recorder = Context.get(context, Recorder)
+    this.setDepth = bindMetric(metrics.mailboxDepth(role.name), context)
+    this.durable = Durable.make(role, role.initial({ self: Address.make(host.node, role.name), members: host.members }))
+    this.stepper = stepperOf(role, context)
   }
 
-  // The current batch: the instances that took part, and the outputs that wait for the sync.
-  let touched: Array<RoleInstance> = []
-  let held: Array<{ readonly self: Address.Address; readonly output: Leaving }> = []
-  let isSweepDue = false
+  /** The first batch starts the stored instances, and deletes those that have retired. */
+  recover(recovered: ReadonlyMap<string, object>): Effect.Effect<void, StorageError> {
+    this.startInstance("", recovered.get(""))
+    for (const [id, fields] of recovered) {
+      if (this.host.isRetired?.(id)) this.addInstance(id, fields)
+      else if (id !== "") this.startInstance(id, fields)
+    }
+    this.isSweepDue = true
+    return this.endBatch()
+  }
 
-  const take = (instance: RoleInstance, outputs: ReadonlyArray<Output>) => {
+  readonly turn: Turn = (batch) => {
+    this.setDepth(batch.length)
+    for (const item of batch) this.handleItem(item)
+    return this.endBatch()
+  }
+
+  /** Passes all unwritten changes to the disk, without a sync. */
+  writeLastChanges(): void {
+    for (const instance of this.instances.values()) this.host.write(instance.lastChanges())
+  }
+
+  cancelTimers(): void {
+    for (const instance of this.instances.values()) instance.timers.cancelAll()
+  }
+
+  private handleItem(item: Item): void {
+    if (item._tag === "Sweep") return void (this.isSweepDue = true)
+    if (this.host.isRetired?.(item.instance)) return
+    const instance = this.instances.get(item.instance) ?? this.startInstance(item.instance)
+    if (item._tag === "Message") {
+      this.host.count(item.message)
+      this.recorder?.({ _tag: "Received", from: item.from, to: instance.self, message: item.message })
+      this.step(instance, item, item.from)
+    } else if (instance.timers.take(item.name, item.id)) {
+      this.recorder?.({ _tag: "TimerFired", self: instance.self, timer: item.name })
+      this.step(instance, item, instance.self)
+    }
+  }
+
+  private step(instance: RoleInstance, stimulus: Stimulus, from: Address.Address): void {
+    if (!instance.isTouched) this.touched.push(instance)
+    instance.isTouched = true
+    const outputs = instance.handle(stimulus, from)
+    if (this.recorder !== undefined && (instance.hasChanged || stimulus._tag === "Start")) {
+      this.recorder({ _tag: "Changed", self: instance.self, state: instance.current })
+    }
+    this.dispatch(instance, outputs)
+  }
+
+  private dispatch(instance: RoleInstance, outputs: ReadonlyArray<Output>): void {
+    const { held, host, random, recorder } = this
     for (const output of outputs) {
       switch (output._tag) {
         case "SetTimer": {
@@ -309,50 +345,11 @@ export const run: (
       }
     }
   }
-  const handle = (instance: RoleInstance, stimulus: Stimulus, from: Address.Address) => {
-    if (!instance.isTouched) touched.push(instance)
-    instance.isTouched = true
-    const outputs = instance.handle(stimulus, from)
-    if (recorder !== undefined && (instance.hasChanged || stimulus._tag === "Start")) {
-      recorder({ _tag: "Changed", self: instance.self, state: instance.current })
-    }
-    take(instance, outputs)
-  }
-  const handleItem = (item: Item) => {
-    if (item._tag === "Sweep") return void (isSweepDue = true)
-    if (host.isRetired?.(item.instance)) return
-    const instance = instances.get(item.instance) ?? begin(item.instance)
-    if (item._tag === "Message") {
-      host.count(item.message)
-      recorder?.({ _tag: "Received", from: item.from, to: instance.self, message: item.message })
-      handle(instance, item, item.from)
-    } else if (instance.timers.take(item.name, item.id)) {
-      recorder?.({ _tag: "TimerFired", self: instance.self, timer: item.name })
-      handle(instance, item, instance.self)
-    }
-  }
-  const begin = (id: string, recovered?: object): RoleInstance => {
-    const instance = addInstance(id, recovered)
-    handle(instance, start, instance.self)
-    return instance
-  }
-  const release = (outputs: typeof held) => {
-    for (const { output, self } of outputs) host.release(self, output)
-  }
-  /** Removes the retired instances, and adds the writes that delete their state. */
-  const sweep = (writes: Array<Write>) => {
-    isSweepDue = false
-    for (const [id, instance] of instances) {
-      if (!host.isRetired?.(id)) continue
-      instance.timers.cancelAll()
-      instances.delete(id)
-      const deletions = durable.erase(id)
-      if (host.deletesCells) writes.push(...deletions)
-    }
-  }
-  /** Ends the batch: runs `onDrained`, syncs the changes, and then releases the outputs. */
-  const settle = (): Effect.Effect<void, StorageError> => {
-    if (role.handlesDrained) { for (const instance of touched) handle(instance, drained, instance.self) }
+
+  /** Runs `onDrained`, syncs the changes, and then releases the outputs. */
+  private endBatch(): Effect.Effect<void, StorageError> {
+    const { durable, held, host, touched } = this
+    if (this.role.handlesDrained) { for (const instance of touched) this.step(instance, drained, instance.self) }
     // Peers can work on the early messages while this node encodes and syncs its changes.
     host.flush()
     const changes: Array<{ readonly state: object; readonly writes: ReadonlyArray<Write> }> = []
@@ -363,45 +360,86 @@ export const run: (
       if (own.length > 0) changes.push({ state: instance.current, writes: own })
       for (const write of own) writes.push(write)
     }
-    touched = []
-    if (isSweepDue) sweep(writes)
-    const outputs = held
-    held = []
+    this.touched = []
+    this.held = []
+    if (this.isSweepDue) this.sweep(writes)
     if (writes.length === 0) {
-      release(outputs)
+      this.release(held)
       return Effect.void
     }
     return Effect.map(host.commit(writes), () => {
       const { texts } = host
       if (texts !== undefined) { for (const { state, writes } of changes) durable.synced(state, writes, texts) }
-      release(outputs)
+      this.release(held)
     })
   }
-  const turn: Turn = (batch) => {
-    setDepth(batch.length)
-    for (const item of batch) handleItem(item)
-    return settle()
+
+  private release(held: ReadonlyArray<Held>): void {
+    for (const { output, self } of held) this.host.release(self, output)
   }
 
+  private startInstance(id: string, recovered?: object): RoleInstance {
+    const instance = this.addInstance(id, recovered)
+    this.step(instance, start, instance.self)
+    return instance
+  }
+
+  private addInstance(id: string, recovered?: object): RoleInstance {
+    const { durable, host, mailbox, randomInt, role, stepper } = this
+    const timers = new RoleTimers(this.timers, (timer, ring) => mailbox.ring(timer, ring, id))
+    const self = Address.make(host.node, role.name, id)
+    const instance = new RoleInstance(role, stepper, durable, self, recovered, timers, { ...host, randomInt })
+    this.instances.set(id, instance)
+    return instance
+  }
+
+  /** Removes the retired instances, and adds the writes that delete their state. */
+  private sweep(writes: Array<Write>): void {
+    const { durable, host, instances } = this
+    this.isSweepDue = false
+    for (const [id, instance] of instances) {
+      if (!host.isRetired?.(id)) continue
+      instance.timers.cancelAll()
+      instances.delete(id)
+      const deletions = durable.erase(id)
+      if (host.deletesCells) writes.push(...deletions)
+    }
+  }
+
+  private readonly randomInt = (bound: number): number => Math.floor(this.random.nextDoubleUnsafe() * bound)
+}
+
+/** Runs each turn in a root span with the role's name. */
+const traced = (role: Role, node: NodeId, turn: Turn): Turn => (batch) =>
+  Effect.withSpan(Effect.suspend(() => turn(batch)), role.name, {
+    attributes: { node, batchSize: batch.length },
+    root: true,
+    captureStackTrace: false,
+  })
+
+/**
+ * Runs a role from its stored state until the fiber is interrupted, a handler has a defect, or the storage fails.
+ *
+ * The outputs of a batch leave after the batch is synced. If a batch crashes, its outputs never leave. When
+ * interrupted, the fiber hands over its unwritten changes without a sync. A node that shuts down in order can then sync
+ * them, and its disk is complete.
+ */
+export const run: (
+  role: Role,
+  mailbox: Mailbox,
+  load: Effect.Effect<Contents, StorageError>,
+  host: Host,
+) => Effect.Effect<never, StorageError> = Effect.fnUntraced(function* (role, mailbox, load, host) {
+  // Each role has its own random source, so its draws do not depend on those of other roles.
+  const seed = yield* Random.nextInt
+  const random = yield* Random.withSeed(Random.Random, `${seed} ${role.name}`)
+  const running = new RunningRole(role, mailbox, host, random, yield* Effect.context<never>())
   // In steps of its own, so that nothing holds on to what was loaded while the role runs.
-  const work = load.pipe(
-    Effect.flatMap(durable.restore),
-    Effect.flatMap((recovered) => {
-      begin("", recovered.get(""))
-      for (const [id, fields] of recovered) {
-        if (host.isRetired?.(id)) addInstance(id, fields)
-        else if (id !== "") begin(id, fields)
-      }
-      isSweepDue = true
-      return settle()
-    }),
-    Effect.flatMap(() => mailbox.drain(host.spans ? traced(role, host.node, turn) : turn)),
+  return yield* load.pipe(
+    Effect.flatMap(running.durable.restore),
+    Effect.flatMap((recovered) => running.recover(recovered)),
+    Effect.flatMap(() => mailbox.drain(host.spans ? traced(role, host.node, running.turn) : running.turn)),
+    Effect.onInterrupt(() => Effect.sync(() => running.writeLastChanges())),
+    Effect.ensuring(Effect.sync(() => running.cancelTimers())),
   )
-  const cancelTimers = Effect.sync(() => {
-    for (const instance of instances.values()) instance.timers.cancelAll()
-  })
-  const noteTheRest = Effect.sync(() => {
-    for (const instance of instances.values()) host.note(instance.lastChanges())
-  })
-  return yield* Effect.ensuring(Effect.onInterrupt(work, () => noteTheRest), cancelTimers)
 })

@@ -1,10 +1,10 @@
 /**
  * Routes a node's messages. A message to a local role or endpoint goes there directly. A message between nodes goes
- * through the Schema edge and the network.
+ * through its Schema and the network.
  *
  * @module
  */
-import { Cause, Effect, Exit, Formatter, Metric, type Schema, type Scope } from "effect"
+import { Cause, Context, Effect, Exit, Formatter, type Schema, type Scope } from "effect"
 import { bindMetric, type Update } from "../internal/bindMetric.ts"
 import * as ThrottledLog from "../internal/time/ThrottledLog.ts"
 import * as Address from "../model/Address.ts"
@@ -18,44 +18,6 @@ import type { Mailbox } from "./Mailbox.ts"
 import * as metrics from "./metrics.ts"
 import type { Host } from "./RoleFiber.ts"
 import * as SchemaCodec from "./SchemaCodec.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Logs and counts the messages that a node cannot deliver.
-
-/** Handles the messages that a node cannot deliver. */
-interface Undeliverable {
-  /** Drops a message: records it, counts it, and logs the first one in each second. */
-  readonly drop: (from: Address.Address, to: Address.Address, message: unknown, why: string) => void
-  /**
-   * From now on, only records. A stopping node stops its roles one by one, so messages to those already gone are no
-   * fault.
-   */
-  readonly close: () => void
-}
-
-/** Makes the handler for a node's undeliverable messages. */
-const makeUndeliverable: (node: NodeId) => Effect.Effect<Undeliverable> = Effect.fnUntraced(function* (node) {
-  const recorder = yield* Recorder
-  const context = yield* Effect.context<never>()
-  const log = yield* ThrottledLog.make
-  const dropped = metrics.undeliverable(node)
-  yield* Metric.update(dropped, 0)
-  let isOpen = true
-  return {
-    drop: (from, to, message, why) => {
-      recorder?.({ _tag: "Lost", from, to, message, why: isOpen ? why : "the node is stopping" })
-      if (!isOpen) return
-      dropped.updateUnsafe(1, context)
-      log("", Effect.logWarning(`dropped a message from ${Address.format(from)} to ${Address.format(to)}: ${why}`))
-    },
-    close: () => {
-      isOpen = false
-    },
-  }
-})
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Routes a node's messages.
 
 /** The options of an endpoint. */
 export interface EndpointOptions<Kinds extends ReadonlyArray<Message.Kind>> {
@@ -76,24 +38,9 @@ export interface Endpoint {
   readonly send: (role: string, instance: string, message: Message.Any) => boolean
 }
 
-/** Routes the messages of a node. */
-export interface Router {
-  /** Registers a role's address. Returns the functions with which the role's fiber sends and counts messages. */
-  readonly open: (role: Role, mailbox: Mailbox) => Pick<Host, "release" | "count">
-  /** Registers a client's address until the scope closes. Returns `undefined` if the name is taken. */
-  readonly endpoint: <const Kinds extends ReadonlyArray<Message.Kind>>(
-    options: EndpointOptions<Kinds>,
-  ) => Effect.Effect<Endpoint | undefined, never, Scope.Scope>
-  readonly onEvent: (role: string, listener: Listener) => Effect.Effect<void, never, Scope.Scope>
-  /** Handles a message that arrives from the network. */
-  readonly deliver: (envelope: Envelope) => void
-  /** Removes all addresses. */
-  readonly close: () => void
-}
-
 /** A role or endpoint that receives messages on this node. */
 interface Recipient {
-  readonly edge: SchemaCodec.SchemaCodec<Message.Any>
+  readonly codec: SchemaCodec.SchemaCodec<Message.Any>
   /** Returns false if there was no room. */
   readonly accept: (message: Message.Any, from: Address.Address, instance: string) => boolean
 }
@@ -108,179 +55,6 @@ const unchecked: SchemaCodec.SchemaCodec<Message.Any> = {
   decode: (input) => Exit.succeed(input as Message.Any),
 }
 
-/** Makes the router of a node. */
-export const make: (options: {
-  readonly node: NodeId
-  readonly members: ReadonlyArray<NodeId>
-  readonly admitsAll: boolean
-  readonly network: NetworkService
-  readonly edge: "checked" | "unchecked"
-}) => Effect.Effect<Router> = Effect.fnUntraced(function* ({ admitsAll, edge, members, network, node }) {
-  const recorder = yield* Recorder
-  const context = yield* Effect.context<never>()
-  const runFork = Effect.runForkWith(context)
-  const recipients = new Map<string, Recipient>()
-  const listeners = new Map<string, Set<Listener>>()
-  const edgeOf = (schema: Schema.Codec<Message.Any, unknown>): SchemaCodec.SchemaCodec<Message.Any> =>
-    edge === "checked" ? SchemaCodec.make(schema) : unchecked
-
-  const { close: closeComplaints, drop } = yield* makeUndeliverable(node)
-  const accept = (message: Message.Any, from: Address.Address, to: Address.Address): boolean => {
-    const recipient = recipients.get(to.role)
-    if (recipient !== undefined) return recipient.accept(message, from, to.instance)
-    drop(from, to, message, `no role or endpoint here is named "${to.role}"`)
-    return false
-  }
-  const known = new Set<string>(members)
-  const deliver = ({ from, message, to }: Envelope) => {
-    // A quorum counts every node that answers, so only members may.
-    if (!admitsAll && !known.has(from.node)) return drop(from, to, message, `"${from.node}" is not a member`)
-    const recipient = recipients.get(to.role)
-    if (recipient === undefined) return drop(from, to, message, `no role or endpoint here is named "${to.role}"`)
-    const decoded = recipient.edge.decode(message)
-    if (Exit.isFailure(decoded)) {
-      return drop(from, to, message, `it does not match its Schema: ${Cause.prettyErrors(decoded.cause)[0]?.message}`)
-    }
-    recipient.accept(decoded.value, from, to.instance)
-  }
-
-  /**
-   * Calls a client's callback. If that throws, the client has a bug, not the role: the error is logged, and the role
-   * goes on.
-   */
-  const tell = (whom: string, callback: () => void) => {
-    try {
-      callback()
-    } catch (defect) {
-      runFork(Effect.logError(`${whom} threw`, Cause.die(defect)))
-    }
-  }
-
-  return {
-    deliver,
-    close: () => {
-      closeComplaints()
-      recipients.clear()
-    },
-    open: (role, mailbox) => {
-      const out = edgeOf(role.sends)
-      const overflowed = metrics.overflowed(role.name)
-      overflowed.updateUnsafe(0, context)
-      recipients.set(role.name, {
-        edge: edgeOf(role.receives),
-        accept: (message, from, instance) => {
-          if (mailbox.offer(message, from, instance)) return true
-          overflowed.updateUnsafe(1, context)
-          const to = Address.make(node, role.name, instance)
-          recorder?.({ _tag: "Lost", from, to, message, why: "its mailbox is full" })
-          return false
-        },
-      })
-      const received = byTag((tag) => bindMetric(metrics.received(role.name, tag), context))
-      const sent = byTag((tag) => bindMetric(metrics.sent(role.name, tag), context))
-      const encode = (from: Address.Address, message: Message.Any): unknown => {
-        try {
-          return out.encode(message)
-        } catch (cause) {
-          const what = Formatter.format(message)
-          throw new Error(`${Address.format(from)} sent ${what}, which does not match its Schema: ${cause}`, { cause })
-        }
-      }
-      /** Sends one message to several addresses. Encodes it once, and only if it leaves the node. */
-      const send = (
-        from: Address.Address,
-        to: ReadonlyArray<Address.Address>,
-        { message, whenQuiet }: Extract<Output, { readonly _tag: "Send" | "Broadcast" }>,
-        unhurried: ReadonlyArray<NodeId> = [],
-      ) => {
-        sent(message._tag)(1)
-        let encoded: unknown
-        for (const address of to) {
-          recorder?.({ _tag: "Sent", from, to: address, message })
-          if (address.node === node) {
-            accept(message, from, address)
-          } else {
-            encoded ??= encode(from, message)
-            network.send({
-              from,
-              to: address,
-              message: encoded,
-              whenQuiet,
-              unhurried: unhurried.includes(address.node),
-            })
-          }
-        }
-      }
-      return {
-        count: (message) => received(message._tag)(1),
-        release: (self, output) => {
-          switch (output._tag) {
-            case "Send":
-              return send(self, [output.to], output)
-            case "Broadcast":
-              return send(self, addresses(output, self.instance), output, output.unhurried)
-            case "Emit": {
-              recorder?.({ _tag: "Emitted", self, event: output.event })
-              for (const listener of listeners.get(role.name) ?? []) {
-                tell(`a listener to ${role.name}`, () => listener(output.event, self.instance))
-              }
-            }
-          }
-        },
-      }
-    },
-    endpoint: ({ name, onMessage, receives }) =>
-      Effect.acquireRelease(
-        Effect.sync(() => {
-          if (recipients.has(name)) return undefined
-          const address = Address.make(node, name)
-          recipients.set(name, {
-            edge: edgeOf(Message.union(receives)),
-            // The compiler checks messages from local roles, and the edge those from other nodes.
-            accept: (message, from) => {
-              recorder?.({ _tag: "Received", from, to: address, message })
-              tell(`the client "${name}"`, () => onMessage(message as Message.Of<typeof receives>, from))
-              return true
-            },
-          })
-          return {
-            address,
-            send: (role: string, instance: string, message: Message.Any) => {
-              const to = Address.make(node, role, instance)
-              if (recipients.get(role)?.edge.admits(message) === false) {
-                drop(address, to, message, `it does not match its Schema: ${Formatter.format(message)}`)
-                return false
-              }
-              recorder?.({ _tag: "Sent", from: address, to, message })
-              return accept(message, address, to)
-            },
-          }
-        }),
-        (endpoint) => Effect.sync(() => endpoint !== undefined && recipients.delete(name)),
-      ),
-    onEvent: (role, listener) =>
-      Effect.asVoid(Effect.acquireRelease(
-        Effect.sync(() => {
-          // The same function may listen twice, so each call adds a new listener.
-          const own: Listener = (event, instance) => listener(event, instance)
-          const all = listeners.get(role) ?? new Set()
-          listeners.set(role, all.add(own))
-          return own
-        }),
-        (own) => Effect.sync(() => listeners.get(role)?.delete(own)),
-      )),
-  }
-
-  function addresses(
-    { among = members, includeSelf, role }: Extract<Output, { readonly _tag: "Broadcast" }>,
-    instance: string,
-  ): ReadonlyArray<Address.Address> {
-    const all: Array<Address.Address> = []
-    for (const member of among) if (includeSelf || member !== node) all.push(Address.make(member, role, instance))
-    return all
-  }
-})
-
 /** Makes one metric per tag, and remembers it. */
 const byTag = (make: (tag: string) => Update): (tag: string) => Update => {
   const made = new Map<string, Update>()
@@ -290,3 +64,218 @@ const byTag = (make: (tag: string) => Update): (tag: string) => Update => {
     return known
   }
 }
+
+/** The node that a router serves. */
+export interface Options {
+  readonly node: NodeId
+  readonly members: ReadonlyArray<NodeId>
+  readonly admitsAll: boolean
+  readonly network: NetworkService
+  readonly edge: "checked" | "unchecked"
+}
+
+/** The addresses on a node, and the listeners to its roles. */
+export class Router {
+  private readonly options: Options
+  private readonly context: Context.Context<never>
+  private readonly log: ThrottledLog.ThrottledLog
+  private readonly recorder: Recorder
+  private readonly countDropped: Update
+  private readonly members: ReadonlySet<string>
+  private readonly recipients = new Map<string, Recipient>()
+  private readonly listeners = new Map<string, Set<Listener>>()
+  private isOpen = true
+
+  constructor(options: Options, context: Context.Context<never>, log: ThrottledLog.ThrottledLog) {
+    this.options = options
+    this.context = context
+    this.log = log
+    this.recorder = Context.get(context, Recorder)
+    this.countDropped = bindMetric(metrics.undeliverable(options.node), context)
+    this.members = new Set(options.members)
+  }
+
+  /** Handles a message that arrives from the network. */
+  readonly deliver = ({ from, message, to }: Envelope): void => {
+    // A quorum counts every node that answers, so only members may.
+    if (!this.options.admitsAll && !this.members.has(from.node)) {
+      return this.drop(from, to, message, `"${from.node}" is not a member`)
+    }
+    const recipient = this.recipients.get(to.role)
+    if (recipient === undefined) return this.drop(from, to, message, `no role or endpoint here is named "${to.role}"`)
+    const decoded = recipient.codec.decode(message)
+    if (Exit.isSuccess(decoded)) recipient.accept(decoded.value, from, to.instance)
+    else this.drop(from, to, message, `it does not match its Schema: ${Cause.prettyErrors(decoded.cause)[0]?.message}`)
+  }
+
+  /** Registers a role's address. Returns the functions with which the role sends and counts messages. */
+  open(role: Role, mailbox: Mailbox): Pick<Host, "release" | "count"> {
+    const { context, listeners, options: { node }, recorder } = this
+    const send = this.senderOf(role)
+    const overflowed = metrics.overflowed(role.name)
+    overflowed.updateUnsafe(0, context)
+    this.recipients.set(role.name, {
+      codec: this.codecOf(role.receives),
+      accept: (message, from, instance) => {
+        if (mailbox.offer(message, from, instance)) return true
+        overflowed.updateUnsafe(1, context)
+        const to = Address.make(node, role.name, instance)
+        recorder?.({ _tag: "Lost", from, to, message, why: "its mailbox is full" })
+        return false
+      },
+    })
+    const received = byTag((tag) => bindMetric(metrics.received(role.name, tag), context))
+    return {
+      count: (message) => received(message._tag)(1),
+      release: (self, output) => {
+        switch (output._tag) {
+          case "Send":
+            return send(self, [output.to], output)
+          case "Broadcast":
+            return send(self, this.addressesOf(output, self.instance), output, output.unhurried)
+          case "Emit": {
+            recorder?.({ _tag: "Emitted", self, event: output.event })
+            for (const listener of listeners.get(role.name) ?? []) {
+              this.notify(`a listener to ${role.name}`, () => listener(output.event, self.instance))
+            }
+          }
+        }
+      },
+    }
+  }
+
+  /** Registers a client's address until the scope closes. Returns `undefined` if the name is taken. */
+  endpoint<const Kinds extends ReadonlyArray<Message.Kind>>(
+    { name, onMessage, receives }: EndpointOptions<Kinds>,
+  ): Effect.Effect<Endpoint | undefined, never, Scope.Scope> {
+    const { options: { node }, recipients, recorder } = this
+    return Effect.acquireRelease(
+      Effect.sync(() => {
+        if (recipients.has(name)) return undefined
+        const address = Address.make(node, name)
+        recipients.set(name, {
+          codec: this.codecOf(Message.union(receives)),
+          // The compiler checks messages from local roles, and the codec those from other nodes.
+          accept: (message, from) => {
+            recorder?.({ _tag: "Received", from, to: address, message })
+            this.notify(`the client "${name}"`, () => onMessage(message as Message.Of<typeof receives>, from))
+            return true
+          },
+        })
+        return {
+          address,
+          send: (role: string, instance: string, message: Message.Any) => {
+            const to = Address.make(node, role, instance)
+            if (recipients.get(role)?.codec.admits(message) === false) {
+              this.drop(address, to, message, `it does not match its Schema: ${Formatter.format(message)}`)
+              return false
+            }
+            recorder?.({ _tag: "Sent", from: address, to, message })
+            return this.deliverLocal(message, address, to)
+          },
+        }
+      }),
+      (endpoint) => Effect.sync(() => endpoint !== undefined && recipients.delete(name)),
+    )
+  }
+
+  readonly onEvent = (role: string, listener: Listener): Effect.Effect<void, never, Scope.Scope> =>
+    Effect.asVoid(Effect.acquireRelease(
+      Effect.sync(() => {
+        // The same function may listen twice, so each call adds a new listener.
+        const own: Listener = (event, instance) => listener(event, instance)
+        const all = this.listeners.get(role) ?? new Set()
+        this.listeners.set(role, all.add(own))
+        return own
+      }),
+      (own) => Effect.sync(() => this.listeners.get(role)?.delete(own)),
+    ))
+
+  /** Removes all addresses. */
+  close(): void {
+    this.isOpen = false
+    this.recipients.clear()
+  }
+
+  /** Sends one message of a role to several addresses. Encodes it once, and only if it leaves the node. */
+  private senderOf(role: Role) {
+    const { context, options: { network, node }, recorder } = this
+    const codec = this.codecOf(role.sends)
+    const sent = byTag((tag) => bindMetric(metrics.sent(role.name, tag), context))
+    const encode = (from: Address.Address, message: Message.Any): unknown => {
+      try {
+        return codec.encode(message)
+      } catch (cause) {
+        const what = Formatter.format(message)
+        throw new Error(`${Address.format(from)} sent ${what}, which does not match its Schema: ${cause}`, { cause })
+      }
+    }
+    return (
+      from: Address.Address,
+      to: ReadonlyArray<Address.Address>,
+      { message, whenQuiet }: Extract<Output, { readonly _tag: "Send" | "Broadcast" }>,
+      unhurried: ReadonlyArray<NodeId> = [],
+    ): void => {
+      sent(message._tag)(1)
+      let encoded: unknown
+      for (const address of to) {
+        recorder?.({ _tag: "Sent", from, to: address, message })
+        if (address.node === node) {
+          this.deliverLocal(message, from, address)
+        } else {
+          encoded ??= encode(from, message)
+          network.send({
+            from,
+            to: address,
+            message: encoded,
+            whenQuiet,
+            unhurried: unhurried.includes(address.node),
+          })
+        }
+      }
+    }
+  }
+
+  private addressesOf(
+    { among = this.options.members, includeSelf, role }: Extract<Output, { readonly _tag: "Broadcast" }>,
+    instance: string,
+  ): ReadonlyArray<Address.Address> {
+    const { node } = this.options
+    const all: Array<Address.Address> = []
+    for (const member of among) if (includeSelf || member !== node) all.push(Address.make(member, role, instance))
+    return all
+  }
+
+  private deliverLocal(message: Message.Any, from: Address.Address, to: Address.Address): boolean {
+    const recipient = this.recipients.get(to.role)
+    if (recipient !== undefined) return recipient.accept(message, from, to.instance)
+    this.drop(from, to, message, `no role or endpoint here is named "${to.role}"`)
+    return false
+  }
+
+  /** Records a message that cannot be delivered, counts it, and logs the first one in each second. */
+  private drop(from: Address.Address, to: Address.Address, message: unknown, why: string): void {
+    this.recorder?.({ _tag: "Lost", from, to, message, why: this.isOpen ? why : "the node is stopping" })
+    // A node stops its roles one by one, so messages to those already gone are no fault.
+    if (!this.isOpen) return
+    this.countDropped(1)
+    this.log("", Effect.logWarning(`dropped a message from ${Address.format(from)} to ${Address.format(to)}: ${why}`))
+  }
+
+  /** Calls a client's callback. If that throws, the client has a bug: the error is logged, and the role goes on. */
+  private notify(whom: string, callback: () => void): void {
+    try {
+      callback()
+    } catch (defect) {
+      Effect.runForkWith(this.context)(Effect.logError(`${whom} threw`, Cause.die(defect)))
+    }
+  }
+
+  private codecOf(schema: Schema.Codec<Message.Any, unknown>): SchemaCodec.SchemaCodec<Message.Any> {
+    return this.options.edge === "checked" ? SchemaCodec.make(schema) : unchecked
+  }
+}
+
+/** Makes the router of a node. */
+export const make = (options: Options): Effect.Effect<Router> =>
+  Effect.zipWith(Effect.context<never>(), ThrottledLog.make, (context, log) => new Router(options, context, log))

@@ -1,5 +1,5 @@
 /**
- * The Schema edge: converts values where they enter or leave a role's memory.
+ * Converts values by their Schemas where they enter or leave a role's memory.
  *
  * @module
  */
@@ -19,12 +19,12 @@ export interface SchemaCodec<A> {
   readonly decode: (input: unknown) => Exit.Exit<A, Schema.SchemaError>
 }
 
-/** An edge that really encodes: its output is JSON. */
+/** A codec that really encodes: its output is JSON. */
 export interface JsonEdge<A> extends SchemaCodec<A> {
   readonly encode: (value: A) => Schema.Json
 }
 
-/** Makes the edge of a Schema. Only values that are not plain, and errors, need its whole codec. */
+/** Makes the codec of a Schema. Only values that are not plain, and errors, need Effect's own. */
 export const make = <A>(schema: Schema.Codec<A, unknown>, options?: SchemaAST.ParseOptions): JsonEdge<A> => {
   const json = Schema.toCodecJson(schema)
   const [encode, decode] = [Schema.encodeSync(json, options), Schema.decodeUnknownExit(json, options)]

@@ -12,11 +12,11 @@ import { type Exit, Predicate, Schema, SchemaAST, SchemaParser } from "effect"
 // the infinities, and that of `Schema.optional` has `null` for `undefined`. So most codecs would be interpreted, for the
 // sake of values that hardly ever come.
 
-type NarrowAST = SchemaAST.AST
+type AST = SchemaAST.AST
 
 const finite = Schema.isFinite()
 
-const ofNumber = (ast: SchemaAST.Number): NarrowAST => {
+const ofNumber = (ast: SchemaAST.Number): AST => {
   const { annotations, checks = [], context } = ast
   const isOwnJson = Schema.toCodecJson(Schema.make<Schema.Top>(ast)).ast.encoding === undefined
   return isOwnJson ? ast : new SchemaAST.Number(annotations, [finite, ...checks], undefined, context)
@@ -29,7 +29,7 @@ const ofAll = <A>(parts: ReadonlyArray<A>, narrow: (part: A) => A | undefined): 
   return narrowed.every((part, at) => part === parts[at]) ? parts : narrowed
 }
 
-const ofArrays = (ast: SchemaAST.Arrays): NarrowAST | undefined => {
+const ofArrays = (ast: SchemaAST.Arrays): AST | undefined => {
   const { annotations, checks, context, encodingChecks, isMutable } = ast
   const [elements, rest] = [ofAll(ast.elements, plainOf), ofAll(ast.rest, plainOf)]
   if (elements === undefined || rest === undefined) return undefined
@@ -39,15 +39,14 @@ const ofArrays = (ast: SchemaAST.Arrays): NarrowAST | undefined => {
 
 const withTypes = (
   { annotations, checks, context, encodingChecks }: SchemaAST.Union,
-  types: ReadonlyArray<NarrowAST>,
-): NarrowAST => new SchemaAST.Union(types, undefined, annotations, checks, undefined, context, encodingChecks)
+  types: ReadonlyArray<AST>,
+): AST => new SchemaAST.Union(types, undefined, annotations, checks, undefined, context, encodingChecks)
 
 /** Whether it is a union whose first member that matches wins. */
-export const isAnyOf = (ast: NarrowAST): ast is SchemaAST.Union =>
-  SchemaAST.isUnion(ast) && ast.options?.mode !== "oneOf"
+export const isAnyOf = (ast: AST): ast is SchemaAST.Union => SchemaAST.isUnion(ast) && ast.options?.mode !== "oneOf"
 
 /** The last member can go without changing the result of the others. */
-const withoutUndefined = (ast: NarrowAST): NarrowAST =>
+const withoutUndefined = (ast: AST): AST =>
   isAnyOf(ast) && ast.encoding === undefined && ast.types.at(-1)?._tag === "Undefined"
     ? withTypes(ast, ast.types.slice(0, -1))
     : ast
@@ -57,7 +56,7 @@ const ofProperty = (property: SchemaAST.PropertySignature): SchemaAST.PropertySi
   return type === property.type ? property : type && new SchemaAST.PropertySignature(property.name, type)
 }
 
-const ofObjects = (ast: SchemaAST.Objects): NarrowAST | undefined => {
+const ofObjects = (ast: SchemaAST.Objects): AST | undefined => {
   const { annotations, checks, context, encodingChecks, indexSignatures } = ast
   const properties = ofAll(ast.propertySignatures, ofProperty)
   const hasPlainIndexes = indexSignatures.every(({ parameter, type }) =>
@@ -69,7 +68,7 @@ const ofObjects = (ast: SchemaAST.Objects): NarrowAST | undefined => {
 }
 
 /** The tag that all values of a Schema have, also in JSON. */
-const tagOf = (ast: NarrowAST): string | undefined => {
+const tagOf = (ast: AST): string | undefined => {
   if (!SchemaAST.isObjects(ast) || ast.encoding !== undefined) return undefined
   const type = ast.propertySignatures.find(({ name }) => name === "_tag")?.type
   if (type?._tag !== "Literal" || type.encoding !== undefined || SchemaAST.isOptional(type)) return undefined
@@ -77,7 +76,7 @@ const tagOf = (ast: NarrowAST): string | undefined => {
 }
 
 /** A member may be narrowed only if no other member could take the values that it loses. */
-const ofUnion = (ast: SchemaAST.Union): NarrowAST | undefined => {
+const ofUnion = (ast: SchemaAST.Union): AST | undefined => {
   const narrowed = ast.types.map(plainOf)
   if (narrowed.every((type, at) => type === ast.types[at])) return ast
   const types = narrowed.filter((type) => type !== undefined)
@@ -91,7 +90,7 @@ const ofUnion = (ast: SchemaAST.Union): NarrowAST | undefined => {
  * A Schema without transformations for some values of this one, or `undefined`. Whatever it decodes, the JSON codec of the
  * whole Schema decodes and encodes to the same result.
  */
-const plainOf = (ast: NarrowAST): NarrowAST | undefined => {
+const plainOf = (ast: AST): AST | undefined => {
   if (ast.encoding !== undefined) return undefined
   switch (ast._tag) {
     case "Any":
@@ -116,9 +115,7 @@ const plainOf = (ast: NarrowAST): NarrowAST | undefined => {
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Checks and copies values that are their own JSON.
-
-type AST = SchemaAST.AST
+// Copies the plain values.
 
 /** Copies only plain values that match. For all others it returns `undefined`, and only the whole codec can tell. */
 type Copy<A> = (input: unknown) => (A & Schema.Json) | undefined
