@@ -9,9 +9,8 @@ export * as ReplicatedService from "./replicated/ReplicatedService.ts"
 export * as Invariant from "./replicated/Invariant.ts"
 export * as Table from "./model/Table.ts"
 export type { TaggedErrorClass } from "./internal/TaggedError.ts"
-export { NonTransactional } from "./replicated/machine/annotations.ts"
+export { NonTransactional, TimeLimit } from "./replicated/machine/annotations.ts"
 export * as Migration from "./replicated/machine/deploy/Migration.ts"
-export { TimeLimit } from "./replicated/machine/annotations.ts"
 export { ReadOnly } from "./replicated/machine/ReadOnly.ts"
 
 // Calling services
@@ -26,8 +25,7 @@ export type {
   TypedClient,
   WatchOptions,
 } from "./replicated/client/TypedClient.ts"
-export type { Position } from "./replicated/wire/watches.ts"
-export type { Topics } from "./replicated/wire/watches.ts"
+export type { Position, Topics } from "./replicated/wire/watches.ts"
 export {
   type CallError,
   ChangesCompacted,

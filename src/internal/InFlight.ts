@@ -4,7 +4,7 @@
  * @module
  */
 
-const leastSetsPerMap = 64
+const minSetsPerMap = 64
 
 /**
  * Like a `Map`, but its garbage dies young. When V8 rehashes a Map, the old table keeps its entries and points to the new
@@ -15,7 +15,7 @@ const leastSetsPerMap = 64
  */
 export class InFlight<K, V> implements Iterable<[K, V]> {
   private map = new Map<K, V>()
-  private setsLeft = leastSetsPerMap
+  private setsLeft = minSetsPerMap
 
   get size(): number {
     return this.map.size
@@ -32,7 +32,7 @@ export class InFlight<K, V> implements Iterable<[K, V]> {
   set(key: K, value: V): void {
     if (--this.setsLeft === 0) {
       this.map = new Map(this.map)
-      this.setsLeft = leastSetsPerMap + 2 * this.map.size
+      this.setsLeft = minSetsPerMap + 2 * this.map.size
     }
     this.map.set(key, value)
   }

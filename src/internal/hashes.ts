@@ -1,5 +1,5 @@
 /**
- * Computes SHA-256, for folders whose code must be pure.
+ * Computes SHA-256 and CRC-32, for folders whose code must be pure.
  *
  * @module
  */
@@ -7,6 +7,7 @@ import type { Hash } from "node:crypto"
 import { builtin } from "./builtin.ts"
 
 const { createHash } = builtin("node:crypto")
+const zlib = builtin("node:zlib")
 
 /** The SHA-256 of a text in UTF-8, which may come in parts. */
 export class Sha256 {
@@ -21,11 +22,6 @@ export class Sha256 {
     return this.hash.digest("hex")
   }
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Computes CRC-32, for folders whose code must be pure.
-
-const zlib = builtin("node:zlib")
 
 /** The CRC-32 of a text in UTF-8. `before` is that of all text before it. */
 export const crc32 = (text: string, before: number): number => zlib.crc32(text, before)

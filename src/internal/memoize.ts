@@ -1,5 +1,5 @@
 /**
- * Makes a value when it is first needed.
+ * Functions that remember their result.
  *
  * @module
  */
@@ -9,9 +9,6 @@ export const once = <A extends object>(make: () => A): () => A => {
   let made: A | undefined
   return () => made ??= make()
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Remembers the last result of a function.
 
 /** The same function, which does not run again for the input that it had last. */
 export const memoizeLast = <A, Input = string>(compute: (input: Input) => A): (input: Input) => A => {

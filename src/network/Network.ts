@@ -1,5 +1,5 @@
 /**
- * The network: unreliable datagrams between roles of nodes.
+ * The network: unreliable datagrams between the roles of nodes. This is its contract, and a network in memory.
  *
  * @module
  */
@@ -9,9 +9,6 @@ import type { Address } from "../model/Address.ts"
 import { NodeId } from "../model/NodeId.ts"
 import { Recorder } from "../model/Trace.ts"
 import * as Link from "./Link.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The network: unreliable datagrams between roles of nodes.
 
 /** A datagram. The message is in its Schema's JSON encoding, which the receiver decodes. */
 export interface Envelope {
@@ -72,10 +69,56 @@ export interface MemoryNetworkService extends NetworkService {
   readonly heal: Effect.Effect<void>
 }
 
-const always = () => true
+const directionOf = (from: NodeId, to: NodeId): string => `${from} ${to}`
+
+/** The partition and the cuts that are in force. It records when each begins and ends. */
+class Partitions {
+  private groupOf: ReadonlyMap<NodeId, number> | undefined
+  private readonly cuts = new Set<string>()
+  private readonly faults = new Set<string>()
+  private readonly recorder: Recorder
+
+  constructor(recorder: Recorder) {
+    this.recorder = recorder
+  }
+
+  isCut(from: NodeId, to: NodeId): boolean {
+    const { cuts, groupOf } = this
+    if (groupOf !== undefined && (!groupOf.has(from) || groupOf.get(from) !== groupOf.get(to))) return true
+    return cuts.size > 0 && cuts.has(directionOf(from, to))
+  }
+
+  partition(groups: ReadonlyArray<ReadonlyArray<NodeId>>): void {
+    this.groupOf = new Map(groups.flatMap((group, index) => group.map((node) => [node, index] as const)))
+    this.end("partition")
+    this.begin("partition", `partition: ${groups.map((group) => group.join(" ")).join(" | ")}`, groups.flat())
+  }
+
+  cut(from: NodeId, to: NodeId): void {
+    const direction = directionOf(from, to)
+    if (this.cuts.has(direction)) return
+    this.cuts.add(direction)
+    this.begin(direction, `cut: ${from} to ${to}`, [from, to])
+  }
+
+  heal(): void {
+    this.groupOf = undefined
+    this.cuts.clear()
+    for (const fault of this.faults) this.end(fault)
+  }
+
+  private begin(fault: string, label: string, nodes: ReadonlyArray<NodeId>): void {
+    this.faults.add(fault)
+    this.recorder?.({ _tag: "FaultBegan", fault, label, nodes })
+  }
+
+  private end(fault: string): void {
+    if (this.faults.delete(fault)) this.recorder?.({ _tag: "FaultEnded", fault })
+  }
+}
 
 /** The datagrams in flight in one direction, which keep their order. */
-class Line {
+class FifoChannel {
   private readonly waiting: Array<{ readonly envelope: Envelope; due: boolean }> = []
   private readonly arrive: (envelope: Envelope) => void
 
@@ -86,7 +129,7 @@ class Line {
   /**
    * Adds a datagram. Call the result when its own delay is over: it arrives then, or as soon as those before it have.
    */
-  join(envelope: Envelope): () => void {
+  add(envelope: Envelope): () => void {
     const place = { envelope, due: false }
     this.waiting.push(place)
     return () => {
@@ -107,40 +150,29 @@ export const makeMemory: (links?: Links) => Effect.Effect<MemoryNetworkService> 
   const random = yield* Random.Random
   const recorder = yield* Recorder
   const nodes = new Map<NodeId, (envelope: Envelope) => void>()
-  const lines = new Map<string, Line>()
-  const cuts = new Set<string>()
-  const directionOf = (from: NodeId, to: NodeId) => `${from} ${to}`
-  const faults = new Set<string>()
-  let connects: (from: NodeId, to: NodeId) => boolean = always
+  const channels = new Map<string, FifoChannel>()
+  const partitions = new Partitions(recorder)
   let links = initialLinks
 
-  const isCut = (from: NodeId, to: NodeId) => !connects(from, to) || (cuts.size > 0 && cuts.has(directionOf(from, to)))
   const lose = (envelope: Envelope, why: string) => recorder?.({ _tag: "Lost", ...envelope, why })
-  const begin = (fault: string, label: string, concerned: ReadonlyArray<NodeId>) => {
-    faults.add(fault)
-    recorder?.({ _tag: "FaultBegan", fault, label, nodes: concerned })
-  }
-  const end = (fault: string) => {
-    if (faults.delete(fault)) recorder?.({ _tag: "FaultEnded", fault })
-  }
   const arrive = (envelope: Envelope) => {
-    if (isCut(envelope.from.node, envelope.to.node)) return lose(envelope, "partition")
+    if (partitions.isCut(envelope.from.node, envelope.to.node)) return lose(envelope, "partition")
     const deliver = nodes.get(envelope.to.node)
     if (deliver === undefined) return lose(envelope, "the node is down")
     deliver(envelope)
   }
-  const lineOf = (from: NodeId, to: NodeId): Line => {
+  const channelOf = (from: NodeId, to: NodeId): FifoChannel => {
     const direction = directionOf(from, to)
-    const line = lines.get(direction) ?? new Line(arrive)
-    lines.set(direction, line)
-    return line
+    const channel = channels.get(direction) ?? new FifoChannel(arrive)
+    channels.set(direction, channel)
+    return channel
   }
   const transmit = (envelope: Envelope, link: Link.Link) => {
     const delayMs = Link.draw(link.delay, random)
     // No datagram has ever been delayed, so this one cannot overtake any.
-    if (delayMs <= 0 && lines.size === 0) return arrive(envelope)
+    if (delayMs <= 0 && channels.size === 0) return arrive(envelope)
     const overtakes = link.reordering > 0 && random.nextDoubleUnsafe() < link.reordering
-    const complete = overtakes ? () => arrive(envelope) : lineOf(envelope.from.node, envelope.to.node).join(envelope)
+    const complete = overtakes ? () => arrive(envelope) : channelOf(envelope.from.node, envelope.to.node).add(envelope)
     if (delayMs <= 0) complete()
     else timers.after(delayMs, complete)
   }
@@ -149,7 +181,7 @@ export const makeMemory: (links?: Links) => Effect.Effect<MemoryNetworkService> 
     send: (envelope) => {
       const { node: from } = envelope.from
       const { node: to } = envelope.to
-      if (isCut(from, to)) return lose(envelope, "partition")
+      if (partitions.isCut(from, to)) return lose(envelope, "partition")
       const link = typeof links === "function" ? links(from, to) : links
       if (link.loss > 0 && random.nextDoubleUnsafe() < link.loss) return lose(envelope, "loss")
       transmit(envelope, link)
@@ -168,30 +200,11 @@ export const makeMemory: (links?: Links) => Effect.Effect<MemoryNetworkService> 
       Effect.sync(() => {
         links = changed
       }),
-    partition: (groups) =>
-      Effect.sync(() => {
-        const groupOf = new Map(groups.flatMap((group, index) => group.map((node) => [node, index] as const)))
-        connects = (from, to) => groupOf.has(from) && groupOf.get(from) === groupOf.get(to)
-        end("partition")
-        begin("partition", `partition: ${groups.map((group) => group.join(" ")).join(" | ")}`, groups.flat())
-      }),
-    cut: (from, to) =>
-      Effect.sync(() => {
-        const direction = directionOf(from, to)
-        if (cuts.has(direction)) return
-        cuts.add(direction)
-        begin(direction, `cut: ${from} to ${to}`, [from, to])
-      }),
-    heal: Effect.sync(() => {
-      connects = always
-      cuts.clear()
-      faults.forEach(end)
-    }),
+    partition: (groups) => Effect.sync(() => partitions.partition(groups)),
+    cut: (from, to) => Effect.sync(() => partitions.cut(from, to)),
+    heal: Effect.sync(() => partitions.heal()),
   }
 })
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The network: unreliable datagrams between roles of nodes.
 
 /** The fault controls of a network in memory. */
 export class MemoryNetwork

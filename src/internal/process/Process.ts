@@ -50,36 +50,36 @@ export const start: (
 ) => Effect.Effect<Process, ProcessFailed, Spawner | Scope.Scope> = Effect.fnUntraced(
   function* ({ args, command, env = {} }) {
     const failed = (problem: string) => new ProcessFailed({ command: [command, ...args].join(" "), problem })
-    const said = yield* Queue.unbounded<string>()
+    const input = yield* Queue.unbounded<string>()
     const child = yield* Effect.mapError(
       ChildProcess.make(command, args, {
         env,
         extendEnv: true,
         forceKillAfter: "3 seconds",
-        stdin: Stream.encodeText(Stream.fromQueue(said)),
+        stdin: Stream.encodeText(Stream.fromQueue(input)),
       }),
       ({ message }) => failed(message),
     )
-    const heard = yield* Queue.unbounded<string, Cause.Done>()
-    const complaints: Array<string> = []
+    const output = yield* Queue.unbounded<string, Cause.Done>()
+    const errorLines: Array<string> = []
     const lines = (stream: typeof child.stdout) => Stream.splitLines(Stream.decodeText(stream))
-    yield* Effect.forkScoped(Effect.ignore(Stream.runIntoQueue(Stream.orDie(lines(child.stdout)), heard)))
+    yield* Effect.forkScoped(Effect.ignore(Stream.runIntoQueue(Stream.orDie(lines(child.stdout)), output)))
     const reading = yield* Effect.forkScoped(
       Effect.ignore(Stream.runForEach(lines(child.stderr), (line) =>
         Effect.sync(() => {
-          complaints.push(line)
-          if (complaints.length > keptLines) complaints.shift()
+          errorLines.push(line)
+          if (errorLines.length > keptLines) errorLines.shift()
         }))),
     )
     const problem = ({ message }: { readonly message: string }) => failed(message)
     return {
       pid: child.pid,
-      say: (line) => Effect.asVoid(Queue.offer(said, `${JSON.stringify(line)}\n`)),
+      say: (line) => Effect.asVoid(Queue.offer(input, `${JSON.stringify(line)}\n`)),
       hear: (schema) =>
-        Effect.matchEffect(Queue.take(heard), {
+        Effect.matchEffect(Queue.take(output), {
           // The two pipes end in either order.
           onFailure: () =>
-            Effect.flatMap(Fiber.await(reading), () => failed(["it has ended", ...complaints].join("\n"))),
+            Effect.flatMap(Fiber.await(reading), () => failed(["it has ended", ...errorLines].join("\n"))),
           onSuccess: (line) =>
             Effect.mapError(
               Schema.decodeEffect(Schema.fromJsonString(schema))(line),

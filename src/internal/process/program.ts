@@ -1,5 +1,5 @@
 /**
- * How a program is started by the runtime that runs this one: Deno, or Node.
+ * Starts a program by the runtime that runs this one, Deno or Node, and signals processes that may be gone.
  *
  * @module
  */
@@ -41,9 +41,6 @@ export const argumentsFor = (program: string): ReadonlyArray<string> =>
   process.versions.deno === undefined
     ? [...process.execArgv, program]
     : ["run", "-A", ...keepsPackages, ...importFlags(), program]
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Signals to processes that may be gone.
 
 /** Signals a process, or with a negative number a process group. With 0 it only looks. Returns false if there is none. */
 export const signal = (pid: number, name: NodeJS.Signals | 0): boolean => {

@@ -7,9 +7,6 @@
  * @module
  */
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Growing arrays of 32-bit integers.
-
 /**
  * The integer at an index that the caller knows to be within the array. The hottest loops write `ints[index] ?? 0`
  * instead, because V8 checks an imported function before each call.
@@ -27,9 +24,6 @@ export const withRoom = (ints: Int32Array<ArrayBuffer>, length: number): Int32Ar
   larger.set(ints)
   return larger
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Interned rows of integers: equal rows share one id, counted from 0, and each row costs a few bytes.
 
 /** Hashes the first `length` integers. */
 export type Hash = (row: Int32Array, length: number) => number

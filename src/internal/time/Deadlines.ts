@@ -20,20 +20,20 @@ export class Deadlines<Key> {
   private readonly running = new InFlight<Key, number>()
   private disarm: (() => void) | undefined
   private readonly allowedMs: number
-  private readonly watch: Stopwatch
+  private readonly stopwatch: Stopwatch
   private readonly onExpired: (expired: ReadonlyArray<Key>) => void
 
   /** `onExpired` receives all keys that expire together, the oldest first. */
-  constructor(allowedMs: number, watch: Stopwatch, onExpired: (expired: ReadonlyArray<Key>) => void) {
+  constructor(allowedMs: number, stopwatch: Stopwatch, onExpired: (expired: ReadonlyArray<Key>) => void) {
     this.allowedMs = allowedMs
-    this.watch = watch
+    this.stopwatch = stopwatch
     this.onExpired = onExpired
   }
 
   /** Starts the time of a key, or starts it again. */
   start(key: Key): void {
     this.running.delete(key)
-    this.running.set(key, this.watch.nowMs() + this.allowedMs)
+    this.running.set(key, this.stopwatch.nowMs() + this.allowedMs)
     if (this.disarm === undefined) this.arm(this.allowedMs)
   }
 
@@ -52,12 +52,12 @@ export class Deadlines<Key> {
   }
 
   private arm(delayMs: number): void {
-    this.disarm = this.watch.after(delayMs, () => this.expire())
+    this.disarm = this.stopwatch.after(delayMs, () => this.expire())
   }
 
   private expire(): void {
     this.disarm = undefined
-    const nowMs = this.watch.nowMs()
+    const nowMs = this.stopwatch.nowMs()
     const expired: Array<Key> = []
     for (const [key, deadlineMs] of this.running) {
       if (deadlineMs - nowMs > roundingMs) {

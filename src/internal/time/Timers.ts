@@ -9,9 +9,6 @@ import { builtin, hasBuiltins } from "../builtin.ts"
 import { once } from "../memoize.ts"
 import { EventHeap } from "./EventHeap.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Stops synchronous code that runs for too long.
-
 /** Only a script can have a timeout. This one calls whatever function its context holds. */
 const caller = once(() => {
   const { createContext, Script } = builtin("node:vm")
@@ -38,23 +35,20 @@ const within = <A>(limitMs: number, run: () => A): Option.Option<A> => {
   return result
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// One-shot timers with a callback.
-
 /** Starts one-shot timers; all delays are in milliseconds. */
 export interface Timers {
   /**
    * Calls `callback` once, `delayMs` (0 or more) from now, unless cancelled first. Returns a function that cancels it.
    */
   readonly after: (delayMs: number, callback: () => void) => () => void
-  /** Stops a function that runs for too long; see `within.ts`. Virtual timers lack it, since their time stands still meanwhile. */
+  /** Stops a function that runs for too long. Virtual timers lack it, since their time stands still meanwhile. */
   readonly within?: <A>(limitMs: number, run: () => A) => Option.Option<A>
   /** Calls back once the running code has ended. Virtual timers lack it, since a simulation does not control microtasks. */
   readonly soon?: (callback: () => void) => void
 }
 
 /** `setTimeout` treats a longer delay as 0. */
-const longestMs = 2 ** 31 - 1
+const maxDelayMs = 2 ** 31 - 1
 
 /** A pending host timer. When it fires, it runs every event that is due by then. */
 interface Armed {
@@ -80,7 +74,7 @@ const make = (): Timers => {
     if (dueMs === Infinity) { for (const { handle } of armed.splice(0)) clearTimeout(handle) }
     if (dueMs >= (armed.at(-1)?.dueMs ?? Infinity)) return
     // Rounded up, because `setTimeout` drops the fraction and would fire too early.
-    const delayMs = Math.min(longestMs, Math.max(0, Math.ceil(dueMs - performance.now())))
+    const delayMs = Math.min(maxDelayMs, Math.max(0, Math.ceil(dueMs - performance.now())))
     const own: Armed = { dueMs, handle: setTimeout(() => ring(own), delayMs) }
     armed.push(own)
   }

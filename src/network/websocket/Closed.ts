@@ -60,23 +60,23 @@ const ends: ReadonlyArray<End> = ["Browser", "NoUpgrade", "Lost", ...Record.keys
 
 export const refusals: ReadonlyArray<Refusal> = ends.filter(isRefusal)
 
-const misfits: ReadonlyArray<Why> = ["WrongVersion", "WrongCluster", "WrongNode", "UnknownNode", "WrongProof"]
+const incompatibilities: ReadonlyArray<Why> = ["WrongVersion", "WrongCluster", "WrongNode", "UnknownNode", "WrongProof"]
 
 /** Whether a status code says that the settings or versions of two nodes do not fit together. */
-export const isMisfitCode = (code: number): boolean => misfits.some((why) => codes[why] === code)
+export const isIncompatibleCode = (code: number): boolean => incompatibilities.some((why) => codes[why] === code)
 
 /** Whether either side closed the connection for that reason. Connecting again does not help then. */
-export const isMisfit = (closed: Closed): boolean =>
-  closed.isMisfit === true || misfits.some((why) => why === closed.end)
+export const isIncompatible = (closed: Closed): boolean =>
+  closed.isIncompatible === true || incompatibilities.some((why) => why === closed.end)
 
 /**
  * A connection has closed. `problem` names the fault, and is sent to the other side as the reason. A connection that was
- * `Lost` has `isMisfit` if the other side or TLS refused it.
+ * `Lost` has `isIncompatible` if the other side or TLS refused it.
  */
 export class Closed extends Schema.TaggedError<Closed>()("Closed", {
   end: Schema.Literals(ends),
   problem: Schema.String,
-  isMisfit: Schema.optionalKey(Schema.Boolean),
+  isIncompatible: Schema.optionalKey(Schema.Boolean),
 }) {
   override get message(): string {
     return this.problem
@@ -84,10 +84,10 @@ export class Closed extends Schema.TaggedError<Closed>()("Closed", {
 }
 
 /** The longest reason, in bytes, that fits into a close frame (RFC 6455, section 5.5). */
-const reasonBytes = 123
+const maxReasonBytes = 123
 
 /** The problem, cut to fit into a close frame. */
 export const reasonOf = ({ problem }: Closed): string => {
-  const { read } = new TextEncoder().encodeInto(problem, new Uint8Array(reasonBytes))
+  const { read } = new TextEncoder().encodeInto(problem, new Uint8Array(maxReasonBytes))
   return problem.slice(0, read)
 }

@@ -3,14 +3,16 @@
  *
  * @module
  */
-import type { Buffer } from "node:buffer"
 import type { X509Certificate } from "node:crypto"
 import type { Writable } from "node:stream"
-import { Deferred, Effect, Scheduler } from "effect"
+import { Deferred, Effect } from "effect"
+// @ts-types="@types/ws"
 import type { WebSocket } from "ws"
 import { builtin } from "../../internal/builtin.ts"
-import { Closed, codes, type End, isMisfitCode, reasonOf } from "./Closed.ts"
-import type { Dialogue } from "./Handshake.ts"
+import { maxUnansweredPings, maxUnreadTexts } from "../limits.ts"
+import { Closed, codes, type End, isIncompatibleCode, reasonOf } from "./Closed.ts"
+import type { Channel, Side } from "./Handshake.ts"
+import { pacer } from "./Pacer.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Encodes a text as a WebSocket frame (RFC 6455, section 5.2).
@@ -22,10 +24,7 @@ import type { Dialogue } from "./Handshake.ts"
 // ws still reads frames, and sends the control frames and the closing handshake. Its frames and these keep their order
 // as long as ws writes at once. It does so without permessage-deflate (`socketOptions`) and without Blobs.
 
-const { Buffer: TextFrameBuffer } = builtin("node:buffer")
-
-/** Which side of a connection this is. */
-type Side = "connecting" | "accepting"
+const { Buffer, isUtf8 } = builtin("node:buffer")
 
 const wholeText = 0x81
 const masked = 0x80
@@ -35,11 +34,11 @@ const encoder = new TextEncoder()
 /**
  * Encodes a text as a single frame. The connecting side must mask it, and uses a mask of zeros, which changes nothing.
  */
-export const textFrame = (text: string, side: Side, length: number = TextFrameBuffer.byteLength(text)): Uint8Array => {
+export const textFrame = (text: string, side: Side, length: number = Buffer.byteLength(text)): Uint8Array => {
   const lengthBytes = length < 126 ? 0 : length < 2 ** 16 ? 2 : 8
   const maskBytes = side === "connecting" ? 4 : 0
   const head = 2 + lengthBytes + maskBytes
-  const frame = TextFrameBuffer.allocUnsafe(head + length)
+  const frame = Buffer.allocUnsafe(head + length)
   frame[0] = wholeText
   frame[1] = (maskBytes > 0 ? masked : 0) | (lengthBytes === 0 ? length : lengthBytes === 2 ? 126 : 127)
   if (lengthBytes === 2) {
@@ -54,89 +53,8 @@ export const textFrame = (text: string, side: Side, length: number = TextFrameBu
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Decides when the work for an incoming frame runs.
-//
-// Roles put their work off until the event loop has read all sockets, so that several frames share one sync. While frames
-// come one at a time, that wait only costs time.
+// The connection.
 
-/** Runs a task later, and returns a function that cancels it. */
-type Defer = (task: () => void) => () => void
-
-const { clearImmediate, setImmediate } = builtin("node:timers")
-
-const afterInput: Defer = (task) => {
-  const handle = setImmediate(task)
-  return () => clearImmediate(handle)
-}
-
-/** Takes two microtasks, because outgoing frames leave after one. */
-const afterOutput: Defer = (task) => {
-  let isWanted = true
-  void Promise.resolve().then().then(() => isWanted && task())
-  return () => isWanted = false
-}
-
-/** The wait is skipped from this score on. A frame that comes alone adds 1, and each frame that joins another takes 4. */
-const enoughScore = 8
-const penalty = 4
-
-/** Every so often a frame still waits, to find out whether others would join it. */
-const framesPerProbe = 16
-
-/** The most waits that one frame may skip. So a fiber that yields again and again cannot starve the sockets. */
-const skipsPerFrame = 6
-
-/** Puts tasks off until all input is read, unless frames have lately come one at a time. */
-export class Pacer {
-  private score = 0
-  private received = 0
-  /** The frames that wait for the end of this turn. */
-  private waiting = 0
-  private skips = 0
-  private readonly wait: Defer
-
-  constructor(wait: Defer = afterInput) {
-    this.wait = wait
-  }
-
-  /** Call it for each incoming frame. */
-  noteFrame(): void {
-    const isAlone = this.score >= enoughScore && this.waiting === 0 && ++this.received % framesPerProbe !== 0
-    this.skips = isAlone ? skipsPerFrame : 0
-    if (!isAlone) this.waiting++
-  }
-
-  readonly defer: Defer = (task) => {
-    if (this.skips > 0) {
-      this.skips--
-      return afterOutput(task)
-    }
-    return this.wait(() => {
-      this.endTurn()
-      task()
-    })
-  }
-
-  private endTurn(): void {
-    if (this.waiting === 0) return
-    const change = this.waiting === 1 ? 1 : -penalty * (this.waiting - 1)
-    this.score = Math.max(0, Math.min(this.score + change, 2 * enoughScore))
-    this.waiting = 0
-  }
-}
-
-/** A process has one event loop, and so one pacer. */
-const pacer: Pacer = new Pacer()
-
-/** Effect's scheduler, with the pacer's waits. */
-export const scheduler: Scheduler.Scheduler = new Scheduler.MixedScheduler("async", pacer.defer)
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A WebSocket between two nodes.
-
-// @ts-types="@types/ws"
-
-const { isUtf8 } = builtin("node:buffer")
 const { TLSSocket } = builtin("node:tls")
 
 /**
@@ -163,12 +81,6 @@ export const socketOptions: {
  */
 export const withoutMask = (mask: Uint8Array): void => void mask.fill(0)
 
-/** The most texts that may wait to be read. A handshake never has more than one. */
-const maxUnread = 2
-
-/** The most pings to accept while earlier answers wait to be written. Their answers take some 130 KiB. */
-const maxUnansweredPings = 1024
-
 /**
  * Decoding puts this character in place of bytes that are not UTF-8. Only a text that contains it needs a second check.
  */
@@ -194,7 +106,7 @@ const closeReasonOf = (code: number, reason: string): string =>
  * An open WebSocket. It carries the texts of the handshake one by one, and after `listen` passes each text to a
  * callback.
  */
-export class Connection implements Dialogue {
+export class Connection implements Channel {
   private readonly socket: WebSocket
   private readonly stream: Writable
   private readonly side: Side
@@ -202,8 +114,8 @@ export class Connection implements Dialogue {
   private isOver = false
   private readonly unread: Array<string> = []
   private reader: ((text: string) => void) | undefined
-  private take = (text: string, _bytes: number): void => this.keep(text)
-  private sign: () => void = () => {}
+  private onText = (text: string, _bytes: number): void => this.keep(text)
+  private onSign: () => void = () => {}
   private unansweredPings = 0
 
   /** Takes an open WebSocket, the stream below it, and which side of the connection this is. */
@@ -211,7 +123,7 @@ export class Connection implements Dialogue {
     this.socket = socket
     this.stream = stream
     this.side = side
-    socket.on("message", (data: Buffer, isBinary) => {
+    socket.on("message", (data: ReturnType<typeof Buffer.alloc>, isBinary) => {
       if (this.isOver) return
       if (isBinary) return this.close(new Closed({ end: "Malformed", problem: "the frame is binary, not text" }))
       const text = data.toString()
@@ -219,8 +131,8 @@ export class Connection implements Dialogue {
         return this.close(new Closed({ end: "Malformed", problem: "the frame is not valid UTF-8" }))
       }
       pacer.noteFrame()
-      this.sign()
-      if (!this.isOver) this.take(text, data.length)
+      this.onSign()
+      if (!this.isOver) this.onText(text, data.length)
     })
     socket.on("ping", () => {
       if (this.isOver) return
@@ -228,9 +140,9 @@ export class Connection implements Dialogue {
       if (this.unansweredPings > maxUnansweredPings) {
         return this.close(new Closed({ end: "TooFast", problem: "it sends pings faster than it reads the answers" }))
       }
-      this.sign()
+      this.onSign()
     })
-    socket.on("pong", () => this.sign())
+    socket.on("pong", () => this.onSign())
     socket.on("error", (error) => {
       const fault = faultOf(error)
       // ws has already told the other side about the faults that it finds itself.
@@ -242,7 +154,7 @@ export class Connection implements Dialogue {
         new Closed({
           end: "Lost",
           problem: closeReasonOf(code, reason.toString()),
-          ...isMisfitCode(code) && { isMisfit: true },
+          ...isIncompatibleCode(code) && { isIncompatible: true },
         }),
       )
     })
@@ -280,10 +192,8 @@ export class Connection implements Dialogue {
     if (!this.isOver) this.socket.ping()
   }
 
-  readonly say = (text: string): void => this.send(text)
-
   /** Waits for the next text. */
-  readonly hear: Effect.Effect<string, Closed> = Effect.raceFirst(
+  readonly receive: Effect.Effect<string, Closed> = Effect.raceFirst(
     Effect.callback<string>((resume) => {
       const text = this.unread.shift()
       if (text !== undefined) return resume(Effect.succeed(text))
@@ -296,8 +206,8 @@ export class Connection implements Dialogue {
    * From now on, passes each text to `on.text`, which must return at once, and reports each sign of life to `on.sign`.
    */
   listen(on: { readonly text: (text: string, bytes: number) => void; readonly sign: () => void }): void {
-    this.take = on.text
-    this.sign = on.sign
+    this.onText = on.text
+    this.onSign = on.sign
     for (const text of this.unread.splice(0)) on.text(text, text.length)
   }
 
@@ -316,7 +226,7 @@ export class Connection implements Dialogue {
     this.reader = undefined
     if (reader !== undefined) return reader(text)
     this.unread.push(text)
-    if (this.unread.length > maxUnread) {
+    if (this.unread.length > maxUnreadTexts) {
       this.close(new Closed({ end: "Malformed", problem: "it sent a message of the handshake out of turn" }))
     }
   }
@@ -326,3 +236,5 @@ export class Connection implements Dialogue {
     Deferred.doneUnsafe(this.end, Effect.fail(closed))
   }
 }
+
+export { scheduler } from "./Pacer.ts" // FORWARD

@@ -10,9 +10,9 @@
  *
  * @module
  */
-import { Effect, Redacted, Result, Schema } from "effect"
 import { Buffer } from "node:buffer"
 import { createHmac, randomBytes, timingSafeEqual } from "node:crypto"
+import { Effect, Redacted, Result, Schema } from "effect"
 import type { Keys } from "../../model/Keys.ts"
 import { Introduction } from "../../model/Membership.ts"
 import { NodeId } from "../../model/NodeId.ts"
@@ -21,7 +21,7 @@ import type { Admission } from "./settings.ts"
 import type { Versions } from "./Wire.ts"
 
 /** What a node needs for a handshake. */
-export interface Party {
+export interface LocalNode {
   readonly self: NodeId
   readonly cluster: string
   readonly secret: Redacted.Redacted<string> | Keys
@@ -47,9 +47,9 @@ export interface Acceptance extends Agreement {
 }
 
 /** Exchanges texts with the other side. */
-export interface Dialogue {
-  readonly say: (text: string) => void
-  readonly hear: Effect.Effect<string, Closed>
+export interface Channel {
+  readonly send: (text: string) => void
+  readonly receive: Effect.Effect<string, Closed>
 }
 
 const Version = Schema.Natural
@@ -79,21 +79,22 @@ const Welcome = Schema.TaggedStruct("Welcome", {
   problem: Schema.optionalKey(Schema.String),
 })
 
+/** Which side of a connection this is. */
+export type Side = "connecting" | "accepting"
+
 /** The messages that both proofs cover. */
 interface Transcript {
   readonly hello: typeof Hello.Type
   readonly challenge: typeof Challenge.Type
 }
 
-type Side = "connecting" | "accepting"
-
 const covered = (who: Side, { challenge, hello }: Transcript): string => {
   const { cluster, from, to } = hello
-  const said = [hello, challenge].flatMap(({ newest, nonce, oldest }) => [oldest, newest, nonce])
-  return JSON.stringify(["synod", who, cluster, from, to, ...said])
+  const offers = [hello, challenge].flatMap(({ newest, nonce, oldest }) => [oldest, newest, nonce])
+  return JSON.stringify(["synod", who, cluster, from, to, ...offers])
 }
 
-const prove = (secret: Party["secret"], who: Side, transcript: Transcript): string =>
+const prove = (secret: LocalNode["secret"], who: Side, transcript: Transcript): string =>
   Redacted.isRedacted(secret)
     ? createHmac("sha256", Redacted.value(secret)).update(covered(who, transcript)).digest("hex")
     : secret.sign(covered(who, transcript))
@@ -102,19 +103,19 @@ const refuse = (end: Why, problem: string) => Effect.fail(new Closed({ end, prob
 
 const refuseMember = (problem: string) => refuse("WrongMembers", problem)
 
-const hear = Effect.fnUntraced(function* <A extends { readonly _tag: string }>(
-  dialogue: Dialogue,
+const receive = Effect.fnUntraced(function* <A extends { readonly _tag: string }>(
+  channel: Channel,
   schema: Schema.Codec<A, unknown>,
   what: A["_tag"],
 ) {
-  const text = yield* dialogue.hear
+  const text = yield* channel.receive
   return yield* Effect.mapError(
     Schema.decodeEffect(Schema.fromJsonString(schema))(text),
     () => new Closed({ end: "Malformed", problem: `expected the ${what} message of the handshake` }),
   )
 })
 
-const check = ({ secret }: Party, who: Side, transcript: Transcript, proof: string) => {
+const check = ({ secret }: LocalNode, who: Side, transcript: Transcript, proof: string) => {
   const peer = who === "connecting" ? transcript.hello.from : transcript.hello.to
   if (Redacted.isRedacted(secret) === proof.endsWith("=")) {
     return refuse("WrongProof", 'one node has keys, and the other a secret: give all nodes the same "protocol"')
@@ -134,7 +135,7 @@ const describe = ({ newest, oldest }: Versions) =>
   oldest === newest ? `version ${oldest}` : `versions ${oldest} to ${newest}`
 
 /** The newest version that both speak. */
-const agree = ({ self, versions: own }: Party, other: Versions) => {
+const agree = ({ self, versions: own }: LocalNode, other: Versions) => {
   const version = Math.min(own.newest, other.newest)
   return version >= Math.max(own.oldest, other.oldest) ? Effect.succeed(version) : refuse(
     "WrongVersion",
@@ -142,7 +143,7 @@ const agree = ({ self, versions: own }: Party, other: Versions) => {
   )
 }
 
-const introductionTo = (peer: NodeId, { admission }: Party) =>
+const introductionTo = (peer: NodeId, { admission }: LocalNode) =>
   admission === undefined
     ? Effect.succeed({})
     : Effect.map(admission.introduce(peer), (introduction) => ({ introduction }))
@@ -151,25 +152,25 @@ const nonce = Effect.sync(() => randomBytes(32).toString("hex"))
 
 /** Runs the handshake on the side that connects. */
 export const connect: (
-  party: Party,
+  local: LocalNode,
   peer: NodeId,
-  dialogue: Dialogue,
-) => Effect.Effect<Agreement, Closed> = Effect.fnUntraced(function* (party, peer, dialogue) {
-  const { cluster, self, versions } = party
+  channel: Channel,
+) => Effect.Effect<Agreement, Closed> = Effect.fnUntraced(function* (local, peer, channel) {
+  const { cluster, self, versions } = local
   const hello = Hello.make({ cluster, from: self, to: peer, ...versions, nonce: yield* nonce })
-  dialogue.say(JSON.stringify(hello))
-  const challenge = yield* hear(dialogue, Challenge, "Challenge")
-  const version = yield* agree(party, challenge)
+  channel.send(JSON.stringify(hello))
+  const challenge = yield* receive(channel, Challenge, "Challenge")
+  const version = yield* agree(local, challenge)
   const answer = Answer.make({
-    proof: prove(party.secret, "connecting", { hello, challenge }),
-    life: party.life,
-    ...yield* introductionTo(peer, party),
+    proof: prove(local.secret, "connecting", { hello, challenge }),
+    life: local.life,
+    ...yield* introductionTo(peer, local),
   })
-  dialogue.say(JSON.stringify(answer))
-  const welcome = yield* hear(dialogue, Welcome, "Welcome")
-  yield* check(party, "accepting", { hello, challenge }, welcome.proof)
+  channel.send(JSON.stringify(answer))
+  const welcome = yield* receive(channel, Welcome, "Welcome")
+  yield* check(local, "accepting", { hello, challenge }, welcome.proof)
   const { introduction, problem } = welcome
-  if (party.admission !== undefined) yield* Effect.catch(party.admission.meet(peer, introduction), refuseMember)
+  if (local.admission !== undefined) yield* Effect.catch(local.admission.meet(peer, introduction), refuseMember)
   if (problem !== undefined) return yield* refuseMember(problem)
   return { peer, version }
 })
@@ -179,32 +180,32 @@ export const connect: (
  * claims to be.
  */
 export const accept: (
-  party: Party,
+  local: LocalNode,
   admit: (node: NodeId) => Effect.Effect<void, Closed>,
-  dialogue: Dialogue,
-) => Effect.Effect<Acceptance, Closed> = Effect.fnUntraced(function* (party, admit, dialogue) {
-  const hello = yield* hear(dialogue, Hello, "Hello")
+  channel: Channel,
+) => Effect.Effect<Acceptance, Closed> = Effect.fnUntraced(function* (local, admit, channel) {
+  const hello = yield* receive(channel, Hello, "Hello")
   const { cluster, from, to } = hello
-  const version = yield* agree(party, hello)
-  if (cluster !== party.cluster) return yield* refuse("WrongCluster", `node "${party.self}" belongs to another cluster`)
-  if (to !== party.self) {
-    return yield* refuse("WrongNode", `this is node "${party.self}", not "${to}": correct the address`)
+  const version = yield* agree(local, hello)
+  if (cluster !== local.cluster) return yield* refuse("WrongCluster", `node "${local.self}" belongs to another cluster`)
+  if (to !== local.self) {
+    return yield* refuse("WrongNode", `this is node "${local.self}", not "${to}": correct the address`)
   }
   yield* admit(from)
-  const challenge = Challenge.make({ ...party.versions, nonce: yield* nonce })
-  dialogue.say(JSON.stringify(challenge))
-  const answer = yield* hear(dialogue, Answer, "Answer")
-  yield* check(party, "connecting", { hello, challenge }, answer.proof)
+  const challenge = Challenge.make({ ...local.versions, nonce: yield* nonce })
+  channel.send(JSON.stringify(challenge))
+  const answer = yield* receive(channel, Answer, "Answer")
+  yield* check(local, "connecting", { hello, challenge }, answer.proof)
   const { introduction, life } = answer
-  const met = yield* Effect.result(party.admission?.meet(from, introduction) ?? Effect.succeed(false))
+  const met = yield* Effect.result(local.admission?.meet(from, introduction) ?? Effect.succeed(false))
   // A peer that has disk format 4 sends no introduction, and would not read the reason.
   if (Result.isFailure(met) && introduction === undefined) return yield* refuseMember(met.failure)
   const welcome = Welcome.make({
-    proof: prove(party.secret, "accepting", { hello, challenge }),
-    ...yield* introductionTo(from, party),
+    proof: prove(local.secret, "accepting", { hello, challenge }),
+    ...yield* introductionTo(from, local),
     ...Result.isFailure(met) ? { problem: met.failure } : {},
   })
-  dialogue.say(JSON.stringify(welcome))
+  channel.send(JSON.stringify(welcome))
   if (Result.isFailure(met)) return yield* refuseMember(met.failure)
   return { peer: from, version, life, hasLaterDisk: met.success }
 })

@@ -1,5 +1,5 @@
 /**
- * Sends messages to one peer.
+ * Sends datagrams to one peer: its bounded queue, and the two delays by which datagrams share a frame or are saved.
  *
  * @module
  */
@@ -16,9 +16,6 @@ import * as metrics from "./metrics.ts"
 import type { Settings } from "./settings.ts"
 import type { Warn } from "./throttledWarnings.ts"
 import { type Encoder, join, overhead } from "./Wire.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The queue of datagrams for a peer.
 
 /** A queued datagram: its addresses, its JSON, and the size of that in bytes. */
 interface Waiting {
@@ -109,17 +106,16 @@ export class Queue {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Delays low-priority messages so that they can share a frame. Nagle's algorithm does the same for the small segments
-// of a terminal session (RFC 896, 1984).
-
-/** The longest delay: enough for several commits on a local network. */
+/** The longest delay of a low-priority message: enough for several commits on a local network. */
 const maxDelayMs = 25
 
 /** A queue of this size need not wait: the cost of its frame is small beside that of its messages. */
 const enoughBytes = 65_536
 
-/** One delay at a time. `onEnd` runs when it is over. */
+/**
+ * Delays low-priority messages so that they can share a frame, as Nagle's algorithm does for small segments (RFC 896,
+ * 1984). It runs one delay at a time, and calls `onEnd` when that is over.
+ */
 class CoalescingDelay {
   private stopTimer: (() => void) | undefined
   private readonly enough: Pick<Queue, "bytes" | "length">
@@ -154,11 +150,8 @@ class CoalescingDelay {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Holds back a message, and sends it only if no other goes the same way within a moment.
-
 /**
- * How long to wait: several round trips on a local network. When writes stop, followers learn this much later that the
+ * How long to hold back a datagram: several round trips on a local network. When writes stop, followers learn this much later that the
  * last slot is decided, and so do the clients that watch there.
  */
 const idleMs = 10
@@ -169,7 +162,7 @@ const idleMs = 10
  */
 const [longBytes, afterLongMs] = [65_536, 3]
 
-/** Holds one datagram, and passes it to `send` when the time is over. */
+/** Holds back one datagram, and passes it to `send` only if no other goes the same way within a moment. */
 class IdleSend {
   private held: Envelope | undefined
   private waitMs = idleMs
@@ -215,11 +208,8 @@ class IdleSend {
 const haveSameRoute = (a: Envelope, b: Envelope): boolean =>
   Address.equals(a.from, b.from) && Address.equals(a.to, b.to)
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Sends messages to one peer.
-
 /** What all peers of a node share. */
-export interface Shared {
+export interface PeerContext {
   readonly settings: Settings
   readonly context: Context.Context<never>
   readonly recorder: Recorder
@@ -244,7 +234,7 @@ const fullFrameBytes = 2 ** 20
  */
 export class Peer {
   readonly node: NodeId
-  private readonly shared: Shared
+  private readonly shared: PeerContext
   private readonly queue: Queue
   private connection: Sender | undefined
   private onSeen: (() => void) | undefined
@@ -259,7 +249,7 @@ export class Peer {
   private readonly countBytes
   private readonly connected
 
-  constructor(node: NodeId, shared: Shared) {
+  constructor(node: NodeId, shared: PeerContext) {
     this.node = node
     this.shared = shared
     this.queue = new Queue(shared.settings.queuedBytes, shared.settings.queuedDatagrams)

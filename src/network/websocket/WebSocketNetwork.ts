@@ -18,22 +18,14 @@ import * as Handshake from "./Handshake.ts"
 import * as Heartbeat from "./Heartbeat.ts"
 import { listen } from "./listener.ts"
 import * as metrics from "./metrics.ts"
-import { Peer } from "./Peer.ts"
+import { Peer, type PeerContext } from "./Peer.ts"
 import type { ListenFailed } from "./port.ts"
-import {
-  type Admission,
-  checkUrl,
-  type InvalidNetwork,
-  type Options,
-  resolveOptions,
-  type Settings,
-} from "./settings.ts"
+import { type Admission, checkUrl, type InvalidNetwork, type Options, resolveOptions } from "./settings.ts"
 import * as ThrottledWarnings from "./throttledWarnings.ts"
-import { limiter } from "./throttledWarnings.ts"
 import * as Wire from "./Wire.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Detects two processes that use the name of one node at the same time.
+// Incoming connections.
 
 /** A process: the random text that identifies it, and the address from which it connects. */
 interface Process {
@@ -41,7 +33,7 @@ interface Process {
   readonly address: string
 }
 
-/** The last two processes of each peer. */
+/** Detects two processes that use the name of one node. It keeps the last two processes of each peer. */
 class DuplicateNames {
   private readonly last = new Map<NodeId, readonly [current: Process, former?: Process]>()
 
@@ -59,14 +51,8 @@ class DuplicateNames {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Receives the frames of a peer after the handshake.
-
 /** What all connections of a node share. */
-interface Shared {
-  readonly settings: Settings
-  readonly context: Context.Context<never>
-  readonly timers: Timers
+interface Shared extends PeerContext {
   readonly clock: Clock.Clock
 }
 
@@ -88,7 +74,7 @@ const receive = (
   Effect.suspend(() => {
     const countFrames = bindMetric(metrics.frames(peer, "in"), context)
     const countBytes = bindMetric(metrics.bytes(peer, "in"), context)
-    const isWithinRate = limiter(settings.framesPerSecond, () => monotonicMs(clock))
+    const isWithinRate = ThrottledWarnings.limiter(settings.framesPerSecond, () => monotonicMs(clock))
     const problem = `more than ${settings.framesPerSecond} frames within a second`
     const heartbeat = Heartbeat.start(timers, settings.heartbeatMs, {
       // The connecting side pings, so this side hears from it without asking.
@@ -111,11 +97,112 @@ const receive = (
     return Effect.ensuring(connection.ended, Effect.sync(heartbeat.stop))
   })
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The network of nodes that run as separate processes.
-
 /** How often the log repeats why a member is refused. */
 const wrongMembersMs = 60_000
+
+/** The peers that this node connects to. */
+interface Outgoing {
+  readonly peers: Map<NodeId, { readonly peer: Peer; readonly url: string }>
+  readonly connect: (peer: NodeId, url: string) => Effect.Effect<void>
+}
+
+/** The connections that peers have opened to this node: the latest one of each. */
+class Incoming {
+  /** Receives the datagrams, while the node is attached. */
+  deliver: ((envelope: Envelope) => void) | undefined
+  private readonly connections = new Map<NodeId, Connection>()
+  private readonly names = new DuplicateNames()
+  private readonly shared: Shared
+  private readonly outgoing: Outgoing
+
+  constructor(shared: Shared, outgoing: Outgoing) {
+    this.shared = shared
+    this.outgoing = outgoing
+  }
+
+  attach(node: NodeId, deliver: (envelope: Envelope) => void): Effect.Effect<void, NodeIdTaken, Scope.Scope> {
+    const { self } = this.shared.settings
+    return Effect.acquireRelease(
+      Effect.suspend(() => {
+        if (node !== self) return Effect.die(new Error(`this is the network of node "${self}", not of "${node}"`))
+        if (this.deliver !== undefined) return Effect.fail(new NodeIdTaken({ node }))
+        this.deliver = deliver
+        return Effect.void
+      }),
+      () => Effect.sync(() => this.deliver = undefined),
+    )
+  }
+
+  /** Serves a connection, from the handshake to its end. */
+  serve(local: Handshake.LocalNode, connection: Connection, from: string, isProved: () => void): Effect.Effect<void> {
+    const { connections, names, outgoing, shared, shared: { warn } } = this
+    return Effect.gen({ self: this }, function* () {
+      const accepted = yield* Handshake.accept(local, (node) => this.admit(local, node, connection), connection)
+      const { hasLaterDisk, life, peer, version } = accepted
+      isProved()
+      const both = life === undefined ? undefined : names.connected(peer, { life, address: from })
+      if (both !== undefined) {
+        warn("SameName", `two running machines are named "${peer}", at ${both}: stop one, or give it another name`)
+      }
+      // This node, too, may still be connected to the machine with the former disk.
+      const known = outgoing.peers.get(peer)
+      if (hasLaterDisk && known !== undefined) yield* outgoing.connect(peer, known.url)
+      this.supersede(peer)
+      connections.set(peer, connection)
+      yield* Metric.update(metrics.connections(peer, "in"), 1)
+      yield* Effect.logDebug(`peer ${peer} has connected (protocol version ${version})`)
+      outgoing.peers.get(peer)?.peer.seen()
+      const closed = yield* Effect.flip(receive(connection, peer, shared, this.handle))
+      if (connections.get(peer) === connection) connections.delete(peer)
+      this.refused(closed, `peer ${peer}`)
+    }).pipe(Effect.catch((closed) =>
+      Effect.sync(() => {
+        connection.close(closed)
+        this.refused(closed, from)
+      })
+    ))
+  }
+
+  supersede(peer: NodeId): void {
+    this.connections.get(peer)?.close(new Closed({ end: "Superseded", problem: `"${peer}" has connected again` }))
+  }
+
+  /** Counts and logs the end of a connection, if the other side is at fault. */
+  readonly refused = (closed: Closed, from: string): void => {
+    const { context, warn } = this.shared
+    if (!isRefusal(closed.end)) return
+    metrics.refused(closed.end).updateUnsafe(1, context)
+    const line = `closed the connection from ${from}: ${closed.problem}`
+    // A refused member connects again every few seconds. It knows the secret, so the log names each problem of such
+    // members.
+    if (closed.end === "WrongMembers") warn(closed.problem, line, wrongMembersMs)
+    else warn(closed.end, line)
+  }
+
+  private admit({ admission, self }: Handshake.LocalNode, node: NodeId, connection: Connection) {
+    const { outgoing: { peers }, shared: { settings } } = this
+    if (node === self) {
+      const problem = `two machines are named "${self}": give each node a name of its own`
+      return new Closed({ end: "UnknownNode", problem })
+    }
+    // With `admission`, a node that is not a member learns the reason after it has proved that it knows the secret.
+    if (peers.has(node) || admission !== undefined) return identify(node, connection, settings)
+    return new Closed({ end: "UnknownNode", problem: `"${node}" is not a peer of this node: add it to the peers` })
+  }
+
+  /** Passes a datagram to the node. A defect there is not the peer's fault, and must not end the process. */
+  private readonly handle = (envelope: Envelope): void => {
+    try {
+      this.deliver?.(envelope)
+    } catch (defect) {
+      const { context, settings: { self } } = this.shared
+      Effect.runForkWith(context)(Effect.logError(`node ${self} failed to handle a datagram`, Cause.die(defect)))
+    }
+  }
+}
+
+// ---------------------------------------------------------------------------------------------------------------------
+// The network.
 
 /** A peer, as this node sees it. */
 export interface PeerStatus {
@@ -148,93 +235,42 @@ export const make: (
   function* (options, versions = Wire.versions) {
     const settings = yield* resolveOptions(options)
     const { cluster, secret, self } = settings
-    const supersede = (peer: NodeId) =>
-      received.get(peer)?.close(new Closed({ end: "Superseded", problem: `"${peer}" has connected again` }))
+    const shared: Shared = {
+      settings,
+      context: yield* Effect.context<never>(),
+      warn: yield* ThrottledWarnings.make,
+      timers: yield* Timers,
+      recorder: yield* Recorder,
+      clock: yield* Clock.Clock,
+      encoder: new Wire.Encoder(),
+    }
+    const peers: Outgoing["peers"] = new Map()
+    const incoming = new Incoming(shared, { peers, connect: (node, url) => connect(node, url) })
     const given = options.admission
     const admission: Admission | undefined = given && {
       ...given,
       // The machine with the former disk may still be connected to this node.
       meet: (peer, told) =>
-        Effect.tap(given.meet(peer, told), (hasLaterDisk) => Effect.sync(() => hasLaterDisk && supersede(peer))),
+        Effect.tap(
+          given.meet(peer, told),
+          (hasLaterDisk) => Effect.sync(() => hasLaterDisk && incoming.supersede(peer)),
+        ),
     }
-    const party: Handshake.Party = { self, cluster, secret, versions, admission, life: randomUUID() }
-    const names = new DuplicateNames()
-    const context = yield* Effect.context<never>()
-    const warn = yield* ThrottledWarnings.make
-    const timers = yield* Timers
-    const shared = { settings, context, recorder: yield* Recorder, warn, encoder: new Wire.Encoder(), timers }
-    const receiving = { settings, context, timers, clock: yield* Clock.Clock }
-    const peers = new Map<NodeId, { readonly peer: Peer; readonly url: string }>()
-    const received = new Map<NodeId, Connection>()
-    let deliver: ((envelope: Envelope) => void) | undefined
+    const local: Handshake.LocalNode = { self, cluster, secret, versions, admission, life: randomUUID() }
 
     for (const why of refusals) yield* Metric.update(metrics.refused(why), 0)
-    const refused = (closed: Closed, from: string) => {
-      if (!isRefusal(closed.end)) return
-      metrics.refused(closed.end).updateUnsafe(1, context)
-      const line = `closed the connection from ${from}: ${closed.problem}`
-      // A refused member connects again every few seconds. It knows the secret, so the log names each problem of such
-      // members.
-      if (closed.end === "WrongMembers") warn(closed.problem, line, wrongMembersMs)
-      else warn(closed.end, line)
-    }
-    const runFork = Effect.runForkWith(context)
-    /** Passes a datagram to the node. A defect there is not the peer's fault, and must not end the process. */
-    const give = (envelope: Envelope) => {
-      try {
-        deliver?.(envelope)
-      } catch (defect) {
-        runFork(Effect.logError(`node ${self} failed to handle a datagram`, Cause.die(defect)))
-      }
-    }
-    const admit = (connection: Connection) => (node: NodeId) => {
-      if (node === self) {
-        const problem = `two machines are named "${self}": give each node a name of its own`
-        return new Closed({ end: "UnknownNode", problem })
-      }
-      // With `admission`, a node that is not a member learns the reason after it has proved that it knows the secret.
-      if (peers.has(node) || admission !== undefined) return identify(node, connection, settings)
-      return new Closed({ end: "UnknownNode", problem: `"${node}" is not a peer of this node: add it to the peers` })
-    }
-    /** Serves an incoming connection, from the handshake to its end. */
-    const serve = Effect.fnUntraced(function* (connection: Connection, from: string, isProved: () => void) {
-      const accepted = yield* Handshake.accept(party, admit(connection), connection)
-      const { hasLaterDisk, life, peer, version } = accepted
-      isProved()
-      const both = life === undefined ? undefined : names.connected(peer, { life, address: from })
-      if (both !== undefined) {
-        warn("SameName", `two running machines are named "${peer}", at ${both}: stop one, or give it another name`)
-      }
-      // This node, too, may still be connected to the machine with the former disk.
-      const known = peers.get(peer)
-      if (hasLaterDisk && known !== undefined) yield* connect(peer, known.url)
-      supersede(peer)
-      received.set(peer, connection)
-      yield* Metric.update(metrics.connections(peer, "in"), 1)
-      yield* Effect.logDebug(`peer ${peer} has connected (protocol version ${version})`)
-      peers.get(peer)?.peer.seen()
-      const closed = yield* Effect.flip(receive(connection, peer, receiving, give))
-      if (received.get(peer) === connection) received.delete(peer)
-      refused(closed, `peer ${peer}`)
-    })
     const fork = yield* FiberSet.makeRuntime()
     const url = yield* listen(settings, {
-      refused,
-      failed: (problem) => warn("Port", `the port for peers has a problem: ${problem}`),
-      opened: (connection, from, isProved) => {
-        fork(Effect.catch(serve(connection, from, isProved), (closed) =>
-          Effect.sync(() => {
-            connection.close(closed)
-            refused(closed, from)
-          })))
-      },
+      refused: incoming.refused,
+      failed: (problem) => shared.warn("Port", `the port for peers has a problem: ${problem}`),
+      opened: (connection, from, isProved) => fork(incoming.serve(local, connection, from, isProved)),
     })
 
     const dialling = yield* FiberMap.make<NodeId>()
-    const connect = (node: NodeId, url: string) => {
+    const connect: Outgoing["connect"] = (node, url) => {
       const peer = peers.get(node)?.peer ?? new Peer(node, shared)
       peers.set(node, { peer, url })
-      return Effect.asVoid(FiberMap.run(dialling, node, dial(peer, url, party, settings)))
+      return Effect.asVoid(FiberMap.run(dialling, node, dial(peer, url, local, settings)))
     }
     for (const [node, url] of settings.peers) yield* connect(node, url)
 
@@ -247,7 +283,7 @@ export const make: (
       ),
       send: (envelope) => {
         const { node } = envelope.to
-        if (node === self) return deliver?.(envelope)
+        if (node === self) return incoming.deliver?.(envelope)
         const known = peers.get(node)
         if (known !== undefined) return known.peer.send(envelope)
         shared.recorder?.({ _tag: "Lost", ...envelope, why: "no such peer" })
@@ -255,19 +291,7 @@ export const make: (
       flush: () => {
         for (const { peer } of peers.values()) peer.flush()
       },
-      attach: (node, given) =>
-        Effect.asVoid(Effect.acquireRelease(
-          Effect.suspend(() => {
-            if (node !== self) return Effect.die(new Error(`this is the network of node "${self}", not of "${node}"`))
-            if (deliver !== undefined) return Effect.fail(new NodeIdTaken({ node }))
-            deliver = given
-            return Effect.void
-          }),
-          () =>
-            Effect.sync(() => {
-              deliver = undefined
-            }),
-        )),
+      attach: (node, deliver) => incoming.attach(node, deliver),
     }
   },
 )

@@ -12,22 +12,26 @@ import * as http from "node:http"
 import * as https from "node:https"
 import type { Socket } from "node:net"
 import { Effect, type Scope } from "effect"
-import type { WebSocket, WebSocketServer } from "ws"
+// @ts-types="@types/ws"
+import type * as Ws from "ws"
+import { lazy } from "../../internal/lazy.ts"
 import { Closed } from "./Closed.ts"
 import { Connection, socketOptions } from "./Connection.ts"
 import * as Port from "./port.ts"
 import { secured, type Tls } from "./tls.ts"
-import { ws } from "./ws.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Accepts connections with and without TLS on one port, while a cluster turns TLS on or off.
+/**
+ * Loads the package ws. It reads the environment as it loads, which Deno allows only with a permission. So it loads
+ * with the first socket, and a program that opens none needs no permission.
+ */
+export const ws: Effect.Effect<typeof Ws> = lazy(() => import("ws"))
 
 /**
  * The first byte of a TLS connection, which begins with a handshake record (RFC 8446, 5.1). HTTP never begins with it.
  */
 const handshake = 0x16
 
-/** Makes an HTTPS server accept connections without TLS too. */
+/** Makes an HTTPS server accept connections without TLS too, while a cluster turns TLS on or off. */
 const allowPlaintext = (server: https.Server): https.Server => {
   const secure = server.listeners("connection")
   server.removeAllListeners("connection")
@@ -42,11 +46,6 @@ const allowPlaintext = (server: https.Server): https.Server => {
     })
   })
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// A port that accepts WebSockets.
-
-// @ts-types="@types/ws"
 
 /** How long this side waits for the other's close frame, and for its last bytes. */
 export const closeTimeoutMs = 500
@@ -78,7 +77,7 @@ const serverOf = ({ http: options = {}, isMutual, tls }: Options): http.Server =
 /** A port, and its open WebSockets. */
 export class WebSocketPort {
   readonly server: http.Server
-  readonly webSockets: WebSocketServer
+  readonly webSockets: Ws.WebSocketServer
   private readonly connections = new Set<Connection>()
   private readonly scheme: "ws" | "wss"
 
@@ -87,7 +86,7 @@ export class WebSocketPort {
     return Effect.map(ws, ({ WebSocketServer }) => new WebSocketPort(options, WebSocketServer))
   }
 
-  private constructor(options: Options, Server: typeof WebSocketServer) {
+  private constructor(options: Options, Server: typeof Ws.WebSocketServer) {
     this.scheme = options.tls === undefined ? "ws" : "wss"
     this.server = serverOf(options)
     const { frameBytes: maxPayload } = options
@@ -103,7 +102,7 @@ export class WebSocketPort {
     request: http.IncomingMessage,
     socket: Socket,
     head: Buffer,
-    onOpen: (connection: Connection, webSocket: WebSocket) => void,
+    onOpen: (connection: Connection, webSocket: Ws.WebSocket) => void,
   ): void {
     this.webSockets.handleUpgrade(request, socket, head, (webSocket) => {
       const connection = new Connection(webSocket, socket, "accepting")

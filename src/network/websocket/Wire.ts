@@ -35,7 +35,7 @@ export type Datagram = readonly [
 ]
 
 /** The datagrams of one frame, in the order in which they were sent. */
-export const Frame: Schema.Codec<ReadonlyArray<Datagram>, unknown> = Schema.Array(
+const Frame = Schema.Array(
   Schema.Tuple([Schema.String, Schema.String, Schema.String, Schema.String, Schema.Unknown]),
 )
 

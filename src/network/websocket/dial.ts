@@ -11,7 +11,8 @@ import { Clock, Effect, Metric, Schedule, type Scope } from "effect"
 import { monotonicMs } from "../../internal/time/monotonicMs.ts"
 import { Timers } from "../../internal/time/Timers.ts"
 import type { NodeId } from "../../model/NodeId.ts"
-import { Closed, isMisfit, isRefusal } from "./Closed.ts"
+import { maxAnswerBytes } from "../limits.ts"
+import { Closed, isIncompatible, isRefusal } from "./Closed.ts"
 import { Connection, socketOptions, withoutMask } from "./Connection.ts"
 import * as Handshake from "./Handshake.ts"
 import * as Heartbeat from "./Heartbeat.ts"
@@ -19,14 +20,9 @@ import * as metrics from "./metrics.ts"
 import type { Peer } from "./Peer.ts"
 import type { Settings } from "./settings.ts"
 import { type Failure, isOfTls, isPlain, problemOf, secured } from "./tls.ts"
-import { closeTimeoutMs } from "./WebSocketPort.ts"
-import { ws } from "./ws.ts"
+import { closeTimeoutMs, ws } from "./WebSocketPort.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Checks that a certificate belongs to the peer that shows it. Otherwise any node could use its own to pass for
-// another.
-
-/** Fails if the other side's certificate is not the peer's. */
+/** Fails if the other side's certificate is not the peer's. Otherwise any node could pass for another. */
 export const identify = (
   peer: NodeId,
   { certificate }: Pick<Connection, "certificate">,
@@ -39,12 +35,6 @@ export const identify = (
   const problem = `the certificate of "${peer}" must be for ${name}, but it is for ${names}`
   return Effect.fail(new Closed({ end: "WrongProof", problem }))
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Keeps this node connected to a peer.
-
-/** The longest message that a peer may send back on this connection. It sends only its part of the handshake. */
-const answerBytes = 4096
 
 const leaving = new Closed({ end: "Leaving", problem: "the node stops, or connects elsewhere" })
 
@@ -62,7 +52,7 @@ const openAt = (url: string, { handshakeMs, tls }: Settings): Effect.Effect<Conn
         const options = {
           ...socketOptions,
           generateMask: withoutMask,
-          maxPayload: answerBytes,
+          maxPayload: maxAnswerBytes,
           handshakeTimeout: handshakeMs,
           closeTimeout: closeTimeoutMs,
           ...tls === undefined ? {} : secured(tls),
@@ -92,18 +82,18 @@ const open = (url: string, settings: Settings): Effect.Effect<Connection, Closed
       () => openAt(url.replace(/^wss:/, "ws:"), { ...settings, tls: undefined }),
     ),
     Effect.mapError((failure) =>
-      new Closed({ end: "Lost", problem: problemOf(failure, caller), isMisfit: isOfTls(failure, caller) })
+      new Closed({ end: "Lost", problem: problemOf(failure, caller), isIncompatible: isOfTls(failure, caller) })
     ),
   )
 }
 
 /** Opens one connection, and fails with the reason when it ends. */
 const connectOnce = Effect.fnUntraced(
-  function* (peer: Peer, url: string, party: Handshake.Party, settings: Settings, onOpen: Effect.Effect<void>) {
+  function* (peer: Peer, url: string, local: Handshake.LocalNode, settings: Settings, onOpen: Effect.Effect<void>) {
     const { handshakeMs, heartbeatMs } = settings
     const connection = yield* open(url, settings)
     const { version } = yield* identify(peer.node, connection, settings).pipe(
-      Effect.andThen(Handshake.connect(party, peer.node, connection)),
+      Effect.andThen(Handshake.connect(local, peer.node, connection)),
       Effect.timeoutOrElse({
         duration: handshakeMs,
         orElse: () => Effect.fail(new Closed({ end: "TooSlow", problem: `no handshake within ${handshakeMs} ms` })),
@@ -137,9 +127,9 @@ const now: Effect.Effect<number> = Effect.map(Clock.Clock, monotonicMs)
 
 /** The delay before each attempt. It doubles each time, up to the maximum, and varies at random by up to a fifth. */
 export const backoff = (
-  { reconnectMs: [firstMs, mostMs] }: Pick<Settings, "reconnectMs">,
+  { reconnectMs: [firstMs, maxMs] }: Pick<Settings, "reconnectMs">,
 ): Schedule.Schedule<unknown> =>
-  Schedule.jittered(Schedule.min([Schedule.exponential(firstMs), Schedule.spaced(mostMs)]))
+  Schedule.jittered(Schedule.min([Schedule.exponential(firstMs), Schedule.spaced(maxMs)]))
 
 /**
  * Connects to a peer, and reconnects whenever that fails or the connection ends: soon at first, then less and less
@@ -148,21 +138,21 @@ export const backoff = (
 export const dial: (
   peer: Peer,
   url: string,
-  party: Handshake.Party,
+  local: Handshake.LocalNode,
   settings: Settings,
-) => Effect.Effect<never> = Effect.fnUntraced(function* (peer, url, party, settings) {
-  const [, mostMs] = settings.reconnectMs
+) => Effect.Effect<never> = Effect.fnUntraced(function* (peer, url, local, settings) {
+  const [, maxMs] = settings.reconnectMs
   let openedAtMs = Infinity
   let known = ""
   const opened = Effect.map(now, (nowMs) => {
     openedAtMs = nowMs
     known = ""
   })
-  const attempt = Effect.catch(connectOnce(peer, url, party, settings, opened), (closed) =>
+  const attempt = Effect.catch(connectOnce(peer, url, local, settings, opened), (closed) =>
     Effect.gen(function* () {
       if (isRefusal(closed.end)) yield* Metric.update(metrics.refused(closed.end), 1)
-      if (isMisfit(closed)) {
-        party.admission?.rejected?.(peer.node, `cannot connect to ${peer.node} at ${url}: ${closed.problem}`)
+      if (isIncompatible(closed)) {
+        local.admission?.rejected?.(peer.node, `cannot connect to ${peer.node} at ${url}: ${closed.problem}`)
       }
       // Log each reason once while the peer is away.
       if (closed.problem !== known) {
@@ -172,7 +162,7 @@ export const dial: (
       const lastedMs = (yield* now) - openedAtMs
       openedAtMs = Infinity
       // After a short connection the peer may refuse this node again, so wait before the next attempt.
-      if (lastedMs < mostMs) {
+      if (lastedMs < maxMs) {
         return yield* closed
       }
     }))

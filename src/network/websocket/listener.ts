@@ -7,6 +7,7 @@ import type { Socket } from "node:net"
 import type { Duplex } from "node:stream"
 import { Effect, type Scope } from "effect"
 import { Timers } from "../../internal/time/Timers.ts"
+import { maxBytesBeforeProof } from "../limits.ts"
 import { Closed } from "./Closed.ts"
 import type { Connection } from "./Connection.ts"
 import * as Port from "./port.ts"
@@ -14,9 +15,6 @@ import type { Settings } from "./settings.ts"
 import { printable } from "./throttledWarnings.ts"
 import { tlsProblemOf } from "./tls.ts"
 import { leaving, WebSocketPort } from "./WebSocketPort.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Limits the connections whose handshake is not finished: how many there are, and how long each may take.
 
 /** Closes a connection for a reason. */
 type Close = (closed: Closed) => void
@@ -33,12 +31,12 @@ interface Pending {
 class PendingHandshakes {
   private readonly all = new Map<string, Pending>()
   private readonly timers: Timers
-  private readonly most: number
+  private readonly capacity: number
   private readonly timeoutMs: number
 
-  constructor(timers: Timers, most: number, timeoutMs: number) {
+  constructor(timers: Timers, capacity: number, timeoutMs: number) {
     this.timers = timers
-    this.most = most
+    this.capacity = capacity
     this.timeoutMs = timeoutMs
   }
 
@@ -48,7 +46,7 @@ class PendingHandshakes {
       () => this.close(name, new Closed({ end: "TooSlow", problem: `no handshake within ${this.timeoutMs} ms` })),
     )
     this.all.set(name, { close, stopTimer })
-    if (this.all.size <= this.most) return
+    if (this.all.size <= this.capacity) return
     for (const oldest of this.all.keys()) {
       return this.close(oldest, new Closed({ end: "Crowded", problem: "too many handshakes are pending" }))
     }
@@ -78,9 +76,6 @@ class PendingHandshakes {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// The port for peers.
-
 /** Receives the events of the port. */
 export interface Handlers {
   /** A WebSocket has opened. Call `isProved` after its handshake. From then on, only the limits for peers apply. */
@@ -91,8 +86,31 @@ export interface Handlers {
   readonly failed: (problem: string) => void
 }
 
-/** How many bytes the other side may send before its proof. That is enough for two short messages. */
-const bytesBeforeProof = 4096
+/** Refuses whatever does not ask for a WebSocket in the right way. */
+const refuseOtherRequests = ({ server, webSockets }: WebSocketPort, handlers: Handlers): void => {
+  const noUpgrade = (problem: string, socket: Duplex) =>
+    handlers.refused(new Closed({ end: "NoUpgrade", problem }), Port.addressOf(socket))
+  // With TLS, this event also reports failed handshakes.
+  server.on("clientError", (error, socket) => {
+    const problem = tlsProblemOf(error, socket)
+    if (problem === undefined) noUpgrade(error.message, socket)
+    else handlers.refused(new Closed({ end: "WrongProof", problem }), Port.addressOf(socket))
+    socket.destroy()
+  })
+  webSockets.on("wsClientError", ({ message }, socket) => {
+    noUpgrade(message, socket)
+    socket.end("HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n")
+  })
+  server.on("request", (request, response) => {
+    noUpgrade(
+      `it sent an HTTP request (${request.method} ${printable(request.url ?? "")}), not a WebSocket`,
+      request.socket,
+    )
+    // Status 426 names the required protocol (RFC 9110, 15.5.22).
+    response.writeHead(426, { connection: "upgrade, close", upgrade: "websocket" })
+      .end("only nodes can use this port, by WebSocket; clients have a port of their own\n")
+  })
+}
 
 /** Listens until the scope closes, and returns the URL. */
 export const listen: (
@@ -103,7 +121,7 @@ export const listen: (
     const { frameBytes, handshakeMs, listen: { hostname, port }, tls } = settings
     const pending = new PendingHandshakes(yield* Timers, settings.pendingHandshakes, handshakeMs)
     const webSocketPort = yield* WebSocketPort.make({ frameBytes, tls, isMutual: tls?.mutual ?? true })
-    const { server, webSockets } = webSocketPort
+    const { server } = webSocketPort
     const dropSocket = (socket: Socket): Close => (closed) => {
       const from = Port.addressOf(socket)
       socket.destroy()
@@ -115,28 +133,7 @@ export const listen: (
       pending.add(name, dropSocket(socket))
       socket.on("close", () => pending.delete(name))
     })
-    const noUpgrade = (problem: string, socket: Duplex) =>
-      handlers.refused(new Closed({ end: "NoUpgrade", problem }), Port.addressOf(socket))
-    // With TLS, this event also reports failed handshakes.
-    server.on("clientError", (error, socket) => {
-      const problem = tlsProblemOf(error, socket)
-      if (problem === undefined) noUpgrade(error.message, socket)
-      else handlers.refused(new Closed({ end: "WrongProof", problem }), Port.addressOf(socket))
-      socket.destroy()
-    })
-    webSockets.on("wsClientError", ({ message }, socket) => {
-      noUpgrade(message, socket)
-      socket.end("HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n")
-    })
-    server.on("request", (request, response) => {
-      noUpgrade(
-        `it sent an HTTP request (${request.method} ${printable(request.url ?? "")}), not a WebSocket`,
-        request.socket,
-      )
-      // Status 426 names the required protocol (RFC 9110, 15.5.22).
-      response.writeHead(426, { connection: "upgrade, close", upgrade: "websocket" })
-        .end("only nodes can use this port, by WebSocket; clients have a port of their own\n")
-    })
+    refuseOtherRequests(webSocketPort, handlers)
     server.on("upgrade", (request, socket: Socket, head) => {
       const name = Port.nameOf(socket)
       const { origin } = request.headers
@@ -152,9 +149,9 @@ export const listen: (
         let bytes = 0
         const count = ({ length }: Uint8Array) => {
           bytes += length
-          if (bytes <= bytesBeforeProof) return
+          if (bytes <= maxBytesBeforeProof) return
           connection.close(
-            new Closed({ end: "TooLarge", problem: `more than ${bytesBeforeProof} bytes before the proof` }),
+            new Closed({ end: "TooLarge", problem: `more than ${maxBytesBeforeProof} bytes before the proof` }),
           )
           // Without this, the node would read and keep further data until the connection is closed.
           webSocket.pause()

@@ -3,8 +3,7 @@
  *
  * @module
  */
-export type { Admission } from "./settings.ts"
 export { ListenFailed } from "./port.ts"
-export { check, InvalidNetwork, type Limits, type Options, type Pace, type Tls } from "./settings.ts"
+export { type Admission, check, InvalidNetwork, type Limits, type Options, type Pace, type Tls } from "./settings.ts"
 export { make, type PeerStatus, WebSocketNetwork, type WebSocketNetworkService } from "./WebSocketNetwork.ts"
 export { type Versions, versions } from "./Wire.ts"

@@ -8,12 +8,10 @@ import { redacted } from "../../internal/redacted.ts"
 import type { Keys } from "../../model/Keys.ts"
 import type { Introduction } from "../../model/Membership.ts"
 import { NodeId } from "../../model/NodeId.ts"
+import { defaultLimits, minSecretLength } from "../limits.ts"
 import { problemWithTls } from "./tls.ts"
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Decides which nodes belong to a cluster. Knowing the secret is not enough.
-
-/** How nodes introduce themselves in a handshake, and judge each other. */
+/** How nodes introduce themselves in a handshake, and judge each other. Knowing the secret is not enough. */
 export interface Admission {
   /** Introduces this node to a peer. */
   readonly introduce: (peer: NodeId) => Effect.Effect<Introduction>
@@ -25,9 +23,6 @@ export interface Admission {
   /** Learns that a peer runs, but that this node could not connect to it, for example because their secrets differ. */
   readonly rejected?: ((peer: NodeId, problem: string) => void) | undefined
 }
-
-// ---------------------------------------------------------------------------------------------------------------------
-// The options of a network over WebSockets.
 
 /** Limits on what a node accepts from its peers, and queues for them. */
 export interface Limits {
@@ -113,7 +108,7 @@ export interface Settings extends Pick<Options, "self" | "listen" | "cluster"> {
   readonly pendingHandshakes: number
   readonly handshakeMs: number
   readonly heartbeatMs: number
-  readonly reconnectMs: readonly [first: number, most: number]
+  readonly reconnectMs: readonly [first: number, max: number]
 }
 
 /** The options of the network are invalid. */
@@ -125,8 +120,6 @@ export class InvalidNetwork extends Schema.TaggedError<InvalidNetwork>()("Invali
   }
 }
 
-const leastSecret = 16
-
 /** The problem with a peer's URL, and the cure. */
 const problemWithUrl = (peer: string, url: string, tls: Tls | undefined): string | undefined => {
   const scheme = tls === undefined ? "ws:" : "wss:"
@@ -137,8 +130,8 @@ const problemWithUrl = (peer: string, url: string, tls: Tls | undefined): string
 /** The problems with the settings, each with its cure. */
 function* problems({ cluster, heartbeatMs, listen, peers, reconnectMs, secret, tls, ...rest }: Settings) {
   if (cluster === "") yield "the name of the cluster is empty; choose one"
-  if (Redacted.isRedacted(secret) && Redacted.value(secret).length < leastSecret) {
-    yield `the secret has fewer than ${leastSecret} characters; make one from 32 random bytes (openssl rand -base64 32)`
+  if (Redacted.isRedacted(secret) && Redacted.value(secret).length < minSecretLength) {
+    yield `the secret has fewer than ${minSecretLength} characters; make one from 32 random bytes (openssl rand -base64 32)`
   }
   if (!Schema.is(Schema.Port)(listen.port)) yield `the port to listen on is ${listen.port}; choose one from 0 to 65535`
   for (const [peer, url] of peers) {
@@ -155,30 +148,30 @@ function* problems({ cluster, heartbeatMs, listen, peers, reconnectMs, secret, t
   for (const [name, ms] of Object.entries({ handshake: handshakeMs, heartbeat: heartbeatMs })) {
     if (!(ms > 0 && ms < Infinity)) yield `${name} is ${ms} ms; it must be more than 0`
   }
-  const [first, most] = reconnectMs
-  if (!(first > 0 && first <= most && most < Infinity)) {
-    yield `reconnect is ${first} to ${most} ms; give the shortest delay, above 0, and then the longest`
+  const [first, max] = reconnectMs
+  if (!(first > 0 && first <= max && max < Infinity)) {
+    yield `reconnect is ${first} to ${max} ms; give the shortest delay, above 0, and then the longest`
   }
 }
 
 /** Fills in the defaults, and checks the options. */
 export const resolveOptions: (options: Options) => Effect.Effect<Settings, InvalidNetwork> = Effect.fnUntraced(
   function* ({ limits = {}, pace = {}, peers, tls, ...options }) {
-    const [first, most] = pace.reconnect ?? ["50 millis", "5 seconds"]
+    const [first, max] = pace.reconnect ?? ["50 millis", "5 seconds"]
     const settings: Settings = {
       ...options,
       secret: Predicate.hasProperty(options.secret, "verify") ? options.secret : redacted(options.secret),
       tls,
       // Checked below, each name with its URL.
       peers: new Map(Object.entries(peers).filter(([peer]) => peer !== options.self) as Array<[NodeId, string]>),
-      frameBytes: limits.frameBytes ?? 16 * 2 ** 20,
-      queuedBytes: limits.queuedBytes ?? 64 * 2 ** 20,
-      queuedDatagrams: limits.queuedDatagrams ?? 65_536,
-      framesPerSecond: limits.framesPerSecond ?? 100_000,
-      pendingHandshakes: limits.pendingHandshakes ?? limits.strangers ?? 64,
-      handshakeMs: Duration.toMillis(limits.handshake ?? "5 seconds"),
+      frameBytes: limits.frameBytes ?? defaultLimits.frameBytes,
+      queuedBytes: limits.queuedBytes ?? defaultLimits.queuedBytes,
+      queuedDatagrams: limits.queuedDatagrams ?? defaultLimits.queuedDatagrams,
+      framesPerSecond: limits.framesPerSecond ?? defaultLimits.framesPerSecond,
+      pendingHandshakes: limits.pendingHandshakes ?? limits.strangers ?? defaultLimits.pendingHandshakes,
+      handshakeMs: Duration.toMillis(limits.handshake ?? defaultLimits.handshake),
       heartbeatMs: Duration.toMillis(pace.heartbeat ?? "1 second"),
-      reconnectMs: [Duration.toMillis(first), Duration.toMillis(most)],
+      reconnectMs: [Duration.toMillis(first), Duration.toMillis(max)],
     }
     for (const problem of problems(settings)) return yield* new InvalidNetwork({ problem })
     return settings

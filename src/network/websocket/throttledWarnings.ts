@@ -1,13 +1,10 @@
 /**
- * Warnings about the network, at a bounded rate.
+ * Bounds what the other side of a connection can cause: the rate of its frames, and the warnings about it in the log.
  *
  * @module
  */
 import { Effect } from "effect"
 import * as ThrottledLog from "../../internal/time/ThrottledLog.ts"
-
-// ---------------------------------------------------------------------------------------------------------------------
-// Makes the text of strangers safe for the log.
 
 /** Control characters, line breaks, invisible characters, and characters that reorder the text around them. */
 const unprintable = /[\p{C}\p{Zl}\p{Zp}]/gu
@@ -15,19 +12,16 @@ const unprintable = /[\p{C}\p{Zl}\p{Zp}]/gu
 const escaped = (character: string): string => `\\u{${character.codePointAt(0)?.toString(16)}}`
 
 /**
- * The text on one line, cut to `mostLength`, with an escape such as `\u{1b}` for each character that a terminal would
+ * The text on one line, cut to `maxLength`, with an escape such as `\u{1b}` for each character that a terminal would
  * obey.
  */
-export const printable = (text: string, mostLength = 100): string => {
-  const shown = text.slice(0, mostLength).replace(unprintable, escaped)
-  return text.length > mostLength ? `${shown}…` : shown
+export const printable = (text: string, maxLength = 100): string => {
+  const shown = text.slice(0, maxLength).replace(unprintable, escaped)
+  return text.length > maxLength ? `${shown}…` : shown
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Warnings about the network, at a bounded rate.
-
 /** The longest line, in characters. A line may quote what a stranger has sent. */
-const maxLength = 1000
+const maxLineLength = 1000
 
 /** Logs a warning on one line, unless one of the same kind was logged within the last second, or within `withinMs`. */
 export type Warn = (kind: string, problem: string, withinMs?: number) => void
@@ -36,18 +30,15 @@ export type Warn = (kind: string, problem: string, withinMs?: number) => void
 export const make: Effect.Effect<Warn> = Effect.map(
   ThrottledLog.make,
   (log) => (kind, problem, withinMs) =>
-    log(kind, Effect.suspend(() => Effect.logWarning(printable(problem, maxLength))), withinMs),
+    log(kind, Effect.suspend(() => Effect.logWarning(printable(problem, maxLineLength))), withinMs),
 )
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Detects events that are too frequent.
-
-/** Makes a function to call at each event. It returns false if there were more than `mostPerSecond` within a second. */
-export const limiter = (mostPerSecond: number, nowMs: () => number): () => boolean => {
+/** Makes a function to call at each event. It returns false if there were more than `maxPerSecond` within a second. */
+export const limiter = (maxPerSecond: number, nowMs: () => number): () => boolean => {
   let count = 0
   let sinceMs = nowMs()
   return () => {
-    if (++count <= mostPerSecond) return true
+    if (++count <= maxPerSecond) return true
     if (nowMs() - sinceMs < 1000) return false
     count = 1
     sinceMs = nowMs()

@@ -1,8 +1,5 @@
 /**
- * Explains TLS failures to operators: which side's certificate is at fault, why, and what to do.
- *
- * Deno 2.9.6 has one message for a certificate that has expired, one that is not valid yet, one of another authority
- * and one for other uses. When it refuses a client's certificate, both sides only see that the socket hung up.
+ * Reads and checks certificates and keys, and explains failures of TLS: which side is at fault, why, and what to do.
  *
  * @module
  */
@@ -10,6 +7,7 @@ import type { KeyObject, X509Certificate } from "node:crypto"
 import type { Duplex } from "node:stream"
 import { Option, Redacted, Result } from "effect"
 import { builtin } from "../../internal/builtin.ts"
+import { minRsaBits } from "../limits.ts"
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Reads certificates and keys from PEM text.
@@ -92,9 +90,6 @@ export const secured = (
   },
 })
 
-// ---------------------------------------------------------------------------------------------------------------------
-// Reads the extended key usage of a certificate (RFC 5280, 4.2.1.12), which Deno 2.9.6 does not offer.
-
 const { Buffer } = builtin("node:buffer")
 
 /** A side of TLS, by the name of its usage. */
@@ -104,7 +99,10 @@ export type Usage = "serverAuth" | "clientAuth"
 const extension = "0603551d25"
 const usages = { serverAuth: "06082b06010505070301", clientAuth: "06082b06010505070302" }
 
-/** The sides that a certificate is valid for: those that it lists, or both if it has no such list. */
+/**
+ * The sides that a certificate is valid for: those in its extended key usage (RFC 5280, 4.2.1.12), or both if it has
+ * none. Deno 2.9.6 does not read that extension.
+ */
 export const usagesOf = ({ raw }: Pick<X509Certificate, "raw">): ReadonlyArray<Usage> => {
   const all: ReadonlyArray<Usage> = ["serverAuth", "clientAuth"]
   const [, list] = Buffer.from(raw).toString("hex").split(extension)
@@ -115,7 +113,10 @@ export const usagesOf = ({ raw }: Pick<X509Certificate, "raw">): ReadonlyArray<U
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
-// Explains TLS failures to operators: which side's certificate is at fault, why, and what to do.
+// Explains why TLS has failed.
+//
+// Deno 2.9.6 has one message for a certificate that has expired, one that is not valid yet, one of another authority
+// and one for other uses. When it refuses a client's certificate, both sides only see that the socket hung up.
 
 const { TLSSocket } = builtin("node:tls")
 
@@ -207,17 +208,14 @@ export const tlsProblemOf = (failure: Failure, socket: Duplex): string | undefin
 /** Curves by their names in OpenSSL, and in NIST's FIPS 186-5. */
 const curves = new Map([["prime256v1", "P-256"], ["secp384r1", "P-384"], ["secp521r1", "P-521"]])
 
-/** The shortest RSA keys that TLS accepts (NIST SP 800-57). */
-const leastBits = 2048
-
 /** The usable keys, in words. */
-const usable = `EC (${[...curves.values()].join(", ")}), Ed25519, or RSA with at least ${leastBits} bits`
+const usable = `EC (${[...curves.values()].join(", ")}), Ed25519, or RSA with at least ${minRsaBits} bits`
 
 /** Whether Deno 2.9.6 can use a certificate with this key. With any other it throws, or refuses every connection. */
 const isUsable = ({ asymmetricKeyDetails, asymmetricKeyType }: KeyObject): boolean => {
   const { modulusLength = 0, namedCurve = "" } = asymmetricKeyDetails ?? {}
   return asymmetricKeyType === "ed25519" || (asymmetricKeyType === "ec" && curves.has(namedCurve)) ||
-    (asymmetricKeyType === "rsa" && modulusLength >= leastBits)
+    (asymmetricKeyType === "rsa" && modulusLength >= minRsaBits)
 }
 
 /** The kind of a key, in words. */

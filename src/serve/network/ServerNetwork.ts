@@ -8,8 +8,8 @@ import { Context, Effect, FileSystem, Layer, Option, Queue, Schema } from "effec
 import { lazy } from "../../internal/lazy.ts"
 import type { Keys } from "../../model/Keys.ts"
 import type { NodeId } from "../../model/NodeId.ts"
-import { scheduler } from "../../network/websocket/Connection.ts"
 import { check, type Options, WebSocketNetwork } from "../../network/websocket/mod.ts"
+import { scheduler } from "../../network/websocket/Pacer.ts"
 import * as Port from "../../network/websocket/port.ts"
 import { ReplicatedLog } from "../../protocols/ReplicatedLog.ts"
 import type { Transport } from "../../replicated/client/Transport.ts"
@@ -213,7 +213,7 @@ const portOf = (settings: Settings) =>
 // ---------------------------------------------------------------------------------------------------------------------
 // The network of a deployed node: real ports, with TLS if the settings ask for it.
 
-/** It imports ws, which must not load before a node starts (`network/websocket/ws.ts`). */
+/** It imports ws, which must not load before a node starts (`network/websocket/WebSocketPort.ts`). */
 const WebSocketClient = lazy<typeof import("../../replicated/client/WebSocketClient.ts")>(() =>
   import("../../replicated/client/WebSocketClient.ts" satisfies string)
 )

@@ -1,6 +1,6 @@
+import { Buffer } from "node:buffer"
 import { expect, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { Buffer } from "node:buffer"
 import { Closed } from "../../../src/network/websocket/Closed.ts"
 import { Connection } from "../../../src/network/websocket/Connection.ts"
 import { ends } from "./ends.ts"
@@ -30,7 +30,7 @@ it.effect("Connection: refuses invalid UTF-8, but accepts the replacement charac
     const { accepting, connecting } = yield* ends
     const connection = new Connection(accepting.socket, accepting.stream, "accepting")
     connecting.socket.send("\uFFFD is a character")
-    expect(yield* connection.hear).toBe("\uFFFD is a character")
+    expect(yield* connection.receive).toBe("\uFFFD is a character")
     // "A" and half a character, in a frame of two bytes that is masked by zeros.
     connecting.stream.write(new Uint8Array([0x81, 0x82, 0, 0, 0, 0, 0x41, 0xC3]))
     expect(yield* Effect.flip(connection.ended)).toMatchObject({

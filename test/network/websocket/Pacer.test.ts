@@ -1,5 +1,5 @@
 import { expect, it } from "vitest"
-import { Pacer } from "../../../src/network/websocket/Connection.ts"
+import { Pacer } from "../../../src/network/websocket/Pacer.ts"
 
 /** Lets all microtasks run. */
 const microtasks = async () => {

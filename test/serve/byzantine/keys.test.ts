@@ -1,8 +1,8 @@
 /** The keys of real nodes: their files, the handshake, and clients. */
+import { existsSync, readFileSync, writeFileSync } from "node:fs"
 import * as NodeFileSystem from "@effect/platform-node-shared/NodeFileSystem"
 import { expect, it } from "@effect/vitest"
 import { Effect, Layer, Path, Queue, Redacted, References } from "effect"
-import { existsSync, readFileSync, writeFileSync } from "node:fs"
 import { vi } from "vitest"
 import * as KeyFiles from "../../../src/cli/keys.ts"
 import { KeyValue, WebSocketClient } from "../../../src/mod.ts"
@@ -183,22 +183,24 @@ it.live("a browser and a node accept each other's signatures, and no others", ()
   }))
 
 /** How the handshake ends at "a", when "b" connects with this proof of its name. */
-const greeting = Effect.fnUntraced(function* (own: Handshake.Party["secret"], ofPeer: Handshake.Party["secret"]) {
-  const [toA, toB] = [yield* Queue.unbounded<string>(), yield* Queue.unbounded<string>()]
-  const party = { cluster: "synod", versions: { oldest: 1, newest: 1 }, life: "" }
-  const between = (hears: Queue.Queue<string>, says: Queue.Queue<string>) => ({
-    say: (text: string) => void Queue.offerUnsafe(says, text),
-    hear: Queue.take(hears),
-  })
-  yield* Effect.forkChild(Handshake.connect({ ...party, self: b, secret: ofPeer }, a, between(toB, toA)))
-  return yield* Effect.match(
-    Handshake.accept({ ...party, self: a, secret: own }, () => Effect.void, between(toA, toB)),
-    {
-      onSuccess: ({ peer }) => `met ${peer}`,
-      onFailure: ({ problem }) => problem,
-    },
-  )
-})
+const greeting = Effect.fnUntraced(
+  function* (own: Handshake.LocalNode["secret"], ofPeer: Handshake.LocalNode["secret"]) {
+    const [toA, toB] = [yield* Queue.unbounded<string>(), yield* Queue.unbounded<string>()]
+    const party = { cluster: "synod", versions: { oldest: 1, newest: 1 }, life: "" }
+    const between = (hears: Queue.Queue<string>, says: Queue.Queue<string>) => ({
+      send: (text: string) => void Queue.offerUnsafe(says, text),
+      receive: Queue.take(hears),
+    })
+    yield* Effect.forkChild(Handshake.connect({ ...party, self: b, secret: ofPeer }, a, between(toB, toA)))
+    return yield* Effect.match(
+      Handshake.accept({ ...party, self: a, secret: own }, () => Effect.void, between(toA, toB)),
+      {
+        onSuccess: ({ peer }) => `met ${peer}`,
+        onFailure: ({ problem }) => problem,
+      },
+    )
+  },
+)
 
 it.live("a member cannot pose as another one to its peers", () =>
   Effect.gen(function* () {
